@@ -1,4 +1,4 @@
-"""What people do on the dashboard. Each function is a check; it gets the pages and the cluster."""
+"""Uses the dashboard as people do. Each function is a check; it gets the pages and the cluster."""
 
 import os
 import re
@@ -45,6 +45,11 @@ def _wait(condition):
         time.sleep(0.05)
 
 
+def _leads(name):
+    """Matches a health line that names this leader. The line differs on the leader's own pages."""
+    return re.compile(f"{name} (serves and )?leads")
+
+
 def _sessions(cluster):
     for number in range(1, 9):
         cluster.put(f"session:{number}", '{"user":%d,"roles":["editor"]}' % number, ttl_ms=number * 400_000)
@@ -61,14 +66,16 @@ def a_key_runs_out(pages, cluster):
     expect(page.locator(".gone .what")).to_contain_text("This key expired")
     expect(page.locator(".gone")).to_contain_text("Its time to live had run out.")
     assert cluster.ask(1, "GET", "/v1/kv/visit")[0] == 404
-    # Who only remembers the name finds out too, on another node.
+    # A search for the name shows the reason too, on another node.
     page = pages.open("/keys", node=2)
     page.get_by_role("searchbox").fill("visit")
     page.get_by_role("button", name="Search").click()
     expect(page.locator(".gone .what")).to_contain_text("This key expired")
-    _, name = cluster.leader()
-    expect(page.locator(".health")).to_contain_text(f"{name} leads")
-    expect(page.locator(".health")).to_contain_text("3 of 3 nodes · 1 can fail")
+    # Every node names the leader, the leader too.
+    for node in range(3):
+        health = pages.open("/keys", node=node).locator(".health")
+        _wait(lambda health=health: _leads(cluster.leader()[1]).search(health.inner_text()))
+        expect(health).to_contain_text("3 of 3 nodes · 1 can fail")
 
 
 def an_edit_meets_another(pages, cluster):
@@ -111,7 +118,7 @@ def values_have_three_views(pages, cluster):
 
 
 def what_is_typed_stays(pages, cluster):
-    """What somebody types survives a lost quorum and the browser's Back, and so does a deadline."""
+    """Typed text survives a lost quorum and the browser's Back, and so does a deadline."""
     pages.expected = ["status of 503", "status of 504", "status of 412"]
     for key in ("draft", "undone"):
         cluster.put(key, "old", ttl_ms=3_000_000)
@@ -169,7 +176,7 @@ def deleting_can_be_taken_back(pages, cluster):
 
 
 def commands_can_be_pasted(pages, cluster):
-    """What the page offers to copy for a shell does what it says."""
+    """The shell commands that the page offers read and write the key."""
     page = pages.open()
     _store(page, "it's here/now", "a 'quoted' value")
     page.get_by_text("Copy as curl or redis-cli").click()
@@ -241,13 +248,13 @@ def a_leader_dies(pages, cluster):
     """The page on figures goes on while the leader is killed, and says who leads then."""
     leader, name = cluster.leader()
     page = pages.open("/stats", node=(leader + 1) % 3)
-    expect(page.locator(".health")).to_contain_text(f"{name} leads")
+    expect(page.locator(".health")).to_contain_text(_leads(name))
     expect(page.locator(".plot svg")).to_have_count(8)
     cluster.kill(leader)
     health = page.locator(".health")
     expect(health).to_contain_text("2 of 3 nodes · none can fail")
     expect(health).to_contain_text("leads")
-    expect(health).not_to_contain_text(f"{name} leads")
+    expect(health).not_to_contain_text(_leads(name))
     expect(page.locator(".plot .mark").first).to_be_attached()
     line = page.locator(".plot .line").first
     expect(line).not_to_have_attribute("d", line.get_attribute("d"))
@@ -260,7 +267,7 @@ def the_cluster_is_changed(pages, cluster):
     page = pages.open("/cluster", node=leader)
     page.get_by_role("button", name="the leader").first.click()
     expect(page.locator(".notice.good")).to_contain_text("leads now")
-    expect(page.locator(".health")).not_to_contain_text(f"{name} leads")
+    expect(page.locator(".health")).not_to_contain_text(_leads(name))
     memory = page.get_by_label("Memory for keys and values")
     memory.fill("a lot")
     _press(page, "Save", 400)

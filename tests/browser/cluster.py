@@ -26,7 +26,10 @@ class Cluster:
     def __init__(self, directory, **settings):
         ports = free_ports(9)
         self.directory, self.settings = directory, settings
-        self.http, self.resp, self.peers = ports[:3], ports[3:6], ports[6:]
+        self.http, self.resp = ports[:3], ports[3:6]
+        # The smallest name creates the cluster and leads it first. In this order every run begins alike: node 2 leads, and
+        # the pages of node 0 go through a follower.
+        self.peers = sorted(ports[6:], key=str, reverse=True)
         self.processes = [None] * 3
         for node in range(3):
             self.start(node)
