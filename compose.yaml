@@ -1,31 +1,32 @@
 # A cluster of three nodes on one machine, with dashboards: `docker compose up -d --wait`. See "Containers" in
 # src/docs/operations.md.
 #
-# COMPOSE_PROFILES says what runs beside the nodes; .env has its default. KVORUM_IMAGE names an image that is there (else
-# one is built). KVORUM_PORT_1 to _5, KVORUM_REDIS_PORT_1 to _5, KVORUM_GRAFANA_PORT and KVORUM_PROMETHEUS_PORT choose
-# ports of this machine; an empty one takes a free port. KVORUM_GRAFANA_DIGEST and the like pin an image further, as in
+# COMPOSE_PROFILES selects the services beside the nodes; .env has its default. KVORUM_IMAGE names an existing image (else
+# one is built). KVORUM_PORT_1 to _5, KVORUM_REDIS_PORT_1 to _5, KVORUM_GRAFANA_PORT and KVORUM_PROMETHEUS_PORT choose ports
+# of this machine; an empty one takes a free port. KVORUM_GRAFANA_DIGEST and the like pin an image further, as in
 # `@sha256:...`.
 
 name: kvorum
 
 x-node: &node
   image: ${KVORUM_IMAGE:-kvorum}
-  # It is built, or there: nobody publishes one by this name.
+  # The image is built or exists locally: nobody publishes one by this name.
   pull_policy: never
   read_only: true
   tmpfs: [/tmp]
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  # Of this, the keys and values have half: KVORUM_STORE__MAX_BYTES.
+  # Keys and values get half of this memory: KVORUM_STORE__MAX_BYTES.
   mem_limit: 1g
   # More than `shutdown.deadline_ms`.
   stop_grace_period: 30s
   restart: unless-stopped
-  # On the secret alone: nodes start in any order, and one that waited for another could not start while that one is away.
+  # A node depends only on the secret. Nodes start in any order: a node that waited for another could not start while the
+  # other is away.
   depends_on:
     secret:
       condition: service_completed_successfully
-  # The image has the same, but not every engine keeps it there.
+  # The image has the same check, but not every engine keeps it there.
   healthcheck:
     test: [CMD, /usr/local/bin/kvorum, healthcheck, --url, "http://127.0.0.1:9100"]
     interval: 2s
@@ -40,7 +41,7 @@ x-node: &node
     driver: json-file
     options: {max-size: 10m, max-file: "3"}
 
-# What runs once, and ends.
+# Settings of the services that run once and end.
 x-once: &once
   image: ${KVORUM_IMAGE:-kvorum}
   pull_policy: never
@@ -52,7 +53,7 @@ x-once: &once
   healthcheck:
     disable: true
 
-# What runs beside the nodes. Nothing here is needed for their work.
+# Settings of the services that run beside the nodes. The nodes need none of them.
 x-beside: &beside
   restart: unless-stopped
   cap_drop: [ALL]
@@ -79,7 +80,7 @@ x-settings: &settings
   KVORUM_PEER__LISTEN: 0.0.0.0:7000
   KVORUM_CLUSTER__SEEDS: kvorum-1:7000,kvorum-2:7000,kvorum-3:7000
   KVORUM_CLUSTER__SECRET_FILE: /secrets/cluster
-  # These seed a new cluster and have no effect on one that is there.
+  # These seed a new cluster and have no effect on an existing one.
   KVORUM_STORE__MAX_BYTES: 512MiB
 
 services:

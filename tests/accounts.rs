@@ -1,4 +1,5 @@
-//! Accounts on real nodes: they hold on every node, their limits hold on every way to a key, and attacks come to nothing.
+//! Accounts on real nodes: they hold on every node, their limits hold on every way to a key, and attacks
+//! fail.
 //!
 //! Attacks that need no account are elsewhere: slow and malformed requests in `tests/http_limits.rs`, pages of other sites
 //! without a login in `tests/http_sites.rs`.

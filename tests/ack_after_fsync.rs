@@ -16,7 +16,7 @@ const VALUE_BYTES: usize = 9_000;
 
 const WRITES: usize = 12;
 
-/// What the trace shows, in order.
+/// An event in the trace. Events keep the order of the trace.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Event {
     /// An entry is in the log's file.
@@ -69,7 +69,8 @@ fn wrote(call: &str) -> bool {
     result.is_some_and(|bytes| bytes >= VALUE_BYTES)
 }
 
-/// Checks the order of one client's writes, each sent when the one before was answered. Says what is wrong.
+/// Checks the order of one client's writes, each sent when the one before was answered. The error describes
+/// the violation.
 fn check(events: &[Event]) -> Result<usize, String> {
     let (mut logged, mut begun, mut synced, mut answers) = (false, Vec::new(), false, 0);
     for event in events {
@@ -147,8 +148,8 @@ fn answers_leave_after_fdatasync() {
     assert_eq!(check(&events), Ok(WRITES), "{events:#?}");
 }
 
-/// Goal: when fdatasync fails, the write is not acknowledged, the node ends with its own status, and what was
-/// acknowledged before is there after a restart.
+/// Goal: when fdatasync fails, the write is not acknowledged, the node ends with its own status, and all
+/// acknowledged writes survive a restart.
 #[test]
 fn a_failed_fdatasync_ends_the_node() {
     let directory = tempfile::tempdir().expect("a directory");

@@ -1,4 +1,4 @@
-//! Backups and restores with the real program: what a client streams, what a command makes of it, how each ends.
+//! Backups and restores with the real program: the stream to a client, and each command's result and status.
 
 #![allow(clippy::disallowed_methods, reason = "tests drive real processes, files and clocks")]
 
@@ -19,7 +19,7 @@ fn directory() -> tempfile::TempDir {
     tempfile::tempdir().expect("a directory")
 }
 
-/// What came out, and the status.
+/// The standard output and the exit status of a command.
 fn said(output: &Output) -> (String, i32) {
     (String::from_utf8_lossy(&output.stdout).into_owned(), output.status.code().expect("it was not killed"))
 }
@@ -63,13 +63,14 @@ fn backed_up(place: &Path) -> (Node, std::path::PathBuf) {
     (node, file)
 }
 
-/// Restores into a directory and says what was printed.
+/// Restores into a directory and returns the output of the command.
 fn restored(file: &Path, data: &Path, more: &[&str]) -> Output {
     run(&[&["restore", text(file), "--data-dir", text(data)], more].concat())
 }
 
-/// Goal: a backup taken while writers write holds all that was acknowledged before it was asked for, is what the server said
-/// that it is, and makes a cluster in which the keys are there under versions beyond 2^32 and old ETags match nothing.
+/// Goal: a backup under writes holds every write that was acknowledged before the request, and matches the
+/// server's description. The restored cluster has the keys under versions beyond 2^32, and old ETags match
+/// nothing.
 #[test]
 fn a_backup_under_load_becomes_a_cluster() {
     let place = directory();
@@ -128,7 +129,7 @@ fn a_backup_under_load_becomes_a_cluster() {
     assert_eq!(Node::start(&data).get("/v1/kv/before7").body, b"new", "it is a node like any other");
 }
 
-/// Goal: what the server says of a backup in its headers is what the file says of itself.
+/// Goal: the response headers of a backup match the metadata in the file.
 #[test]
 fn the_headers_tell_what_it_is() {
     let place = directory();
@@ -251,7 +252,7 @@ fn answering(body: Vec<u8>, announced: usize) -> String {
     url
 }
 
-/// Goal: what was damaged or broke off on the way gets no name, and replaces nothing.
+/// Goal: a backup that arrives damaged or incomplete gets no name, and replaces no file.
 #[test]
 fn what_arrives_damaged_is_not_kept() {
     let place = directory();
@@ -320,7 +321,8 @@ fn refusals_of_a_restore() {
     assert_eq!(said(&restored(&file, &new, &[])).1, 0, "after all that it is still empty enough");
 }
 
-/// Goal: a restore that was not finished is not started as an empty node; it says what to do, and that helps.
+/// Goal: an unfinished restore does not start as an empty node. The error names a remedy, and the remedy
+/// works.
 #[test]
 fn a_half_done_restore_is_refused_by_serve() {
     let place = directory();
@@ -339,7 +341,8 @@ fn a_half_done_restore_is_refused_by_serve() {
     assert_eq!(Node::start(&data).get("/v1/kv/k9").body, b"v9");
 }
 
-/// Goal: what ran out since the backup is gone by default, and has left what it had left if that is asked for.
+/// Goal: keys that expired since the backup are gone by default. On request they keep the time to live that
+/// they had at the backup.
 #[test]
 fn times_to_live_run_out_or_stay() {
     let place = directory();

@@ -1,6 +1,7 @@
-//! Goal: a cluster that is broken is as calm as a whole one. In each state that can last for an hour, idle and loaded, its
-//! nodes use hardly more processor time and write hardly any log, writes go on where there is a quorum, `/readyz` and
-//! `/v1/cluster` say how it is, and what was away has everything soon after it is back.
+//! Goal: a cluster that is broken is as calm as a whole one. In each state that can last for an hour, idle
+//! and loaded, its nodes use hardly more processor time and write hardly any log, writes go on where there is
+//! a quorum, `/readyz` and `/v1/cluster` report the true state, and an absent member catches up soon after it
+//! is back.
 //!
 //! `cargo test --release --test calm -- --nocapture` prints the figures as a table. `KVORUM_BIN` names another program to be
 //! measured.

@@ -49,8 +49,8 @@ fn revision(node: &Node) -> u64 {
     number(&node.get("/v1/stats").json(), "/store/revision")
 }
 
-/// Goal: a run sends exactly what it was asked for, in the shares of the mix, the same for the same seed; the server
-/// has seen it, and every figure of the report is there.
+/// Goal: a run sends exactly the requested number of requests, in the shares of the mix, and the same ones
+/// for the same seed. The server receives them, and the report has every figure.
 #[test]
 fn counts_and_shares() {
     let directory = tempfile::tempdir().expect("a directory");
@@ -86,7 +86,7 @@ fn counts_and_shares() {
     assert_ne!(first["operations"]["get"]["requests"], other["operations"]["get"]["requests"]);
 }
 
-/// Goal: what is written has the length, the prefix and the time to live that were asked for.
+/// Goal: writes have the requested length, prefix and time to live.
 #[test]
 fn writes_are_as_asked() {
     let directory = tempfile::tempdir().expect("a directory");
@@ -113,7 +113,7 @@ fn the_rate_is_kept() {
     assert_eq!(number(&report, "/misses"), number(&report, "/requests"), "there are no keys");
 }
 
-/// Goal: Ctrl-C ends a run early, and what was measured is printed.
+/// Goal: Ctrl-C ends a run early, and the run prints its measurements.
 #[test]
 fn ctrl_c() {
     let directory = tempfile::tempdir().expect("a directory");
@@ -187,7 +187,7 @@ fn a_server_comes_late() {
     assert_eq!(number(&report, "/failed"), refused, "{report}");
 }
 
-/// Goal: a run without any success has failed, and says with what.
+/// Goal: a run without any success fails, and names the errors.
 #[test]
 fn all_requests_fail() {
     let directory = tempfile::tempdir().expect("a directory");
@@ -200,7 +200,7 @@ fn all_requests_fail() {
     assert!(complaint(&output).contains("all requests failed"), "{}", complaint(&output));
 }
 
-/// Goal: wrong usage is refused with what would be right; a server that is not there is said to be so.
+/// Goal: the command refuses wrong usage and names the right one. It reports an absent server as absent.
 #[test]
 fn refusals() {
     for (arguments, hint) in [

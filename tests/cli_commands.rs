@@ -12,7 +12,7 @@ use std::process::{Output, Stdio};
 use node::{Node, program};
 use serde_json::{Value, json};
 
-/// What came out, and the status.
+/// The standard output and the exit status of a command.
 fn said(output: &Output) -> (String, i32) {
     (String::from_utf8_lossy(&output.stdout).into_owned(), output.status.code().expect("it was not killed"))
 }
@@ -60,7 +60,8 @@ fn get_set_del_ttl() {
     }
 }
 
-/// Goal: with `--json` an error is a document too: the server's own, or one that says what kept the request from it.
+/// Goal: with `--json` an error is a document too: the server's own, or one that explains why the request did
+/// not reach the server.
 #[test]
 fn errors_are_documents_on_demand() {
     let directory = tempfile::tempdir().expect("a directory");
@@ -76,7 +77,8 @@ fn errors_are_documents_on_demand() {
     assert!(error["detail"].as_str().is_some_and(|text| text.contains("cannot reach")), "{error}");
 }
 
-/// Goal: of several servers the first that can serve does, and what changes the asked node itself takes no list.
+/// Goal: of several servers, the first available one serves. A command that changes the addressed node itself
+/// takes no list.
 #[test]
 fn the_next_server_is_asked() {
     let directory = tempfile::tempdir().expect("a directory");
@@ -187,7 +189,7 @@ fn stats_compact_healthcheck() {
     assert_eq!(said(&node.client(&["healthcheck", "--live"])), ("ok\n".into(), 0));
 }
 
-/// Goal: a server that is not there, or an address that makes no sense, is said in words that help.
+/// Goal: an absent server or an invalid address gives a helpful error.
 #[test]
 fn no_server() {
     for command in
@@ -222,7 +224,7 @@ fn usage() {
     assert_eq!(said(&program(&["--version"]).output().expect("it runs")).1, 0);
 }
 
-/// Goal: `config check` finds slips, `config show` prints what is in force as a file that can be used.
+/// Goal: `config check` finds mistakes, and `config show` prints the effective settings as a usable file.
 #[test]
 fn config_check_and_show() {
     let directory = tempfile::tempdir().expect("a directory");

@@ -1,4 +1,5 @@
-//! The command line against a real node: numbers, deadlines, lists, batches, what is made for shells, and what people see.
+//! The command line against a real node: numbers, deadlines, lists, batches, and output for shells and for
+//! people.
 
 #![allow(clippy::disallowed_methods, reason = "tests drive real processes, files and clocks")]
 
@@ -16,7 +17,7 @@ fn node() -> (tempfile::TempDir, Node) {
     (directory, node)
 }
 
-/// What a command wrote to standard output and error, and its status.
+/// The standard output, standard error and exit status of a command.
 fn said(output: &Output) -> (String, String, i32) {
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     (text(&output.stdout), text(&output.stderr), output.status.code().expect("it was not killed"))
@@ -35,7 +36,7 @@ fn with_input(node: &Node, arguments: &[&str], input: &str) -> Output {
     child.wait_with_output().expect("it ends")
 }
 
-/// Goal: numbers and deadlines are changed and told.
+/// Goal: commands change and print numbers and deadlines.
 #[test]
 fn numbers_and_deadlines() {
     let (_directory, node) = node();
@@ -107,7 +108,7 @@ fn keys_are_listed() {
     assert_eq!(said(&node.client(&["keys", "--values"])).2, 2);
 }
 
-/// Goal: everything is removed only if that is said.
+/// Goal: the command removes all keys only with a confirmation.
 #[test]
 fn clear_wants_to_be_meant() {
     let (_directory, node) = node();
@@ -137,7 +138,8 @@ fn batches() {
     assert_eq!(said(&node.client(&["batch", "/nowhere"])).2, 74);
 }
 
-/// Goal: slips in the address of the server are explained, and a server that is not Kvorum is told apart from a missing key.
+/// Goal: mistakes in the address of the server are explained, and a server that is not Kvorum is not mistaken
+/// for a missing key.
 #[test]
 fn wrong_servers_are_explained() {
     let (_directory, node) = node();

@@ -1,4 +1,4 @@
-//! Configuration: what stands above what, and what is refused, with words that help.
+//! Configuration: the precedence of its sources, and helpful errors for invalid settings.
 
 #![allow(clippy::disallowed_methods, reason = "tests write files of their own")]
 
@@ -131,7 +131,7 @@ fn loopback_may_be_mapped() {
     }
 }
 
-/// Goal: names are names, and a slip is said with the key.
+/// Goal: allowed hosts must be host names, and the error for a mistake names the key.
 #[test]
 fn allowed_hosts_are_names() {
     let of = |list: &str| from_environment(&[("KVORUM_HTTP__ALLOWED_HOSTS", list)]);
@@ -159,7 +159,7 @@ fn unknown_keys_name_the_nearest() {
     refused(load(&Sources { flags, ..Sources::default() }, &Real), &["--set", "`raft.heartbeat_ms`"]);
 }
 
-/// Goal: what Kubernetes puts into the environment of a Service named kvorum is no setting.
+/// Goal: the variables that Kubernetes sets for a Service named kvorum are not read as settings.
 #[test]
 fn other_variables_are_passed_over() {
     let variables = [
@@ -175,7 +175,8 @@ fn other_variables_are_passed_over() {
     assert!(loaded.settings.iter().all(|setting| setting.origin == Origin::Default));
 }
 
-/// Goal: an empty variable is as if it were not there, but where empty is a value; elsewhere empty is what stands there.
+/// Goal: an empty variable counts as unset, unless its key takes an empty value. Other sources keep an empty
+/// value as it is.
 #[test]
 fn empty_variables_are_unset() {
     for key in KEYS {
@@ -201,7 +202,8 @@ fn empty_variables_are_unset() {
     refused(from_file("[log]\nlevel = \"\"\n"), &["log.level", "kvorum.toml"]);
 }
 
-/// Goal: seeds and the advertised address are a host and a port, each seed stands there once, and a slip is told at once.
+/// Goal: seeds and the advertised address are a host and a port, each seed appears once, and a mistake is
+/// reported at once.
 #[test]
 fn addresses_of_peers_are_a_host_and_a_port() {
     let with = |name: &str, value: &str| {
@@ -221,7 +223,7 @@ fn addresses_of_peers_are_a_host_and_a_port() {
     refused(with("KVORUM_CLUSTER__SEEDS", "a:7000,b:7000,A:7000"), &["cluster.seeds", "A:7000", "twice"]);
 }
 
-/// Goal: values that make no sense are refused, with the key, where it stood and what is wanted.
+/// Goal: invalid values are refused. The error names the key, its source and the expected form.
 #[test]
 fn bad_values() {
     let one = |key: &str, value: &str| {
@@ -293,7 +295,7 @@ fn numbers_and_switches_are_taken_as_they_are_meant() {
     }
 }
 
-/// Goal: without accounts the node does not listen where others can reach it, unless that is said.
+/// Goal: without accounts the node does not listen where others can reach it, unless a setting allows it.
 #[test]
 fn public_addresses_are_refused() {
     for address in ["0.0.0.0:8080", "[::]:8080", "192.168.0.1:8080"] {

@@ -1,4 +1,4 @@
-//! kill -9 of a real node under load: what was acknowledged is there after a restart, round after round.
+//! kill -9 of a real node under load: acknowledged writes survive a restart, round after round.
 
 #![allow(clippy::disallowed_methods, reason = "tests drive real processes, files and clocks")]
 
@@ -25,7 +25,8 @@ const SETTINGS: [(&str, &str); 4] = [
     ("wal.cache_bytes", "16KiB"),
 ];
 
-/// What one client knows: keys with the value that was acknowledged (`None`: the removal was), and its counter.
+/// The state that one client knows: keys with their acknowledged value (`None`: an acknowledged removal), and
+/// its counter.
 #[derive(Default)]
 struct Known {
     keys: BTreeMap<String, Option<Vec<u8>>>,

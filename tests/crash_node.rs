@@ -1,9 +1,10 @@
 //! A whole node, crashed at operations of its disk while it writes, compacts and starts.
 //!
-//! Goal: the prefix law. One writer has one write in flight, so after a crash the store must hold exactly the writes
-//! that were acknowledged, and at most the one that was not. Method: the node runs on the faulty disk, the power is cut
-//! at one operation of the workload, and a second node opens what is left: unsynced sectors and names forgotten at
-//! random. The crash points are spread over the whole run and move with the seed.
+//! Goal: the prefix law. One writer has one write in flight, so after a crash the store must hold exactly the
+//! writes that were acknowledged, and at most the one that was not. Method: the node runs on the faulty disk,
+//! the power is cut at one operation of the workload, and a second node opens the disk, which has lost
+//! unsynced sectors and names at random. The crash points are spread over the whole run and move with the
+//! seed.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -102,7 +103,7 @@ async fn run(disk: &Faulty, cut_off_at: Option<u64>, from: u64) -> u64 {
     }
 }
 
-/// Opens what a crash left and holds it against the prefix law. Returns how many writes are there.
+/// Opens the disk after a crash and checks the prefix law. Returns the number of surviving writes.
 async fn recovered(disk: &Faulty, acknowledged: u64, what: &str) -> u64 {
     let node = match Node::open(options(disk)).await {
         Ok(node) => node,
@@ -293,7 +294,7 @@ fn a_directory_that_is_not_whole_is_refused() {
     assert!(matches!(error, OpenError::Foreign { .. }), "{error}");
 }
 
-/// What a start on a directory that was tampered with is refused with.
+/// The error with which a node refuses to start on a directory that was tampered with.
 fn refusal(disk: &Faulty) -> OpenError {
     runtime().block_on(Node::open(options(disk))).err().expect("a refusal")
 }
@@ -302,7 +303,8 @@ fn names(disk: &Faulty, directory: &str) -> Vec<String> {
     kvorum::disk::Disk::read_dir(disk, Path::new(directory)).expect("a directory")
 }
 
-/// A log without its segments is not begun anew under the old identity: what was acknowledged would be gone unseen.
+/// A log without its segments is not begun anew under the old identity: acknowledged writes would be lost
+/// unnoticed.
 #[test]
 fn a_log_without_segments_is_refused() {
     let disk = Faulty::new();
@@ -334,7 +336,7 @@ fn a_damaged_snapshot_that_nothing_stands_in_for_is_named() {
     assert!(matches!(&error, OpenError::Damaged { file, .. } if file.ends_with(&newest)), "{error}");
 }
 
-/// A mark of a newer format is told from a damaged one.
+/// A mark of a newer format is not mistaken for a damaged one.
 #[test]
 fn a_mark_of_a_newer_version_is_refused_as_such() {
     let disk = Faulty::new();

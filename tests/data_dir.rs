@@ -1,5 +1,5 @@
-//! Data directories that a node must not use, or cannot: each has its exit status and words that help, and nothing in
-//! the directory is changed.
+//! Data directories that a node must not use, or cannot: each has its exit status and a helpful message, and
+//! nothing in the directory is changed.
 
 #![allow(clippy::disallowed_methods, reason = "tests drive real processes, files and clocks")]
 #![allow(clippy::print_stderr, reason = "a test that cannot run here says so")]
@@ -101,7 +101,7 @@ fn a_second_process_is_refused() {
     assert_eq!(Node::start(directory.path()).get("/v1/kv/k").body, b"w", "the lock ends with its process");
 }
 
-/// Goal: whoever tidies up and removes the file `lock` does not let a second process in.
+/// Goal: removing the file `lock` does not let a second process in.
 #[test]
 fn a_removed_lock_protects_still() {
     let directory = directory();
@@ -111,8 +111,8 @@ fn a_removed_lock_protects_still() {
     assert_eq!(node.put("/v1/kv/k", b"v").status, 201);
 }
 
-/// Goal: nobody but the owner can read what a node or a backup writes, whatever the umask; a directory that was open before is
-/// warned of and stays as it is.
+/// Goal: only the owner can read the files that a node or a backup writes, whatever the umask. A directory
+/// that was already open to others causes a warning and stays unchanged.
 #[test]
 fn data_is_private() {
     fn open(path: &Path, found: &mut Vec<PathBuf>) {
@@ -325,7 +325,7 @@ fn a_damaged_older_snapshot_is_spoken_of() {
     assert_eq!(node.terminate().status, Some(0));
 }
 
-/// Goal: a file in place of the directory, and a directory that may not be written, are said.
+/// Goal: the node reports a file in place of the directory, and a directory that it may not write.
 #[test]
 fn a_directory_that_cannot_be_written_is_refused() {
     let directory = directory();
@@ -355,7 +355,7 @@ fn a_directory_that_cannot_be_written_is_refused() {
     says(&ended, 73, &[read_only.to_str().expect("UTF-8")]);
 }
 
-/// Goal: an address that is taken is said, with its own status.
+/// Goal: the node reports an address that is in use, with a distinct exit status.
 #[test]
 fn a_taken_address_is_refused() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");

@@ -56,7 +56,7 @@ fn figures_and_slow_requests_are_kept() {
     assert_eq!(last["leads"], true);
     assert!(last["wal_bytes"].as_u64() > Some(0));
     let at = before[0]["at"].as_u64().expect("a time");
-    // Of two samples within the step of a second the later one is told.
+    // Of two samples within the step of a second, the node returns the later one.
     let is_there = |node: &Node| (at..at + 1_000).contains(&first(node, at).as_u64().expect("a time"));
     assert!(is_there(&node));
     assert_eq!(node.terminate().status, Some(0));
@@ -86,7 +86,7 @@ fn files(directory: &Path) -> Vec<std::path::PathBuf> {
     found
 }
 
-/// What is done to a closed database.
+/// A function that damages a closed database.
 type Damage = fn(&Path);
 
 /// Goal: a database whose files are damaged, in any way, is begun anew; the node starts and serves, and says so.

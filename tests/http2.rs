@@ -43,7 +43,8 @@ async fn text(mut body: RecvStream) -> String {
     String::from_utf8(text).expect("UTF-8")
 }
 
-/// Goal: whoever sends too much over HTTP/2 is told why, and the connection goes on.
+/// Goal: a client that sends too much over HTTP/2 gets the reason for the refusal, and the connection goes
+/// on.
 #[tokio::test]
 async fn a_value_that_is_too_large_is_answered_and_not_cut_off() {
     let directory = tempfile::tempdir().expect("a directory");
@@ -87,7 +88,7 @@ async fn an_answer_that_nobody_takes_is_given_up_and_one_that_is_taken_slowly_is
     let answer = timeout(PATIENCE, answer).await.expect("in time").expect("the head");
     assert_eq!(answer.status(), StatusCode::OK);
     let mut body = answer.into_body();
-    // What comes is not taken: the window stays closed.
+    // The client releases no capacity for the data: the window stays closed.
     let ended = timeout(PATIENCE, async { while let Some(Ok(_)) = body.data().await {} }).await;
     assert!(ended.is_ok(), "the node let go");
     assert!(timeout(PATIENCE, driver).await.is_ok(), "of the whole connection");

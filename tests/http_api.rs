@@ -13,7 +13,7 @@ fn node() -> (tempfile::TempDir, Node) {
     (directory, node)
 }
 
-/// Goal: a value comes back byte for byte, with its version and what it has left.
+/// Goal: a value comes back byte for byte, with its version and its remaining time to live.
 #[test]
 fn values_are_written_read_and_removed() {
     let (_directory, node) = node();
@@ -49,7 +49,8 @@ fn values_are_written_read_and_removed() {
     assert_eq!(node.send("HEAD", "/v1/kv/greeting", &[], b"").status, 404);
 }
 
-/// Goal: the envelope holds text as text and other bytes in base64; what cannot be sent is refused.
+/// Goal: the envelope holds text as text and other bytes in base64. The node refuses a form that it cannot
+/// send.
 #[test]
 fn accept_chooses_the_form() {
     let (_directory, node) = node();
@@ -213,7 +214,7 @@ fn conditions_are_lists() {
     assert_eq!(put(&[("If-Match", "\"5\", \"0\"")]).status, 201, "version 0 is absence, in a list too");
 }
 
-/// Goal: what bears a condition is done under it or not at all, whatever the operation.
+/// Goal: every operation with a condition either honours the condition or does nothing.
 #[test]
 fn no_write_passes_over_a_condition() {
     let (_directory, node) = node();
@@ -286,7 +287,7 @@ fn bodies() {
         let mut connection = node.connect();
         connection.write(cut);
         connection.finish();
-        // What the peer is told after it has hung up is of no account; that the connection ends is.
+        // After the peer has hung up, the answer does not matter. But the connection must end.
         while connection.read(false).is_some() {}
         node.get("/v1/kv/cut").problem(404, "not-found");
     }
@@ -297,7 +298,7 @@ fn bodies() {
     assert_eq!(node.get("/v1/kv/k").body, b"abcde", "nothing that was refused was written");
 }
 
-/// Goal: what is not there, or not so, is said in the one form of errors.
+/// Goal: wrong paths, methods and queries get errors in the standard form.
 #[test]
 fn paths_methods_and_queries() {
     let (_directory, node) = node();
@@ -405,7 +406,7 @@ fn a_full_store_refuses() {
     assert!(node.get("/v1/stats").json()["store"]["bytes"].as_u64() <= Some(10_000));
 }
 
-/// Goal: `store.*` seed a new cluster only; a difference is said at the start and changes nothing.
+/// Goal: `store.*` seed a new cluster only; a difference is logged at the start and changes nothing.
 #[test]
 fn seeds_do_not_change_a_cluster() {
     let directory = tempfile::tempdir().expect("a directory");
@@ -464,7 +465,7 @@ fn a_hang_up_reads_the_configuration_again() {
     write("[log]\nlevel = \"info\"\n");
     let mut command = std::process::Command::new(node::PROGRAM);
     command.env("KVORUM_CONFIG", &file);
-    // The harness takes all variables of Kvorum away that it finds; what a test sets stays.
+    // The harness removes all inherited variables of Kvorum, and keeps those that a test sets.
     let mut node = Node::try_start(command, &directory.path().join("data"), &[]).expect("it starts");
     for signal in [Signal::USR1, Signal::USR2, Signal::PIPE, Signal::HUP] {
         node.signal(signal);

@@ -1,4 +1,4 @@
-//! Limits of a real node: on connections, on time, and on what is held in memory for clients.
+//! Limits of a real node: on connections, on time, and on the memory held for clients.
 
 #![allow(clippy::disallowed_methods, reason = "tests drive real processes, sockets and clocks")]
 
@@ -33,7 +33,8 @@ fn until_end(address: SocketAddr, bytes: &[u8]) -> String {
     String::from_utf8(said).expect("text")
 }
 
-/// Goal: whoever sends nothing, or half a head, is let go in time; the second is told why.
+/// Goal: the node disconnects a client in time that sends nothing, or half a head. The second client gets the
+/// reason.
 #[test]
 fn silent_and_slow_heads_are_let_go() {
     let (_directory, node) = node(&SHORT);
@@ -73,7 +74,7 @@ fn dripping_requests_are_cut_off() {
             }
             String::from_utf8_lossy(&said).contains("request-timeout").then_some(())
         });
-        // The word to one that drips a head may be lost with what it sends meanwhile; a body's sender gets to read it.
+        // A client that drips a head may lose the error, because it keeps sending. A body's sender gets it.
         let told = String::from_utf8_lossy(&said).contains("request-timeout");
         assert!(told || head.starts_with(b"GET"), "{}", String::from_utf8_lossy(&said));
     }
@@ -99,7 +100,7 @@ fn a_steady_body_is_taken() {
     assert_eq!(connection.read(false).expect("an answer").status, 201);
 }
 
-/// Goal: what never becomes a request is answered in the one form of errors.
+/// Goal: bytes that never become a request get an error in the standard form.
 #[test]
 fn malformed_heads_are_problems() {
     let (_directory, node) = node(&[]);
@@ -119,8 +120,8 @@ fn malformed_heads_are_problems() {
     }
 }
 
-/// Goal: a request says once whom it means and how its body is framed; what is left over of one that does not is not taken
-/// for a request of its own (RFC 9112, 3.2, 6.1 and 6.3).
+/// Goal: a request names its host and the framing of its body once. Otherwise the node does not read the
+/// remaining bytes as a request of its own (RFC 9112, 3.2, 6.1 and 6.3).
 #[test]
 fn host_and_coding_are_checked() {
     let (_directory, node) = node(&[("store.max_value_bytes", "1000")]);
@@ -185,7 +186,7 @@ fn host_and_coding_are_checked() {
         assert!(said.contains(&format!("\"code\":\"{code}\"")), "{request}: {said}");
     }
     assert_eq!(node.get("/v1/kv/k").status, 404, "nothing that was refused was written");
-    // With both, the chunks count, and the connection ends: what follows is never taken for a request.
+    // With both, the chunks count, and the connection ends: later bytes are never read as a request.
     let smuggled = "GET /v1/stats HTTP/1.1\r\nHost: localhost\r\n\r\n";
     let keep = "PUT /v1/kv/k HTTP/1.1\r\nHost: localhost\r\n";
     for framing in
@@ -204,7 +205,8 @@ fn host_and_coding_are_checked() {
     assert!(said.starts_with("HTTP/1.0 200 ") || said.starts_with("HTTP/1.1 200 "), "{said}");
 }
 
-/// Goal: while the clock of a machine stands before 1970, every client is told so, and no connection panics.
+/// Goal: while the clock of a machine stands before 1970, every client gets an error that explains it, and no
+/// connection panics.
 #[test]
 fn a_clock_before_1970_is_told() {
     let library = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1";
@@ -228,7 +230,8 @@ fn a_clock_before_1970_is_told() {
     assert!(now.get("/healthz").header("date").is_some(), "others say what time it is");
 }
 
-/// Goal: when all places are taken by those who do not use them, others are served all the same, and probes are apart.
+/// Goal: when idle clients hold all connections, the node still serves others. Probes have their own
+/// connections.
 #[test]
 fn idle_clients_make_room() {
     let settings = [("http.max_connections", "20"), ("ops.listen", "127.0.0.1:0")];
@@ -401,7 +404,7 @@ fn a_client_that_takes_nothing_is_let_go() {
     let request = "GET /v1/kv/large HTTP/1.1\r\nHost: localhost\r\n\r\n".repeat(4);
     stuck.write_all(request.as_bytes()).expect("a socket takes some bytes");
     node.wait_for("a connection was ended");
-    // What is left in the socket's buffers can still be read; then there is an end.
+    // The client can still read the bytes in the socket's buffers; then the connection ends.
     let mut buffer = vec![0; 1 << 20];
     eventually("the end", || matches!(stuck.read(&mut buffer), Ok(0) | Err(_)).then_some(()));
 }

@@ -27,7 +27,8 @@ fn batch(node: &Node, steps: Value) -> Response {
     post(node, "/v1/batch", &json!({ "steps": steps }))
 }
 
-/// Goal: numbers are added to; what is no number, and a sum beyond 64 bits, are refused and nothing changes.
+/// Goal: the node adds to numbers. It refuses a value that is no number and a sum beyond 64 bits, and then
+/// changes nothing.
 #[test]
 fn numbers_are_added_to() {
     let (_directory, node) = node();
@@ -89,7 +90,7 @@ fn counters_are_created_with_a_deadline() {
     assert_eq!(node.get("/v1/kv/fresh").status, 404, "nothing is done if a step fails");
 }
 
-/// Goal: the recipes at the head of the document do what they say, as they are written there.
+/// Goal: the recipes at the head of the document work exactly as written.
 #[test]
 fn the_recipes_work() {
     let (_directory, node) = node();
@@ -109,7 +110,8 @@ fn the_recipes_work() {
     assert!(node.get("/v1/kv/requests:10.0.0.7").header("kvorum-ttl-ms").is_some());
 }
 
-/// Goal: deadlines are set, told and taken away; the version grows with each change, so that a stale `If-Match` fails.
+/// Goal: deadlines are set, read and removed; the version grows with each change, so that a stale `If-Match`
+/// fails.
 #[test]
 fn deadlines_are_set_and_taken_away() {
     let (_directory, node) = node();
@@ -145,7 +147,7 @@ fn deadlines_are_set_and_taken_away() {
     put(json!({"ttl_ms": 5})).problem(404, "not-found");
 }
 
-/// Goal: a reader that has a version is told that it is current, and one that wants a version that it gets no other.
+/// Goal: a reader learns that its version is current. A reader that demands a version gets no other.
 #[test]
 fn reads_are_conditional() {
     let (_directory, node) = node();
@@ -228,7 +230,7 @@ fn keys_are_listed_page_by_page() {
     }
 }
 
-/// Goal: everything is removed only if that is meant, and what was there is said to be cleared.
+/// Goal: the node removes all keys only with a confirmation, and then reports them as cleared.
 #[test]
 fn everything_is_removed_on_demand() {
     let (_directory, node) = node();
@@ -244,7 +246,8 @@ fn everything_is_removed_on_demand() {
     assert_eq!(node.get("/v1/kv/never").header("kvorum-gone"), None);
 }
 
-/// Goal: why a key is gone is told for every reason, and again after a restart, which replays the log.
+/// Goal: a miss reports why the key is gone, for every reason, and again after a restart, which replays the
+/// log.
 #[test]
 fn a_miss_says_why_the_key_is_gone() {
     let directory = tempfile::tempdir().expect("a directory");
@@ -410,7 +413,8 @@ fn wrong_bodies_are_refused() {
     assert_eq!(node.get("/v1/stats").json()["store"]["keys"], 0);
 }
 
-/// Goal: what a batch reads may be far more than memory should hold: it is sent piece by piece, and whole.
+/// Goal: the results of a batch may be far more than memory should hold. The node sends all of them, in
+/// pieces.
 #[test]
 fn large_results_are_sent_in_pieces() {
     let (_directory, node) = node();
@@ -422,7 +426,7 @@ fn large_results_are_sent_in_pieces() {
     assert_eq!((results, done.body.len() > 32 << 20), (Some(8), true));
 }
 
-/// Goal: what a node logs can be changed while it runs, and slips change nothing.
+/// Goal: the log level can be changed while the node runs, and an invalid level changes nothing.
 #[test]
 fn the_log_level_is_changed() {
     let (_directory, mut node) = node();

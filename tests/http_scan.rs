@@ -42,7 +42,7 @@ impl Drop for Stop<'_> {
     }
 }
 
-/// Writes, removes and lets expire until told to stop, and counts what it did.
+/// Writes keys, removes them and lets them expire until `stop` is set. Counts its operations.
 fn disturb(mut connection: Connection, seed: u64, stop: &AtomicBool, count: &AtomicU64) {
     let mut dice = Dice(seed);
     while !stop.load(Ordering::Relaxed) {
@@ -145,7 +145,7 @@ fn a_store_of_which_most_is_deleted_takes_few_pages() {
     for first in (0..KEYS).step_by(10_000) {
         batch("set", &mut (first..first + 10_000));
     }
-    // What stays is at the far end: everything before is holes, a hundredth is left.
+    // A hundredth of the keys stays, at the far end. All slots before them are empty.
     for first in (0..KEYS).step_by(10_000) {
         batch("delete", &mut (first..first + 10_000).filter(|n| *n < KEYS - KEYS / 100));
     }

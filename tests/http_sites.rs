@@ -1,4 +1,4 @@
-//! What a page of another site can have a browser send to a real node, and what comes of it: nothing.
+//! A page of another site can make a browser send requests to a real node. These requests have no effect.
 
 #![allow(clippy::disallowed_methods, reason = "tests drive real processes and read files of the repository")]
 
@@ -9,8 +9,8 @@ use node::http::Connection;
 
 const JSON: (&str, &str) = ("Content-Type", "application/json");
 
-/// How browsers mark what a page of another site asks for. Old ones, and new ones over plain HTTP to anything but loopback,
-/// send only the origin.
+/// The headers with which browsers mark a request from a page of another site. Old browsers, and new ones
+/// over plain HTTP to anything but loopback, send only the origin.
 const MARKS: [&[(&str, &str)]; 4] = [
     &[("Origin", "https://evil.example")],
     &[("Origin", "null")],
@@ -89,8 +89,8 @@ fn no_permission_is_given_to_other_sites() {
     }
 }
 
-/// Goal: what a form or a script can send without asking first is refused even without any mark: it has no media type, or
-/// that of a form.
+/// Goal: a request that a form or a script can send without a preflight is refused even without any mark: it
+/// has no media type, or that of a form.
 #[test]
 fn forms_are_not_taken() {
     let (_directory, node) = node(&[]);
@@ -172,7 +172,7 @@ fn only_names_of_the_node_are_served() {
         assert_eq!(delete.problem(421, "misdirected")["applied"], "no", "{host}");
     }
     assert_untouched(&node);
-    // Orchestrators probe by whatever name they have, and no page reads what they ask.
+    // Orchestrators probe by any host name, and no page can read the answers.
     let line = node.wait_for("ops listens");
     let ops = line["address"].as_str().and_then(|text| text.parse().ok()).expect("an address");
     let probe = |headers: &[(&str, &str)]| Connection::open(ops).send("GET", "/readyz", headers, b"");

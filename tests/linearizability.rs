@@ -2,20 +2,20 @@
 //!
 //! | module | holds |
 //! |---|---|
-//! | `history` | what clients did to keys, and what they were told |
-//! | `model` | what a key is in a sequence of operations |
+//! | `history` | the clients' operations on keys, and the answers |
+//! | `model` | the state of a key in a sequence of operations |
 //! | `checker` | the search for an order that explains one key's history |
-//! | `revisions` | what versions say across keys |
-//! | `report` | the verdict on a history, and what is shown of a bad one |
+//! | `revisions` | the order of versions across keys |
+//! | `report` | the verdict on a history, and the report on a bad one |
 //! | `written` | histories by hand, good and bad |
-//! | `register` | the plain rules of one key, told apart from `model` |
+//! | `register` | the plain rules of one key, separate from `model` |
 //! | `simulated`, `planted` | histories of an invented store that keeps to the rules, or breaks one |
 //! | `exhaustive` | the checker against a search without any cleverness |
 //! | `client`, `nemesis`, `live` | three real nodes under a dozen clients, killed and stopped meanwhile |
 //! | `redis`, `transactions` | the same for Redis clients, and their transactions |
 //! | `accounts` | the same for clients that have to log in |
 //! | `hops` | clients that read at one node after the other, under large batches |
-//! | `shown` | the same for what a node shows beside values |
+//! | `shown` | the same for the data that a node shows beside values |
 //!
 //! `LINEARIZABILITY_SECONDS=300 cargo test --test linearizability live -- --nocapture` looks longer at the real nodes,
 //! under more kinds of faults (`LINEARIZABILITY_SEED` for others); `LINEARIZABILITY_DUMP=/tmp` writes every history there.

@@ -71,8 +71,8 @@ fn curl(place: &Place, node: &Node, arguments: &[&str]) -> String {
     done(&output.expect("curl runs"))
 }
 
-/// Goal: clients of the house and of others come through, by HTTP/2 too; who speaks plain HTTP, or trusts nobody who signed the
-/// certificate, does not. A client that never ends its handshake keeps nobody waiting.
+/// Goal: Kvorum's own client and other clients connect, by HTTP/2 too. A client fails if it speaks plain HTTP
+/// or does not trust the signer of the certificate. A client that never ends its handshake delays no other.
 #[test]
 fn an_api_with_a_certificate_speaks_https_only() {
     let place = Place::new();
@@ -114,7 +114,7 @@ fn a_new_certificate_needs_no_restart() {
     assert_eq!(done(&place.client(&node, &["get", "k"])), "v");
 }
 
-/// Goal: where an authority for clients is named, only who has a certificate of it is heard.
+/// Goal: if an authority for clients is set, the node serves only clients with a certificate from it.
 #[test]
 fn clients_show_a_certificate_where_one_is_asked_for() {
     let place = Place::new();
@@ -169,8 +169,8 @@ fn redis_clients_come_by_tls_too() {
     }
 }
 
-/// Goal: what the program makes serves clients and members alike; it stays as long as it holds, and is made anew by the same
-/// authority when it is missing.
+/// Goal: a generated certificate serves clients and members alike. It stays as long as it is valid. If it is
+/// missing, the same authority issues a new one.
 #[test]
 fn certificates_that_the_program_makes_can_be_used() {
     let place = Place::new();

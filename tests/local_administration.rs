@@ -1,4 +1,5 @@
-//! The socket in the data directory: who owns the node administers it from its machine, without URL and credentials.
+//! The socket in the data directory: the owner of the node administers it from its machine, without URL and
+//! credentials.
 
 #![allow(clippy::disallowed_methods, reason = "tests drive real processes and files")]
 
@@ -39,7 +40,8 @@ fn pre_stop(directory: &Path, wait_s: u64) -> String {
     String::from_utf8_lossy(&done.stdout).into_owned()
 }
 
-/// Goal: whoever owns the process administers the node by its data directory alone, and does nothing else there.
+/// Goal: the owner of the process administers the node by its data directory alone, and does nothing else
+/// there.
 #[test]
 fn the_owner_needs_nothing_but_the_data_directory() {
     let home = tempfile::tempdir().expect("a directory");
@@ -61,8 +63,8 @@ fn the_owner_needs_nothing_but_the_data_directory() {
     assert!(!has_socket(directory), "an orderly stop leaves no socket");
 }
 
-/// Goal: a socket that a killed node leaves behind hinders neither tools nor the next start, and is no part of what is set
-/// aside.
+/// Goal: a socket that a killed node leaves behind hinders neither tools nor the next start, and is no part
+/// of the data that is set aside.
 #[test]
 fn a_socket_that_was_left_behind_is_in_nobodys_way() {
     let home = tempfile::tempdir().expect("a directory");

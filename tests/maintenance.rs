@@ -55,7 +55,8 @@ fn it_is_alive_and_not_ready_and_touches_nothing() {
     assert!(content(&data) == before, "as the killed node left it");
 }
 
-/// Goal: what is done in the data directory of a stopped node can be done beside it, and the node starts from that.
+/// Goal: commands for the data directory of a stopped node also work beside the maintenance process, and the
+/// node starts from their result.
 #[test]
 fn a_directory_is_mended_beside_it() {
     let directory = tempfile::tempdir().expect("a directory");

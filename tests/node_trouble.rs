@@ -71,9 +71,9 @@ async fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
     }
 }
 
-/// Goal: without room for the next segment, writes are refused as not applied before they reach the log, however many
-/// come; what is left of the segment serves expiry; nothing acknowledged is lost; and when there is room again, writes go
-/// on. All of it also where syncs come at intervals.
+/// Goal: without room for the next segment, writes are refused as not applied before they reach the log,
+/// however many come; the rest of the segment serves expiry; nothing acknowledged is lost; and when there is
+/// room again, writes go on. All of it also where syncs come at intervals.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn without_room_for_a_segment_the_reserve_is_kept() {
     for durability in [Durability::Always, Durability::Interval] {
@@ -131,8 +131,8 @@ async fn overwrite(node: &Node, times: usize) -> Result<(), (usize, WriteError)>
     Ok(())
 }
 
-/// Goal: where the disk is full of log that a snapshot makes unneeded, no write is refused: the log is made shorter in time. So it
-/// is however often the disk fills up, and what was written is there after a power cut.
+/// Goal: where the disk is full of log that a snapshot makes unneeded, no write is refused: the log is made
+/// shorter in time. This holds however often the disk fills up, and the writes survive a power cut.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_small_disk_is_compacted_before_a_write_is_refused() {
     const CAPACITY: u64 = 16 * SEGMENT_BYTES;
@@ -342,7 +342,7 @@ impl Watched {
     }
 }
 
-/// What is logged on this thread.
+/// The lines that this thread logs.
 #[derive(Clone, Default)]
 struct Lines(Arc<Mutex<Vec<u8>>>);
 

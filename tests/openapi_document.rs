@@ -1,4 +1,4 @@
-//! The OpenAPI document in the repository is the one that the code makes, and it says everything.
+//! The OpenAPI document in the repository equals the document that the code generates, and is complete.
 
 #![allow(clippy::disallowed_methods, reason = "tests read and write files of the repository")]
 

@@ -71,7 +71,7 @@ fn steps(document: &str) -> Vec<Step> {
     steps
 }
 
-/// What a command printed.
+/// The output of a command.
 struct Output {
     status: Option<u16>,
     headers: Vec<(String, String)>,

@@ -1,6 +1,6 @@
 //! The front-end for Redis clients: held against redis-server 7, and used by clients that others made.
 //!
-//! What is not installed is left out with a word, unless `CI` is set: there everything must be here.
+//! The tests skip programs that are not installed, and print a note. If `CI` is set, all must be installed.
 
 #![allow(clippy::disallowed_methods, reason = "tests drive real processes, files and clocks")]
 #![allow(clippy::print_stdout, reason = "what is left out is said")]

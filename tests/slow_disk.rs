@@ -25,7 +25,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// Time between two writes.
 const PACE: Duration = Duration::from_millis(20);
 
-/// What a slow sync takes: not much more than the limit.
+/// The duration of a slow sync: not much more than the limit.
 const SLOW: Duration = Duration::from_millis(150);
 
 struct Cluster {
@@ -51,7 +51,7 @@ impl Cluster {
         cluster
     }
 
-    /// Who leads, in which term, if all agree on it.
+    /// The leader and its term, if all nodes agree on them.
     fn leads(&self) -> Option<(usize, u64)> {
         let term = self.nodes[0].status().term;
         let agree =
@@ -66,8 +66,8 @@ impl Cluster {
         self.write_until(|_| (Instant::now() >= end).then_some(())).await;
     }
 
-    /// Writes, through all nodes in turn, until `condition` gives something. What is written while leadership changes may
-    /// have an unknown outcome.
+    /// Writes, through all nodes in turn, until `condition` returns a value. A write during a change of
+    /// leader may have an unknown outcome.
     async fn write_until<T>(&self, condition: impl Fn(&Cluster) -> Option<T>) -> T {
         let (deadline, mut ticks) = (Instant::now() + PATIENCE, interval(PACE));
         for n in 0.. {

@@ -1,4 +1,4 @@
-//! What nodes say of themselves to other programs: metrics that tell the truth, and a page that names each of them.
+//! The telemetry that nodes give other programs: metrics are correct, and a page names each of them.
 
 #![allow(clippy::disallowed_methods, reason = "tests drive real processes and clocks")]
 

@@ -1,8 +1,8 @@
-//! What a caller is told of a write whose deadline passes.
+//! The error that a caller gets when the deadline of its write passes.
 //!
-//! Goal: "not applied" is said only of what was never proposed. Method: a disk whose syncs can be held back, so that
-//! entries stay proposed and unanswered for as long as the test wants; the window of entries in flight is then full and
-//! further writes stay in the queue.
+//! Goal: the node reports "not applied" only for writes that it never proposed. Method: a disk whose syncs
+//! can be held back, so that entries stay proposed and unanswered for as long as the test wants; the window
+//! of entries in flight is then full and further writes stay in the queue.
 
 #![cfg(test)]
 #![allow(clippy::disallowed_methods, reason = "waits are bounded by the machine's clock")]
@@ -143,7 +143,8 @@ async fn is_there(node: &Node, n: usize) -> bool {
     matches!(read.answer, Answer::Value(Some(_)))
 }
 
-/// Writes beyond the window are certainly not applied, those within may be, and each caller is told which.
+/// Writes beyond the window are certainly not applied, those within may be, and each caller gets the matching
+/// error.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_what_was_never_proposed_is_reported_as_not_applied() {
     let disk = GatedDisk(Faulty::new(), Arc::default());

@@ -1,4 +1,4 @@
-# The chart on real clusters: what tests/kubernetes does, on the three newest versions of Kubernetes.
+# Tests the chart on real clusters: runs tests/kubernetes on the three newest versions of Kubernetes.
 
 name: kubernetes
 

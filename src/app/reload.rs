@@ -63,7 +63,7 @@ fn change(old: &Loaded, new: &Loaded) {
 pub(super) async fn end_of_maintenance(reread: &Reread) -> Loaded {
     loop {
         sleep(MAINTENANCE_CHECK_INTERVAL).await;
-        // Somebody may be writing the file. What is wrong with it for good is told by the start.
+        // Somebody may be writing the file. The next start reports a lasting error in it.
         if let Ok(loaded) = reread()
             && !loaded.config.is_under_maintenance
         {

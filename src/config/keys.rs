@@ -7,7 +7,7 @@ pub struct Key {
     pub name: &'static str,
     /// The default, as it would stand in the environment.
     pub default: &'static str,
-    /// What it does, with unit and range.
+    /// The description of the setting, with unit and range.
     pub doc: &'static str,
     /// Whether it only seeds a new cluster: afterwards it is a replicated setting, and a difference is warned about.
     pub seeds: bool,

@@ -7,7 +7,7 @@ use crate::disk::Disk;
 /// Where the groups are mounted.
 const ROOT: &str = "/sys/fs/cgroup";
 
-/// Which groups this process is in.
+/// The file that lists the control groups of this process.
 const MEMBERSHIP: &str = "/proc/self/cgroup";
 
 /// Longest of these files that is read.

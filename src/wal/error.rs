@@ -41,7 +41,7 @@ pub enum Error {
     Identity {
         /// The file.
         file: String,
-        /// Which part of the identity differs.
+        /// The part of the identity that differs.
         what: &'static str,
         /// The expected value.
         expected: String,

@@ -14,8 +14,8 @@ fn backup(node: &Node, holder: &Holder, file: &Path) -> Output {
     command.output().expect("it runs")
 }
 
-/// Goal: only admins can take a backup, because it has all keys and hashed passwords. Who restores it has the users, their
-/// roles and their tokens; sessions have ended, and everybody has to log in from the start.
+/// Goal: only admins can take a backup, because it has all keys and hashed passwords. A restored cluster has
+/// the users, their roles and their tokens; sessions have ended, and everybody has to log in from the start.
 #[test]
 fn a_backup_has_users_and_tokens_and_no_sessions() {
     let home = tempfile::tempdir().expect("a directory");

@@ -1,8 +1,8 @@
 //! Where foreign crates and the dangerous parts of std may be named.
 //!
 //! A first segment that the file itself binds (an import, a child module) is not taken for a crate; `use`
-//! renames are followed. What hides behind a glob import of a foreign crate is not seen; clippy's
-//! `disallowed_methods`, which knows types, stands behind this rule.
+//! renames are followed. The rule does not see names from a glob import of a foreign crate; clippy's
+//! `disallowed_methods`, which knows types, backs it up.
 
 use crate::project::{Project, Violation, layer_of};
 use crate::syntax::{Path, Source};
@@ -130,7 +130,7 @@ mod tests {
 
     type Rule = fn(&Project) -> Vec<Violation>;
 
-    /// What the rule says about a crate of this one file.
+    /// The violations that the rule finds in a crate of this one file.
     fn found(rule: Rule, file: &str, text: &str) -> Vec<String> {
         let project = Project::planted(&[("src/lib.rs", "mod x;"), (file, text)]);
         rule(&project).into_iter().map(|v| format!("{}: {}", v.line, v.what)).collect()

@@ -1,9 +1,9 @@
 //! A module imports only from the floors below it that its row in the table names.
 //!
-//! Counted are imports and paths anywhere in the code, through groups and relative paths. `main.rs` is held
-//! to the table too, with `kvorum::` for `crate::`. What a layer hands on with `pub use` counts as its own,
-//! since that `pub use` is held to the table as well; what `lib.rs` hands on counts for the layer that
-//! declares it.
+//! The rule counts imports and paths anywhere in the code, through groups and relative paths. `main.rs` is
+//! held to the table too, with `kvorum::` for `crate::`. An item that a layer re-exports with `pub use`
+//! counts as its own, since that `pub use` is held to the table as well. An item that `lib.rs` re-exports
+//! counts for the layer that declares it.
 
 use crate::project::{Project, Violation, layer_of};
 use crate::table::{LAYERS, may_import};

@@ -1,8 +1,8 @@
 //! No file is left over: sources belong to a crate, golden and planted files to a test.
 //!
 //! A golden file counts as used when a string in some source names its path below tests/, or a folder above
-//! it that is read as a whole; below `tests/golden/` at least one folder or the file's own name must be said.
-//! A planted bug must name an existing test that catches it.
+//! it that is read as a whole; below `tests/golden/` the string must name at least one folder or the file
+//! itself. A planted bug must name an existing test that catches it.
 
 use std::collections::BTreeSet;
 
@@ -58,7 +58,7 @@ fn is_named(file: &str, texts: &BTreeSet<&str>) -> bool {
     said.iter().any(|part| texts.iter().any(|text| text.trim_end_matches('/').ends_with(part)))
 }
 
-/// What is wrong with the head of a planted bug.
+/// The fault in the header of a planted bug, if it has one.
 fn planted_fault(text: &str, tests: &BTreeSet<&str>) -> Option<String> {
     let header = |name: &str| text.lines().find_map(|line| line.strip_prefix(name)).map(str::trim);
     if header("# what:").is_none_or(str::is_empty) {

@@ -3,7 +3,7 @@
 //!
 //! The tables stand in `table.rs` and are the written form of the architecture: change them on purpose and
 //! with a reason. Every rule is a function from a [`project::Project`] to violations; a test here runs it on
-//! the checkout, and tests beside it run it on small planted checkouts, where it must find what is wrong.
+//! the checkout, and tests beside it run it on small planted checkouts, where it must find the violations.
 //! Comments and strings are removed before anything is matched.
 //!
 //! Test code (`#[cfg(test)]`, `#[test]`, files behind a `#[cfg(test)] mod`, everything below tests/) is held

@@ -1,4 +1,5 @@
-//! The pages in `src/docs` name what users rely on: every config key with its default, every exit code, every metric.
+//! The pages in `src/docs` name the facts that users rely on: every config key with its default, every exit
+//! code, every metric.
 //!
 //! Config keys are the literals of the shape `section.key` in `src/config/keys.rs`, each followed by two more: default and
 //! meaning. `configuration.md` has exactly one row for each, with these words, between the lines

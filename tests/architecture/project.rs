@@ -2,8 +2,9 @@
 //!
 //! Resolving a path follows modules, declared names, `pub use` and private imports, by name or by glob. Where
 //! a name cannot be found (a macro made it, an enum brought it), the path counts as naming the file of the
-//! innermost module that was found. A glob import counts for the module it names, not for what that hands on.
-//! Module files named by `#[path]` are not understood; the rule on dead files refuses the attribute.
+//! innermost module that was found. A glob import counts for the module it names, not for that module's
+//! re-exports. Module files named by `#[path]` are not understood; the rule on dead files refuses the
+//! attribute.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -38,14 +39,15 @@ impl fmt::Display for Violation {
 pub(crate) struct Reference {
     pub(crate) from: String,
     pub(crate) line: usize,
-    /// The file that declares what is named.
+    /// The file that declares the named item.
     pub(crate) to: String,
-    /// The layer that the path goes through first, which may hand on what another declares.
+    /// The layer that the path goes through first. It may re-export an item of another layer.
     pub(crate) through: String,
-    /// What was written.
+    /// The path as the source spells it.
     pub(crate) path: String,
     pub(crate) test: bool,
-    /// The `pub use` with which a module file hands on what its own folder holds. It uses nothing.
+    /// Whether this is a `pub use` by which a module file re-exports an item of its own folder. That does not
+    /// count as a use.
     pub(crate) hands_on: bool,
 }
 
@@ -186,7 +188,8 @@ impl Project {
                 note(&import.path, self.resolve(module, &import.path), import.public);
             }
             for path in &source.paths {
-                // `use a::b; b::C` leads on from what the import names already; `use a::B; B::new()` does not.
+                // In `use a::b; b::C` the path leads further than the import; in `use a::B; B::new()` it does
+                // not.
                 let imported = source.import_of(path).and_then(|import| self.resolve(module, &import.path));
                 let resolved = self.resolve(module, &source.expand(path));
                 note(path, resolved.filter(|resolved| imported.as_ref() != Some(resolved)), false);
@@ -253,7 +256,7 @@ impl Project {
         named.chain(globs).find_map(onward).or_else(|| Some(file.clone()))
     }
 
-    /// All sources but those of these rules, whose own tests quote what they look for.
+    /// All sources but those of these rules, whose own tests quote the patterns that they look for.
     pub(crate) fn sources_but_rules(&self) -> impl Iterator<Item = &Source> {
         self.sources.iter().filter(|(file, _)| !file.starts_with("tests/architecture/")).map(|(_, s)| s)
     }

@@ -250,7 +250,7 @@ impl Reader {
     }
 }
 
-/// Visits of what can stand behind `#[cfg(test)]`.
+/// Visits the syntax nodes that can follow `#[cfg(test)]`.
 macro_rules! maybe_tests {
     ($($visit:ident($node:ty);)*) => {
         $(fn $visit(&mut self, node: &$node) {

@@ -1,4 +1,4 @@
-//! The tables: what may import what, and where each foreign crate lives.
+//! The tables: the allowed imports, and the home of each foreign crate.
 
 /// A floor of the house: a folder or file directly below src/, and the layers that it may import from.
 pub(crate) type Layer = (&'static str, &'static str);
@@ -27,7 +27,7 @@ pub(crate) const LAYERS: &[Layer] = &[
     ("resp", "net service clock model auth telemetry shutdown"),
     ("ui", "net service clock model auth telemetry shutdown"),
     ("grpc", "net service clock model auth telemetry shutdown"),
-    // Questions to the orchestrator, and what a node does for it.
+    // Queries to the orchestrator, and the tasks that a node performs for it.
     ("kubernetes", "service model disk"),
     // Connections, whatever they speak: neither a protocol nor an operation.
     ("net", "certificate clock model disk telemetry shutdown"),
@@ -145,7 +145,7 @@ pub(crate) const HOMES: &[Home] = &[
 /// Everywhere but in the deterministic core, which [`NOT_IN_CORE`] guards.
 pub(crate) const ANYWHERE: &[&str] = &[""];
 
-/// A path that only the given places below src/ may name, and what to use instead.
+/// A path that only the given places below src/ may name, and its replacement.
 pub(crate) struct Place {
     pub(crate) path: &'static [&'static str],
     pub(crate) places: &'static [&'static str],

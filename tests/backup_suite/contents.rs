@@ -1,4 +1,4 @@
-//! What a store holds, in a form that tests compare.
+//! The contents of a store, in a form that tests compare.
 
 use kvorum::model::{Recency, Slot, Timestamp, Version};
 use kvorum::store::{Globals, Store};
@@ -14,7 +14,7 @@ pub(crate) struct Entry {
     pub(crate) recency: Recency,
 }
 
-/// All entries of a store in the order of their slots, and what is beside them.
+/// All entries of a store in the order of their slots, and its global state.
 pub(crate) fn contents(store: &Store) -> (Globals, Vec<Entry>) {
     let slots = (0..store.end_slot().0).map(Slot);
     let entries = slots.filter_map(|slot| store.entry(slot)).map(|record| Entry {

@@ -1,4 +1,4 @@
-//! Restores that the power goes out on, or that the disk fails.
+//! Restores during which the power or the disk fails.
 
 use kvorum::disk::{Disk, Fault, Faulty, Operation};
 use kvorum::raft::{Lifetimes, Node, OpenError};
@@ -14,7 +14,7 @@ fn has_node(disk: &Faulty) -> bool {
     disk.exists(&data_dir().join("node.json")).expect("asked")
 }
 
-/// Checks that the node on this disk has what is in the backup, and nothing of a restore about it.
+/// Checks that the node on this disk has the contents of the backup, and no leftovers of the restore.
 async fn assert_serves(disk: &Faulty, case: &str) {
     let node = match Node::open(options(disk, &clock())).await {
         Ok(node) => node,
@@ -27,8 +27,8 @@ async fn assert_serves(disk: &Faulty, case: &str) {
     assert!(!names.contains(&"restore.json".to_owned()), "{case}: {names:?}");
 }
 
-/// Checks what a machine finds on this disk: a node that serves; or none, whose start is refused or makes an empty one only
-/// where nothing had been begun, and a restore then begins anew.
+/// Checks that this disk holds either a node that serves, or no node. Without a node the start is refused, or
+/// makes an empty node if the restore had not begun. A restore then begins anew.
 async fn assert_recovers(disk: &Faulty, done: bool, case: &str) {
     if has_node(disk) {
         return assert_serves(disk, case).await;

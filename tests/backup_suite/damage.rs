@@ -47,7 +47,7 @@ fn every_truncation_is_refused() {
     assert_refused(&[&bytes[..], b"\n"].concat(), bytes.len(), "a byte behind the end");
 }
 
-/// Goal: a backup of a newer version is told from a damaged one.
+/// Goal: a backup of a newer version is not mistaken for a damaged one.
 #[test]
 fn a_newer_level_is_refused_as_such() {
     let (mut bytes, _) = runtime().block_on(backup());

@@ -1,4 +1,4 @@
-//! What becomes of times to live between backup and restore.
+//! Times to live between backup and restore.
 
 use std::time::Duration;
 
@@ -26,7 +26,8 @@ async fn backup() -> Vec<u8> {
     bytes
 }
 
-/// Half an hour passes; then the backup is restored, and the node started. What do the keys have left?
+/// Half an hour passes; then the backup is restored, and the node started. Returns the remaining time to live
+/// of each key.
 async fn left_after_half_an_hour(lifetimes: Lifetimes) -> [Option<Option<u64>>; 4] {
     let disk = disk_with(&backup().await);
     let clock = clock();
@@ -58,8 +59,8 @@ fn deadlines_stay() {
     assert_eq!(lasting, Some(None));
 }
 
-/// Goal: if asked for, each key has left what it had when the backup was taken, not when something was last written before;
-/// what had expired by then does not come back.
+/// Goal: on request each key keeps the time to live that it had at the backup, not at the last write before
+/// it. Keys that had expired by then do not come back.
 #[test]
 fn remaining_times_stay() {
     let [long, short, past, lasting] = runtime().block_on(left_after_half_an_hour(Lifetimes::Remaining));

@@ -35,7 +35,7 @@ fn replayed(disk: &Faulty, upto: u64) -> Store {
     while next <= upto {
         let entries = wal.read(GROUP, next..upto + 1, 1 << 20).expect("entries");
         next = entries.last().expect("the log has no holes").id.index + 1;
-        // From 0x80 on: what concerns raft alone.
+        // Entries from 0x80 on concern only raft.
         for entry in entries.iter().filter(|entry| entry.payload[0] < 0x80) {
             let decoded = codec::decode(&entry.payload).expect("an entry");
             store.open_entry(decoded.at, &decoded.touches, &mut effects);
@@ -143,7 +143,7 @@ fn a_backup_outlives_its_file_and_places_come_back() {
     });
 }
 
-/// Goal: a snapshot that is asked for says what it is, leaves the log as it is, and is not taken twice.
+/// Goal: a requested snapshot returns its metadata, leaves the log unchanged, and is not taken twice.
 #[test]
 fn a_snapshot_leaves_the_log() {
     let (disk, clock) = (Faulty::new(), clock());

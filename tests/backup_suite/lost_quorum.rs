@@ -1,4 +1,4 @@
-//! The way back from a lost quorum, on disks that the power goes out on.
+//! Recovery from a lost quorum, on disks that lose power.
 
 use std::sync::Arc;
 
@@ -35,7 +35,8 @@ fn files_below(disk: &Faulty, directory: &std::path::Path) -> Vec<String> {
     names.iter().cloned().chain(below).collect()
 }
 
-/// Recovers as often as it takes, and checks that all keys are there and that what was there before was set aside whole.
+/// Recovers as often as it takes, and checks that all keys are there and that the old data was set aside
+/// whole.
 async fn assert_recovers(disk: &Faulty, before: &[String], case: &str) {
     let recovered = recover_on(disk);
     recovered.unwrap_or_else(|error| panic!("{case}: {error}"));

@@ -1,4 +1,4 @@
-//! Backups and what is restored from them, in process: on disks that fail and with clocks that are set by hand.
+//! Backups and restores, in process: on disks that fail and with clocks that are set by hand.
 
 mod contents;
 mod crash;

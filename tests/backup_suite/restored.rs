@@ -1,4 +1,4 @@
-//! What a restore makes of a backup.
+//! The result of restoring a backup.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -25,8 +25,8 @@ pub(crate) async fn backup() -> (Vec<u8>, u128) {
     (bytes, cluster)
 }
 
-/// Goal: a restored store is the one of the backup but for what makes it another cluster: its id, its hash seed, its
-/// counters, and a revision and versions that are 2^32 larger.
+/// Goal: a restored store equals the store of the backup, except for the fields that make it another cluster:
+/// its id, its hash seed, its counters, and a revision and versions that are 2^32 larger.
 #[test]
 fn a_restored_store_is_that_of_the_backup() {
     runtime().block_on(async {
@@ -213,7 +213,7 @@ fn a_directory_that_is_not_empty_is_refused() {
     });
 }
 
-/// Goal: what a restore reads is only read.
+/// Goal: a restore does not change the backup.
 #[test]
 fn the_backup_stays_as_it_is() {
     runtime().block_on(async {

@@ -1,4 +1,4 @@
-//! A backup that several new nodes begin with: the one that creates their cluster crashes while it does.
+//! Several new nodes begin with a backup, and one of them crashes while it creates their cluster.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -147,7 +147,7 @@ fn half_restored(backup: &[u8]) -> Faulty {
     unreachable!("a restore writes a snapshot")
 }
 
-/// Goal: what is left of a node whose recovery was not finished is not taken for the beginnings of a restore.
+/// Goal: the remains of an unfinished recovery are not mistaken for the beginning of a restore.
 #[test]
 fn an_unfinished_recovery_is_not_overwritten() {
     runtime().block_on(async {

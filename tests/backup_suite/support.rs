@@ -1,4 +1,5 @@
-//! What the tests of backups share: nodes on disks in memory, and ways to look at backups and at what came of them.
+//! Shared code of the backup tests: nodes on disks in memory, and functions that inspect backups and
+//! restores.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -19,7 +20,7 @@ use tokio::time::{Instant, sleep};
 
 pub(crate) use crate::contents::{Entry, contents};
 
-/// What a restore adds to every version.
+/// A restore adds this number to every version.
 pub(crate) const REVISIONS: u64 = 1 << 32;
 
 /// When the tests begin.
@@ -141,7 +142,7 @@ pub(crate) fn restore_on(
     restore(Arc::new(disk.clone()), data_dir(), log(), clock, &what(lifetimes), &mut |_, _| {})
 }
 
-/// What a file that is a snapshot of this cluster holds.
+/// Loads the bytes of a file as a snapshot of this cluster.
 pub(crate) fn load(bytes: &[u8], cluster: u128) -> Loaded {
     let disk = Faulty::new();
     let folder = Folder::open(Arc::new(disk.clone()), Path::new("/looked-at")).expect("a folder");

@@ -42,7 +42,7 @@ class Members:
         return ",".join(f"http://127.0.0.1:{server.port}" for server in self.servers)
 
     def leader(self):
-        """The number of the one that leads, once one does."""
+        """Waits for a leader and returns its number."""
         for _ in range(1_000):
             roles = [server.stats().get("role") for server in self.servers]
             if "leader" in roles:

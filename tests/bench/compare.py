@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares Kvorum with its peers, side by side on this machine, and prints one markdown row per figure.
 
-See README.md beside this file for what is measured and how. Python's standard library only. Peers that are not installed
+See README.md beside this file for the figures and methods. Python's standard library only. Peers that are not installed
 are left out with a note; nothing is installed here.
 """
 
@@ -40,7 +40,7 @@ from rig import (
 
 
 def memory(options):
-    """Bytes resident per key: the slope from n to 2n keys, so that what a server needs anyway drops out."""
+    """Bytes resident per key: the slope from n to 2n keys, so that the fixed memory of a server drops out."""
 
     def slope(kind, ttl):
         with tempfile.TemporaryDirectory(dir=options.dir) as directory, kind(directory) as server:
@@ -138,7 +138,7 @@ def http(options):
 
 
 def accounts(options):
-    """What a login adds to a GET: a reader with a token beside somebody on a node without users, in turns."""
+    """The cost of a login for a GET: a reader with a token against a client of a node without users, in turns."""
 
     def cost(server, *arguments, **environment):
         """Microseconds of processor time a request."""
@@ -166,7 +166,7 @@ def accounts(options):
 
 
 def telemetry(options):
-    """What metrics and traces add to the processor time of a GET and a PUT. Three nodes run side by side and work in turns."""
+    """The processor time that metrics and traces add to a GET and a PUT. Three nodes run side by side and work in turns."""
     counting = float(subprocess.run([built("bench", "telemetry")], check=True, capture_output=True, text=True).stdout) / 1e3
     with contextlib.ExitStack() as stack:
         receiver = stack.enter_context(Receiver())
@@ -302,7 +302,7 @@ def batch(options):
 
 
 def client(options):
-    """`kvorum bench` against wrk: what a request costs the load generator."""
+    """`kvorum bench` against wrk: the cost of a request for the load generator."""
     connections = 32
     with tempfile.TemporaryDirectory(dir=options.dir) as directory, BareHyper(directory) as hyper:
         url = f"http://127.0.0.1:{hyper.port}"
@@ -326,13 +326,13 @@ def client(options):
 
 
 def requests_of(output):
-    """How many requests a load generator says that it made."""
+    """The number of requests that a load generator reports."""
     if output.lstrip().startswith("{"):
         return json.loads(output)["requests"]
     return int(re.search(r"(\d+) requests in", output)[1])
 
 
-# What the image holds beside the program, and may hold in all, in megabytes.
+# The size of the image without the program, and the limit for the whole image, in megabytes.
 BASE_MB, IMAGE_MB = 26, 60
 
 

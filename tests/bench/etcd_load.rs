@@ -35,7 +35,7 @@ struct Range {
     key: Vec<u8>,
 }
 
-/// What is in an answer does not matter here.
+/// The content of an answer does not matter here.
 #[derive(Clone, PartialEq, prost::Message)]
 struct Answer {}
 

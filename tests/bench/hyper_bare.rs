@@ -46,7 +46,7 @@ async fn main() -> io::Result<()> {
 
 async fn answer(request: Request<Incoming>) -> Result<Response<Full<Bytes>>, Infallible> {
     if request.method() == Method::PUT {
-        // Read, as whoever stores it must. A client that goes away is no concern here.
+        // Read the body, as a server that stores it must. A client that goes away does not matter here.
         _ = request.into_body().collect().await;
     }
     let mut response = Response::new(Full::new(BODY));

@@ -52,7 +52,7 @@ fn value(n: u64) -> Bytes {
     NOISE.slice(start..start + 64)
 }
 
-/// What one round of writing measured.
+/// The measurements of one round of writes.
 struct Round {
     writes_per_s: f64,
     latencies_us: Vec<u32>,

@@ -53,7 +53,7 @@ class Server:
     name = ""
 
     def settle(self):
-        """Whatever lets the server's memory come to rest before it is measured."""
+        """Lets the server's memory settle before it is measured."""
 
     def __init__(self, directory, **settings):
         self.directory = pathlib.Path(directory)
@@ -161,7 +161,7 @@ class Kvorum(Server):
         return self.call("GET", "/readyz")[0] == 200
 
     def token_of_a_reader(self):
-        """Makes the first users, and gives a token of one who only reads."""
+        """Makes the first users, and returns the token of a read-only user."""
 
         def ask(path, cookie, **document):
             headers = {"Content-Type": "application/json", "Cookie": cookie}
@@ -186,7 +186,7 @@ class Kvorum(Server):
 
     def settle(self):
         """Purges the log, whose index in memory (32 bytes an entry, bounded by wal.keep_bytes) is no part of a key, and
-        gives the allocator time to return what it freed."""
+        gives the allocator time to return freed memory."""
         self.snapshot()
         time.sleep(2)
 

@@ -1,4 +1,4 @@
-//! The store alone: operations a second on one core, bytes a key, and what FLUSHALL and loading cost.
+//! The store alone: operations a second on one core, bytes a key, and the cost of FLUSHALL and loading.
 //!
 //! `cargo bench --bench store [name ...]`; without names everything. Memory is the slope of the resident set
 //! from 1 M to 2 M keys, each kind in a process of its own, because a freed heap would hide growth.
@@ -107,7 +107,7 @@ fn fill(store: &mut Store, keys: std::ops::Range<u64>, expiry: Expiry) {
     }
 }
 
-/// CPU time of this thread: what others do on the machine counts less than by the clock on the wall.
+/// CPU time of this thread. Other load on the machine affects it less than it affects wall time.
 #[derive(Clone, Copy)]
 struct Cpu(Duration);
 
@@ -209,7 +209,7 @@ fn evict() {
     assert!(store.counters().evictions > KEYS);
 }
 
-/// What it costs to remember why keys are gone, beside the store: noting, asking, and memory.
+/// Measures the cost of remembering why keys are gone, beside the store: recording, lookup, and memory.
 fn removals() {
     let mut store = filled(KEYS, Expiry::Never);
     let settings = Settings { max_bytes: store.bytes(), eviction: Eviction::Lru, ..Settings::default() };

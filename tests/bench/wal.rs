@@ -124,7 +124,7 @@ fn tasks(log: &Log, writers: usize, time: Duration) -> u64 {
     let (mut appends, mut running) = (0, writers);
     while running > 0 {
         next.recv().expect("the sender is here");
-        // Whoever is told goes on; once the time is up, it stops.
+        // A writer appends again after each acknowledgement, until the time is up.
         if Instant::now() >= until {
             running -= 1;
             continue;

@@ -10,10 +10,10 @@ use crate::cluster_suite::harness::Cluster;
 use crate::cluster_suite::shim::{self, SlowDisk};
 use crate::node::eventually;
 
-/// What each sync takes longer.
+/// The delay that is added to each sync.
 const SLOW: Duration = Duration::from_millis(300);
 
-/// Size of the small disk: some segments, a history, and a snapshot of what is written here.
+/// Size of the small disk: some segments, a history, and a snapshot of this test's data.
 const SMALL_MIB: u64 = 64;
 
 /// Bytes of a value of which a snapshot gets long, and how many there are.
@@ -150,7 +150,7 @@ fn is_full(group: &mut Group, whole: &Whole, small: &SmallDisk) {
     // Until its last segment is full.
     group.write_values(BEHIND, 4_000, 8);
     group.write_values(BEHIND, 100, 1);
-    // It answers reads: it goes on within what it can free of its own.
+    // It answers reads: it continues in the space that it can free itself.
     let truth = |group: &Group| group.goes_on_without(leader, 2, "full", true);
     let state = State { name: "disk of a follower full", truth: &truth, lines: 3, ..State::default() };
     group.endures(whole, &mark, &state);

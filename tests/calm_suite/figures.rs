@@ -1,4 +1,4 @@
-//! Processor time and log of the nodes of a cluster over a few seconds, and what is right of them.
+//! Processor time and log of the nodes of a cluster over a few seconds, and their limits.
 
 use std::collections::BTreeMap;
 use std::sync::mpsc::channel;
@@ -19,12 +19,12 @@ const LEAST_RATE: f64 = 0.9;
 /// Bytes of log that a node may write in a second.
 const LOG_BYTES: f64 = 2_000.0;
 
-/// Writes that must be acknowledged in a window where there is a quorum: a third of what is asked for, as the machine may be
-/// busy with something else.
+/// Writes that must be acknowledged in a window where there is a quorum: a third of the requested writes, as
+/// the machine may be busy with something else.
 const LEAST_WRITES: u64 = 100;
 
-/// How often it is measured before it counts as wrong: what lasts for an hour is wrong each time, and another process that
-/// empties the caches is not.
+/// Measurements that must fail before a figure counts as wrong. A lasting fault shows every time; another
+/// process that empties the caches does not.
 const TRIES: usize = 5;
 
 /// A window.
@@ -37,8 +37,8 @@ pub(crate) struct Window {
     written: u64,
     /// The same in a second.
     throughput: f64,
-    /// Writes per processor second of the leader, without what the leader of a whole cluster uses while nobody writes: a busy
-    /// machine takes fewer writes, and each would have a larger part of that.
+    /// Writes per processor second of the leader, not counting the time that the idle leader of a whole
+    /// cluster uses. A busy machine takes fewer writes, so each would bear a larger part of that time.
     rate: Option<f64>,
 }
 
@@ -51,7 +51,7 @@ pub(crate) struct Whole {
 /// A state that can last.
 pub(crate) struct State<'a> {
     pub(crate) name: &'a str,
-    /// Where nodes do not say how it is: what is wrong.
+    /// Checks that the nodes report the true state. The error describes the difference.
     pub(crate) truth: &'a dyn Fn(&Group) -> Result<(), String>,
     /// How soon they must.
     pub(crate) within: Duration,
@@ -74,7 +74,7 @@ impl Window {
         self.shares.values().copied().fold(0.0, f64::max)
     }
 
-    /// What the noisiest node logs in a second.
+    /// Bytes that the noisiest node logs in a second.
     pub(crate) fn log(&self) -> f64 {
         self.log.values().copied().fold(0.0, f64::max)
     }
@@ -119,14 +119,14 @@ impl Group {
     fn measure_loaded(&self, at: Option<usize>, time: Duration, idle: f64) -> Window {
         let at = at.or_else(|| self.leader()).unwrap_or_else(|| self.running()[0]);
         let load = Load::on(&[self.member(at).address()], 1);
-        // Opening connections is not what is measured.
+        // Keep the opening of connections out of the measurement.
         pause(Duration::from_millis(300));
         let window = self.measure(time, Some(&load), idle);
         load.stop();
         window
     }
 
-    /// Measures the whole cluster, as what to compare with.
+    /// Measures the whole cluster as the baseline.
     pub(crate) fn whole(&mut self, name: &str) -> Whole {
         self.whole_for(name, WINDOW)
     }
@@ -197,7 +197,7 @@ impl Group {
         window
     }
 
-    /// What is wrong with an idle cluster.
+    /// Lists the problems of an idle cluster.
     fn idles(&self, whole: &Whole, window: &Window) -> Vec<String> {
         let most = whole.idle.share() + MORE_SHARE;
         let busy = window.shares.iter().filter(|(_, share)| **share > most).map(|(n, share)| {
@@ -210,7 +210,7 @@ impl Group {
         busy.chain(loud("idle", window)).collect()
     }
 
-    /// What is wrong with a loaded cluster.
+    /// Lists the problems of a loaded cluster.
     fn works(&self, whole: &Whole, window: &Window, takes_writes: bool) -> Vec<String> {
         // Where fewer nodes share a machine that is too small for all of them, each write comes sooner, and a client asks for more.
         let more_writes = (window.throughput / whole.loaded.throughput).max(1.0);

@@ -1,4 +1,4 @@
-//! A cluster of measured nodes, and what can be done to it.
+//! A cluster of measured nodes, and the operations on it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -28,7 +28,7 @@ const QUIET: Duration = Duration::from_millis(1_200);
 /// How one node is started, apart from the others.
 #[derive(Clone, Default)]
 pub(crate) struct Own {
-    /// What runs the program, if it does not run by itself.
+    /// The command that wraps the program; empty if the program runs directly.
     pub(crate) runner: Vec<OsString>,
     pub(crate) settings: Vec<(String, String)>,
     pub(crate) variables: Vec<(String, String)>,
@@ -89,7 +89,7 @@ impl Group {
         self.learn_ids();
     }
 
-    /// Waits until all is well; says what is not if that does not come.
+    /// Waits until the cluster is healthy. Names the problem if the deadline passes.
     pub(crate) fn is_well(&self) {
         let deadline = Instant::now() + PATIENCE;
         let mut told = self.is_whole();
@@ -143,7 +143,7 @@ impl Group {
         self.members.remove(&n).expect("it runs").terminate();
     }
 
-    /// Holds node `n` up, until it is told to go on.
+    /// Pauses node `n` until the test resumes it.
     pub(crate) fn freeze(&mut self, n: usize) {
         self.member(n).signal(Signal::STOP);
         self.frozen.insert(n);
@@ -181,7 +181,7 @@ impl Group {
         ran_on.flat_map(|(n, lines)| lines.into_iter().map(move |line| (n, line))).collect()
     }
 
-    /// As [`Group::lines_since`], with what was logged by processes that have ended or begun since.
+    /// As [`Group::lines_since`], plus the lines of processes that have ended or begun since.
     pub(crate) fn all_lines_since(&self, mark: &Mark) -> Vec<(usize, serde_json::Value)> {
         let of_node = |(n, (_, byte)): (&usize, &(u32, u64))| (*n, self.member(*n).lines_from(*byte));
         let lines = mark.0.iter().map(of_node);
@@ -213,8 +213,9 @@ impl Group {
         path
     }
 
-    /// What was wrong with node `n` has ended: all must be well soon, it has the newest entry, and the nodes that ran all the
-    /// time wrote at most `lines` lines about it.
+    /// Checks the cluster after the fault of node `n` has ended. The cluster must be healthy soon, and the
+    /// node must have the newest entry. The nodes that ran all the time may log at most `lines` lines about
+    /// it.
     pub(crate) fn is_mended(&mut self, n: usize, mark: &Mark, lines: usize) {
         let begun = Instant::now();
         let newest = self.write() + "?consistency=stale";
@@ -230,7 +231,7 @@ impl Group {
         self.check_lines(mark, lines, "when it was mended");
     }
 
-    /// Prints what was found, and fails if something was wrong.
+    /// Prints the findings, and fails if a check failed.
     pub(crate) fn finish(mut self) {
         self.members.clear();
         std::mem::take(&mut self.report).end();

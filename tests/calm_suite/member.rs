@@ -1,5 +1,5 @@
-//! A process that is measured. What it logs goes to a file: reading a pipe would use processor time beside it, and a pipe
-//! that is full would slow it down.
+//! A process that is measured. Its log goes to a file: reading a pipe would use processor time beside it, and
+//! a pipe that is full would slow it down.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;

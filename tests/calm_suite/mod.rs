@@ -1,4 +1,4 @@
-//! States of a cluster that can last, by what brings them about.
+//! Lasting states of a cluster, by cause.
 
 mod addresses;
 mod disks;

@@ -1,4 +1,4 @@
-//! Members that are there, and whom the others do not hear.
+//! Members that run, but that the others refuse.
 
 use std::fs;
 use std::path::Path;
@@ -74,7 +74,7 @@ impl Group {
     }
 }
 
-/// The leader must stay the same: only it knows what a member had acknowledged.
+/// The leader must stay the same: only it knows the entries that a member had acknowledged.
 #[test]
 fn a_member_that_is_refused_disturbs_nobody() {
     let places = Cluster::of(4, 3)

@@ -1,4 +1,4 @@
-//! What was found: the table for people, and what is not as it must be.
+//! The findings of a test: a table for people, and the failed checks.
 
 /// The head of the table.
 const HEAD: [&str; 7] = [
@@ -20,12 +20,12 @@ pub(crate) struct Report {
 }
 
 impl Report {
-    /// What follows is about this state.
+    /// Sets the state that the next findings belong to.
     pub(crate) fn begin(&mut self, state: &str) {
         state.clone_into(&mut self.state);
     }
 
-    /// What it is about.
+    /// The state under test.
     pub(crate) fn state(&self) -> &str {
         &self.state
     }
@@ -60,7 +60,7 @@ impl Report {
 }
 
 impl Drop for Report {
-    /// A test that ends before its time still shows what it has seen.
+    /// A test that ends early still prints its findings.
     fn drop(&mut self) {
         if std::thread::panicking() && !self.rows.is_empty() {
             self.print();

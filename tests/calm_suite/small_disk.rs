@@ -1,5 +1,5 @@
-//! A small file system for one node, in a mount namespace that a process of its own keeps, so that what is on it outlives
-//! the node. It needs root, or a system that gives user namespaces.
+//! A small file system for one node, in a mount namespace that a process of its own keeps, so that its files
+//! outlive the node. It needs root, or a system that gives user namespaces.
 
 use std::ffi::OsString;
 use std::fs::{self, OpenOptions};
@@ -31,7 +31,7 @@ impl SmallDisk {
         is_there.then_some(disk)
     }
 
-    /// What runs a program where this is mounted.
+    /// The command that runs a program in the namespace where this disk is mounted.
     pub(crate) fn runner(&self) -> Vec<OsString> {
         let target = format!("--target={}", self.keeper.id());
         ["nsenter", &target, "--user", "--mount", "--preserve-credentials"].map(OsString::from).into()
@@ -52,7 +52,7 @@ impl SmallDisk {
         file.set_len(length.saturating_sub(free_bytes)).expect("it can be cut");
     }
 
-    /// Frees what filled it.
+    /// Removes the file that filled the disk.
     pub(crate) fn free(&self) {
         fs::remove_file(self.seen("filler")).expect("it can be removed");
     }

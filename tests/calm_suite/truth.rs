@@ -1,15 +1,15 @@
-//! What nodes say of the cluster, held against what is so.
+//! Compares the nodes' reports on the cluster with its real state.
 
 use serde_json::Value;
 
 use super::group::Group;
 
-/// What a node must say.
+/// The status that a node must report.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Says<'a> {
     /// Whether it is ready.
     pub(crate) ready: bool,
-    /// Who leads, if anybody does.
+    /// The leader, if there is one.
     pub(crate) leader: Option<usize>,
     /// The state of members, by the place of each. `!ok` is any state but that.
     pub(crate) states: &'a [(usize, &'a str)],
@@ -77,7 +77,7 @@ impl Group {
     }
 }
 
-/// The state of a member, as it is told; `no member` if it is none.
+/// The state of a member in a node's answer; `no member` if the answer does not list it.
 pub(crate) fn state_of(told: &Value, id: u64) -> String {
     let members = told["members"].as_array().expect("a list");
     let member = members.iter().find(|member| member["node"] == id);

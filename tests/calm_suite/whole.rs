@@ -1,4 +1,4 @@
-//! A cluster in which all is well has nothing to say, and neither has one that is restarted node by node.
+//! A healthy cluster keeps its log quiet, also while it is restarted node by node.
 
 use std::time::Duration;
 

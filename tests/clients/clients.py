@@ -1,4 +1,4 @@
-"""Redis clients on a cluster of three nodes: what works with Redis works with each of them.
+"""Redis clients on a cluster of three nodes: each of them works as it does with Redis.
 
 Each function is a check. It gets the ports of the nodes.
 """
@@ -119,7 +119,7 @@ def django(ports):
 
 
 def flask(ports):
-    """Sessions of Flask: a second request finds what the first one left."""
+    """Sessions of Flask: a second request finds the data that the first one stored."""
     from flask import Flask, session
     from flask_session import Session
 

@@ -127,7 +127,7 @@ fn a_follower_that_was_away_for_long_catches_up_by_a_snapshot() {
     let leader = leader_of(&nodes);
     let load = Load::on(&nodes.iter().collect::<Vec<_>>());
     load.goes_on(300);
-    // Whoever leads meanwhile.
+    // Compact on all nodes, because the leader may change meanwhile.
     for node in nodes.iter().flat_map(|node| [node; 2]) {
         let compacted = node.client(&["compact"]);
         assert!(compacted.status.success(), "{compacted:?}");

@@ -76,7 +76,7 @@ fn loaded(nodes: [&Node; 2], work: impl FnOnce()) {
                 while !stop.load(Ordering::Relaxed) {
                     let path = format!("/v1/kv/k{}", n % 300);
                     let client = Connection::try_open(addresses[(n % 2) as usize]);
-                    // Whatever the answer is: the load is what matters.
+                    // Only the load matters, not the answer.
                     let _ = client.and_then(|mut client| client.try_send("PUT", &path, &[], &value(n)));
                     n += 4;
                 }

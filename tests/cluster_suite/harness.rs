@@ -19,7 +19,7 @@ pub(crate) struct Cluster {
     directory: TempDir,
     /// Where each of them listens to peers.
     pub(crate) peers: Vec<SocketAddr>,
-    /// Who is in the list of seeds of all.
+    /// The nodes that every node has as its seeds.
     seeds: Vec<usize>,
     settings: Vec<(String, String)>,
 }

@@ -54,7 +54,7 @@ enum Moment {
     Named(Duration),
 }
 
-/// What a folder of snapshots holds.
+/// The contents of a folder of snapshots.
 #[derive(Default)]
 struct Folder {
     /// Bytes under a temporary name.
@@ -81,7 +81,7 @@ impl Folder {
 /// A node that will be killed before it is ready.
 struct Doomed {
     child: Child,
-    /// Where what it says goes.
+    /// The file that receives its log.
     log: PathBuf,
     snapshots: PathBuf,
 }

@@ -1,6 +1,6 @@
 //! The API server of Kubernetes, as a pod meets it: TLS by the authority of the cluster, a token, and answers of all kinds.
 //!
-//! The server here answers each connection once and notes what it was asked. A real one is asked in tests/kubernetes.
+//! The server here answers each connection once and records the request. tests/kubernetes uses a real one.
 
 use std::io::{Read, Write};
 use std::net::TcpListener;

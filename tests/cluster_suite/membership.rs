@@ -61,7 +61,7 @@ fn what_would_take_the_quorum_away_is_refused() {
         members(&nodes[0]).iter().any(|(_, _, state)| state == "silent").then_some(())
     });
     refused(&nodes[0], &["cluster", "remove", &other.to_string()], "can be reached");
-    // Who does not answer is no conflict, but a matter of time.
+    // A node that does not answer is a temporary failure, not a conflict.
     for node in &nodes {
         let silent = ids[follower].to_string();
         refused_with(node, &["cluster", "transfer", &silent], "cannot be reached", "[unavailable]");

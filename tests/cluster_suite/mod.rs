@@ -1,4 +1,4 @@
-//! What a cluster of real nodes must hold, by subject.
+//! The guarantees of a cluster of real nodes, by subject.
 
 mod authority;
 mod failover;

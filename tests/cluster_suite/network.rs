@@ -123,7 +123,7 @@ impl Ways {
         self.way(from, to).wait();
         self.way(to, from).wait();
         let Ok(far) = TcpStream::connect(target) else {
-            // Nobody is there: whoever connected finds his connection closed.
+            // The target does not listen: the caller finds its connection closed.
             return;
         };
         for stream in [&near, &far] {
@@ -150,7 +150,7 @@ impl Way {
         drop(self.whole.wait_while(is_cut, |is_cut| *is_cut).expect("nobody panics with it"));
     }
 
-    /// Passes on what comes, as long as something does.
+    /// Forwards bytes until the stream ends.
     fn carry(&self, mut from: TcpStream, mut to: TcpStream) {
         let mut piece = vec![0; PIECE_BYTES];
         loop {

@@ -48,7 +48,7 @@ fn around(node: usize) -> Vec<(usize, usize)> {
     (0..3).filter(|other| *other != node).flat_map(|other| [(node, other), (other, node)]).collect()
 }
 
-/// What was asked of a leader that has no quorum any more.
+/// The requests that went to a leader after it lost its quorum.
 #[derive(Default)]
 struct Asked {
     requests: usize,

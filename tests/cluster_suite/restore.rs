@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use super::harness::{Cluster, cluster, leader_of, serves, settled};
 use crate::node::{Node, eventually, program};
 
-/// What a restore adds to every version.
+/// A restore adds this number to every version.
 const REVISIONS: u64 = 1 << 32;
 
 /// A backup of 100 keys.
@@ -32,7 +32,7 @@ fn has_it_all(node: &Node) {
     }
 }
 
-/// Checks that these are the voters of one cluster with what is in the backup, and that it goes on.
+/// Checks that these nodes are the voters of one working cluster with the contents of the backup.
 fn are_the_restored(nodes: &[Node]) {
     settled(&nodes[0], nodes.len(), nodes.len());
     let id = cluster(&nodes[0])["cluster"].clone();

@@ -37,11 +37,11 @@ pub(crate) fn variables(disk: Option<&SlowDisk>, routes: &[(u16, u16)]) -> Vec<(
     variables
 }
 
-/// A disk that takes its time when it is told to.
+/// A disk that a test can slow down.
 pub(crate) struct SlowDisk(PathBuf);
 
 impl SlowDisk {
-    /// One whose slowness is told by the file at `path`; not slow yet.
+    /// A disk whose delay the file at `path` controls. It is not slow yet.
     pub(crate) fn at(path: PathBuf) -> SlowDisk {
         let disk = SlowDisk(path);
         disk.take(Duration::ZERO);

@@ -54,7 +54,7 @@ struct Times {
     writes: Vec<Duration>,
 }
 
-/// Reads and writes on a node until it is told to stop.
+/// Reads and writes on a node until `stop` is set.
 fn work(mut node: Connection, name: usize, stop: &AtomicBool) -> Times {
     let mut times = Times::default();
     for n in 0.. {

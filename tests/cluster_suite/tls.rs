@@ -10,7 +10,7 @@ use super::authority::Authority;
 use super::harness::{Cluster, members, serves, settled};
 use crate::node::{Ended, Node, eventually};
 
-/// What a node says when it has read its files anew.
+/// A node logs this message when it has reloaded its files.
 const EXCHANGED: &str = "the certificates for peers were exchanged";
 
 /// Where the files of node `n` are.
@@ -63,7 +63,7 @@ fn members_talk_by_tls_and_exchange_certificates_under_way() {
         }
         serves(&nodes, &format!("step{step}"));
     }
-    // New connections are made by what is there now.
+    // New connections use the new certificates.
     nodes.remove(0).terminate();
     nodes.insert(0, begin(&places, 0).join().expect("no panic").expect("it starts"));
     settled(&nodes[0], 3, 3);

@@ -98,7 +98,7 @@ fn free_port() -> SocketAddr {
 }
 
 impl Cluster {
-    /// Does what `docker compose up -d --wait` does.
+    /// Starts a cluster as `docker compose up -d --wait` does.
     pub(crate) fn up(image: &str, name: &str) -> Cluster {
         Cluster::with(image, name, &[])
     }

@@ -1,5 +1,5 @@
-//! The image and compose.yaml on a Docker engine: a cluster that one command starts, its upkeep, its faults, and what a
-//! careful site asks of an image.
+//! The image and compose.yaml on a Docker engine: a cluster that one command starts, its upkeep, its faults,
+//! and a careful site's requirements for an image.
 //!
 //! `tests/containers/run` builds the image and runs these. They try the image that `KVORUM_IMAGE` names and no other: if it
 //! is set, a missing engine or image is an error; if not, they say that they were skipped. Each test starts a cluster of its
@@ -38,7 +38,7 @@ pub(crate) fn image(test: &str) -> Option<String> {
     image
 }
 
-/// What compose.yaml says of the rights of a node arrives at the engine.
+/// The engine applies the rights that compose.yaml gives a node.
 fn assert_few_rights(cluster: &Cluster) {
     for node in NODES {
         let host = cluster.inspect(node)["HostConfig"].clone();
@@ -112,7 +112,7 @@ async fn one_command_makes_a_cluster() {
     run_beside(&cluster, &image, "redis://kvorum:6379", &bench).await;
 }
 
-/// Goal: the image runs without rights and without a shell, and says what it is.
+/// Goal: the image runs without rights and without a shell, and describes itself.
 #[test]
 fn the_image_holds_little_and_asks_for_little() {
     let Some(image) = image("the_image_holds_little_and_asks_for_little") else { return };

@@ -118,7 +118,7 @@ fn ask_until(cluster: &Cluster, (node, method, path): (&str, &str, &str), answer
     });
 }
 
-/// Goal: what clients did through a follower is what the panels say, to the last key.
+/// Goal: the panels count exactly the requests that clients sent through a follower.
 fn assert_counts_are_true(cluster: &Cluster, prometheus: &Prometheus) {
     let follower = NODES.into_iter().find(|node| *node != cluster.leader()).expect("a follower");
     for n in 0..300 {
@@ -210,7 +210,7 @@ fn metrics_have_the_same_names_when_they_are_sent() {
     assert_eq!(names(scraped), names(sent));
 }
 
-/// Every rule can be evaluated, and what one records is there.
+/// Every rule can be evaluated, and every recorded series exists.
 fn assert_rules_work(prometheus: &Prometheus) {
     let groups = prometheus.get("rules", "")["groups"].clone();
     let groups = groups.as_array().expect("a list of groups");

@@ -68,8 +68,8 @@ fn a_paused_leader_is_replaced() {
     cluster.settled(leader, &NODES);
 }
 
-/// Goal: a leader without a network is replaced, and takes no write that could be lost. Once it is back, it has what it
-/// missed.
+/// Goal: a leader without a network is replaced, and takes no write that could be lost. Once it is back, it
+/// catches up.
 #[test]
 fn a_leader_without_a_network_is_replaced() {
     let Some(image) = image("a_leader_without_a_network_is_replaced") else { return };
@@ -134,7 +134,8 @@ fn with_volume(cluster: &Cluster, volume: &str, command: &str) {
         .expect("it is done");
 }
 
-/// Goal: a follower whose volume is full costs the cluster nothing and stays up. With space again, it has what it missed.
+/// Goal: a follower whose volume is full costs the cluster nothing and stays up. With space again, it catches
+/// up.
 #[test]
 fn a_full_volume_stops_nobody() {
     let Some(image) = image("a_full_volume_stops_nobody") else { return };

@@ -47,7 +47,7 @@ class Page:
         return answer["result"].get("value")
 
     def wait(self, script, what):
-        """Waits until a script says true."""
+        """Waits until a script returns true."""
         deadline = time.monotonic() + PATIENCE_S
         while time.monotonic() < deadline:
             if self.run(f"Boolean({script})"):
@@ -120,7 +120,7 @@ def fill(page, operation_id, selector, text):
 
 
 def execute(page, operation_id, key):
-    """Opens an operation, tries it out on a key, and returns what the page shows of the answer."""
+    """Opens an operation, tries it out on a key, and returns the answer as the page shows it."""
     block = operation(operation_id)
     page.run(f"{block}.querySelector('.opblock-summary-control').click()")
     page.wait(f"{block}.querySelector('.try-out__btn')", f"the button of {operation_id}")
@@ -165,7 +165,7 @@ def check_trying(page):
 
 
 def check_quiet(page, url):
-    """Nothing was asked of anybody else, and nothing went wrong that was not asked for."""
+    """The page sent no request to another server, and had no unexpected error."""
     for event in page.events:
         params = event["params"]
         if event["method"] == "Network.requestWillBeSent":
@@ -197,7 +197,7 @@ def main():
             page.wait("document.querySelector('.swagger-ui .opblock')", "the page")
             count = check_operations(page, url)
             check_trying(page)
-            # Whatever was said before this answer has arrived with it.
+            # All earlier events of the page arrive before this answer.
             page.run("1")
             check_quiet(page, url)
         finally:

@@ -1,4 +1,4 @@
-"""What schemathesis has to be told beside the document: MessagePack, and rules that OpenAPI cannot say."""
+"""Extends schemathesis beyond the document: MessagePack, and rules that OpenAPI cannot express."""
 
 import ipaddress
 import itertools
@@ -9,7 +9,7 @@ import schemathesis
 from schemathesis import GenerationMode
 
 
-# What the document says of `If-Match`.
+# The document's pattern for `If-Match`.
 TAGS = re.compile(r'(\*|(W/)?"[!#-~]*"(, (W/)?"[!#-~]*")*)\Z')
 
 
@@ -19,7 +19,7 @@ def pack(ctx, value):
 
 
 def representable(value):
-    """MessagePack has no integers beyond 64 bits: what JSON writes as one becomes a float, or a text."""
+    """MessagePack has no integers beyond 64 bits: a larger JSON integer becomes a float, or a text."""
     if isinstance(value, dict):
         return {representable(key): representable(item) for key, item in value.items()}
     if isinstance(value, list):
@@ -59,7 +59,7 @@ def before_call(context, case, kwargs):
 
 @schemathesis.hook
 def map_path_parameters(context, path_parameters):
-    """Gives what is created a key of its own, to which only links lead.
+    """Gives each created value a key of its own, to which only links lead.
 
     Otherwise a key that one chain of requests has removed is there again because another one has created it.
     """
@@ -83,7 +83,7 @@ def is_address(text):
 
 @schemathesis.hook
 def filter_case(context, case):
-    """Leaves out what the parameters of an operation allow one by one and exclude together, and what no pattern can say.
+    """Leaves out parameters that are valid alone but exclude each other, and cases that no pattern can rule out.
 
     The document says it in words: `ttl_ms` and `keep_ttl=true`, and `If-Match` and `If-None-Match` of a write. And
     schemathesis turns a quoted header, as its pattern wants it, into an empty one and takes that for a good request. Cases

@@ -1,7 +1,7 @@
 """Proof that the contract can be broken: falsifies answers on their way and expects schemathesis to see each lie.
 
-A proxy stands between schemathesis and the node and changes what one operation says. Each lie names the operation that it
-is told about, and the code of the check that must see it.
+A proxy stands between schemathesis and the node and changes the answers of one operation. Each lie names the operation that
+it falsifies, and the code of the check that must see it.
 """
 
 import http.client
@@ -45,14 +45,14 @@ def change_status(status):
 
 
 def accept_all(answer):
-    """What was refused is said to be well."""
+    """Turns a refusal into a success."""
     answer["status"] = 200
     answer["headers"] = [pair for pair in answer["headers"] if pair[0].lower() != "content-type"]
     answer["headers"].append(("Content-Type", "application/json"))
     answer["body"] = b'{"value":1,"version":1}'
 
 
-# What is falsified: (name, method, end of the path or None, status that is falsified, the lie, code of the check)
+# Each lie: (name, method, end of the path or None, status that is falsified, the lie, code of the check)
 LIES = [
     ("an error of the server", "GET", "/v1/stats", 200, change_status(500), "ST101"),
     ("a status that is not documented", "DELETE", None, 204, change_status(202), "ST103"),
@@ -116,7 +116,7 @@ class Proxy(http.server.BaseHTTPRequestHandler):
         raise AttributeError(name)
 
 
-# What the requests of a lie are made for: the operations behind its method and path, so that a lie takes seconds.
+# The operations behind the method and path of each lie. Schemathesis tries only these, so that a lie takes seconds.
 OPERATIONS = {
     "/v1/stats": ["getStats"],
     "/incr": ["incrKey"],

@@ -23,7 +23,7 @@ def ask(url, **query):
 
 
 def ask_panel(expression):
-    """What a panel would get."""
+    """The data that a panel would get for this expression."""
     source = {"type": "prometheus", "uid": "prometheus"}
     query = {"refId": "A", "datasource": source, "expr": expression, "instant": True}
     body = json.dumps({"from": "now-5m", "to": "now", "queries": [query]}).encode()

@@ -1,7 +1,7 @@
-"""Checks the Helm chart without a cluster: what it makes of the values in the folder `chart`.
+"""Checks the Helm chart without a cluster: the objects that it renders from the values in the folder `chart`.
 
-Helm itself renders it (its SDK, from PyPI). The schemas are those of the three newest versions of Kubernetes. What a cluster
-makes of the objects is tested in tests/kubernetes.
+Helm itself renders it (its SDK, from PyPI). The schemas are those of the three newest versions of Kubernetes.
+tests/kubernetes tries the objects on a cluster.
 """
 
 import copy
@@ -76,7 +76,7 @@ def check_schemas(objects):
 
 
 def check_security(objects):
-    """The restricted profile of Pod Security, and what this chart promises beyond it."""
+    """The restricted profile of Pod Security, and the further promises of this chart."""
     for name, pod in pods_of(objects):
         spec, context = pod["spec"], pod["spec"].get("securityContext", {})
         if context.get("runAsNonRoot") is not True or context.get("seccompProfile") != {"type": "RuntimeDefault"}:
@@ -104,7 +104,7 @@ def check_security(objects):
 
 
 def check_names(objects):
-    """What objects call one another by."""
+    """Checks the names and selectors by which objects refer to one another."""
     pods = list(pods_of(objects))
     volumes = {(kind, name) for kind, name in objects}
     for (kind, name), thing in objects.items():
@@ -127,7 +127,7 @@ def check_names(objects):
 
 
 def check_mounts(objects):
-    """Every mount has its volume, and what the configuration names is mounted."""
+    """Every mount has its volume, and every path that the configuration names is mounted."""
     for name, pod in pods_of(objects):
         volumes = {volume["name"] for volume in pod["spec"].get("volumes", [])}
         claims = objects.get(("StatefulSet", name), {"spec": {}})["spec"].get("volumeClaimTemplates", [])
@@ -146,7 +146,7 @@ def check_mounts(objects):
 
 
 def check_configuration(objects):
-    """The file of the nodes holds settings that there are, by the table that a test of its own holds equal to the code."""
+    """The nodes' file holds only known settings. Another test keeps the table of settings equal to the code."""
     page = (ROOT / "src/docs/configuration.md").read_text().split("<!-- config keys: begin -->")[1]
     known = set(re.findall(r"^\| `(\w+\.\w+)` \|", page, re.MULTILINE))
     for (kind, name), thing in objects.items():
@@ -159,7 +159,7 @@ def check_configuration(objects):
 
 def check_scaling():
     """The number of nodes changes nothing in a pod, else scaling would restart all of them, and wait for ever (a new node
-    votes only once the others run). Nor do other values change what Kubernetes keeps for good."""
+    votes only once the others run). Nor do other values change fields that are immutable in Kubernetes."""
     sets = [render({**SOUND, "replicaCount": count})["StatefulSet", "kvorum"]["spec"] for count in (1, 3, 5)]
     if any(one["template"] != sets[0]["template"] for one in sets):
         yield "the pod template differs with replicaCount"
@@ -176,7 +176,7 @@ def check_scaling():
 
 def check_generated_secrets():
     """An installation without any values generates its secrets. The release itself must not hold them: a rollback applies
-    what an older version of the release holds, and would bring back a secret that was exchanged since."""
+    the objects of an older version of the release, and would bring back a secret that was exchanged since."""
     with api_server.empty_namespace(NAMESPACE) as kubeconfig, helm.Config(kubeconfig_content=kubeconfig, namespace=NAMESPACE) as cluster:
         manifest = cluster.install(str(CHART), "kvorum", {}, dry_run="server")["manifest"]
     kinds = {part["kind"] for part in yaml.safe_load_all(manifest) if part}

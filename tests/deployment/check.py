@@ -54,7 +54,7 @@ def rules():
 
 
 def faults_of(expression, known):
-    """What an expression asks for that no series has."""
+    """Finds the metrics and labels in an expression that no series has."""
     for variable, value in VARIABLES.items():
         expression = expression.replace(variable, value)
     try:

@@ -1,4 +1,4 @@
-//! Configuration: any file, and any setting in the environment, is refused with words or taken.
+//! Configuration: any file, and any setting in the environment, is accepted or refused with a message.
 
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt;

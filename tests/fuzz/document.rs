@@ -1,4 +1,5 @@
-//! Documents in bodies: JSON and MessagePack are refused, or read, and written in either coding they say the same.
+//! Documents in bodies: JSON and MessagePack are refused or read. A document that was read keeps its meaning
+//! in either coding.
 //!
 //! ```text
 //! byte 0   1 = the rest is MessagePack, else JSON

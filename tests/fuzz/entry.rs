@@ -1,5 +1,5 @@
-//! Log entries: bytes are refused, or decode to an entry that encodes to an equal one and that a store can apply,
-//! whatever it says.
+//! Log entries: bytes are refused, or decode to an entry that encodes to an equal one and that a store can
+//! apply, whatever its content.
 
 use bytes::Bytes;
 use kvorum::model::{Command, Condition, Expiry, Key, Settings, Timestamp, Transaction, codec};
@@ -17,7 +17,7 @@ pub fn check(bytes: &[u8]) -> bool {
         entry.transactions.iter().for_each(|transaction| store.transact(transaction, &[], &mut effects));
         let commands: usize = entry.transactions.iter().map(|transaction| transaction.commands.len()).sum();
         assert_eq!(effects.outcomes.len(), commands, "an outcome for each command");
-        // What came due or is over a limit now goes with the next entries.
+        // The next entries remove the keys that have expired or now exceed a limit.
         (0..3).for_each(|_| store.open_entry(entry.at, &[], &mut effects));
     }
     assert_eq!(store.state_hash(), again.state_hash(), "equal entries make equal stores");

@@ -1,4 +1,4 @@
-//! What a request says before its body: the target on the first line, a header on each further one.
+//! The head of a request: the target on the first line, a header on each further one.
 
 use kvorum::http::Head;
 use kvorum::model::limits::{MAX_DEADLINE_MS, MAX_KEY_BYTES};

@@ -1,8 +1,8 @@
-//! What the targets check, one module a parser: `check` takes any bytes, says whether the parser took them, and panics if a
-//! promise is broken.
+//! The checks of the fuzz targets, one module a parser. `check` takes any bytes, returns whether the parser
+//! accepted them, and panics if a promise is broken.
 //!
-//! Not crashing is not enough to ask: each body also holds two readers of the same bytes against each other, or what was
-//! read against what is written back.
+//! A parser must do more than not crash. Each body also compares two readers of the same bytes, or the data
+//! that it read with the data that it writes back.
 
 pub mod config;
 pub mod document;

@@ -1,8 +1,8 @@
 //! The bodies of the fuzz targets without libFuzzer: over their seeds, and over mutations of them drawn from a number, so
 //! that every run of the tests tries the same.
 //!
-//! Goal: no parser panics, and each keeps what its module promises. `run` beside this file starts the real fuzzer. What it
-//! finds goes to `seeds/`, where it stays tried.
+//! Goal: no parser panics, and each keeps the promises of its module. `run` beside this file starts the real
+//! fuzzer. Its findings go to `seeds/`, so that every later run tries them.
 //!
 //! `KVORUM_FUZZ_SECONDS=60` goes on for that long with mutations that no other run has tried. A failure names its number,
 //! and `KVORUM_FUZZ_FIRST` begins there again.

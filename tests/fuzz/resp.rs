@@ -1,9 +1,9 @@
-//! What Redis clients send: the first byte says in pieces of which size the others come.
+//! Requests of Redis clients. The first byte sets the size of the pieces in which the other bytes arrive.
 
 use bytes::BytesMut;
 use kvorum::resp::{Parser, Requests, Violation};
 
-/// The words of all requests, and what was wrong in the end.
+/// The words of all requests, and the violation that ended them, if any.
 fn read(bytes: &[u8], size: usize) -> (Vec<Vec<Vec<u8>>>, Option<Violation>) {
     let (mut parser, mut buffer, mut used) = (Parser::default(), BytesMut::new(), Requests::default());
     let mut found = Vec::new();

@@ -1,7 +1,7 @@
-//! Snapshots: any file is refused, or loads to a store that works; and whatever loads is found valid by looking, too.
+//! Snapshots: any file is refused, or loads to a working store. A file that loads also passes inspection.
 //!
 //! ```text
-//! byte 0   1 = lengths and checksums are made right, so that what is behind them is reached
+//! byte 0   1 = lengths and checksums are made right, so that the parser gets past them
 //! 1..      the file
 //! ```
 
@@ -80,7 +80,8 @@ fn works(mut store: Store) {
     }
 }
 
-/// Makes lengths and checksums right: a second writing of what `snapshot::header`, `block` and `end` draw.
+/// Corrects lengths and checksums. It implements the layouts of `snapshot::header`, `block` and `end` a
+/// second time.
 fn seal(file: &mut [u8]) {
     let Some(membership) = file.get(208..212).and_then(|bytes| bytes.try_into().ok()) else { return };
     let body = 196 + u64::from(u32::from_le_bytes(membership));
@@ -88,7 +89,7 @@ fn seal(file: &mut [u8]) {
     if header_end > file.len() {
         return;
     }
-    // What follows byte 20 counts its checksum, too.
+    // The length of the header after byte 20 includes its checksum.
     file[12..16].copy_from_slice(&(body as u32).to_le_bytes());
     let sum = crc32c::crc32c(&file[..16]);
     file[16..20].copy_from_slice(&sum.to_le_bytes());

@@ -1,9 +1,9 @@
-//! The log: one segment of two, or the mark of its end, is replaced by any bytes. It is refused, or opens; looking at it from outside says the
-//! same; and a log that opened once opens again with the same in it.
+//! The log: arbitrary bytes replace one segment of two, or the mark of its end. The log is refused or opens,
+//! and inspection gives the same verdict. A log that opened once opens again with the same entries.
 //!
 //! ```text
-//! byte 0   bits: 1 = the first segment is replaced, else the last; 2 = checksums are made right, so that what is behind
-//!          them is reached; 4 = it is the mark of a closed log that is put there
+//! byte 0   bits: 1 = the first segment is replaced, else the last; 2 = checksums are made right, so that the parser gets
+//!          past them; 4 = the bytes become the mark of a closed log
 //! 1..      the file
 //! ```
 
@@ -100,8 +100,8 @@ pub fn golden() -> BTreeMap<u32, Vec<u8>> {
     segments
 }
 
-/// Makes the checksums of head and records right: a second writing of what `wal::head`, `wal::record` and `wal::layout`
-/// draw.
+/// Corrects the checksums of head and records. It implements the layouts of `wal::head`, `wal::record` and
+/// `wal::layout` a second time.
 fn seal(segment: &mut [u8]) {
     const HEAD: usize = 512;
     if segment.len() < HEAD {

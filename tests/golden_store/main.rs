@@ -1,8 +1,9 @@
-//! Golden scripts of the store: stories in `tests/golden/store/*.txt`, told by what the store answers.
+//! Golden scripts of the store: stories in `tests/golden/store/*.txt`, with the store's answers.
 //!
-//! Goal: a change of what the store does is seen as a diff that reads as a story, and never happens by accident.
-//! `UPDATE_GOLDEN=1 cargo test --test golden_store` writes the answers anew. A story is a row of blocks with an empty line
-//! between them: commands, `---`, what came of them. Its blocks share one store. The commands stand in `script`.
+//! Goal: a change in the store's behaviour shows as a diff that reads as a story, and never happens by
+//! accident. `UPDATE_GOLDEN=1 cargo test --test golden_store` writes the answers anew. A story is a row of
+//! blocks with an empty line between them: commands, `---`, their output. Its blocks share one store. The
+//! commands stand in `script`.
 
 #![cfg(test)]
 #![allow(clippy::disallowed_methods, reason = "golden files are read and written outside the product")]

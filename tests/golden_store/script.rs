@@ -18,7 +18,7 @@
 //! set-password 2 epoch=0 keep=5   remove-user 2
 //! issue 2 token ttl=50 idle=9 role=reader secret=x     or session, or remembered
 //! renew 3 from=x to=y   revoke 3   revoke-sessions 2 keep=5
-//! accounts                            everybody, and what they hold
+//! accounts                            all users and their credentials
 //! ```
 
 use bytes::Bytes;
@@ -42,13 +42,13 @@ pub(crate) enum Line {
     Accounts,
 }
 
-/// What is touched.
+/// The target of a touch.
 pub(crate) enum Touched {
     Key(Key),
     Exactly(Touch),
 }
 
-/// A step of a transaction: does it have an outcome or an answer, and what is it called?
+/// A named step of a transaction, which has either an outcome or an answer.
 pub(crate) enum Part {
     Outcome(String),
     Answer(String),
@@ -135,7 +135,7 @@ impl<'a> Words<'a> {
         self.plain.contains(&word)
     }
 
-    /// What the story calls it.
+    /// The name of the command in the story.
     fn name(&self) -> String {
         let argument = self.plain.first().map(|argument| format!(" {argument}")).unwrap_or_default();
         format!("{}{argument}", self.word)
@@ -248,7 +248,7 @@ fn account_change(words: &Words<'_>) -> Parsed<AccountChange> {
     })
 }
 
-/// What stands for the hash of a secret: its first letter, again and again.
+/// A stand-in for the hash of a secret: its first letter, repeated.
 fn secret(name: Option<&str>) -> SecretHash {
     SecretHash([name.and_then(|name| name.bytes().next()).unwrap_or(b'-'); 32])
 }

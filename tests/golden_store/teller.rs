@@ -1,4 +1,4 @@
-//! Runs the commands of a story and puts into words what comes of them.
+//! Runs the commands of a story and describes their results.
 
 use std::fmt::Write as _;
 
@@ -19,7 +19,7 @@ const NAMED: usize = 6;
 /// Values up to this length are shown.
 const SHOWN_BYTES: usize = 12;
 
-/// A store and what is known of its last entry.
+/// A store and the facts about its last entry.
 pub(crate) struct Teller {
     store: Store,
     effects: Effects,
@@ -41,7 +41,7 @@ impl Teller {
         teller
     }
 
-    /// What comes of one line.
+    /// Runs one line and returns its output.
     pub(crate) fn run(&mut self, line: Line) -> Vec<String> {
         match line {
             Line::New(settings) => {
@@ -120,7 +120,7 @@ impl Teller {
         (0..self.store.end_slot().0).filter_map(|slot| self.store.entry(Slot(slot)))
     }
 
-    /// `lines`, then who had to go.
+    /// `lines`, followed by the removed keys.
     fn with_removals(&self, mut lines: Vec<String>) -> Vec<String> {
         for reason in [Reason::Deleted, Reason::Expired, Reason::Evicted, Reason::Cleared] {
             let of_reason = self.effects.removals().filter(|removal| removal.reason == reason);

@@ -1,4 +1,5 @@
-//! The same with accounts: every request shows a token, which the node looks up in its replicated state.
+//! Linearizability with accounts: every request shows a token, which the node looks up in its replicated
+//! state.
 
 use std::net::SocketAddr;
 use std::sync::OnceLock;
@@ -29,7 +30,7 @@ impl Wire for LoggedIn {
     fn ask(&mut self, key: &str, operation: &Operation, reads: &str) -> Option<Result<Answer, Refusal>> {
         let answer = self.0.ask(key, operation, reads);
         if let Some(Err(refusal)) = &answer {
-            // A node that has just come back still knows who may do what.
+            // A node that has just come back still knows the users' rights.
             assert!(!matches!(refusal.code.as_str(), "unauthenticated" | "forbidden"), "{}", refusal.code);
         }
         answer

@@ -2,9 +2,8 @@
 //! is planted.
 //!
 //! A planted fault is certainly a violation. Every value is set once. Additions are powers of 4, each made
-//! once, and their sum is far below the distance between set numbers. So each value reveals who set it and
-//! what was added to it. A fault is planted only where the relevant operations returned before the next was
-//! invoked.
+//! once, and their sum is far below the distance between set numbers. So each value reveals its writer and
+//! its additions. A fault is planted only where the relevant operations returned before the next was invoked.
 
 use std::collections::BTreeMap;
 

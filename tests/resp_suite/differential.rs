@@ -1,6 +1,6 @@
 //! The same commands to Kvorum and to redis-server 7: the replies are the same, byte for byte.
 //!
-//! What may differ: the order of KEYS, and what is left of a time to live when one of the two was slower.
+//! Two things may differ: the order of KEYS, and the remaining time to live when one server was slower.
 
 use super::generate::{Luck, sequence};
 use super::link::{Link, Words};

@@ -67,7 +67,7 @@ const FUTURE: &[&str] = &["33177117420", "33177117421", "0", "-1", "x"];
 const FUTURE_MS: &[&str] = &["33177117420000", "33177117421500", "-1", "x"];
 const PATTERNS: &[&str] = &["*", "?", "[ab]", "[^a]", "num", "\\a", "*y", "[a-c]", "x*"];
 
-/// What stands for a word in a template, between braces.
+/// Draws a word for the placeholder `name` of a template.
 fn word(luck: &mut Luck, name: &str) -> String {
     let pool = match name {
         "k" => KEYS,
@@ -85,7 +85,7 @@ fn word(luck: &mut Luck, name: &str) -> String {
     luck.of(pool).to_owned()
 }
 
-/// Commands; `$` begins a word that is drawn. What follows a bar are options, of which up to three are added.
+/// Commands; `$` begins a word that is drawn. Options follow the bars; up to three of them are added.
 const TEMPLATES: &[&str] = &[
     "GET $k",
     "SET $k $v",

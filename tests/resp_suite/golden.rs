@@ -51,7 +51,7 @@ fn bytes(block: &str) -> Vec<u8> {
     bytes
 }
 
-/// What comes back for a block, and whether the connection goes on.
+/// Returns the reply to a block, and whether the connection stays open.
 fn exchange(stream: &mut TcpStream, sent: &[u8]) -> (Vec<u8>, bool) {
     stream.write_all(sent).expect("the node reads");
     let is_open = stream.write_all(MARK).is_ok();

@@ -1,4 +1,4 @@
-//! What a listener for Redis clients does not let itself be talked into.
+//! The limits that a listener for Redis clients enforces.
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpStream};

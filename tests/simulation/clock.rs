@@ -22,7 +22,7 @@ struct Inner {
     wrong_ms: AtomicI64,
     /// How long the machine had been up when the simulation began.
     up: Duration,
-    /// What simulated time was last, for threads outside the runtime.
+    /// The latest simulated time, for threads outside the runtime.
     last_ns: AtomicU64,
 }
 

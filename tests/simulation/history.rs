@@ -32,7 +32,7 @@ pub(crate) enum Told {
     Written { version: u64, number: Option<i64> },
     /// The version is another one.
     Unmet { version: u64 },
-    /// What is there: value and version; and cluster time.
+    /// The stored value and its version, and cluster time.
     Found { value: Option<(i64, u64)>, now_ms: u64 },
     /// Certainly not applied.
     Not,

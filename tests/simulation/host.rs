@@ -56,7 +56,7 @@ pub(crate) struct Host {
     pub(crate) latency_us: Arc<AtomicU64>,
     pub(crate) seeds: Vec<String>,
     pub(crate) learner: bool,
-    /// What is on the disk while no process runs.
+    /// The contents of the disk while no process runs.
     image: Mutex<Faulty>,
     life: Mutex<Option<Life>>,
     random: Mutex<Random>,
@@ -65,7 +65,7 @@ pub(crate) struct Host {
     history: History,
 }
 
-/// What all hosts of a simulation share.
+/// The state that all hosts of a simulation share.
 #[derive(Clone)]
 pub(crate) struct World {
     pub(crate) net: Net,
@@ -148,7 +148,7 @@ impl Host {
         self.life.lock().as_ref().map_or(Duration::ZERO, |life| life.since.elapsed())
     }
 
-    /// Starts a process on what the disk holds.
+    /// Starts a process on the present contents of the disk.
     pub(crate) fn start(self: &Arc<Self>) {
         let faulty = self.image.lock().clone();
         let random = self.random.lock().fork(1);
@@ -223,7 +223,7 @@ impl Host {
         life.disk.cut();
     }
 
-    /// Stops the process as it should be stopped. What was on its disk then stays.
+    /// Stops the process in an orderly way. The disk keeps its contents.
     pub(crate) async fn stop(&self) {
         let Some((node, _)) = self.node() else { return };
         self.history.note(format!("host {} stops", self.number));
@@ -243,7 +243,7 @@ impl Host {
         *self.image.lock() = Faulty::new();
     }
 
-    /// What is on the disk while no process runs.
+    /// The contents of the disk while no process runs.
     pub(crate) fn image(&self) -> Faulty {
         self.image.lock().clone()
     }

@@ -1,4 +1,4 @@
-//! Logins while things go wrong: one that was made counts on every host at once, and one that was ended on none.
+//! Logins during faults: a new login is valid on every host at once, and an ended login on none.
 
 use std::sync::Arc;
 
@@ -25,7 +25,7 @@ enum Verdict {
     Denied,
 }
 
-/// Somebody who logs in and out again, at any host.
+/// A client that logs in and out again, at any host.
 pub(crate) struct Visitor {
     hosts: Arc<Vec<Arc<Host>>>,
     history: History,

@@ -38,7 +38,7 @@ struct Seen {
 impl Logs {
     /// Takes note of the log on a disk. Must be called where it may block.
     pub(crate) fn look(&self, history: &History, host: usize, disk: &Faulty) {
-        // What is found is repaired on the copy only.
+        // Any repair changes only the copy.
         let disk = disk.after_kill();
         let mut identity: Option<Identity> = None;
         let mut votes = Vec::new();

@@ -56,7 +56,7 @@ fn variable(name: &str) -> Option<u64> {
     std::env::var(name).ok().map(|text| text.parse().expect("a number"))
 }
 
-/// Seeds with users. They need not look for what the others find.
+/// The number of seeds with users. They need not look for the bugs that the other seeds find.
 const SEEDS_WITH_ACCOUNTS: u64 = 6;
 
 /// Runs seeds on all processors, and passes on each report.

@@ -25,7 +25,7 @@ pub(crate) struct Pipe {
 
 #[derive(Default)]
 struct State {
-    /// What is under way, and when it arrives.
+    /// The packets in flight, each with its time of arrival.
     queue: VecDeque<(Instant, Vec<u8>)>,
     bytes: usize,
     /// Nothing arrives before this.
@@ -73,7 +73,7 @@ impl Pipe {
         }
     }
 
-    /// Lets what was held go on.
+    /// Releases the held bytes.
     pub(crate) fn release(&self, at: Instant) {
         self.change(|state| state.held_until = Some(at));
     }
@@ -94,7 +94,7 @@ impl Pipe {
         state.bytes += bytes.len();
         let after = state.queue.back().map_or(arrival, |(last, _)| arrival.max(*last));
         match state.queue.back_mut() {
-            // What is written at once travels together.
+            // Bytes that are written at the same moment travel in one packet.
             Some((last, packet)) if *last == after => packet.extend_from_slice(bytes),
             _ => state.queue.push_back((after, bytes.to_vec())),
         }
@@ -104,7 +104,7 @@ impl Pipe {
         Poll::Ready(Ok(bytes.len()))
     }
 
-    /// Reads what has arrived; else when to look again, if that is known.
+    /// Reads the bytes that have arrived. Without any, returns the time to look again, if it is known.
     fn read(
         &self,
         context: &mut Context<'_>,
@@ -158,7 +158,7 @@ impl End {
 impl Drop for End {
     fn drop(&mut self) {
         self.outgoing.change(|state| state.ended = true);
-        // What comes now is answered with a reset.
+        // Further data from the other end gets a reset.
         self.incoming.change(|state| state.ended = true);
     }
 }

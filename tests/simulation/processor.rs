@@ -1,7 +1,7 @@
 //! The processor of a slow machine: apply pauses after each transaction, in simulated time.
 //!
-//! During a pause other tasks run, and see what a reader on another thread of a real node may see: a part of
-//! an entry, and followers that are ahead of their leader.
+//! During a pause other tasks run, and see the states that a reader on another thread of a real node may see:
+//! a part of an entry, and followers that are ahead of their leader.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 

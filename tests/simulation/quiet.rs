@@ -67,7 +67,7 @@ impl Threads {
     }
 }
 
-/// What a thread does, in the kernel's letters; `None` if it has ended.
+/// The state of a thread, as the kernel's letter; `None` if the thread has ended.
 fn state(stat: &File) -> Option<u8> {
     let mut text = [0; 64];
     let length = stat.read_at(&mut text, 0).ok()?;

@@ -223,7 +223,7 @@ impl Simulation {
             wiped: false,
         };
         chaos.run(length).await;
-        // What was begun for a while ends.
+        // Wait until the temporary faults end.
         sleep(Duration::from_secs(3)).await;
         stop.cancel();
         for client in clients {
@@ -257,7 +257,7 @@ impl Simulation {
         self.world.net.set_all(self.hosts.len(), WHOLE);
     }
 
-    /// Nothing goes wrong for a while, but whoever leads applies slowly.
+    /// Nothing goes wrong for a while, but the leader applies slowly.
     async fn work_well(&mut self) {
         let leader = self.leader();
         if let Some(leader) = &leader {
@@ -275,7 +275,7 @@ impl Simulation {
         self.hosts.iter().find(leads).cloned()
     }
 
-    /// Looks all the time who leads.
+    /// Tracks the leader continuously.
     fn watch(&self, stop: CancellationToken) {
         let (hosts, history) = (Arc::clone(&self.hosts), self.world.history.clone());
         tokio::spawn(async move {

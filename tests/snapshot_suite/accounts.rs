@@ -70,7 +70,7 @@ fn accounts_come_back_as_they_were_at_the_cut() {
     assert_eq!(loaded.state_hash(), store.read().state_hash());
 }
 
-/// Goal: who restores a backup has the users and the tokens of programs, and no session of a browser.
+/// Goal: a restored cluster has the users and the tokens of programs, and no session of a browser.
 #[test]
 fn another_cluster_has_users_and_tokens_but_no_sessions() {
     let (disk, mut store) = (Faulty::new(), store());

@@ -77,7 +77,7 @@ fn the_format_is_that_of_the_golden_file() {
     assert_eq!((summary.meta, summary.globals), (meta(42), expected.0));
 }
 
-/// What a generated log does.
+/// One step of a generated log.
 #[derive(Clone, Debug)]
 enum Step {
     Set { key: u8, length: usize, ttl_ms: Option<u64> },

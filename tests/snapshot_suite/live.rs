@@ -186,7 +186,7 @@ fn meddled(meddle: impl Fn(&mut Store, u64) + Send + 'static) -> (Arc<RwLock<Sto
     (store, Folder::open(disk, dir()).unwrap(), faulty)
 }
 
-/// Takes a snapshot; returns its result and what it should be.
+/// Takes a snapshot; returns its result and the expected contents.
 macro_rules! take_while_meddling {
     ($store:expr, $folder:expr, $budget:expr) => {{
         let (globals, expected) = {

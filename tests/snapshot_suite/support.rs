@@ -1,4 +1,4 @@
-//! What the tests of snapshots share: stores to take snapshots of, and ways to compare them.
+//! Shared code of the snapshot tests: stores to take snapshots of, and ways to compare them.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -30,7 +30,7 @@ pub(crate) struct Entry {
     pub(crate) recency: Recency,
 }
 
-/// All entries of a store in the order of their slots, and what is beside them.
+/// All entries of a store in the order of their slots, and its global state.
 pub(crate) fn contents(store: &Store) -> (Globals, Vec<Entry>) {
     let slots = (0..store.end_slot().0).map(Slot);
     let entries = slots.filter_map(|slot| store.entry(slot)).map(|record| Entry {
@@ -124,7 +124,7 @@ pub(crate) fn path_of(index: u64) -> PathBuf {
     dir().join(format!("{index:016x}-{:016x}-{:016x}.snap", 3, 2))
 }
 
-/// Loads the newest snapshot and compares it with what it should be.
+/// Loads the newest snapshot and compares it with the expected contents.
 #[track_caller]
 pub(crate) fn assert_loads(folder: &Folder, index: u64, expected: &(Globals, Vec<Entry>)) {
     let loaded = folder.load_newest(CLUSTER).unwrap().expect("there is a snapshot");

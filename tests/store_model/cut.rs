@@ -1,4 +1,4 @@
-//! A store that went through a cut and a loader is the store that it was, though writes went on.
+//! A cut and a loader reproduce the store as it was at the cut, even though writes went on.
 
 use kvorum::model::Timestamp;
 use kvorum::store::{Effects, Globals, Loader, RecordRef, Side, Store, Walk};
@@ -6,7 +6,7 @@ use proptest::prelude::*;
 
 use crate::generate::{Contents, Entry, apply, contents, log, own};
 
-/// A cut on its way: what it must become, what came of it so far, and what the log said since.
+/// A cut in progress: its expected contents, the records taken so far, and the log entries since it began.
 struct Taking {
     globals: Globals,
     expected: Contents,
@@ -57,8 +57,7 @@ proptest! {
     #![proptest_config(ProptestConfig { max_shrink_iters: 20_000, ..ProptestConfig::default() })]
 
     /// Goal: whenever cuts begin and however their steps fall between writes, touches, frees, refills and
-    /// FLUSHALL, the loaded store equals the live one then and ever after: state hash, contents and what it
-    /// removes.
+    /// FLUSHALL, the loaded store equals the live one then and ever after: state hash, contents and removals.
     #[test]
     fn a_cut_taken_under_writes_is_the_state_at_its_begin(
         log in log(60), starts in prop::collection::vec(any::<bool>(), 60), steps in prop::collection::vec(0..4_usize, 60)

@@ -1,4 +1,4 @@
-//! A store with short words for what tests say often.
+//! A store with shorthands for the operations that tests use often.
 
 use bytes::Bytes;
 use kvorum::model::{
@@ -123,7 +123,7 @@ impl Fixture {
             .join(" ")
     }
 
-    /// What the last entry or transaction removed.
+    /// The keys that the last entry or transaction removed.
     pub(crate) fn removed(&self) -> Vec<(String, Reason)> {
         let name = |key: &[u8]| String::from_utf8_lossy(key).into_owned();
         self.effects.removals().map(|removal| (name(removal.key), removal.reason)).collect()

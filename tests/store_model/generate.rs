@@ -19,7 +19,7 @@ pub(crate) struct Entry {
     pub(crate) transactions: Vec<(Transaction, Vec<(usize, Query)>)>,
 }
 
-/// What a store holds, in slot order.
+/// The records of a store, in slot order.
 pub(crate) type Contents = Vec<(u32, Vec<u8>, Vec<u8>, u64, Option<u64>, u64)>;
 
 pub(crate) fn own(record: RecordRef<'_>) -> (u32, Vec<u8>, Vec<u8>, u64, Option<u64>, u64) {
@@ -39,7 +39,7 @@ pub(crate) fn apply(store: &mut Store, entry: &Entry, effects: &mut Effects) {
 }
 
 impl Entry {
-    /// The entry with what only the present state knows: current versions in conditions and touches.
+    /// Completes the entry from the present state: puts current versions into conditions and touches.
     pub(crate) fn resolved(mut self, store: &Store) -> Entry {
         for touch in &mut self.touches {
             if touch.version == CURRENT {

@@ -1,4 +1,4 @@
-//! Rules about room: who is evicted, who is refused, and how lowered limits are reached.
+//! Rules about room: evictions, refused writes, and how lowered limits are reached.
 //!
 //! With one-letter keys and values of 35 bytes an entry costs 100.
 

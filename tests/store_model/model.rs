@@ -1,4 +1,4 @@
-//! The store does exactly what the naive model does.
+//! The store behaves exactly like the naive model.
 
 use kvorum::model::{Answer, Timestamp};
 use kvorum::store::{Effects, Store};

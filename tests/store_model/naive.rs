@@ -282,8 +282,8 @@ impl Naive {
         written(self.revision)
     }
 
-    /// Removes victims until bytes and keys are free; nothing if that cannot be, but what has expired under
-    /// noeviction.
+    /// Removes victims until bytes and keys are free. If that is impossible, it removes nothing, except
+    /// expired keys under noeviction.
     fn make_room(&mut self, bytes: u64, keys: u64, policy: Eviction, protected: &BTreeSet<Vec<u8>>) -> bool {
         let may_go = |(key, e): &(&Vec<u8>, &Held)| {
             gone(e, self.now)

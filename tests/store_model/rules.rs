@@ -45,7 +45,8 @@ fn a_key_at_its_deadline_is_absent_in_every_command() {
     assert_eq!(fixture.get("k"), None);
 }
 
-/// Goal: what expired but is not yet swept is removed by the command that meets it, with reason expired.
+/// Goal: a key that has expired but is not yet swept is removed by the command that meets it, with reason
+/// expired.
 #[test]
 fn a_command_that_meets_an_expired_key_removes_it_as_expired() {
     let mut fixture = Fixture::unlimited();

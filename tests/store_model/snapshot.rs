@@ -48,7 +48,7 @@ fn a_touch_during_a_cut_keeps_only_the_old_recency() {
     assert_eq!(fixture.entry("b").recency, Recency(4));
 }
 
-/// Goal: what the walk has passed is not handed over, and neither is what came after the cut.
+/// Goal: the side buffer gets neither records that the walk has passed nor records from after the cut.
 #[test]
 fn only_what_the_walk_has_not_reached_goes_to_the_side() {
     let mut fixture = three();
@@ -93,7 +93,7 @@ fn loaded(globals: Globals, records: &[RecordRef<'_>]) -> Result<Store, Invalid>
     Store::load(loader)
 }
 
-/// Goal: a loader takes back what a store had, with its victims, and refuses everything that is not so.
+/// Goal: a loader restores the records of a store, with the same victims, and refuses inconsistent input.
 #[test]
 fn a_loader_believes_nothing_that_it_can_check() {
     let fixture = three();

@@ -7,7 +7,7 @@ use crate::node::Node;
 /// The labels of a series.
 type Labels = BTreeMap<String, String>;
 
-/// What a node answered to one scrape.
+/// A node's answer to one scrape.
 #[derive(Debug)]
 pub(crate) struct Scrape {
     /// Name, labels and value of every series.

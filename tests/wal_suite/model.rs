@@ -1,5 +1,5 @@
-//! Goal: the log reads back exactly what a naive log holds, for any order of appends, truncations, purges and
-//! rolls, any cache, and across restarts.
+//! Goal: the log reads back exactly the entries of a naive log, for any order of appends, truncations, purges
+//! and rolls, any cache, and across restarts.
 
 use bytes::Bytes;
 use kvorum::disk::{Faulty, Real};
@@ -8,7 +8,7 @@ use proptest::prelude::*;
 
 use crate::support::{GROUPS, History, IDENTITY, Luck, Model, open, tiny};
 
-/// What a read of a range within a budget must give.
+/// The entries that a read of a range within a budget must return.
 fn expected(entries: &[Entry], from: u64, to: u64, budget: usize) -> Vec<Entry> {
     let mut bytes = 0;
     let in_range = entries.iter().filter(|entry| (from..to).contains(&entry.id.index));

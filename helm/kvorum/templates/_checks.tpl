@@ -62,8 +62,8 @@
 {{- end -}}
 
 {{/*
-Every node holds all keys. With too little memory all nodes are killed at the same time, and again when they read their
-logs. What a node needs beside its keys: the side buffer of a snapshot, recent log entries, buffers for the other members,
+Every node holds all keys. With too little memory all nodes are killed at the same time, and again when they read their logs.
+Beside its keys, a node needs memory for the side buffer of a snapshot, recent log entries, buffers for the other members,
 and the process itself.
 */}}
 {{- define "kvorum.checkMemory" -}}
@@ -79,7 +79,7 @@ and the process itself.
 {{- end -}}
 {{- end -}}
 
-{{/* An override of nothing would do nothing. */}}
+{{/* Refuses an override without a matching object, because it would have no effect. */}}
 {{- define "kvorum.checkOverrides" -}}
 {{- $names := list "account" "adminSecret" "alerts" "autoscaler" "backup" "backupClaim" "bindingSecret" "clientCertificate" "clusterSecret" "configMap" "headlessService" "httpRoute" "ingress" "leaderService" "monitor" "networkPolicy" "peerCertificate" "podDisruptionBudget" "readReplicas" "readService" "restore" "restoreClaim" "role" "roleBinding" "service" "settingsJob" "statefulSet" "test" -}}
 {{- range $name, $_ := .Values.overrides -}}
@@ -87,7 +87,7 @@ and the process itself.
 {{- end -}}
 {{- end -}}
 
-{{/* What the chart sets would win in silence. */}}
+{{/* Refuses settings in `config` that the chart sets too: the chart would silently override them. */}}
 {{- define "kvorum.checkConfig" -}}
 {{- $taken := merge (include "kvorum.settings" . | fromYaml) (include "kvorum.firstSettings" . | fromYaml) (dict "cluster" (dict "role" "") "peer" (dict "advertise" "")) -}}
 {{- range $section, $keys := .Values.config -}}

@@ -18,7 +18,7 @@
 {{- concat $names .Values.http.allowedHosts | uniq | join "," -}}
 {{- end -}}
 
-{{/* What the chart itself sets. A change restarts the nodes, one after the other. */}}
+{{/* The settings that the chart itself sets. A change restarts the nodes, one after the other. */}}
 {{- define "kvorum.settings" -}}
 auth:
   {{- if .Values.auth.enabled }}
@@ -69,8 +69,8 @@ tls_key_file: /secrets/clients/tls.key
 {{- end -}}
 
 {{/*
-What a running node does not need: addresses to ask, the first settings of a new cluster, and which pods are under
-maintenance. It stands outside of the checksum, so that scaling restarts nobody, nor does work on one node.
+Settings that a running node does not need: addresses to ask, the first settings of a new cluster, and the pods under
+maintenance. They stand outside of the checksum, so that neither scaling nor work on one node restarts any node.
 */}}
 {{- define "kvorum.firstSettings" -}}
 cluster:

@@ -18,7 +18,7 @@
 {{ include "kvorum.fullname" . }}-headless.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end -}}
 
-{{/* What no object ever changes: these labels are in selectors. Takes the root and a component. */}}
+{{/* Labels that never change, because selectors use them. Takes the root and a component. */}}
 {{- define "kvorum.selector" -}}
 {{- $root := index . 0 -}}
 app.kubernetes.io/name: {{ $root.Values.nameOverride | default $root.Chart.Name }}

@@ -1,5 +1,5 @@
 {{/*
-An object of the release: what the template `kvorum.<name>` makes, with the namespace, labels and annotations that every
+An object of the release: the output of the template `kvorum.<name>`, with the namespace, labels and annotations that every
 object has, and with the fields of `overrides.<name>` over it. Nothing, if the template makes nothing.
 */}}
 {{- define "kvorum.object" -}}

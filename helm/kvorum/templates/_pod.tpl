@@ -1,6 +1,6 @@
 {{/* Pods that run nodes, and pods of jobs. */}}
 
-{{/* What all pods of the chart have in common. Kubernetes would describe each service of the namespace in variables. */}}
+{{/* Fields that all pods of the chart share. Kubernetes would describe each service of the namespace in variables. */}}
 {{- define "kvorum.anyPod" -}}
 enableServiceLinks: false
 {{- with include "kvorum.pullSecrets" . | fromJsonArray }}

@@ -26,7 +26,7 @@ metadata:
   name: {{ $name }}
 rules:
   {{- if .Values.scaling.leave }}
-  # How many nodes there are to be: one that is too many leaves.
+  # A node reads the desired number of nodes, and leaves if it is surplus.
   - apiGroups: [apps]
     resources: [statefulsets]
     resourceNames: [{{ $name }}, {{ $name }}-replica]

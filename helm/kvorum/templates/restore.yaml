@@ -5,9 +5,9 @@
 A backup is written into the volume of the first node before there is a node. That node then starts as a cluster of one, and
 the others join it. So the volume with the backup needs to be in one place only.
 
-Helm by itself would remove what an earlier hook of the same name has made: here that would be a volume full of data. The
-policy `hook-failed` replaces that rule, and a claim that is there already ends the installation. Argo CD renders each sync as
-an installation, and would remove the volume of a running node when the job fails there: so it leaves both out.
+Helm by itself would remove the object that an earlier hook of the same name has made: here that would be a volume full of
+data. The policy `hook-failed` replaces that rule, and a claim that is there already ends the installation. Argo CD renders
+each sync as an installation, and would remove the volume of a running node when the job fails there: so it leaves both out.
 */}}
 {{- define "kvorum.restoreClaim" }}
 {{- if and .Values.restore.enabled .Release.IsInstall }}

@@ -3,7 +3,7 @@
 {{/*
 The limits of the store are a part of its replicated state. The configuration only gives them to a new cluster, so this job
 sets them in a running one. A cluster that begins with a backup has those of the backup until the first upgrade: smaller ones
-would have it evict what was restored.
+would make it evict restored keys.
 */}}
 {{- define "kvorum.settingsJob" }}
 {{- if and .Values.settingsJob.enabled (not .Values.maintenance.pods) (gt (int .Values.replicaCount) 0) (not (and .Values.restore.enabled .Release.IsInstall)) }}

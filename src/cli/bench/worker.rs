@@ -41,7 +41,7 @@ pub(super) struct Common {
     pub(super) ttl_ms: Option<u64>,
 }
 
-/// Which requests a phase sends.
+/// The requests that a phase sends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Source {
     /// Each key once.

@@ -33,7 +33,7 @@ pub enum Operation {
 /// An error to be reported by operations that match.
 #[derive(Debug, Clone)]
 pub struct Fault {
-    /// Which operations.
+    /// The kind of operation that fails.
     pub operation: Operation,
     /// On files whose name contains this; empty for all.
     pub name: String,

@@ -1,4 +1,4 @@
-//! Which slot holds which record, and which slot is the lowest free one.
+//! Maps slots to records, and finds the lowest free slot.
 //!
 //! Free slots are found through a bitmap of bitmaps: a bit of level `n + 1` says that a word of level `n` is
 //! not zero, so that the lowest is found in one step a level. Slots from `end` on have never been used and

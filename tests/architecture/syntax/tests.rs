@@ -1,4 +1,4 @@
-//! What the parser must see in a file.
+//! The facts that the parser must find in a file.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-# Values that cannot work, and what the one line of the error says to set. Each goes over the values of a sound release.
+# Values that cannot work, and the advice in the one line of their error. Each case overrides the values of a sound release.
 
 - {values: {replicaCount: 2}, says: "replicaCount is 2: set an odd number"}
 - {values: {replicaCount: -1}, says: "replicaCount is -1: set an odd number"}
