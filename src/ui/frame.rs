@@ -100,7 +100,7 @@ impl Frame {
 
 /// A page that only shows an error.
 #[derive(Template)]
-#[template(path = "trouble.html")]
+#[template(path = "trouble.html", config = "src/ui/templates/askama.toml")]
 struct Trouble {
     frame: Frame,
     notice: Notice,

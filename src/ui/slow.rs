@@ -14,7 +14,7 @@ const ROWS: usize = 100;
 
 /// The page.
 #[derive(Template)]
-#[template(path = "slow.html")]
+#[template(path = "slow.html", config = "src/ui/templates/askama.toml")]
 struct SlowPage {
     frame: Frame,
     /// Shortest duration of a slow request, in milliseconds.

@@ -16,7 +16,7 @@ const ROWS: usize = 100;
 
 /// The page.
 #[derive(Template)]
-#[template(path = "audit.html")]
+#[template(path = "audit.html", config = "src/ui/templates/askama.toml")]
 struct AuditPage {
     frame: Frame,
     rows: Vec<(Moment, Audit)>,

@@ -12,7 +12,7 @@ use crate::ui::visit::Visit;
 
 /// The page to log in or to make an account.
 #[derive(Template)]
-#[template(path = "door.html")]
+#[template(path = "door.html", config = "src/ui/templates/askama.toml")]
 struct DoorPage {
     frame: Frame,
     notice: Option<Notice>,

@@ -18,7 +18,7 @@ use crate::ui::words::{Moment, span};
 
 /// The page.
 #[derive(Template)]
-#[template(path = "account.html")]
+#[template(path = "account.html", config = "src/ui/templates/askama.toml")]
 struct AccountPage {
     frame: Frame,
     notice: Option<Notice>,

@@ -19,7 +19,7 @@ const ROWS: usize = 50;
 
 /// The page.
 #[derive(Template)]
-#[template(path = "users.html")]
+#[template(path = "users.html", config = "src/ui/templates/askama.toml")]
 struct UsersPage {
     frame: Frame,
     notice: Option<Notice>,
@@ -42,7 +42,7 @@ struct Row {
 
 /// Asks before a user is removed.
 #[derive(Template)]
-#[template(path = "remove_user.html")]
+#[template(path = "remove_user.html", config = "src/ui/templates/askama.toml")]
 struct RemovePage {
     frame: Frame,
     name: String,

@@ -16,7 +16,7 @@ use crate::ui::visit::Visit;
 
 /// Asks before a member is removed for good.
 #[derive(Template)]
-#[template(path = "remove.html")]
+#[template(path = "remove.html", config = "src/ui/templates/askama.toml")]
 struct RemovePage {
     frame: Frame,
     id: u64,

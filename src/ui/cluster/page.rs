@@ -14,7 +14,7 @@ use crate::ui::words::number;
 
 /// The cluster page.
 #[derive(Template)]
-#[template(path = "cluster.html")]
+#[template(path = "cluster.html", config = "src/ui/templates/askama.toml")]
 struct ClusterPage {
     frame: Frame,
     notice: Option<Notice>,

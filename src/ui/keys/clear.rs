@@ -21,7 +21,7 @@ const SHOWN_LETTERS: usize = 80;
 
 /// The page.
 #[derive(Template)]
-#[template(path = "clear.html")]
+#[template(path = "clear.html", config = "src/ui/templates/askama.toml")]
 struct ClearPage {
     frame: Frame,
     prefix: String,

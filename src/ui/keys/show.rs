@@ -17,7 +17,7 @@ use crate::ui::visit::Visit;
 
 /// The page on keys.
 #[derive(Template)]
-#[template(path = "keys.html")]
+#[template(path = "keys.html", config = "src/ui/templates/askama.toml")]
 struct KeysPage {
     frame: Frame,
     /// The prefix in the search field.

@@ -18,7 +18,7 @@ const ROWS: u64 = 12;
 
 /// The statistics page.
 #[derive(Template)]
-#[template(path = "stats.html")]
+#[template(path = "stats.html", config = "src/ui/templates/askama.toml")]
 struct StatsPage {
     frame: Frame,
     tiles: [Tile; 5],
