@@ -163,11 +163,12 @@ async fn run((loaded, reread): (Loaded, Reread), config: Config, raft: Handle) -
     if admin.is_some() {
         kv.await_admin();
     }
+    // Before the gate opens, so that the first request can be traced.
+    let exporter = export(&config, &gate, &node)?;
     gate.open(kv);
     if let Some(admin) = admin {
         tasks.spawn("first-admin", make_admin(Arc::clone(&gate), admin, tasks.stopped()));
     }
-    let exporter = export(&config, &gate, &node)?;
     tasks.spawn("sampler", sample(Arc::clone(&gate), config.history.sample, tasks.stopped()));
     if let Some(duties) = duties(&config, &gate, &disk) {
         tasks.spawn("kubernetes", duties.run(tasks.stopped()));

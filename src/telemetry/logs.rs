@@ -5,9 +5,12 @@ use std::str::FromStr;
 use std::sync::OnceLock;
 
 use parking_lot::Mutex;
+use tracing_subscriber::filter::filter_fn;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
-use tracing_subscriber::{EnvFilter, Registry, reload};
+use tracing_subscriber::{EnvFilter, Layer, Registry, reload};
+
+use super::trace;
 
 /// Settings of the logs.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -75,7 +78,8 @@ fn filter_of(level: &str) -> Result<EnvFilter, String> {
         let of_libraries = level.min(tracing::Level::WARN);
         format!("{of_libraries},h2=error,openraft=error,openraft::raft=off,kvorum={level}")
     };
-    EnvFilter::try_new(directives).map_err(|error| error.to_string())
+    // Traces do not depend on the level of the logs.
+    EnvFilter::try_new(format!("{directives},{}=error", trace::TARGET)).map_err(|error| error.to_string())
 }
 
 /// The part of the process's subscriber that can be changed.
@@ -91,11 +95,12 @@ pub fn start(config: &Config) -> Result<(), String> {
     let (filter, handle) = reload::Layer::new(config.filter()?);
     let logs = tracing_subscriber::fmt::layer().with_writer(io::stderr);
     let colours = io::IsTerminal::is_terminal(&io::stderr()) && std::env::var_os("NO_COLOR").is_none();
-    let filtered = tracing_subscriber::registry().with(filter);
-    let started = match config.format {
-        Format::Text => filtered.with(logs.with_ansi(colours)).try_init(),
-        Format::Json => filtered.with(logs.json().flatten_event(true)).try_init(),
+    let logs = match config.format {
+        Format::Text => logs.with_ansi(colours).boxed(),
+        Format::Json => logs.json().flatten_event(true).boxed(),
     };
+    let logs = logs.with_filter(filter_fn(|metadata| metadata.target() != trace::TARGET));
+    let started = tracing_subscriber::registry().with(filter).with(logs).with(trace::layer()).try_init();
     // This fails only if logs were started before, as in tests.
     if started.is_ok() {
         let _ = STARTED.set(Started { level: Mutex::new(config.level.clone()), filter: handle });

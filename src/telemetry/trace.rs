@@ -10,22 +10,30 @@
 //!
 //! A [`Context`] names a span. It is small, and travels beside an entry or in a message. It exists only for
 //! traced requests.
+//!
+//! Spans are those of `tracing`. tracing-opentelemetry converts them, and adds the warnings and errors that a
+//! request logs. The sampler decides once, before the first span exists; other nodes follow that decision.
 
 use std::future::Future;
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use opentelemetry::KeyValue;
 use opentelemetry::propagation::{Extractor, TextMapPropagator};
 use opentelemetry::trace::{
-    Link, Span as _, SpanBuilder, SpanContext, SpanId, SpanKind, Status, TraceContextExt, TraceFlags,
-    TraceId, TraceState, TracerProvider,
+    SpanContext, SpanId, SpanKind, Status, TraceContextExt, TraceFlags, TraceId, TraceState, TracerProvider,
 };
 use opentelemetry_sdk::error::OTelSdkResult;
 use opentelemetry_sdk::propagation::TraceContextPropagator;
-use opentelemetry_sdk::trace::{Sampler, SdkTracer, SdkTracerProvider, SpanData, SpanProcessor};
+use opentelemetry_sdk::trace::{
+    IdGenerator, RandomIdGenerator, Sampler, SamplingDecision, SdkTracerProvider, ShouldSample, SpanData,
+    SpanProcessor,
+};
 use tokio::sync::mpsc;
-use tracing::Instrument;
+use tracing::{Instrument, Level, Metadata, Subscriber};
+use tracing_opentelemetry::OpenTelemetrySpanExt;
+use tracing_subscriber::Layer;
+use tracing_subscriber::filter::filter_fn;
+use tracing_subscriber::registry::LookupSpan;
 
 use super::losses::{Signal, drop_some};
 
@@ -35,8 +43,17 @@ const MAX_LINKS: u32 = 32;
 /// Bytes of a [`Context`] in a message: the trace, then the span.
 const CONTEXT_BYTES: usize = 24;
 
-/// Creates spans. Set once traces have a receiver.
-static TRACER: OnceLock<SdkTracer> = OnceLock::new();
+/// The `tracing` target of the spans that are exported.
+pub(super) const TARGET: &str = "kvorum::span";
+
+/// Set once traces have a receiver.
+static EXPORT: OnceLock<Export> = OnceLock::new();
+
+/// The choice of the traced requests, and the queue of their finished spans.
+struct Export {
+    sampler: Sampler,
+    finished: mpsc::Sender<SpanData>,
+}
 
 tokio::task_local! {
     /// The span of the request that this task serves, if it is traced.
@@ -100,20 +117,24 @@ impl Extractor for Parent<'_> {
 
 /// Begins the span of a request, if it is traced. `parent` is called only if requests are traced at all.
 pub fn request<'a>(name: &'static str, parent: impl FnOnce() -> Parent<'a>) -> Option<Span> {
-    let tracer = TRACER.get()?;
-    let parent = parent();
-    let none = opentelemetry::Context::new();
-    let context = match parent.traceparent {
-        Some(_) => TraceContextPropagator::new().extract_with_context(&none, &parent),
-        None => none,
+    let sampler = &EXPORT.get()?.sampler;
+    let headers = parent();
+    let extract = |_| TraceContextPropagator::new().extract_with_context(&Default::default(), &headers);
+    let parent = headers.traceparent.map(extract).filter(TraceContextExt::has_active_span);
+    let trace = match &parent {
+        Some(parent) => parent.span().span_context().trace_id(),
+        None => RandomIdGenerator::default().new_trace_id(),
     };
-    let span = SpanBuilder::from_name(name).with_kind(SpanKind::Server).start_with_context(tracer, &context);
-    span.is_recording().then(|| Span(Box::new(span)))
+    let decision = sampler.should_sample(parent.as_ref(), trace, name, &SpanKind::Server, &[], &[]).decision;
+    if decision != SamplingDecision::RecordAndSample {
+        return None;
+    }
+    Span::begin(name, "server", parent.unwrap_or_default())
 }
 
 /// A part of the work for a traced request. It ends when this is dropped.
 #[derive(Debug)]
-pub struct Span(Box<opentelemetry_sdk::trace::Span>);
+pub struct Span(Box<tracing::Span>);
 
 impl Span {
     /// Begins a span as a child of `parent`.
@@ -123,22 +144,31 @@ impl Span {
 
     /// As [`Span::child`], for work that other requests share.
     pub fn linked(name: &'static str, parent: Context, others: &[Context]) -> Option<Span> {
-        let tracer = TRACER.get()?;
+        EXPORT.get()?;
         let parent = opentelemetry::Context::new().with_remote_span_context(parent.named());
-        let links = others.iter().map(|other| Link::with_context(other.named())).collect();
-        let span = SpanBuilder::from_name(name).with_links(links).start_with_context(tracer, &parent);
-        span.is_recording().then(|| Span(Box::new(span)))
+        let span = Span::begin(name, "internal", parent)?;
+        others.iter().for_each(|other| span.0.add_link(other.named()));
+        Some(span)
+    }
+
+    /// `None` if the process has no subscriber with the [`layer`].
+    fn begin(name: &'static str, kind: &'static str, parent: opentelemetry::Context) -> Option<Span> {
+        let span =
+            tracing::error_span!(target: TARGET, parent: None, "span", otel.name = name, otel.kind = kind);
+        span.set_parent(parent).ok()?;
+        Some(Span(Box::new(span)))
     }
 
     /// The context that names this span for other tasks and nodes.
     pub fn context(&self) -> Context {
-        let context = self.0.span_context();
-        Context { trace: context.trace_id(), span: context.span_id() }
+        let context = self.0.context();
+        let span = context.span();
+        Context { trace: span.span_context().trace_id(), span: span.span_context().span_id() }
     }
 
     /// Adds an attribute. Never pass a key or a value of the store.
     pub fn note(&mut self, name: &'static str, value: impl Into<opentelemetry::Value>) {
-        self.0.set_attribute(KeyValue::new(name, value));
+        self.0.set_attribute(name, value);
     }
 
     /// Marks the work as failed, with the code of the error.
@@ -153,7 +183,7 @@ impl Span {
         let context = self.context();
         // The highest level, so that the ids are in every log line.
         let logged = tracing::error_span!("request", trace_id = %context.trace, span_id = %context.span);
-        CURRENT.scope(context, work).instrument(logged).await
+        CURRENT.scope(context, work).instrument(logged).instrument(tracing::Span::clone(&self.0)).await
     }
 }
 
@@ -189,26 +219,43 @@ impl Stages {
 
 /// Starts tracing. Returns the queue of finished spans.
 pub(super) fn begin(sampler: Sampler, queue: usize) -> mpsc::Receiver<SpanData> {
-    let (sender, receiver) = mpsc::channel(queue);
-    let provider = SdkTracerProvider::builder()
-        .with_sampler(sampler)
-        .with_max_links_per_span(MAX_LINKS)
-        .with_span_processor(Queue(sender))
-        .build();
+    let (finished, receiver) = mpsc::channel(queue);
     // A process has one exporter.
-    let _ = TRACER.set(provider.tracer(env!("CARGO_PKG_NAME")));
+    let _ = EXPORT.set(Export { sampler, finished });
     receiver
+}
+
+/// The part of the process's subscriber that converts spans for OpenTelemetry. It is idle until [`begin`].
+pub(super) fn layer<S: Subscriber + for<'a> LookupSpan<'a>>() -> impl Layer<S> {
+    let provider = SdkTracerProvider::builder()
+        .with_sampler(Sampler::AlwaysOn)
+        .with_max_links_per_span(MAX_LINKS)
+        .with_span_processor(Queue)
+        .build();
+    tracing_opentelemetry::layer()
+        .with_tracer(provider.tracer(env!("CARGO_PKG_NAME")))
+        .with_context_activation(false)
+        .with_location(false)
+        .with_target(false)
+        .with_threads(false)
+        .with_tracked_inactivity(false)
+        .with_filter(filter_fn(is_exported))
+}
+
+/// Lines below the level of warnings stay out of traces: the audit trail has names and addresses of users.
+fn is_exported(metadata: &Metadata<'_>) -> bool {
+    if metadata.is_span() { metadata.target() == TARGET } else { *metadata.level() <= Level::WARN }
 }
 
 /// Queues finished spans. Never waits.
 #[derive(Debug)]
-struct Queue(mpsc::Sender<SpanData>);
+struct Queue;
 
 impl SpanProcessor for Queue {
     fn on_start(&self, _span: &mut opentelemetry_sdk::trace::Span, _context: &opentelemetry::Context) {}
 
     fn on_end(&self, span: SpanData) {
-        if self.0.try_send(span).is_err() {
+        if EXPORT.get().is_none_or(|export| export.finished.try_send(span).is_err()) {
             drop_some(Signal::Traces, 1);
         }
     }
@@ -224,7 +271,30 @@ impl SpanProcessor for Queue {
 
 #[cfg(test)]
 mod tests {
+    use tracing_subscriber::layer::SubscriberExt;
+
     use super::*;
+
+    /// Goal: a span has the warnings of its request, and no line of a lower level.
+    #[tokio::test]
+    async fn a_span_has_the_warnings_of_its_request() {
+        let _subscriber = tracing::subscriber::set_default(tracing_subscriber::registry().with(layer()));
+        let mut finished = begin(Sampler::ParentBased(Box::new(Sampler::AlwaysOff)), 8);
+        assert!(request("get", Parent::default).is_none());
+        let traceparent = Some("00-00000000000000000000000000000007-00000000000000ff-01");
+        let span =
+            request("set", || Parent { traceparent, tracestate: None }).expect("the client asks for it");
+        let work = async {
+            tracing::info!("audit");
+            tracing::warn!("the disk is slow");
+        };
+        span.cover(work).await;
+        drop(span);
+        let span = finished.try_recv().expect("it has ended");
+        assert_eq!((&*span.name, &span.span_kind), ("set", &SpanKind::Server));
+        assert_eq!(span.span_context.trace_id(), TraceId::from(7));
+        assert_eq!(span.events.iter().map(|event| &*event.name).collect::<Vec<_>>(), ["the disk is slow"]);
+    }
 
     /// Goal: a context survives encoding, and other bytes are refused.
     #[test]

@@ -136,6 +136,7 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "tonic", places: &["raft/inbound/", "raft/peer/", "grpc/"] },
     Home { name: "tonic_prost", places: &["raft/inbound/", "raft/peer/", "grpc/"] },
     Home { name: "tracing", places: ANYWHERE },
+    Home { name: "tracing_opentelemetry", places: &["telemetry/"] },
     Home { name: "tracing_subscriber", places: &["telemetry/"] },
     Home { name: "ureq", places: &["cli/"] },
     Home { name: "x509_cert", places: &["certificate.rs"] },

@@ -115,7 +115,6 @@ fn commands_of_redis_clients_are_traced() {
         client.read_exact(&mut found).expect("it answers");
         assert_eq!(String::from_utf8_lossy(&found), reply);
     };
-    // Tracing begins a moment after the node is ready.
     eventually("all are traced", || {
         ask("SET a 1\r\n", "+OK\r\n");
         ask("GET a\r\n", "$1\r\n1\r\n");
@@ -128,6 +127,19 @@ fn commands_of_redis_clients_are_traced() {
         };
         (is_whole("set", "apply") && is_whole("get", "barrier") && is_whole("exec", "apply")).then_some(())
     });
+}
+
+/// Goal: an operator who silences the logs keeps the traces.
+#[test]
+fn traces_do_not_depend_on_the_level_of_the_logs() {
+    let receiver = Receiver::start();
+    let directory = tempfile::tempdir().expect("a directory");
+    let endpoint = format!("http://{}", receiver.address);
+    let node = node(&directory, &[("OTEL_EXPORTER_OTLP_ENDPOINT", &endpoint)]);
+    let json = [("Content-Type", "application/json")];
+    assert_eq!(node.send("PUT", "/v1/admin/log-level", &json, br#"{"level":"off"}"#).status, 200);
+    assert_eq!(node.send("PUT", "/v1/kv/a", &[("traceparent", &traceparent(5))], b"v").status, 201);
+    eventually("the write is traced", || receiver.spans().into_iter().find(|span| span.name == "set"));
 }
 
 /// Goal: metrics go to a receiver under the names that a scrape has, with the headers that the variables give; and logs of a traced
@@ -146,12 +158,9 @@ fn metrics_are_sent_under_the_names_of_a_scrape() {
     );
     let headers = [("traceparent", traceparent(9)), ("Content-Type", "application/json".to_owned())];
     let headers = headers.each_ref().map(|(name, value)| (*name, value.as_str()));
-    // Tracing begins a moment after the node is ready.
-    let line = eventually("a request is traced", || {
-        let changed = node.send("PUT", "/v1/admin/log-level", &headers, br#"{"level":"info"}"#);
-        assert_eq!(changed.status, 200, "{changed:?}");
-        Some(node.wait_for("the log level was changed")).filter(|line| !line["span"].is_null())
-    });
+    let changed = node.send("PUT", "/v1/admin/log-level", &headers, br#"{"level":"info"}"#);
+    assert_eq!(changed.status, 200, "{changed:?}");
+    let line = node.wait_for("the log level was changed");
     assert_eq!(line["span"]["trace_id"], format!("{:032x}", 9), "{line}");
     assert!(line["span"]["span_id"].as_str().is_some_and(|id| id.len() == 16), "{line}");
     let scraped: BTreeSet<_> = Scrape::of(&node).types.into_keys().collect();

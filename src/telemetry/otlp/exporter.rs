@@ -59,6 +59,8 @@ impl Exporter {
         let stop = CancellationToken::new();
         let resource = resource(&settings, identity);
         let traces = settings.traces.clone().map(Delivery::new).transpose()?;
+        let traces =
+            traces.map(|delivery| (delivery, trace::begin(settings.sampling.0, settings.batching.queue)));
         let metrics = settings.metrics.clone().map(Delivery::new).transpose()?;
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let (over, ended) = channel();
@@ -66,8 +68,7 @@ impl Exporter {
         Builder::new().name("telemetry".to_owned()).spawn(move || {
             runtime.block_on(async {
                 let spans = async {
-                    if let Some(delivery) = traces {
-                        let spans = trace::begin(settings.sampling.0, settings.batching.queue);
+                    if let Some((delivery, spans)) = traces {
                         let route = Route::new(delivery, Signal::Traces, &stopped);
                         send_spans(route, spans, settings.batching, resource.clone()).await;
                     }
