@@ -101,6 +101,18 @@ pub(super) enum User {
     },
 }
 
+/// The server of a `token` command, and a login for this one command.
+#[derive(Args, Debug)]
+pub(super) struct TokenOwner {
+    /// Log in as this user for the command; only an admin's token can manage tokens
+    #[arg(long, value_name = "NAME", conflicts_with = "data_dir")]
+    pub(super) login: Option<String>,
+    #[command(flatten)]
+    pub(super) password: PasswordSource,
+    #[command(flatten)]
+    pub(super) operator: Operator,
+}
+
 #[derive(Debug, Subcommand)]
 pub(super) enum Token {
     /// Print tokens
@@ -109,7 +121,7 @@ pub(super) enum Token {
         #[arg(long, value_name = "NAME")]
         user: Option<String>,
         #[command(flatten)]
-        operator: Operator,
+        owner: TokenOwner,
     },
     /// Make a token for a program, and print it: it cannot be seen again
     Create {
@@ -130,14 +142,14 @@ pub(super) enum Token {
         #[arg(long, value_name = "FILE")]
         output: Option<PathBuf>,
         #[command(flatten)]
-        operator: Operator,
+        owner: TokenOwner,
     },
     /// End a token
     Rm {
         /// Id of the token
         id: u64,
         #[command(flatten)]
-        operator: Operator,
+        owner: TokenOwner,
     },
 }
 

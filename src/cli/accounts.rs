@@ -27,13 +27,13 @@ pub(super) fn user(command: &User) -> Result<Exit, Failure> {
                 user["password"] = password.chosen()?.into();
             }
             let added = ask(&server, "POST", "/v1/users", Some(&user))?;
-            told(&server, &added, &format!("{} was added: {}", text(&added["name"]), text(&added["role"])))
+            report(&server, &added, &format!("{} was added: {}", text(&added["name"]), text(&added["role"])))
         }
         User::Passwd { name: Some(name), password, operator } => {
             let server = operator.server();
             let change = json!({ "password": password.chosen()? });
             let changed = ask(&server, "PUT", &of_user(name), Some(&change))?;
-            told(
+            report(
                 &server,
                 &changed,
                 &format!("{name} has another password, and all their sessions have ended"),
@@ -48,7 +48,7 @@ pub(super) fn user(command: &User) -> Result<Exit, Failure> {
                 change["grants"] = grants;
             }
             let changed = ask(&server, "PUT", &of_user(name), Some(&change))?;
-            told(&server, &changed, &format!("{name}: {}", text(&changed["role"])))
+            report(&server, &changed, &format!("{name}: {}", text(&changed["role"])))
         }
         User::Rm { name, operator } => {
             ask(&operator.server(), "DELETE", &of_user(name), None)?;
@@ -59,25 +59,33 @@ pub(super) fn user(command: &User) -> Result<Exit, Failure> {
 
 /// Runs a `token` command.
 pub(super) fn token(command: &Token) -> Result<Exit, Failure> {
+    let (Token::List { owner, .. } | Token::Create { owner, .. } | Token::Rm { owner, .. }) = command;
+    let server = owner.operator.server();
+    let Some(name) = &owner.login else { return manage_tokens(command, &server, None) };
+    let password = owner.password.known("Password: ")?;
+    within_session(&server, (name, &password), |server, cookie| manage_tokens(command, server, cookie))
+}
+
+fn manage_tokens(command: &Token, server: &Server, cookie: Option<&str>) -> Result<Exit, Failure> {
+    let send =
+        |method, path: &str, body: Option<&Value>| request(server, method, path, body, cookie)?.success();
     match command {
-        Token::List { user, operator } => list_tokens(&operator.server(), user.as_deref()),
-        Token::Create { label, user, role, grants, ttl, output, operator } => {
+        Token::List { user, .. } => {
+            list_tokens(server, &send("GET", &with_user("/v1/auth/tokens", user.as_deref()), None)?.json()?)
+        }
+        Token::Create { label, user, role, grants, ttl, output, .. } => {
             let mut new = new_token(label, *role, grants);
             if let Some(ttl) = ttl {
                 new["ttl_ms"] = ttl.millis().into();
             }
-            let server = operator.server();
-            let path = with_user("/v1/auth/tokens", user.as_deref());
+            let create = || send("POST", &with_user("/v1/auth/tokens", user.as_deref()), Some(&new))?.json();
             match output {
-                Some(file) => write_token(&server, &path, &new, file),
-                None => {
-                    let created = ask(&server, "POST", &path, Some(&new))?;
-                    told(&server, &created, &text(&created["token"]))
-                }
+                Some(file) => write_token(file, create),
+                None => create().and_then(|created| report(server, &created, &text(&created["token"]))),
             }
         }
-        Token::Rm { id, operator } => {
-            ask(&operator.server(), "DELETE", &format!("/v1/auth/tokens/{id}"), None)?;
+        Token::Rm { id, .. } => {
+            send("DELETE", &format!("/v1/auth/tokens/{id}"), None)?;
             output::line(&format!("token {id} was ended"))
         }
     }
@@ -151,8 +159,7 @@ fn users(server: &Server) -> Result<Exit, Failure> {
     }
 }
 
-fn list_tokens(server: &Server, user: Option<&str>) -> Result<Exit, Failure> {
-    let tokens = ask(server, "GET", &with_user("/v1/auth/tokens", user), None)?;
+fn list_tokens(server: &Server, tokens: &Value) -> Result<Exit, Failure> {
     if server.json {
         return output::line(&tokens.to_string());
     }
@@ -161,11 +168,11 @@ fn list_tokens(server: &Server, user: Option<&str>) -> Result<Exit, Failure> {
         let [id, label, role] = ["id", "label", "role"].map(|field| text(&token[field]));
         [id, label, role, keys(token), moment(&token["used_at"]), moment(&token["ends_at"])]
     };
-    table.rows(&items(&tokens).iter().map(row).collect::<Vec<_>>())
+    table.rows(&items(tokens).iter().map(row).collect::<Vec<_>>())
 }
 
 /// Makes a token and writes it to a file for a program. An existing file stays, because a program may use it.
-fn write_token(server: &Server, path: &str, new: &Value, file: &Path) -> Result<Exit, Failure> {
+fn write_token(file: &Path, create: impl FnOnce() -> Result<Value, Failure>) -> Result<Exit, Failure> {
     let shown = file.display();
     let failed = |error: std::io::Error| Failure::new(Exit::Io, format!("{shown}: {error}"));
     let Some(name) = file.file_name().and_then(OsStr::to_str) else {
@@ -174,7 +181,7 @@ fn write_token(server: &Server, path: &str, new: &Value, file: &Path) -> Result<
     if Real.exists(file).map_err(failed)? {
         return output::line(&format!("{shown} is there already and stays as it is"));
     }
-    let created = ask(server, "POST", path, Some(new))?;
+    let created = create()?;
     let parent = file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let line = format!("{}\n", text(&created["token"]));
     disk::replace(&Real, parent, name, line.as_bytes()).map_err(failed)?;
@@ -229,7 +236,7 @@ fn request(
     call(server, &Call { method, path: path.to_owned(), headers, body: &bytes, ..Call::default() })
 }
 
-fn told(server: &Server, done: &Value, text: &str) -> Result<Exit, Failure> {
+fn report(server: &Server, done: &Value, text: &str) -> Result<Exit, Failure> {
     output::line(&if server.json { done.to_string() } else { text.to_owned() })
 }
 

@@ -31,47 +31,51 @@ impl Kv {
 
     /// Admits the node that listens to peers at `address` and waits for a cluster. Returns its id.
     pub async fn add_member(&self, caller: &Caller, address: String) -> Result<NodeId, Error> {
-        self.administers(&caller.principal).await?;
-        check_address(&address).map_err(|what| Error::InvalidArgument(format!("{address} {what}")))?;
-        self.note(caller, "member-add", &address);
-        Ok(self.node.add_member(address, self.patience()).await?)
+        let add = async {
+            check_address(&address).map_err(|what| Error::InvalidArgument(format!("{address} {what}")))?;
+            self.node.add_member(address.clone(), self.patience()).await.map_err(Error::from)
+        };
+        self.audited(caller, "member-add", &address, add).await
     }
 
     /// Removes a member for good.
     pub async fn remove_member(&self, caller: &Caller, node: NodeId) -> Result<(), Error> {
-        self.administers(&caller.principal).await?;
-        self.note(caller, "member-remove", &node.to_string());
-        self.node.remove_member(node, self.patience()).await?;
+        self.audited(
+            caller,
+            "member-remove",
+            &node.to_string(),
+            self.node.remove_member(node, self.patience()),
+        )
+        .await?;
         Ok(())
     }
 
     /// Makes a learner a voter.
     pub async fn promote_member(&self, caller: &Caller, node: NodeId) -> Result<NodeId, Error> {
-        self.administers(&caller.principal).await?;
-        self.note(caller, "member-promote", &node.to_string());
-        Ok(self.node.promote_member(node, self.patience()).await?)
+        self.audited(
+            caller,
+            "member-promote",
+            &node.to_string(),
+            self.node.promote_member(node, self.patience()),
+        )
+        .await
     }
 
     /// Transfers leadership to `to`, or to the most suitable voter. Returns the new leader.
     pub async fn transfer_leadership(&self, caller: &Caller, to: Option<NodeId>) -> Result<NodeId, Error> {
-        self.administers(&caller.principal).await?;
-        self.note(caller, "transfer", &to.map(|to| to.to_string()).unwrap_or_default());
-        Ok(self.node.transfer_leadership(to, self.patience()).await?)
+        let about = to.map(|to| to.to_string()).unwrap_or_default();
+        self.audited(caller, "transfer", &about, self.node.transfer_leadership(to, self.patience())).await
     }
 
     /// This node leaves the cluster and stops, whatever its clients do: see [`Gate::leave`](super::Gate::leave).
     pub(super) async fn leave(&self, caller: &Caller) -> Result<NodeId, Error> {
-        self.administers(&caller.principal).await?;
-        self.note(caller, "leave", "");
-        self.node.leave(self.patience()).await?;
+        self.audited(caller, "leave", "", self.node.leave(self.patience())).await?;
         Ok(self.node.status().node)
     }
 
     /// Asks whether this node may stop without the others losing their quorum.
     pub async fn ask_to_stop(&self, caller: &Caller) -> Result<NodeId, Error> {
-        self.administers(&caller.principal).await?;
-        self.note(caller, "stop", "");
-        self.node.ask_to_stop(self.patience()).await?;
+        self.audited(caller, "stop", "", self.node.ask_to_stop(self.patience())).await?;
         Ok(self.node.status().node)
     }
 
@@ -84,9 +88,7 @@ impl Kv {
 
     /// Raises the level.
     pub async fn raise_level(&self, caller: &Caller, level: Level) -> Result<(), Error> {
-        self.administers(&caller.principal).await?;
-        self.note(caller, "level", &level.to_string());
-        Ok(self.node.raise_level(level, self.patience()).await?)
+        self.audited(caller, "level", &level.to_string(), self.node.raise_level(level, self.patience())).await
     }
 
     /// The replicated settings, as a linearizable read has them.

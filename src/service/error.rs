@@ -67,6 +67,11 @@ pub enum Error {
     /// The permissions forbid this.
     #[error("this account, session or token may not do that")]
     Forbidden,
+    /// A token may not manage its user's account.
+    #[error(
+        "a token cannot manage tokens or sessions: log in with the password (`kvorum token ... --login NAME`)"
+    )]
+    NeedsSession,
     /// Too many wrong passwords.
     #[error("too many failed attempts: try again in {retry_after_s} s")]
     RateLimited {
@@ -132,7 +137,7 @@ impl Error {
             Error::PreconditionFailed { .. } => Code::PreconditionFailed,
             Error::Conflict(_) => Code::Conflict,
             Error::Unauthenticated | Error::WrongPassword => Code::Unauthenticated,
-            Error::Forbidden => Code::Forbidden,
+            Error::Forbidden | Error::NeedsSession => Code::Forbidden,
             Error::RateLimited { .. } => Code::RateLimited,
             Error::OutOfMemory => Code::OutOfMemory,
             Error::OutOfDisk => Code::OutOfDisk,

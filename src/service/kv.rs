@@ -263,30 +263,31 @@ impl Kv {
 
     /// Takes a snapshot and drops the log that it covers. Ignores the request's deadline: a large store takes long.
     pub async fn compact(&self, caller: &Caller) -> Result<Compaction, Error> {
-        self.administers(&caller.principal).await?;
-        self.note(caller, "compact", "");
-        self.node.compact().await.map_err(|error| administration("compaction", error))
+        let compact =
+            async { self.node.compact().await.map_err(|error| administration("compaction", error)) };
+        self.audited(caller, "compact", "", compact).await
     }
 
     /// Takes a snapshot and leaves the log as it is. Not bound to the request's deadline.
     pub async fn snapshot(&self, caller: &Caller) -> Result<Taken, Error> {
-        self.administers(&caller.principal).await?;
-        self.note(caller, "snapshot", "");
-        self.node.snapshot().await.map_err(|error| administration("snapshot", error))
+        let snapshot =
+            async { self.node.snapshot().await.map_err(|error| administration("snapshot", error)) };
+        self.audited(caller, "snapshot", "", snapshot).await
     }
 
     /// Takes a snapshot to be read, while writes go on. Not bound to the request's deadline.
     pub async fn backup(&self, caller: &Caller) -> Result<Backup, Error> {
         // A backup has all keys, and hashes of passwords and tokens.
-        self.administers(&caller.principal).await?;
-        self.note(caller, "backup", "");
-        match self.node.backup().await {
-            Ok(backup) => Ok(Backup::begin(backup)),
-            Err(AdminError::Busy) => {
-                Err(Error::Conflict("as many backups as may be are being read already".into()))
+        let backup = async {
+            match self.node.backup().await {
+                Ok(backup) => Ok(Backup::begin(backup)),
+                Err(AdminError::Busy) => {
+                    Err(Error::Conflict("as many backups as may be are being read already".into()))
+                }
+                Err(error) => Err(administration("backup", error)),
             }
-            Err(error) => Err(administration("backup", error)),
-        }
+        };
+        self.audited(caller, "backup", "", backup).await
     }
 
     /// Changes this node's log level until it stops. Returns the old level.

@@ -102,12 +102,15 @@ fn the_audit_trail_tells_who_did_what_from_where() {
     assert_eq!(bob.send(&node, "DELETE", &format!("/v1/auth/tokens/{id}")).status, 204);
     assert_eq!(admin.ask(&node, "PUT", "/v1/cluster/settings", &json!({ "max_keys": 9 })).status, 200);
     assert_eq!(admin.send(&node, "POST", "/v1/admin/compact").status, 200);
+    admin.send(&node, "POST", "/v1/cluster/leave").problem(409, "conflict");
     bob.send(&node, "GET", "/v1/audit").problem(403, "forbidden");
     assert_eq!(bob.send(&node, "POST", "/v1/auth/logout").status, 204);
     assert_eq!(admin.send(&node, "DELETE", "/v1/users/bob").status, 204);
     let expected = [
         ("user-remove", "ada", "bob"),
         ("logout", "bob", ""),
+        ("leave-failed", "ada", "conflict"),
+        ("leave", "ada", ""),
         ("compact", "ada", ""),
         ("settings", "ada", "max_keys=9"),
         ("revoke", "bob", &id.to_string()),

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::holder::{Holder, PASSWORD, first_admin};
-use crate::node::Node;
+use crate::node::{Node, program};
 use crate::resp_suite::link::Link;
 
 /// Keys that the user may write, read, and neither.
@@ -130,4 +130,23 @@ fn redis_clients_have_the_same_limits() {
     let reply = link.ask(&["EXEC"]);
     assert!(!reply.windows(3).any(|part| part == b"\r\n1"), "no value of it: {}", reply.escape_ascii());
     assert_eq!(link.ask(&["KEYS", "*"]).iter().filter(|byte| **byte == b'$').count(), 2);
+}
+
+/// Goal: a token cannot make another one, and the refusal names the way that works. No token shows a role above its
+/// user's.
+#[test]
+fn a_new_token_needs_the_password() {
+    let (directory, node, _admin, bob) = stage();
+    let (token, _) = bob.token(&node, &json!({ "label": "first" }));
+    let url = format!("http://{}", node.address());
+    let mut create = program(&["token", "create", "second", "--url", &url]);
+    let refused = create.env("KVORUM_TOKEN", token.secret()).output().expect("it runs");
+    assert!(!refused.status.success());
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("--login NAME"), "{refused:?}");
+    let file = directory.path().join("password");
+    std::fs::write(&file, PASSWORD).expect("it is written");
+    let made = create.args(["--login", "bob", "--password-file"]).arg(file).output().expect("it runs");
+    let second = Holder::of_token(String::from_utf8_lossy(&made.stdout).trim());
+    let me = second.send(&node, "GET", "/v1/auth/me").json();
+    assert_eq!(me["credential"]["role"], "editor", "{me}, {made:?}");
 }

@@ -42,10 +42,11 @@ pub(crate) fn page() -> String {
     let service = documented();
     let bare = service.spec();
     let html = service.swagger_ui_html().replace(&bare, &completed(&bare));
-    // An empty icon, so that browsers do not ask for one.
+    // An empty icon, so that browsers do not ask for one. Without the viewport a phone shrinks the page.
     html.replacen(
         "<title>Swagger UI</title>",
-        "<title>Kvorum API</title><link rel=\"icon\" href=\"data:,\">",
+        "<title>Kvorum API</title><link rel=\"icon\" href=\"data:,\">\
+         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">",
         1,
     )
 }

@@ -315,7 +315,10 @@ impl From<MemberOverview> for MemberStatus {
 
 /// Answers a node that asks whether it is still a member. The answer is certain only if this node leads and a
 /// quorum confirms that.
-pub(crate) async fn is_gone(barrier: &Arc<ReadBarrier>, asked: MembershipQuery) -> MembershipReply {
+pub(crate) async fn answer_membership_query(
+    barrier: &Arc<ReadBarrier>,
+    asked: MembershipQuery,
+) -> MembershipReply {
     let nothing = MembershipReply { gone: false, replaced: false };
     let me = barrier.leader.roster.me();
     if u128::from(asked.cluster) != me.cluster || !matches!(barrier.leader.route(), Some(Route::Here(_))) {

@@ -113,9 +113,9 @@ impl Dispatcher {
                 Ok(PeerResponse::Received(message::Received {}))
             }
             // A removed member must get this answer, though all its other messages are refused.
-            PeerRequest::MembershipQuery(asked) => {
-                Ok(PeerResponse::MembershipReply(overview::is_gone(&self.member()?.barrier, asked).await))
-            }
+            PeerRequest::MembershipQuery(asked) => Ok(PeerResponse::MembershipReply(
+                overview::answer_membership_query(&self.member()?.barrier, asked).await,
+            )),
             ask => self.admit(envelope)?.answer(envelope.from.node, ask).await,
         }
     }

@@ -23,8 +23,25 @@ impl Kv {
     }
 
     /// Notes an action in the audit trail and in the log of the process.
-    pub(in crate::service) fn note(&self, caller: &Caller, action: &'static str, about: &str) {
+    pub(in crate::service) fn note(&self, caller: &Caller, action: &str, about: &str) {
         self.note_of(&self.author(&caller.principal), action, about, &caller.origin);
+    }
+
+    /// Runs an action that needs an admin. The trail notes it first, because it goes on when the client hangs up. A
+    /// second entry, `<action>-failed`, notes a failure with its code.
+    pub(in crate::service) async fn audited<T>(
+        &self,
+        caller: &Caller,
+        action: &'static str,
+        about: &str,
+        work: impl Future<Output = Result<T, impl Into<Error>>>,
+    ) -> Result<T, Error> {
+        self.administers(&caller.principal).await?;
+        self.note(caller, action, about);
+        work.await.map_err(Into::into).inspect_err(|error| {
+            let about = format!("{about} ({})", error.code().name());
+            self.note(caller, &format!("{action}-failed"), about.trim_start());
+        })
     }
 
     /// The name of `principal` in the audit trail. To be read before an action that may end the caller's session.
@@ -36,7 +53,7 @@ impl Kv {
     }
 
     /// Notes an action of a user, proven or only claimed.
-    pub(super) fn note_of(&self, user: &str, action: &'static str, about: &str, origin: &Origin) {
+    pub(super) fn note_of(&self, user: &str, action: &str, about: &str, origin: &Origin) {
         let address = origin.address.map(|address| address.to_string()).unwrap_or_default();
         tracing::info!(target: "kvorum::audit", action, user, about, address, "audit");
         if let Some(past) = self.past() {

@@ -39,7 +39,9 @@ impl Kv {
             let held = current.and_then(|id| accounts.credential(id));
             Ok(Me {
                 user: rights.user().map(UserView::from),
-                credential: held.map(|held| CredentialView::new(held, current)),
+                credential: held
+                    .zip(rights.user())
+                    .map(|(held, user)| CredentialView::new(held, user, current)),
             })
         });
         me.await
@@ -56,7 +58,7 @@ impl Kv {
             let rights = accounts.rights(principal, now);
             let user = subject(accounts, &rights, of)?;
             let held = accounts.credentials_of(user.id).filter(|held| !held.has_ended(now));
-            Ok(held.map(|held| CredentialView::new(held, current)).collect::<Vec<_>>())
+            Ok(held.map(|held| CredentialView::new(held, user, current)).collect::<Vec<_>>())
         });
         let mut found = found.await?;
         found.reverse();
@@ -96,7 +98,7 @@ impl Kv {
         let find = |accounts: &Accounts, _| accounts.credential(id).cloned();
         let held = self.node.accounts(Consistency::Linearizable, self.patience(), find).await;
         let held = held.ok().flatten().ok_or(Error::UnknownOutcome)?;
-        Ok((CredentialView::new(&held, None), secret.text(id)))
+        Ok((CredentialView::new(&held, &user, None), secret.text(id)))
     }
 
     /// Ends a session or a token of the caller. Admins can end anybody's.
@@ -143,7 +145,8 @@ fn subject<'a>(
         rights.as_role(Role::Admin)?;
         return Err(Error::NoSuchAccount);
     };
-    rights.on_account(user.id)?;
+    let is_own = rights.user().is_some_and(|own| own.id == user.id);
+    rights.on_account(user.id).map_err(|denial| if is_own { Error::NeedsSession } else { denial.into() })?;
     Ok(user)
 }
 

@@ -42,7 +42,7 @@ pub struct CredentialView {
     pub kind: CredentialKind,
     /// The user's name for it, or the browser's own name.
     pub label: Box<str>,
-    /// Upper limit of its permissions.
+    /// Upper limit of its permissions. The role is never above its user's.
     pub permissions: Permissions,
     /// Cluster time at which it was made.
     pub created_at: Timestamp,
@@ -55,12 +55,13 @@ pub struct CredentialView {
 }
 
 impl CredentialView {
-    pub(super) fn new(held: &Credential, current: Option<CredentialId>) -> CredentialView {
+    pub(super) fn new(held: &Credential, user: &User, current: Option<CredentialId>) -> CredentialView {
+        let role = held.permissions.role().min(user.permissions.role());
         CredentialView {
             id: held.id,
             kind: held.kind,
             label: held.label.clone(),
-            permissions: held.permissions.clone(),
+            permissions: held.permissions.with_role(role),
             created_at: held.created_at,
             used_at: held.used_at,
             ends_at: held.ends_at(),
