@@ -104,6 +104,13 @@ fn samples() -> Vec<(&'static str, Vec<LogEntry>)> {
                 ])
             }],
         ),
+        (
+            "deadline-conditions",
+            vec![LogEntry {
+                level: Level(3),
+                ..each([Condition::Persistent, Condition::Volatile].map(delete).to_vec())
+            }],
+        ),
         ("accounts", vec![LogEntry { level: Level(3), ..each(account_changes()) }]),
         (
             "principals",

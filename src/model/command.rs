@@ -31,6 +31,22 @@ pub enum Condition {
     Present,
     /// The key has this version; [`Version::ABSENT`] asks for absence.
     Version(Version),
+    /// The key is present and has no deadline.
+    Persistent,
+    /// The key is present and has a deadline.
+    Volatile,
+}
+
+impl Condition {
+    /// The lowest level whose log may hold this condition.
+    pub fn since(self) -> Level {
+        match self {
+            Condition::Always | Condition::Absent | Condition::Present | Condition::Version(_) => {
+                Level::FIRST
+            }
+            Condition::Persistent | Condition::Volatile => Level::ACCOUNTS,
+        }
+    }
 }
 
 /// One change. Golden files in `tests/golden/` hold the encoding of each.

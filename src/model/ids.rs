@@ -34,7 +34,7 @@ impl Level {
     pub const FIRST: Level = Level(1);
     /// Adds the setting `voters`.
     pub const VOTERS: Level = Level(2);
-    /// Adds accounts, and principals of transactions.
+    /// Adds accounts, principals of transactions, and conditions on deadlines.
     pub const ACCOUNTS: Level = Level(3);
     /// This binary's highest level.
     pub const LATEST: Level = Level(3);

@@ -41,3 +41,6 @@ pub const MAX_PREFIX_BYTES: usize = 512;
 
 /// Longest name of a session or a token.
 pub const MAX_LABEL_BYTES: usize = 200;
+
+/// Most bytes of values that one request reads or computes: 128 MiB. A short request can name a long value many times.
+pub const MAX_READ_BYTES: u64 = 128 << 20;

@@ -90,7 +90,8 @@ pub struct Watch {
 }
 
 impl Watch {
-    fn new(clock: Arc<AtomicU64>) -> Watch {
+    /// A new connection. `clock` counts milliseconds.
+    pub(crate) fn new(clock: Arc<AtomicU64>) -> Watch {
         let since_ms = AtomicU64::new(clock.load(Relaxed));
         Watch {
             clock,

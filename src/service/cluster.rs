@@ -86,6 +86,11 @@ impl Kv {
         Ok((status.level, status.max_level))
     }
 
+    /// The level that commands must keep to.
+    pub fn level_in_force(&self) -> Level {
+        self.node.level()
+    }
+
     /// Raises the level.
     pub async fn raise_level(&self, caller: &Caller, level: Level) -> Result<(), Error> {
         self.audited(caller, "level", &level.to_string(), self.node.raise_level(level, self.patience())).await

@@ -10,7 +10,7 @@ use std::collections::HashMap;
 
 use bytes::Bytes;
 
-use crate::model::limits::MAX_DEADLINE_MS;
+use crate::model::limits::{MAX_DEADLINE_MS, MAX_READ_BYTES};
 use crate::model::{
     Answer, Check, Command, Condition, Expiry, Found, Item, Key, Outcome, Query, Slot, Timestamp, Version,
 };
@@ -28,8 +28,8 @@ pub struct Held {
 
 /// A key of the draft.
 struct Known {
-    /// Its version in the store.
-    version: Version,
+    /// Its version in the store; `None` if it was not read.
+    version: Option<Version>,
     /// Its present value.
     held: Option<Held>,
     change: Change,
@@ -53,19 +53,21 @@ pub struct Draft {
     /// Wanted keys that are not read yet.
     missing: Vec<Key>,
     is_cleared: bool,
+    /// Bytes that the task has read or computed.
+    spent_bytes: u64,
 }
 
 impl Draft {
     pub(super) fn new(now: Timestamp, max_value_bytes: u64) -> Draft {
         let (known, changed, missing) = Default::default();
-        Draft { now, max_value_bytes, known, changed, missing, is_cleared: false }
+        Draft { now, max_value_bytes, known, changed, missing, is_cleared: false, spent_bytes: 0 }
     }
 
     /// Takes over the stored value of `key`.
     pub(super) fn load(&mut self, key: Key, found: Option<Found>) {
         let version = found.as_ref().map_or(Version::ABSENT, |found| found.version);
         let held = found.map(|Found { value, deadline, .. }| Held { value, deadline, expiry: Expiry::Keep });
-        self.known.insert(key, Known { version, held, change: Change::Nothing });
+        self.known.insert(key, Known { version: Some(version), held, change: Change::Nothing });
     }
 
     /// The wanted keys that the draft does not know. Without them the task's result is void.
@@ -83,6 +85,16 @@ impl Draft {
         self.max_value_bytes
     }
 
+    /// Counts bytes that the task has computed. The draft itself counts values that it takes or answers with.
+    pub fn spend(&mut self, bytes: usize) {
+        self.spent_bytes += bytes as u64;
+    }
+
+    /// Whether the task has passed [`MAX_READ_BYTES`]. It should stop then, because its result is void.
+    pub fn is_overspent(&self) -> bool {
+        self.spent_bytes > MAX_READ_BYTES
+    }
+
     /// A key's value.
     pub fn get(&mut self, key: &Key) -> Option<&Held> {
         self.known(key).and_then(|known| known.held.as_ref())
@@ -95,7 +107,7 @@ impl Draft {
                 return None;
             }
             // After a clear every other key is absent.
-            let known = Known { version: Version::ABSENT, held: None, change: Change::Nothing };
+            let known = Known { version: None, held: None, change: Change::Nothing };
             self.known.insert(key.clone(), known);
         }
         self.known.get_mut(key)
@@ -103,12 +115,14 @@ impl Draft {
 
     /// Writes a value. A past deadline removes the key at once.
     pub fn put(&mut self, key: &Key, value: Bytes, expiry: Expiry) {
+        self.spend(value.len());
         let now = self.now;
         let Some(known) = self.known(key) else { return };
         let before = known.held.take();
         let (deadline, expiry) = match expiry {
-            // The deadline that an earlier command of the task has set is not in the store yet.
-            Expiry::Keep => before.map_or((None, Expiry::Keep), |held| (held.deadline, held.expiry)),
+            // The deadline that an earlier command of the task has set is not in the store yet. Nor is a removal: a
+            // key that the task made again must not keep the stored deadline.
+            Expiry::Keep => before.map_or((None, Expiry::Never), |held| (held.deadline, held.expiry)),
             expiry => (deadline(expiry, now), expiry),
         };
         known.held = Some(Held { value, deadline, expiry }).filter(|_| !is_past(deadline, now));
@@ -160,11 +174,10 @@ impl Draft {
 
     /// The proposal: the versions that the keys must still have, and the commands.
     pub(super) fn into_parts(mut self) -> (Vec<Check>, Vec<Command>) {
-        let check = |(key, known): (&Key, &Known)| Check {
-            key: key.clone(),
-            condition: Condition::Version(known.version),
+        let check = |(key, known): (&Key, &Known)| {
+            Some(Check { key: key.clone(), condition: Condition::Version(known.version?) })
         };
-        let checks = if self.is_cleared { Vec::new() } else { self.known.iter().map(check).collect() };
+        let checks = self.known.iter().filter_map(check).collect();
         let mut commands = Vec::with_capacity(self.changed.len() + 1);
         if self.is_cleared {
             commands.push(Command::Clear);
@@ -178,7 +191,7 @@ impl Draft {
                 }
                 Some(Held { expiry, .. }) => commands.push(Command::Expire { key, expiry, condition }),
                 // A key that only the task has seen leaves no trace.
-                None if version == Version::ABSENT || self.is_cleared => {}
+                None if version == Some(Version::ABSENT) || self.is_cleared => {}
                 None => commands.push(Command::Delete { key, condition }),
             }
         }
@@ -188,12 +201,13 @@ impl Draft {
     /// Answers a query as the store would. Pages of scans are always empty: a draft knows single keys only.
     pub fn answer(&mut self, query: &Query) -> Answer {
         match query {
-            Query::Get(key) => Answer::Value(self.get(key).map(|held| Found {
-                value: held.value.clone(),
-                version: Version::ABSENT,
-                deadline: held.deadline,
-                slot: Slot(u32::MAX),
-            })),
+            Query::Get(_) if self.is_overspent() => Answer::Value(None),
+            Query::Get(key) => {
+                Answer::Value(self.get(key).cloned().map(|Held { value, deadline, .. }| {
+                    self.spend(value.len());
+                    Found { value, version: Version::ABSENT, deadline, slot: Slot(u32::MAX) }
+                }))
+            }
             Query::Describe(key) => Answer::Item(self.get(key).map(|held| Item {
                 key: key.clone(),
                 size: held.value.len() as u64,
@@ -213,25 +227,25 @@ impl Draft {
             Command::Set { value, .. } if value.len() as u64 > self.max_value_bytes => Outcome::ValueTooLarge,
             Command::Set { key, value, expiry, condition } => {
                 let was_there = self.get(key).is_some();
-                if !holds(*condition, was_there) {
+                if !holds(*condition, self.get(key)) {
                     return Outcome::Unmet { version };
                 }
                 self.put(key, value.clone(), *expiry);
                 let deadline = self.get(key).and_then(|held| held.deadline);
                 Outcome::Written { version, created: !was_there, deadline }
             }
-            Command::Delete { key, condition } => match self.get(key).is_some() {
-                is_there if !holds(*condition, is_there) => Outcome::Unmet { version },
-                false => Outcome::Absent,
-                true => {
+            Command::Delete { key, condition } => match self.get(key) {
+                held if !holds(*condition, held) => Outcome::Unmet { version },
+                None => Outcome::Absent,
+                Some(_) => {
                     self.remove(key);
                     Outcome::Deleted
                 }
             },
-            Command::Expire { key, expiry, condition } => match self.get(key).is_some() {
-                is_there if !holds(*condition, is_there) => Outcome::Unmet { version },
-                false => Outcome::Absent,
-                true => {
+            Command::Expire { key, expiry, condition } => match self.get(key) {
+                held if !holds(*condition, held) => Outcome::Unmet { version },
+                None => Outcome::Absent,
+                Some(_) => {
                     self.expire(key, *expiry);
                     let deadline = self.get(key).and_then(|held| held.deadline);
                     Outcome::Written { version, created: false, deadline }
@@ -261,12 +275,15 @@ impl Draft {
 }
 
 /// Whether a condition holds. Versions are known only to the store, so no task asks for one.
-fn holds(condition: Condition, is_there: bool) -> bool {
+fn holds(condition: Condition, held: Option<&Held>) -> bool {
+    let is_there = held.is_some();
     match condition {
         Condition::Always => true,
         Condition::Absent => !is_there,
         Condition::Present => is_there,
         Condition::Version(version) => (version != Version::ABSENT) == is_there,
+        Condition::Persistent => held.is_some_and(|held| held.deadline.is_none()),
+        Condition::Volatile => held.is_some_and(|held| held.deadline.is_some()),
     }
 }
 
@@ -347,9 +364,9 @@ mod tests {
         assert_eq!(commands, wanted);
     }
 
-    /// Goal: after a FLUSHALL no key needs to be read, and no version has to hold.
+    /// Goal: after a FLUSHALL no key needs to be read. Keys that were read before it must still be the same.
     #[test]
-    fn a_cleared_draft_stands_on_nothing() {
+    fn a_cleared_draft_checks_only_earlier_reads() {
         let mut draft = Draft::new(Timestamp(10), 100);
         draft.load(key("a"), found("1", 3, None));
         draft.put(&key("a"), "2".into(), Expiry::Never);
@@ -361,10 +378,11 @@ mod tests {
         let set = Command::Set {
             key: key("z"),
             value: "3".into(),
-            expiry: Expiry::Keep,
+            expiry: Expiry::Never,
             condition: Condition::Always,
         };
-        assert_eq!((checks, commands), (vec![], vec![Command::Clear, set]));
+        let read = Check { key: key("a"), condition: Condition::Version(Version(3)) };
+        assert_eq!((checks, commands), (vec![read], vec![Command::Clear, set]));
     }
 
     #[test]

@@ -34,6 +34,7 @@ mod memory;
 mod percentiles;
 mod pipeline;
 mod prefix;
+mod read_limit;
 mod request;
 mod stats;
 mod traffic;
@@ -55,7 +56,7 @@ pub use kv::{Config, Kv};
 pub use logins::AccountsConfig;
 pub use memory::{MemoryBudget, Reservation};
 pub use percentiles::Percentiles;
-pub use pipeline::Edited;
+pub use pipeline::{Edit, Edited};
 pub use prefix::Tally;
 pub use request::{
     Consistencies, Countdown, Delete, Describe, Entry, Expire, Get, Incr, Page, Precondition, Put, Removal,

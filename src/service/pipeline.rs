@@ -11,10 +11,22 @@ use super::draft::Draft;
 use super::error::Error;
 use super::history::Timed;
 use super::kv::Kv;
+use super::read_limit;
 use crate::model::{
     Answer, Check, Condition, Found, Key, Mode, Outcome, Principal, Query, Transaction, Version,
 };
 use crate::raft::{Consistency, Read, Reply};
+
+/// The terms of an edit.
+#[derive(Clone, Copy, Debug)]
+pub struct Edit<'a> {
+    /// Its name in the slow log.
+    pub operation: &'static str,
+    /// Conditions that must hold too.
+    pub watched: &'a [Check],
+    /// Most proposals; `None`: as many as fit before the deadline.
+    pub attempts: Option<usize>,
+}
 
 /// An edit's result.
 #[derive(Debug, PartialEq, Eq)]
@@ -38,6 +50,7 @@ impl Kv {
     ) -> Result<Read, Error> {
         let timed = self.time(operation);
         self.counters.asked(query);
+        self.limit_read(principal, query)?;
         let read = self.peek(principal, query, consistency, self.deadline(&timed)).await?;
         self.counters.answered(&read.answer);
         if is_use {
@@ -74,31 +87,39 @@ impl Kv {
     }
 
     /// Runs `task` on the keys that it asks for, and proposes its changes. `task` may run several times, so it must
-    /// begin anew each time. `watched` must hold too.
+    /// begin anew each time.
     ///
     /// # Errors
-    /// [`Error::Overloaded`] if others change the same keys until the deadline. Then, and after every other error but
-    /// [`Error::UnknownOutcome`], nothing was changed.
+    /// [`Error::Overloaded`] if others change the same keys until the deadline, [`Error::Conflict`] if they do so in
+    /// every allowed attempt. After every error but [`Error::UnknownOutcome`], nothing was changed.
     pub async fn edit<T>(
         &self,
         principal: &Principal,
-        operation: &'static str,
-        watched: &[Check],
+        Edit { operation, watched, attempts }: Edit<'_>,
         mut task: impl FnMut(&mut Draft) -> T + Send,
     ) -> Result<Edited<T>, Error> {
         let timed = self.time(operation);
         let deadline = self.deadline(&timed);
         let mut keys: Vec<Key> = Vec::new();
+        let mut lost = 0;
         while Instant::now() < deadline {
+            if Some(lost) == attempts {
+                return Err(Error::Conflict("others keep changing these keys".into()));
+            }
             let held = self.edits.hold(&keys).await;
             let (mut draft, is_unchanged) = self.read_draft(principal, &keys, watched, deadline).await?;
             let result = task(&mut draft);
+            if draft.is_overspent() {
+                return Err(read_limit::exceeded());
+            }
             let missing = draft.take_missing();
             if !missing.is_empty() {
                 drop(held);
                 keys.extend(missing);
                 keys.sort_unstable();
                 keys.dedup();
+                // A task may compute for long, and a sole voter reads without a wait: let other connections run.
+                tokio::task::yield_now().await;
                 continue;
             }
             if !is_unchanged {
@@ -109,7 +130,7 @@ impl Kv {
             }
             match self.propose(principal, watched, draft, &timed).await? {
                 Some(edited) => return Ok(if edited { Edited::Done(result) } else { Edited::Changed }),
-                None => drop(held),
+                None => lost += 1,
             }
         }
         Err(Error::Overloaded)

@@ -243,6 +243,25 @@ def leader_stops(ports):
         assert found == [str(number) for number in range(200)], found
 
 
+def leader_dies(ports):
+    """The leader is killed under a program that is connected to it: no acknowledged write is lost."""
+    leader = [redis.Redis(port=port).info("raft")["raft_role"] for port in ports].index("leader")
+    clients = [redis.Redis(port=port, retry=None, decode_responses=True) for port in ports]
+    at, deadline = leader, time.monotonic() + 60
+    for number in range(200):
+        if number == 50:
+            os.kill(int(os.environ["KVORUM_PROCESSES"].split()[leader]), signal.SIGKILL)
+        while True:
+            try:
+                clients[at].set(f"saved:{number}", number)
+                break
+            except redis.RedisError:
+                assert time.monotonic() < deadline, "no node takes writes"
+                at = (at + 1) % 3
+    for client in clients[:leader] + clients[leader + 1 :]:
+        assert client.mget([f"saved:{number}" for number in range(200)]) == [str(number) for number in range(200)]
+
+
 CHECKS = [
     every_node,
     asynchronous,
@@ -256,6 +275,8 @@ CHECKS = [
     benchmark,
     exporter,
     leader_stops,
+    # The last one: it leaves two nodes.
+    leader_dies,
 ]
 
 

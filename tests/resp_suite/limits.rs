@@ -114,3 +114,46 @@ fn half_a_request_changes_nothing() {
     }
     assert_eq!(Link::to_node(&mut node).ask(&["EXISTS", "k"]), b":0\r\n");
 }
+
+/// Goal: a client may write a pipeline that is larger than the sockets' buffers before it reads the first reply.
+#[test]
+fn a_long_pipeline_is_written_before_it_is_read() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let (mut node, _) = start(directory.path(), &[]);
+    let text = "x".repeat(10_000);
+    let echo = format!("ECHO {text}");
+    let replies = Link::to_node(&mut node).pipeline(&[echo.as_str(); 5_000]);
+    assert!(replies.iter().all(|reply| reply.ends_with(&text)));
+}
+
+/// Goal: a short request cannot have a node hold gigabytes. It is refused, and changes nothing.
+#[test]
+fn a_short_request_takes_bounded_memory() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let (mut node, _) = start(directory.path(), &[]);
+    let mut link = Link::to_node(&mut node);
+    link.pipeline(&["SETRANGE small 16000 x", "SETRANGE large 4000000 x"]);
+    let many = format!("MGET{}", " small".repeat(60_000));
+    let pattern = format!("KEYS *[{}]", "b".repeat(100_000));
+    let transaction = |commands: [&'static str; 2]| [&["MULTI"], &*commands.repeat(200), &["EXEC"]].concat();
+    for lines in [
+        vec![many.as_str()],
+        vec![pattern.as_str()],
+        transaction(["APPEND large x", "GET large"]),
+        transaction(["INCR count", "GET large"]),
+    ] {
+        let replies = link.pipeline(&lines);
+        assert!(
+            replies.last().is_some_and(|reply| reply.starts_with("-ERR")),
+            "{:.20}",
+            lines[lines.len() / 2]
+        );
+    }
+    assert_eq!(link.pipeline(&["STRLEN large", "EXISTS count"]), [":4000001", ":0"]);
+    // Outside a transaction the same commands run one by one.
+    assert_eq!(link.pipeline(&["INCR count", "GETRANGE large 0 0"].repeat(50))[98], ":50");
+    let status = std::fs::read_to_string(format!("/proc/{}/status", node.id())).expect("the node runs");
+    let peak =
+        status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.strip_suffix("kB")).expect("a figure");
+    assert!(peak.trim().parse::<u64>().expect("a number") < 500 << 10, "{peak} kB");
+}

@@ -21,6 +21,7 @@ impl Link {
     pub(crate) fn to_node(node: &mut Node) -> Link {
         let stream = TcpStream::connect(node.redis_address()).expect("the node listens");
         stream.set_nodelay(true).expect("a socket");
+        stream.set_write_timeout(Some(PATIENCE)).expect("a socket");
         stream.set_read_timeout(Some(PATIENCE)).expect("a socket");
         let copy = stream.try_clone().expect("a socket");
         Link { reader: BufReader::new(Box::new(copy)), writer: Box::new(stream) }
@@ -58,6 +59,13 @@ impl Link {
     pub(crate) fn ask(&mut self, words: &[&str]) -> Vec<u8> {
         self.send(&[words.iter().map(|word| word.as_bytes().to_vec()).collect()]);
         self.reply()
+    }
+
+    /// Sends commands in one piece, each a line of words, and reads their replies.
+    pub(crate) fn pipeline(&mut self, lines: &[&str]) -> Vec<String> {
+        let words = |line: &&str| line.split(' ').map(|word| word.as_bytes().to_vec()).collect();
+        self.send(&lines.iter().map(words).collect::<Vec<_>>());
+        lines.iter().map(|_| String::from_utf8_lossy(&self.reply()).trim_end().to_owned()).collect()
     }
 
     fn read(&mut self, bytes: &mut Vec<u8>) {

@@ -1,6 +1,7 @@
 //! Redis clients against a real node.
 
 mod differential;
+mod edits;
 mod figures;
 mod generate;
 mod golden;

@@ -105,6 +105,8 @@ fn condition() -> impl Strategy<Value = Condition> {
         6 => Just(Condition::Always),
         1 => Just(Condition::Absent),
         2 => Just(Condition::Present),
+        1 => Just(Condition::Persistent),
+        1 => Just(Condition::Volatile),
         2 => Just(Condition::Version(CURRENT)),
         1 => (0..9_u64).prop_map(|version| Condition::Version(Version(version))),
     ]

@@ -113,10 +113,8 @@ impl Naive {
     fn refusal(&mut self, transaction: &Transaction, protected: &BTreeSet<Vec<u8>>) -> Option<Vec<Outcome>> {
         let length = transaction.commands.len();
         let now = self.now;
-        if transaction.checks.iter().any(|check| {
-            let version = self.present(check.key.as_bytes()).map_or(0, |e| e.version);
-            !holds(check.condition, version)
-        }) {
+        if transaction.checks.iter().any(|check| !holds(check.condition, self.present(check.key.as_bytes())))
+        {
             return Some(vec![Outcome::Aborted; length]);
         }
         if length < 2 {
@@ -185,13 +183,13 @@ impl Naive {
                 if value.len() as u64 > self.settings.max_value_bytes {
                     return Outcome::ValueTooLarge;
                 }
-                if !holds(*condition, version) {
+                if !holds(*condition, old.as_ref()) {
                     return unmet;
                 }
                 let deadline = self.deadline(*expiry, old.as_ref());
                 self.write(key, value.to_vec(), deadline, judged)
             }
-            Command::Delete { condition, .. } => match (holds(*condition, version), old) {
+            Command::Delete { condition, .. } => match (holds(*condition, old.as_ref()), old) {
                 (false, _) => unmet,
                 (true, None) => Outcome::Absent,
                 (true, Some(_)) => {
@@ -200,7 +198,7 @@ impl Naive {
                     Outcome::Deleted
                 }
             },
-            Command::Expire { expiry, condition, .. } => match (holds(*condition, version), &old) {
+            Command::Expire { expiry, condition, .. } => match (holds(*condition, old.as_ref()), &old) {
                 (false, _) => unmet,
                 (true, None) => Outcome::Absent,
                 (true, Some(held)) => {
@@ -389,11 +387,14 @@ fn keys(transaction: &Transaction) -> impl Iterator<Item = Vec<u8>> {
     transaction.commands.iter().filter_map(Command::key).map(|key| key.as_bytes().to_vec())
 }
 
-fn holds(condition: Condition, version: u64) -> bool {
+fn holds(condition: Condition, held: Option<&Held>) -> bool {
+    let version = held.map_or(0, |held| held.version);
     match condition {
         Condition::Always => true,
         Condition::Absent => version == 0,
         Condition::Present => version != 0,
         Condition::Version(wanted) => wanted.0 == version,
+        Condition::Persistent => matches!(held, Some(Held { deadline: None, .. })),
+        Condition::Volatile => matches!(held, Some(Held { deadline: Some(_), .. })),
     }
 }

@@ -39,3 +39,5 @@ pub(super) const CONDITION_ALWAYS: u8 = 0;
 pub(super) const CONDITION_ABSENT: u8 = 1;
 pub(super) const CONDITION_PRESENT: u8 = 2;
 pub(super) const CONDITION_VERSION: u8 = 3;
+pub(super) const CONDITION_PERSISTENT: u8 = 4;
+pub(super) const CONDITION_VOLATILE: u8 = 5;

@@ -4,9 +4,9 @@ use bytes::Bytes;
 use rmp::decode as msgpack;
 
 use super::codes::{
-    CONDITION_ABSENT, CONDITION_ALWAYS, CONDITION_PRESENT, CONDITION_VERSION, EXPIRY_AFTER, EXPIRY_AT,
-    EXPIRY_KEEP, EXPIRY_NEVER, FORMAT, MODE_ALL, MODE_EACH, MODE_MULTI, OP_ADD, OP_CLEAR, OP_CONFIGURE,
-    OP_DELETE, OP_EXPIRE, OP_INITIALIZE, OP_RAISE, OP_SET,
+    CONDITION_ABSENT, CONDITION_ALWAYS, CONDITION_PERSISTENT, CONDITION_PRESENT, CONDITION_VERSION,
+    CONDITION_VOLATILE, EXPIRY_AFTER, EXPIRY_AT, EXPIRY_KEEP, EXPIRY_NEVER, FORMAT, MODE_ALL, MODE_EACH,
+    MODE_MULTI, OP_ADD, OP_CLEAR, OP_CONFIGURE, OP_DELETE, OP_EXPIRE, OP_INITIALIZE, OP_RAISE, OP_SET,
 };
 use crate::model::{
     Check, Command, Condition, Eviction, Expiry, Key, Level, LogEntry, Mode, Settings, SettingsChange, Slot,
@@ -260,16 +260,16 @@ impl Reader<'_> {
     fn condition(&mut self) -> Result<Condition, DecodeError> {
         let code = self.code("a condition")?;
         let value = self.uint("a version")?;
-        match code {
-            CONDITION_ALWAYS if value == 0 => Ok(Condition::Always),
-            CONDITION_ABSENT if value == 0 => Ok(Condition::Absent),
-            CONDITION_PRESENT if value == 0 => Ok(Condition::Present),
-            CONDITION_VERSION => Ok(Condition::Version(Version(value))),
-            CONDITION_ALWAYS | CONDITION_ABSENT | CONDITION_PRESENT => {
-                Err(self.malformed("a condition without a version"))
-            }
-            code => Err(unknown("condition", code)),
-        }
+        let condition = match code {
+            CONDITION_ALWAYS => Condition::Always,
+            CONDITION_ABSENT => Condition::Absent,
+            CONDITION_PRESENT => Condition::Present,
+            CONDITION_VERSION => return Ok(Condition::Version(Version(value))),
+            CONDITION_PERSISTENT if self.level >= Condition::Persistent.since() => Condition::Persistent,
+            CONDITION_VOLATILE if self.level >= Condition::Volatile.since() => Condition::Volatile,
+            code => return Err(unknown("condition", code)),
+        };
+        if value == 0 { Ok(condition) } else { Err(self.malformed("a condition without a version")) }
     }
 
     pub(super) fn code(&mut self, what: &'static str) -> Result<u8, DecodeError> {

@@ -6,9 +6,9 @@ use bytes::Bytes;
 use rmp::encode as msgpack;
 
 use super::codes::{
-    CONDITION_ABSENT, CONDITION_ALWAYS, CONDITION_PRESENT, CONDITION_VERSION, EXPIRY_AFTER, EXPIRY_AT,
-    EXPIRY_KEEP, EXPIRY_NEVER, FORMAT, MODE_ALL, MODE_EACH, MODE_MULTI, OP_ADD, OP_CLEAR, OP_CONFIGURE,
-    OP_DELETE, OP_EXPIRE, OP_INITIALIZE, OP_RAISE, OP_SET,
+    CONDITION_ABSENT, CONDITION_ALWAYS, CONDITION_PERSISTENT, CONDITION_PRESENT, CONDITION_VERSION,
+    CONDITION_VOLATILE, EXPIRY_AFTER, EXPIRY_AT, EXPIRY_KEEP, EXPIRY_NEVER, FORMAT, MODE_ALL, MODE_EACH,
+    MODE_MULTI, OP_ADD, OP_CLEAR, OP_CONFIGURE, OP_DELETE, OP_EXPIRE, OP_INITIALIZE, OP_RAISE, OP_SET,
 };
 use crate::model::{
     Check, Command, Condition, Eviction, Expiry, Level, LogEntry, Mode, Settings, SettingsChange, Touch,
@@ -195,5 +195,7 @@ fn condition_code(condition: Condition) -> (u8, u64) {
         Condition::Absent => (CONDITION_ABSENT, 0),
         Condition::Present => (CONDITION_PRESENT, 0),
         Condition::Version(version) => (CONDITION_VERSION, version.0),
+        Condition::Persistent => (CONDITION_PERSISTENT, 0),
+        Condition::Volatile => (CONDITION_VOLATILE, 0),
     }
 }

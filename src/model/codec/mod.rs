@@ -25,6 +25,7 @@
 //! settings     max_bytes, max_keys, eviction, max_value_bytes, and from level 2 on voters         (no list of their own)
 //! expiry       0 never, 1 keep, 2 after (ms), 3 at (unix ms)        value 0 where it has none
 //! condition    0 always, 1 absent, 2 present, 3 version             value 0 where it has none
+//!              from level 3 on also 4 persistent, 5 volatile
 //! permissions  [role, access, prefix, access, prefix, ...]           role 0 reader, 1 editor, 2 admin; access 0 read, 1 write
 //! kind         0 session, 1 remembered session, 2 token
 //! mode         0 each, 1 multi, 2 all        eviction  0 lru, 1 volatile-lru, 2 volatile-ttl, 3 noeviction

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use openraft::async_runtime::WatchReceiver;
 
 use super::handle::Node;
-use crate::model::NodeId;
+use crate::model::{Answer, Key, Level, NodeId, Principal, Query};
 use crate::raft::cluster::matched;
 use crate::raft::status::{Figures, LeaderFigures, Status, StoreStatus};
 use crate::raft::types::LogId;
@@ -55,6 +55,20 @@ impl Node {
     /// The longest value that the store takes. Takes no lock: every write asks.
     pub fn max_value_bytes(&self) -> u64 {
         self.group.replica.max_value_bytes()
+    }
+
+    /// The level that this node has applied. Takes no lock.
+    pub fn level(&self) -> Level {
+        self.group.replica.level()
+    }
+
+    /// The length of a value in this node's copy, without a barrier. 0 if `principal` sees no such key.
+    pub fn known_length(&self, principal: &Principal, key: &Key) -> u64 {
+        let store = self.group.replica.store.read();
+        match store.read_for(principal, store.now(), &Query::Describe(key.clone())) {
+            Answer::Item(Some(item)) => item.size,
+            _ => 0,
+        }
     }
 
     /// The store's replicated figures.

@@ -82,7 +82,8 @@ pub(super) async fn set(
         match name.as_str() {
             "maxmemory" => change.max_bytes = Some(bytes(&value).ok_or_else(|| refused(&name, NO_SIZE))?),
             "maxmemory-policy" => {
-                let eviction = Eviction::ALL.into_iter().find(|eviction| policy(*eviction) == value);
+                let eviction =
+                    Eviction::ALL.into_iter().find(|eviction| value.eq_ignore_ascii_case(policy(*eviction)));
                 change.eviction = Some(eviction.ok_or_else(|| refused(&name, NO_POLICY))?);
             }
             "proto-max-bulk-len" => {

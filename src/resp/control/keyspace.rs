@@ -14,6 +14,9 @@ const EMBEDDED_BYTES: usize = 44;
 /// Keys among which RANDOMKEY chooses.
 const SAMPLE: usize = 16;
 
+/// Comparisons of bytes, at worst, after which a search lets other connections run.
+const STEPS_A_TURN: usize = 1 << 16;
+
 async fn page(session: &Session, cursor: u64, limit: usize, prefix: &[u8]) -> Result<Page, Failure> {
     let query = Query::Scan { cursor, limit, prefix: prefix.to_vec().into(), values: false };
     let kv = session.shared.gate.kv()?;
@@ -21,6 +24,23 @@ async fn page(session: &Session, cursor: u64, limit: usize, prefix: &[u8]) -> Re
         crate::model::Answer::Page(page) => Ok(page),
         _ => Err(Error::Internal.into()),
     }
+}
+
+/// The items whose keys match. Other connections run in between.
+async fn matching(pattern: &[u8], items: Vec<Item>) -> Vec<Item> {
+    let mut found = Vec::new();
+    let mut steps = 0;
+    for item in items {
+        steps += pattern.len() * item.key.as_bytes().len();
+        if glob::matches(pattern, item.key.as_bytes()) {
+            found.push(item);
+        }
+        if steps >= STEPS_A_TURN {
+            steps = 0;
+            tokio::task::yield_now().await;
+        }
+    }
+    found
 }
 
 /// Calls `visit` with every key that matches.
@@ -32,10 +52,7 @@ pub(super) async fn visit(
     let mut cursor = Some(0);
     while let Some(at) = cursor {
         let page = page(session, at, MAX_SCAN_ITEMS, glob::prefix(pattern)).await?;
-        page.items
-            .into_iter()
-            .filter(|item| glob::matches(pattern, item.key.as_bytes()))
-            .for_each(&mut *visit);
+        matching(pattern, page.items).await.into_iter().for_each(&mut *visit);
         cursor = page.cursor;
     }
     Ok(())
@@ -79,8 +96,7 @@ pub(super) async fn scan(
     }
     let count = usize::try_from(count).unwrap_or(usize::MAX).min(MAX_SCAN_ITEMS);
     let page = page(session, cursor, count, glob::prefix(pattern)).await?;
-    let found = page.items.iter().filter(|item| has_type && glob::matches(pattern, item.key.as_bytes()));
-    let found: Vec<_> = found.collect();
+    let found = if has_type { matching(pattern, page.items).await } else { Vec::new() };
     output.array(2);
     output.bulk(page.cursor.unwrap_or(0).to_string().as_bytes());
     output.array(found.len());

@@ -6,6 +6,9 @@ use crate::resp::session::Session;
 use crate::resp::table::Control;
 use crate::resp::wire::{Output, Request};
 
+/// Most bytes of patterns or names in one command: twice the longest key. Each byte multiplies the work or the reply.
+const MAX_SEARCH_BYTES: usize = 8 << 10;
+
 /// Runs a command of the connection or the node. Commands of transactions do not run here.
 pub(crate) async fn run(
     control: Control,
@@ -16,6 +19,16 @@ pub(crate) async fn run(
     match control {
         Control::Auth => return login::auth(session, &request, output).await,
         Control::Hello => return login::hello(session, &request, output).await,
+        Control::Keys
+        | Control::Scan
+        | Control::ConfigGet
+        | Control::CommandList
+        | Control::CommandInfo
+        | Control::CommandDocs
+            if request.words(1).map(|word| word.len() + 1).sum::<usize>() > MAX_SEARCH_BYTES =>
+        {
+            return Err(Failure::of("ERR the patterns or names are too long"));
+        }
         _ => {}
     }
     match on_connection(control, session, &request, output) {

@@ -47,8 +47,12 @@ pub(crate) fn decrby(request: &Request<'_>, plan: &mut Plan) -> Result<Option<Sh
 /// APPEND.
 pub(crate) fn append(request: &Request<'_>, draft: &mut Draft, output: &mut Output) -> Result<(), Failure> {
     let (key, more) = (request.key(1)?, request.share(2));
+    let max_value_bytes = draft.max_value_bytes();
     let value = match draft.get(&key) {
         None => more,
+        Some(held) if (held.value.len() + more.len()) as u64 > max_value_bytes => {
+            return Err(Failure::TOO_LONG);
+        }
         Some(held) => {
             let mut value = BytesMut::with_capacity(held.value.len() + more.len());
             value.extend_from_slice(&held.value);

@@ -91,6 +91,16 @@ impl Conditions {
         Ok(conditions)
     }
 
+    /// The same as a condition of the store, if there is one. Unlike an edit it cannot lose a race for a hot key.
+    fn of_store(self) -> Option<Condition> {
+        match self {
+            Conditions { earlier: true, .. } | Conditions { later: true, .. } => None,
+            Conditions { none: true, .. } => Some(Condition::Persistent),
+            Conditions { some: true, .. } => Some(Condition::Volatile),
+            _ => Some(Condition::Always),
+        }
+    }
+
     fn hold(self, present: Option<Timestamp>, deadline_ms: i64) -> bool {
         let present_ms = present.map(|deadline| deadline.0 as i64);
         !(self.none && present.is_some()
@@ -108,10 +118,10 @@ fn wish(request: &Request<'_>, unit: Unit, name: &str) -> Result<(i64, Condition
 
 fn set(request: &Request<'_>, plan: &mut Plan, unit: Unit, name: &str) -> Result<Option<Shape>, Failure> {
     let (millis, conditions) = wish(request, unit, name)?;
-    if conditions != Conditions::default() {
+    let Some(condition) = conditions.of_store().filter(|condition| condition.since() <= plan.level) else {
         return Ok(None);
-    }
-    let (key, condition) = (request.key(1)?, Condition::Always);
+    };
+    let key = request.key(1)?;
     plan.change(match millis {
         ..=0 => Command::Delete { key, condition },
         _ => Command::Expire { key, expiry: unit.of_millis(millis), condition },

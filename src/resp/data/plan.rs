@@ -11,11 +11,12 @@
 use std::vec;
 
 use super::failure::Failure;
-use crate::model::{Answer, Command, Found, Item, Outcome, Query, Timestamp};
+use crate::model::{Answer, Command, Found, Item, Level, Outcome, Query, Timestamp};
 use crate::resp::wire::Output;
+use crate::service::Kv;
 
 /// Queries and commands of the store.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Plan {
     /// The queries.
     pub(crate) queries: Vec<Query>,
@@ -25,9 +26,35 @@ pub(crate) struct Plan {
     pub(crate) commands: Vec<Command>,
     /// Whether some commands belong together: if they lack room, none of them takes effect.
     pub(crate) is_unit: bool,
+    /// Longest value that the store takes.
+    pub(super) max_value_bytes: u64,
+    /// The level that the commands must keep to.
+    pub(super) level: Level,
 }
 
 impl Plan {
+    /// An empty plan.
+    pub(crate) fn new(max_value_bytes: u64, level: Level) -> Plan {
+        Plan {
+            queries: Vec::new(),
+            before: Vec::new(),
+            commands: Vec::new(),
+            is_unit: false,
+            max_value_bytes,
+            level,
+        }
+    }
+
+    /// An empty plan for the store of `kv`.
+    pub(crate) fn of(kv: &Kv) -> Plan {
+        Plan::new(kv.max_value_bytes(), kv.level_in_force())
+    }
+
+    /// Returns the plan, and leaves an empty one.
+    pub(crate) fn take(&mut self) -> Plan {
+        std::mem::replace(self, Plan::new(self.max_value_bytes, self.level))
+    }
+
     /// Adds a query.
     pub(crate) fn ask(&mut self, query: Query) {
         self.queries.push(query);

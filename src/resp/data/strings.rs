@@ -244,17 +244,24 @@ fn values(results: &mut Results, [count, _]: [i64; 2], output: &mut Output) -> R
     (0..count).try_for_each(|_| value(results, [0; 2], output))
 }
 
-/// The keys and values of an MSET.
-fn pairs(request: &Request<'_>, name: &str) -> Result<Vec<(Key, bytes::Bytes)>, Failure> {
+/// The keys and values of an MSET. One value that is too long refuses all of them.
+fn pairs(
+    request: &Request<'_>,
+    name: &str,
+    max_value_bytes: u64,
+) -> Result<Vec<(Key, bytes::Bytes)>, Failure> {
     if request.len().is_multiple_of(2) {
         return Err(Failure::arity(name));
+    }
+    if request.words(2).step_by(2).any(|value| value.len() as u64 > max_value_bytes) {
+        return Err(Failure::TOO_LONG);
     }
     (1..request.len()).step_by(2).map(|at| Ok((request.key(at)?, request.share(at + 1)))).collect()
 }
 
 /// MSET.
 pub(crate) fn mset(request: &Request<'_>, plan: &mut Plan) -> Result<Option<Shape>, Failure> {
-    let pairs = pairs(request, "mset")?;
+    let pairs = pairs(request, "mset", plan.max_value_bytes)?;
     let count = pairs.len() as i64;
     plan.is_unit |= count > 1;
     for (key, value) in pairs {
@@ -271,7 +278,7 @@ fn all_written(results: &mut Results, [count, _]: [i64; 2], output: &mut Output)
 
 /// MSETNX.
 pub(crate) fn msetnx(request: &Request<'_>, draft: &mut Draft, output: &mut Output) -> Result<(), Failure> {
-    let pairs = pairs(request, "msetnx")?;
+    let pairs = pairs(request, "msetnx", draft.max_value_bytes())?;
     // Look at every key, so that one read fetches them all.
     let present = pairs.iter().filter(|(key, _)| draft.get(key).is_some()).count();
     if present == 0 {

@@ -117,6 +117,7 @@ pub(crate) fn lcs(request: &Request<'_>, draft: &mut Draft, output: &mut Output)
     let (first, second) = (value(draft.get(&first)), value(draft.get(&second)));
     let text = "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len";
     let table = Table::new(&first, &second, draft.max_value_bytes()).ok_or(Failure::of(text))?;
+    draft.spend(size_of_val(table.cells.as_slice()));
     let length = table.at(first.len(), second.len());
     if options.length {
         output.integer(i64::from(length));

@@ -13,16 +13,16 @@ use std::future::Future;
 use futures_util::future::Either;
 use tokio::time::Instant;
 
-use crate::model::limits::MAX_TRANSACTION_COMMANDS;
-use crate::model::{Answer, Check, Command, Mode, Outcome, Query, Transaction};
+use crate::model::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS, MAX_VALUE_BYTES};
+use crate::model::{Answer, Command, Level, Mode, Outcome, Query, Transaction, TransactionTooLarge};
 use crate::resp::data::{Failure, Plan, Results, Shape};
 use crate::resp::session::Session;
 use crate::resp::table::{Run, Spec};
 use crate::resp::wire::{Output, Request};
-use crate::service::{Draft, Edited, Error, Kv, failure};
+use crate::service::{Draft, Edit, Edited, Error, Kv, failure};
 use crate::telemetry::trace::{self, Parent};
 
-/// Commands of the store that fill a batch.
+/// Commands, of the client or of the store, that fill a batch.
 const MAX_COMMANDS: usize = 4_096;
 
 /// Bytes of keys and values that fill a batch.
@@ -35,10 +35,13 @@ const FIRST_QUERIES: usize = 128;
 /// Queries that fill any batch.
 const MAX_QUERIES: usize = 4_096;
 
+/// Attempts of a pipeline as one edit. Then its commands run one by one, and a hot key delays only its own edits.
+const PIPELINE_ATTEMPTS: usize = 2;
+
 /// A command, and the shape of its reply. `None`: the command has to look at values first.
-struct Step<'a> {
-    spec: &'static Spec,
-    request: Request<'a>,
+pub(super) struct Step<'a> {
+    pub(super) spec: &'static Spec,
+    pub(super) request: Request<'a>,
     shape: Option<Shape>,
 }
 
@@ -53,9 +56,13 @@ pub(super) struct Batch<'a> {
 }
 
 impl<'a> Batch<'a> {
-    pub(super) fn new() -> Batch<'a> {
+    pub(super) fn new(session: &Session) -> Batch<'a> {
         Batch {
-            plan: Plan::default(),
+            plan: session
+                .shared
+                .gate
+                .kv()
+                .map_or_else(|_| Plan::new(MAX_VALUE_BYTES, Level::FIRST), Plan::of),
             bytes: 0,
             steps: Vec::new(),
             needs_edit: false,
@@ -83,14 +90,15 @@ impl<'a> Batch<'a> {
 
     pub(super) fn is_full(&self) -> bool {
         self.plan.queries.len() >= self.max_queries
-            || self.plan.commands.len() >= MAX_COMMANDS
+            || self.plan.commands.len().max(self.steps.len()) >= MAX_COMMANDS
             || self.bytes >= MAX_BYTES
     }
 
-    /// Runs the commands and writes their replies.
-    pub(super) async fn run(&mut self, session: &Session, output: &mut Output) {
+    /// Runs the commands and writes their replies. Returns the commands, without effect or reply, if they have to run
+    /// one by one.
+    pub(super) async fn run(&mut self, session: &Session, output: &mut Output) -> Vec<Step<'a>> {
         let steps = std::mem::take(&mut self.steps);
-        let plan = std::mem::take(&mut self.plan);
+        let plan = self.plan.take();
         let needs_edit = std::mem::take(&mut self.needs_edit);
         self.bytes = 0;
         if plan.queries.len() >= self.max_queries {
@@ -106,28 +114,25 @@ impl<'a> Batch<'a> {
             Ok(kv) if needs_edit => traced(operation(&steps), edit(kv, session, &steps, output)).await,
             Ok(kv) => traced(operation(&steps), carry_out(kv, session, (plan, &steps), output)).await,
         };
-        let starts = match done {
-            Ok(starts) => starts,
-            Err(error) => {
-                // By itself, a command may find room, be small enough, or use only keys that are open to the user.
-                let is_of_some =
-                    matches!(error, Error::OutOfMemory | Error::InvalidArgument(_) | Error::Forbidden);
-                if is_of_some
-                    && steps.len() > 1
-                    && let Ok(kv) = session.shared.gate.kv()
-                {
-                    one_by_one(kv, session, &steps, output).await
-                } else {
+        let starts =
+            match done {
+                Ok(starts) => starts,
+                // By itself, a command may find room, be small enough, use only keys that are open to the user, or need no
+                // key that others keep changing.
+                Err(
+                    Error::OutOfMemory | Error::InvalidArgument(_) | Error::Forbidden | Error::Conflict(_),
+                ) if steps.len() > 1 => return steps,
+                Err(error) => {
                     let failure = Failure::from(error);
                     steps.iter().for_each(|_| output.error(failure.text()));
                     // All commands end as the first one does.
                     vec![first; steps.len()]
                 }
-            }
-        };
+            };
         let errors = starts.iter().map(|at| output.error_code(*at));
         let ended: Vec<_> = steps.iter().map(|step| step.spec).zip(errors).collect();
         session.shared.figures.called(&ended, begun);
+        Vec::new()
     }
 }
 
@@ -178,15 +183,16 @@ async fn carry_out(
 /// Runs the commands of a plan, with the queries in between. Commands that need not run all at once run in as many
 /// transactions as they fill.
 async fn write(kv: &Kv, session: &Session, plan: Plan, operation: &'static str) -> Result<Results, Error> {
-    let (mode, most) = match plan.is_unit {
-        true => (Mode::Multi, usize::MAX),
-        false => (Mode::Each, MAX_TRANSACTION_COMMANDS),
-    };
+    let mode = if plan.is_unit { Mode::Multi } else { Mode::Each };
+    if plan.commands.iter().any(|command| command.size() > MAX_TRANSACTION_BYTES) {
+        // Before the first transaction, so that the other commands can still run by themselves.
+        return Err(Error::InvalidArgument(TransactionTooLarge.to_string()));
+    }
     let (mut commands, mut start) = (plan.commands, 0);
     let mut reads = plan.before.into_iter().zip(plan.queries).peekable();
     let (mut answers, mut outcomes) = (Vec::new(), Vec::new());
     loop {
-        let rest = commands.split_off(commands.len().min(most));
+        let rest = commands.split_off(if plan.is_unit { commands.len() } else { fitting(&commands) });
         let end = start + commands.len();
         let mut reads_here = Vec::new();
         while let Some((before, query)) = reads.next_if(|(before, _)| *before < end || rest.is_empty()) {
@@ -207,10 +213,21 @@ async fn write(kv: &Kv, session: &Session, plan: Plan, operation: &'static str) 
     }
 }
 
+/// The number of first commands that one transaction takes.
+fn fitting(commands: &[Command]) -> usize {
+    let mut bytes = 0;
+    let fits = |command: &&Command| {
+        bytes += command.size();
+        bytes <= MAX_TRANSACTION_BYTES
+    };
+    commands.iter().take(MAX_TRANSACTION_COMMANDS).take_while(fits).count()
+}
+
 async fn edit(kv: &Kv, session: &Session, steps: &[Step<'_>], output: &mut Output) -> Result<Starts, Error> {
+    let attempts = (steps.len() > 1).then_some(PIPELINE_ATTEMPTS);
+    let edit = Edit { operation: operation(steps), watched: &[], attempts };
     let steps: Vec<_> = steps.iter().map(|step| (step.spec, step.request)).collect();
-    let name = if steps.len() == 1 { steps.first().map_or("", |(spec, _)| spec.name) } else { "pipeline" };
-    let edited = edit_all(kv, session, (name, &[]), &steps, output.protocol).await?;
+    let edited = edit_all(kv, session, edit, &steps, output.protocol).await?;
     let Edited::Done(replies) = edited else { return Ok(Vec::new()) };
     let append = |reply| {
         let start = output.end();
@@ -224,24 +241,24 @@ async fn edit(kv: &Kv, session: &Session, steps: &[Step<'_>], output: &mut Outpu
 pub(super) async fn edit_all(
     kv: &Kv,
     session: &Session,
-    (operation, watched): (&'static str, &[Check]),
+    edit: Edit<'_>,
     steps: &[(&'static Spec, Request<'_>)],
     protocol: crate::resp::wire::Protocol,
 ) -> Result<Edited<Vec<Output>>, Error> {
     let task = |draft: &mut Draft| -> Vec<Output> {
         steps
             .iter()
-            .map(|(spec, request)| {
+            .map_while(|(spec, request)| {
                 let mut output = Output::new(protocol);
                 if let Err(failure) = on_draft(spec, request, draft, &mut output) {
                     output.clear(0);
                     output.error(failure.text());
                 }
-                output
+                (!draft.is_overspent()).then_some(output)
             })
             .collect()
     };
-    kv.edit(&session.principal(), operation, watched, task).await
+    kv.edit(&session.principal(), edit, task).await
 }
 
 /// Runs a command on a draft.
@@ -257,7 +274,7 @@ fn on_draft(
         Run::Either(direct, edit) => (Some(direct), Some(edit)),
         Run::Control(_) => (None, None),
     };
-    let mut plan = Plan::default();
+    let mut plan = Plan::new(draft.max_value_bytes(), Level::LATEST);
     let shape = direct.map_or(Ok(None), |direct| direct(request, &mut plan))?;
     let Some(shape) = shape else {
         return edit.map_or(Ok(()), |edit| edit(request, draft, output));
@@ -273,26 +290,6 @@ fn on_draft(
     answers.extend(queries.map(|(_, query)| draft.answer(&query)));
     shape.render(&mut Results::new(answers, outcomes, draft.now()), output);
     Ok(())
-}
-
-/// Gives each command a transaction of its own.
-async fn one_by_one(kv: &Kv, session: &Session, steps: &[Step<'_>], output: &mut Output) -> Starts {
-    let mut starts = Vec::with_capacity(steps.len());
-    for step in steps {
-        starts.push(output.end());
-        let mut alone = Batch::new();
-        let done = match alone.add(step.spec, step.request) {
-            Err(failure) => Err(failure),
-            Ok(()) if alone.needs_edit => {
-                edit(kv, session, &alone.steps, output).await.map_err(Failure::from)
-            }
-            Ok(()) => carry_out(kv, session, (alone.plan, &alone.steps), output).await.map_err(Failure::from),
-        };
-        if let Err(failure) = done {
-            output.error(failure.text());
-        }
-    }
-    starts
 }
 
 /// Traces the work for a client, if the sampler picks it. Redis clients cannot ask for a trace.

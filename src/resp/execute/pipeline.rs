@@ -1,72 +1,88 @@
 //! Runs all requests of one read of the socket, in order.
 
+use std::io;
+
+use tokio::task::coop::consume_budget;
 use tokio::time::{Duration, Instant, sleep};
 
-use super::batch::Batch;
+use super::batch::{Batch, Step};
+use super::outlet::Outlet;
 use super::transaction;
 use crate::resp::control;
 use crate::resp::data::Failure;
-use crate::resp::session::{Replies, Session};
+use crate::resp::session::{Replies, Session, Watched};
 use crate::resp::table::{Control, Flags, Run, Spec, named};
-use crate::resp::wire::{Output, Request};
-
-/// Bytes of replies after which they are sent before more requests run.
-const MAX_OUTPUT_BYTES: usize = 32 << 20;
+use crate::resp::wire::{Output, Request, Requests};
 
 /// Longest sleep in a pause, which another client may end.
 const LOOK: Duration = Duration::from_millis(50);
 
-/// Runs requests and writes their replies. Stops early if the connection is to end, or if the replies are to be sent
-/// first. So a client that asks for much holds little memory.
-pub(crate) async fn execute<'a>(
+/// Runs requests and sends their replies. Stops early if the connection is to end. Large replies leave before more
+/// requests run, so a client that asks for much holds little memory.
+pub(crate) async fn execute(
     session: &mut Session,
-    requests: &mut (impl Iterator<Item = Request<'a>> + Send),
+    requests: &Requests,
     output: &mut Output,
-) {
-    let mut batch = Batch::new();
-    while output.len() < MAX_OUTPUT_BYTES
-        && let Some(request) = requests.next()
-    {
-        let spec = match session.lookup.find(&request) {
-            Ok(spec) => spec,
+    outlet: &mut Outlet<'_>,
+) -> io::Result<()> {
+    let mut batch = Batch::new(session);
+    for request in requests.iter() {
+        match session.lookup.find(&request) {
             Err(failure) => {
-                batch.finish(session, output).await;
+                batch.finish(session, output, outlet).await?;
                 refuse(session, &request, &failure, output);
-                if session.is_closing {
-                    return;
+            }
+            Ok(spec) if runs_alone(session, spec) => {
+                batch.finish(session, output, outlet).await?;
+                Box::pin(single(session, spec, request, output)).await;
+                // The command may have changed the store's limits.
+                batch = Batch::new(session);
+            }
+            Ok(spec) => match batch.add(spec, request) {
+                Err(failure) => {
+                    batch.finish(session, output, outlet).await?;
+                    fail(session, spec, (&failure, Instant::now()), output);
                 }
-                continue;
-            }
-        };
-        let is_on_keys = !matches!(spec.run, Run::Control(_));
-        if !is_on_keys
-            || session.queue.is_some()
-            || session.replies != Replies::On
-            || pause(session, spec).is_some()
-        {
-            batch.finish(session, output).await;
-            Box::pin(single(session, spec, request, output)).await;
-            if session.is_closing {
-                return;
-            }
-            continue;
+                Ok(()) if batch.is_full() => batch.finish(session, output, outlet).await?,
+                Ok(()) => continue,
+            },
         }
-        if let Err(failure) = batch.add(spec, request) {
-            batch.finish(session, output).await;
-            fail(session, spec, (&failure, Instant::now()), output);
+        if session.is_closing {
+            break;
         }
-        if batch.is_full() {
-            batch.finish(session, output).await;
-        }
+        outlet.send_if_full(session, output).await?;
+        consume_budget().await;
     }
-    batch.finish(session, output).await;
+    batch.finish(session, output, outlet).await?;
+    outlet.send(session, output).await
+}
+
+/// Whether a command cannot join a batch.
+fn runs_alone(session: &Session, spec: &Spec) -> bool {
+    matches!(spec.run, Run::Control(_))
+        || session.queue.is_some()
+        || session.replies != Replies::On
+        || pause(session, spec).is_some()
 }
 
 impl Batch<'_> {
-    async fn finish(&mut self, session: &Session, output: &mut Output) {
-        if !self.is_empty() {
-            self.run(session, output).await;
+    /// Runs the commands: together, or else one by one.
+    async fn finish(
+        &mut self,
+        session: &mut Session,
+        output: &mut Output,
+        outlet: &mut Outlet<'_>,
+    ) -> io::Result<()> {
+        if self.is_empty() {
+            return Ok(());
         }
+        for Step { spec, request, .. } in self.run(session, output).await {
+            if let Err(failure) = Box::pin(carry_out(session, spec, request, output)).await {
+                fail(session, spec, (&failure, Instant::now()), output);
+            }
+            outlet.send_if_full(session, output).await?;
+        }
+        Ok(())
     }
 }
 
@@ -83,8 +99,10 @@ fn refuse(session: &mut Session, request: &Request<'_>, failure: &Failure, outpu
     }
     let failure = aborted.as_ref().unwrap_or(failure);
     session.shared.figures.refused(named(name), failure);
-    if session.replies == Replies::On {
-        output.error(failure.text());
+    match session.replies {
+        Replies::On => output.error(failure.text()),
+        Replies::SkipNext => session.replies = Replies::On,
+        _ => {}
     }
 }
 
@@ -150,7 +168,7 @@ async fn carry_out(
     output: &mut Output,
 ) -> Result<(), Failure> {
     let Run::Control(control) = spec.run else {
-        let mut batch = Batch::new();
+        let mut batch = Batch::new(session);
         batch.add(spec, request)?;
         batch.run(session, output).await;
         return Ok(());
@@ -161,7 +179,7 @@ async fn carry_out(
         Control::Discard => transaction::discard(session, output),
         Control::Watch => transaction::watch(session, &request, output).await,
         Control::Unwatch => {
-            session.watched.clear();
+            session.watched = Watched::default();
             output.simple("OK");
             Ok(())
         }

@@ -6,16 +6,17 @@
 
 use tokio::time::Instant;
 
-use crate::model::limits::MAX_TRANSACTION_BYTES;
+use crate::model::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS};
 use crate::model::{Answer, Check, Condition, Mode, Outcome, Query, Transaction, Version};
 use crate::resp::control;
 use crate::resp::data::{Failure, Plan, Results, Shape, Words};
 use crate::resp::session::{Queue, Session, note};
 use crate::resp::table::{Control, Run, Spec};
 use crate::resp::wire::{Output, Request};
-use crate::service::{Consistency, Edited, Error, Kv};
+use crate::service::{Consistency, Edit, Edited, Error, Kv};
 
 use super::batch::{edit_all, traced};
+use super::outlet::MAX_OUTPUT_BYTES;
 
 /// Most commands that wait for EXEC.
 const MAX_QUEUED: usize = 10_000;
@@ -94,6 +95,15 @@ pub(super) async fn watch(
     if session.queue.is_some() {
         return Err(Failure::of("ERR WATCH inside MULTI is not allowed"));
     }
+    note_versions(session, request).await.inspect_err(|_| session.watched.is_broken = true)?;
+    output.simple("OK");
+    Ok(())
+}
+
+async fn note_versions(session: &mut Session, request: &Request<'_>) -> Result<(), Failure> {
+    if session.watched.versions.len() + request.len() - 1 > MAX_TRANSACTION_COMMANDS {
+        return Err(Failure::of("ERR too many watched keys"));
+    }
     let keys = (1..request.len()).map(|at| request.key(at)).collect::<Result<Vec<_>, _>>()?;
     let query = Query::Many(keys.iter().cloned().map(Query::Describe).collect());
     let kv = session.shared.gate.kv()?;
@@ -101,13 +111,8 @@ pub(super) async fn watch(
     let Answer::Many(answers) = read.answer else { return Err(Error::Internal.into()) };
     for (key, answer) in keys.into_iter().zip(answers) {
         let Answer::Item(item) = answer else { return Err(Error::Internal.into()) };
-        let condition = Condition::Version(item.map_or(Version::ABSENT, |item| item.version));
-        // A key that is watched already keeps the version that WATCH saw first.
-        if !session.watched.iter().any(|check| check.key == key) {
-            session.watched.push(Check { key, condition });
-        }
+        session.watched.versions.entry(key).or_insert(item.map_or(Version::ABSENT, |item| item.version));
     }
-    output.simple("OK");
     Ok(())
 }
 
@@ -121,6 +126,12 @@ pub(super) async fn commit(session: &mut Session, output: &mut Output) -> Result
     if queue.is_broken {
         return Err(ABORTED);
     }
+    if watched.is_broken {
+        output.null_array();
+        return Ok(());
+    }
+    let check = |(key, version)| Check { key, condition: Condition::Version(version) };
+    let watched: Vec<Check> = watched.versions.into_iter().map(check).collect();
     let requests: Vec<Planned<'_>> =
         queue.commands.iter().filter_map(|(spec, requests)| Some((*spec, requests.iter().next()?))).collect();
     let (on_keys, others): (Vec<_>, Vec<_>) =
@@ -151,7 +162,7 @@ pub(super) async fn commit(session: &mut Session, output: &mut Output) -> Result
         match spec.run {
             Run::Control(control) => {
                 let begun = Instant::now();
-                let done = Box::pin(control::run(control, session, request, output)).await;
+                let done = Box::pin(run_queued(control, session, (spec, request), output)).await;
                 let error = done.as_ref().err().map(Failure::word);
                 session.shared.figures.called(&[(spec, error)], begun);
                 if let Err(failure) = done {
@@ -162,6 +173,21 @@ pub(super) async fn commit(session: &mut Session, output: &mut Output) -> Result
         }
     }
     Ok(())
+}
+
+/// Runs a queued command that is not on keys.
+async fn run_queued(
+    control: Control,
+    session: &mut Session,
+    (spec, request): Planned<'_>,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    // The user may have lost a role since the command was queued.
+    control::admit(session, spec)?;
+    if output.end() > MAX_OUTPUT_BYTES {
+        return Err(Failure::of("ERR the replies of the transaction are too large"));
+    }
+    control::run(control, session, request, output).await
 }
 
 /// Counts the commands of a transaction, as if the client had sent them alone.
@@ -178,7 +204,7 @@ async fn carry_out(
     (watched, steps): (&[Check], &[Planned<'_>]),
     output: &Output,
 ) -> Result<Option<Vec<Output>>, Error> {
-    let mut plan = Plan::default();
+    let mut plan = Plan::of(kv);
     let mut shapes: Vec<Result<Shape, Failure>> = Vec::with_capacity(steps.len());
     for (spec, request) in steps {
         let planned = match spec.run {
@@ -188,7 +214,8 @@ async fn carry_out(
         match planned.transpose() {
             Some(shape) => shapes.push(shape),
             None => {
-                let edited = edit_all(kv, session, ("exec", watched), steps, output.protocol).await?;
+                let edit = Edit { operation: "exec", watched, attempts: None };
+                let edited = edit_all(kv, session, edit, steps, output.protocol).await?;
                 return Ok(match edited {
                     Edited::Done(replies) => Some(replies),
                     Edited::Changed => None,

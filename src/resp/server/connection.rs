@@ -4,11 +4,10 @@
 //! wait (no buffers) -> read -> all whole requests -> one batch -> one write -> wait
 //! ```
 //!
-//! The node reads nothing from a client that does not take its replies, so nothing piles up. The watch ends it in time.
+//! The node runs no request of a client that does not take its replies, so none pile up. The watch ends it in time.
 
 use std::future::poll_fn;
 use std::io;
-use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll};
@@ -20,15 +19,12 @@ use futures_util::stream::FuturesUnordered;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::net::{Stopping, Stream, Watch};
-use crate::resp::execute::execute;
+use crate::resp::execute::{Outlet, execute};
 use crate::resp::session::Session;
 use crate::resp::wire::{Output, Parser, Requests};
 
 /// Room for one read of the socket.
 const READ_BYTES: usize = 16 << 10;
-
-/// Memory for replies that is kept while requests follow each other.
-const KEPT_BYTES: usize = 64 << 10;
 
 /// The time at which a connection has to end.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -144,13 +140,16 @@ impl<S: Stream> Connection<S> {
             let result = parser.advance(buffer);
             *requests = parser.take(buffer, std::mem::take(requests));
             session.shared.figures.received_bytes.fetch_add((before - buffer.len()) as u64, Relaxed);
-            let mut left = requests.iter().peekable();
-            while left.peek().is_some() && !session.is_closing {
-                Box::pin(execute(session, &mut left, output)).await;
-                send(stream, session, watch, output).await?;
+            let incomplete = buffer.len();
+            let mut outlet = Outlet { stream, watch, input: buffer };
+            Box::pin(execute(session, requests, output, &mut outlet)).await?;
+            if session.is_closing {
+                break result;
             }
             // A request too large for a stranger may come right behind their login.
-            if result.is_ok() || !parser.is_strict || session.is_stranger() {
+            let has_logged_in = parser.is_strict && !session.is_stranger();
+            let has_more = if result.is_ok() { buffer.len() > incomplete } else { has_logged_in };
+            if !has_more {
                 break result;
             }
         };
@@ -159,44 +158,8 @@ impl<S: Stream> Connection<S> {
         {
             session.is_closing = true;
             output.error(&format!("ERR Protocol error: {violation}"));
+            Outlet { stream, watch, input: buffer }.send(session, output).await?;
         }
-        send(stream, session, watch, output).await?;
         Ok(!session.is_closing)
     }
-}
-
-/// Sends all replies.
-async fn send<S: Stream>(
-    stream: &mut S,
-    session: &Session,
-    watch: &Watch,
-    output: &mut Output,
-) -> io::Result<()> {
-    if output.is_empty() {
-        return Ok(());
-    }
-    session.shared.figures.sent_bytes.fetch_add(output.len() as u64, Relaxed);
-    for piece in output.pieces() {
-        let mut piece = piece;
-        while !piece.is_empty() {
-            let sent = poll_fn(|context| {
-                let sent = Pin::new(&mut *stream).poll_write(context, piece);
-                if sent.is_pending() {
-                    watch.sent(false);
-                }
-                sent
-            })
-            .await?;
-            if sent == 0 {
-                return Err(io::ErrorKind::WriteZero.into());
-            }
-            piece = piece.get(sent..).unwrap_or_default();
-            if !piece.is_empty() {
-                watch.sent(true);
-            }
-        }
-    }
-    watch.sent(true);
-    output.clear(KEPT_BYTES);
-    Ok(())
 }

@@ -11,5 +11,5 @@ pub(crate) use clients::{Client, Clients, DEFAULT_USER};
 pub(crate) use figures::Figures;
 pub(crate) use pause::Pause;
 pub(crate) use replies::Replies;
-pub(crate) use state::{Queue, Session, Shared, note};
+pub(crate) use state::{Queue, Session, Shared, Watched, note};
 pub use state::{ReadUsage, Usage};

@@ -1,5 +1,6 @@
 //! The state that a node and a connection keep between two commands.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering::Relaxed};
@@ -9,7 +10,7 @@ use super::clients::{Client, Clients, Listed};
 use super::figures::Figures;
 use super::pause::Pause;
 use super::replies::Replies;
-use crate::model::{Check, Principal};
+use crate::model::{Key, Principal, Version};
 use crate::net::Watch;
 use crate::resp::table::{Lookup, Spec};
 use crate::resp::wire::{Output, Protocol, Requests};
@@ -66,6 +67,15 @@ pub(crate) struct Queue {
     pub(crate) is_broken: bool,
 }
 
+/// The keys that guard the next transaction.
+#[derive(Debug, Default)]
+pub(crate) struct Watched {
+    /// The version of each key that WATCH saw first.
+    pub(crate) versions: BTreeMap<Key, Version>,
+    /// Whether a WATCH failed. Then EXEC runs nothing: a client that pipelines has not seen the error yet.
+    pub(crate) is_broken: bool,
+}
+
 /// One connection.
 pub(crate) struct Session {
     /// The state that it shares with others.
@@ -80,8 +90,8 @@ pub(crate) struct Session {
     pub(crate) consistency: Consistency,
     /// The transaction since MULTI.
     pub(crate) queue: Option<Queue>,
-    /// The versions that WATCH saw.
-    pub(crate) watched: Vec<Check>,
+    /// The keys of WATCH.
+    pub(crate) watched: Watched,
     /// The replies that it wants.
     pub(crate) replies: Replies,
     /// Whether it ends after the replies so far.
@@ -107,7 +117,7 @@ impl Session {
             consistency: shared.consistency,
             shared,
             queue: None,
-            watched: Vec::new(),
+            watched: Watched::default(),
             replies: Replies::On,
             is_closing: false,
             lookup: Lookup::default(),
@@ -142,7 +152,7 @@ impl Session {
 
     /// Forgets the transaction and the watched keys.
     pub(crate) fn end_transaction(&mut self) -> Option<Queue> {
-        self.watched.clear();
+        self.watched = Watched::default();
         self.client.queued.store(-1, Relaxed);
         self.queue.take()
     }

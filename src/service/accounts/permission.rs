@@ -133,6 +133,7 @@ impl Kv {
             self.node.barrier(Consistency::Linearizable, deadline).await?;
             self.refusal(&transaction, &reads).map_or(Ok(()), |denial| Err(Error::from(denial)))?;
         }
+        self.limit_reads_of(&transaction, &reads)?;
         let has_commands = !transaction.commands.is_empty();
         let reply = self.node.transact(transaction, reads, deadline).await?;
         match reply.answers.iter().find_map(denied) {

@@ -118,6 +118,8 @@ pub(crate) fn holds(condition: Condition, current: Option<Current<'_>>) -> bool 
         Condition::Absent => current.is_none(),
         Condition::Present => current.is_some(),
         Condition::Version(version) => version.0 == current.map_or(0, |current| current.version),
+        Condition::Persistent => current.is_some_and(|current| current.deadline.is_none()),
+        Condition::Volatile => current.is_some_and(|current| current.deadline.is_some()),
     }
 }
 
