@@ -8,6 +8,7 @@
 //!
 //! sled panics on files that it does not expect. So each call is fenced, which turns a panic into an error.
 
+use std::collections::HashMap;
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
@@ -151,13 +152,30 @@ impl Database {
             for at in self.samples.range(ahead..).keys() {
                 self.samples.remove(at?)?;
             }
-            for (tree, most) in [(&self.slow, SLOW_ENTRIES), (&self.audit, AUDIT_ENTRIES)] {
-                for at in tree.iter().keys().take(tree.len().saturating_sub(most)) {
-                    tree.remove(at?)?;
-                }
+            for at in self.slow.iter().keys().take(self.slow.len().saturating_sub(SLOW_ENTRIES)) {
+                self.slow.remove(at?)?;
             }
-            Ok(())
+            self.shorten_audit(AUDIT_ENTRIES)
         })
+    }
+
+    /// Keeps `most` entries. The oldest entry of the most frequent pair of user and action goes first, so nobody can
+    /// push the actions of others out of the trail by repeating one.
+    fn shorten_audit(&self, most: usize) -> sled::Result<()> {
+        if self.audit.len() <= most {
+            return Ok(());
+        }
+        let mut counts = HashMap::new();
+        let mut ranked = Vec::new();
+        for entry in self.audit.iter().rev() {
+            let (key, bytes) = entry?;
+            let pair = Audit::decode(Timestamp(0), &bytes).map(|audit| (audit.user, audit.action));
+            let newer = counts.entry(pair).or_insert(0_usize);
+            ranked.push((*newer, key));
+            *newer += 1;
+        }
+        ranked.sort_by_key(|(newer, _)| *newer);
+        ranked.into_iter().skip(most).try_for_each(|(_, key)| self.audit.remove(key).map(drop))
     }
 
     /// Closes the database and hands its entries to the system. The database can be opened again then.
@@ -293,5 +311,20 @@ mod tests {
         database.close().expect("closed");
         let again = Database::open(&dir.path().join("history")).expect("opened");
         assert_eq!(again.samples(Timestamp(0)).expect("read"), [sample(10)]);
+    }
+
+    #[test]
+    fn a_repeated_action_displaces_no_other_from_the_audit_trail() {
+        let (_dir, mut database) = database();
+        for at in 0..8 {
+            let texts = if at == 0 { ["user-add", "ada", "", ""] } else { ["revoke", "eve", "", ""] };
+            let [action, user, about, address] = texts.map(str::to_owned);
+            database
+                .add_audit(&Audit { at: Timestamp(at), action, user, about, address })
+                .expect("it is added");
+        }
+        database.shorten_audit(3).expect("it is shortened");
+        let kept = database.audit(Timestamp(9), 9).expect("it is read");
+        assert_eq!(kept.iter().map(|audit| audit.at.0).collect::<Vec<_>>(), [7, 6, 0]);
     }
 }

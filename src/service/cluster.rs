@@ -35,47 +35,37 @@ impl Kv {
             check_address(&address).map_err(|what| Error::InvalidArgument(format!("{address} {what}")))?;
             self.node.add_member(address.clone(), self.patience()).await.map_err(Error::from)
         };
-        self.audited(caller, "member-add", &address, add).await
+        self.as_admin(caller, "member-add", &address, add).await
     }
 
     /// Removes a member for good.
     pub async fn remove_member(&self, caller: &Caller, node: NodeId) -> Result<(), Error> {
-        self.audited(
-            caller,
-            "member-remove",
-            &node.to_string(),
-            self.node.remove_member(node, self.patience()),
-        )
-        .await?;
+        let remove = self.node.remove_member(node, self.patience());
+        self.as_admin(caller, "member-remove", &node.to_string(), remove).await?;
         Ok(())
     }
 
     /// Makes a learner a voter.
     pub async fn promote_member(&self, caller: &Caller, node: NodeId) -> Result<NodeId, Error> {
-        self.audited(
-            caller,
-            "member-promote",
-            &node.to_string(),
-            self.node.promote_member(node, self.patience()),
-        )
-        .await
+        let promote = self.node.promote_member(node, self.patience());
+        self.as_admin(caller, "member-promote", &node.to_string(), promote).await
     }
 
     /// Transfers leadership to `to`, or to the most suitable voter. Returns the new leader.
     pub async fn transfer_leadership(&self, caller: &Caller, to: Option<NodeId>) -> Result<NodeId, Error> {
         let about = to.map(|to| to.to_string()).unwrap_or_default();
-        self.audited(caller, "transfer", &about, self.node.transfer_leadership(to, self.patience())).await
+        self.as_admin(caller, "transfer", &about, self.node.transfer_leadership(to, self.patience())).await
     }
 
     /// This node leaves the cluster and stops, whatever its clients do: see [`Gate::leave`](super::Gate::leave).
     pub(super) async fn leave(&self, caller: &Caller) -> Result<NodeId, Error> {
-        self.audited(caller, "leave", "", self.node.leave(self.patience())).await?;
+        self.as_admin(caller, "leave", "", self.node.leave(self.patience())).await?;
         Ok(self.node.status().node)
     }
 
     /// Asks whether this node may stop without the others losing their quorum.
     pub async fn ask_to_stop(&self, caller: &Caller) -> Result<NodeId, Error> {
-        self.audited(caller, "stop", "", self.node.ask_to_stop(self.patience())).await?;
+        self.as_admin(caller, "stop", "", self.node.ask_to_stop(self.patience())).await?;
         Ok(self.node.status().node)
     }
 
@@ -93,7 +83,8 @@ impl Kv {
 
     /// Raises the level.
     pub async fn raise_level(&self, caller: &Caller, level: Level) -> Result<(), Error> {
-        self.audited(caller, "level", &level.to_string(), self.node.raise_level(level, self.patience())).await
+        self.as_admin(caller, "level", &level.to_string(), self.node.raise_level(level, self.patience()))
+            .await
     }
 
     /// The replicated settings, as a linearizable read has them.
@@ -119,11 +110,9 @@ impl Kv {
             checks: Vec::new(),
             commands: vec![Command::Configure(change)],
         };
-        match self.write(transaction, Vec::new(), self.patience()).await?.outcomes.as_slice() {
-            [Outcome::Configured] => {
-                self.note(caller, "settings", &change.to_string());
-                self.settings(&caller.principal).await
-            }
+        let write = self.write(transaction, Vec::new(), self.patience());
+        match self.as_admin(caller, "settings", &change.to_string(), write).await?.outcomes.as_slice() {
+            [Outcome::Configured] => self.settings(&caller.principal).await,
             [Outcome::Denied(denial)] => Err((*denial).into()),
             _ => Err(Error::unexpected("the outcome of a configure")),
         }

@@ -28,6 +28,7 @@ pub struct Gate {
     leaving: AtomicBool,
     dismissal: Arc<Notify>,
     memory: MemoryBudget,
+    login_memory: MemoryBudget,
     traffic: Mutex<Vec<Arc<Traffic>>>,
     certificates: Mutex<Vec<(&'static str, ReadExpiry)>>,
     since: Instant,
@@ -54,6 +55,7 @@ impl Gate {
             leaving: AtomicBool::new(false),
             dismissal: Arc::default(),
             memory: MemoryBudget::default(),
+            login_memory: MemoryBudget::of_logins(),
             traffic: Mutex::default(),
             certificates: Mutex::default(),
             since: Instant::now(),
@@ -151,6 +153,11 @@ impl Gate {
     /// The memory that requests may hold.
     pub fn memory(&self) -> &MemoryBudget {
         &self.memory
+    }
+
+    /// The memory for requests of clients that have not logged in. It is apart, so that they cannot hold up users.
+    pub fn login_memory(&self) -> &MemoryBudget {
+        &self.login_memory
     }
 
     /// The service, or [`Error::Unavailable`] while the gate is closed.

@@ -265,14 +265,14 @@ impl Kv {
     pub async fn compact(&self, caller: &Caller) -> Result<Compaction, Error> {
         let compact =
             async { self.node.compact().await.map_err(|error| administration("compaction", error)) };
-        self.audited(caller, "compact", "", compact).await
+        self.as_admin(caller, "compact", "", compact).await
     }
 
     /// Takes a snapshot and leaves the log as it is. Not bound to the request's deadline.
     pub async fn snapshot(&self, caller: &Caller) -> Result<Taken, Error> {
         let snapshot =
             async { self.node.snapshot().await.map_err(|error| administration("snapshot", error)) };
-        self.audited(caller, "snapshot", "", snapshot).await
+        self.as_admin(caller, "snapshot", "", snapshot).await
     }
 
     /// Takes a snapshot to be read, while writes go on. Not bound to the request's deadline.
@@ -287,7 +287,7 @@ impl Kv {
                 Err(error) => Err(administration("backup", error)),
             }
         };
-        self.audited(caller, "backup", "", backup).await
+        self.as_admin(caller, "backup", "", backup).await
     }
 
     /// Changes this node's log level until it stops. Returns the old level.

@@ -7,6 +7,9 @@ use super::error::Error;
 /// Most bytes of requests held at a time.
 const MAX_HELD_BYTES: u64 = 256 << 20;
 
+/// The same for clients that have not logged in.
+const MAX_LOGIN_BYTES: u64 = 32 << 20;
+
 /// The unit in which bytes are counted: a semaphore has no more than 2^29 permits on all platforms.
 const UNIT_BYTES: u64 = 1 << 10;
 
@@ -27,6 +30,11 @@ impl Default for MemoryBudget {
 }
 
 impl MemoryBudget {
+    /// The budget of clients that have not logged in.
+    pub(super) fn of_logins() -> MemoryBudget {
+        MemoryBudget(Semaphore::new((MAX_LOGIN_BYTES / UNIT_BYTES) as usize))
+    }
+
     /// Adds `bytes` to a reservation.
     ///
     /// # Errors

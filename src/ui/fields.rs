@@ -16,6 +16,9 @@ const QUERY: &AsciiSet = &NON_ALPHANUMERIC
 /// Characters that a segment of a path escapes.
 const SEGMENT: &AsciiSet = &QUERY.add(b'/');
 
+/// Most fields that are read: more than any page sends. An empty field takes far more memory than its two bytes.
+const MAX_FIELDS: usize = 64;
+
 /// The fields of a query or a form, in order. They may hold passwords, so there is no `Debug`.
 #[derive(Clone, Default)]
 pub(super) struct Fields(Vec<(String, Vec<u8>)>);
@@ -27,7 +30,7 @@ impl Fields {
             let spaced: Vec<u8> = part.iter().map(|byte| if *byte == b'+' { b' ' } else { *byte }).collect();
             percent_decode(&spaced).collect::<Vec<u8>>()
         };
-        let pairs = encoded.split(|byte| *byte == b'&').filter(|pair| !pair.is_empty());
+        let pairs = encoded.split(|byte| *byte == b'&').filter(|pair| !pair.is_empty()).take(MAX_FIELDS);
         let pairs = pairs.map(|pair| {
             let mut halves = pair.splitn(2, |byte| *byte == b'=');
             let mut half = || decode(halves.next().unwrap_or_default());

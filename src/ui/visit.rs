@@ -1,18 +1,19 @@
 //! A request of a browser, read once.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
-use poem::Request;
+use futures_util::StreamExt;
 use poem::http::header;
+use poem::{Body, Request};
 use tokio::time::timeout;
 
 use super::fields::Fields;
 use super::notice::Notice;
 use crate::model::Principal;
 use crate::net::Watch;
-use crate::service::{Caller, Error, Gate, Reservation};
+use crate::service::{Caller, Error, Gate, MemoryBudget, Reservation};
 
 /// Longest form: three times the longest value that a page can edit, and room for the other fields.
 const MAX_FORM_BYTES: u64 = 4 << 20;
@@ -104,27 +105,39 @@ impl Visit {
         if length.is_some_and(|length| length > limit_bytes) {
             return Err(Error::BodyTooLarge { limit_bytes });
         }
-        let mut room = Reservation::default();
-        gate.memory().reserve(&mut room, length.unwrap_or(limit_bytes))?;
+        let memory = if is_known { gate.memory() } else { gate.login_memory() };
         if let Some(watch) = &watch {
             watch.reads_body();
         }
-        let body = read(request, limit_bytes).await;
+        let late = |_| Err(Error::InvalidArgument("the form did not arrive in time".to_owned()));
+        let body =
+            timeout(FORM_TIMEOUT, read(request.take_body(), limit_bytes, memory)).await.unwrap_or_else(late);
         if let Some(watch) = &watch {
             watch.read_body(body.is_ok());
         }
-        self.form = Fields::parse(&body?);
-        Ok(room)
+        let (body, reservation) = body?;
+        self.form = Fields::parse(&body);
+        Ok(reservation)
     }
 }
 
-async fn read(request: &mut Request, limit_bytes: u64) -> Result<Bytes, Error> {
-    let too_large = || Error::BodyTooLarge { limit_bytes };
-    let body = request.take_body().into_bytes_limit(limit_bytes as usize);
-    match timeout(FORM_TIMEOUT, body).await {
-        Ok(Ok(body)) => Ok(body),
-        Ok(Err(poem::error::ReadBodyError::PayloadTooLarge)) => Err(too_large()),
-        Ok(Err(_)) => Err(Error::InvalidArgument("the form ended before it was complete".to_owned())),
-        Err(_) => Err(Error::InvalidArgument("the form did not arrive in time".to_owned())),
+/// Reads a body. Only bytes that have arrived count against `memory`: announcing a length costs a client nothing.
+async fn read(
+    body: Body,
+    limit_bytes: u64,
+    memory: &MemoryBudget,
+) -> Result<(Vec<u8>, Reservation<'_>), Error> {
+    let mut chunks = pin!(body.into_bytes_stream());
+    let mut reservation = Reservation::default();
+    let mut form = Vec::new();
+    while let Some(chunk) = chunks.next().await {
+        let chunk =
+            chunk.map_err(|_| Error::InvalidArgument("the form ended before it was complete".to_owned()))?;
+        if (form.len() + chunk.len()) as u64 > limit_bytes {
+            return Err(Error::BodyTooLarge { limit_bytes });
+        }
+        memory.reserve(&mut reservation, chunk.len() as u64)?;
+        form.extend_from_slice(&chunk);
     }
+    Ok((form, reservation))
 }

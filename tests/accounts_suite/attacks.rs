@@ -1,5 +1,8 @@
 //! Attacks: requests without rights, and requests that a foreign page has a browser send.
 
+use std::io::{Read, Write};
+use std::net::TcpStream;
+
 use serde_json::json;
 
 use super::holder::{Holder, PASSWORD, first_admin};
@@ -143,4 +146,34 @@ fn stored_markup_is_never_run() {
     // Names are plain, so they need no care.
     let user = json!({ "name": MARKUP, "password": PASSWORD });
     admin.ask(&node, "POST", "/v1/users", &user).problem(400, "invalid-argument");
+}
+
+/// Goal: forms that are announced and never sent take no memory away from writes.
+#[test]
+fn an_announced_form_holds_up_no_write() {
+    let (_directory, node, admin) = node();
+    let head = format!(
+        "POST /theme HTTP/1.1\r\nHost: localhost\r\nCookie: kvorum_session={}\r\n{}: {}\r\n\
+         Content-Length: 4194304\r\nExpect: 100-continue\r\n\r\n",
+        admin.secret(),
+        FORM.0,
+        FORM.1
+    );
+    let mut streams: Vec<_> =
+        (0..70).map(|_| TcpStream::connect(node.address()).expect("it listens")).collect();
+    for stream in &mut streams {
+        stream.write_all(head.as_bytes()).expect("the node reads");
+        let mut status = [0; 12];
+        stream.read_exact(&mut status).expect("the node answers");
+        assert_eq!(&status, b"HTTP/1.1 100", "the node waits for the form");
+    }
+    assert_eq!(admin.send_with(&node, "PUT", "/v1/kv/a", &[], b"1").status, 201);
+}
+
+/// Goal: a cookie of another program on the same host locks nobody out, whatever its bytes.
+#[test]
+fn a_foreign_cookie_does_not_hide_the_session() {
+    let (_directory, node, admin) = node();
+    let cookies = format!("city=Zürich; kvorum_session={}", admin.secret());
+    assert_eq!(node.send("GET", "/v1/auth/me", &[("Cookie", &cookies)], b"").status, 200);
 }

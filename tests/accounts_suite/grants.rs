@@ -150,3 +150,25 @@ fn a_new_token_needs_the_password() {
     let me = second.send(&node, "GET", "/v1/auth/me").json();
     assert_eq!(me["credential"]["role"], "editor", "{me}, {made:?}");
 }
+
+/// Goal: the promotion of a user gives their old tokens no more rights.
+#[test]
+fn a_token_does_not_rise_with_its_user() {
+    let (_directory, node, admin, bob) = stage();
+    let (token, _) = bob.token(&node, &json!({ "label": "shop" }));
+    assert_eq!(admin.ask(&node, "PUT", "/v1/users/bob", &json!({ "role": "admin" })).status, 200);
+    assert_eq!(bob.send(&node, "GET", "/v1/users").status, 200);
+    token.send(&node, "GET", "/v1/users").problem(403, "forbidden");
+}
+
+/// Goal: EXEC judges its commands by the role that the user has then.
+#[test]
+fn a_queued_command_needs_its_role_when_it_runs() {
+    let (_directory, mut node, admin, _bob) = stage();
+    admin.add(&node, "eve", "admin", &json!([]));
+    let mut link = Link::to_node(&mut node);
+    link.ask(&["AUTH", "eve", PASSWORD]);
+    assert_eq!(link.pipeline(&["MULTI", "CLIENT LIST"]), ["+OK", "+QUEUED"]);
+    assert_eq!(admin.ask(&node, "PUT", "/v1/users/eve", &json!({ "role": "reader" })).status, 200);
+    assert!(link.ask(&["EXEC"]).starts_with(b"*1\r\n-NOPERM"));
+}

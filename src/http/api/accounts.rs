@@ -49,7 +49,7 @@ impl Accounts {
         coding: Coding,
     ) -> Result<LoggedIn, Failure<Login>> {
         let kv = self.0.kv()?;
-        let login = login.read(&self.0.bodies).await?;
+        let login = login.read(&self.0.bodies.of_logins()).await?;
         let change = kv.login(&caller.origin, login.into()).await?;
         Ok(self.logged_in(change, coding).await?)
     }
@@ -71,7 +71,7 @@ impl Accounts {
         coding: Coding,
     ) -> Result<LoggedIn, Failure<Register>> {
         let kv = self.0.kv()?;
-        let login = login.read(&self.0.bodies).await?;
+        let login = login.read(&self.0.bodies.of_logins()).await?;
         let change = kv.register(&caller.origin, login.into()).await?;
         Ok(self.logged_in(change, coding).await?)
     }

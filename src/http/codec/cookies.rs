@@ -25,17 +25,14 @@ const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto")
 
 /// The session cookie of a request. The one for HTTPS goes first, because no other host can set it.
 pub(crate) fn session(headers: &HeaderMap) -> Option<&str> {
-    let mut found = None;
-    for cookies in headers.get_all(header::COOKIE) {
-        for cookie in cookies.to_str().unwrap_or_default().split(';') {
-            match cookie.trim_ascii().split_once('=') {
-                Some((SECURE_SESSION, value)) => return Some(value),
-                Some((SESSION, value)) => found = found.or(Some(value)),
-                _ => {}
-            }
-        }
-    }
-    found
+    cookie(headers, SECURE_SESSION).or_else(|| cookie(headers, SESSION))
+}
+
+/// The value of a cookie. Cookies of other programs on the same host may hold any bytes.
+fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+    let lines = headers.get_all(header::COOKIE).into_iter();
+    let mut cookies = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
+    cookies.find_map(|cookie| str::from_utf8(cookie.trim_ascii()).ok()?.strip_prefix(name)?.strip_prefix('='))
 }
 
 /// Whether the client of a request sees HTTPS.
@@ -44,14 +41,7 @@ pub(crate) fn is_secure(headers: &HeaderMap) -> bool {
         headers.get(name).is_some_and(|value| value.as_bytes().to_ascii_lowercase().starts_with(start))
     };
     // A browser sends this cookie only over HTTPS, even if the request names no origin.
-    let shows_secure = || {
-        headers.get_all(header::COOKIE).iter().any(|cookies| {
-            let cookies = cookies.to_str().unwrap_or_default().split(';');
-            cookies.into_iter().any(|cookie| {
-                cookie.trim_ascii().split_once('=').is_some_and(|(name, _)| name == SECURE_SESSION)
-            })
-        })
-    };
+    let shows_secure = || cookie(headers, SECURE_SESSION).is_some();
     begins(header::ORIGIN, b"https://") || begins(FORWARDED_PROTO, b"https") || shows_secure()
 }
 

@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use super::accept::{OCTETS, TEXT};
 use super::problem::Refusal;
 use crate::net::Watch;
-use crate::service::{Error, Gate, Reservation};
+use crate::service::{Error, Gate, MemoryBudget, Reservation};
 
 /// Each time this many bytes of a body arrive, it gets a second more than `http.body_timeout_ms`.
 const PACE_BYTES: u64 = 16 << 10;
@@ -105,12 +105,18 @@ fn check(headers: &HeaderMap) -> Result<Option<u64>, Refusal> {
 pub(crate) struct Bodies {
     timeout: Duration,
     gate: Arc<Gate>,
+    memory: fn(&Gate) -> &MemoryBudget,
 }
 
 impl Bodies {
     /// A body must arrive within `timeout` and a second for each [`PACE_BYTES`] of it, and soon after `gate` drains.
     pub(crate) fn new(timeout: Duration, gate: Arc<Gate>) -> Bodies {
-        Bodies { timeout, gate }
+        Bodies { timeout, gate, memory: Gate::memory }
+    }
+
+    /// The same for clients that have not logged in.
+    pub(crate) fn of_logins(&self) -> Bodies {
+        Bodies { timeout: self.timeout, gate: Arc::clone(&self.gate), memory: Gate::login_memory }
     }
 
     async fn read(
@@ -135,7 +141,7 @@ impl Bodies {
             if reservation.bytes() + chunk.len() as u64 > limit_bytes {
                 return Err(too_large.into());
             }
-            self.gate.memory().reserve(&mut reservation, chunk.len() as u64)?;
+            (self.memory)(&self.gate).reserve(&mut reservation, chunk.len() as u64)?;
             if first.is_empty() {
                 first = chunk;
                 continue;

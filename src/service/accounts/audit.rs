@@ -27,25 +27,37 @@ impl Kv {
         self.note_of(&self.author(&caller.principal), action, about, &caller.origin);
     }
 
-    /// Runs an action that needs an admin. The trail notes it first, because it goes on when the client hangs up. A
-    /// second entry, `<action>-failed`, notes a failure with its code.
-    pub(in crate::service) async fn audited<T>(
+    /// Runs an action that needs an admin, with an entry in the audit trail.
+    pub(in crate::service) async fn as_admin<T>(
         &self,
         caller: &Caller,
-        action: &'static str,
+        action: &str,
         about: &str,
         work: impl Future<Output = Result<T, impl Into<Error>>>,
     ) -> Result<T, Error> {
         self.administers(&caller.principal).await?;
-        self.note(caller, action, about);
+        self.audited(caller, action, about, work).await
+    }
+
+    /// Runs an action that the caller may do. The trail notes it first, because a change goes on when the client hangs
+    /// up. A second entry, `<action>-failed`, notes a failure with its code.
+    pub(super) async fn audited<T>(
+        &self,
+        caller: &Caller,
+        action: &str,
+        about: &str,
+        work: impl Future<Output = Result<T, impl Into<Error>>>,
+    ) -> Result<T, Error> {
+        let author = self.author(&caller.principal);
+        self.note_of(&author, action, about, &caller.origin);
         work.await.map_err(Into::into).inspect_err(|error| {
             let about = format!("{about} ({})", error.code().name());
-            self.note(caller, &format!("{action}-failed"), about.trim_start());
+            self.note_of(&author, &format!("{action}-failed"), about.trim_start(), &caller.origin);
         })
     }
 
     /// The name of `principal` in the audit trail. To be read before an action that may end the caller's session.
-    pub(super) fn author(&self, principal: &Principal) -> String {
+    fn author(&self, principal: &Principal) -> String {
         match principal {
             Principal::Node => "the node's own machine".to_owned(),
             principal => self.name_of(principal).unwrap_or_default(),

@@ -7,7 +7,7 @@ use super::views::{CredentialView, Me, UserView};
 use crate::auth::{Hidden, Secret};
 use crate::model::{
     AccountChange, CredentialId, CredentialKind, NewCredential, Permissions, Principal, Role, Ttl, User,
-    UserName,
+    UserId, UserName,
 };
 use crate::raft::{Accounts, Consistency, Rights};
 use crate::service::caller::Caller;
@@ -88,7 +88,8 @@ impl Kv {
             kind: CredentialKind::Token,
             secret: secret.hash(),
             label: label.clone(),
-            permissions: new.permissions,
+            // A later promotion of the user gives the token no more rights.
+            permissions: new.permissions.with_role(new.permissions.role().min(user.permissions.role())),
             lifetime: new.lifetime,
             idle: None,
         }));
@@ -103,9 +104,16 @@ impl Kv {
 
     /// Ends a session or a token of the caller. Admins can end anybody's.
     pub async fn revoke(&self, caller: &Caller, id: CredentialId) -> Result<(), Error> {
-        let author = self.author(&caller.principal);
-        self.account(caller.principal, AccountChange::Revoke(id)).await?;
-        self.note_of(&author, "revoke", &format!("session or token {id}"), &caller.origin);
+        // A request that would be refused stays out of the log and the audit trail.
+        let allowed = self.look_at_accounts(|accounts, now| {
+            let rights = accounts.rights(&caller.principal, now);
+            rights.as_role(Role::Reader)?;
+            let owner = accounts.credential(id).ok_or(Error::NoSuchAccount)?.user;
+            if caller.credential() == Some(id) { Ok(()) } else { may_manage(&rights, owner) }
+        });
+        allowed.await?;
+        let write = self.account(caller.principal, AccountChange::Revoke(id));
+        self.audited(caller, "revoke", &format!("session or token {id}"), write).await?;
         Ok(())
     }
 
@@ -116,8 +124,8 @@ impl Kv {
             Ok(subject(accounts, &rights, None)?.id)
         });
         let (user, keep) = (user.await?, caller.credential());
-        self.account(caller.principal, AccountChange::RevokeSessions { user, keep }).await?;
-        self.note(caller, "revoke", "all other sessions");
+        let write = self.account(caller.principal, AccountChange::RevokeSessions { user, keep });
+        self.audited(caller, "revoke", "all other sessions", write).await?;
         Ok(())
     }
 
@@ -145,9 +153,14 @@ fn subject<'a>(
         rights.as_role(Role::Admin)?;
         return Err(Error::NoSuchAccount);
     };
-    let is_own = rights.user().is_some_and(|own| own.id == user.id);
-    rights.on_account(user.id).map_err(|denial| if is_own { Error::NeedsSession } else { denial.into() })?;
+    may_manage(rights, user.id)?;
     Ok(user)
+}
+
+/// Checks the right to manage the sessions and tokens of a user.
+fn may_manage(rights: &Rights<'_>, user: UserId) -> Result<(), Error> {
+    let is_own = rights.user().is_some_and(|own| own.id == user);
+    rights.on_account(user).map_err(|denial| if is_own { Error::NeedsSession } else { denial.into() })
 }
 
 fn credential_of(principal: &Principal) -> Option<CredentialId> {

@@ -39,7 +39,7 @@ impl Kv {
             if barrier.is_ok() && self.node.has_users() {
                 return Ok(());
             }
-            if barrier.is_ok() && self.node.status().level < Level::ACCOUNTS {
+            if barrier.is_ok() && self.node.level() < Level::ACCOUNTS {
                 tracing::warn!(
                     "accounts need level 3: the admin is made at the next start after the level was raised"
                 );

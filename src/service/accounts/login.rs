@@ -141,8 +141,8 @@ impl Kv {
         let password = self.logins.passwords.hash(new).await?;
         let change =
             AccountChange::SetPassword { user: user.id, password, epoch: Some(user.epoch), keep: None };
-        self.account(*principal, change).await?;
-        self.note_of(user.name.as_str(), "password", "", origin);
+        let write = self.account(*principal, change);
+        self.audited(caller, "password", "", write).await?;
         let user = User { epoch: user.epoch + 1, ..User::clone(&user) };
         self.open_session(origin, &user, is_remembered).await
     }
@@ -166,7 +166,10 @@ impl Kv {
             return Err(Error::WrongPassword);
         }
         let kept = user.as_ref().and_then(|user| user.password.clone());
-        let is_right = self.logins.passwords.is(password, kept).await?;
+        let attempt = Attempt { logins: &self.logins, name: &known_as, origin };
+        let is_right = self.logins.passwords.is(password, kept).await;
+        std::mem::forget(attempt);
+        let is_right = is_right?;
         // Others may have failed during this check. Many guesses at once must not get further than one by one.
         self.check_wait(&known_as, origin)?;
         if let Some(user) = user.as_ref().filter(|_| is_right) {
@@ -216,7 +219,7 @@ impl Kv {
 
     /// Changes accounts. Returns the id of the changed user or credential.
     pub(super) async fn account(&self, principal: Principal, change: AccountChange) -> Result<u64, Error> {
-        if self.node.status().level < Level::ACCOUNTS {
+        if self.node.level() < Level::ACCOUNTS {
             let what = "accounts need level 3: raise the level of the cluster first";
             return Err(Error::Conflict(what.into()));
         }
@@ -235,6 +238,20 @@ impl Kv {
             [Outcome::Denied(denial)] => Err((*denial).into()),
             _ => Err(Error::unexpected("the outcome of a change of accounts")),
         }
+    }
+}
+
+/// Counts a failed login when it is dropped. A client that hangs up during the check has cost a hash too.
+struct Attempt<'a> {
+    logins: &'a Logins,
+    name: &'a str,
+    origin: &'a Origin,
+}
+
+impl Drop for Attempt<'_> {
+    fn drop(&mut self) {
+        self.logins.throttle.failed(self.name, self.origin.address);
+        Logins::count(&self.logins.failed);
     }
 }
 

@@ -70,14 +70,14 @@ impl Kv {
             Some(password) => Some(self.logins.passwords.hash(new_password(password)?).await?),
             None => None,
         };
+        let role = if self.node.has_users() { new.permissions.role() } else { Role::Admin };
         let change = AccountChange::AddUser { name: name.clone(), password, permissions: new.permissions };
-        self.account(caller.principal, change).await?;
+        self.audited(caller, "user-add", &format!("{name}, {role}"), self.account(caller.principal, change))
+            .await?;
         // Another node may have applied the change before this one.
         let find = |accounts: &crate::raft::Accounts, _| accounts.find_user(&name).map(UserView::from);
         let user = self.node.accounts(Consistency::Linearizable, self.patience(), find).await;
-        let user = user.ok().flatten().ok_or(Error::UnknownOutcome)?;
-        self.note(caller, "user-add", &format!("{name}, {}", user.permissions.role()));
-        Ok(user)
+        user.ok().flatten().ok_or(Error::UnknownOutcome)
     }
 
     /// Changes a user.
@@ -95,15 +95,15 @@ impl Kv {
                 Some(grants) => Permissions::new(role, grants)?,
                 None => known.permissions.with_role(role),
             };
-            self.account(caller.principal, AccountChange::Permit { user, permissions }).await?;
-            self.note(caller, "user-change", &format!("{name}, {role}"));
+            let write = self.account(caller.principal, AccountChange::Permit { user, permissions });
+            self.audited(caller, "user-change", &format!("{name}, {role}"), write).await?;
         }
         if let Some(password) = change.password {
             let password = self.logins.passwords.hash(new_password(password)?).await?;
             let change =
                 AccountChange::SetPassword { user, password, epoch: None, keep: caller.credential() };
-            self.account(caller.principal, change).await?;
-            self.note(caller, "user-password", name.as_str());
+            let write = self.account(caller.principal, change);
+            self.audited(caller, "user-password", name.as_str(), write).await?;
         }
         self.user(&caller.principal, name).await
     }
@@ -111,9 +111,8 @@ impl Kv {
     /// Removes a user, with all sessions and tokens.
     pub async fn remove_user(&self, caller: &Caller, name: &UserName) -> Result<(), Error> {
         let user = self.user(&caller.principal, name).await?.id;
-        let author = self.author(&caller.principal);
-        self.account(caller.principal, AccountChange::RemoveUser(user)).await?;
-        self.note_of(&author, "user-remove", name.as_str(), &caller.origin);
+        let write = self.account(caller.principal, AccountChange::RemoveUser(user));
+        self.audited(caller, "user-remove", name.as_str(), write).await?;
         Ok(())
     }
 }

@@ -28,7 +28,7 @@ impl Logins {
     /// Begins to note the use of a credential. `None` if somebody does so already.
     pub(in crate::service) fn begin_renewal(&self, credential: CredentialId) -> Option<Renewal<'_>> {
         let is_first = self.renewing.lock().insert(credential);
-        is_first.then_some(Renewal { logins: self, credential })
+        is_first.then(|| Renewal { logins: self, credential })
     }
 
     /// Counts an event.
@@ -46,5 +46,20 @@ pub(in crate::service) struct Renewal<'a> {
 impl Drop for Renewal<'_> {
     fn drop(&mut self) {
         self.logins.renewing.lock().remove(&self.credential);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_refused_renewal_does_not_end_the_running_one() {
+        let logins = Logins::default();
+        let begin = || logins.begin_renewal(CredentialId(1));
+        let running = begin();
+        assert!(running.is_some() && begin().is_none() && begin().is_none());
+        drop(running);
+        assert!(begin().is_some());
     }
 }
