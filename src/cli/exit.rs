@@ -89,20 +89,20 @@ impl From<Exit> for ExitCode {
 
 /// Why a command failed.
 #[derive(Debug)]
-pub(super) struct Failure {
-    pub(super) exit: Exit,
-    pub(super) message: String,
+pub(crate) struct Failure {
+    pub(crate) exit: Exit,
+    pub(crate) message: String,
     /// The problem document of the server, if the server refused.
-    pub(super) problem: Option<Box<Value>>,
+    pub(crate) problem: Option<Box<Value>>,
 }
 
 impl Failure {
-    pub(super) fn new(exit: Exit, message: impl Into<String>) -> Failure {
+    pub(crate) fn new(exit: Exit, message: impl Into<String>) -> Failure {
         Failure { exit, message: message.into(), problem: None }
     }
 
     /// `error` and its causes, in one line. Some errors name their cause themselves: such a cause is not added again.
-    pub(super) fn of(exit: Exit, error: &dyn std::error::Error) -> Failure {
+    pub(crate) fn of(exit: Exit, error: &dyn std::error::Error) -> Failure {
         let mut message = error.to_string();
         let mut source = error.source();
         while let Some(error) = source {
@@ -116,7 +116,7 @@ impl Failure {
     }
 
     /// The failure for programs: the problem document of the server, or a similar one if no server sent any.
-    pub(super) fn document(self) -> Value {
+    pub(crate) fn document(self) -> Value {
         self.problem
             .map_or_else(|| json!({ "detail": self.message, "exit": self.exit as u8 }), |problem| *problem)
     }
@@ -140,7 +140,7 @@ impl From<app::Error> for Failure {
 }
 
 /// The exit status for a data directory or node that did not open.
-pub(super) fn of_open(error: &raft::OpenError) -> Exit {
+pub(crate) fn of_open(error: &raft::OpenError) -> Exit {
     use std::io::ErrorKind::{AlreadyExists, NotADirectory, PermissionDenied, ReadOnlyFilesystem};
     match error {
         raft::OpenError::Locked(_) => Exit::Locked,

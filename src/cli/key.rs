@@ -13,7 +13,7 @@ use serde_json::Value;
 const BASE64: &str = "base64:";
 
 /// The key of an item that the server lists.
-pub(super) fn shown(item: &Value) -> String {
+pub(crate) fn shown(item: &Value) -> String {
     match (item["key"].as_str(), item["key_base64"].as_str()) {
         (Some(key), _) if !key.contains(char::is_control) && !key.starts_with(BASE64) => key.to_owned(),
         (Some(key), _) => format!("{BASE64}{}", STANDARD.encode(key)),
@@ -22,7 +22,7 @@ pub(super) fn shown(item: &Value) -> String {
 }
 
 /// Reads a key from the command line.
-pub(super) fn parser() -> impl TypedValueParser<Value = OsString> {
+pub(crate) fn parser() -> impl TypedValueParser<Value = OsString> {
     OsStringValueParser::new().try_map(read)
 }
 

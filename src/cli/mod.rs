@@ -28,41 +28,17 @@
 //!
 //! Invariants: results go to standard output, everything else to standard error; values are written byte for byte.
 
-mod account_arguments;
-mod accounts;
 mod arguments;
-mod backup;
 mod bench;
-mod certificates;
 mod client;
-mod cluster;
-mod cluster_arguments;
-mod exchange;
+mod commands;
 mod exit;
-mod figures;
-mod files;
-mod generate;
-mod home;
-mod input;
 mod key;
-mod keys;
-mod lifecycle;
 mod load;
-mod local;
-mod many;
-mod node;
-mod output;
-mod password;
-mod progress;
-mod rotation;
 mod run;
-mod secret;
-mod serve;
-mod server;
-mod settings;
+mod terminal;
 mod time;
 mod tls;
-mod tokens;
 
 pub use exit::Exit;
 pub use run::run;

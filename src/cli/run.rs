@@ -2,12 +2,13 @@
 
 use clap::{CommandFactory, FromArgMatches};
 
-use super::arguments::{Arguments, Command};
-use super::exit::{Exit, Failure};
-use super::{
-    accounts, backup, bench, cluster, files, generate, keys, lifecycle, many, node, output, secret, serve,
-    settings,
+use super::arguments::root::{Arguments, Command};
+use super::bench;
+use super::commands::{
+    accounts, backup, cluster, files, generate, keys, lifecycle, many, node, secret, serve, settings,
 };
+use super::exit::{Exit, Failure};
+use super::terminal::output;
 
 /// Runs the command line of this process, and returns its exit status.
 #[expect(clippy::print_stderr, reason = "this is where the program says why it failed")]

@@ -9,7 +9,7 @@ const UNITS: [(&str, u64); 5] = [("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3
 
 /// How long a key lives after it is written.
 #[derive(Args, Clone, Copy, Debug)]
-pub(super) struct TimeToLive {
+pub(crate) struct TimeToLive {
     /// Time to live, as in 500ms, 60s, 5m, 12h or 7d
     #[arg(long = "ttl", value_name = "TIME", value_parser = ttl)]
     time: Option<Ttl>,
@@ -20,24 +20,24 @@ pub(super) struct TimeToLive {
 
 impl TimeToLive {
     /// In milliseconds, if there is one.
-    pub(super) fn millis(self) -> Option<u64> {
+    pub(crate) fn millis(self) -> Option<u64> {
         self.time.or(self.ttl_ms).map(Ttl::millis)
     }
 }
 
 /// Reads a time to live with its unit.
-pub(super) fn ttl(text: &str) -> Result<Ttl, String> {
+pub(crate) fn ttl(text: &str) -> Result<Ttl, String> {
     Ttl::from_millis(millis(text)?).map_err(|error| error.to_string())
 }
 
 /// Reads a time to live in milliseconds.
-pub(super) fn ttl_ms(text: &str) -> Result<Ttl, String> {
+pub(crate) fn ttl_ms(text: &str) -> Result<Ttl, String> {
     let millis = text.parse().map_err(|_| "this is no whole number of milliseconds".to_owned())?;
     Ttl::from_millis(millis).map_err(|error| error.to_string())
 }
 
 /// The milliseconds of a time with its unit.
-pub(super) fn millis(text: &str) -> Result<u64, String> {
+pub(crate) fn millis(text: &str) -> Result<u64, String> {
     let digits = text.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(text.len());
     let (number, unit) = text.split_at(digits);
     let unit = UNITS.iter().find(|(name, _)| *name == unit);
@@ -48,7 +48,7 @@ pub(super) fn millis(text: &str) -> Result<u64, String> {
 }
 
 /// A time for people, in the largest unit that leaves a number of two digits or more.
-pub(super) fn shown(millis: u64) -> String {
+pub(crate) fn shown(millis: u64) -> String {
     let tenths = |unit_ms: u64, name: &str| {
         let tenths = millis / (unit_ms / 10);
         format!("{}.{} {name}", tenths / 10, tenths % 10)

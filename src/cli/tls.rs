@@ -17,7 +17,7 @@ const MAX_FILE_BYTES: u64 = 1 << 20;
 
 /// Certificates of a client, for URLs that begin with `https://` or `rediss://`.
 #[derive(Args, Clone, Debug, Default)]
-pub(super) struct Tls {
+pub(crate) struct Tls {
     /// Authorities that sign the server's certificate, as PEM; without this, those of the system
     #[arg(long, env = "KVORUM_CA", value_name = "FILE", value_hint = ValueHint::FilePath)]
     ca: Option<PathBuf>,
@@ -38,7 +38,7 @@ struct Material {
 
 impl Tls {
     /// TLS settings for single requests.
-    pub(super) fn for_requests(&self) -> Result<TlsConfig, Failure> {
+    pub(crate) fn for_requests(&self) -> Result<TlsConfig, Failure> {
         let Material { authorities, own } = self.read()?;
         let certificates = |chain: &[CertificateDer<'static>]| -> Vec<Certificate<'static>> {
             chain.iter().map(|one| Certificate::from_der(one).to_owned()).collect()
@@ -58,7 +58,7 @@ impl Tls {
     }
 
     /// TLS settings for connections that are kept.
-    pub(super) fn for_connections(&self) -> Result<Arc<ClientConfig>, Failure> {
+    pub(crate) fn for_connections(&self) -> Result<Arc<ClientConfig>, Failure> {
         let Material { authorities, own } = self.read()?;
         let mut roots = RootCertStore::empty();
         // The system may have certificates that this library does not take.

@@ -60,6 +60,7 @@ pub(crate) const FLOORS: &[Layer] = &[
         "snapshot error member config status options proposal types time peer log apply datadir outbound propose \
          read cluster bootstrap inbound node",
     ),
+    ("cli", "exit time key tls load arguments terminal client commands bench run"),
     ("http", "codec documents api openapi server probe"),
     ("resp", "wire data table session control execute server"),
     (

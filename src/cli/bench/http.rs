@@ -4,8 +4,8 @@ use std::ffi::OsStr;
 use std::io::Write;
 
 use super::workload::Request;
-use crate::cli::arguments::Consistency;
-use crate::cli::client;
+use crate::cli::arguments::root::Consistency;
+use crate::cli::client::http;
 use crate::cli::load::Operation;
 
 /// The body of every `incr`.
@@ -36,9 +36,9 @@ impl Writer {
         consistency: Option<Consistency>,
         ttl_ms: Option<u64>,
     ) -> Writer {
-        let query = client::consistency(consistency);
+        let query = http::consistency(consistency);
         Writer {
-            path: format!("{base}{}", client::path(key_prefix, "")),
+            path: format!("{base}{}", http::path(key_prefix, "")),
             head: format!(" HTTP/1.1\r\nHost: {authority}\r\n"),
             read_query: query.iter().map(|(name, value)| format!("?{name}={value}")).collect(),
             set_query: ttl_ms.map(|ttl_ms| format!("?ttl_ms={ttl_ms}")).unwrap_or_default(),

@@ -15,7 +15,7 @@ use tokio_rustls::client::TlsStream;
 
 use super::answer::{Answer, MAX_HEAD_BYTES, Malformed, Parser};
 use super::redis::Replies;
-use crate::cli::arguments::Protocol;
+use crate::cli::arguments::root::Protocol;
 
 /// How long a connection may take to open.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);

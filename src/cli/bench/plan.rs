@@ -9,9 +9,9 @@ use super::target::Target;
 use super::worker::Common;
 use super::workload::Workload;
 use crate::auth::Hidden;
-use crate::cli::arguments::{Bench, Protocol};
+use crate::cli::arguments::root::{Bench, Protocol};
+use crate::cli::client::tokens;
 use crate::cli::exit::{Exit, Failure};
-use crate::cli::tokens;
 
 /// Duration of a run without the option.
 const DEFAULT_DURATION: Duration = Duration::from_secs(10);

@@ -17,9 +17,9 @@ use super::schedule::Schedule;
 use super::tally::{Gap, Tally};
 use super::target::{Target, retry_lost};
 use super::worker::{Phase, Source, Worker};
-use crate::cli::arguments::Bench;
+use crate::cli::arguments::root::Bench;
 use crate::cli::exit::{Exit, Failure};
-use crate::cli::output;
+use crate::cli::terminal::output;
 use crate::clock::Stopwatch;
 
 /// How long the run waits for answers after its end.

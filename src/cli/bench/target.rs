@@ -13,7 +13,7 @@ use ureq::http::Uri;
 
 use super::link::Link;
 use crate::auth::Hidden;
-use crate::cli::arguments::Protocol;
+use crate::cli::arguments::root::Protocol;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::tls::Tls;
 

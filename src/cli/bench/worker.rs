@@ -23,7 +23,7 @@ use super::tally::{Ending, Gap, Tally};
 use super::target::Target;
 use super::workload::{Request, Workload};
 use super::{http, redis};
-use crate::cli::arguments::{Consistency, Protocol};
+use crate::cli::arguments::root::{Consistency, Protocol};
 use crate::cli::load::Operation;
 use crate::clock::Stopwatch;
 

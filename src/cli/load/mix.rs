@@ -6,7 +6,7 @@ use super::random::Random;
 
 /// The operation of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::cli) enum Operation {
+pub(crate) enum Operation {
     /// Reads a value.
     Get,
     /// Writes a value.
@@ -21,11 +21,11 @@ pub(in crate::cli) enum Operation {
 
 impl Operation {
     /// Every operation, in the order of reports.
-    pub(in crate::cli) const ALL: [Operation; 5] =
+    pub(crate) const ALL: [Operation; 5] =
         [Operation::Get, Operation::Set, Operation::Del, Operation::Incr, Operation::Ttl];
 
     /// The name on the command line and in reports.
-    pub(in crate::cli) fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Operation::Get => "get",
             Operation::Set => "set",
@@ -36,14 +36,14 @@ impl Operation {
     }
 
     /// Whether a missing key is a valid answer.
-    pub(in crate::cli) fn may_miss(self) -> bool {
+    pub(crate) fn may_miss(self) -> bool {
         matches!(self, Operation::Get | Operation::Del | Operation::Ttl)
     }
 }
 
 /// Operations with their weights, as in `get=80,set=20`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(in crate::cli) struct Mix {
+pub(crate) struct Mix {
     weights: Vec<(Operation, u64)>,
     total: u64,
 }
@@ -53,7 +53,7 @@ const MAX_WEIGHT: u64 = 1_000_000;
 
 impl Mix {
     /// Draws an operation according to the weights.
-    pub(in crate::cli) fn draw(&self, random: &mut Random) -> Operation {
+    pub(crate) fn draw(&self, random: &mut Random) -> Operation {
         let mut at = random.below(self.total);
         for (operation, weight) in &self.weights {
             match at.checked_sub(*weight) {

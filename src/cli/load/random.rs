@@ -6,33 +6,33 @@ const GAMMA: u64 = 0x9E37_79B9_7F4A_7C15;
 
 /// SplitMix64 (Steele, Lea and Flood, 2014). Not for secrets.
 #[derive(Clone, Debug)]
-pub(in crate::cli) struct Random(u64);
+pub(crate) struct Random(u64);
 
 impl Random {
     /// The generator of one `stream` (a request) of a run with `seed`.
-    pub(in crate::cli) fn new(seed: u64, stream: u64) -> Random {
+    pub(crate) fn new(seed: u64, stream: u64) -> Random {
         Random(scatter(seed.wrapping_add(GAMMA)) ^ scatter(stream.wrapping_mul(GAMMA)))
     }
 
     /// The next 64 bits.
-    pub(in crate::cli) fn next(&mut self) -> u64 {
+    pub(crate) fn next(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(GAMMA);
         scatter(self.0)
     }
 
     /// A number below `bound`, or 0 if that is 0. Lemire's multiplication; its bias is below `bound` / 2^64.
-    pub(in crate::cli) fn below(&mut self, bound: u64) -> u64 {
+    pub(crate) fn below(&mut self, bound: u64) -> u64 {
         ((u128::from(self.next()) * u128::from(bound)) >> 64) as u64
     }
 
     /// A number from 0 up to, not including, 1: a multiple of 2^-53.
-    pub(in crate::cli) fn unit(&mut self) -> f64 {
+    pub(crate) fn unit(&mut self) -> f64 {
         (self.next() >> 11) as f64 / (1_u64 << 53) as f64
     }
 }
 
 /// The finalizer of SplitMix64: a bijection of 64 bits whose every output bit depends on every input bit.
-pub(in crate::cli) fn scatter(number: u64) -> u64 {
+pub(crate) fn scatter(number: u64) -> u64 {
     let number = (number ^ (number >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
     let number = (number ^ (number >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
     number ^ (number >> 31)

@@ -14,7 +14,7 @@ const MAX_DURATION: Duration = Duration::from_secs(30 * 24 * 3_600);
 
 /// A time such as `500ms`, `30s`, `5m` or `1h`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::cli) struct Time(pub(in crate::cli) Duration);
+pub(crate) struct Time(pub(crate) Duration);
 
 impl FromStr for Time {
     type Err = String;
@@ -30,7 +30,7 @@ impl FromStr for Time {
 
 /// The length of values: a number such as `64`, or a range that includes both ends, such as `64-1024`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(in crate::cli) struct Lengths(pub(in crate::cli) Range<u64>);
+pub(crate) struct Lengths(pub(crate) Range<u64>);
 
 impl FromStr for Lengths {
     type Err = String;

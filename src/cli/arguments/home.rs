@@ -1,0 +1,64 @@
+//! Options that choose a node on this machine, and the sources of its settings.
+
+use std::ffi::OsStr;
+use std::path::PathBuf;
+
+use clap::builder::{PossibleValue, StringValueParser, TypedValueParser};
+use clap::{Arg, Args, Command, ValueHint};
+
+use crate::config::KEYS;
+
+/// The sources of settings. Flags override the environment, which overrides the file.
+#[derive(Args, Clone, Debug, Default)]
+pub(crate) struct Settings {
+    /// Configuration file (TOML)
+    #[arg(short, long, value_name = "FILE", env = "KVORUM_CONFIG")]
+    pub(crate) config: Option<PathBuf>,
+    /// Directory of log and snapshots (data.dir)
+    #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
+    pub(crate) data_dir: Option<String>,
+    /// Address and port of the HTTP API (http.listen)
+    #[arg(long, value_name = "ADDRESS")]
+    pub(crate) listen: Option<String>,
+    /// Any setting, as in --set wal.durability=always; may be repeated
+    #[arg(long, value_name = "KEY=VALUE", value_parser = Setting, hide_possible_values = true)]
+    pub(crate) set: Vec<String>,
+}
+
+/// A node on this machine, for commands that work on its data directory.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct Home {
+    /// Configuration file (TOML)
+    #[arg(short, long, value_name = "FILE", env = "KVORUM_CONFIG")]
+    config: Option<PathBuf>,
+    /// Directory of log and snapshots (data.dir)
+    #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
+    data_dir: Option<String>,
+    /// Any setting, as in --set wal.segment_bytes=16MiB; may be repeated
+    #[arg(long, value_name = "KEY=VALUE", value_parser = Setting, hide_possible_values = true)]
+    set: Vec<String>,
+}
+
+impl Home {
+    /// The sources of its settings.
+    pub(crate) fn settings(&self) -> Settings {
+        let Home { config, data_dir, set } = self.clone();
+        Settings { config, data_dir, listen: None, set }
+    }
+}
+
+/// Takes any text. Shells suggest the names of the settings.
+#[derive(Clone)]
+struct Setting;
+
+impl TypedValueParser for Setting {
+    type Value = String;
+
+    fn parse_ref(&self, command: &Command, arg: Option<&Arg>, text: &OsStr) -> Result<String, clap::Error> {
+        StringValueParser::new().parse_ref(command, arg, text)
+    }
+
+    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
+        Some(Box::new(KEYS.iter().map(|key| PossibleValue::new(key.name))))
+    }
+}

@@ -1,0 +1,7 @@
+//! The definition of the command line. `root` has the list of commands.
+
+pub(super) mod accounts;
+pub(super) mod cluster;
+pub(super) mod home;
+pub(super) mod root;
+pub(super) mod server;

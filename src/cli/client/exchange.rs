@@ -1,0 +1,67 @@
+//! A request to a server and its answer, over HTTP or a socket.
+
+use serde_json::Value;
+
+use crate::cli::exit::{Exit, Failure};
+use crate::cli::time;
+
+/// A request to a server.
+#[derive(Default)]
+pub(crate) struct Call<'a> {
+    pub(crate) method: &'static str,
+    pub(crate) path: String,
+    pub(crate) query: Vec<(&'static str, String)>,
+    pub(crate) headers: Vec<(&'static str, String)>,
+    pub(crate) body: &'a [u8],
+    /// Whether to wait for the answer without a limit.
+    pub(crate) patient: bool,
+}
+
+/// The answer of a server.
+pub(crate) struct Answer {
+    pub(crate) status: u16,
+    pub(crate) body: Vec<u8>,
+    /// The first cookie that the answer sets, as `name=value`.
+    pub(crate) cookie: Option<String>,
+}
+
+impl Answer {
+    /// The body as JSON.
+    pub(crate) fn json(&self) -> Result<Value, Failure> {
+        serde_json::from_slice(&self.body)
+            .map_err(|_| Failure::new(Exit::Refused, "the answer is no JSON: is this a Kvorum server?"))
+    }
+
+    /// The answer if it is a success; else a failure with the text of the problem document.
+    pub(crate) fn success(self) -> Result<Answer, Failure> {
+        if (200..300).contains(&self.status) {
+            return Ok(self);
+        }
+        let problem: Value = serde_json::from_slice(&self.body).unwrap_or_default();
+        if !problem["type"].as_str().is_some_and(|kind| kind.starts_with("urn:kvorum:error:")) {
+            let text = "answered as no Kvorum server does: is the URL right?";
+            return Err(Failure::new(Exit::Refused, format!("status {}, {text}", self.status)));
+        }
+        let text = |field: &str| problem[field].as_str().map(str::to_owned);
+        let code = text("code").unwrap_or_else(|| format!("status {}", self.status));
+        let exit = match (code.as_str(), problem["applied"].as_str()) {
+            ("not-found", _) => Exit::Negative,
+            ("precondition-failed", _) => Exit::Precondition,
+            (_, Some("unknown")) => Exit::UnknownOutcome,
+            _ => Exit::Refused,
+        };
+        let detail = text("detail").unwrap_or_else(|| "the server refused".to_owned());
+        let version = problem["version"].as_u64().map(|version| format!(" (its version is {version})"));
+        let more = version.or_else(|| gone(&problem["gone"])).unwrap_or_default();
+        let message = format!("{detail}{more} [{code}]");
+        Err(Failure { exit, message, problem: Some(Box::new(problem)) })
+    }
+}
+
+/// Why and when a key was removed, from the problem document.
+fn gone(gone: &Value) -> Option<String> {
+    let reason = gone["reason"].as_str()?;
+    let ago = gone["ago_ms"].as_u64().map(|ago_ms| format!(" {} ago", time::shown(ago_ms)));
+    let ago = ago.unwrap_or_default();
+    Some(format!(" (it was {reason}{ago}, by log entry {} at {} ms)", gone["index"], gone["at"]))
+}

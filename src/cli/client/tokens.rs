@@ -1,0 +1,70 @@
+//! The tokens of client commands: from `kvorum login`, a file or the environment.
+//!
+//! ```text
+//! --token-file, KVORUM_TOKEN_FILE  <  KVORUM_TOKEN  <  $XDG_CONFIG_HOME/kvorum/tokens.json, or ~/.config/...
+//! ```
+//!
+//! A token is never an argument, because others on the machine can see arguments. Only its owner can read the file, and
+//! each token in it goes only to the servers that it was made for.
+
+use std::path::{Path, PathBuf};
+
+use serde_json::{Map, Value};
+
+use crate::cli::arguments::server::Server;
+use crate::cli::exit::{Exit, Failure};
+use crate::cli::terminal::input;
+use crate::disk::{self, Disk, Real};
+
+const FILE: &str = "tokens.json";
+
+/// The token for the server at `base`, if there is one.
+pub(crate) fn token(server: &Server, base: &str) -> Result<Option<String>, Failure> {
+    if let Some(file) = &server.token_file {
+        let text = input::file(file)?;
+        let token = str::from_utf8(&text).ok().and_then(|text| text.lines().next()).map(str::trim);
+        let token = token.filter(|token| !token.is_empty());
+        let none = || Failure::new(Exit::Usage, format!("{}: there is no token in it", file.display()));
+        return token.map(|token| Some(token.to_owned())).ok_or_else(none);
+    }
+    if let Some(token) = std::env::var("KVORUM_TOKEN").ok().filter(|token| !token.is_empty()) {
+        return Ok(Some(token));
+    }
+    Ok(kept()?.get(base).and_then(Value::as_str).map(str::to_owned))
+}
+
+/// Stores a token for these servers, or removes the stored one.
+pub(crate) fn keep(server: &Server, token: Option<&str>) -> Result<PathBuf, Failure> {
+    let mut tokens = kept()?;
+    for (_, base) in server.bases()? {
+        match token {
+            Some(token) => tokens.insert(base, token.into()),
+            None => tokens.remove(&base),
+        };
+    }
+    let directory = directory().ok_or_else(|| {
+        Failure::new(Exit::Io, "there is no home directory to keep a token in: use KVORUM_TOKEN_FILE")
+    })?;
+    let text = format!("{:#}\n", Value::Object(tokens));
+    let file = directory.join(FILE);
+    Real.create_dir_all(&directory)
+        .and_then(|()| disk::replace(&Real, &directory, FILE, text.as_bytes()))
+        .map_err(|error| Failure::new(Exit::Io, format!("{}: {error}", file.display())))?;
+    Ok(file)
+}
+
+fn kept() -> Result<Map<String, Value>, Failure> {
+    let Some(file) = directory().map(|directory| directory.join(FILE)) else { return Ok(Map::new()) };
+    if !Real.exists(&file).unwrap_or(false) {
+        return Ok(Map::new());
+    }
+    let wrong = || Failure::new(Exit::Io, format!("{}: this is no list of tokens", file.display()));
+    serde_json::from_slice(&input::file(&file)?).map_err(|_| wrong())
+}
+
+fn directory() -> Option<PathBuf> {
+    let set = |name| std::env::var_os(name).filter(|value| !value.is_empty());
+    let config = set("XDG_CONFIG_HOME").map(PathBuf::from);
+    let config = config.or_else(|| Some(Path::new(&set("HOME")?).join(".config")))?;
+    Some(config.join("kvorum"))
+}

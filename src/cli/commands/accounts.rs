@@ -1,0 +1,286 @@
+//! `user`, `token`, `login`, `logout`, `audit`.
+
+use std::ffi::OsStr;
+use std::path::Path;
+
+use serde_json::{Value, json};
+
+use crate::certificate::date;
+use crate::cli::arguments::accounts::{Audit, Grants, Login, PasswordSource, Role, Token, User};
+use crate::cli::arguments::server::Server;
+use crate::cli::client::exchange::{Answer, Call};
+use crate::cli::client::http::{call, encoded};
+use crate::cli::client::tokens;
+use crate::cli::exit::{Exit, Failure};
+use crate::cli::terminal::output::{self, Table};
+use crate::cli::terminal::password;
+use crate::disk::{self, Disk, Real};
+use crate::model::Timestamp;
+
+/// Runs a `user` command.
+pub(crate) fn user(command: &User) -> Result<Exit, Failure> {
+    match command {
+        User::List(operator) => users(&operator.server()),
+        User::Add { name, role, grants, password, no_password, operator } => {
+            let server = operator.server();
+            let mut user = json!({ "name": name, "role": role.name(), "grants": listed(grants) });
+            if !no_password {
+                user["password"] = password.chosen()?.into();
+            }
+            let added = ask(&server, "POST", "/v1/users", Some(&user))?;
+            report(&server, &added, &format!("{} was added: {}", text(&added["name"]), text(&added["role"])))
+        }
+        User::Passwd { name: Some(name), password, operator } => {
+            let server = operator.server();
+            let change = json!({ "password": password.chosen()? });
+            let changed = ask(&server, "PUT", &of_user(name), Some(&change))?;
+            report(
+                &server,
+                &changed,
+                &format!("{name} has another password, and all their sessions have ended"),
+            )
+        }
+        User::Passwd { name: None, password, operator } => own_password(&operator.server(), password),
+        User::Role { name, role, grants, all_keys, operator } => {
+            let server = operator.server();
+            let grants = listed(grants);
+            let mut change = json!({ "role": role.name() });
+            if *all_keys || grants.as_array().is_some_and(|grants| !grants.is_empty()) {
+                change["grants"] = grants;
+            }
+            let changed = ask(&server, "PUT", &of_user(name), Some(&change))?;
+            report(&server, &changed, &format!("{name}: {}", text(&changed["role"])))
+        }
+        User::Rm { name, operator } => {
+            ask(&operator.server(), "DELETE", &of_user(name), None)?;
+            output::line(&format!("{name} was removed"))
+        }
+    }
+}
+
+/// Runs a `token` command.
+pub(crate) fn token(command: &Token) -> Result<Exit, Failure> {
+    let (Token::List { owner, .. } | Token::Create { owner, .. } | Token::Rm { owner, .. }) = command;
+    let server = owner.operator.server();
+    let Some(name) = &owner.login else { return manage_tokens(command, &server, None) };
+    let password = owner.password.known("Password: ")?;
+    within_session(&server, (name, &password), |server, cookie| manage_tokens(command, server, cookie))
+}
+
+fn manage_tokens(command: &Token, server: &Server, cookie: Option<&str>) -> Result<Exit, Failure> {
+    let send =
+        |method, path: &str, body: Option<&Value>| request(server, method, path, body, cookie)?.success();
+    match command {
+        Token::List { user, .. } => {
+            list_tokens(server, &send("GET", &with_user("/v1/auth/tokens", user.as_deref()), None)?.json()?)
+        }
+        Token::Create { label, user, role, grants, ttl, output, .. } => {
+            let mut new = new_token(label, *role, grants);
+            if let Some(ttl) = ttl {
+                new["ttl_ms"] = ttl.millis().into();
+            }
+            let create = || send("POST", &with_user("/v1/auth/tokens", user.as_deref()), Some(&new))?.json();
+            match output {
+                Some(file) => write_token(file, create),
+                None => create().and_then(|created| report(server, &created, &text(&created["token"]))),
+            }
+        }
+        Token::Rm { id, .. } => {
+            send("DELETE", &format!("/v1/auth/tokens/{id}"), None)?;
+            output::line(&format!("token {id} was ended"))
+        }
+    }
+}
+
+/// The request for a token.
+fn new_token(label: &str, role: Option<Role>, grants: &Grants) -> Value {
+    let mut new = json!({ "label": label, "grants": listed(grants) });
+    if let Some(role) = role.map(Role::name) {
+        new["role"] = role.into();
+    }
+    new
+}
+
+/// Logs in, and keeps a token.
+pub(crate) fn login(login: &Login) -> Result<Exit, Failure> {
+    let name = login.name.clone().map_or_else(|| password::line("Name: "), Ok)?;
+    let password = login.password.known("Password: ")?;
+    let host = std::env::var("HOSTNAME").unwrap_or_default();
+    let mut new = new_token(format!("kvorum login {host}").trim_end(), login.role, &login.grants);
+    new["ttl_ms"] = login.ttl.millis().into();
+    let created = within_session(&login.server, (&name, &password), |server, cookie| {
+        let created = request(server, "POST", "/v1/auth/tokens", Some(&new), cookie)?;
+        created.success()?.json()
+    })?;
+    let file = tokens::keep(&login.server, created["token"].as_str())?;
+    output::line(&format!("logged in as {name}; the token is in {}", file.display()))
+}
+
+/// Ends the token that `login` kept.
+pub(crate) fn logout(server: &Server) -> Result<Exit, Failure> {
+    let ended = request(server, "POST", "/v1/auth/logout", None, None).and_then(Answer::success);
+    // This machine forgets the token even if the server refuses.
+    tokens::keep(server, None)?;
+    ended?;
+    output::line("logged out")
+}
+
+/// Prints the audit trail.
+pub(crate) fn audit(audit: &Audit) -> Result<Exit, Failure> {
+    let server = audit.operator.server();
+    let trail = ask(&server, "GET", &format!("/v1/audit?limit={}", audit.limit), None)?;
+    if server.json {
+        return output::line(&trail.to_string());
+    }
+    let mut table = Table::new(["at", "action", "user", "about", "address"]);
+    let row = |entry: &Value| {
+        let [action, user, about, address] =
+            ["action", "user", "about", "address"].map(|field| text(&entry[field]));
+        [moment(&entry["at"]), action, user, about, address]
+    };
+    table.rows(&items(&trail).iter().map(row).collect::<Vec<_>>())
+}
+
+fn users(server: &Server) -> Result<Exit, Failure> {
+    let mut table = Table::new(["name", "role", "keys", "password"]);
+    let mut after = String::new();
+    loop {
+        let page = ask(server, "GET", &format!("/v1/users?limit=1000{after}"), None)?;
+        if server.json {
+            items(&page).iter().try_for_each(|user| output::line(&user.to_string()).map(drop))?;
+        } else {
+            let row = |user: &Value| {
+                let password = if user["has_password"] == true { "yes" } else { "no" };
+                [text(&user["name"]), text(&user["role"]), keys(user), password.to_owned()]
+            };
+            table.rows(&items(&page).iter().map(row).collect::<Vec<_>>())?;
+        }
+        let Some(next) = page["after"].as_str() else { return Ok(Exit::Done) };
+        after = format!("&after={}", encoded(OsStr::new(next)));
+    }
+}
+
+fn list_tokens(server: &Server, tokens: &Value) -> Result<Exit, Failure> {
+    if server.json {
+        return output::line(&tokens.to_string());
+    }
+    let mut table = Table::new(["id", "label", "role", "keys", "used at", "ends at"]);
+    let row = |token: &Value| {
+        let [id, label, role] = ["id", "label", "role"].map(|field| text(&token[field]));
+        [id, label, role, keys(token), moment(&token["used_at"]), moment(&token["ends_at"])]
+    };
+    table.rows(&items(tokens).iter().map(row).collect::<Vec<_>>())
+}
+
+/// Makes a token and writes it to a file for a program. An existing file stays, because a program may use it.
+fn write_token(file: &Path, create: impl FnOnce() -> Result<Value, Failure>) -> Result<Exit, Failure> {
+    let shown = file.display();
+    let failed = |error: std::io::Error| Failure::new(Exit::Io, format!("{shown}: {error}"));
+    let Some(name) = file.file_name().and_then(OsStr::to_str) else {
+        return Err(Failure::new(Exit::Usage, format!("{shown} is not the name of a file")));
+    };
+    if Real.exists(file).map_err(failed)? {
+        return output::line(&format!("{shown} is there already and stays as it is"));
+    }
+    let created = create()?;
+    let parent = file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let line = format!("{}\n", text(&created["token"]));
+    disk::replace(&Real, parent, name, line.as_bytes()).map_err(failed)?;
+    output::line(&format!("{shown}: token {}", created["credential"]["id"]))
+}
+
+/// Changes the caller's own password, for which the old one is needed.
+fn own_password(server: &Server, source: &PasswordSource) -> Result<Exit, Failure> {
+    let name = password::line("Name: ")?;
+    let none = PasswordSource { password_file: None };
+    let old = none.known("Password until now: ")?;
+    let change = json!({ "old": old, "new": source.chosen()? });
+    within_session(server, (&name, &old), |server, cookie| {
+        request(server, "PUT", "/v1/auth/password", Some(&change), cookie)?.success()
+    })?;
+    output::line("your password was changed, and all your sessions have ended")
+}
+
+/// Logs in, does `work`, and logs out.
+fn within_session<T>(
+    server: &Server,
+    (name, password): (&str, &str),
+    work: impl FnOnce(&Server, Option<&str>) -> Result<T, Failure>,
+) -> Result<T, Failure> {
+    let login = json!({ "name": name, "password": password });
+    let answer = request(server, "POST", "/v1/auth/login", Some(&login), Some(""))?;
+    let cookie = answer.cookie.clone();
+    answer.success()?;
+    let done = work(server, cookie.as_deref());
+    // If this fails, the session ends when its time is over.
+    let _ = request(server, "POST", "/v1/auth/logout", None, cookie.as_deref());
+    done
+}
+
+fn ask(server: &Server, method: &'static str, path: &str, body: Option<&Value>) -> Result<Value, Failure> {
+    let answer = request(server, method, path, body, None)?.success()?;
+    if answer.body.is_empty() { Ok(Value::Null) } else { answer.json() }
+}
+
+/// `cookie`: sent instead of the token.
+fn request(
+    server: &Server,
+    method: &'static str,
+    path: &str,
+    body: Option<&Value>,
+    cookie: Option<&str>,
+) -> Result<Answer, Failure> {
+    let bytes = body.map(|body| body.to_string().into_bytes()).unwrap_or_default();
+    let headers = body.map(|_| ("Content-Type", "application/json".to_owned()));
+    let cookie = cookie.map(|cookie| ("Cookie", cookie.to_owned()));
+    let headers = headers.into_iter().chain(cookie).collect();
+    call(server, &Call { method, path: path.to_owned(), headers, body: &bytes, ..Call::default() })
+}
+
+fn report(server: &Server, done: &Value, text: &str) -> Result<Exit, Failure> {
+    output::line(&if server.json { done.to_string() } else { text.to_owned() })
+}
+
+fn of_user(name: &str) -> String {
+    format!("/v1/users/{}", encoded(OsStr::new(name)))
+}
+
+fn with_user(path: &str, user: Option<&str>) -> String {
+    let query = user.map(|user| format!("?user={}", encoded(OsStr::new(user))));
+    format!("{path}{}", query.unwrap_or_default())
+}
+
+/// Key prefixes as the API takes them.
+fn listed(grants: &Grants) -> Value {
+    let of = |prefixes: &[String], access: &str| {
+        prefixes.iter().map(|prefix| json!({ "prefix": prefix, "access": access })).collect::<Vec<_>>()
+    };
+    [of(&grants.read, "read"), of(&grants.write, "write")].concat().into()
+}
+
+/// Key prefixes for people.
+fn keys(holder: &Value) -> String {
+    let grants = holder["grants"].as_array().map(Vec::as_slice).unwrap_or_default();
+    let grant = |grant: &Value| {
+        let prefix = grant["prefix"].as_str().or(grant["prefix_base64"].as_str()).unwrap_or_default();
+        format!("{prefix}* ({})", text(&grant["access"]))
+    };
+    if grants.is_empty() { "all".to_owned() } else { grants.iter().map(grant).collect::<Vec<_>>().join(", ") }
+}
+
+fn items(page: &Value) -> &[Value] {
+    page["items"].as_array().map(Vec::as_slice).unwrap_or_default()
+}
+
+/// A time of the server's clock, for people.
+fn moment(at: &Value) -> String {
+    at.as_u64().map_or_else(|| text(at), |at| date(Timestamp(at)))
+}
+
+fn text(value: &Value) -> String {
+    match value {
+        Value::String(text) => text.clone(),
+        Value::Null => "-".to_owned(),
+        value => value.to_string(),
+    }
+}

@@ -1,0 +1,16 @@
+//! The commands, a file for each subject. `bench` has a folder of its own.
+
+pub(super) mod accounts;
+pub(super) mod backup;
+pub(super) mod certificates;
+pub(super) mod cluster;
+pub(super) mod files;
+pub(super) mod generate;
+pub(super) mod keys;
+pub(super) mod lifecycle;
+pub(super) mod many;
+pub(super) mod node;
+pub(super) mod rotation;
+pub(super) mod secret;
+pub(super) mod serve;
+pub(super) mod settings;

@@ -1,0 +1,113 @@
+//! Regular backups in one directory: each is named after its time, and the oldest ones go.
+//!
+//! ```text
+//! kvorum-20261122T031700Z.backup     the order of the names is that of time
+//! kvorum-20261123T031700Z.backup
+//! ```
+//!
+//! Files with other names are left alone.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use crate::disk::Disk;
+use crate::model::Timestamp;
+
+const FIRST_PART: &str = "kvorum-";
+const LAST_PART: &str = ".backup";
+
+/// The path of a backup that is taken at this time.
+pub(crate) fn path(directory: &Path, at: Timestamp) -> PathBuf {
+    directory.join(format!("{FIRST_PART}{}{LAST_PART}", in_utc(at)))
+}
+
+/// Removes all but the newest `keep` backups, and the remains of older ones that broke off. Returns the removed names.
+pub(crate) fn remove_old(disk: &dyn Disk, directory: &Path, keep: usize) -> io::Result<Vec<String>> {
+    let mut names = disk.read_dir(directory)?;
+    names.retain(|name| is_named_after_a_time(name));
+    let whole: Vec<String> = names.iter().filter(|name| name.ends_with(LAST_PART)).cloned().collect();
+    let Some(oldest) = whole.len().checked_sub(keep).and_then(|old| whole.get(old)) else {
+        return Ok(Vec::new());
+    };
+    names.retain(|name| name < oldest);
+    for name in &names {
+        disk.remove(&directory.join(name))?;
+    }
+    disk.sync_dir(directory)?;
+    Ok(names)
+}
+
+/// Whether a name is that of a regular backup, or of one that broke off.
+fn is_named_after_a_time(name: &str) -> bool {
+    let time = name.strip_prefix(FIRST_PART).and_then(|rest| rest.split_once(LAST_PART));
+    time.is_some_and(|(time, _)| {
+        let form = |(at, byte): (usize, u8)| match at {
+            8 => byte == b'T',
+            15 => byte == b'Z',
+            _ => byte.is_ascii_digit(),
+        };
+        time.len() == 16 && time.bytes().enumerate().all(form)
+    })
+}
+
+/// A moment in UTC, as `20261123T031700Z` (ISO 8601, basic format).
+fn in_utc(at: Timestamp) -> String {
+    let seconds = at.0 / 1_000;
+    let (day, second) = (seconds / 86_400, seconds % 86_400);
+    let (year, month, day) = date(day);
+    let (hour, minute, second) = (second / 3_600, second / 60 % 60, second % 60);
+    format!("{year:04}{month:02}{day:02}T{hour:02}{minute:02}{second:02}Z")
+}
+
+/// The date of a day, counted from 1970. Years begin in March here, so that a leap day is the last of its year (Howard Hinnant,
+/// "chrono-Compatible Low-Level Date Algorithms", `civil_from_days`).
+fn date(day: u64) -> (u64, u64, u64) {
+    let day = day + 719_468;
+    let (era, of_era) = (day / 146_097, day % 146_097);
+    let year = (of_era - of_era / 1_460 + of_era / 36_524 - of_era / 146_096) / 365;
+    let of_year = of_era - (365 * year + year / 4 - year / 100);
+    let month = (5 * of_year + 2) / 153;
+    let of_month = of_year - (153 * month + 2) / 5 + 1;
+    let (month, next_year) = if month < 10 { (month + 3, 0) } else { (month - 9, 1) };
+    (era * 400 + year + next_year, month, of_month)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::disk::Faulty;
+
+    #[test]
+    fn moments_in_utc() {
+        for (seconds, text) in [
+            (0, "19700101T000000Z"),
+            (951_782_399, "20000228T235959Z"),
+            (951_782_400, "20000229T000000Z"),
+            (1_795_403_820, "20261123T031700Z"),
+            (4_107_542_400, "21000301T000000Z"),
+        ] {
+            assert_eq!(in_utc(Timestamp(seconds * 1_000)), text);
+        }
+    }
+
+    /// Goal: the newest backups stay, and so do files that are no backups of this program.
+    #[test]
+    fn the_oldest_backups_go() {
+        let disk = Faulty::new();
+        let directory = Path::new("/backup");
+        disk.create_dir_all(directory).expect("a directory");
+        let day = |day: u64| path(directory, Timestamp(day * 86_400_000));
+        let other =
+            [directory.join("notes"), directory.join("kvorum-1.txt"), day(2).with_extension("backup.1.tmp")];
+        for file in (1..=5).map(day).chain(other) {
+            disk.create(&file).expect("a file");
+        }
+        assert_eq!(remove_old(&disk, directory, 9).expect("a directory"), Vec::<String>::new());
+        assert_eq!(remove_old(&disk, directory, 2).expect("a directory").len(), 4);
+        let left = disk.read_dir(directory).expect("a directory");
+        assert_eq!(
+            left,
+            ["kvorum-1.txt", "kvorum-19700105T000000Z.backup", "kvorum-19700106T000000Z.backup", "notes"]
+        );
+    }
+}

@@ -1,0 +1,37 @@
+//! `serve` and `maintenance`.
+
+use super::settings::loaded;
+use crate::cli::arguments::root::Settings;
+use crate::cli::exit::{Exit, Failure};
+use crate::config::Loaded;
+use crate::{app, telemetry};
+
+/// Runs a node until a signal ends it.
+pub(crate) fn serve(settings: &Settings) -> Result<Exit, Failure> {
+    let again = settings.clone();
+    let reread: app::Reread = Box::new(move || loaded(&again).map_err(|failure| failure.message));
+    run(settings, "the node ends", |loaded| app::serve(loaded, reread))
+}
+
+/// Keeps the process alive without a node, so that others can work in the data directory.
+pub(crate) fn maintenance(settings: &Settings) -> Result<Exit, Failure> {
+    run(settings, "the maintenance ends", |loaded| app::maintain(&loaded.config))
+}
+
+fn run(
+    settings: &Settings,
+    ends: &str,
+    work: impl FnOnce(Loaded) -> Result<(), app::Error>,
+) -> Result<Exit, Failure> {
+    let loaded = loaded(settings)?;
+    telemetry::start(&loaded.config.telemetry).map_err(|reason| Failure::new(Exit::Configuration, reason))?;
+    // From here on errors go to the log, in its own format.
+    Ok(match work(loaded) {
+        Ok(()) => Exit::Done,
+        Err(error) => {
+            let Failure { exit, message, .. } = Failure::from(error);
+            tracing::error!(status = exit as u8, reason = message, "{ends}");
+            exit
+        }
+    })
+}

@@ -1,0 +1,168 @@
+//! The figures of a node for people: in sections, with units. Programs get them flat, or as JSON.
+
+use serde_json::Value;
+
+use crate::cli::time;
+
+/// The label of a figure, its place in the JSON document, and its unit.
+type Row = (&'static str, &'static str, Unit);
+
+/// Titles of sections, and the figures of each.
+const SECTIONS: [(&str, &[Row]); 4] = [
+    (
+        "Node",
+        &[
+            ("id", "/node", Unit::None),
+            ("role", "/role", Unit::None),
+            ("leader", "/raft/leader", Unit::None),
+            ("ready", "/raft/ready", Unit::None),
+            ("version", "/version", Unit::None),
+            ("uptime", "/uptime_seconds", Unit::Seconds),
+            ("cluster", "/cluster", Unit::None),
+            ("level", "/raft/level", Unit::None),
+            ("clock ahead of cluster", "/raft/clock_offset_ms", Unit::Offset),
+        ],
+    ),
+    (
+        "Store",
+        &[
+            ("keys", "/store/keys", Unit::Count),
+            ("most keys", "/store/max_keys", Unit::CountLimit),
+            ("memory", "/store/bytes", Unit::Bytes),
+            ("most memory", "/store/max_bytes", Unit::BytesLimit),
+            ("longest value", "/store/max_value_bytes", Unit::Bytes),
+            ("eviction", "/store/eviction", Unit::None),
+            ("evicted", "/evictions", Unit::Count),
+            ("expired", "/expirations", Unit::Count),
+            ("revision", "/store/revision", Unit::None),
+        ],
+    ),
+    (
+        "Operations since the start",
+        &[
+            ("all", "/ops/total", Unit::Count),
+            ("get", "/ops/get", Unit::Count),
+            ("set", "/ops/set", Unit::Count),
+            ("delete", "/ops/delete", Unit::Count),
+            ("incr", "/ops/incr", Unit::Count),
+            ("ttl", "/ops/ttl", Unit::Count),
+            ("expire", "/ops/expire", Unit::Count),
+            ("scan", "/ops/scan", Unit::Count),
+            ("batch", "/ops/batch", Unit::Count),
+            ("clear", "/ops/clear", Unit::Count),
+            ("reads that found a value", "/hit_ratio", Unit::Share),
+        ],
+    ),
+    (
+        "Log",
+        &[
+            ("size", "/wal/bytes", Unit::Bytes),
+            ("segments", "/wal/segments", Unit::Count),
+            ("durability", "/wal/durability", Unit::None),
+            ("syncs", "/wal/syncs", Unit::Count),
+            ("term", "/raft/term", Unit::None),
+            ("last index", "/raft/last_log_index", Unit::None),
+            ("commit index", "/raft/commit_index", Unit::None),
+            ("applied index", "/raft/applied_index", Unit::None),
+            ("snapshot index", "/raft/snapshot_index", Unit::None),
+            ("purged index", "/raft/purged_index", Unit::None),
+        ],
+    ),
+];
+
+/// The unit of a figure.
+#[derive(Clone, Copy)]
+pub(crate) enum Unit {
+    /// No unit: a name or a place.
+    None,
+    Count,
+    /// A count; 0 means no limit.
+    CountLimit,
+    Bytes,
+    /// Bytes; 0 means no limit.
+    BytesLimit,
+    Seconds,
+    /// Milliseconds with a sign.
+    Offset,
+    Share,
+}
+
+/// The sections with their rows.
+pub(crate) fn sections(stats: &Value) -> impl Iterator<Item = (&'static str, Vec<(String, String)>)> {
+    SECTIONS.iter().map(|(title, figures)| {
+        let row = |(name, place, unit): &(&str, &str, Unit)| {
+            let value = stats.pointer(place).unwrap_or(&Value::Null);
+            (format!("  {name}"), shown(value, *unit))
+        };
+        (*title, figures.iter().map(row).collect())
+    })
+}
+
+/// A figure with its unit.
+pub(crate) fn shown(value: &Value, unit: Unit) -> String {
+    let number = value.as_u64();
+    match (unit, number) {
+        (Unit::CountLimit | Unit::BytesLimit, Some(0)) => "no limit".to_owned(),
+        (Unit::Count | Unit::CountLimit, Some(count)) => grouped(count),
+        (Unit::Bytes | Unit::BytesLimit, Some(bytes)) => of_bytes(bytes),
+        (Unit::Seconds, Some(seconds)) => time::shown(seconds * 1_000),
+        (Unit::Offset, _) => format!("{value} ms"),
+        (Unit::Share, _) => format!("{:.1} %", value.as_f64().unwrap_or_default() * 100.0),
+        _ => match value {
+            Value::Null => "none".to_owned(),
+            Value::Bool(is_so) => if *is_so { "yes" } else { "no" }.to_owned(),
+            Value::String(text) => text.clone(),
+            value => value.to_string(),
+        },
+    }
+}
+
+/// A count with its digits in groups of three: 1,000,000.
+fn grouped(count: u64) -> String {
+    let digits = count.to_string();
+    let mut text = String::new();
+    for (at, digit) in digits.chars().enumerate() {
+        if at > 0 && (digits.len() - at).is_multiple_of(3) {
+            text.push(',');
+        }
+        text.push(digit);
+    }
+    text
+}
+
+/// Bytes, in the largest unit that gives at least 1.
+fn of_bytes(bytes: u64) -> String {
+    const UNITS: [(&str, u64); 4] = [("TiB", 1 << 40), ("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)];
+    match UNITS.iter().find(|(_, unit)| bytes >= *unit) {
+        Some((name, unit)) => format!("{:.1} {name}", bytes as f64 / *unit as f64),
+        None => format!("{bytes} bytes"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// Goal: each figure has the unit in which people think, and 0 is no limit where it means that.
+    #[test]
+    fn figures_have_units() {
+        for (value, unit, text) in [
+            (json!(0), Unit::BytesLimit, "no limit"),
+            (json!(0), Unit::CountLimit, "no limit"),
+            (json!(0), Unit::Bytes, "0 bytes"),
+            (json!(8_388_608), Unit::Bytes, "8.0 MiB"),
+            (json!(1_234_567), Unit::Count, "1,234,567"),
+            (json!(100), Unit::Count, "100"),
+            (json!(59), Unit::Seconds, "59.0 s"),
+            (json!(-3), Unit::Offset, "-3 ms"),
+            (json!(0.95), Unit::Share, "95.0 %"),
+            (json!(true), Unit::None, "yes"),
+            (json!(null), Unit::None, "none"),
+            (json!(1_000_000), Unit::None, "1000000"),
+        ] {
+            assert_eq!(shown(&value, unit), text);
+        }
+    }
+}

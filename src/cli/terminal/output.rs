@@ -1,0 +1,205 @@
+//! Standard output. A reader that has gone away (`| head`) is no error.
+
+use std::io::{self, IsTerminal, Write};
+use std::sync::OnceLock;
+use std::time::Duration;
+
+use indicatif::{ProgressBar, ProgressDrawTarget};
+
+use crate::cli::arguments::root::Colour;
+use crate::cli::exit::{Exit, Failure};
+use crate::cli::time;
+use crate::clock::Stopwatch;
+
+/// Writes text.
+pub(crate) fn print(text: &str) -> Result<Exit, Failure> {
+    bytes(text.as_bytes())
+}
+
+/// Writes a line.
+pub(crate) fn line(text: &str) -> Result<Exit, Failure> {
+    print(&format!("{text}\n"))
+}
+
+/// Writes a value byte for byte. On a terminal it adds a line end, and quotes a value that is no plain text: the
+/// terminal would obey control characters.
+#[expect(clippy::print_stderr, reason = "a hint is no result")]
+pub(crate) fn value(value: &[u8]) -> Result<Exit, Failure> {
+    if !is_terminal() {
+        return bytes(value);
+    }
+    if let Some(quoted) = quoted(value) {
+        line(&quoted)?;
+        eprintln!(
+            "kvorum: this is no plain text and therefore quoted; a file or a pipe gets it byte for byte"
+        );
+        return Ok(Exit::Done);
+    }
+    bytes(value)?;
+    if value.ends_with(b"\n") { Ok(Exit::Done) } else { bytes(b"\n") }
+}
+
+/// The value in quotes, with control characters and invalid UTF-8 escaped; `None` if it is plain text.
+fn quoted(value: &[u8]) -> Option<String> {
+    let is_safe = |letter: char| !letter.is_control() || letter == '\n' || letter == '\t';
+    match str::from_utf8(value) {
+        Ok(text) if text.replace("\r\n", "\n").chars().all(is_safe) => None,
+        Ok(text) => Some(format!("{text:?}")),
+        Err(_) => Some(format!("\"{}\"", value.escape_ascii())),
+    }
+}
+
+/// Whether people read the output, not programs.
+pub(crate) fn is_terminal() -> bool {
+    io::stdout().is_terminal()
+}
+
+/// A time in its unit for people, and in milliseconds for programs.
+pub(crate) fn time(millis: u64) -> String {
+    if is_terminal() { time::shown(millis) } else { millis.to_string() }
+}
+
+/// Writes the title of the rows below.
+pub(crate) fn title(text: &str) -> Result<Exit, Failure> {
+    line(&bold(text))
+}
+
+/// Writes rows of name and value in two columns.
+pub(crate) fn table(rows: &[(String, String)]) -> Result<Exit, Failure> {
+    let width = rows.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
+    let lines = rows.iter().map(|(name, value)| format!("{}  {value}\n", dim(&format!("{name:width$}"))));
+    print(&lines.collect::<String>())
+}
+
+/// A table with a head, whose rows may come in portions. On a terminal its columns are aligned; elsewhere they are
+/// separated by tabs, so that programs can cut them apart.
+pub(crate) struct Table<const COLUMNS: usize> {
+    head: Option<[&'static str; COLUMNS]>,
+    /// Widths of the columns. They never shrink from one portion to the next.
+    widths: [usize; COLUMNS],
+}
+
+impl<const COLUMNS: usize> Table<COLUMNS> {
+    pub(crate) fn new(head: [&'static str; COLUMNS]) -> Table<COLUMNS> {
+        Table { head: Some(head), widths: head.map(str::len) }
+    }
+
+    pub(crate) fn rows(&mut self, rows: &[[String; COLUMNS]]) -> Result<Exit, Failure> {
+        if rows.is_empty() {
+            return Ok(Exit::Done);
+        }
+        if !is_terminal() {
+            let head = self.head.take().map(|head| head.join("\t") + "\n").unwrap_or_default();
+            return print(&(head + &rows.iter().map(|row| row.join("\t") + "\n").collect::<String>()));
+        }
+        for row in rows {
+            let longer = self.widths.iter_mut().zip(row);
+            longer.for_each(|(width, cell)| *width = (*width).max(cell.chars().count()));
+        }
+        let mut text = String::new();
+        if let Some(head) = self.head.take() {
+            text += &bold(&self.aligned(&head.map(str::to_owned)));
+            text.push('\n');
+        }
+        for row in rows {
+            text += &self.aligned(row);
+            text.push('\n');
+        }
+        print(&text)
+    }
+
+    fn aligned(&self, row: &[String; COLUMNS]) -> String {
+        let cells = row.iter().zip(self.widths).map(|(cell, width)| format!("{cell:width$}"));
+        cells.collect::<Vec<_>>().join("  ").trim_end().to_owned()
+    }
+}
+
+/// Whether to use colours.
+static COLOURS: OnceLock<bool> = OnceLock::new();
+
+/// Decides on colours (see <https://no-color.org>).
+pub(crate) fn choose_colours(colour: Colour) {
+    let set = |name: &str| std::env::var_os(name).filter(|value| !value.is_empty());
+    let colours = match colour {
+        Colour::Always => true,
+        Colour::Never => false,
+        Colour::Auto => {
+            io::stdout().is_terminal()
+                && set("NO_COLOR").is_none()
+                && set("TERM").is_none_or(|term| term != "dumb")
+        }
+    };
+    let _ = COLOURS.set(colours);
+}
+
+fn bold(text: &str) -> String {
+    styled("1", text)
+}
+
+fn dim(text: &str) -> String {
+    styled("2", text)
+}
+
+fn styled(code: &str, text: &str) -> String {
+    if COLOURS.get() == Some(&true) { format!("\u{1b}[{code}m{text}\u{1b}[0m") } else { text.to_owned() }
+}
+
+/// Shows a running count on a terminal's standard error while standard output goes elsewhere, after a second.
+pub(crate) struct Count {
+    bar: Option<ProgressBar>,
+    begun: Stopwatch,
+    what: &'static str,
+    count: u64,
+}
+
+impl Count {
+    pub(crate) fn new(what: &'static str) -> Count {
+        Count { bar: None, begun: Stopwatch::start(), what, count: 0 }
+    }
+
+    pub(crate) fn add(&mut self, more: u64) {
+        self.count += more;
+        if self.bar.is_none() && !io::stdout().is_terminal() && self.begun.elapsed() >= Duration::from_secs(1)
+        {
+            self.bar = Some(ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr()));
+        }
+        if let Some(bar) = &self.bar {
+            bar.set_message(format!("{} {}", self.count, self.what));
+            bar.tick();
+        }
+    }
+}
+
+impl Drop for Count {
+    fn drop(&mut self) {
+        if let Some(bar) = &self.bar {
+            bar.finish_and_clear();
+        }
+    }
+}
+
+/// Writes bytes.
+pub(crate) fn bytes(bytes: &[u8]) -> Result<Exit, Failure> {
+    let mut output = io::stdout().lock();
+    match output.write_all(bytes).and_then(|()| output.flush()) {
+        Ok(()) => Ok(Exit::Done),
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(Exit::Done),
+        Err(error) => Err(Failure::new(Exit::Io, format!("cannot write to standard output: {error}"))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Goal: plain text is shown as it is, and no control characters reach a terminal.
+    #[test]
+    fn what_is_no_plain_text_is_quoted() {
+        for plain in ["", "gr\u{fc}n\r\n\tx\n"] {
+            assert_eq!(quoted(plain.as_bytes()), None);
+        }
+        assert_eq!(quoted(b"\x1b[31mred").as_deref(), Some("\"\\u{1b}[31mred\""));
+        assert_eq!(quoted(b"over\rwritten").as_deref(), Some("\"over\\rwritten\""));
+        assert_eq!(quoted(b"\xff\"\0").as_deref(), Some("\"\\xff\\\"\\x00\""));
+    }
+}

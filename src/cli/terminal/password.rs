@@ -1,0 +1,70 @@
+//! Reads a password from a file, standard input, or a terminal that does not show it.
+
+use std::io::{self, BufRead, IsTerminal, Write};
+use std::path::Path;
+
+use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
+
+use super::input;
+use crate::cli::arguments::accounts::PasswordSource;
+use crate::cli::exit::{Exit, Failure};
+
+impl PasswordSource {
+    /// A password to log in with.
+    pub(crate) fn known(&self, question: &str) -> Result<String, Failure> {
+        match &self.password_file {
+            Some(file) if file == Path::new("-") => first_line(&input::standard()?, "standard input"),
+            Some(file) => first_line(&input::file(file)?, &file.display().to_string()),
+            None => hidden(question),
+        }
+    }
+
+    /// A new password. On a terminal it must be typed twice.
+    pub(crate) fn chosen(&self) -> Result<String, Failure> {
+        let password = self.known("New password: ")?;
+        if self.password_file.is_none() && hidden("Again: ")? != password {
+            return Err(Failure::new(Exit::Usage, "the two passwords differ"));
+        }
+        Ok(password)
+    }
+}
+
+fn first_line(text: &[u8], what: &str) -> Result<String, Failure> {
+    let line = str::from_utf8(text).ok().and_then(|text| text.lines().next()).filter(|line| !line.is_empty());
+    line.map(str::to_owned)
+        .ok_or_else(|| Failure::new(Exit::Usage, format!("{what}: there is no password in it")))
+}
+
+/// Asks for a line on a terminal.
+#[expect(clippy::print_stderr, reason = "a question is no result")]
+pub(crate) fn line(question: &str) -> Result<String, Failure> {
+    if !io::stdin().is_terminal() {
+        return Err(Failure::new(
+            Exit::Usage,
+            "there is no terminal to ask: say it with --name and --password-file",
+        ));
+    }
+    eprint!("{question}");
+    let _ = io::stderr().flush();
+    let mut line = String::new();
+    let read = io::stdin().lock().read_line(&mut line);
+    read.map_err(|error| Failure::new(Exit::Io, format!("cannot read standard input: {error}")))?;
+    Ok(line.trim_end_matches(['\r', '\n']).to_owned())
+}
+
+/// Asks for a line that is not shown.
+#[expect(clippy::print_stderr, reason = "what was typed has no line end on the screen")]
+fn hidden(question: &str) -> Result<String, Failure> {
+    let before = tcgetattr(io::stdin()).ok();
+    if let Some(before) = &before {
+        let mut silent = before.clone();
+        silent.local_modes.remove(LocalModes::ECHO);
+        let _ = tcsetattr(io::stdin(), OptionalActions::Flush, &silent);
+    }
+    let typed = line(question);
+    if let Some(before) = &before {
+        let _ = tcsetattr(io::stdin(), OptionalActions::Now, before);
+        eprintln!();
+    }
+    typed
+}
