@@ -6,6 +6,7 @@ are left out with a note; nothing is installed here.
 """
 
 import argparse
+import concurrent.futures
 import contextlib
 import json
 import os
@@ -111,6 +112,26 @@ def in_turns(servers, options, path, script=None):
     return [(statistics.median(rate), statistics.median(cost)) for rate, cost in zip(rates, costs)]
 
 
+def at_once(servers, options, path, script=None):
+    """Processor time per request in microseconds of each server, while all are loaded at the same time. A machine whose speed
+    drifts then slows all alike, so this shows differences that rounds in turns cannot. The servers share one core and the clients
+    another, because a request costs less where the system happens to run both on the same core."""
+    cores = sorted(os.sched_getaffinity(0))
+    for server in servers:
+        subprocess.run(["taskset", "-apc", str(cores[0]), str(server.process.pid)], check=True, capture_output=True)
+
+    def cost(server):
+        os.sched_setaffinity(0, cores[-1:])
+        before = server.cpu_seconds()
+        rate = wrk(f"http://127.0.0.1:{server.port}{path}", options.seconds, script=script)[0]
+        return (server.cpu_seconds() - before) / (rate * options.seconds) * 1e6
+
+    with concurrent.futures.ThreadPoolExecutor(len(servers)) as pool:
+        rounds = [list(pool.map(cost, servers)) for _ in range(options.rounds)]
+    note(f"microseconds of processor time {rounds}")
+    return [statistics.mean(costs) for costs in zip(*rounds)]
+
+
 def http(options):
     """HTTP GET and PUT of 64-byte values against hyper with a constant answer, in turns."""
     method = f"wrk, 1 thread, 32 connections, {options.rounds} x {options.seconds} s in turns, medians"
@@ -166,7 +187,7 @@ def accounts(options):
 
 
 def telemetry(options):
-    """The processor time that metrics and traces add to a GET and a PUT. Three nodes run side by side and work in turns."""
+    """The processor time that metrics and traces add to a GET and a PUT. Three nodes work side by side."""
     counting = float(subprocess.run([built("bench", "telemetry")], check=True, capture_output=True, text=True).stdout) / 1e3
     with contextlib.ExitStack() as stack:
         receiver = stack.enter_context(Receiver())
@@ -187,9 +208,9 @@ def telemetry(options):
         stop = threading.Event()
         stack.callback(stop.set)
         threading.Thread(target=scrape, args=(servers[1:], stop), daemon=True).start()
-        method = f"wrk, 32 connections, {options.rounds} x {options.seconds} s in turns, medians; a scrape and a report every 5 s"
+        method = f"wrk, 32 connections, {options.rounds} x {options.seconds} s at the same time, means; a scrape and a report every 5 s"
         for work, path, load in (("GET", "/v1/kv/" + key_of(7).decode(), None), ("PUT", "/", script)):
-            costs = [cost for _, cost in in_turns(servers, options, path, load)]
+            costs = at_once(servers, options, path, load)
             # A node counts its commands in any case.
             without = costs[0] - counting
             what = f"HTTP {work}: processor time, counting a command (all cores at once)"

@@ -43,8 +43,9 @@ def port_of(server):
 
 def benchmark(server, test, pipeline, requests):
     """Requests a second, and the server's processor time a request in microseconds."""
+    # Without --threads: with them a run ends only at a tick of 250 ms, and short runs of all servers look alike.
     command = ["redis-benchmark", "-p", str(port_of(server)), "-t", test, "-n", str(requests), "-c", str(CONNECTIONS)]
-    command += ["-P", str(pipeline), "-r", str(KEYS), "-d", str(VALUE_BYTES), "--threads", "2", "--csv"]
+    command += ["-P", str(pipeline), "-r", str(KEYS), "-d", str(VALUE_BYTES), "--csv"]
     before = server.cpu_seconds()
     output = subprocess.run(command, check=True, capture_output=True, text=True).stdout
     spent = server.cpu_seconds() - before
@@ -54,7 +55,7 @@ def benchmark(server, test, pipeline, requests):
 def in_turns(options, servers, test, pipeline):
     """Rate and processor time a request of each server, the medians of rounds in turns."""
     # As many requests as each server answers in the time that is wanted.
-    counts = [int(benchmark(server, test, pipeline, 20_000)[0] * options.seconds) + 1 for server in servers]
+    counts = [int(benchmark(server, test, pipeline, 20_000 * pipeline)[0] * options.seconds) + 1 for server in servers]
     told = [[] for _ in servers]
     for _ in range(options.rounds):
         for server, count, results in zip(servers, counts, told):

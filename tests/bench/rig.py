@@ -125,8 +125,8 @@ class Server:
 
 
 def cpu_seconds(process):
-    fields = pathlib.Path(f"/proc/{process}/stat").read_text().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+    """Processor time of a process, by its clock (clock_getcpuclockid on Linux). /proc counts only in steps of 10 ms."""
+    return time.clock_gettime(~process << 3 | 2)
 
 
 class Kvorum(Server):
