@@ -185,7 +185,11 @@ impl Node {
         drop(confirming);
         let asked = (principal, query);
         let read = self.read_settled(asked, consistency, stamp, deadline).await?;
-        self.fill_page(asked, consistency, stamp, deadline, read).await
+        if !matches!(query, Query::Scan { .. }) {
+            return Ok(read);
+        }
+        // Rare paths are boxed: callers move this future for every GET, and it is as large as its largest path.
+        Box::pin(self.fill_page(asked, consistency, stamp, deadline, read)).await
     }
 
     /// Reads the store. If a deadline in the answer has passed on the leader's clock but not yet in the
@@ -202,7 +206,7 @@ impl Node {
         while consistency != Consistency::Stale
             && let Some(passed) = passed_deadline(&read.answer, read.now)
         {
-            self.wait_for_expiry(passed, deadline).await?;
+            Box::pin(self.wait_for_expiry(passed, deadline)).await?;
             read = self.read_store(asked, consistency, stamp);
         }
         Ok(read)

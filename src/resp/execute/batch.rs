@@ -84,6 +84,14 @@ impl<'a> Batch<'a> {
         Ok(())
     }
 
+    /// Makes room for as many commands, or for a first batch of them.
+    pub(super) fn reserve(&mut self, commands: usize) {
+        let commands = commands.min(FIRST_QUERIES);
+        self.steps.reserve(commands);
+        self.plan.queries.reserve(commands);
+        self.plan.before.reserve(commands);
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.steps.is_empty()
     }
@@ -111,7 +119,9 @@ impl<'a> Batch<'a> {
         let first = output.end();
         let done = match session.shared.gate.kv() {
             Err(error) => Err(error),
-            Ok(kv) if needs_edit => traced(operation(&steps), edit(kv, session, &steps, output)).await,
+            Ok(kv) if needs_edit => {
+                traced(operation(&steps), Box::pin(edit(kv, session, &steps, output))).await
+            }
             Ok(kv) => traced(operation(&steps), carry_out(kv, session, (plan, &steps), output)).await,
         };
         let starts =
@@ -170,14 +180,17 @@ async fn carry_out(
         };
         Results::new(answers, Vec::new(), read.now)
     } else {
-        write(kv, session, plan, operation(steps)).await?
+        // Boxed, so that a read does not move the far larger future of a write.
+        Box::pin(write(kv, session, plan, operation(steps))).await?
     };
     let render = |shape: Shape| {
         let start = output.end();
         shape.render(&mut results, output);
         start
     };
-    Ok(steps.iter().filter_map(|step| step.shape).map(render).collect())
+    let mut starts = Vec::with_capacity(steps.len());
+    starts.extend(steps.iter().filter_map(|step| step.shape).map(render));
+    Ok(starts)
 }
 
 /// Runs the commands of a plan, with the queries in between. Commands that need not run all at once run in as many

@@ -26,6 +26,7 @@ pub(crate) async fn execute(
     outlet: &mut Outlet<'_>,
 ) -> io::Result<()> {
     let mut batch = Batch::new(session);
+    batch.reserve(requests.iter().size_hint().0);
     for request in requests.iter() {
         match session.lookup.find(&request) {
             Err(failure) => {
