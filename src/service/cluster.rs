@@ -40,32 +40,35 @@ impl Kv {
 
     /// Removes a member for good.
     pub async fn remove_member(&self, caller: &Caller, node: NodeId) -> Result<(), Error> {
-        let remove = self.node.remove_member(node, self.patience());
+        let remove = async { self.node.remove_member(node, self.patience()).await };
         self.as_admin(caller, "member-remove", &node.to_string(), remove).await?;
         Ok(())
     }
 
     /// Makes a learner a voter.
     pub async fn promote_member(&self, caller: &Caller, node: NodeId) -> Result<NodeId, Error> {
-        let promote = self.node.promote_member(node, self.patience());
+        let promote = async { self.node.promote_member(node, self.patience()).await };
         self.as_admin(caller, "member-promote", &node.to_string(), promote).await
     }
 
     /// Transfers leadership to `to`, or to the most suitable voter. Returns the new leader.
     pub async fn transfer_leadership(&self, caller: &Caller, to: Option<NodeId>) -> Result<NodeId, Error> {
         let about = to.map(|to| to.to_string()).unwrap_or_default();
-        self.as_admin(caller, "transfer", &about, self.node.transfer_leadership(to, self.patience())).await
+        let transfer = async { self.node.transfer_leadership(to, self.patience()).await };
+        self.as_admin(caller, "transfer", &about, transfer).await
     }
 
     /// This node leaves the cluster and stops, whatever its clients do: see [`Gate::leave`](super::Gate::leave).
     pub(super) async fn leave(&self, caller: &Caller) -> Result<NodeId, Error> {
-        self.as_admin(caller, "leave", "", self.node.leave(self.patience())).await?;
+        let leave = async { self.node.leave(self.patience()).await };
+        self.as_admin(caller, "leave", "", leave).await?;
         Ok(self.node.status().node)
     }
 
     /// Asks whether this node may stop without the others losing their quorum.
     pub async fn ask_to_stop(&self, caller: &Caller) -> Result<NodeId, Error> {
-        self.as_admin(caller, "stop", "", self.node.ask_to_stop(self.patience())).await?;
+        let stop = async { self.node.ask_to_stop(self.patience()).await };
+        self.as_admin(caller, "stop", "", stop).await?;
         Ok(self.node.status().node)
     }
 
@@ -83,8 +86,8 @@ impl Kv {
 
     /// Raises the level.
     pub async fn raise_level(&self, caller: &Caller, level: Level) -> Result<(), Error> {
-        self.as_admin(caller, "level", &level.to_string(), self.node.raise_level(level, self.patience()))
-            .await
+        let raise = async { self.node.raise_level(level, self.patience()).await };
+        self.as_admin(caller, "level", &level.to_string(), raise).await
     }
 
     /// The replicated settings, as a linearizable read has them.
@@ -110,7 +113,7 @@ impl Kv {
             checks: Vec::new(),
             commands: vec![Command::Configure(change)],
         };
-        let write = self.write(transaction, Vec::new(), self.patience());
+        let write = async { self.write(transaction, Vec::new(), self.patience()).await };
         match self.as_admin(caller, "settings", &change.to_string(), write).await?.outcomes.as_slice() {
             [Outcome::Configured] => self.settings(&caller.principal).await,
             [Outcome::Denied(denial)] => Err((*denial).into()),

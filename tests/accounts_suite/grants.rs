@@ -151,7 +151,7 @@ fn a_new_token_needs_the_password() {
     assert_eq!(me["credential"]["role"], "editor", "{me}, {made:?}");
 }
 
-/// Goal: the promotion of a user gives their old tokens no more rights.
+/// Goal: the promotion of a user gives their old tokens no higher role.
 #[test]
 fn a_token_does_not_rise_with_its_user() {
     let (_directory, node, admin, bob) = stage();

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use super::link::Link;
-use crate::node::{Node, PATIENCE};
+use crate::node::{Node, PATIENCE, eventually};
 
 fn start(settings: &[(&str, &str)]) -> (tempfile::TempDir, Node, Link) {
     let directory = tempfile::tempdir().expect("a directory");
@@ -41,7 +41,7 @@ fn a_failed_watch_stops_its_transaction() {
     let (_directory, _node, mut link) = start(&[]);
     let watch = format!("WATCH k {}", "x".repeat(5_000));
     let replies = link.pipeline(&[&watch, "MULTI", "SET k 1", "EXEC", "EXISTS k"]);
-    assert_eq!(replies[3..], ["*-1", ":0"]);
+    assert_eq!(replies[3..], ["-EXECABORT Transaction discarded because of previous errors.", ":0"]);
     assert_eq!(link.pipeline(&["MULTI", "SET k 1", "EXEC", "EXISTS k"])[3], ":1");
 }
 
@@ -66,6 +66,7 @@ fn a_hot_key_starves_no_rate_limiter() {
                 }
             });
         }
+        eventually("the others count", || (node.get("/v1/kv/hot").status == 200).then_some(()));
         for round in 1..=30 {
             let replies = link.pipeline(&["MULTI", "INCR hot", "EXPIRE hot 1000 NX", "EXEC"]);
             assert!(replies[3].ends_with(if round == 1 { "\n:1" } else { "\n:0" }), "{replies:?}");

@@ -124,6 +124,9 @@ fn a_long_pipeline_is_written_before_it_is_read() {
     let echo = format!("ECHO {text}");
     let replies = Link::to_node(&mut node).pipeline(&[echo.as_str(); 5_000]);
     assert!(replies.iter().all(|reply| reply.ends_with(&text)));
+    // Behind replies that fill the socket, more words wait than the parser takes at a time.
+    let lines = [[echo.as_str()].repeat(3_000), ["EXISTS a b c"].repeat(40_000)].concat();
+    assert_eq!(Link::to_node(&mut node).pipeline(&lines).last().map(String::as_str), Some(":0"));
 }
 
 /// Goal: a short request cannot have a node hold gigabytes. It is refused, and changes nothing.
@@ -150,7 +153,7 @@ fn a_short_request_takes_bounded_memory() {
         );
     }
     assert_eq!(link.pipeline(&["STRLEN large", "EXISTS count"]), [":4000001", ":0"]);
-    // Outside a transaction the same commands run one by one.
+    // Outside a transaction the same commands run in parts.
     assert_eq!(link.pipeline(&["INCR count", "GETRANGE large 0 0"].repeat(50))[98], ":50");
     let status = std::fs::read_to_string(format!("/proc/{}/status", node.id())).expect("the node runs");
     let peak =

@@ -6,7 +6,7 @@
 //!                     `-- values needed -----> one edit of all keys
 //! ```
 //!
-//! If the store refuses a batch as a whole, its commands run one by one, so that each gets its own reply.
+//! If the store refuses a batch as a whole, it runs in smaller parts, until each command has its own reply.
 
 use std::future::Future;
 
@@ -35,7 +35,7 @@ const FIRST_QUERIES: usize = 128;
 /// Queries that fill any batch.
 const MAX_QUERIES: usize = 4_096;
 
-/// Attempts of a pipeline as one edit. Then its commands run one by one, and a hot key delays only its own edits.
+/// Attempts of a pipeline as one edit. Then its commands run in parts, and a hot key delays only its own edits.
 const PIPELINE_ATTEMPTS: usize = 2;
 
 /// A command, and the shape of its reply. `None`: the command has to look at values first.
@@ -103,7 +103,7 @@ impl<'a> Batch<'a> {
     }
 
     /// Runs the commands and writes their replies. Returns the commands, without effect or reply, if they have to run
-    /// one by one.
+    /// in smaller parts.
     pub(super) async fn run(&mut self, session: &Session, output: &mut Output) -> Vec<Step<'a>> {
         let steps = std::mem::take(&mut self.steps);
         let plan = self.plan.take();

@@ -71,7 +71,7 @@ impl Outlet<'_> {
             let written = write(Pin::new(&mut *self.stream), context);
             self.watch.sent(written.is_ready());
             if written.is_pending() && may_read {
-                self.read_ahead(context)?;
+                self.read_ahead(context);
             }
             written
         })
@@ -80,14 +80,14 @@ impl Outlet<'_> {
 
     /// Reads the requests that have arrived. Many clients write a whole pipeline before they read a reply, so both
     /// sides would wait for each other otherwise.
-    fn read_ahead(&mut self, context: &mut Context<'_>) -> io::Result<()> {
+    fn read_ahead(&mut self, context: &mut Context<'_>) {
         while self.input.len() < MAX_READ_AHEAD_BYTES {
-            let read = pin!((&mut self.stream).read_buf(self.input)).poll(context)?;
-            if matches!(read, Poll::Pending | Poll::Ready(0)) {
+            let read = pin!((&mut self.stream).read_buf(self.input)).poll(context);
+            // After the end of the input, or an error, the client may still take its replies.
+            if !matches!(read, Poll::Ready(Ok(1..))) {
                 break;
             }
         }
-        Ok(())
     }
 }
 

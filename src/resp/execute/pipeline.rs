@@ -67,24 +67,40 @@ fn runs_alone(session: &Session, spec: &Spec) -> bool {
 }
 
 impl Batch<'_> {
-    /// Runs the commands: together, or else one by one.
+    /// Runs the commands: together, or else in parts.
     async fn finish(
         &mut self,
-        session: &mut Session,
+        session: &Session,
         output: &mut Output,
         outlet: &mut Outlet<'_>,
     ) -> io::Result<()> {
         if self.is_empty() {
             return Ok(());
         }
-        for Step { spec, request, .. } in self.run(session, output).await {
-            if let Err(failure) = Box::pin(carry_out(session, spec, request, output)).await {
+        let refused = self.run(session, output).await;
+        if refused.is_empty() { Ok(()) } else { Box::pin(in_halves(&refused, session, output, outlet)).await }
+    }
+}
+
+/// Runs commands that were refused together. A half that is refused again is halved again.
+async fn in_halves(
+    steps: &[Step<'_>],
+    session: &Session,
+    output: &mut Output,
+    outlet: &mut Outlet<'_>,
+) -> io::Result<()> {
+    for half in steps.chunks(steps.len().div_ceil(2)) {
+        let mut batch = Batch::new(session);
+        for Step { spec, request, .. } in half {
+            if let Err(failure) = batch.add(spec, *request) {
+                batch.finish(session, output, outlet).await?;
                 fail(session, spec, (&failure, Instant::now()), output);
             }
-            outlet.send_if_full(session, output).await?;
         }
-        Ok(())
+        batch.finish(session, output, outlet).await?;
+        outlet.send_if_full(session, output).await?;
     }
+    Ok(())
 }
 
 /// Refuses a request that is no command. Lines of HTTP end the connection: a page of another site may send them.

@@ -123,12 +123,8 @@ pub(super) async fn commit(session: &mut Session, output: &mut Output) -> Result
     }
     let watched = std::mem::take(&mut session.watched);
     let Some(queue) = session.end_transaction() else { return Ok(()) };
-    if queue.is_broken {
+    if queue.is_broken || watched.is_broken {
         return Err(ABORTED);
-    }
-    if watched.is_broken {
-        output.null_array();
-        return Ok(());
     }
     let check = |(key, version)| Check { key, condition: Condition::Version(version) };
     let watched: Vec<Check> = watched.versions.into_iter().map(check).collect();

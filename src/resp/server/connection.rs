@@ -140,7 +140,6 @@ impl<S: Stream> Connection<S> {
             let result = parser.advance(buffer);
             *requests = parser.take(buffer, std::mem::take(requests));
             session.shared.figures.received_bytes.fetch_add((before - buffer.len()) as u64, Relaxed);
-            let incomplete = buffer.len();
             let mut outlet = Outlet { stream, watch, input: buffer };
             Box::pin(execute(session, requests, output, &mut outlet)).await?;
             if session.is_closing {
@@ -148,7 +147,9 @@ impl<S: Stream> Connection<S> {
             }
             // A request too large for a stranger may come right behind their login.
             let has_logged_in = parser.is_strict && !session.is_stranger();
-            let has_more = if result.is_ok() { buffer.len() > incomplete } else { has_logged_in };
+            // The parser may have paused, and the outlet may have read ahead.
+            let has_more =
+                if result.is_ok() { !requests.is_empty() && !buffer.is_empty() } else { has_logged_in };
             if !has_more {
                 break result;
             }

@@ -16,6 +16,9 @@ const MAX_LINE_BYTES: usize = 64 << 10;
 /// Most arguments of a request.
 const MAX_ARGUMENTS: i64 = 1 << 20;
 
+/// Words after which the parser begins no further request until the complete ones are taken.
+const WORDS_A_TURN: usize = 1 << 16;
+
 /// Longest argument. The store's limit for values is always lower, so that long values get their own error.
 pub(crate) const MAX_BULK_BYTES: i64 = 32 << 20;
 
@@ -104,7 +107,8 @@ impl Parser {
     pub fn advance(&mut self, buffer: &mut [u8]) -> Result<(), Violation> {
         loop {
             if self.missing == 0 {
-                let Some(first) = buffer.get(self.at) else { return Ok(()) };
+                let next = buffer.get(self.at).filter(|_| self.spans.len() < WORDS_A_TURN);
+                let Some(first) = next else { return Ok(()) };
                 let begun = if *first == b'*' { self.array(buffer)? } else { self.inline(buffer)? };
                 if !begun {
                     return Ok(());
@@ -174,7 +178,8 @@ impl Parser {
         let length = match self.bulk {
             Some(length) => length,
             None => {
-                let Some(first) = buffer.get(self.at) else { return Ok(false) };
+                let next = buffer.get(self.at).filter(|_| self.spans.len() < WORDS_A_TURN);
+                let Some(first) = next else { return Ok(false) };
                 let (length, next) = match number(buffer, self.at) {
                     Line::Partial if buffer.len() - self.at > MAX_LINE_BYTES => {
                         return Err(Violation::LongBulkHead);

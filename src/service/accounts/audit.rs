@@ -48,11 +48,22 @@ impl Kv {
         about: &str,
         work: impl Future<Output = Result<T, impl Into<Error>>>,
     ) -> Result<T, Error> {
-        let author = self.author(&caller.principal);
-        self.note_of(&author, action, about, &caller.origin);
+        self.audited_as(&self.author(&caller.principal), &caller.origin, action, about, work).await
+    }
+
+    /// As [`Kv::audited`], for a user who has no principal yet.
+    pub(super) async fn audited_as<T>(
+        &self,
+        user: &str,
+        origin: &Origin,
+        action: &str,
+        about: &str,
+        work: impl Future<Output = Result<T, impl Into<Error>>>,
+    ) -> Result<T, Error> {
+        self.note_of(user, action, about, origin);
         work.await.map_err(Into::into).inspect_err(|error| {
             let about = format!("{about} ({})", error.code().name());
-            self.note_of(&author, &format!("{action}-failed"), about.trim_start(), &caller.origin);
+            self.note_of(user, &format!("{action}-failed"), about.trim_start(), origin);
         })
     }
 

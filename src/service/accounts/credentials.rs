@@ -88,12 +88,13 @@ impl Kv {
             kind: CredentialKind::Token,
             secret: secret.hash(),
             label: label.clone(),
-            // A later promotion of the user gives the token no more rights.
+            // A later promotion of the user gives the token no higher role.
             permissions: new.permissions.with_role(new.permissions.role().min(user.permissions.role())),
             lifetime: new.lifetime,
             idle: None,
         }));
         let id = CredentialId(self.account(caller.principal, issue).await?);
+        // Afterwards, for the id. A client that hangs up before gets no secret, so nobody can use that token.
         self.note(caller, "token-create", &format!("token {id} ({label}) of {}", user.name));
         // Another node may have applied the change before this one.
         let find = |accounts: &Accounts, _| accounts.credential(id).cloned();

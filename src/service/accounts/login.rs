@@ -88,12 +88,12 @@ impl Kv {
         };
         let password = Some(self.logins.passwords.hash(password).await?);
         let change = AccountChange::AddUser { name: name.clone(), password, permissions };
-        let made = self.account(Principal::Anonymous, change).await;
+        let write = self.account(Principal::Anonymous, change);
+        let made = self.audited_as(name.as_str(), origin, "register", "", write).await;
         let id = UserId(made.map_err(|error| match error {
             Error::Unauthenticated => Error::Forbidden,
             error => error,
         })?);
-        self.note_of(name.as_str(), "register", "", origin);
         // Another node may have applied the change before this one.
         let find = |accounts: &crate::raft::Accounts, _| accounts.user(id).cloned();
         let user = self.node.accounts(Consistency::Linearizable, self.patience(), find).await;
@@ -166,10 +166,8 @@ impl Kv {
             return Err(Error::WrongPassword);
         }
         let kept = user.as_ref().and_then(|user| user.password.clone());
-        let attempt = Attempt { logins: &self.logins, name: &known_as, origin };
-        let is_right = self.logins.passwords.is(password, kept).await;
-        std::mem::forget(attempt);
-        let is_right = is_right?;
+        let attempt = || Attempt { logins: &self.logins, name: &known_as, origin };
+        let is_right = self.logins.passwords.is(password, kept, attempt).await?;
         // Others may have failed during this check. Many guesses at once must not get further than one by one.
         self.check_wait(&known_as, origin)?;
         if let Some(user) = user.as_ref().filter(|_| is_right) {
