@@ -29,9 +29,9 @@ jobs:
       matrix:
         steps:
           - test
-          - simulate
+          - fuzz simulate
           - fmt lint doc deny deployment
-          - contract clients
+          - contract clients browser
           - planted
     env:
       STEPS: ${{ matrix.steps }}

@@ -1,7 +1,7 @@
 """A Kubernetes cluster, a release of the chart in it, and a load on that.
 
-Everything goes through the API server that KUBECONFIG names, so any cluster will do. What only its makers can do, they lend as
-commands in variables: see `run`.
+Everything goes through the API server that KUBECONFIG names, so any cluster will do. Variables name the commands for steps
+outside of the API: see `run`.
 """
 
 import base64
@@ -40,7 +40,7 @@ def kubectl(*arguments, text=None, check=True, patience_s=PATIENCE_S):
 
 
 def lends(variable):
-    """Whether they lend it."""
+    """Whether the variable names a command."""
     return bool(os.environ.get(variable))
 
 
@@ -83,7 +83,7 @@ def chart_for_this_cluster(directory):
 
 
 def machines_of_the_api_server():
-    """Whoever cuts one of them off hears no more of the cluster."""
+    """The machines that run the API server. No test may cut them off."""
     subsets = json.loads(kubectl("get", "endpoints", "kubernetes", "--namespace=default", "-o", "json"))["subsets"]
     addresses = {address["ip"] for subset in subsets for address in subset["addresses"]}
     nodes = json.loads(kubectl("get", "nodes", "-o", "json"))["items"]
@@ -135,7 +135,7 @@ class Release:
         return {pod["metadata"]["name"]: pod for pod in json.loads(self.kubectl("get", "pods", "-l", labels, "-o", "json"))["items"]}
 
     def uids(self):
-        """What tells a pod from its successor of the same name."""
+        """The uid of each pod. A successor of the same name has another."""
         return {name: pod["metadata"]["uid"] for name, pod in self.pods().items()}
 
     def replace(self, number):
@@ -196,7 +196,7 @@ class Release:
         return self.kubectl("exec", self.pod(number), "-c", "kvorum", "--", "kvorum", *command, **options)
 
     def cluster(self, number=0):
-        """What a node tells about the cluster, over the socket that needs no login."""
+        """A node's view of the cluster, over the socket that needs no login."""
         return json.loads(self.run(number, "cluster", "status", "--json", "--data-dir", "/data"))
 
     def members(self, number=0):

@@ -15,6 +15,8 @@ def namespace(request):
     """Goes with everything in it, and with the data in its volumes."""
     name = request.module.__name__.removeprefix("test_").replace("_", "-")
     cluster.kubectl("create", "namespace", name)
+    # Kubernetes 1.25 and newer then refuse every pod that breaks this profile.
+    cluster.kubectl("label", "namespace", name, "pod-security.kubernetes.io/enforce=restricted")
     yield name
     if request.session.testsfailed:
         show(name)
@@ -24,7 +26,7 @@ def namespace(request):
 
 
 def show(namespace):
-    """What somebody looks at first after a failure."""
+    """Prints objects, events and logs after a failure."""
     for question in (["get", "pods,pvc,jobs", "-o", "wide"], ["get", "events", "--sort-by=.lastTimestamp"]):
         print("\n$ kubectl", *question, "\n" + cluster.kubectl("--namespace", namespace, *question, check=False)[-6000:])
     for pod in cluster.kubectl("--namespace", namespace, "get", "pods", "-o", "name", check=False).split():

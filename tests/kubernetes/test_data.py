@@ -31,10 +31,11 @@ def backups(release):
         "apiVersion": "v1", "kind": "Pod", "metadata": {"name": "look"},
         "spec": {
             "restartPolicy": "Never",
-            "securityContext": {"runAsUser": 65532, "fsGroup": 65532},
+            "securityContext": {"runAsUser": 65532, "fsGroup": 65532, "runAsNonRoot": True, "seccompProfile": {"type": "RuntimeDefault"}},
             "containers": [{
                 "name": "look", "image": "python:3.13-slim-bookworm", "imagePullPolicy": "IfNotPresent",
                 "command": ["python3", "-c", "import os; print(*sorted(os.listdir('/backup')))"],
+                "securityContext": {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}},
                 "volumeMounts": [{"name": "backup", "mountPath": "/backup"}],
             }],
             "volumes": [{"name": "backup", "persistentVolumeClaim": {"claimName": f"{release.name}-backup"}}],
