@@ -29,7 +29,7 @@ jobs:
       matrix:
         steps:
           - test
-          - fuzz simulate
+          - release fuzz simulate
           - fmt lint doc deny deployment
           - contract clients browser
           - planted

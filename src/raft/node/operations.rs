@@ -97,7 +97,9 @@ impl Node {
 
     async fn run_admin_task(&self, task: AdminTask, deadline: Instant) -> Result<NodeId, ClusterError> {
         let members: Arc<Members> = Arc::clone(&self.group.members);
-        self.run_cluster_task(async move { members.administer(task, deadline).await }).await.map(NodeId)
+        // Boxed: else the futures of callers nest deeper than the compiler allows in an optimised build.
+        let work = Box::pin(async move { members.administer(task, deadline).await });
+        self.run_cluster_task(work).await.map(NodeId)
     }
 
     /// Runs `work` as a task of its own, so that a caller that goes away does not leave it half done.
