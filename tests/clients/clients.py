@@ -155,12 +155,15 @@ def shell(ports):
             assert time.monotonic() < until, f"{text!r} did not come: {seen!r}"
             if select.select([main], [], [], 1)[0]:
                 seen += os.read(main, 4096).decode(errors="replace")
+        seen = seen.partition(text)[2]
 
     wait_for("> ")
     os.write(main, b"getrange ")
     wait_for("start end")
     os.write(main, b"a 0 1\r")
     wait_for('""')
+    # redis-cli discards input that arrives before its prompt.
+    wait_for("> ")
     os.write(main, b"quit\r")
     assert cli.wait(60) == 0
 

@@ -99,7 +99,6 @@ def main():
         def write(n):
             headers = {"traceparent": f"00-{n + 1:032x}-00000000000000ff-01", "Content-Type": "application/octet-stream"}
             answer(f"{urls[n]}/v1/kv/k{n}", data=b"v", headers=headers, method="PUT")
-            # Tracing begins a moment after the node is ready.
             return len(received(log)[0].get(f"{n + 1:032x}", ())) == len(urls)
 
         for n in range(3):

@@ -13,6 +13,7 @@ SECOND = {"tag": "second"}
 OLDER = {"cluster": {"max_level": 1}}
 
 
+@pytest.mark.short
 def test_install(release):
     release.install(config=OLDER)
     release.await_whole(3)
@@ -21,9 +22,6 @@ def test_install(release):
 @pytest.mark.short
 def test_an_upgrade_node_by_node(release, step):
     """Goal: the nodes are replaced one after the other, and clients notice nothing."""
-    if not release.pods():
-        release.install(config=OLDER)
-        release.await_whole(3)
     with step("upgrade"):
         release.upgrade(image=SECOND, config={"cluster": {"max_level": 0}})
         release.await_whole(3)
