@@ -8,10 +8,9 @@ import time
 
 import checks
 from cluster import Cluster
-from playwright.sync_api import expect, sync_playwright
+from playwright.sync_api import sync_playwright
 
 BROWSERS = ["chromium", "chromium-browser", "google-chrome"]
-TIMEOUT_MS = 20_000
 
 
 class Pages:
@@ -26,7 +25,7 @@ class Pages:
     def open(self, path="/", node=0, width=1280, height=800, **options):
         """A page in a browser of its own. It must answer with status 200."""
         context = self.browser.new_context(viewport={"width": width, "height": height}, locale="en-GB", **options)
-        context.set_default_timeout(TIMEOUT_MS)
+        context.set_default_timeout(20_000)
         self.contexts.append(context)
         return self.tab(context, path, node)
 
@@ -57,7 +56,6 @@ def main():
     program = next((found for name in BROWSERS if (found := shutil.which(name))), None)
     if program is None:
         sys.exit(f"none of {', '.join(BROWSERS)} is installed")
-    expect.set_options(timeout=TIMEOUT_MS)
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=program, args=["--no-sandbox"])
         for name in sorted(wanted, key=list(known).index):
