@@ -31,10 +31,10 @@ COPY . .
 RUN --mount=type=cache,id=kvorum-registry,target=/usr/local/cargo/registry \
     --mount=type=cache,id=kvorum-target,target=/src/target,sharing=locked \
     find src -name '*.rs' -exec touch {} + \
-    && cargo install --locked --path . --profile "$PROFILE" --root /out/usr/local --no-track \
-    && install -d -m 0700 -o 65532 -g 65532 /out/data /out/secrets
+    && cargo install --locked --path . --profile "$PROFILE" --root /out --no-track \
+    && install -d -m 0700 /out/volumes/data /out/volumes/secrets
 
-FROM gcr.io/distroless/cc-debian12:nonroot
+FROM gcr.io/distroless/cc-debian13:nonroot
 ARG VERSION=0.1.0
 ARG REVISION=unknown
 ARG SOURCE=unknown
@@ -45,7 +45,8 @@ LABEL org.opencontainers.image.title="Kvorum" \
       org.opencontainers.image.revision="$REVISION" \
       org.opencontainers.image.source="$SOURCE"
 # A new named volume takes the owner of what it is mounted over: /data, and /secrets for a generated cluster secret.
-COPY --from=build /out/ /
+COPY --from=build --chown=65532:65532 /out/volumes/ /
+COPY --from=build /out/bin/kvorum /usr/local/bin/kvorum
 USER 65532:65532
 ENV KVORUM_DATA__DIR=/data
 WORKDIR /data

@@ -1,8 +1,8 @@
 //! The image and compose.yaml on a Docker engine: a cluster that one command starts, its upkeep, its faults,
 //! and a careful site's requirements for an image.
 //!
-//! `tests/containers/run` builds the image and runs these. They try the image that `KVORUM_IMAGE` names and no other: if it
-//! is set, a missing engine or image is an error; if not, they say that they were skipped. Each test starts a cluster of its
+//! `tests/containers/run` builds the image and runs these. They try the image that `KVORUM_IMAGE` names and no other.
+//! A plain `cargo test` lists them as ignored. Each test starts a cluster of its
 //! own, on free ports, with volumes that go with it.
 
 #![allow(clippy::disallowed_methods, reason = "tests drive real processes and clocks")]
@@ -15,7 +15,7 @@ mod upkeep;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use cluster::{Cluster, NODES, PORT, docker, eventually, printed, say};
+use cluster::{Cluster, NODES, PORT, docker, eventually, printed};
 use serde_json::{Value, json};
 use testcontainers::core::WaitFor;
 use testcontainers::core::wait::ExitWaitStrategy;
@@ -28,14 +28,9 @@ pub(crate) const IMAGE: &str = "KVORUM_IMAGE";
 /// Longest time until a new node alone is healthy.
 const HEALTHY_AFTER: Duration = Duration::from_secs(5);
 
-/// The image to try; without one the test is over, and says so.
-pub(crate) fn image(test: &str) -> Option<String> {
-    let image = std::env::var(IMAGE).ok().filter(|image| !image.is_empty());
-    if image.is_none() {
-        let engine = if docker(&["version"]).is_ok() { "" } else { ", and no Docker engine answers" };
-        say(&format!("SKIPPED: {test}: {IMAGE} names no image{engine}; tests/containers/run makes one\n"));
-    }
-    image
+/// The image under test.
+pub(crate) fn image() -> String {
+    std::env::var(IMAGE).expect("KVORUM_IMAGE names an image; tests/containers/run builds one")
 }
 
 /// The engine applies the rights that compose.yaml gives a node.
@@ -69,8 +64,9 @@ async fn run_beside(cluster: &Cluster, image: &str, url: &str, arguments: &[&str
 /// Goal: everybody has to log in. The command in the README prints the password of the admin, and the load has a token for
 /// its own keys alone.
 #[test]
+#[ignore = "needs Docker: tests/containers/run"]
 fn everybody_has_to_log_in() {
-    let Some(image) = image("everybody_has_to_log_in") else { return };
+    let image = image();
     let cluster = Cluster::up(&image, "accounts");
     let mut print = cluster.command(&["cp", "kvorum-1:/secrets/admin", "-"]);
     let mut archive = print.stdout(Stdio::piped()).spawn().expect("docker runs");
@@ -94,8 +90,9 @@ fn everybody_has_to_log_in() {
 /// Goal: one command makes a cluster that programs of this machine, other containers and Redis clients can use through any
 /// node.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Docker: tests/containers/run"]
 async fn one_command_makes_a_cluster() {
-    let Some(image) = image("one_command_makes_a_cluster") else { return };
+    let image = image();
     let cluster = Cluster::up(&image, "first");
     assert_few_rights(&cluster);
     cluster.put(NODES[0], "here", "written on 1");
@@ -114,8 +111,9 @@ async fn one_command_makes_a_cluster() {
 
 /// Goal: the image runs without rights and without a shell, and describes itself.
 #[test]
+#[ignore = "needs Docker: tests/containers/run"]
 fn the_image_holds_little_and_asks_for_little() {
-    let Some(image) = image("the_image_holds_little_and_asks_for_little") else { return };
+    let image = image();
     let known = docker(&["image", "inspect", &image]).expect("the image is there");
     let known = serde_json::from_str::<Value>(&known).expect("JSON")[0]["Config"].clone();
     assert_eq!((&known["User"], &known["StopSignal"]), (&"65532:65532".into(), &"SIGTERM".into()));
@@ -132,8 +130,9 @@ fn the_image_holds_little_and_asks_for_little() {
 /// Goal: a container starts beside Kubernetes' services of the same name: the variables that Kubernetes sets for them look
 /// like settings and are none. It is healthy soon, and a stop ends it in an orderly way.
 #[test]
+#[ignore = "needs Docker: tests/containers/run"]
 fn variables_of_kubernetes_are_no_settings() {
-    let Some(image) = image("variables_of_kubernetes_are_no_settings") else { return };
+    let image = image();
     let name = format!("kvorum-kubernetes-{}", std::process::id());
     let mut run = vec!["run".to_owned(), "--detach".into(), "--read-only".into(), "--cap-drop=ALL".into()];
     run.extend(["--name".into(), name.clone(), "--health-interval=1s".into()]);

@@ -153,8 +153,9 @@ fn assert_metrics_are_clean(cluster: &Cluster) {
 /// Goal: every panel, mark and rule gets data from a real cluster, where need be after the event that it is about; and the
 /// figures are those that the test knows.
 #[test]
+#[ignore = "needs Docker: tests/containers/run"]
 fn every_panel_shows_true_figures() {
-    let Some(image) = image("every_panel_shows_true_figures") else { return };
+    let image = image();
     let cluster = Cluster::up(&image, "dashboards");
     let prometheus = Prometheus::beside(&cluster);
     assert_counts_are_true(&cluster, &prometheus);
@@ -182,8 +183,9 @@ fn every_panel_shows_true_figures() {
 
 /// Goal: metrics that nodes send to Prometheus have the names of those that it scrapes. So dashboards and rules work with both.
 #[test]
+#[ignore = "needs Docker: tests/containers/run"]
 fn metrics_have_the_same_names_when_they_are_sent() {
-    let Some(image) = image("metrics_have_the_same_names_when_they_are_sent") else { return };
+    let image = image();
     let cluster = Cluster::with(&image, "otlp", &["tests/containers/otlp.yaml"]);
     let help =
         cluster.compose(&["run", "--rm", "--no-deps", "-T", "prometheus", "--help"]).expect("it has a help");

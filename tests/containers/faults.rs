@@ -29,8 +29,9 @@ fn overwrite(cluster: &Cluster, node: &str) {
 /// Goal: when the container of the leader is killed, writes go on within two seconds and nothing acknowledged is lost.
 /// Started again, it catches up.
 #[test]
+#[ignore = "needs Docker: tests/containers/run"]
 fn a_cluster_outlives_the_container_of_its_leader() {
-    let Some(image) = image("a_cluster_outlives_the_container_of_its_leader") else { return };
+    let image = image();
     let cluster = Cluster::up(&image, "failover");
     let mut gaps = Vec::new();
     for n in 0..KILLS {
@@ -55,8 +56,9 @@ fn a_cluster_outlives_the_container_of_its_leader() {
 
 /// Goal: a leader whose container is paused is replaced. Once it runs again, it shows no old value.
 #[test]
+#[ignore = "needs Docker: tests/containers/run"]
 fn a_paused_leader_is_replaced() {
-    let Some(image) = image("a_paused_leader_is_replaced") else { return };
+    let image = image();
     let cluster = Cluster::up(&image, "paused");
     let leader = cluster.leader();
     cluster.put(leader, "k", "old");
@@ -71,8 +73,9 @@ fn a_paused_leader_is_replaced() {
 /// Goal: a leader without a network is replaced, and takes no write that could be lost. Once it is back, it
 /// catches up.
 #[test]
+#[ignore = "needs Docker: tests/containers/run"]
 fn a_leader_without_a_network_is_replaced() {
-    let Some(image) = image("a_leader_without_a_network_is_replaced") else { return };
+    let image = image();
     let cluster = Cluster::up(&image, "cut");
     let leader = cluster.leader();
     cluster.put(leader, "k", "old");
@@ -92,8 +95,9 @@ fn a_leader_without_a_network_is_replaced() {
 
 /// Goal: all containers are killed at the same moment, under load. Every acknowledged write is there afterwards.
 #[test]
+#[ignore = "needs Docker: tests/containers/run"]
 fn a_kill_of_all_containers_loses_nothing() {
-    let Some(image) = image("a_kill_of_all_containers_loses_nothing") else { return };
+    let image = image();
     let cluster = Cluster::up(&image, "all");
     let written = cluster.loaded(|| {
         std::thread::park_timeout(Duration::from_secs(3));
@@ -106,8 +110,9 @@ fn a_kill_of_all_containers_loses_nothing() {
 
 /// Goal: a node whose volume is gone comes back as a new member in place of the old one, by itself, with all data.
 #[test]
+#[ignore = "needs Docker: tests/containers/run"]
 fn a_node_without_its_volume_joins_again() {
-    let Some(image) = image("a_node_without_its_volume_joins_again") else { return };
+    let image = image();
     let cluster = Cluster::up(&image, "volume");
     cluster.put(NODES[0], "k", "v");
     let before = cluster.settled(NODES[0], &NODES);
@@ -137,8 +142,9 @@ fn with_volume(cluster: &Cluster, volume: &str, command: &str) {
 /// Goal: a follower whose volume is full costs the cluster nothing and stays up. With space again, it catches
 /// up.
 #[test]
+#[ignore = "needs Docker: tests/containers/run"]
 fn a_full_volume_stops_nobody() {
-    let Some(image) = image("a_full_volume_stops_nobody") else { return };
+    let image = image();
     let cluster = Cluster::with(&image, "full", &["tests/containers/small-volume.yaml"]);
     let (full, well) = (NODES[2], NODES[0]);
     if cluster.leader() == full {

@@ -8,8 +8,9 @@ use crate::image;
 /// Goal: the upgrade node by node, with `up -d --no-deps --wait`, keeps data and secret. Clients that try once more notice
 /// nothing. And a node that is stopped ends by itself and in time.
 #[test]
+#[ignore = "needs Docker: tests/containers/run"]
 fn nodes_are_replaced_one_by_one() {
-    let Some(image) = image("nodes_are_replaced_one_by_one") else { return };
+    let image = image();
     let cluster = Cluster::up(&image, "upgrade");
     let containers = || NODES.map(|node| cluster.inspect(node)["Id"].clone());
     let before = containers();
@@ -33,8 +34,9 @@ fn nodes_are_replaced_one_by_one() {
 /// Goal: three nodes become five without a restart of the three, and three again. It works twice, if the volume of a removed
 /// node goes with it.
 #[test]
+#[ignore = "needs Docker: tests/containers/run"]
 fn three_nodes_become_five_and_three_again() {
-    let Some(image) = image("three_nodes_become_five_and_three_again") else { return };
+    let image = image();
     let cluster = Cluster::up(&image, "five");
     cluster.put(NODES[0], "k", "v");
     let containers = || NODES.map(|node| cluster.inspect(node)["Id"].clone());
@@ -68,8 +70,9 @@ fn three_nodes_become_five_and_three_again() {
 /// Goal: with docker/tls.yaml everything is encrypted. Secret and certificates are exchanged under load without one failed
 /// request, and a node that starts afterwards is let in.
 #[test]
+#[ignore = "needs Docker: tests/containers/run"]
 fn secrets_and_certificates_are_exchanged_under_load() {
-    let Some(image) = image("secrets_and_certificates_are_exchanged_under_load") else { return };
+    let image = image();
     let cluster = Cluster::with(&image, "tls", &["docker/tls.yaml"]);
     assert!(cluster.send(NODES[0], "GET", "/v1/kv/k", "").is_err(), "it speaks HTTPS only");
     let once = |service: &str, arguments: &[&str]| {

@@ -1,16 +1,18 @@
 """Checks the Helm chart without a cluster: the objects that it renders from the values in the folder `chart`.
 
-Helm itself renders it (its SDK, from PyPI). The schemas are those of the three newest versions of Kubernetes.
+The `helm` command renders it. The schemas are those of the three newest versions of Kubernetes.
 tests/kubernetes tries the objects on a cluster.
 """
 
 import copy
+import json
 import pathlib
 import re
+import subprocess
 import sys
+import tempfile
 import tomllib
 
-import helm_python as helm
 import kubernetes_validate
 import yaml
 
@@ -38,11 +40,22 @@ def merged(below, above):
     return {key: merged(below.get(key), above[key]) if key in above else below[key] for key in {**below, **above}}
 
 
-def render(values, name="kvorum"):
+class HelmError(Exception):
+    """The output of a `helm` command that failed."""
+
+
+def helm(*arguments, values):
+    command = ["helm", *arguments, "--namespace", NAMESPACE, "--values", "-"]
+    done = subprocess.run(command, input=json.dumps(values), capture_output=True, text=True)
+    if done.returncode != 0:
+        raise HelmError(done.stdout + done.stderr)
+    return done.stdout
+
+
+def render(values, *flags, chart=CHART):
     """The objects of a release, by kind and name."""
-    with helm.Chart.load(str(CHART)) as chart:
-        files = chart.render(values, name=name, namespace=NAMESPACE)
-    documents = [part for path, text in files.items() if not path.endswith(".txt") for part in yaml.safe_load_all(text) if part]
+    text = helm("template", "kvorum", chart, *flags, values=values)
+    documents = [part for part in yaml.load_all(text, yaml.CSafeLoader) if part]
     objects = {(part["kind"], part["metadata"]["name"]): part for part in documents}
     assert len(objects) == len(documents), "two objects have the same name"
     return objects
@@ -177,8 +190,10 @@ def check_scaling():
 def check_generated_secrets():
     """An installation without any values generates its secrets. The release itself must not hold them: a rollback applies
     the objects of an older version of the release, and would bring back a secret that was exchanged since."""
-    with api_server.empty_namespace(NAMESPACE) as kubeconfig, helm.Config(kubeconfig_content=kubeconfig, namespace=NAMESPACE) as cluster:
-        manifest = cluster.install(str(CHART), "kvorum", {}, dry_run="server")["manifest"]
+    with api_server.empty_namespace(NAMESPACE) as kubeconfig, tempfile.NamedTemporaryFile("w") as file:
+        print(kubeconfig, file=file, flush=True)
+        flags = ["--dry-run=server", "--output=json", "--kubeconfig", file.name]
+        manifest = json.loads(helm("install", "kvorum", CHART, *flags, values={}))["manifest"]
     kinds = {part["kind"] for part in yaml.safe_load_all(manifest) if part}
     if "StatefulSet" not in kinds or "Secret" in kinds:
         yield f"a plain installation holds {sorted(kinds)}: no secret may be among them"
@@ -189,8 +204,8 @@ def check_refused():
         try:
             render(merged(SOUND, case["values"]))
             yield f"{case['values']}: is accepted"
-        except helm.HelmError as error:
-            lines = str(error).strip().splitlines()
+        except HelmError as error:
+            lines = str(error).split("Use --debug flag")[0].strip().splitlines()
             # The schema has its own form: a line for the chart, and one for each fault.
             if case["says"] not in lines[-1] or len(lines) > 1 and "schema" not in lines[0]:
                 yield f"{case['values']}: {error}"
@@ -219,9 +234,7 @@ def faults():
             continue
         name = file.stem if file else "defaults"
         values = yaml.safe_load(file.read_text()) if file else SOUND
-        for message in helm.lint(str(CHART), values, strict=True)["messages"]:
-            if message["severity"] > 1:
-                yield f"{name}: lint: {message['error']}"
+        helm("lint", "--strict", CHART, values=values)
         objects = render(values)
         for check in (check_schemas, check_security, check_names, check_mounts, check_configuration):
             yield from (f"{name}: {fault}" for fault in check(objects))
