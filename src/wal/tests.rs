@@ -2,7 +2,7 @@
 //!
 //! `UPDATE_GOLDEN=1 cargo test golden` writes `tests/golden/wal_segments.txt`. A change of that file is a
 //! change of the format: it needs a new format number and a reader for the old one.
-//! `tests/wal_suite/golden.rs` checks that the golden file can be read.
+//! `tests/storage/wal/golden.rs` checks that the golden file can be read.
 
 use std::fmt::Write;
 use std::path::Path;

@@ -134,6 +134,6 @@ fn every_source_file_is_part_of_a_crate() {
 }
 
 #[test]
-fn every_golden_and_planted_file_is_used() {
+fn every_golden_file_is_used() {
     check(leftovers::check_test_files);
 }

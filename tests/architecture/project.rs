@@ -67,6 +67,9 @@ type ModulePath = Vec<String>;
 
 const MAIN: &str = "(main)";
 
+/// The one module that test binaries share, by `#[path]`.
+pub(crate) const HARNESS: &str = "tests/harness/mod.rs";
+
 /// Where the rest of a path may lead through imports before it is given up as a loop.
 const MAX_HOPS: usize = 16;
 
@@ -125,7 +128,10 @@ impl Project {
             |file: &&String| match file.strip_prefix("tests/").map(|below| below.split('/').collect()) {
                 None => false,
                 Some::<Vec<_>>(parts) => {
-                    parts.len() == 1 || (parts.len() == 2 && parts[1] == "main.rs") || is_named(file)
+                    parts.len() == 1
+                        || (parts.len() == 2 && parts[1] == "main.rs")
+                        || *file == HARNESS
+                        || is_named(file)
                 }
             };
         self.sources.keys().filter(is_root).cloned().collect()

@@ -10,7 +10,6 @@ import contextlib
 import os
 import pathlib
 import re
-import socket
 import subprocess
 import sys
 import tempfile
@@ -19,13 +18,9 @@ import urllib.request
 
 import rotel
 
+from ports import free_ports
+
 PATIENCE_S = 60
-
-
-def free_ports(count):
-    with contextlib.ExitStack() as stack:
-        held = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(count)]
-        return [server.getsockname()[1] for server in held]
 
 
 @contextlib.contextmanager

@@ -27,9 +27,9 @@ use crate::service::{self, AccountsConfig, Code, Consistency, Gate, Kv, NewToken
 const ELSEWHERE: &[(Code, &str)] = &[
     (Code::Internal, "it stands for a defect"),
     (Code::NoLeader, "a single voter leads or does not answer at all"),
-    (Code::Overloaded, "a race: tests/write_outcomes.rs has it on a disk that does not answer"),
+    (Code::Overloaded, "a race: tests/storage/raft/write_outcomes.rs has it on a disk that does not answer"),
     (Code::UnknownOutcome, "the same"),
-    (Code::RateLimited, "it takes many wrong passwords: tests/accounts.rs has it"),
+    (Code::RateLimited, "it takes many wrong passwords: tests/node/accounts has it"),
 ];
 
 /// The same for single operations.
@@ -43,11 +43,11 @@ const ELSEWHERE_OF: &[(&str, Code, &str)] = &[
     (
         "putLogLevel",
         Code::Unavailable,
-        "the process has no filter to change: tests/cli_commands.rs changes one",
+        "the process has no filter to change: tests/node/cli/commands.rs changes one",
     ),
     ("putLogLevel", Code::Overloaded, "as all bodies"),
-    ("stop", Code::Conflict, "it takes several members: tests/cluster_suite/membership.rs"),
-    ("putSettings", Code::Conflict, "it takes a cluster at level 1: tests/cluster_suite/levels.rs"),
+    ("stop", Code::Conflict, "it takes several members: tests/cluster/membership.rs"),
+    ("putSettings", Code::Conflict, "it takes a cluster at level 1: tests/cluster/levels.rs"),
     ("login", Code::Conflict, "likewise"),
     ("changePassword", Code::Conflict, "likewise"),
     ("deleteSession", Code::Conflict, "likewise"),

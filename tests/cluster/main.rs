@@ -1,0 +1,26 @@
+//! Clusters of real nodes on loopback: formation, membership, failover, lasting faults, linearizability.
+
+#![cfg(test)]
+#![allow(clippy::disallowed_methods, reason = "tests drive real processes, files and clocks")]
+
+#[path = "../harness/mod.rs"]
+mod harness;
+
+mod calm;
+mod failover;
+mod formation;
+mod full_disk;
+mod identity;
+mod installation;
+mod kubernetes;
+mod levels;
+mod linearizability;
+mod load;
+mod membership;
+mod partitions;
+mod restore;
+mod settings;
+mod slow_disk;
+mod slow_sync;
+mod tls;
+mod upgrade;

@@ -1,0 +1,94 @@
+//! A connection that sends words and reads replies as bytes.
+
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpStream;
+use std::os::unix::net::UnixStream;
+use std::path::Path;
+
+use crate::harness::{Node, PATIENCE};
+
+/// A command: its words.
+pub(crate) type Words = Vec<Vec<u8>>;
+
+/// A connection to a server.
+pub(crate) struct Link {
+    reader: BufReader<Box<dyn Read>>,
+    writer: Box<dyn Write>,
+}
+
+impl Link {
+    /// To the listener for Redis clients of a node.
+    pub(crate) fn to_node(node: &mut Node) -> Link {
+        let stream = TcpStream::connect(node.redis_address()).expect("the node listens");
+        stream.set_nodelay(true).expect("a socket");
+        stream.set_write_timeout(Some(PATIENCE)).expect("a socket");
+        stream.set_read_timeout(Some(PATIENCE)).expect("a socket");
+        let copy = stream.try_clone().expect("a socket");
+        Link { reader: BufReader::new(Box::new(copy)), writer: Box::new(stream) }
+    }
+
+    pub(crate) fn to_socket(path: &Path) -> Link {
+        let stream = UnixStream::connect(path).expect("the server listens");
+        stream.set_read_timeout(Some(PATIENCE)).expect("a socket");
+        let copy = stream.try_clone().expect("a socket");
+        Link { reader: BufReader::new(Box::new(copy)), writer: Box::new(stream) }
+    }
+
+    /// Sends commands in one piece.
+    pub(crate) fn send(&mut self, commands: &[Words]) {
+        let mut bytes = Vec::new();
+        for words in commands {
+            bytes.extend(format!("*{}\r\n", words.len()).bytes());
+            for word in words {
+                bytes.extend(format!("${}\r\n", word.len()).bytes());
+                bytes.extend(word);
+                bytes.extend(b"\r\n");
+            }
+        }
+        self.writer.write_all(&bytes).expect("the server reads");
+    }
+
+    /// The bytes of the next reply.
+    pub(crate) fn reply(&mut self) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        self.read(&mut bytes);
+        bytes
+    }
+
+    /// Sends a command and reads its reply.
+    pub(crate) fn ask(&mut self, words: &[&str]) -> Vec<u8> {
+        self.send(&[words.iter().map(|word| word.as_bytes().to_vec()).collect()]);
+        self.reply()
+    }
+
+    /// Sends commands in one piece, each a line of words, and reads their replies.
+    pub(crate) fn pipeline(&mut self, lines: &[&str]) -> Vec<String> {
+        let words = |line: &&str| line.split(' ').map(|word| word.as_bytes().to_vec()).collect();
+        self.send(&lines.iter().map(words).collect::<Vec<_>>());
+        lines.iter().map(|_| String::from_utf8_lossy(&self.reply()).trim_end().to_owned()).collect()
+    }
+
+    fn read(&mut self, bytes: &mut Vec<u8>) {
+        let start = bytes.len();
+        self.reader.read_until(b'\n', bytes).expect("the server answers");
+        let line = &bytes[start..];
+        assert!(line.ends_with(b"\r\n"), "the connection ended after {:?}", line.escape_ascii().to_string());
+        let kind = line[0];
+        let number = || std::str::from_utf8(&line[1..line.len() - 2]).ok()?.parse::<i64>().ok();
+        match kind {
+            b'$' | b'=' => {
+                let length = number().expect("a length");
+                if length >= 0 {
+                    let start = bytes.len();
+                    bytes.resize(start + length as usize + 2, 0);
+                    self.reader.read_exact(&mut bytes[start..]).expect("the server answers");
+                }
+            }
+            b'*' | b'~' | b'%' | b'>' => {
+                let count = number().expect("a length").max(0) * if kind == b'%' { 2 } else { 1 };
+                (0..count).for_each(|_| self.read(bytes));
+            }
+            _ => {}
+        }
+    }
+}

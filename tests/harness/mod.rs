@@ -1,0 +1,17 @@
+//! The harness of all tests that start the real program: processes, clusters, clients and faults.
+
+#![allow(unreachable_pub, reason = "the harness is a module of two test binaries")]
+#![allow(dead_code, unused_imports, reason = "each test binary uses a part of the harness")]
+
+pub mod authority;
+pub mod cluster;
+pub mod http;
+pub mod link;
+pub mod network;
+mod node;
+pub mod ports;
+pub mod require;
+pub mod shim;
+pub mod tmpfs;
+
+pub use node::{Ended, Node, PATIENCE, PROGRAM, eventually, program, serve, wait};

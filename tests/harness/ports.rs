@@ -1,0 +1,21 @@
+//! Free ports for nodes that must know each other's addresses before they start.
+
+use std::net::{SocketAddr, TcpListener, UdpSocket};
+use std::ops::Range;
+
+/// Below the ephemeral ports, so that no outgoing connection takes one.
+const PORTS: Range<u16> = 10_000..20_000;
+
+/// Reserves a TCP port until this process ends, also while no node listens on it.
+///
+/// The UDP port of the same number is the lock that keeps other test processes away (`ports.py` too).
+pub(crate) fn free_port() -> SocketAddr {
+    let reserve = |port| {
+        let address = SocketAddr::from(([127, 0, 0, 1], port));
+        let lock = UdpSocket::bind(address).ok()?;
+        TcpListener::bind(address).ok()?;
+        std::mem::forget(lock);
+        Some(address)
+    };
+    PORTS.into_iter().find_map(reserve).expect("a free port")
+}

@@ -1,0 +1,32 @@
+//! Programs and privileges that a test needs. Without them it is skipped visibly, or fails if `CI` is set.
+
+use std::io::Write;
+use std::path::Path;
+
+/// Reports that the running test, or a part of it, cannot run.
+pub fn skip(reason: &str) {
+    assert!(std::env::var_os("CI").is_none(), "no test may be skipped in CI: {reason}");
+    let line = format!("SKIPPED {}: {reason}\n", std::thread::current().name().unwrap_or("a test"));
+    // The test runner hides `eprintln!` of a test that passes, but not a direct write.
+    std::io::stderr().write_all(line.as_bytes()).expect("standard error is open");
+}
+
+/// Whether `program` is installed. Reports a skip if not.
+pub fn require(program: &str) -> bool {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let is_installed = std::env::split_paths(&path).any(|directory| directory.join(program).is_file());
+    if !is_installed {
+        skip(&format!("{program} is not installed"));
+    }
+    is_installed
+}
+
+/// The path of libfaketime, for `LD_PRELOAD`. Reports a skip if it is missing.
+pub fn require_faketime() -> Option<String> {
+    let library = format!("/usr/lib/{}-linux-gnu/faketime/libfaketime.so.1", std::env::consts::ARCH);
+    if !Path::new(&library).exists() {
+        skip("libfaketime is not installed (Debian package faketime)");
+        return None;
+    }
+    Some(library)
+}

@@ -1,0 +1,42 @@
+# shellcheck shell=bash
+# Shared by the test scripts: installs their tools into the cache directory, and finds the program under test.
+
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/kvorum
+export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=$root/tests/harness
+
+# Installs requirements.txt into a Python environment, and sets `tools` to its directory.
+install_python_tools() {
+    local harness=$root/tests/harness
+    tools=$cache/python
+    cmp -s "$harness/constraints.txt" "$tools/constraints.txt" && return
+    python3 -m venv --clear "$tools"
+    "$tools/bin/pip" install --quiet --disable-pip-version-check \
+        --requirement "$harness/requirements.txt" --constraint "$harness/constraints.txt"
+    cp "$harness/constraints.txt" "$tools/constraints.txt"
+}
+
+# Installs a package of conda-forge, and appends its programs to PATH.
+install_conda_tool() { # install_conda_tool NAME=VERSION
+    local prefix=$cache/conda/${1/=/-}
+    if [[ ! -e $prefix/installed ]]; then
+        command -v micromamba >/dev/null || { echo "micromamba is needed to install $1" >&2 && return 1; }
+        micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge "$1"
+        touch "$prefix/installed"
+    fi
+    PATH=$PATH:$prefix/bin
+}
+
+target_directory() {
+    (cd "$root" && cargo metadata --no-deps --format-version 1) |
+        python3 -c 'import json, sys; print(json.load(sys.stdin)["target_directory"])'
+}
+
+# Builds the program and sets KVORUM_BIN, unless that names a program already.
+build_kvorum() {
+    [[ -z ${KVORUM_BIN:-} ]] || return 0
+    # `cargo build` selects other features than the tests, and would compile most dependencies again.
+    (cd "$root" && cargo test --quiet --workspace --no-run --test architecture)
+    KVORUM_BIN=$(target_directory)/debug/kvorum
+    export KVORUM_BIN
+}

@@ -1,0 +1,13 @@
+//! Accounts on real nodes: they hold on every node, their limits hold on every way to a key, and attacks
+//! fail.
+//!
+//! Attacks that need no account are elsewhere: slow and malformed requests in `tests/node/http/limits.rs`, pages of other sites
+//! without a login in `tests/node/http/sites.rs`.
+
+mod attacks;
+mod backups;
+mod everywhere;
+mod grants;
+mod guessing;
+mod holder;
+mod leaks;

@@ -1,0 +1,8 @@
+//! The command line: output and exit status of each command.
+
+mod backup;
+mod bench;
+mod commands;
+mod local_administration;
+mod maintenance;
+mod many;

@@ -1,0 +1,3 @@
+//! Settings and the files that they name.
+
+mod loading;

@@ -1,0 +1,6 @@
+//! The data directory of a real node: syncs, crashes and directories that it must reject.
+
+mod ack_after_fsync;
+mod data_dir;
+mod history;
+mod kill9;

@@ -1,0 +1,12 @@
+//! The HTTP API and the dashboard.
+
+mod api;
+mod http2;
+mod limits;
+mod many;
+mod openapi;
+mod pages;
+mod readme_tour;
+mod scan;
+mod sites;
+mod tls;

@@ -1,0 +1,13 @@
+//! The front-end for Redis clients: held against redis-server 7, and used by clients that others made.
+//!
+//! The tests skip programs that are not installed, and print a note. If `CI` is set, all must be installed.
+
+mod differential;
+mod edits;
+mod figures;
+mod generate;
+mod golden;
+mod limits;
+mod page;
+mod peer;
+mod program;

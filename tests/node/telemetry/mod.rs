@@ -1,0 +1,7 @@
+//! The telemetry that nodes give other programs: metrics are correct, and a page names each of them.
+
+mod counts;
+mod export;
+mod page;
+mod receiver;
+mod scrape;

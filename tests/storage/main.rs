@@ -1,0 +1,11 @@
+//! Store, log, snapshots and backups in process, with a faulty disk and a manual clock.
+
+#![cfg(test)]
+#![allow(clippy::disallowed_methods, reason = "tests read golden files and real clocks")]
+
+mod backup;
+mod entries;
+mod raft;
+mod snapshot;
+mod store;
+mod wal;

@@ -1,7 +1,0 @@
-//! The subjects.
-
-mod counts;
-mod export;
-mod page;
-mod receiver;
-mod scrape;
