@@ -7,8 +7,7 @@ on:
     branches: [main]
   pull_request:
     paths: [.github/workflows/kubernetes.yaml, docker/**, helm/**, src/**, tests/kubernetes/**]
-  schedule:
-    - cron: 41 4 * * 2
+  workflow_call:
 
 permissions:
   contents: read

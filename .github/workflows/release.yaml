@@ -15,6 +15,11 @@ concurrency:
   group: release-${{ github.ref }}
   cancel-in-progress: false
 
+# Naming the shell turns on pipefail.
+defaults:
+  run:
+    shell: bash
+
 env:
   IMAGE: ghcr.io/${{ github.repository }}
 
@@ -105,7 +110,7 @@ jobs:
           sed -i "s|^  repository: kvorum$|  repository: ${IMAGE,,}|" helm/kvorum/values.yaml
           helm package helm/kvorum
           echo "$GH_TOKEN" | helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
-          digest=$(helm push "kvorum-$version.tgz" "oci://$registry" 2>&1 | sed -n 's/^Digest: *//p')
+          digest=$(helm push "kvorum-$version.tgz" "oci://$registry" 2>&1 | tee /dev/stderr | sed -n 's/^Digest: *//p')
           printf 'name=%s\ndigest=%s\n' "$registry/kvorum" "$digest" >>"$GITHUB_OUTPUT"
       - name: Sign the chart
         uses: actions/attest-build-provenance@977bb373ede98d70efdf65b84cb5f73e068dcc2a # v3.0.0

@@ -3,7 +3,11 @@
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/kvorum
-export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=$root/tests/harness
+export PYTHONPYCACHEPREFIX=$cache/bytecode PYTHONPATH=$root/tests/harness
+
+as_root() {
+    if ((EUID == 0)); then "$@"; else sudo "$@"; fi
+}
 
 # Installs requirements.txt into a Python environment, and sets `tools` to its directory.
 install_python_tools() {
@@ -11,7 +15,7 @@ install_python_tools() {
     tools=$cache/python
     cmp -s "$harness/constraints.txt" "$tools/constraints.txt" && return
     python3 -m venv --clear "$tools"
-    "$tools/bin/pip" install --quiet --disable-pip-version-check \
+    "$tools/bin/pip" install --quiet --disable-pip-version-check --no-compile \
         --requirement "$harness/requirements.txt" --constraint "$harness/constraints.txt"
     cp "$harness/constraints.txt" "$tools/constraints.txt"
 }

@@ -34,7 +34,8 @@ struct Step {
     said: String,
 }
 
-/// The `curl` commands in the `sh` blocks of a document, in order.
+/// The `curl` commands in the `sh` blocks of a document, in order. `tests/containers` runs those for other
+/// addresses.
 fn steps(document: &str) -> Vec<Step> {
     let mut steps: Vec<Step> = Vec::new();
     let (mut in_block, mut open) = (false, false);
@@ -63,7 +64,7 @@ fn steps(document: &str) -> Vec<Step> {
         let command = &steps.last().expect("just pushed").command;
         open = command.matches('\'').count() % 2 == 1;
     }
-    steps.retain(|step| step.command.starts_with("curl "));
+    steps.retain(|step| step.command.starts_with("curl ") && step.command.contains(ADDRESS));
     steps
 }
 

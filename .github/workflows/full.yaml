@@ -1,0 +1,61 @@
+# Every night: the steps of `.ci/run full` in parallel jobs, and the whole bundle with its dashboards.
+
+name: full
+
+on:
+  schedule:
+    - cron: 23 4 * * *
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  gate:
+    uses: ./.github/workflows/test.yaml
+
+  kubernetes:
+    uses: ./.github/workflows/kubernetes.yaml
+
+  checks:
+    name: ${{ matrix.steps }}
+    strategy:
+      fail-fast: false
+      matrix:
+        steps:
+          - release install portability
+          - upgrade calm simulate linearize fuzz
+          - planted
+    uses: ./.github/workflows/steps.yaml
+    with:
+      steps: ${{ matrix.steps }}
+
+  containers:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - run: tests/containers/run
+
+  bundle:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    env:
+      COMPOSE_PROFILES: monitoring,load
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+      - run: docker compose up --detach --wait --wait-timeout 600
+      - run: python3 tests/deployment/bundle.py
+      - name: The image has at most 60 MB
+        run: |
+          size=$(docker image inspect --format '{{.Size}}' kvorum)
+          echo "$size bytes"
+          ((size <= 60000000))
+      - name: Show the logs
+        if: failure()
+        run: docker compose ps --all && docker compose logs --tail 200
