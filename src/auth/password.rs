@@ -1,9 +1,15 @@
 //! Passwords.
+//!
+//! One password has several encodings: keyboards send an umlaut as one code point (NFC) or two (NFD), and a file may
+//! start with a byte order mark. A stored hash cannot be normalised afterwards, so verification tries each encoding.
 
 use argon2::password_hash::phc;
 use argon2::{Argon2, PasswordHasher, PasswordVerifier};
+use sha2::{Digest, Sha256};
+use unicode_normalization::{UnicodeNormalization, is_nfd};
 
 use super::hidden::Hidden;
+use super::secret::Secret;
 use crate::model::PasswordHash;
 
 /// Fewest characters of a new password.
@@ -15,6 +21,8 @@ const MAX_BYTES: usize = 1_024;
 /// A hash whose password nobody knows. Comparing with it takes as long as with any other.
 const NOBODYS: &str =
     "$argon2id$v=19$m=19456,t=2,p=1$9Ux0m5JPaIPPWpHgUyDGkg$uFb5pBbhV2dxcmZ6e6WHrpDWqWGqPc0P9Z0iFYnBBkI";
+
+const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// A typed password.
 #[derive(Debug)]
@@ -49,7 +57,10 @@ impl Password {
 
     /// The hash to store. Slow: see the module.
     pub fn hash(&self) -> PasswordHash {
-        let hash = Argon2::default().hash_password(self.as_bytes());
+        // NFD stays as typed, so that members of a version that compares bytes accept it too.
+        let typed = &self.0.0;
+        let text = if is_nfd(typed) { typed.clone() } else { typed.nfc().collect() };
+        let hash = Argon2::default().hash_password(text.as_bytes());
         let hash: phc::PasswordHash = hash.expect("the parameters are valid and the system has random bytes");
         PasswordHash::new(hash.to_string()).expect("a hash of Argon2 is short")
     }
@@ -58,8 +69,33 @@ impl Password {
     pub fn is(&self, kept: Option<&PasswordHash>) -> bool {
         let text = kept.map_or(NOBODYS, PasswordHash::as_str);
         let Ok(hash) = phc::PasswordHash::new(text) else { return false };
-        let is_same = Argon2::default().verify_password(self.as_bytes(), &hash).is_ok();
-        is_same && kept.is_some()
+        let matches = |text: &String| Argon2::default().verify_password(text.as_bytes(), &hash).is_ok();
+        self.encodings().iter().any(matches) && kept.is_some()
+    }
+
+    /// A fast keyed hash that identifies the attempt to log in as `name` with this password against `stored`.
+    pub(crate) fn fingerprint(&self, key: &Secret, name: &str, stored: Option<&PasswordHash>) -> [u8; 32] {
+        let mut digest = Sha256::new_with_prefix(key.hash().0);
+        for part in [name, stored.map_or("", PasswordHash::as_str), &self.0.0] {
+            digest.update(part.len().to_be_bytes());
+            digest.update(part);
+        }
+        digest.finalize().into()
+    }
+
+    /// The distinct encodings, the typed one first: two for ASCII, six at most.
+    fn encodings(&self) -> Vec<String> {
+        let typed = &self.0.0;
+        let bare = typed.strip_prefix(BYTE_ORDER_MARK).unwrap_or(typed);
+        let forms = [bare.to_owned(), bare.nfc().collect(), bare.nfd().collect()];
+        let marked = forms.each_ref().map(|form| format!("{BYTE_ORDER_MARK}{form}"));
+        let mut encodings = vec![typed.clone()];
+        for encoding in forms.into_iter().chain(marked) {
+            if !encodings.contains(&encoding) {
+                encodings.push(encoding);
+            }
+        }
+        encodings
     }
 }
 
@@ -81,6 +117,18 @@ mod tests {
         assert!(!password("correct hose").is(Some(&one)) && !password("correct horse").is(None));
         let odd = PasswordHash::new("no hash").expect("short");
         assert!(!password("correct horse").is(Some(&odd)));
+    }
+
+    /// Goal: a hash of text that was never normalised still matches that text, and a hash of decomposed text matches
+    /// byte for byte.
+    #[test]
+    fn hashes_are_compatible_with_versions_that_compare_bytes() {
+        let mixed = "gr\u{fc}n Ko\u{308}ln";
+        let old: phc::PasswordHash = Argon2::default().hash_password(mixed.as_bytes()).expect("a hash");
+        assert!(password(mixed).is(PasswordHash::new(old.to_string()).as_ref()));
+        let decomposed = password("gru\u{308}n Ko\u{308}ln");
+        let new = phc::PasswordHash::new(decomposed.hash().as_str()).expect("a hash");
+        assert!(Argon2::default().verify_password(decomposed.as_bytes(), &new).is_ok());
     }
 
     /// Goal: an unknown user costs as much as a known one.

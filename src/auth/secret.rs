@@ -55,6 +55,11 @@ pub struct Presented {
 }
 
 impl Presented {
+    /// Whether a text is meant as one of Kvorum's secrets, well-formed or not.
+    pub(crate) fn has_prefix(text: &str) -> bool {
+        text.starts_with(PREFIX)
+    }
+
     /// Parses a client's text; `None` if it has another form.
     pub fn parse(text: &str) -> Option<Presented> {
         let (number, secret) = text.strip_prefix(PREFIX)?.split_once('_')?;

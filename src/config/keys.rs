@@ -47,6 +47,16 @@ pub const KEYS: &[Key] = &[
         "Names that a client may send as `Host`, separated by commas; IP addresses, `localhost` and the node's own names are always allowed; `*.example.com` allows every name below it, `*` allows every name",
     ),
     key(
+        "http.trusted_proxies",
+        "",
+        "Addresses and networks (`10.0.0.0/8`) of reverse proxies whose `Forwarded` and `X-Forwarded-*` headers count, separated by commas",
+    ),
+    key(
+        "http.base_path",
+        "",
+        "Path below which a reverse proxy serves the dashboard and the API, such as `/kv`; both also respond at the root",
+    ),
+    key(
         "http.default_consistency",
         "linearizable",
         "Consistency of reads that do not name one: `linearizable`, `lease` or `stale`",

@@ -34,6 +34,8 @@ pub(super) struct Raw {
 pub(super) struct Http {
     pub(super) listen: String,
     pub(super) allowed_hosts: String,
+    pub(super) trusted_proxies: String,
+    pub(super) base_path: String,
     pub(super) default_consistency: String,
     #[serde(deserialize_with = "whole")]
     pub(super) request_timeout_ms: u64,

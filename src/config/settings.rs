@@ -15,7 +15,7 @@ use crate::model::{Level, Settings, UserName};
 use crate::net::TlsFiles;
 use crate::service::Consistencies;
 use crate::telemetry::otlp::Switch;
-use crate::{history, http, kubernetes, raft, resp, service, shutdown, telemetry, wal};
+use crate::{history, http, kubernetes, raft, resp, service, shutdown, telemetry, ui, wal};
 
 /// Longest wait for the permission to stop. No orchestrator waits for a hook that long.
 const MAX_LIFECYCLE_WAIT: Duration = Duration::from_secs(86_400);
@@ -272,9 +272,14 @@ fn http_of(raw: &super::raw::Http, ops: &super::raw::Ops, advertise: &str) -> Re
     // The name by which other members know this one; an address needs no place in the list.
     hosts.add(advertise.rsplit_once(':').map_or("", |(host, _)| host));
     let max_connections = usize::try_from(raw.max_connections).unwrap_or(usize::MAX);
+    let proxies = http::Proxies::trusting(&raw.trusted_proxies)
+        .map_err(|reason| invalid("http.trusted_proxies", reason))?
+        .below(&raw.base_path, ui::Pages::has_root)
+        .map_err(|reason| invalid("http.base_path", reason))?;
     Ok(http::Config {
         listen,
         hosts,
+        proxies,
         ops_listen,
         default_consistency,
         max_connections,

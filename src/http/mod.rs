@@ -30,4 +30,4 @@ mod tests;
 pub use codec::json;
 pub use openapi::document;
 pub use probe::{Document, Head};
-pub use server::{AdminSocket, Config, Hosts, Server, TLS_PROTOCOLS};
+pub use server::{AdminSocket, Config, Hosts, Proxies, Server, TLS_PROTOCOLS};

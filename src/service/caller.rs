@@ -6,6 +6,11 @@ use std::time::Duration;
 use crate::auth::Hidden;
 use crate::model::{CredentialId, Principal};
 
+tokio::task_local! {
+    /// The address of the client that the running task serves.
+    static CLIENT: Option<IpAddr>;
+}
+
 /// A caller and the origin of the request.
 #[derive(Clone, Debug, Default)]
 pub struct Caller {
@@ -39,6 +44,32 @@ pub struct Origin {
     pub address: Option<IpAddr>,
     /// The client's user agent.
     pub agent: String,
+}
+
+impl Origin {
+    /// Runs `work` for the client at `address`. Operations on keys take only a principal, so the audit trail finds the
+    /// address here.
+    pub(crate) fn scope<F: Future>(address: Option<IpAddr>, work: F) -> impl Future<Output = F::Output> {
+        CLIENT.scope(address, work)
+    }
+
+    /// The origin of the enclosing [`Origin::scope`]. Outside of one it has no address.
+    pub(super) fn current() -> Origin {
+        Origin { address: CLIENT.try_with(|address| *address).ok().flatten(), agent: String::new() }
+    }
+}
+
+/// A request as its client sent it to a reverse proxy. The HTTP listener attaches this for the API and the dashboard.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Forwarded {
+    /// The address of the client, if a trusted proxy reports it.
+    pub(crate) client: Option<IpAddr>,
+    /// The public host and port, if a trusted proxy reports them.
+    pub(crate) host: Option<String>,
+    /// Whether a trusted proxy reports HTTPS.
+    pub(crate) is_https: bool,
+    /// The prefix of all public paths, such as `/kv`, or empty. It needs no escaping in HTML, JSON or headers.
+    pub(crate) base_path: String,
 }
 
 /// A change of a browser's session.

@@ -34,7 +34,7 @@ impl Kv {
     }
 
     fn write_logins(&self, sheet: &mut Sheet) {
-        let Logins { succeeded, failed, throttled, .. } = &self.logins;
+        let Logins { succeeded, failed, throttled, .. } = &*self.logins;
         for (outcome, count) in [("ok", succeeded), ("failed", failed), ("throttled", throttled)] {
             sheet.count(&LOGINS, &[outcome], count.load(Ordering::Relaxed));
         }

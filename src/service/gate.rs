@@ -15,6 +15,8 @@ use crate::model::{NodeId, Timestamp};
 use crate::telemetry::metrics::{BUILD, CERTIFICATE_EXPIRY, Sheet, TELEMETRY_DROPPED, UPTIME};
 use crate::telemetry::{Signal, dropped};
 
+const NOT_READY: Error = Error::Unavailable("the node is not ready to serve");
+
 /// Reads a certificate's expiry.
 pub type ReadExpiry = Box<dyn Fn() -> Timestamp + Send + Sync>;
 
@@ -178,8 +180,9 @@ impl Gate {
             Ok(_) if self.leaving.load(Ordering::Relaxed) => {
                 Some(Error::Unavailable("the node is leaving its cluster"))
             }
-            Ok(kv) if !kv.is_ready() => Some(Error::Unavailable("the node is not ready to serve")),
-            Ok(_) => None,
+            // Before the lockout: a node that is still joining does not know the feature level of its cluster.
+            Ok(kv) if !kv.node.status().ready => Some(NOT_READY),
+            Ok(kv) => kv.lockout().map(Error::Unavailable).or((!kv.is_ready()).then_some(NOT_READY)),
         }
     }
 }

@@ -1,5 +1,6 @@
 //! The operations.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -55,7 +56,7 @@ pub struct Kv {
     pub(super) config: Config,
     pub(super) counters: Counters,
     pub(super) edits: EditLocks,
-    pub(super) logins: Logins,
+    pub(super) logins: Arc<Logins>,
     past: Option<StatsHistory>,
     started: Instant,
 }

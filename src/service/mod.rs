@@ -44,6 +44,7 @@ pub use accounts::{
 };
 pub use backup::Backup;
 pub use batch::{Step, StepDone};
+pub(crate) use caller::Forwarded;
 pub use caller::{Caller, Origin, SessionChange};
 pub use cluster::{ClusterView, MAX_VOTERS};
 pub use condition::{MemberState, Quorum};

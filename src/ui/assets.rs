@@ -8,7 +8,7 @@ use poem::Response;
 use poem::http::{HeaderValue, header};
 
 /// The path of all files.
-const ROOT: &str = "/assets/";
+pub(super) const ROOT: &str = "/assets/";
 
 const SCRIPT: &str = "text/javascript; charset=utf-8";
 

@@ -3,9 +3,8 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use tokio::sync::Semaphore;
-
 use super::health::Pulse;
+use super::slots::Slots;
 use crate::model::Principal;
 use crate::service::{Consistency, Error, Gate, Kv};
 
@@ -24,7 +23,7 @@ pub(super) struct Context {
     pub(super) pulse: Pulse,
     pub(super) redis: Option<Redis>,
     /// Places for open pages that get events.
-    pub(super) listeners: Arc<Semaphore>,
+    pub(super) listeners: Arc<Slots>,
 }
 
 impl Context {

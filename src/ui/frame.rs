@@ -43,6 +43,8 @@ pub(super) struct Destination {
 
 /// The frame around the content of a page.
 pub(super) struct Frame {
+    /// The base path. Templates put it before every link; `http` does that for redirects.
+    pub(super) base: String,
     pub(super) theme: Option<&'static str>,
     /// The address of the page. The browser returns to it after a change of theme.
     pub(super) here: String,
@@ -66,7 +68,7 @@ impl Frame {
             Err(_) => (Some(Health::starting()), None, false),
         };
         let theme = visit.theme.map(|theme| theme.name());
-        Frame { theme, here: visit.here.clone(), health, user, is_open, section }
+        Frame { base: visit.base.clone(), theme, here: visit.here.clone(), health, user, is_open, section }
     }
 
     pub(super) fn destinations(&self) -> Vec<Destination> {
@@ -90,7 +92,7 @@ impl Frame {
     }
 
     pub(super) fn asset(&self, name: &str) -> String {
-        assets::address(name)
+        format!("{}{}", self.base, assets::address(name))
     }
 
     pub(super) fn version(&self) -> &'static str {

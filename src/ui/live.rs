@@ -8,11 +8,11 @@ use futures_util::stream;
 use poem::http::{HeaderValue, header};
 use poem::{Body, Response};
 use serde_json::{Value, json};
-use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{Interval, MissedTickBehavior, interval};
 
 use super::context::Context;
 use super::health::Health;
+use super::slots::{Slot, Viewer};
 use super::stats::{Latest, values};
 use super::visit::Visit;
 use crate::model::{NodeId, Principal};
@@ -23,6 +23,9 @@ const BEAT: Duration = Duration::from_secs(1);
 
 /// Milliseconds that a browser waits before it reconnects.
 const RETRY_MS: u32 = 1_000;
+
+/// The last event of a page without a session. An error response would only make the browser retry.
+const LOGGED_OUT: &str = "data: {\"isStranger\":true}\n\n";
 
 /// An open page.
 struct Listener {
@@ -35,13 +38,18 @@ struct Listener {
     leader: Option<NodeId>,
     is_first: bool,
     is_over: bool,
-    _place: OwnedSemaphorePermit,
+    _slot: Slot,
 }
 
 /// Sends events until the browser disconnects or the node stops.
 pub(super) fn events(context: &Arc<Context>, visit: &Visit) -> Result<Response, Error> {
-    context.kv()?;
-    let place = Arc::clone(&context.listeners).try_acquire_owned().map_err(|_| Error::Overloaded)?;
+    let kv = context.kv()?;
+    if kv.knows(&visit.principal).is_err() {
+        return Ok(response(LOGGED_OUT.into()));
+    }
+    let anonymous = Viewer::Anonymous(visit.caller.origin.address);
+    let viewer = kv.known_user(&visit.principal).map_or(anonymous, |user| Viewer::User(user.id));
+    let slot = context.listeners.take(viewer).ok_or(Error::Overloaded)?;
     let mut beats = interval(BEAT);
     beats.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let listener = Listener {
@@ -53,15 +61,22 @@ pub(super) fn events(context: &Arc<Context>, visit: &Visit) -> Result<Response, 
         leader: None,
         is_first: true,
         is_over: false,
-        _place: place,
+        _slot: slot,
     };
     let events = stream::unfold(listener, |mut listener| async {
         let event = listener.next().await?;
         Some((Ok::<_, io::Error>(event), listener))
     });
-    let events = Body::from_bytes_stream(events);
-    let response = Response::builder();
-    Ok(response.header(header::CONTENT_TYPE, HeaderValue::from_static("text/event-stream")).body(events))
+    Ok(response(Body::from_bytes_stream(events)))
+}
+
+/// A stream of events that proxies neither buffer nor compress: both would delay the events.
+fn response(events: Body) -> Response {
+    Response::builder()
+        .header(header::CONTENT_TYPE, HeaderValue::from_static("text/event-stream"))
+        .header(header::CACHE_CONTROL, HeaderValue::from_static("no-store, no-transform"))
+        .header("x-accel-buffering", HeaderValue::from_static("no"))
+        .body(events)
 }
 
 impl Listener {
@@ -76,9 +91,8 @@ impl Listener {
         }
         let kv = self.context.kv().ok()?;
         if kv.knows(&self.principal).is_err() {
-            // The session has ended. A response with an error would only make the browser retry.
             self.is_over = true;
-            return Some("data: {\"isStranger\":true}\n\n".to_owned());
+            return Some(LOGGED_OUT.to_owned());
         }
         let mut news = json!({ "health": told(&self.context.pulse.health(kv).await) });
         if self.wants_figures {

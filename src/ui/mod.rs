@@ -33,6 +33,7 @@ mod life;
 mod live;
 mod notice;
 mod pages;
+mod slots;
 mod slow;
 mod stats;
 mod visit;

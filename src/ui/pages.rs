@@ -6,7 +6,6 @@ use poem::endpoint::BoxEndpoint;
 use poem::error::{MethodNotAllowedError, NotFoundError};
 use poem::http::{HeaderValue, Method, StatusCode, header};
 use poem::{Endpoint, EndpointExt, Request, Response, Result};
-use tokio::sync::Semaphore;
 
 use super::context::{Context, Redis};
 use super::frame::{nowhere, own_path, see_other, trouble, wants_page};
@@ -22,9 +21,6 @@ const REMEMBERED_S: u32 = 365 * 24 * 3_600;
 pub struct Pages {
     context: Arc<Context>,
 }
-
-/// Most open pages that get events at a time.
-const LISTENERS: usize = 256;
 
 /// The paths of the pages.
 const PAGES: [&str; 15] = [
@@ -75,8 +71,13 @@ const FORM: &str = "application/x-www-form-urlencoded";
 impl Pages {
     /// The pages of the node behind `gate`. `redis` is its listener for Redis clients, if it has one.
     pub fn endpoint(gate: Arc<Gate>, redis: Option<Redis>) -> BoxEndpoint<'static> {
-        let listeners = Arc::new(Semaphore::new(LISTENERS));
+        let listeners = Arc::default();
         Pages { context: Arc::new(Context { gate, pulse: Pulse::default(), redis, listeners }) }.boxed()
+    }
+
+    /// Whether a path of the dashboard starts with this segment.
+    pub(crate) fn has_root(segment: &str) -> bool {
+        PAGES.iter().chain(&FORMS).chain(&[assets::ROOT]).any(|path| path.split('/').nth(1) == Some(segment))
     }
 
     async fn read(&self, path: &str, visit: &Visit) -> Result<Response, Error> {
@@ -182,7 +183,8 @@ impl Endpoint for Pages {
 fn remember_theme(visit: &Visit) -> Response {
     let theme = visit.form.text("theme").and_then(Theme::named);
     let (value, age_s) = theme.map_or(("", 0), |theme| (theme.name(), REMEMBERED_S));
-    let cookie = format!("{THEME_COOKIE}={value}; Path=/; Max-Age={age_s}; SameSite=Lax");
+    let path = if visit.base.is_empty() { "/" } else { &visit.base };
+    let cookie = format!("{THEME_COOKIE}={value}; Path={path}; Max-Age={age_s}; SameSite=Lax");
     let mut response = see_other(own_path(visit.form.text("back").unwrap_or_default()));
     if let Ok(cookie) = HeaderValue::try_from(cookie) {
         response.headers_mut().insert(header::SET_COOKIE, cookie);

@@ -13,7 +13,7 @@ use super::fields::Fields;
 use super::notice::Notice;
 use crate::model::Principal;
 use crate::net::Watch;
-use crate::service::{Caller, Error, Gate, MemoryBudget, Reservation};
+use crate::service::{Caller, Error, Forwarded, Gate, MemoryBudget, Reservation};
 
 /// Longest form: three times the longest value that a page can edit, and room for the other fields.
 const MAX_FORM_BYTES: u64 = 4 << 20;
@@ -55,8 +55,10 @@ pub(super) struct Visit {
     pub(super) query: Fields,
     /// The fields of the form.
     pub(super) form: Fields,
-    /// This server as the browser addresses it: `http://localhost:8080`.
+    /// This server as the browser addresses it: `http://localhost:8080` or `https://example.com/kv`.
     pub(super) origin: String,
+    /// The prefix of all paths behind a reverse proxy, such as `/kv`, or empty.
+    pub(super) base: String,
     /// The chosen theme. `None` follows the system.
     pub(super) theme: Option<Theme>,
     /// The principal and its origin.
@@ -72,13 +74,21 @@ impl Visit {
         let cookies = header(header::COOKIE).unwrap_or_default().split(';').map(str::trim);
         let mut themes = cookies.filter_map(|cookie| cookie.strip_prefix(THEME_COOKIE)?.strip_prefix('='));
         let authority = request.uri().authority().map(|authority| authority.as_str());
-        let host = authority.or_else(|| header(header::HOST)).unwrap_or("127.0.0.1:8080");
+        let forwarded = request.extensions().get::<Forwarded>().cloned().unwrap_or_default();
+        let scheme = if forwarded.is_https { "https" } else { request.scheme().as_str() };
+        let host = forwarded
+            .host
+            .as_deref()
+            .or(authority)
+            .or_else(|| header(header::HOST))
+            .unwrap_or("127.0.0.1:8080");
         let caller = request.extensions().get::<Caller>().cloned().unwrap_or_default();
         Visit {
             here: request.uri().path_and_query().map_or("/", |here| here.as_str()).to_owned(),
             query: Fields::parse(request.uri().query().unwrap_or_default().as_bytes()),
             form: Fields::default(),
-            origin: format!("{}://{host}", request.scheme()),
+            origin: format!("{scheme}://{host}{}", forwarded.base_path),
+            base: forwarded.base_path,
             theme: themes.next().and_then(Theme::named),
             principal: caller.principal,
             caller,

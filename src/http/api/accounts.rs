@@ -50,8 +50,8 @@ impl Accounts {
     ) -> Result<LoggedIn, Failure<Login>> {
         let kv = self.0.kv()?;
         let login = login.read(&self.0.bodies.of_logins()).await?;
-        let change = kv.login(&caller.origin, login.into()).await?;
-        Ok(self.logged_in(change, coding).await?)
+        let (change, me) = kv.login_with_view(&caller.origin, login.into()).await?;
+        Ok(LoggedIn(change, Encoded(coding, MeBody::from(me))))
     }
 
     /// Make an account

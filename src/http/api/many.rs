@@ -11,7 +11,7 @@ use crate::http::documents::{
     BatchBody, Cleared, ConfirmAll, Cursor, Limit, MAX_BATCH_BYTES, PageBody, Prefix, Results, steps,
 };
 use crate::model::limits::MAX_SCAN_ITEMS;
-use crate::service::{Caller, Consistency, Scan};
+use crate::service::{Caller, Consistency, Origin, Scan};
 
 /// Operations on many keys.
 pub(crate) struct Many(pub(super) Arc<ApiContext>);
@@ -72,7 +72,7 @@ impl Many {
         coding: Coding,
     ) -> Result<Encoded<Cleared>, Failure<ClearKeys>> {
         let Param(ConfirmAll) = confirm;
-        let keys = self.0.kv()?.clear(&caller.principal).await?;
+        let keys = Origin::scope(caller.origin.address, self.0.kv()?.clear(&caller.principal)).await?;
         Ok(Encoded(coding, Cleared { keys }))
     }
 

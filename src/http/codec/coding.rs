@@ -38,14 +38,19 @@ pub(crate) enum Coding {
 }
 
 impl Coding {
-    /// The coding of a request's body. A body without a type is refused: any web page can make a browser send one.
+    /// The coding of a request's body. A body without a type is JSON, unless a browser may have sent it: any web page
+    /// can make a browser do that.
     pub(crate) fn of_body(headers: &HeaderMap) -> Result<Coding, Refusal> {
         let wanted = || {
             Refusal::UnsupportedMediaType(
                 "the body is application/json or application/msgpack, and Content-Type says which",
             )
         };
-        let value = headers.get(header::CONTENT_TYPE).ok_or_else(wanted)?;
+        let Some(value) = headers.get(header::CONTENT_TYPE) else {
+            let is_browser =
+                ["origin", "sec-fetch-site", "cookie"].iter().any(|name| headers.contains_key(*name));
+            return if is_browser { Err(wanted()) } else { Ok(Coding::Json) };
+        };
         let text = value.to_str().map_err(|_| wanted())?;
         let essence = text.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
         match essence.as_str() {

@@ -6,6 +6,8 @@
 //! | `SameSite=Strict` | requests that pages of other sites ask for |
 //! | `Secure` and the prefix `__Host-`, over HTTPS | plain connections, and other hosts of the domain that would set one |
 //!
+//! Below a base path the cookie is limited to that path, so other applications on the host do not receive it.
+//!
 //! Behind a proxy that speaks HTTPS, the browser's `Origin` and the proxy's `X-Forwarded-Proto` show the scheme. A
 //! client that forges them only gets a stricter cookie.
 
@@ -21,11 +23,18 @@ pub(crate) const SESSION: &str = "kvorum_session";
 /// The name over HTTPS.
 const SECURE_SESSION: &str = "__Host-kvorum_session";
 
+/// The name over HTTPS below a base path. Browsers accept `__Host-` only with `Path=/`.
+const SCOPED_SESSION: &str = "__Secure-kvorum_session";
+
 const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
 
-/// The session cookie of a request. The one for HTTPS goes first, because no other host can set it.
-pub(crate) fn session(headers: &HeaderMap) -> Option<&str> {
-    cookie(headers, SECURE_SESSION).or_else(|| cookie(headers, SESSION))
+/// The session cookie of a request. The one for HTTPS goes first, because it is harder for others to set.
+pub(crate) fn session<'a>(headers: &'a HeaderMap, base_path: &str) -> Option<&'a str> {
+    cookie(headers, secure_name(base_path)).or_else(|| cookie(headers, SESSION))
+}
+
+fn secure_name(base_path: &str) -> &'static str {
+    if base_path.is_empty() { SECURE_SESSION } else { SCOPED_SESSION }
 }
 
 /// The value of a cookie. Cookies of other programs on the same host may hold any bytes.
@@ -40,20 +49,21 @@ pub(crate) fn is_secure(headers: &HeaderMap) -> bool {
     let begins = |name, start: &[u8]| {
         headers.get(name).is_some_and(|value| value.as_bytes().to_ascii_lowercase().starts_with(start))
     };
-    // A browser sends this cookie only over HTTPS, even if the request names no origin.
-    let shows_secure = || cookie(headers, SECURE_SESSION).is_some();
+    // A browser sends these cookies only over HTTPS, even if the request names no origin.
+    let shows_secure = || [SECURE_SESSION, SCOPED_SESSION].iter().any(|name| cookie(headers, name).is_some());
     begins(header::ORIGIN, b"https://") || begins(FORWARDED_PROTO, b"https") || shows_secure()
 }
 
 /// Sets or deletes the session cookie of a browser.
-pub(crate) fn set_session(headers: &mut HeaderMap, change: &SessionChange, is_secure: bool) {
-    let (name, secure) = if is_secure { (SECURE_SESSION, "; Secure") } else { (SESSION, "") };
+pub(crate) fn set_session(headers: &mut HeaderMap, change: &SessionChange, is_secure: bool, base_path: &str) {
+    let path = if base_path.is_empty() { "/" } else { base_path };
+    let (name, secure) = if is_secure { (secure_name(base_path), "; Secure") } else { (SESSION, "") };
     let (value, age) = match change {
         SessionChange::Begin { token, keep, .. } => (token.0.as_str(), keep.map(|keep| keep.as_secs())),
         SessionChange::End => ("", Some(Duration::ZERO.as_secs())),
     };
     let age = age.map(|age| format!("; Max-Age={age}")).unwrap_or_default();
-    let cookie = format!("{name}={value}; Path=/; HttpOnly; SameSite=Strict{secure}{age}");
+    let cookie = format!("{name}={value}; Path={path}; HttpOnly; SameSite=Strict{secure}{age}");
     if let Ok(mut cookie) = HeaderValue::try_from(cookie) {
         cookie.set_sensitive(true);
         headers.append(header::SET_COOKIE, cookie);
@@ -77,7 +87,7 @@ mod tests {
         let cookies = |values: &[&'static str]| {
             headers(&values.iter().map(|v| (header::COOKIE, *v)).collect::<Vec<_>>())
         };
-        let found = |values: &[&'static str]| session(&cookies(values)).map(str::to_owned);
+        let found = |values: &[&'static str]| session(&cookies(values), "").map(str::to_owned);
         assert_eq!(found(&["a=1; kvorum_session=x; b=2"]).as_deref(), Some("x"));
         assert_eq!(found(&["a=1", "kvorum_session=x=y"]).as_deref(), Some("x=y"));
         assert_eq!(found(&["kvorum_session=x; __Host-kvorum_session=y"]).as_deref(), Some("y"));
@@ -91,7 +101,7 @@ mod tests {
     fn a_cookie_is_for_this_host_and_no_script() {
         let set = |change: &SessionChange, is_secure| {
             let mut headers = HeaderMap::new();
-            set_session(&mut headers, change, is_secure);
+            set_session(&mut headers, change, is_secure, "");
             headers[header::SET_COOKIE].to_str().expect("ASCII").to_owned()
         };
         let session = crate::model::CredentialId(7);

@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use poem_openapi::types::ToJSON;
 use poem_openapi::{LicenseObject, OpenApiService};
 use serde_json::{Map, Value, json};
@@ -20,6 +21,14 @@ use crate::service::{Code, Consistency, Error, Gone, Removal};
 
 /// The description at the head of the document. The table of errors follows it.
 const DESCRIPTION: &str = include_str!("description.md");
+
+/// The call that starts Swagger UI in poem-openapi's page.
+const START: &str = "    SwaggerUIBundle({";
+
+/// Makes the page send its requests below the path that it was loaded from.
+const FIND_SERVER: &str = r#"    const base = location.pathname.slice(0, -"/docs".length);
+    if (base) spec.servers = [{ url: location.origin + base }];
+"#;
 
 /// The service that poem-openapi routes and documents.
 pub(crate) fn service(api: Api) -> OpenApiService<Api, ()> {
@@ -37,11 +46,21 @@ pub fn document() -> String {
     completed(&documented().spec())
 }
 
+/// The text of [`document`] with `base_path` as its server.
+pub(crate) fn below(document: &Bytes, base_path: &str) -> Bytes {
+    if base_path.is_empty() {
+        return document.clone();
+    }
+    let servers = format!("\"servers\": {}", json!([{ "url": base_path }]));
+    String::from_utf8_lossy(document).replacen("\"servers\": []", &servers, 1).into()
+}
+
 /// The page that shows the document, without any resource from elsewhere.
 pub(crate) fn page() -> String {
     let service = documented();
     let bare = service.spec();
     let html = service.swagger_ui_html().replace(&bare, &completed(&bare));
+    let html = html.replacen(START, &format!("{FIND_SERVER}{START}"), 1);
     // An empty icon, so that browsers do not ask for one. Without the viewport a phone shrinks the page.
     html.replacen(
         "<title>Swagger UI</title>",

@@ -9,4 +9,4 @@ mod schemas;
 
 pub(crate) use docs_page::Page;
 pub use document::document;
-pub(crate) use document::{page, service};
+pub(crate) use document::{below, page, service};

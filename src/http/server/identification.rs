@@ -4,12 +4,10 @@
 //! on whether there are users. A caller with unknown or ended credentials may do nothing. The answer also
 //! deletes the cookie of a browser, so that its user can log in.
 
-use std::net::{IpAddr, SocketAddr};
-
+use poem::Request;
 use poem::http::{HeaderMap, header};
-use poem::web::RemoteAddr;
-use poem::{Addr, Request};
 
+use super::proxy::{client_address, forwarded};
 use crate::auth::Presented;
 use crate::http::codec::session;
 use crate::model::Principal;
@@ -27,15 +25,16 @@ pub(super) async fn identify(gate: &Gate, request: &Request) -> Result<Identity,
     // While the node starts, nobody has any rights.
     let Ok(kv) = gate.kv() else { return Ok(by(Principal::STRANGER)) };
     let headers = request.headers();
-    let token = bearer(headers);
-    let Some(shown) = token.or_else(|| session(headers)) else { return Ok(by(kv.nobody())) };
+    let session = session(headers, &forwarded(request).base_path);
+    let token = bearer(headers, session.is_some());
+    let Some(shown) = token.or(session) else { return Ok(by(kv.nobody())) };
     if !kv.door().must_log_in {
         return Ok(by(kv.nobody()));
     }
     let forget = token.is_none().then_some(SessionChange::End);
     let unknown = || Identity { principal: Principal::STRANGER, change: forget };
     let Some(presented) = Presented::parse(shown) else { return Ok(unknown()) };
-    match kv.identify(&presented, address(request)).await {
+    match kv.identify(&presented, client_address(request)).await {
         Err(Error::Unauthenticated) => Ok(unknown()),
         identified => identified,
     }
@@ -45,17 +44,15 @@ pub(super) async fn identify(gate: &Gate, request: &Request) -> Result<Identity,
 pub(super) fn caller(principal: Principal, request: &Request) -> Caller {
     let agent = request.headers().get(header::USER_AGENT).and_then(|agent| agent.to_str().ok());
     let agent = agent.and_then(|agent| agent.get(..agent.len().min(AGENT_BYTES))).unwrap_or_default();
-    Caller { principal, origin: Origin { address: address(request), agent: agent.to_owned() } }
+    Caller { principal, origin: Origin { address: client_address(request), agent: agent.to_owned() } }
 }
 
-fn bearer(headers: &HeaderMap) -> Option<&str> {
-    let (scheme, token) = headers.get(header::AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
-    scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
-}
-
-fn address(request: &Request) -> Option<IpAddr> {
-    match request.remote_addr() {
-        RemoteAddr(Addr::SocketAddr(address)) => Some(SocketAddr::ip(address)),
-        _ => None,
-    }
+/// The bearer token. Beside a session, a token of another issuer belongs to a proxy and is skipped.
+fn bearer(headers: &HeaderMap, has_session: bool) -> Option<&str> {
+    let lines = headers.get_all(header::AUTHORIZATION).into_iter();
+    let credentials = lines.filter_map(|line| line.to_str().ok()?.split_once(' '));
+    let mut tokens = credentials
+        .filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"))
+        .map(|(_, token)| token.trim());
+    tokens.find(|token| !has_session || Presented::has_prefix(token))
 }

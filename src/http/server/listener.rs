@@ -30,6 +30,7 @@ use super::connection::Connection;
 use super::hosts::Hosts;
 use super::http2_body::Intake;
 use super::probes::Ops;
+use super::proxy::Proxies;
 use super::response_body::{Content, Outgoing};
 use super::router::Router;
 use crate::clock::{Clock, SystemClock};
@@ -60,6 +61,8 @@ pub struct Config {
     pub listen: SocketAddr,
     /// The names that clients may call the API by, beside IP addresses and `localhost`.
     pub hosts: Hosts,
+    /// The reverse proxies in front of the API.
+    pub proxies: Proxies,
     /// The address of a second listener for probes, if there is one.
     pub ops_listen: Option<SocketAddr>,
     /// The consistency of reads that do not name one.
@@ -81,6 +84,7 @@ impl Default for Config {
         Config {
             listen: SocketAddr::from((Ipv4Addr::LOCALHOST, 8080)),
             hosts: Hosts::default(),
+            proxies: Proxies::default(),
             ops_listen: Some(SocketAddr::from((Ipv4Addr::LOCALHOST, 9100))),
             default_consistency: Consistency::Linearizable,
             max_connections: 10_000,
@@ -156,7 +160,7 @@ impl Server {
         let Config { default_consistency, body_timeout, .. } = self.config;
         let dismissal = gate.dismissal();
         let router = Router::new(gate, self.config.hosts.clone(), default_consistency, body_timeout);
-        let router = router.with_pages(self.pages.take());
+        let router = router.with_pages(self.pages.take()).behind(self.config.proxies.clone());
         let traffic = router.traffic();
         self.run(router, Some(traffic), dismissal, stop, patience).await;
     }

@@ -14,6 +14,7 @@ mod http2_body;
 mod identification;
 mod listener;
 mod probes;
+mod proxy;
 mod response_body;
 mod router;
 mod routes;
@@ -22,5 +23,6 @@ mod site_policy;
 pub use admin_socket::AdminSocket;
 pub use hosts::Hosts;
 pub use listener::{Config, Server, TLS_PROTOCOLS};
+pub use proxy::Proxies;
 #[cfg(test)]
 pub(crate) use router::Router;

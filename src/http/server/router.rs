@@ -14,12 +14,13 @@ use tokio::time::Instant;
 use super::exposition::{self, METRICS};
 use super::hosts::Hosts;
 use super::identification::{caller, identify};
+use super::proxy::{Proxies, forwarded, relocate};
 use super::routes::{GET, OTHER, Operation, Routes, SET, command_name, commands};
 use super::site_policy::SitePolicy;
 use crate::http::api::{self, Api, api};
 use crate::http::codec::{Bodies, Coding, Form, Incoming, JSON, KEYS, Refusal, is_secure, key, set_session};
 use crate::http::document;
-use crate::http::openapi::{Page, page, service};
+use crate::http::openapi::{Page, below, page, service};
 use crate::model::{Expiry, Principal};
 use crate::service::{Consistency, Error, Gate, Identity, Precondition, Put, SessionChange, Traffic};
 use crate::telemetry::trace;
@@ -58,6 +59,7 @@ const USERS: &str = "/v1/users";
 pub(crate) struct Router {
     gate: Arc<Gate>,
     admission: SitePolicy,
+    proxies: Proxies,
     default_consistency: Consistency,
     bodies: Bodies,
     api: BoxEndpoint<'static>,
@@ -115,6 +117,7 @@ impl Router {
             bodies: Bodies::new(body_timeout, Arc::clone(&gate)),
             gate,
             admission,
+            proxies: Proxies::default(),
             default_consistency,
             api,
             routes: Routes::of::<Api>(),
@@ -131,6 +134,11 @@ impl Router {
     /// [`Error`] is a page that shows it, and gets its status.
     pub(super) fn with_pages(self, pages: Option<BoxEndpoint<'static>>) -> Router {
         Router { pages, ..self }
+    }
+
+    /// Serves the clients of `proxies`.
+    pub(super) fn behind(self, proxies: Proxies) -> Router {
+        Router { proxies, ..self }
     }
 
     /// The counters of requests and connections.
@@ -266,7 +274,8 @@ impl Router {
             return Some(Ok(self.page.get_or_init(|| Page::new(page())).response()));
         }
         let response = Response::builder().header(header::CONTENT_TYPE, HeaderValue::from_static(JSON));
-        Some(Ok(response.body(self.document.get_or_init(|| document().into()).clone())))
+        let document = self.document.get_or_init(|| document().into());
+        Some(Ok(response.body(below(document, &forwarded(request).base_path))))
     }
 
     /// Converts an error of poem, or one that poem has wrapped.
@@ -297,17 +306,23 @@ impl Router {
 impl Endpoint for Router {
     type Output = Response;
 
-    async fn call(&self, request: Request) -> Result<Response> {
+    async fn call(&self, mut request: Request) -> Result<Response> {
         let begun = Instant::now();
         let write = !matches!(*request.method(), Method::GET | Method::HEAD | Method::OPTIONS);
+        let resolved = self.proxies.resolve(&mut request);
+        let base_path = forwarded(&request).base_path.clone();
         let asked = self.asked(&request);
         let span = trace::request(command_name(asked.command), || parent(&request));
         // Only a request that has a session, or may begin one, can change a cookie.
         let may_set = !asked.is_plain || request.headers().contains_key(header::COOKIE);
-        let is_secure = may_set && (*request.scheme() == Scheme::HTTPS || is_secure(request.headers()));
-        let ((mut answer, change), span) = match span {
-            None => (self.serve(&asked, request).await, None),
-            Some(span) => (Box::pin(span.cover(self.serve(&asked, request))).await, Some(span)),
+        let is_secure = may_set
+            && (*request.scheme() == Scheme::HTTPS
+                || forwarded(&request).is_https
+                || is_secure(request.headers()));
+        let ((mut answer, change), span) = match (resolved, span) {
+            (Err(refusal), span) => ((Err(refusal), None), span),
+            (Ok(()), None) => (self.serve(&asked, request).await, None),
+            (Ok(()), Some(span)) => (Box::pin(span.cover(self.serve(&asked, request))).await, Some(span)),
         };
         let shown = answer.as_mut().ok().and_then(|page| page.extensions_mut().remove::<Error>());
         let shown = shown.map(Refusal::from);
@@ -322,8 +337,9 @@ impl Endpoint for Router {
         }
         let change = response.extensions_mut().remove::<SessionChange>().or(change);
         let headers = response.headers_mut();
+        relocate(headers, &base_path);
         if let Some(change) = change {
-            set_session(headers, &change, is_secure);
+            set_session(headers, &change, is_secure, &base_path);
             // The cookie is private even if the rest of the answer is not, as with a style sheet.
             headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
         }

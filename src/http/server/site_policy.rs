@@ -7,8 +7,9 @@
 //!   port of the same host is another site. A person may follow a link: the other page cannot read the page that opens.
 //! * A page that makes its own name point here counts as the same site, so `Host` must be a name of this server. Once
 //!   everybody has to log in, any name will do: such a page has no session here.
-//! * Documents need a media type, and forms are refused ([`Operation::check`](super::routes::Operation::check)). For
-//!   other requests the browser asks first (CORS), and the answer allows nothing.
+//! * A browser's documents need a media type, and forms are refused
+//!   ([`Operation::check`](super::routes::Operation::check)). For other requests the browser asks first (CORS), and
+//!   the answer allows nothing.
 //!
 //! The framing is checked too: exactly one `Host`, and no transfer coding but `chunked` (RFC 9112, 3.2 and 6.1). If
 //! this server and a proxy before it read a request differently, one client may get what another has sent.
@@ -18,6 +19,7 @@ use poem::http::uri::Scheme;
 use poem::http::{HeaderMap, HeaderName, HeaderValue, Method, Version, header};
 
 use super::hosts::{Authority, Hosts};
+use super::proxy::forwarded;
 use crate::http::codec::Refusal;
 
 const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
@@ -53,12 +55,15 @@ impl SitePolicy {
         let said = RequestOrigin::of(request.headers());
         said.check_coding()?;
         let called = said.called(request)?;
-        if self.refuses_pages && said.is_of_another_site(called) && !said.is_visit(request.method()) {
+        let public = forwarded(request).host.as_deref().and_then(Authority::parse);
+        let is_foreign = said.is_of_another_site(called) && said.is_of_another_site(public);
+        if self.refuses_pages && is_foreign && !said.is_visit(request.method()) {
             return Err(Refusal::ForeignSite);
         }
-        // No browser leaves the name out.
-        match (&self.hosts, called) {
-            (Some(hosts), Some(called)) if is_open && !hosts.know(called.host) => Err(Refusal::ForeignName),
+        // No browser leaves the name out. Both names are checked: a proxy may pass on a page's own X-Forwarded-Host.
+        let mut names = called.into_iter().chain(public);
+        match &self.hosts {
+            Some(hosts) if is_open && !names.all(|name| hosts.know(name.host)) => Err(Refusal::ForeignName),
             _ => Ok(()),
         }
     }

@@ -11,7 +11,7 @@ use super::config::Config;
 use super::connection::Connection;
 use crate::net::{self, Port, Protocol, ServerTls, Stopping, Stream, Watch};
 use crate::resp::session::{Clients, Figures, Pause, ReadUsage, Session, Shared};
-use crate::service::Gate;
+use crate::service::{Gate, Origin};
 
 /// A bound listener.
 pub struct Server {
@@ -70,7 +70,9 @@ impl Protocol for Resp {
         let local = stream.local().unwrap_or(self.0.address);
         let session = Session::new(Arc::clone(&self.0), (remote, local), Arc::clone(&watch));
         // An error of a connection concerns only its client, who sees it.
-        let _ = Connection::new(stream, session, watch).run(stopping).await;
+        let _ =
+            Origin::scope(session.origin().address, Connection::new(stream, session, watch).run(stopping))
+                .await;
     }
 
     fn turned_away(&self) {

@@ -1,7 +1,8 @@
-//! The audit trail: who did what to accounts, members and settings through this node.
+//! The audit trail: who did what to accounts, members and settings through this node, and who cleared all keys.
 
 use crate::history::Audit;
-use crate::model::{Principal, Timestamp};
+use crate::model::{Outcome, Principal, Timestamp};
+use crate::raft::Reply;
 use crate::service::caller::{Caller, Origin};
 use crate::service::history::NO_HISTORY;
 use crate::service::{Error, Kv};
@@ -65,6 +66,27 @@ impl Kv {
             let about = format!("{about} ({})", error.code().name());
             self.note_of(user, &format!("{action}-failed"), about.trim_start(), origin);
         })
+    }
+
+    /// Runs a write that clears all keys, with entries as those of [`Kv::audited`].
+    pub(super) async fn audited_clear(
+        &self,
+        principal: Principal,
+        write: impl Future<Output = Result<Reply, impl Into<Error>>>,
+    ) -> Result<Reply, Error> {
+        let caller = Caller { principal, origin: Origin::current() };
+        let reply = self.audited(&caller, "clear", "", write).await?;
+        if !reply.outcomes.iter().any(|outcome| matches!(outcome, Outcome::Cleared { .. })) {
+            self.note(&caller, "clear-failed", "(aborted)");
+        }
+        Ok(reply)
+    }
+
+    /// As [`Kv::note_of`], but equal entries are written once in ten minutes: a connection pool must not flood the trail.
+    pub(super) fn note_once(&self, user: &str, action: &str, about: &str, origin: &Origin) {
+        if self.logins.is_first((action, user, about), origin.address) {
+            self.note_of(user, action, about, origin);
+        }
     }
 
     /// The name of `principal` in the audit trail. To be read before an action that may end the caller's session.

@@ -19,6 +19,7 @@ impl Kv {
     }
 
     /// Makes an admin called `name` if there is no user. Returns once there is one. All nodes try, and one succeeds.
+    /// Below feature level 3 it waits until the level is raised.
     ///
     /// # Errors
     /// The name or the password is invalid. The node stays unready until somebody corrects the file.
@@ -40,10 +41,8 @@ impl Kv {
                 return Ok(());
             }
             if barrier.is_ok() && self.node.level() < Level::ACCOUNTS {
-                tracing::warn!(
-                    "accounts need level 3: the admin is made at the next start after the level was raised"
-                );
-                return Ok(());
+                self.await_accounts().await;
+                continue;
             }
             let (permissions, password) = (Permissions::ALL, Some(password.clone()));
             let change = AccountChange::AddUser { name: name.clone(), password, permissions };
@@ -51,6 +50,21 @@ impl Kv {
                 self.note(&Principal::Node.into(), "user-add", &format!("{name}, admin"));
                 return Ok(());
             }
+            tokio::time::sleep(AGAIN).await;
+        }
+    }
+
+    /// Waits for the feature level that has accounts. Meanwhile a node that allows anonymous clients is ready, so that
+    /// a rolling upgrade can complete.
+    async fn await_accounts(&self) {
+        tracing::warn!(
+            "accounts need feature level 3: the admin is created after `kvorum cluster level raise`"
+        );
+        match self.lockout() {
+            Some(reason) => tracing::error!(reason, "the node is not ready"),
+            None => self.logins.awaits_admin.store(false, Ordering::Relaxed),
+        }
+        while self.node.level() < Level::ACCOUNTS {
             tokio::time::sleep(AGAIN).await;
         }
     }

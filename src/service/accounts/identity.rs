@@ -108,7 +108,7 @@ impl Kv {
         }
     }
 
-    /// Identifies a caller by name and password, or by a token in place of the password. A token needs no name.
+    /// Identifies a Redis client by name and password, or by a token in place of the password. A token needs no name.
     ///
     /// # Errors
     /// As [`Kv::login`].
@@ -119,20 +119,37 @@ impl Kv {
         password: Hidden<String>,
     ) -> Result<Principal, Error> {
         if let Some(presented) = Presented::parse(&password.0) {
-            let identity = self.identify(&presented, origin.address).await.map_err(|error| match error {
-                Error::Unauthenticated => Error::WrongPassword,
-                error => error,
-            })?;
-            let user = self.node.known_accounts(|accounts, now| {
-                accounts.rights(&identity.principal, now).user().map(|user| user.name.clone())
-            });
-            let is_meant = name.is_none_or(|name| UserName::new(name).ok() == user);
-            return if is_meant { Ok(identity.principal) } else { Err(Error::WrongPassword) };
+            return self.authenticate_token(origin, name, &presented).await;
         }
         let name = name.ok_or(Error::WrongPassword)?;
         let password = Password::shown(password).map_err(|_| Error::WrongPassword)?;
         let user = self.check_password(origin, name, password).await?;
+        Logins::count(&self.logins.succeeded);
+        self.note_once(user.name.as_str(), "login", "resp", origin);
         Ok(Principal::Password { user: user.id, epoch: user.epoch })
+    }
+
+    async fn authenticate_token(
+        &self,
+        origin: &Origin,
+        name: Option<&str>,
+        token: &Presented,
+    ) -> Result<Principal, Error> {
+        let principal = match self.identify(token, origin.address).await {
+            Err(Error::Unauthenticated) => Principal::STRANGER,
+            identity => identity?.principal,
+        };
+        let owner = self.node.known_accounts(|accounts, now| {
+            accounts.rights(&principal, now).user().map(|user| user.name.clone())
+        });
+        let is_meant =
+            |owner: &UserName| name.is_none_or(|name| UserName::new(name).is_ok_and(|name| name == *owner));
+        let Some(owner) = owner.filter(is_meant) else {
+            self.note_once("", "login-failed", "resp, token", origin);
+            return Err(Error::WrongPassword);
+        };
+        self.note_once(owner.as_str(), "login", &format!("resp, token {}", token.credential), origin);
+        Ok(principal)
     }
 
     /// Notes the use of a credential if that is due. A remembered session is offered a new secret.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use super::views::Me;
 use crate::auth::{Hidden, Password, Secret};
 use crate::model::limits::MAX_LABEL_BYTES;
 use crate::model::{
@@ -12,7 +13,7 @@ use crate::model::{
 };
 use crate::raft::Consistency;
 use crate::service::caller::{Caller, Origin, SessionChange};
-use crate::service::logins::Logins;
+use crate::service::logins::{Logins, Verdict};
 use crate::service::{Error, Kv};
 
 /// Name and password for a login.
@@ -51,17 +52,39 @@ impl Kv {
         }
     }
 
+    /// Why nobody can log in although everybody has to, if that is so.
+    pub(in crate::service) fn lockout(&self) -> Option<&'static str> {
+        (self.config.accounts.required && self.node.level() < Level::ACCOUNTS).then_some(
+            "nobody can log in: auth.enabled needs feature level 3. Upgrade all members with auth.enabled = false, \
+             then run `kvorum cluster level raise --data-dir DIR`",
+        )
+    }
+
     /// Begins a session.
     ///
     /// # Errors
     /// [`Error::WrongPassword`] for a wrong name too; [`Error::RateLimited`] after several failures.
     pub async fn login(&self, origin: &Origin, shown: Credentials) -> Result<SessionChange, Error> {
+        Ok(self.login_with_view(origin, shown).await?.0)
+    }
+
+    /// As [`Kv::login`], and returns the user and the session too.
+    pub(crate) async fn login_with_view(
+        &self,
+        origin: &Origin,
+        shown: Credentials,
+    ) -> Result<(SessionChange, Me), Error> {
         let password = Password::shown(shown.password).map_err(|_| Error::WrongPassword)?;
         let user = self.check_password(origin, &shown.name, password).await?;
         let session = self.open_session(origin, &user, shown.remember).await?;
         Logins::count(&self.logins.succeeded);
         self.note_of(user.name.as_str(), "login", "", origin);
-        Ok(session)
+        let me = match self.me(&session.principal()).await {
+            // Concurrent logins of the user have displaced the session already. This login succeeded all the same.
+            Err(Error::Unauthenticated) => Me { user: Some((&user).into()), credential: None },
+            me => me?,
+        };
+        Ok((session, me))
     }
 
     /// Makes an account and logs in. The first one is an admin.
@@ -76,7 +99,7 @@ impl Kv {
         }
         let name = user_name(&wanted.name)?;
         let password = new_password(wanted.password)?;
-        self.check_wait("", origin)?;
+        self.logins.check_throttle("", origin.address)?;
         // Counts as a failed login, so that nobody makes many accounts fast.
         self.logins.throttle.failed("", origin.address);
         let accounts = &self.config.accounts;
@@ -155,37 +178,31 @@ impl Kv {
         password: Password,
     ) -> Result<Arc<User>, Error> {
         let known_as = name.to_ascii_lowercase();
-        self.check_wait(&known_as, origin)?;
+        self.logins.check_throttle(&known_as, origin.address)?;
         let find = |accounts: &crate::raft::Accounts, _| {
             let user = UserName::new(name).ok().and_then(|name| accounts.find_user(&name).cloned());
             (user, accounts.is_empty())
         };
         let (user, is_unused) = self.node.accounts(Consistency::Linearizable, self.patience(), find).await?;
+        if let Some(reason) = self.lockout() {
+            return Err(Error::Conflict(reason.into()));
+        }
         if is_unused {
             // There is nothing to guess, and clients of Redis may send a password out of habit.
             return Err(Error::WrongPassword);
         }
         let kept = user.as_ref().and_then(|user| user.password.clone());
-        let attempt = || Attempt { logins: &self.logins, name: &known_as, origin };
-        let is_right = self.logins.passwords.is(password, kept, attempt).await?;
-        // Others may have failed during this check. Many guesses at once must not get further than one by one.
-        self.check_wait(&known_as, origin)?;
-        if let Some(user) = user.as_ref().filter(|_| is_right) {
-            self.logins.throttle.succeeded(&known_as, origin.address);
-            return Ok(Arc::clone(user));
+        let verdict = self.logins.verify(known_as, origin.address, password, kept).await?;
+        if verdict == Verdict::Right {
+            return user.ok_or(Error::WrongPassword);
         }
-        self.logins.throttle.failed(&known_as, origin.address);
-        Logins::count(&self.logins.failed);
         // An unknown name may be a password in the wrong field.
         let name = user.as_ref().map_or("", |user| user.name.as_str());
-        self.note_of(name, "login-failed", "", origin);
+        // The throttle bounds the entries of new guesses, but not those of repeated ones.
+        if self.logins.is_first(("login-failed", name), origin.address) || verdict == Verdict::Wrong {
+            self.note_of(name, "login-failed", "", origin);
+        }
         Err(Error::WrongPassword)
-    }
-
-    fn check_wait(&self, name: &str, origin: &Origin) -> Result<(), Error> {
-        let Some(retry_after_s) = self.logins.throttle.wait_s(name, origin.address) else { return Ok(()) };
-        Logins::count(&self.logins.throttled);
-        Err(Error::RateLimited { retry_after_s })
     }
 
     async fn open_session(
@@ -236,20 +253,6 @@ impl Kv {
             [Outcome::Denied(denial)] => Err((*denial).into()),
             _ => Err(Error::unexpected("the outcome of a change of accounts")),
         }
-    }
-}
-
-/// Counts a failed login when it is dropped. A client that hangs up during the check has cost a hash too.
-struct Attempt<'a> {
-    logins: &'a Logins,
-    name: &'a str,
-    origin: &'a Origin,
-}
-
-impl Drop for Attempt<'_> {
-    fn drop(&mut self) {
-        self.logins.throttle.failed(self.name, self.origin.address);
-        Logins::count(&self.logins.failed);
     }
 }
 

@@ -10,7 +10,7 @@
 
 use tokio::time::Instant;
 
-use crate::model::{Answer, Denial, Principal, Query, Role, Transaction, UserName};
+use crate::model::{Answer, Command, Denial, Principal, Query, Role, Transaction, UserName};
 use crate::raft::{Consistency, Read, ReadError, Reply};
 use crate::service::{Error, Kv};
 
@@ -135,7 +135,13 @@ impl Kv {
         }
         self.limit_reads_of(&transaction, &reads)?;
         let has_commands = !transaction.commands.is_empty();
-        let reply = self.node.transact(transaction, reads, deadline).await?;
+        let reply = if transaction.commands.iter().any(|command| matches!(command, Command::Clear)) {
+            let principal = transaction.principal;
+            // Boxed, so that the future of every other write stays small.
+            Box::pin(self.audited_clear(principal, self.node.transact(transaction, reads, deadline))).await?
+        } else {
+            self.node.transact(transaction, reads, deadline).await?
+        };
         match reply.answers.iter().find_map(denied) {
             // The permissions changed on the way. Commands before the denied read may have run.
             Some(_) if has_commands => Err(Error::UnknownOutcome),

@@ -2,10 +2,12 @@
 //!
 //! Accounts are replicated. This state is not: each node counts for itself.
 
+mod attempts;
 mod config;
 mod passwords;
+mod recent;
 mod state;
 mod throttle;
 
 pub use config::AccountsConfig;
-pub(super) use state::Logins;
+pub(super) use state::{Logins, Verdict};

@@ -33,24 +33,13 @@ impl Default for Passwords {
 impl Passwords {
     /// Hashes a password.
     pub(in crate::service) async fn hash(&self, password: Password) -> Result<PasswordHash, Error> {
-        self.work(move || password.hash(), || ()).await
+        self.work(move || password.hash()).await
     }
 
-    /// Whether a password matches `kept`. Takes as long without a hash. `guard` is made when hashing begins, and is
-    /// dropped only if the caller gives up before the end.
-    pub(in crate::service) async fn is<G>(
-        &self,
-        password: Password,
-        kept: Option<PasswordHash>,
-        guard: impl FnOnce() -> G,
-    ) -> Result<bool, Error> {
-        self.work(move || password.is(kept.as_ref()), guard).await
-    }
-
-    async fn work<T: Send + 'static, G>(
+    /// Runs `work`, which hashes, when a thread is free. Once started, it completes even if the caller gives up.
+    pub(super) async fn work<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,
-        guard: impl FnOnce() -> G,
     ) -> Result<T, Error> {
         let waiting = Waiting::begin(&self.waiting).ok_or(Error::Overloaded)?;
         let turn = Arc::clone(&self.turns).acquire_owned().await.map_err(|_| Error::Internal)?;
@@ -60,10 +49,7 @@ impl Passwords {
             let _turn = turn;
             work()
         });
-        let guard = guard();
-        let done = done.await;
-        std::mem::forget(guard);
-        done.map_err(|_| Error::Unavailable("the node is stopping"))
+        done.await.map_err(|_| Error::Unavailable("the node is stopping"))
     }
 }
 

@@ -1,19 +1,40 @@
 //! A node's own state about logins.
 
 use std::collections::HashSet;
+use std::hash::{BuildHasher, Hash, RandomState};
+use std::net::IpAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 
+use super::attempts::Attempts;
 use super::passwords::Passwords;
-use super::throttle::Throttle;
-use crate::model::CredentialId;
+use super::recent::Recent;
+use super::throttle::{Throttle, network};
+use crate::auth::Password;
+use crate::model::{CredentialId, PasswordHash};
+use crate::service::Error;
+
+/// The result of a password check.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::service) enum Verdict {
+    Right,
+    /// A new guess, which the throttle has counted.
+    Wrong,
+    /// A guess that was counted before.
+    Repeated,
+}
 
 /// Login state that only this node has.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(in crate::service) struct Logins {
     pub(in crate::service) passwords: Passwords,
     pub(in crate::service) throttle: Throttle,
+    attempts: Attempts,
+    /// Hashes of the events that the audit trail got recently.
+    audited: Recent<u64>,
+    hasher: RandomState,
     /// Sessions and tokens whose use is being noted.
     renewing: Mutex<HashSet<CredentialId>>,
     /// Logins that succeeded, failed, or were refused unchecked.
@@ -25,6 +46,62 @@ pub(in crate::service) struct Logins {
 }
 
 impl Logins {
+    /// Checks a password against `stored`. Equal attempts cost one hash and count as one guess.
+    pub(in crate::service) async fn verify(
+        self: &Arc<Logins>,
+        name: String,
+        address: Option<IpAddr>,
+        password: Password,
+        stored: Option<PasswordHash>,
+    ) -> Result<Verdict, Error> {
+        let attempt = self.attempts.begin(&name, &password, stored.as_ref()).await;
+        if let Some(is_right) = self.attempts.result(&attempt) {
+            return self.record(&name, address, if is_right { Verdict::Right } else { Verdict::Repeated });
+        }
+        let logins = Arc::clone(self);
+        // The hashing thread records the result, so a guess counts even if its client disconnects.
+        let check = move || {
+            logins.check_throttle(&name, address)?;
+            let is_right = password.is(stored.as_ref());
+            let verdict = if is_right { Verdict::Right } else { Verdict::Wrong };
+            // A throttled guess is not remembered: it was not counted, and repeating it would be free.
+            logins.record(&name, address, verdict)?;
+            logins.attempts.finish(attempt, is_right);
+            Ok(verdict)
+        };
+        self.passwords.work(check).await?
+    }
+
+    /// Rejects an attempt that has to wait.
+    pub(in crate::service) fn check_throttle(
+        &self,
+        name: &str,
+        address: Option<IpAddr>,
+    ) -> Result<(), Error> {
+        let Some(retry_after_s) = self.throttle.wait_s(name, address) else { return Ok(()) };
+        Logins::count(&self.throttled);
+        Err(Error::RateLimited { retry_after_s })
+    }
+
+    fn record(&self, name: &str, address: Option<IpAddr>, verdict: Verdict) -> Result<Verdict, Error> {
+        // Others may have failed during this check. Many guesses at once must not get further than one by one.
+        self.check_throttle(name, address)?;
+        match verdict {
+            Verdict::Right => self.throttle.succeeded(name, address),
+            Verdict::Wrong => self.throttle.failed(name, address),
+            Verdict::Repeated => {}
+        }
+        if verdict != Verdict::Right {
+            Logins::count(&self.failed);
+        }
+        Ok(verdict)
+    }
+
+    /// Remembers an event. Returns whether it is the first of its kind from `address` in ten minutes.
+    pub(in crate::service) fn is_first(&self, event: impl Hash, address: Option<IpAddr>) -> bool {
+        self.audited.insert(self.hasher.hash_one((event, address.map(network))))
+    }
+
     /// Begins to note the use of a credential. `None` if somebody does so already.
     pub(in crate::service) fn begin_renewal(&self, credential: CredentialId) -> Option<Renewal<'_>> {
         let is_first = self.renewing.lock().insert(credential);

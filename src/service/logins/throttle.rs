@@ -17,15 +17,14 @@
 //! Each node counts by itself.
 
 use std::collections::HashMap;
-use std::hash::{BuildHasher, Hash, RandomState};
+use std::hash::{BuildHasher, RandomState};
 use std::net::IpAddr;
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-/// Most entries of each kind. Those that fade first are forgotten first.
-const MOST: usize = 20_000;
+use super::recent::make_room;
 
 /// How long a user is known at an address after a login: 30 days.
 const KNOWN: Duration = Duration::from_secs(30 * 86_400);
@@ -141,7 +140,7 @@ fn counts(account: u64, address: Option<IpAddr>) -> impl Iterator<Item = Count> 
 }
 
 /// The address, or for IPv6 its network.
-fn network(address: IpAddr) -> IpAddr {
+pub(super) fn network(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         IpAddr::V6(address) => {
             let mask = u128::MAX << (u128::BITS - NETWORK_BITS);
@@ -151,24 +150,10 @@ fn network(address: IpAddr) -> IpAddr {
     }
 }
 
-/// Makes room in a full map: drops all that has faded, else the half that fades first.
-fn make_room<K: Eq + Hash>(kept: &mut HashMap<K, Instant>, now: Instant) {
-    // An attempt adds up to three entries.
-    if kept.len() + 3 <= MOST {
-        return;
-    }
-    kept.retain(|_, faded| *faded > now);
-    if kept.len() > MOST / 2 {
-        let mut times: Vec<Instant> = kept.values().copied().collect();
-        times.sort_unstable();
-        let middle = times.get(times.len() / 2).copied();
-        kept.retain(|_, faded| Some(*faded) > middle);
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::service::logins::recent::MAX_ENTRIES;
 
     const MINUTE: Duration = Duration::from_secs(60);
 
@@ -251,7 +236,7 @@ mod tests {
             tokio::time::advance(Duration::from_millis(1)).await;
         }
         let memory = throttle.memory.lock();
-        assert!(memory.failures.len() <= MOST && memory.known.len() <= MOST);
+        assert!(memory.failures.len() <= MAX_ENTRIES && memory.known.len() <= MAX_ENTRIES);
         let last = Count::Address(IpAddr::from(29_999_u32.to_be_bytes()));
         assert!(!memory.left(last, Instant::now()).is_zero(), "the newest stay");
     }

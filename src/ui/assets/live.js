@@ -1,7 +1,7 @@
 // Events from the server, while the page is visible. Browsers allow few connections to one server, and each open page
 // takes one.
 import { isEdited } from "./editor.js";
-import { isSending, reload, renew } from "./swap.js";
+import { BASE, isSending, reload, renew } from "./swap.js";
 
 let source = null;
 let address = null;
@@ -44,7 +44,7 @@ function open() {
 
 export function refresh() {
   const figures = document.querySelector("[data-series]") ? "?figures=1" : "";
-  const wanted = document.hidden || !document.querySelector(".health") ? null : `/live${figures}`;
+  const wanted = document.hidden || !document.querySelector(".health") ? null : `${BASE}/live${figures}`;
   if (wanted === address) return;
   source?.close();
   source = null;

@@ -3,6 +3,9 @@
 import { isEdited, markEdited, mayLeave } from "./editor.js";
 import { say } from "./say.js";
 
+// The prefix of all paths behind a reverse proxy, or empty. This file is at BASE/assets/VERSION/.
+export const BASE = new URL("../..", import.meta.url).pathname.slice(0, -1);
+
 // Other front-ends on the same port.
 const ELSEWHERE = /^\/(docs|v1|openapi\.json|metrics|healthz|readyz)(\/|$)/;
 
@@ -115,7 +118,8 @@ function follow(event) {
   const link = event.target.closest("a[href]");
   const isPlain = event.button === 0 && !event.ctrlKey && !event.metaKey && !event.shiftKey && !event.altKey;
   if (!link || !isPlain || event.defaultPrevented || link.hasAttribute("download") || link.target) return;
-  if (link.origin !== location.origin || ELSEWHERE.test(link.pathname) || link.getAttribute("href").startsWith("#")) return;
+  const path = link.pathname.slice(BASE.length);
+  if (link.origin !== location.origin || ELSEWHERE.test(path) || link.getAttribute("href").startsWith("#")) return;
   event.preventDefault();
   if ("discard" in link.dataset || mayLeave()) go(link.href);
 }

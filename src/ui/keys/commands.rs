@@ -71,6 +71,7 @@ pub(super) fn commands(
 fn redis_cli(Server { origin, redis, needs_token }: Server<'_>) -> Option<String> {
     let Redis { address, is_encrypted } = redis?;
     let host = origin.split_once("://").map_or(origin, |(_, host)| host);
+    let host = host.split_once('/').map_or(host, |(host, _)| host);
     let name = host.rsplit_once(':').filter(|(_, port)| !port.contains(']')).map_or(host, |(name, _)| name);
     let name = name.trim_matches(['[', ']']);
     let is_local = name == "localhost" || name.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());

@@ -16,10 +16,10 @@ fn wrong_passwords_are_slowed_down() {
     let node = Node::start(directory.path());
     let admin = first_admin(&node, "ada");
     admin.add(&node, "bob", "reader", &serde_json::json!([]));
-    for _ in 0..ATTEMPTS {
-        try_log_in(&node, "bob", "wrong horse").problem(401, "unauthenticated");
+    for n in 0..ATTEMPTS {
+        try_log_in(&node, "bob", &format!("wrong horse {n}")).problem(401, "unauthenticated");
     }
-    for password in ["wrong horse", PASSWORD] {
+    for password in ["wrong horse 0", PASSWORD] {
         let refused = try_log_in(&node, "Bob", password);
         refused.problem(429, "rate-limited");
         let wait: u64 = refused.header("retry-after").and_then(|wait| wait.parse().ok()).expect("a number");
@@ -42,10 +42,11 @@ fn an_unknown_name_looks_like_a_wrong_password() {
     first_admin(&node, "ada");
     let mut durations = [Vec::new(), Vec::new()];
     let mut answers = Vec::new();
-    for _ in 0..ATTEMPTS - 1 {
+    for n in 0..ATTEMPTS - 1 {
         for (name, durations) in ["ada", "eve"].iter().zip(&mut durations) {
             let begun = Instant::now();
-            answers.push(try_log_in(&node, name, "wrong horse").problem(401, "unauthenticated"));
+            answers
+                .push(try_log_in(&node, name, &format!("wrong horse {n}")).problem(401, "unauthenticated"));
             durations.push(begun.elapsed());
         }
     }

@@ -11,3 +11,6 @@ mod grants;
 mod guessing;
 mod holder;
 mod leaks;
+mod pools;
+mod proxies;
+mod upgrade;

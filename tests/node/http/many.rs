@@ -383,7 +383,11 @@ fn wrong_bodies_are_refused() {
     send(&[JSON], b"\xff").problem(400, "invalid-argument");
     send(&[PACKED], b"{}").problem(400, "invalid-argument");
     send(&[PACKED], b"\xdd\xff\xff\xff\xff").problem(400, "invalid-argument");
-    send(&[], b"{\"steps\": []}").problem(415, "unsupported-media-type");
+    assert_eq!(
+        send(&[], br#"{"steps": [{"op": "get", "key": "absent"}]}"#).status,
+        200,
+        "JSON needs no type"
+    );
     for repeated in [
         r#"{"steps":[],"steps":[]}"#,
         r#"{"steps":[{"op":"set","key":"a","value":"1","value":"2"}]}"#,

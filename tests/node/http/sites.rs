@@ -85,8 +85,8 @@ fn no_permission_is_given_to_other_sites() {
     }
 }
 
-/// Goal: a request that a form or a script can send without a preflight is refused even without any mark: it
-/// has no media type, or that of a form.
+/// Goal: a request that a form or a script can send without a preflight is refused: it has the media type of a
+/// form, or none and a header of a browser.
 #[test]
 fn forms_are_not_taken() {
     let (_directory, node) = node(&[]);
@@ -100,10 +100,14 @@ fn forms_are_not_taken() {
             assert_eq!(refused.problem(415, "unsupported-media-type")["applied"], "no", "{path} {form}");
         }
         if !body.is_empty() {
-            node.send(method, path, &[], body).problem(415, "unsupported-media-type");
+            for mark in [("Origin", "http://localhost"), ("Sec-Fetch-Site", "same-origin"), ("Cookie", "a=1")]
+            {
+                node.send(method, path, &[mark], body).problem(415, "unsupported-media-type");
+            }
         }
     }
-    node.send("PUT", "/v1/kv/victim/ttl", &[], br#"{"ttl_ms":1}"#).problem(415, "unsupported-media-type");
+    node.send("PUT", "/v1/kv/victim/ttl", &[("Cookie", "a=1")], br#"{"ttl_ms":1}"#)
+        .problem(415, "unsupported-media-type");
     assert_untouched(&node);
     // Values are bytes, and no form can PUT.
     let form = ("Content-Type", "application/x-www-form-urlencoded");
