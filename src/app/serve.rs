@@ -20,7 +20,7 @@ use crate::disk::{Disk, Real, SocketName, listen_at};
 use crate::history::History;
 use crate::http::{self, AdminSocket, Server};
 use crate::kubernetes::{ApiServer, Duties, Pod};
-use crate::net::{ServerTls, TlsFiles};
+use crate::net::{Neighbours, ServerTls, TlsFiles};
 use crate::raft::{ADMIN_SOCKET, Failure, Node, OpenError, Options};
 use crate::resp;
 use crate::service::{Gate, Kv, StatsHistory};
@@ -143,7 +143,7 @@ async fn run((loaded, reread): (Loaded, Reread), config: Config, raft: Handle) -
     let gate = Arc::new(Gate::new());
     let tasks = Tasks::new();
     tasks.spawn("hang-ups", follow_hang_ups(HangUps::listen()?, loaded, reread, tasks.stopped()));
-    listen(&config, &gate, &tasks).await?;
+    let redis = listen(&config, &gate, &tasks).await?;
     let disk: Arc<dyn Disk> = Arc::new(Real);
     let mut opening = open(&config, &raft, &disk);
     let node = tokio::select! {
@@ -156,9 +156,11 @@ async fn run((loaded, reread): (Loaded, Reread), config: Config, raft: Handle) -
         }
     };
     report(&config, &node, disk.as_ref());
+    node.announce_redis_address(redis);
     let history = History::start(Arc::clone(&disk), Arc::new(SystemClock), config.data_dir.join("history"))?;
     let past = StatsHistory::new(history.clone(), Arc::new(SystemClock), config.history.slow);
-    let kv = Kv::new(node.clone(), config.service, Some(past));
+    let kv =
+        Kv::new(node.clone(), config.service, Some(past)).with_quorum_timeout(config.resp.quorum_timeout);
     let admin = config.first_admin.clone().filter(|_| !node.has_users());
     if admin.is_some() {
         kv.await_admin();
@@ -264,8 +266,8 @@ async fn sample(gate: Arc<Gate>, every: Duration, stopped: impl Future<Output = 
     }
 }
 
-/// Binds the listeners; they answer from now on.
-async fn listen(config: &Config, gate: &Arc<Gate>, tasks: &Tasks) -> Result<(), Error> {
+/// Binds the listeners; they answer from now on. Returns the address for Redis clients, if there is one.
+async fn listen(config: &Config, gate: &Arc<Gate>, tasks: &Tasks) -> Result<Option<String>, Error> {
     let address = config.http.listen;
     let mut http = config.http.clone();
     // The machine's own name is safe to allow: no page of another site can have it.
@@ -280,10 +282,11 @@ async fn listen(config: &Config, gate: &Arc<Gate>, tasks: &Tasks) -> Result<(), 
     listen_to_probes(config, gate, tasks).await?;
     // The pages offer commands for Redis clients only if this node has the port.
     let redis = listen_to_redis_clients(config, gate, tasks).await?;
+    let bound = redis.as_ref().map(|redis| redis.address.to_string());
     let server = server.with_pages(ui::Pages::endpoint(Arc::clone(gate), redis));
     let (gate, stopped, patience) = (Arc::clone(gate), tasks.stopped(), config.shutdown.deadline);
     tasks.spawn("http", server.serve(gate, stopped, patience));
-    Ok(())
+    Ok(bound.map(|bound| config.resp.advertise.clone().unwrap_or(bound)))
 }
 
 /// Reads the certificate of a listener, if it has one, and keeps up with changes of its files.
@@ -321,7 +324,7 @@ async fn listen_to_redis_clients(
     tracing::info!(address = %resp.address(), "resp listens");
     let redis = ui::Redis { address: resp.address(), is_encrypted: config.resp.tls.is_some() };
     let (gate, stopped, patience) = (Arc::clone(gate), tasks.stopped(), config.shutdown.deadline);
-    tasks.spawn("resp", resp.serve(gate, stopped, patience));
+    tasks.spawn("resp", resp.with_neighbours(Neighbours::read(&Real)).serve(gate, stopped, patience));
     Ok(Some(redis))
 }
 

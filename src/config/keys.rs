@@ -99,6 +99,21 @@ pub const KEYS: &[Key] = &[
         "Address and port for Redis clients; port 0 picks a free port; `auto`: `127.0.0.1:6379` if no other process has it; empty: no such listener",
     ),
     key(
+        "resp.advertise",
+        "",
+        "Host and port at which Redis cluster clients reach this node, such as a published port; empty: the address of the listener",
+    ),
+    key(
+        "resp.cluster_mode",
+        "false",
+        "Whether INFO and HELLO report cluster mode, which some cluster clients require",
+    ),
+    key(
+        "resp.quorum_timeout_ms",
+        "2500",
+        "A Redis command fails after this time if the node has lost its leader or quorum; keep it below the read timeout of the clients",
+    ),
+    key(
         "resp.default_consistency",
         "linearizable",
         "Consistency of reads of Redis clients: `linearizable`, `lease` or `stale`; a client that sends READONLY gets `stale`",

@@ -171,6 +171,10 @@ fn from_environment(variables: &[(OsString, OsString)]) -> Result<Vec<Found>, Er
 }
 
 fn setting_of(variable: &str) -> Option<(&str, &str)> {
+    // Versions without this setting reject its regular name and ignore this one, so it survives a rollback.
+    if variable == "KVORUM_RESP_ADVERTISE" {
+        return Some(("resp", "advertise"));
+    }
     let (section, key) = variable.strip_prefix("KVORUM_")?.split_once("__")?;
     if section.is_empty() || key.is_empty() { None } else { Some((section, key)) }
 }

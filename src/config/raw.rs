@@ -56,6 +56,11 @@ pub(super) struct Http {
 #[serde(deny_unknown_fields)]
 pub(super) struct Resp {
     pub(super) listen: String,
+    pub(super) advertise: String,
+    #[serde(deserialize_with = "switch")]
+    pub(super) cluster_mode: bool,
+    #[serde(deserialize_with = "whole")]
+    pub(super) quorum_timeout_ms: u64,
     pub(super) default_consistency: String,
     #[serde(deserialize_with = "whole")]
     pub(super) max_connections: u64,

@@ -302,8 +302,16 @@ fn resp_of(raw: &super::raw::Resp) -> Result<resp::Config, Invalid> {
     };
     let default_consistency = Consistencies::named(&raw.default_consistency)
         .ok_or_else(|| invalid("resp.default_consistency", "linearizable, lease or stale is wanted"))?;
+    let advertise = Some(raw.advertise.clone()).filter(|address| !address.is_empty());
+    if let Some(address) = &advertise {
+        raft::check_address(address)
+            .map_err(|what| invalid("resp.advertise", format!("{address} {what}")))?;
+    }
     Ok(resp::Config {
         listen,
+        advertise,
+        cluster_mode: raw.cluster_mode,
+        quorum_timeout: Duration::from_millis(raw.quorum_timeout_ms),
         may_be_taken,
         default_consistency,
         max_connections: usize::try_from(raw.max_connections).unwrap_or(usize::MAX),

@@ -10,12 +10,14 @@
 
 mod connection_watch;
 mod listener;
+mod neighbours;
 mod port;
 mod serve;
 mod tls;
 
 pub use connection_watch::{Busy, Timeouts, Watch};
 pub use listener::{Listener, Stream};
+pub(crate) use neighbours::Neighbours;
 pub use port::{KEEP_ALIVE, Port, Socket};
 pub use serve::{Limits, Protocol, Stopping, serve};
 pub use tls::{ServerTls, TlsFiles};

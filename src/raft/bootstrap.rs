@@ -29,7 +29,7 @@ use crate::raft::datadir::{Beginning, Directory, GivenPromise};
 use crate::raft::peer::message::{
     Hello, HelloReply, Join, Joined, PeerRequest, PeerResponse, Promise, Promised,
 };
-use crate::raft::peer::{CallError, Link, LocalIdentity, Secret};
+use crate::raft::peer::{CallError, Link, LocalIdentity, Rejection, Secret};
 use crate::raft::types::GroupId;
 use crate::wal;
 
@@ -44,6 +44,9 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How often the log says what the node is waiting for.
 const REPORT_INTERVAL: Duration = Duration::from_secs(10);
+
+const WRONG_SECRET: &str =
+    "it rejects the secret of this node; cluster.secret_file must match on all members";
 
 /// A node's introduction to its peers.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -119,6 +122,7 @@ impl BootstrapState {
             incarnation: self.incarnation.into(),
             learner: self.name.learner,
             max_level: u32::from(self.name.max_level.0),
+            redis_address: None,
         }
     }
 
@@ -195,16 +199,18 @@ impl Formation {
             return self.create(&BTreeMap::new(), level).await;
         }
         let links = self.links();
-        let (mut report, mut reported) = (Instant::now(), String::new());
+        let (mut report, mut reported) = (Instant::now(), (String::new(), false));
         loop {
-            let hello = self.hello(&links).await;
+            let (hello, errors) = self.hello(&links).await;
             let missing = match self.try_form(&hello).await? {
                 Ok(formed) => return Ok(formed),
                 Err(missing) => missing,
             };
-            if report <= Instant::now() || missing != reported {
-                tracing::info!(waiting = missing, "this node is not a member of a cluster yet");
-                (report, reported) = (Instant::now() + REPORT_INTERVAL, missing);
+            // The text of a connection error may differ with each attempt, so it does not count as a change.
+            let state = (missing, errors.as_ref().is_some_and(|errors| errors.contains(WRONG_SECRET)));
+            if report <= Instant::now() || state != reported {
+                tracing::info!(waiting = state.0, errors, "this node is not a member of a cluster yet");
+                (report, reported) = (Instant::now() + REPORT_INTERVAL, state);
             }
             sleep(SEED_POLL_INTERVAL).await;
         }
@@ -217,7 +223,8 @@ impl Formation {
         let mut report = Instant::now();
         loop {
             let mut missing = "a member that answers".to_owned();
-            for seed in self.hello(&links).await.into_values() {
+            let (hello, errors) = self.hello(&links).await;
+            for seed in hello.into_values() {
                 if seed.hello.cluster.map(u128::from) != Some(old.cluster) {
                     continue;
                 }
@@ -230,6 +237,7 @@ impl Formation {
                 tracing::warn!(
                     old = old.node,
                     waiting = missing,
+                    errors,
                     "the machine restarted without a clean shutdown while wal.durability was \"interval\": \
                      this node may have lost what it acknowledged, and waits to be admitted as a new member; \
                      its directory is untouched. If no quorum of the others is left, stop this node and use \
@@ -318,22 +326,27 @@ impl Formation {
         Ok(level)
     }
 
-    async fn hello<'a>(&self, links: &BTreeMap<&'a String, Link>) -> BTreeMap<&'a String, Seed> {
+    /// Greets the seeds. Returns those that responded, and the errors of the others as one line.
+    async fn hello<'a>(
+        &self,
+        links: &BTreeMap<&'a String, Link>,
+    ) -> (BTreeMap<&'a String, Seed>, Option<String>) {
         let meeting = links.iter().map(|(seed, link)| async move {
             let ask = PeerRequest::Hello(Hello {
                 name: self.bootstrap.name.advertise.clone(),
                 seeds: self.bootstrap.name.seeds.clone(),
+                redis_address: None,
             });
             match self.call(link, ask, SEED_TIMEOUT).await {
-                Ok(PeerResponse::HelloReply(hello)) => Some((*seed, Seed { link: link.clone(), hello })),
-                Ok(_) => None,
-                Err(error) => {
-                    tracing::debug!(seed, %error, "a seed does not answer");
-                    None
-                }
+                Ok(PeerResponse::HelloReply(hello)) => Ok((*seed, Seed { link: link.clone(), hello })),
+                Ok(_) => Err(format!("{seed}: unexpected response")),
+                Err(CallError::Refused(Rejection::Secret)) => Err(format!("{seed}: {WRONG_SECRET}")),
+                Err(error) => Err(format!("{seed}: {error}")),
             }
         });
-        futures_util::future::join_all(meeting).await.into_iter().flatten().collect()
+        let results = futures_util::future::join_all(meeting).await;
+        let errors: Vec<_> = results.iter().filter_map(|result| result.as_ref().err().cloned()).collect();
+        (results.into_iter().flatten().collect(), (!errors.is_empty()).then(|| errors.join(", ")))
     }
 
     /// Asks every other seed for its promise. Returns the incarnation of each seed.

@@ -29,6 +29,11 @@ impl Kv {
         Ok(ClusterView { node: self.node.status(), cluster })
     }
 
+    /// The address of a member for Redis clients. Empty if it serves none, `None` if it has announced nothing.
+    pub(crate) fn redis_address(&self, node: NodeId) -> Option<String> {
+        self.node.redis_address(node)
+    }
+
     /// Admits the node that listens to peers at `address` and waits for a cluster. Returns its id.
     pub async fn add_member(&self, caller: &Caller, address: String) -> Result<NodeId, Error> {
         let add = async {

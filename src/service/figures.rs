@@ -8,7 +8,7 @@ use crate::model::Timestamp;
 use crate::raft::{Figures, LeaderFigures, Status, StoreStatus};
 use crate::telemetry::metrics::{
     BACKUP_LAST_SUCCESS, CERTIFICATE_EXPIRY, CLOCK_OFFSET, DISK_FREE, DISK_SIZE, EVICTION_POLICY, EVICTIONS,
-    EXPIRATIONS, FORWARDED, HISTORY_DROPPED, HITS, KEYS, LEVEL, LOGINS, MISSES, RAFT_APPLIED_INDEX,
+    EXPIRATIONS, FORWARDED, HISTORY_DROPPED, HITS, KEYS, LEVEL, LOGINS, MISSES, NODE, RAFT_APPLIED_INDEX,
     RAFT_BARRIER_ROUNDS, RAFT_COMMIT_INDEX, RAFT_ELECTIONS, RAFT_HAS_LEADER, RAFT_IS_LEADER,
     RAFT_LEADER_CHANGES, RAFT_MISMATCHES, RAFT_PEER_LAG, RAFT_PROPOSALS_PENDING, RAFT_REFUSED_PEERS,
     RAFT_TERM, RAFT_VOTERS, RAFT_VOTERS_REACHABLE, READY, SNAPSHOT_DURATION, STORE_BYTES, STORE_LIMIT_BYTES,
@@ -25,6 +25,7 @@ impl Kv {
     pub(super) fn write_figures(&self, sheet: &mut Sheet) {
         let status = self.node.status();
         sheet.identify(&format!("{:032x}", status.cluster), status.node.0);
+        sheet.count(&NODE, &[self.node.name()], 1);
         self.write_reads(sheet);
         self.write_logins(sheet);
         write_store(sheet, &self.node.store_status(), &status);

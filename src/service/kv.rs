@@ -57,6 +57,7 @@ pub struct Kv {
     pub(super) counters: Counters,
     pub(super) edits: EditLocks,
     pub(super) logins: Arc<Logins>,
+    pub(super) quorum_timeout: Duration,
     past: Option<StatsHistory>,
     started: Instant,
 }
@@ -65,7 +66,16 @@ impl Kv {
     /// Serves the keys of `node`, and keeps its history in `past`.
     pub fn new(node: Node, config: Config, past: Option<StatsHistory>) -> Kv {
         let (counters, edits, logins) = Default::default();
-        Kv { node, config, counters, edits, logins, past, started: Instant::now() }
+        Kv {
+            node,
+            config,
+            counters,
+            edits,
+            logins,
+            quorum_timeout: Duration::MAX,
+            past,
+            started: Instant::now(),
+        }
     }
 
     /// Reads a value. [`Error::NotFound`] if there is none.

@@ -34,8 +34,10 @@ mod memory;
 mod percentiles;
 mod pipeline;
 mod prefix;
+mod quorum;
 mod read_limit;
 mod request;
+mod startup;
 mod stats;
 mod traffic;
 

@@ -5,6 +5,8 @@
 //! * [`Kv::edit`]: a function from the old values of keys to their new values. It runs again if another client was
 //!   faster.
 
+use std::pin::pin;
+
 use tokio::time::Instant;
 
 use super::draft::Draft;
@@ -51,7 +53,8 @@ impl Kv {
         let timed = self.time(operation);
         self.counters.asked(query);
         self.limit_read(principal, query)?;
-        let read = self.peek(principal, query, consistency, self.deadline(&timed)).await?;
+        let read = pin!(self.peek(principal, query, consistency, self.deadline(&timed)));
+        let read = self.read_with_quorum(timed.started(), consistency, read).await?;
         self.counters.answered(&read.answer);
         if is_use {
             self.node.note_use(&read.answer);
@@ -81,7 +84,8 @@ impl Kv {
         let timed = self.time(operation);
         reads.iter().for_each(|(_, query)| self.counters.asked(query));
         self.counters.wanted(&transaction.commands);
-        let reply = self.write(transaction, reads, self.deadline(&timed)).await?;
+        let write = pin!(self.write(transaction, reads, self.deadline(&timed)));
+        let reply = self.write_with_quorum(timed.started(), write).await?;
         reply.answers.iter().for_each(|answer| self.counters.answered(answer));
         Ok(reply)
     }
@@ -107,7 +111,10 @@ impl Kv {
                 return Err(Error::Conflict("others keep changing these keys".into()));
             }
             let held = self.edits.hold(&keys).await;
-            let (mut draft, is_unchanged) = self.read_draft(principal, &keys, watched, deadline).await?;
+            let (mut draft, is_unchanged) = {
+                let read = pin!(self.read_draft(principal, &keys, watched, deadline));
+                self.read_with_quorum(timed.started(), Consistency::Linearizable, read).await?
+            };
             let result = task(&mut draft);
             if draft.is_overspent() {
                 return Err(read_limit::exceeded());
@@ -178,7 +185,8 @@ impl Kv {
             checks: watched.iter().cloned().chain(checks).collect(),
             commands,
         };
-        let reply = self.write(transaction, Vec::new(), self.deadline(timed)).await?;
+        let write = pin!(self.write(transaction, Vec::new(), self.deadline(timed)));
+        let reply = self.write_with_quorum(timed.started(), write).await?;
         if let Some(failed) = reply.failed_check {
             return Ok((failed.at < watched.len()).then_some(false));
         }

@@ -51,6 +51,8 @@ def every_node(ports):
             info = client.info("everything")
             assert info["loading"] == 0 and info["db0"]["keys"] == 102, info["db0"]
             assert client.client_info()["lib-name"].startswith("redis-py")
+            sizes = {"qbuf", "qbuf-free", "argv-mem", "obl", "oll", "omem", "tot-mem"}
+            assert sizes <= client.client_info().keys()
 
 
 def asynchronous(ports):
@@ -73,6 +75,7 @@ def cluster_client(ports):
     client = redis.RedisCluster(host="127.0.0.1", port=ports[0], decode_responses=True)
     client.set("{a}1", "x")
     assert client.get("{a}1") == "x" and client.mget_nonatomic("{a}1", "b") == ["x", None]
+    assert {node.port for node in client.get_nodes()} == set(ports)
 
 
 def lock(ports):
@@ -225,7 +228,7 @@ def leader_stops(ports):
     roles = [redis.Redis(port=port).info("raft")["raft_role"] for port in ports]
     leader = roles.index("leader")
     retry = redis.retry.Retry(redis.backoff.ExponentialBackoff(cap=0.5, base=0.01), 100)
-    refused = [redis.exceptions.TryAgainError, redis.exceptions.BusyLoadingError]
+    refused = [redis.exceptions.TryAgainError, redis.exceptions.ClusterDownError, redis.exceptions.BusyLoadingError]
     client = redis.Redis(port=ports[leader - 1], retry=retry, retry_on_error=refused, decode_responses=True)
     try:
         for number in range(200):
@@ -247,13 +250,20 @@ def leader_stops(ports):
 
 
 def leader_dies(ports):
-    """The leader is killed under a program that is connected to it: no acknowledged write is lost."""
+    """The leader is killed under a program that is connected to it: no acknowledged write is lost.
+
+    A cluster client that was given only the leader's address goes on by itself.
+    """
     leader = [redis.Redis(port=port).info("raft")["raft_role"] for port in ports].index("leader")
     clients = [redis.Redis(port=port, retry=None, decode_responses=True) for port in ports]
+    cluster = redis.RedisCluster(host="127.0.0.1", port=ports[leader])
+    assert cluster.set("failover", "before") and cluster.get_node_from_key("failover").port == ports[leader]
     at, deadline = leader, time.monotonic() + 60
     for number in range(200):
         if number == 50:
             os.kill(int(os.environ["KVORUM_PROCESSES"].split()[leader]), signal.SIGKILL)
+            assert cluster.get("failover") == b"before" and cluster.set("failover", "after")
+            assert cluster.get_node_from_key("failover").port != ports[leader]
         while True:
             try:
                 clients[at].set(f"saved:{number}", number)

@@ -7,6 +7,7 @@
 mod harness;
 
 mod calm;
+mod diagnostics;
 mod failover;
 mod formation;
 mod full_disk;
@@ -18,6 +19,7 @@ mod linearizability;
 mod load;
 mod membership;
 mod partitions;
+mod redis_clients;
 mod restore;
 mod settings;
 mod slow_disk;

@@ -100,7 +100,7 @@ fn missing() -> Answer {
 /// Maps an error by its first word. A temporary error becomes an answer after which the client waits.
 fn refused(text: &[u8]) -> Answer {
     let code = String::from_utf8_lossy(text.split(|byte| *byte == b' ').next().unwrap_or_default());
-    let status = if matches!(&*code, "TRYAGAIN" | "LOADING" | "MISCONF") { 503 } else { 400 };
+    let status = if matches!(&*code, "TRYAGAIN" | "CLUSTERDOWN" | "LOADING" | "MISCONF") { 503 } else { 400 };
     let problem = serde_json::json!({ "code": code }).to_string().into_bytes();
     Answer { status, problem, ..Answer::default() }
 }

@@ -372,7 +372,11 @@ impl Members {
 
     /// The request that asks a node to introduce itself.
     pub(super) fn hello(&self) -> PeerRequest {
-        PeerRequest::Hello(Hello { name: self.config.advertise.clone(), seeds: Vec::new() })
+        PeerRequest::Hello(Hello {
+            name: self.config.advertise.clone(),
+            seeds: Vec::new(),
+            redis_address: self.redis_address(self.leader.node),
+        })
     }
 }
 

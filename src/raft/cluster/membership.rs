@@ -89,6 +89,8 @@ pub(crate) struct Members {
     pub(crate) sync_latency: SyncLatency,
     /// Free bytes of this node's disk, as last measured.
     pub(crate) free_disk_bytes: Mutex<Option<u64>>,
+    /// The address for Redis clients that each member has announced, this node included.
+    pub(super) redis_addresses: Mutex<BTreeMap<u64, String>>,
 }
 
 impl Members {
@@ -114,6 +116,7 @@ impl Members {
             absent: StopGrants::default(),
             sync_latency: SyncLatency::default(),
             free_disk_bytes: Mutex::default(),
+            redis_addresses: Mutex::default(),
         }
     }
 

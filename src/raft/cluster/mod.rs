@@ -10,6 +10,7 @@ mod drain;
 mod membership;
 mod notices;
 pub(crate) mod overview;
+mod redis_addresses;
 mod stop_grants;
 mod sync_latency;
 

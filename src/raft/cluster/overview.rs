@@ -157,7 +157,7 @@ impl Members {
 
     /// The reasons why voters did not answer this node's last request for votes.
     pub(super) fn vote_troubles(&self) -> BTreeSet<String> {
-        let Some(membership) = self.hard_state.membership() else { return BTreeSet::new() };
+        let membership = self.leader.membership();
         let trouble = |id| self.leader.roster.trouble(id, Purpose::Votes).map(|why| format!("{id}: {why}"));
         membership.voter_ids().filter_map(trouble).collect()
     }

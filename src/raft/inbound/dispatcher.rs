@@ -101,7 +101,14 @@ impl Dispatcher {
         ask: PeerRequest,
     ) -> Result<PeerResponse, Rejection> {
         match ask {
-            PeerRequest::Hello(_) => Ok(PeerResponse::HelloReply(self.bootstrap.hello())),
+            PeerRequest::Hello(hello) => {
+                let mut reply = self.bootstrap.hello();
+                if let Ok(MemberHandles { members, .. }) = self.member() {
+                    members.learn_redis_address(envelope.from, hello.redis_address);
+                    reply.redis_address = members.redis_address(members.leader.node);
+                }
+                Ok(PeerResponse::HelloReply(reply))
+            }
             PeerRequest::Promise(asked) => {
                 let bootstrap = Arc::clone(&self.bootstrap);
                 let promised = tokio::task::spawn_blocking(move || bootstrap.promise(&asked)).await;

@@ -30,7 +30,7 @@ use crate::raft::datadir::TimeNote;
 use crate::raft::inbound::MemberHandles;
 use crate::raft::log::{GroupLog, HardState};
 use crate::raft::propose::{Batcher, Forwarder};
-use crate::raft::read::{LeaderTracker, ReadBarrier};
+use crate::raft::read::{Contact, LeaderTracker, ReadBarrier};
 use crate::raft::time::ClusterTime;
 use crate::raft::{Options, SnapshotConfig};
 
@@ -62,8 +62,7 @@ pub(super) struct Group {
     pub(super) leader: Arc<LeaderTracker>,
     pub(super) barrier: Arc<ReadBarrier>,
     pub(super) members: Arc<Members>,
-    /// When this node last knew a leader; `None` if it has known none since its start.
-    pub(super) leader_seen: Mutex<Option<Instant>>,
+    pub(super) contact: Contact,
     /// Until then this node gives no vote. A lease may still rest on a promise that it made before its
     /// restart.
     pub(super) quiet_until: Option<Instant>,
@@ -122,10 +121,10 @@ impl Group {
             touches,
             batcher,
             leadership,
+            contact: Contact::new(Arc::clone(&leader)),
             leader,
             barrier: Arc::new(barrier),
             members: Arc::new(members),
-            leader_seen: Mutex::default(),
             quiet_until: must_be_quiet.then(|| Instant::now() + election),
         }
     }

@@ -15,6 +15,9 @@ use crate::wal::Room;
 /// How often the leader checks whether a key has expired or must be evicted.
 const DUE_INTERVAL: Duration = Duration::from_millis(100);
 
+/// How often a node checks whether its leader is alive.
+const CONTACT_INTERVAL: Duration = Duration::from_millis(100);
+
 /// The period of most background work.
 pub(super) const SECOND: Duration = Duration::from_secs(1);
 
@@ -69,7 +72,6 @@ impl Group {
                 self.members.compare_states().await;
                 self.members.auto_raise().await;
             }
-            self.has_leader(self.members.leader.live_leader().is_some());
             notices.log_changes(&self.members);
             let offset_ms = self.time.offset_ms();
             let was_large = std::mem::replace(&mut offset_is_large, offset_ms.abs() > LARGE_OFFSET_MS);
@@ -85,12 +87,16 @@ impl Group {
     }
 
     /// Whether a leader is known, or was known a moment ago: an election may be under way.
-    pub(super) fn has_leader(&self, known: bool) -> bool {
-        let mut seen = self.leader_seen.lock();
-        if known {
-            *seen = Some(Instant::now());
+    pub(super) fn has_leader(&self) -> bool {
+        self.contact.last_seen().is_some_and(|seen| seen.elapsed() < READY_WITHOUT_LEADER)
+    }
+
+    /// Keeps the contact with the leader up to date.
+    pub(super) async fn sample_contact(&self) {
+        let mut ticks = ticks(CONTACT_INTERVAL);
+        while self.host.next_tick(&mut ticks).await {
+            self.contact.sample();
         }
-        seen.is_some_and(|seen| seen.elapsed() < READY_WITHOUT_LEADER)
     }
 
     /// As a follower: sends the sample of read keys to the leader, which adds it to its next entries.

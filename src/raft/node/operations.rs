@@ -20,6 +20,20 @@ impl Node {
         self.group.members.cluster().await
     }
 
+    /// Starts to exchange addresses for Redis clients with the other members. `None`: this node serves no such
+    /// clients. Call this once.
+    pub(crate) fn announce_redis_address(&self, address: Option<String>) {
+        let _runtime = self.host.runtime.enter();
+        self.group.spawn("raft-redis-addresses", |group| async move {
+            group.until_stopped(group.members.exchange_redis_addresses(address.unwrap_or_default())).await;
+        });
+    }
+
+    /// The address of a member for Redis clients. Empty if it serves none, `None` if it has announced nothing.
+    pub(crate) fn redis_address(&self, node: NodeId) -> Option<String> {
+        self.group.members.redis_address(node.0)
+    }
+
     /// Adds the node that listens to peers at `address` and waits for a cluster. Returns its id.
     ///
     /// # Errors

@@ -82,6 +82,7 @@ impl Group {
         let time_note = Arc::clone(&self.time_note);
         self.host.tasks.spawn("raft-time-note", time_note.keep(self.host.tasks.stopped()));
         self.spawn("raft-expiry", |group| async move { group.propose_due_removals().await });
+        self.spawn("raft-contact", |group| async move { group.sample_contact().await });
         self.spawn("raft-relief", |group| async move { group.relieve_full_disk().await });
         self.spawn("raft-disks", |group| async move { group.watch_quorum_disks().await });
         self.spawn("raft-seconds", |group| async move { group.every_second().await });
@@ -94,7 +95,7 @@ impl Group {
 
     /// Runs `work` as a task of the node. A task that ends before the node stops counts as broken. So a task
     /// whose work is done waits for the stop.
-    fn spawn<F>(self: &Arc<Group>, name: &'static str, work: impl FnOnce(Arc<Group>) -> F)
+    pub(super) fn spawn<F>(self: &Arc<Group>, name: &'static str, work: impl FnOnce(Arc<Group>) -> F)
     where
         F: Future<Output = ()> + Send + 'static,
     {
@@ -106,7 +107,7 @@ impl Group {
         });
     }
 
-    async fn until_stopped(&self, work: impl Future<Output = ()>) {
+    pub(super) async fn until_stopped(&self, work: impl Future<Output = ()>) {
         tokio::select! {
             () = work => {}
             () = self.host.tasks.stopped() => {}

@@ -7,6 +7,7 @@ use openraft::async_runtime::WatchReceiver;
 use super::handle::Node;
 use crate::model::{Answer, Key, Level, NodeId, Principal, Query};
 use crate::raft::cluster::matched;
+use crate::raft::read::Contact;
 use crate::raft::status::{Figures, LeaderFigures, Status, StoreStatus};
 use crate::raft::types::LogId;
 
@@ -19,7 +20,7 @@ impl Node {
         let metrics = self.group.raft.metrics().borrow_watched().clone();
         let index = |id: Option<LogId>| id.map_or(0, |id| id.index);
         let state = self.group.log.state();
-        let heard = self.group.leader.live_leader();
+        let heard = self.group.contact.sample();
         Status {
             node: NodeId(self.host.identity.node),
             cluster: self.host.identity.cluster,
@@ -42,7 +43,7 @@ impl Node {
             level: self.group.replica.store.read().level(),
             max_level: self.group.leader.roster.max_level(),
             clock_offset_ms: self.group.time.offset_ms(),
-            ready: self.group.has_leader(heard.is_some())
+            ready: self.group.has_leader()
                 && self.group.replica.applied_index() + READY_MAX_LAG_ENTRIES
                     >= self.group.hard_state.committed()
                 && !self.group.replica.diverged.load(Ordering::Relaxed)
@@ -50,6 +51,16 @@ impl Node {
             is_out_of_disk: self.group.batcher.is_out_of_disk(),
             wal: self.host.wal.stats(),
         }
+    }
+
+    /// The name of this member: its address for peers. Empty if it listens to none.
+    pub(crate) fn name(&self) -> &str {
+        &self.group.members.config.advertise
+    }
+
+    /// The contact of this node with its leader.
+    pub(crate) fn contact(&self) -> &Contact {
+        &self.group.contact
     }
 
     /// The longest value that the store takes. Takes no lock: every write asks.
@@ -97,7 +108,7 @@ impl Node {
     pub fn figures(&self) -> Figures {
         let host = &self.host;
         let group = &self.group;
-        let voters = group.hard_state.membership().map_or(0, |members| members.voter_ids().count());
+        let voters = group.leader.membership().voter_ids().count();
         Figures {
             voters: voters as u64,
             of_leader: self.leader_figures(),

@@ -14,6 +14,7 @@ use crate::raft::apply::Raft;
 use crate::raft::log::{HardState, is_quorum};
 use crate::raft::outbound::{PeerHandle, Roster};
 use crate::raft::propose::Batcher;
+use crate::raft::types::StoredMembership;
 
 /// Delay before the next look for a leader.
 const LEADER_RETRY_DELAY: Duration = Duration::from_millis(20);
@@ -111,6 +112,11 @@ impl LeaderTracker {
         // A quorum has just elected this node. That counts until heartbeats can have been answered.
         let is_new = since.elapsed() < self.silent_after;
         is_new || self.hard_state.membership().is_some_and(|members| is_quorum(&members, &followers))
+    }
+
+    /// The membership that raft last published. It is known in every role, but may lag: never use it for a quorum.
+    pub(crate) fn membership(&self) -> Arc<StoredMembership> {
+        Arc::clone(&self.raft.server_metrics().borrow_watched().membership_config)
     }
 
     /// The way to the leader, if one is known.

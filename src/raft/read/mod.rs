@@ -1,7 +1,9 @@
 //! The path of a read: which node leads, and which log index a linearizable read must wait for.
 
+mod contact;
 mod leader;
 mod read_index;
 
+pub(crate) use contact::Contact;
 pub(crate) use leader::{LeaderTracker, Route};
 pub(crate) use read_index::ReadBarrier;

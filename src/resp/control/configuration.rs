@@ -25,7 +25,7 @@ async fn parameters(session: &Session) -> Result<Vec<(&'static str, String)>, Fa
         ("appendfsync", own(if is_synced { "always" } else { "everysec" })),
         ("appendonly", own("yes")),
         ("bind", address.ip().to_string()),
-        ("cluster-enabled", own("no")),
+        ("cluster-enabled", own(if session.shared.cluster_mode { "yes" } else { "no" })),
         ("databases", own("1")),
         ("maxclients", session.shared.max_connections.to_string()),
         ("maxmemory", settings.max_bytes.to_string()),

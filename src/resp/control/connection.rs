@@ -23,7 +23,8 @@ pub(super) fn ok(output: &mut Output) -> Result<(), Failure> {
     Ok(())
 }
 
-pub(super) fn ping(request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
+pub(super) fn ping(session: &Session, request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
+    session.shared.gate.loaded()?;
     match request.len() {
         1 => output.simple("PONG"),
         2 => output.value(&request.share(1)),

@@ -3,7 +3,7 @@
 use std::fmt::{Display, Write as _};
 use std::sync::atomic::Ordering::Relaxed;
 
-use super::topology::{Other, member_id, others};
+use super::topology::{Other, member_id, replicas};
 use super::version::REDIS;
 use crate::model::Eviction;
 use crate::resp::data::Failure;
@@ -47,18 +47,24 @@ pub(super) async fn info(
         request.words(1).map(|word| String::from_utf8_lossy(word).to_lowercase()).collect();
     let wants = |name: &str| wanted.iter().any(|wanted| wanted == name);
     let (is_default, is_all) = (wanted.is_empty() || wants("default"), wants("all") || wants("everything"));
-    let kv = session.shared.gate.kv()?;
-    let stats = kv.stats(&session.principal())?;
+    let kv = session.shared.gate.kv().ok();
+    let stats = kv.map(|kv| kv.stats(&session.principal())).transpose()?;
     // Only these sections ask the leader.
     let asks = is_default || is_all || wants("replication") || wants("raft");
-    let cluster = if asks { Some(kv.cluster(&session.principal()).await?) } else { None };
+    let cluster = match kv {
+        Some(kv) if asks => Some(kv.cluster(&session.principal()).await?),
+        _ => None,
+    };
     let mut text = String::new();
     for (name, by_default) in SECTIONS {
         if !(is_all || is_default && by_default || wants(name)) {
             continue;
         }
         let mut lines = Lines(String::new());
-        section(name, session, &stats, cluster.as_ref(), &mut lines);
+        preamble(name, session, &mut lines);
+        if let Some(stats) = &stats {
+            section(name, session, stats, cluster.as_ref(), &mut lines);
+        }
         if !text.is_empty() {
             text += "\r\n";
         }
@@ -67,6 +73,23 @@ pub(super) async fn info(
     }
     output.text(&text);
     Ok(())
+}
+
+/// The first fields of a section, which clients read when they connect. A starting node reports only these: it cannot
+/// check logins yet.
+fn preamble(name: &str, session: &Session, lines: &mut Lines) {
+    match name {
+        "server" => {
+            lines.add("redis_version", REDIS);
+            lines.add("server_name", "kvorum");
+            lines.add("server_version", env!("CARGO_PKG_VERSION"));
+            lines.add("redis_mode", session.shared.mode());
+        }
+        "persistence" => lines.add("loading", u8::from(session.shared.gate.loaded().is_err())),
+        "replication" => lines.add("role", "master"),
+        "cluster" => lines.add("cluster_enabled", u8::from(session.shared.cluster_mode)),
+        _ => {}
+    }
 }
 
 fn section(name: &str, session: &Session, stats: &Stats, cluster: Option<&ClusterView>, lines: &mut Lines) {
@@ -83,7 +106,7 @@ fn section(name: &str, session: &Session, stats: &Stats, cluster: Option<&Cluste
             let errors = session.shared.figures.errors();
             errors.for_each(|(word, n)| lines.add(format!("errorstat_{word}"), format!("count={n}")));
         }
-        "cluster" => lines.add("cluster_enabled", 0),
+        "cluster" => {}
         "raft" => raft(stats, cluster, lines),
         _ => keyspace(stats, lines),
     }
@@ -91,10 +114,6 @@ fn section(name: &str, session: &Session, stats: &Stats, cluster: Option<&Cluste
 
 fn server(session: &Session, stats: &Stats, lines: &mut Lines) {
     let uptime = stats.uptime.as_secs();
-    lines.add("redis_version", REDIS);
-    lines.add("server_name", "kvorum");
-    lines.add("server_version", env!("CARGO_PKG_VERSION"));
-    lines.add("redis_mode", "standalone");
     lines.add("os", std::env::consts::OS);
     lines.add("arch_bits", usize::BITS);
     lines.add("process_id", std::process::id());
@@ -150,7 +169,6 @@ fn memory(session: &Session, stats: &Stats, lines: &mut Lines) {
 }
 
 fn persistence(stats: &Stats, lines: &mut Lines) {
-    lines.add("loading", u8::from(!stats.store.is_initialized));
     lines.add(
         "rdb_changes_since_last_save",
         stats.node.applied_index - stats.node.snapshot_index.min(stats.node.applied_index),
@@ -185,17 +203,15 @@ fn counters(session: &Session, stats: &Stats, lines: &mut Lines) {
 
 /// Every node takes reads and writes, so it reports itself as a master, and the others as its replicas.
 fn replication(session: &Session, stats: &Stats, cluster: Option<&ClusterView>, lines: &mut Lines) {
-    lines.add("role", "master");
-    let others = cluster.map_or_else(Vec::new, |view| others(session, view));
+    let others = cluster.map_or_else(Vec::new, |view| replicas(session, view));
     lines.add("connected_slaves", others.len());
     for (n, other) in others.iter().enumerate() {
         let Other { member, host, port } = other;
-        let state = if other.is_silent() { "wait" } else { "online" };
         let offset = member.matched_index.unwrap_or(0);
         let lag = member.silent.map_or(0, |silent| silent.as_secs());
         lines.add(
             format!("slave{n}"),
-            format!("ip={host},port={port},state={state},offset={offset},lag={lag}"),
+            format!("ip={host},port={port},state=online,offset={offset},lag={lag}"),
         );
     }
     lines.add("master_replid", member_id(&stats.node, stats.node.node));

@@ -1,5 +1,9 @@
 //! Commands on all keys, and on how a key is stored.
 
+use std::pin::pin;
+
+use tokio::time::Instant;
+
 use super::glob;
 use crate::model::limits::MAX_SCAN_ITEMS;
 use crate::model::{Found, Item, Page, Query};
@@ -125,7 +129,9 @@ pub(super) async fn random(session: &Session, output: &mut Output) -> Result<(),
 
 pub(super) async fn size(session: &Session, output: &mut Output) -> Result<(), Failure> {
     let kv = session.shared.gate.kv()?;
-    kv.settle(&session.principal(), session.consistency).await?;
+    let principal = session.principal();
+    let barrier = pin!(kv.settle(&principal, session.consistency));
+    kv.read_with_quorum(Instant::now(), session.consistency, barrier).await?;
     output.integer(kv.stats(&session.principal())?.store.keys as i64);
     Ok(())
 }

@@ -1,6 +1,9 @@
 //! AUTH and HELLO, and the admission of commands.
 
+use std::pin::pin;
 use std::sync::atomic::Ordering::Relaxed;
+
+use tokio::time::Instant;
 
 use super::connection::{checked, ok};
 use super::version::{REDIS, SERVER};
@@ -9,7 +12,7 @@ use crate::resp::data::{Failure, Words};
 use crate::resp::session::{DEFAULT_USER, Session};
 use crate::resp::table::{Flags, Spec};
 use crate::resp::wire::{Output, Protocol, Request};
-use crate::service::Error;
+use crate::service::{Code, Consistency, Error};
 
 const NO_PASSWORD: Failure = Failure::of(
     "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration \
@@ -47,20 +50,34 @@ pub(crate) fn admit(session: &Session, spec: &Spec) -> Result<(), Failure> {
     }
 }
 
-/// Logs a client in. If nobody has to log in, the default user is the only one and needs no password.
-async fn log_in(session: &mut Session, user: &[u8], password: &[u8]) -> Result<(), Failure> {
-    let kv = session.shared.gate.kv()?;
-    let is_default = user == DEFAULT_USER.as_bytes();
-    if is_default && !kv.door().must_log_in {
-        return Ok(());
+/// Logs a client in. `user` is `None` if the client has sent only a password.
+async fn log_in(session: &mut Session, user: Option<&[u8]>, password: &[u8]) -> Result<(), Failure> {
+    let result = authenticate(session, user, password).await;
+    let code = result.as_ref().err().map(|failure| Failure::code_of(failure.word()));
+    // Some clients ignore the reply to AUTH, and would keep a connection that is not logged in.
+    if session.login.is_none() && matches!(code, Some(Code::Unavailable | Code::NoLeader)) {
+        session.is_closing = true;
     }
-    let (Ok(user), Ok(password)) = (str::from_utf8(user), str::from_utf8(password)) else {
+    result
+}
+
+/// If nobody has to log in, the default user is the only one and needs no password.
+async fn authenticate(session: &mut Session, user: Option<&[u8]>, password: &[u8]) -> Result<(), Failure> {
+    let kv = session.shared.gate.wait_for_accounts().await?;
+    let is_token = str::from_utf8(password).is_ok_and(|text| Presented::parse(text).is_some());
+    let name = user.unwrap_or(DEFAULT_USER.as_bytes());
+    let is_default = name == DEFAULT_USER.as_bytes();
+    if is_default && !kv.door().must_log_in {
+        return if user.is_some() || is_token { Ok(()) } else { Err(NO_PASSWORD) };
+    }
+    let (Ok(name), Ok(password)) = (str::from_utf8(name), str::from_utf8(password)) else {
         return Err(Failure::WRONG_PASSWORD);
     };
     // Clients with only a token send the default user's name with it.
-    let is_token = Presented::parse(password).is_some();
-    let named = Some(user).filter(|_| !(is_default && is_token));
-    let principal = kv.authenticate(&session.origin(), named, password.into()).await?;
+    let named = Some(name).filter(|_| !(is_default && is_token));
+    let origin = session.origin();
+    let check = pin!(kv.authenticate(&origin, named, password.into()));
+    let principal = kv.read_with_quorum(Instant::now(), Consistency::Linearizable, check).await?;
     session.client.labels.lock().user = kv.name_of(&principal);
     session.login = Some(principal);
     Ok(())
@@ -72,15 +89,8 @@ pub(super) async fn auth(
     output: &mut Output,
 ) -> Result<(), Failure> {
     match request.len() {
-        2 => {
-            let password = request.word(1);
-            let is_token = str::from_utf8(password).is_ok_and(|text| Presented::parse(text).is_some());
-            if !is_token && !session.shared.gate.kv()?.door().must_log_in {
-                return Err(NO_PASSWORD);
-            }
-            log_in(session, DEFAULT_USER.as_bytes(), password).await?;
-        }
-        3 => log_in(session, request.word(1), request.word(2)).await?,
+        2 => log_in(session, None, request.word(1)).await?,
+        3 => log_in(session, Some(request.word(1)), request.word(2)).await?,
         _ => return Err(Failure::SYNTAX),
     }
     ok(output)
@@ -116,7 +126,7 @@ pub(super) async fn hello(
         at += 1;
     }
     if let Some((user, password)) = login {
-        log_in(session, user, password).await?;
+        log_in(session, Some(user), password).await?;
     }
     if session.is_stranger() {
         return Err(HELLO_FIRST);
@@ -135,7 +145,7 @@ pub(super) async fn hello(
     output.bulk(b"id");
     output.integer(session.client.id as i64);
     output.bulk(b"mode");
-    output.bulk(b"standalone");
+    output.bulk(session.shared.mode().as_bytes());
     output.bulk(b"role");
     output.bulk(b"master");
     output.bulk(b"modules");

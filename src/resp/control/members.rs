@@ -1,13 +1,13 @@
 //! Commands for Redis clusters and replicas. Every node has all keys and takes every command. So a client that wants a
 //! cluster sees one shard: the node that it asks is the master of all slots, and the others are its replicas. If that node
-//! fails, the client asks one of the others, which then is the master.
+//! fails, the client asks one of the others, which then is the master. A node that is cut off claims no slots.
 
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
 
 use super::keyspace::visit;
-use super::topology::{Other, member_id, others};
+use super::topology::{Other, member_id, others, own_address, replicas};
 use crate::model::NodeId;
 use crate::resp::data::{Failure, Words};
 use crate::resp::session::Session;
@@ -84,7 +84,7 @@ pub(super) async fn wait_for_disks(
 
 pub(super) async fn role(session: &Session, output: &mut Output) -> Result<(), Failure> {
     let view = session.shared.gate.kv()?.cluster(&session.principal()).await?;
-    let others = others(session, &view);
+    let others = replicas(session, &view);
     output.array(3);
     output.bulk(b"master");
     output.integer(view.node.commit_index as i64);
@@ -100,11 +100,11 @@ pub(super) async fn role(session: &Session, output: &mut Output) -> Result<(), F
 
 pub(super) async fn cluster_info(session: &Session, output: &mut Output) -> Result<(), Failure> {
     let view = session.shared.gate.kv()?.cluster(&session.principal()).await?;
-    let state = if view.node.leader.is_some() { "ok" } else { "fail" };
+    let (state, served) = if view.node.leader.is_some() { ("ok", SLOTS) } else { ("fail", 0) };
     let (members, term) = (view.cluster.members.len(), view.node.term);
     let mut text = format!("cluster_state:{state}\r\n");
-    text += &format!("cluster_slots_assigned:{SLOTS}\r\ncluster_slots_ok:{SLOTS}\r\n");
-    text += "cluster_slots_pfail:0\r\ncluster_slots_fail:0\r\n";
+    text += &format!("cluster_slots_assigned:{SLOTS}\r\ncluster_slots_ok:{served}\r\n");
+    text += &format!("cluster_slots_pfail:0\r\ncluster_slots_fail:{}\r\n", SLOTS - served);
     text += &format!("cluster_known_nodes:{members}\r\ncluster_size:1\r\ncluster_current_epoch:{term}\r\n");
     text += &format!("cluster_my_epoch:{term}\r\n");
     output.text(&text);
@@ -134,13 +134,22 @@ struct Place {
 
 /// This node, then the others that clients can be sent to.
 async fn shard(session: &Session) -> Result<Vec<Place>, Failure> {
-    let view = session.shared.gate.kv()?.cluster(&session.principal()).await?;
-    let (node, address) = (&view.node, session.client.local);
-    let (id, host) = (member_id(node, node.node), address.ip().to_string());
-    let mut shard = vec![Place { id, host, port: address.port(), offset: node.commit_index }];
-    for other in others(session, &view).into_iter().filter(Other::is_reachable) {
-        let (id, host) = (member_id(node, other.member.node), other.host.to_owned());
-        shard.push(Place { id, host, port: other.port, offset: other.member.matched_index.unwrap_or(0) });
+    // StackExchange.Redis probes every server. After a reply it rejects commands with keys in several slots.
+    if !session.shared.cluster_mode && session.client.labels.lock().library.starts_with("SE.Redis") {
+        return Err(Failure::of("ERR This instance has cluster support disabled"));
+    }
+    let kv = session.shared.gate.loaded()?;
+    kv.check_quorum()?;
+    let view = kv.cluster(&session.principal()).await?;
+    let node = &view.node;
+    let (host, port) = own_address(session);
+    let mut shard = vec![Place { id: member_id(node, node.node), host, port, offset: node.commit_index }];
+    for Other { member, host, port } in others(session, &view).into_iter().filter(Other::is_reachable) {
+        // Members behind one load balancer share an address, and clients keep one role for each address.
+        if shard.iter().all(|place| (&place.host, place.port) != (&host, port)) {
+            let offset = member.matched_index.unwrap_or(0);
+            shard.push(Place { id: member_id(node, member.node), host, port, offset });
+        }
     }
     Ok(shard)
 }

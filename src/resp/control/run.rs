@@ -45,7 +45,7 @@ fn on_connection(
     output: &mut Output,
 ) -> Option<Result<(), Failure>> {
     Some(match control {
-        Control::Ping => connection::ping(request, output),
+        Control::Ping => connection::ping(session, request, output),
         Control::Echo => connection::echo(request, output),
         Control::Select => connection::select(request, output),
         Control::Quit => connection::quit(session, output),

@@ -1,6 +1,6 @@
 //! The members of the cluster as Redis clients can reach them.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use crate::model::NodeId;
 use crate::resp::session::Session;
@@ -9,14 +9,14 @@ use crate::service::{ClusterView, MemberStatus, Status};
 /// Another member.
 pub(super) struct Other<'a> {
     pub(super) member: &'a MemberStatus,
-    pub(super) host: &'a str,
-    /// Its port for Redis clients; 0 if this node does not know it.
+    pub(super) host: String,
+    /// Its port for Redis clients; 0 if it has none, or this node does not know it.
     pub(super) port: u16,
 }
 
 impl Other<'_> {
     /// Whether the leader has waited for its answer for a second or longer.
-    pub(super) fn is_silent(&self) -> bool {
+    fn is_silent(&self) -> bool {
         self.member.silent.is_some_and(|silent| silent.as_secs() > 0)
     }
 
@@ -31,14 +31,53 @@ pub(super) fn others<'a>(session: &Session, view: &'a ClusterView) -> Vec<Other<
     let members = &view.cluster.members;
     let places = places(members.iter().map(|member| member.name.as_str()), session.client.local);
     let others = members.iter().zip(places).filter(|(member, _)| member.node != view.node.node);
-    others.map(|(member, (host, port))| Other { member, host, port }).collect()
+    let other = |(member, (peer_host, guess)): (&'a MemberStatus, (&str, u16))| {
+        let announced = session.shared.gate.kv().ok().and_then(|kv| kv.redis_address(member.node));
+        let (host, port) =
+            announced.as_deref().and_then(|address| usable(session, address)).unwrap_or((peer_host, guess));
+        let is_any = host.is_empty() || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified());
+        Other { member, host: if is_any { peer_host } else { host }.to_owned(), port }
+    };
+    others.map(other).collect()
 }
 
-/// Host and port of each member, from its address for peers. Members tell each other no address for Redis clients. On
+/// The other members that are known to respond to the leader.
+pub(super) fn replicas<'a>(session: &Session, view: &'a ClusterView) -> Vec<Other<'a>> {
+    let mut others = others(session, view);
+    others.retain(|other| other.member.silent.is_some() && !other.is_silent());
+    others
+}
+
+/// Host and port at which the client reaches this node.
+pub(super) fn own_address(session: &Session) -> (String, u16) {
+    let local = session.client.local;
+    match session.shared.advertise.as_deref().and_then(|address| usable(session, address)) {
+        Some((host, port)) => (host.to_owned(), port),
+        None => (local.ip().to_canonical().to_string(), local.port()),
+    }
+}
+
+/// Host and port of an announced address. `None` if it is a loopback address and the client runs on another host of
+/// the node's network, such as another container.
+fn usable<'a>(session: &Session, address: &'a str) -> Option<(&'a str, u16)> {
+    let (host, port) = split(address);
+    let is_loopback =
+        host.eq_ignore_ascii_case("localhost") || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
+    let is_neighbour =
+        |remote: SocketAddr| session.shared.neighbours.contains(remote.ip(), session.client.local.ip());
+    (!(is_loopback && session.client.remote.is_some_and(is_neighbour))).then_some((host, port))
+}
+
+/// The host of an address without brackets, and its port or 0.
+fn split(address: &str) -> (&str, u16) {
+    let (host, port) = address.rsplit_once(':').unwrap_or((address, ""));
+    (host.trim_matches(['[', ']']), port.parse().unwrap_or(0))
+}
+
+/// Guesses host and port from the addresses for peers, for members that announce no usable address. On
 /// machines of their own they have the same port, that of `own`. Several on one machine have several ports: 0.
 fn places<'a>(names: impl Iterator<Item = &'a str>, own: SocketAddr) -> Vec<(&'a str, u16)> {
-    let host = |name: &'a str| name.rsplit_once(':').map_or(name, |(host, _)| host);
-    let hosts: Vec<_> = names.map(|name| host(name).trim_matches(['[', ']'])).collect();
+    let hosts: Vec<_> = names.map(|name| split(name).0).collect();
     let is_alone = |host: &str| hosts.iter().filter(|other| **other == host).count() == 1;
     hosts.iter().map(|host| (*host, if is_alone(host) { own.port() } else { 0 })).collect()
 }

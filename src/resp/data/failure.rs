@@ -57,7 +57,7 @@ impl Failure {
     pub(crate) fn code_of(word: &[u8]) -> Code {
         match word {
             b"OOM" => Code::OutOfMemory,
-            b"TRYAGAIN" => Code::NoLeader,
+            b"TRYAGAIN" | b"CLUSTERDOWN" => Code::NoLeader,
             b"LOADING" => Code::Unavailable,
             b"MISCONF" => Code::OutOfDisk,
             b"UNKNOWN" => Code::UnknownOutcome,
@@ -98,10 +98,11 @@ impl From<KeyError> for Failure {
 }
 
 impl From<service::Error> for Failure {
-    /// Uses the codes on which clients retry (`TRYAGAIN`, `LOADING`) only if nothing was changed.
+    /// Uses the codes on which clients retry (`TRYAGAIN`, `CLUSTERDOWN`, `LOADING`) only if nothing was changed.
     fn from(error: service::Error) -> Failure {
         let code = match error.code() {
             _ if error == service::Error::WrongPassword => return Failure::WRONG_PASSWORD,
+            _ if error == service::Error::CUT_OFF => "CLUSTERDOWN",
             Code::Unauthenticated => return Failure::NO_LOGIN,
             Code::Forbidden => return Failure::NO_ACCESS,
             Code::OutOfMemory => {

@@ -17,6 +17,12 @@ pub struct Config {
     /// Whether a node runs without this listener if another process holds the address. That suits an address that
     /// nobody has configured: several nodes may run on one machine.
     pub may_be_taken: bool,
+    /// Host and port at which cluster clients reach this node. `None`: the address of the listener.
+    pub advertise: Option<String>,
+    /// Whether INFO, HELLO and CONFIG GET report cluster mode.
+    pub cluster_mode: bool,
+    /// A command fails after this time if the node has lost its leader or quorum.
+    pub quorum_timeout: Duration,
     /// Consistency of reads, unless a client sends READONLY.
     pub default_consistency: Consistency,
     /// Most connections at a time.
@@ -34,6 +40,10 @@ impl Default for Config {
         Config {
             listen: Some(SocketAddr::from((Ipv4Addr::LOCALHOST, 6379))),
             may_be_taken: true,
+            advertise: None,
+            cluster_mode: false,
+            // go-redis sends a command again after three seconds without a reply.
+            quorum_timeout: Duration::from_millis(2_500),
             default_consistency: Consistency::Linearizable,
             max_connections: 10_000,
             idle_timeout: None,
@@ -46,12 +56,21 @@ impl Default for Config {
 impl Config {
     /// Checks the settings. The error names the wrong one.
     pub fn validate(&self) -> Result<(), String> {
+        let advertised = self.advertise.as_ref().and_then(|address| address.parse::<SocketAddr>().ok());
+        if let Some(address) = advertised.filter(|address| address.ip().is_unspecified()) {
+            return Err(format!(
+                "resp.advertise must be an address that clients can connect to, not {address}"
+            ));
+        }
         if !(1..=1_000_000).contains(&self.max_connections) {
             return Err("resp.max_connections is 1 to 1000000".to_owned());
         }
         let range = Duration::from_millis(10)..=Duration::from_secs(86_400);
         if !range.contains(&self.send_timeout) {
             return Err("resp.send_timeout_ms is 10 to 86400000".to_owned());
+        }
+        if !range.contains(&self.quorum_timeout) {
+            return Err("resp.quorum_timeout_ms is 10 to 86400000".to_owned());
         }
         if self.idle_timeout.is_some_and(|timeout| !range.contains(&timeout)) {
             return Err("resp.idle_timeout_ms is 10 to 86400000, or 0 for none".to_owned());

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::config::Config;
 use super::connection::Connection;
-use crate::net::{self, Port, Protocol, ServerTls, Stopping, Stream, Watch};
+use crate::net::{self, Neighbours, Port, Protocol, ServerTls, Stopping, Stream, Watch};
 use crate::resp::session::{Clients, Figures, Pause, ReadUsage, Session, Shared};
 use crate::service::{Gate, Origin};
 
@@ -18,6 +18,7 @@ pub struct Server {
     port: Port,
     config: Config,
     usage: ReadUsage,
+    neighbours: Neighbours,
 }
 
 impl Server {
@@ -28,7 +29,12 @@ impl Server {
         tls: Option<Arc<ServerTls>>,
         usage: ReadUsage,
     ) -> io::Result<Server> {
-        Ok(Server { port: Port::bind(address, tls)?, config, usage })
+        Ok(Server { port: Port::bind(address, tls)?, config, usage, neighbours: Neighbours::default() })
+    }
+
+    /// Sets the clients that are never sent to an advertised loopback address.
+    pub(crate) fn with_neighbours(self, neighbours: Neighbours) -> Server {
+        Server { neighbours, ..self }
     }
 
     /// The address with the real port, also if the configuration has port 0.
@@ -43,6 +49,9 @@ impl Server {
             figures: Figures::new(&gate),
             gate,
             address: self.port.address(),
+            advertise: self.config.advertise.clone(),
+            neighbours: self.neighbours,
+            cluster_mode: self.config.cluster_mode,
             consistency: self.config.default_consistency,
             max_connections: self.config.max_connections,
             idle_timeout: self.config.idle_timeout,

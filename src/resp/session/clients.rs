@@ -60,7 +60,7 @@ impl Client {
         self.active_s.store(now.duration_since(self.since).as_secs(), Relaxed);
     }
 
-    /// The line of CLIENT LIST.
+    /// The line of CLIENT LIST. Buffer sizes are not tracked, but client libraries require their fields.
     pub(crate) fn describe(&self) -> String {
         let Labels { name, library, version, user } = self.labels.lock().clone();
         let user = user.as_deref().unwrap_or(DEFAULT_USER);
@@ -73,7 +73,8 @@ impl Client {
         let protocol = self.protocol.load(Relaxed);
         format!(
             "id={} addr={remote} laddr={} fd=-1 name={name} age={age} idle={idle} flags={flags} db=0 sub=0 psub=0 \
-             ssub=0 multi={queued} events=r cmd={command} user={user} redir=-1 resp={protocol} lib-name={library} \
+             ssub=0 multi={queued} qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 \
+             tot-mem=0 events=r cmd={command} user={user} redir=-1 resp={protocol} lib-name={library} \
              lib-ver={version}",
             self.id, self.local
         )

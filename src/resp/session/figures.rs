@@ -12,8 +12,9 @@ use crate::resp::table::{Spec, all};
 use crate::service::{Gate, Traffic};
 
 /// The first words of error replies. Others count as the first one here.
-const ERRORS: [&str; 11] = [
+const ERRORS: [&str; 12] = [
     "ERR",
+    "CLUSTERDOWN",
     "EXECABORT",
     "LOADING",
     "MISCONF",

@@ -11,7 +11,7 @@ use super::figures::Figures;
 use super::pause::Pause;
 use super::replies::Replies;
 use crate::model::{Key, Principal, Version};
-use crate::net::Watch;
+use crate::net::{Neighbours, Watch};
 use crate::resp::table::{Lookup, Spec};
 use crate::resp::wire::{Output, Protocol, Requests};
 use crate::service::{Caller, Connected, Consistency, Gate, Kv, Origin};
@@ -22,6 +22,12 @@ pub(crate) struct Shared {
     pub(crate) gate: Arc<Gate>,
     /// The address of the listener.
     pub(crate) address: SocketAddr,
+    /// Host and port at which cluster clients reach this node, if configured.
+    pub(crate) advertise: Option<String>,
+    /// The clients that cannot reach an advertised loopback address.
+    pub(crate) neighbours: Neighbours,
+    /// Whether the node reports cluster mode.
+    pub(crate) cluster_mode: bool,
     /// Consistency of reads, unless a client sends READONLY.
     pub(crate) consistency: Consistency,
     /// Most connections at a time.
@@ -38,6 +44,13 @@ pub(crate) struct Shared {
     pub(crate) slow_since_ms: AtomicU64,
     /// Reads the resources that the process uses.
     pub(crate) usage: ReadUsage,
+}
+
+impl Shared {
+    /// The server mode in INFO and HELLO.
+    pub(crate) fn mode(&self) -> &'static str {
+        if self.cluster_mode { "cluster" } else { "standalone" }
+    }
 }
 
 /// Resources that the process uses.

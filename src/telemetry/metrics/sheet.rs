@@ -1,7 +1,6 @@
 //! [`Sheet`]: the figures of a node at one moment.
 
 use prometheus::core::Collector as _;
-use prometheus::process_collector::ProcessCollector;
 use prometheus::proto::{Bucket, Counter, Gauge, LabelPair, MetricFamily, MetricType};
 use prometheus::{Encoder as _, TextEncoder};
 use rustix::time::{ClockId, clock_gettime};
@@ -86,7 +85,7 @@ impl Sheet {
 
     /// Adds the figures of the process from the system.
     pub fn add_process(&mut self) {
-        let mut families = ProcessCollector::for_self().collect();
+        let mut families = process_families();
         let time = clock_gettime(ClockId::ProcessCPUTime);
         let seconds = time.tv_sec as f64 + time.tv_nsec as f64 / 1e9;
         for family in &mut families {
@@ -146,6 +145,18 @@ impl Default for Sheet {
     }
 }
 
+#[cfg(target_os = "linux")]
+fn process_families() -> Vec<MetricFamily> {
+    prometheus::process_collector::ProcessCollector::for_self().collect()
+}
+
+/// The library's collector reads `/proc`. Other systems report only CPU time.
+#[cfg(not(target_os = "linux"))]
+fn process_families() -> Vec<MetricFamily> {
+    let counter = prometheus::Counter::new(PROCESSOR_TIME, "User and system CPU time in seconds.");
+    counter.expect("the name is valid").collect()
+}
+
 fn label(name: &str, value: String) -> LabelPair {
     let mut label = LabelPair::default();
     label.set_name(name.to_owned());
@@ -198,6 +209,7 @@ mod tests {
             let line = text.lines().find(|line| line.starts_with(&format!("{name}{{")));
             line.and_then(|line| line.rsplit_once(' ')?.1.parse::<f64>().ok()).expect("a figure")
         };
+        #[cfg(target_os = "linux")]
         assert!(line("process_resident_memory_bytes") > 1e6);
         let seconds = line(PROCESSOR_TIME);
         assert!(seconds > 0.0 && seconds.fract() != 0.0, "{seconds}");

@@ -154,6 +154,8 @@ metrics! {
         "Spans (traces) and reports (metrics) that no OTLP receiver got, because none took them or too many were waiting.";
     UPTIME: Gauge "kvorum_uptime_seconds" [] Node
         "Seconds since the process started.";
+    NODE: Gauge "kvorum_node_info" ["name"] Node
+        "1, with the name of the member (its address for peers) as a label.";
     BUILD: Gauge "kvorum_build_info" ["version"] Node
         "1, with the version of the program as a label.";
 }

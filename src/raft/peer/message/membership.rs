@@ -11,6 +11,9 @@ pub(crate) struct Hello {
     /// Its seeds, in order.
     #[prost(string, repeated, tag = "2")]
     pub(crate) seeds: Vec<String>,
+    /// Its address for Redis clients; empty if it serves none, missing if it does not announce one.
+    #[prost(string, optional, tag = "3")]
+    pub(crate) redis_address: Option<String>,
 }
 
 /// The answer to a [`Hello`].
@@ -32,6 +35,9 @@ pub(crate) struct HelloReply {
     /// The highest level that it supports.
     #[prost(uint32, tag = "6")]
     pub(crate) max_level: u32,
+    /// As [`Hello::redis_address`].
+    #[prost(string, optional, tag = "7")]
+    pub(crate) redis_address: Option<String>,
 }
 
 /// A seed that is about to create a cluster asks another seed to promise that no third one may do so.
