@@ -14,3 +14,9 @@ scrape_configs:
         type: A
         port: 9100
         refresh_interval: 5s
+    # A container's address changes from one `up` to the next. Series named by it would exist twice for five minutes.
+    metric_relabel_configs:
+      - source_labels: [node]
+        regex: (.+)
+        target_label: instance
+        replacement: node-$1

@@ -1,7 +1,8 @@
 """What all dashboards share: the look of their panels, their variables and their links.
 
 Expressions write `{cluster}` for the chosen cluster and `{nodes}` for the chosen nodes of it; more matchers may follow, as
-in `{nodes, outcome!="ok"}`. `[$rate]` is a window that fits the resolution of the graph.
+in `{nodes, outcome!="ok"}`. `[$rate]` is a window that fits the resolution of the graph. A legend with `node {{node}}` or
+`node {{peer}}` also gets the name of that member.
 """
 
 import json
@@ -40,7 +41,24 @@ def expand(expression):
     )
 
 
+def named(expression, label="node"):
+    """Adds the label `name` to each series: the host, without its domain, of the member whose id is in `label`.
+
+    A series stays as it is if its member reports no name. The last hour counts, so that a member that is down keeps its name.
+    """
+    names = "topk by (node) (1, last_over_time(kvorum_node_info{cluster}[1h]))"
+    names = f'label_replace({names}, "name", "$1", "name", "([a-zA-Z][^.:]*)[.:].*")'
+    if label != "node":
+        names = f'label_replace({names}, "{label}", "$1", "node", "(.*)")'
+    return f"({expression}) * on ({label}) group_left (name) {names} or on ({label}) ({expression})"
+
+
 def query(expression, legend="", instant=False):
+    for label in ("node", "peer"):
+        number = "node {{" + label + "}}"
+        if number in legend:
+            expression = named(expression, label)
+            legend = legend.replace(number, "{{name}} (" + number + ")")
     built = prometheus.Dataquery().datasource(METRICS).expr(expand(expression)).legend_format(legend or "__auto")
     return built.instant() if instant else built.range()
 
@@ -119,8 +137,8 @@ def timeline(title, description, expression, legend, mappings, width=12, height=
     return (
         _panel(statetimeline.Panel, title, description, [query(expression, legend)], width, height)
         .mappings(mappings)
-        .color_scheme(dashboard.FieldColor().mode(model.FieldColorModeId.THRESHOLDS))
-        .thresholds(steps(PLAIN))
+        # With colours by thresholds, Grafana replaces each value by its step and ignores the mappings.
+        .color_scheme(dashboard.FieldColor().mode(model.FieldColorModeId.FIXED).fixed_color(PLAIN))
         .merge_values(True)
         .show_value(options.VisibilityMode.NEVER)
         .fill_opacity(70)
@@ -164,7 +182,7 @@ def distribution(title, description, buckets, unit, width=12, height=8):
 
 def rows(title, description, columns, width=12, height=8):
     """A table with one row for each node. `columns` holds name, expression and unit; the first label is `node`."""
-    targets = [query(expression, instant=True).format(PromQueryFormat.TABLE) for _, expression, _ in columns]
+    targets = [query(named(expression), instant=True).format(PromQueryFormat.TABLE) for _, expression, _ in columns]
     names = {f"Value #{chr(ord('A') + at)}": name for at, (name, _, _) in enumerate(columns)}
     panel = _panel(table.Panel, title, description, targets, width, height)
     panel.with_transformation(model.DataTransformerConfig(id_val="merge", options={}))
@@ -173,8 +191,8 @@ def rows(title, description, columns, width=12, height=8):
             id_val="organize",
             options={
                 "excludeByName": {"Time": True},
-                "indexByName": {"node": 0, **{name: at + 1 for at, name in enumerate(names)}},
-                "renameByName": {"node": "Node", **names},
+                "indexByName": {"name": 0, "node": 1, **{name: at + 2 for at, name in enumerate(names)}},
+                "renameByName": {"name": "Name", "node": "Node", **names},
             },
         )
     )
@@ -223,9 +241,9 @@ class LeaderChanges:
             "enable": True,
             "hide": False,
             "iconColor": "purple",
-            "expr": expand(f"{leads} == 1 unless max_over_time({leads}[1m] offset 1m) == 1"),
+            "expr": expand(named(f"{leads} == 1 unless max_over_time({leads}[1m] offset 1m) == 1")),
             "step": "60s",
-            "titleFormat": "Node {{node}} leads",
+            "titleFormat": "{{name}} (node {{node}}) leads",
             "textFormat": "",
             "tagKeys": "",
             "useValueForTime": False,

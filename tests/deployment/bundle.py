@@ -60,10 +60,15 @@ def traces_arrive():
     return found["traces"]
 
 
+def visitors_may_explore():
+    """The links from panels to traces open Explore."""
+    return ask(f"{GRAFANA}/api/access-control/user/actions")["datasources:explore"]
+
+
 def main():
     deadline = time.monotonic() + PATIENCE_S
     checks = [nodes_are_scraped, rules_are_loaded, dashboards_are_there, sources_answer, panels_get_data, traces_arrive]
-    for check in checks:
+    for check in [*checks, visitors_may_explore]:
         reason = "says no"
         while True:
             try:

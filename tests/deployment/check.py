@@ -22,8 +22,8 @@ DASHBOARDS = ROOT / "helm/kvorum/files/dashboards"
 RULES = ROOT / "helm/kvorum/files/rules.yaml"
 CASES = pathlib.Path(__file__).parent.glob("*_test.yaml")
 
-# On every series.
-OWN_LABELS = {"kvorum_cluster", "node"}
+# On every series. Prometheus adds the namespace on Kubernetes.
+OWN_LABELS = {"kvorum_cluster", "namespace", "node"}
 
 # Grafana's variables, and something that they may stand for.
 VARIABLES = {"$__rate_interval": "1m", "$__range": "30m", "$cluster": "c", "$node": ".*"}
@@ -118,6 +118,8 @@ def check_dashboards():
             united = "unit" in defaults or "mappings" in defaults or panel["type"] in ("heatmap", "table")
             if not (described and united and panel["targets"]):
                 faults.append(f"{panel['title']}: lacks a description, a unit or a query")
+            if panel["type"] == "state-timeline" and defaults["color"]["mode"] == "thresholds":
+                faults.append(f"{panel['title']}: Grafana ignores the mappings of a timeline that is coloured by thresholds")
             for target in panel["targets"]:
                 faults += [f"{panel['title']}: {fault}" for fault in faults_of(target["expr"], known)]
         for annotation in board["annotations"]["list"]:

@@ -538,3 +538,20 @@ tests:
     alert_rule_test:
       - alertname: KvorumCertificateExpires
         eval_time: 60m
+
+  - name: 'KvorumClockOffset fires: it names the pod and its namespace'
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_clock_offset_seconds{namespace="shop",kvorum_cluster="a",node="255"}', values: 3x30}
+      - series: 'kvorum_node_info{namespace="shop",kvorum_cluster="a",node="255",name="kvorum-3.kvorum-headless:7000"}'
+        values: 1x30
+      - {series: 'kvorum_node_info{namespace="other",kvorum_cluster="b",node="255",name="other-0:7000"}', values: 1x30}
+    alert_rule_test:
+      - alertname: KvorumClockOffset
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: shop, kvorum_cluster: a, node: "255"}
+            exp_annotations:
+              summary: The clock of node 255 (kvorum-3) is wrong
+              description: It differs from cluster time by 3s.
+              runbook: src/docs/operations.md#kvorumclockoffset

@@ -1,6 +1,7 @@
 # Prometheus rules: figures of a cluster, and alerts. compose.yaml and the Helm chart load this file as it is.
 #
 # The rules use no label but `kvorum_cluster`, `node` and those of the metric, so they work with every way of scraping.
+# They keep `namespace` where Prometheus adds it.
 # Each alert has a section of its name in src/docs/operations.md. tests/deployment/rules_test.yaml holds a case for each
 # that fires and one that does not.
 
@@ -8,12 +9,12 @@ groups:
   - name: kvorum-figures
     rules:
       - record: kvorum_cluster:kvorum_commands:rate5m
-        expr: sum by (kvorum_cluster) (rate(kvorum_commands_total[5m]))
+        expr: sum by (namespace, kvorum_cluster) (rate(kvorum_commands_total[5m]))
 
       # Commands that failed for a reason on the side of the cluster. A wrong request or a missing key is not one.
       - record: kvorum_cluster:kvorum_commands_failed:rate5m
         expr: >-
-          sum by (kvorum_cluster) (rate(kvorum_commands_total{
+          sum by (namespace, kvorum_cluster) (rate(kvorum_commands_total{
             outcome=~"internal|no-leader|out-of-disk|out-of-memory|overloaded|timeout-unknown-outcome|unavailable"
           }[5m]))
           or 0 * kvorum_cluster:kvorum_commands:rate5m
@@ -21,35 +22,41 @@ groups:
       - record: kvorum_cluster_protocol:kvorum_command_duration_seconds:p99_rate5m
         expr: >-
           histogram_quantile(0.99,
-            sum by (kvorum_cluster, protocol, le) (rate(kvorum_command_duration_seconds_bucket[5m])))
+            sum by (namespace, kvorum_cluster, protocol, le) (rate(kvorum_command_duration_seconds_bucket[5m])))
 
       - record: kvorum_cluster:kvorum_hits:ratio_rate5m
         expr: >-
-          sum by (kvorum_cluster) (rate(kvorum_hits_total[5m]))
-          / (sum by (kvorum_cluster) (rate(kvorum_hits_total[5m]))
-          + sum by (kvorum_cluster) (rate(kvorum_misses_total[5m])))
+          sum by (namespace, kvorum_cluster) (rate(kvorum_hits_total[5m]))
+          / (sum by (namespace, kvorum_cluster) (rate(kvorum_hits_total[5m]))
+          + sum by (namespace, kvorum_cluster) (rate(kvorum_misses_total[5m])))
 
       - record: kvorum_cluster_node:kvorum_wal_fsync_duration_seconds:p99_rate5m
         expr: >-
           histogram_quantile(0.99,
-            sum by (kvorum_cluster, node, le) (rate(kvorum_wal_fsync_duration_seconds_bucket[5m])))
+            sum by (namespace, kvorum_cluster, node, le) (rate(kvorum_wal_fsync_duration_seconds_bucket[5m])))
+
+      # The name of each member without domain and port, for the summaries of alerts.
+      - record: kvorum_cluster_node:name:info
+        expr: >-
+          group by (namespace, kvorum_cluster, node, name) (
+            label_replace(kvorum_node_info{name!=""}, "name", "$1", "name", "([a-zA-Z][^.:]*)[.:].*"))
 
       # The leader knows best which voters answer.
       - record: kvorum_cluster:kvorum_raft_voters_unreachable:max
         expr: >-
-          max by (kvorum_cluster) (
+          max by (namespace, kvorum_cluster) (
             (kvorum_raft_voters - kvorum_raft_voters_reachable) and kvorum_raft_is_leader == 1)
 
       # How many more voters may fail before writes stop.
       - record: kvorum_cluster:kvorum_raft_failures_tolerated:min
         expr: >-
-          min by (kvorum_cluster) (
+          min by (namespace, kvorum_cluster) (
             (kvorum_raft_voters_reachable - floor(kvorum_raft_voters / 2) - 1) and kvorum_raft_is_leader == 1)
 
   - name: kvorum-cluster
     rules:
       - alert: KvorumNoLeader
-        expr: max by (kvorum_cluster) (kvorum_raft_has_leader) == 0
+        expr: max by (namespace, kvorum_cluster) (kvorum_raft_has_leader) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -69,7 +76,7 @@ groups:
       - alert: KvorumNoFailureTolerated
         expr: >-
           kvorum_cluster:kvorum_raft_failures_tolerated:min < 1
-          and on (kvorum_cluster) max by (kvorum_cluster) (kvorum_raft_voters) > 2
+          and on (kvorum_cluster) max by (namespace, kvorum_cluster) (kvorum_raft_voters) > 2
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -80,8 +87,9 @@ groups:
       # The second half finds a cluster of which no node delivers metrics any more, for an hour.
       - alert: KvorumMetricsMissing
         expr: >-
-          max by (kvorum_cluster) (kvorum_raft_voters) > count by (kvorum_cluster) (kvorum_uptime_seconds)
-          or max by (kvorum_cluster) (last_over_time(kvorum_raft_voters[1h]))
+          max by (namespace, kvorum_cluster) (kvorum_raft_voters)
+          > count by (namespace, kvorum_cluster) (kvorum_uptime_seconds)
+          or max by (namespace, kvorum_cluster) (last_over_time(kvorum_raft_voters[1h]))
           unless on (kvorum_cluster) kvorum_uptime_seconds
         for: 5m
         labels: {severity: warning}
@@ -91,7 +99,7 @@ groups:
           runbook: src/docs/operations.md#kvorummetricsmissing
 
       - alert: KvorumFrequentElections
-        expr: max by (kvorum_cluster) (increase(kvorum_raft_leader_changes_total[15m])) > 3
+        expr: max by (namespace, kvorum_cluster) (increase(kvorum_raft_leader_changes_total[15m])) > 3
         labels: {severity: warning}
         annotations:
           summary: Cluster {{ $labels.kvorum_cluster }} changes its leader often
@@ -101,20 +109,28 @@ groups:
       # The lag of a member that is down has an alert already.
       - alert: KvorumFollowerLags
         expr: >-
-          max by (kvorum_cluster, peer) (kvorum_raft_peer_lag_entries) > 10000
+          max by (namespace, kvorum_cluster, peer) (kvorum_raft_peer_lag_entries) > 10000
           unless on (kvorum_cluster) kvorum_cluster:kvorum_raft_voters_unreachable:max > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: Member {{ $labels.peer }} of cluster {{ $labels.kvorum_cluster }} lags behind
+          summary: >-
+            Member {{ $labels.peer }}
+            {{- range printf "kvorum_cluster_node:name:info{kvorum_cluster=%q,node=%q}"
+            $labels.kvorum_cluster $labels.peer | query }} ({{ .Labels.name }}){{ end }}
+            of cluster {{ $labels.kvorum_cluster }} lags behind
           description: It lacks {{ printf "%.0f" $value }} log entries and does not catch up.
           runbook: src/docs/operations.md#kvorumfollowerlags
 
       - alert: KvorumStateMismatch
-        expr: max by (kvorum_cluster, node) (kvorum_raft_state_hash_mismatches_total) > 0
+        expr: max by (namespace, kvorum_cluster, node) (kvorum_raft_state_hash_mismatches_total) > 0
         labels: {severity: critical}
         annotations:
-          summary: Node {{ $labels.node }} of cluster {{ $labels.kvorum_cluster }} found members with unequal content
+          summary: >-
+            Node {{ $labels.node }}
+            {{- range printf "kvorum_cluster_node:name:info{kvorum_cluster=%q,node=%q}"
+            $labels.kvorum_cluster $labels.node | query }} ({{ .Labels.name }}){{ end }}
+            of cluster {{ $labels.kvorum_cluster }} found members with unequal content
           description: Members differ at the same position of the log. Members that differ from the majority serve nothing.
           runbook: src/docs/operations.md#kvorumstatemismatch
 
@@ -134,23 +150,31 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: The disk of node {{ $labels.node }} is slow
+          summary: >-
+            The disk of node {{ $labels.node }}
+            {{- range printf "kvorum_cluster_node:name:info{kvorum_cluster=%q,node=%q}"
+            $labels.kvorum_cluster $labels.node | query }} ({{ .Labels.name }}){{ end }}
+            is slow
           description: One in 100 syncs of the log takes longer than {{ $value | humanizeDuration }}.
           runbook: src/docs/operations.md#kvorumslowdisk
 
       - alert: KvorumDiskNearlyFull
-        expr: min by (kvorum_cluster, node) (kvorum_disk_free_bytes / kvorum_disk_size_bytes) < 0.1
+        expr: min by (namespace, kvorum_cluster, node) (kvorum_disk_free_bytes / kvorum_disk_size_bytes) < 0.1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The disk of node {{ $labels.node }} is nearly full
+          summary: >-
+            The disk of node {{ $labels.node }}
+            {{- range printf "kvorum_cluster_node:name:info{kvorum_cluster=%q,node=%q}"
+            $labels.kvorum_cluster $labels.node | query }} ({{ .Labels.name }}){{ end }}
+            is nearly full
           description: '{{ $value | humanizePercentage }} of the disk is free. Without space the node refuses writes.'
           runbook: src/docs/operations.md#kvorumdisknearlyfull
 
       # Where keys are evicted, a full store is the normal state.
       - alert: KvorumMemoryNearlyFull
         expr: >-
-          max by (kvorum_cluster) (kvorum_store_bytes / (kvorum_store_limit_bytes > 0)) > 0.9
+          max by (namespace, kvorum_cluster) (kvorum_store_bytes / (kvorum_store_limit_bytes > 0)) > 0.9
           and on (kvorum_cluster) kvorum_eviction_policy_info{policy="noeviction"} == 1
         for: 5m
         labels: {severity: warning}
@@ -160,16 +184,20 @@ groups:
           runbook: src/docs/operations.md#kvorummemorynearlyfull
 
       - alert: KvorumClockOffset
-        expr: max by (kvorum_cluster, node) (abs(kvorum_clock_offset_seconds)) > 1
+        expr: max by (namespace, kvorum_cluster, node) (abs(kvorum_clock_offset_seconds)) > 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The clock of node {{ $labels.node }} is wrong
+          summary: >-
+            The clock of node {{ $labels.node }}
+            {{- range printf "kvorum_cluster_node:name:info{kvorum_cluster=%q,node=%q}"
+            $labels.kvorum_cluster $labels.node | query }} ({{ .Labels.name }}){{ end }}
+            is wrong
           description: It differs from cluster time by {{ $value | humanizeDuration }}.
           runbook: src/docs/operations.md#kvorumclockoffset
 
       - alert: KvorumFailedLogins
-        expr: sum by (kvorum_cluster) (increase(kvorum_logins_total{outcome="failed"}[10m])) > 30
+        expr: sum by (namespace, kvorum_cluster) (increase(kvorum_logins_total{outcome="failed"}[10m])) > 30
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -178,7 +206,7 @@ groups:
           runbook: src/docs/operations.md#kvorumfailedlogins
 
       - alert: KvorumLoginsThrottled
-        expr: sum by (kvorum_cluster) (increase(kvorum_logins_total{outcome="throttled"}[10m])) > 0
+        expr: sum by (namespace, kvorum_cluster) (increase(kvorum_logins_total{outcome="throttled"}[10m])) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -190,18 +218,23 @@ groups:
     interval: 5m
     rules:
       - alert: KvorumCertificateExpires
-        expr: min by (kvorum_cluster, node) (kvorum_tls_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+        expr: >-
+          min by (namespace, kvorum_cluster, node) (kvorum_tls_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: A certificate of node {{ $labels.node }} expires soon
+          summary: >-
+            A certificate of node {{ $labels.node }}
+            {{- range printf "kvorum_cluster_node:name:info{kvorum_cluster=%q,node=%q}"
+            $labels.kvorum_cluster $labels.node | query }} ({{ .Labels.name }}){{ end }}
+            expires soon
           description: It is valid for another {{ $value | humanizeDuration }}.
           runbook: src/docs/operations.md#kvorumcertificateexpires
 
       # A node forgets its last backup when it restarts, so the last week counts. A cluster without a backup is left alone.
       - alert: KvorumBackupTooOld
         expr: >-
-          time() - max by (kvorum_cluster) (
+          time() - max by (namespace, kvorum_cluster) (
             max_over_time(kvorum_backup_last_success_timestamp_seconds[7d]) > 0) > 2 * 86400
         for: 15m
         labels: {severity: warning}
