@@ -83,11 +83,21 @@ tls:
 resp:
   # Whether the nodes serve Redis clients
   enabled: true
+  # Address that Redis cluster clients are given for a node, as in `$(POD_NAME).kv.example.com:6379`; empty: the DNS name of
+  # its pod
+  # @schema {"pattern": "^(|.+:.+)$"}
+  advertise: ""
 
 http:
   # Further names that clients may send as `Host`. Those of the services, the ingress and the route are allowed already
   # @schema {"items": {"type": "string"}}
   allowedHosts: []
+  # Path prefix of the dashboard and the API, as in `/kv`. The ingress and the route take it as their path
+  # @schema {"pattern": "^(/[A-Za-z0-9._~-]+)*/?$"}
+  basePath: ""
+  # Addresses or CIDR ranges of the proxies whose forwarded client addresses the nodes trust
+  # @schema {"items": {"type": "string"}}
+  trustedProxies: []
 
 # Address that the nodes listen on inside of their pods; `::` for IPv6
 listenAddress: 0.0.0.0
@@ -239,7 +249,9 @@ podDisruptionBudget:
 networkPolicy:
   # Whether only chosen pods reach the nodes. The network of the cluster must enforce it
   enabled: true
-  # Who reaches the ports for clients, as `from` of a NetworkPolicy; empty: the pods of the namespace
+  # Whether all pods of the release's namespace reach the ports for clients
+  allowNamespace: true
+  # Further clients, as `from` of a NetworkPolicy
   # @schema {"items": {"type": "object"}}
   clients: []
   # Who reaches the port of the metrics; empty: every pod of the cluster
@@ -426,7 +438,7 @@ backup:
 restore:
   # Whether a new cluster begins with a backup. All of `restore` counts only at the installation
   enabled: false
-  # Name of the backup in its volume
+  # Name of the backup in its volume; `latest`: the newest one
   file: ""
   # Volume with the backup, as a pod has it: `{persistentVolumeClaim: {claimName: ...}}`
   volume: {}
@@ -444,7 +456,7 @@ ingress:
   className: ""
   # Its annotations
   annotations: {}
-  # Names and paths: `[{host: kv.example.com, path: /}]`
+  # Names and paths: `[{host: kv.example.com, path: /}]`. The default path is `http.basePath`
   # @schema {"items": {"type": "object", "required": ["host"]}}
   hosts: []
   # Certificates: `[{secretName: ..., hosts: [...]}]`
@@ -462,6 +474,10 @@ httpRoute:
   # Names
   # @schema {"items": {"type": "string"}}
   hostnames: []
+  # With `tls.clients.enabled`, the CA in the BackendTLSPolicy: `[{group: "", kind: ConfigMap, name: ...}]`.
+  # Empty: the Secret of the certificate, if the cluster knows that kind of policy
+  # @schema {"items": {"type": "object"}}
+  caCertificateRefs: []
 
 serviceBinding:
   # Whether a secret `<name>-binding` tells applications the address for Redis clients, as servicebinding.io describes. It

@@ -52,9 +52,9 @@ def helm(*arguments, values):
     return done.stdout
 
 
-def render(values, *flags, chart=CHART):
+def render(values, *flags):
     """The objects of a release, by kind and name."""
-    text = helm("template", "kvorum", chart, *flags, values=values)
+    text = helm("template", "kvorum", CHART, *flags, values=values)
     documents = [part for part in yaml.load_all(text, yaml.CSafeLoader) if part]
     objects = {(part["kind"], part["metadata"]["name"]): part for part in documents}
     assert len(objects) == len(documents), "two objects have the same name"
@@ -211,6 +211,51 @@ def check_refused():
                 yield f"{case['values']}: {error}"
 
 
+def check_emptied_lists():
+    """Helm reads `--set 'list={}'` as one empty string, which must count as no entry."""
+    values = {**SOUND, "backup": {"enabled": True}, "httpRoute": {"enabled": True, "parentRefs": [{"name": "gateway"}]}}
+    # The name of this job is a checksum of the values.
+    values["overrides"] = {"settingsJob": {"metadata": {"name": "settings"}}}
+    wanted = render(values)
+    for name in ("maintenance.pods", "imagePullSecrets", "http.allowedHosts", "http.trustedProxies", "httpRoute.hostnames"):
+        if render(values, "--set", name + "={}") != wanted:
+            yield f"{name}={{}} differs from an empty list"
+
+
+def check_clients():
+    """Further clients add to the namespace, unless the switch is off or, as in an older release, absent."""
+    other = {"namespaceSelector": {"matchLabels": {"a": "b"}}}
+    for switch, wanted in (({}, [{"podSelector": {}}, other]), ({"allowNamespace": False}, [other]), ({"allowNamespace": None}, [other])):
+        policy = render({**SOUND, "networkPolicy": {"clients": [other], **switch}})["NetworkPolicy", "kvorum"]
+        _release, *admitted = policy["spec"]["ingress"][1]["from"]
+        if admitted != wanted:
+            yield f"{switch}: the network policy admits {admitted}"
+
+
+def check_repeated_apply():
+    """A job is immutable, so other values need a job of another name. Equal values render equal objects."""
+    first = render(SOUND)
+    if render(SOUND) != first:
+        yield "two renderings differ"
+    for (kind, name), thing in render(SOUND, "--set", "store.maxKeys=777").items():
+        if kind == "Job" and first.get((kind, name), thing) != thing:
+            yield f"the job {name} changes with the values"
+
+
+def check_proxies():
+    """Nodes, ingress and route agree on the path, and the gateway checks a name of the nodes' certificate."""
+    everything = yaml.safe_load((CASES / "everything.yaml").read_text())
+    objects = render(everything, "--api-versions", "gateway.networking.k8s.io/v1/BackendTLSPolicy")
+    http = tomllib.loads(objects["ConfigMap", "kvorum"]["data"]["kvorum.toml"])["http"]
+    ingress = objects["Ingress", "kvorum"]["spec"]["rules"][0]["http"]["paths"][0]["path"]
+    route = objects["HTTPRoute", "kvorum"]["spec"]["rules"][0]["matches"][0]["path"]["value"]
+    if {http["base_path"], ingress, route} != {"/kv"} or http["trusted_proxies"] != "10.0.0.0/8,fd00::/8":
+        yield f"the ingress has {ingress}, the route {route}, and the nodes {http}"
+    hostname = objects["BackendTLSPolicy", "kvorum"]["spec"]["validation"]["hostname"]
+    if hostname not in objects["Certificate", "kvorum-clients"]["spec"]["dnsNames"]:
+        yield f"the certificate is not valid for {hostname}"
+
+
 def check_alerts(objects):
     """Alerts arrive as they are in the file, their marks included."""
     rules = objects["PrometheusRule", "kvorum"]["spec"]["groups"]
@@ -243,6 +288,10 @@ def faults():
     yield from check_scaling()
     yield from check_generated_secrets()
     yield from check_refused()
+    yield from check_emptied_lists()
+    yield from check_clients()
+    yield from check_repeated_apply()
+    yield from check_proxies()
 
 
 def main():

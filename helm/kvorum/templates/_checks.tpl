@@ -81,7 +81,7 @@ and the process itself.
 
 {{/* Refuses an override without a matching object, because it would have no effect. */}}
 {{- define "kvorum.checkOverrides" -}}
-{{- $names := list "account" "adminSecret" "alerts" "autoscaler" "backup" "backupClaim" "bindingSecret" "clientCertificate" "clusterSecret" "configMap" "headlessService" "httpRoute" "ingress" "leaderService" "monitor" "networkPolicy" "peerCertificate" "podDisruptionBudget" "readReplicas" "readService" "restore" "restoreClaim" "role" "roleBinding" "service" "settingsJob" "statefulSet" "test" -}}
+{{- $names := list "account" "adminSecret" "alerts" "autoscaler" "backendTLSPolicy" "backup" "backupClaim" "bindingSecret" "clientCertificate" "clusterSecret" "configMap" "headlessService" "httpRoute" "ingress" "leaderService" "monitor" "networkPolicy" "peerCertificate" "podDisruptionBudget" "readReplicas" "readService" "restore" "restoreClaim" "role" "roleBinding" "service" "settingsJob" "statefulSet" "test" -}}
 {{- range $name, $_ := .Values.overrides -}}
 {{- if not (has $name $names) }}{{ fail (printf "overrides.%s: there is no such object; set one of %s" $name (join ", " $names)) }}{{ end -}}
 {{- end -}}

@@ -15,7 +15,7 @@
 {{- end -}}
 {{- if .Values.ingress.enabled }}{{ range .Values.ingress.hosts }}{{ $names = append $names .host }}{{ end }}{{ end -}}
 {{- if .Values.httpRoute.enabled }}{{ $names = concat $names .Values.httpRoute.hostnames }}{{ end -}}
-{{- concat $names .Values.http.allowedHosts | uniq | join "," -}}
+{{- concat $names .Values.http.allowedHosts | compact | uniq | join "," -}}
 {{- end -}}
 
 {{/* The settings that the chart itself sets. A change restarts the nodes, one after the other. */}}
@@ -38,6 +38,13 @@ data:
 http:
   allowed_hosts: {{ include "kvorum.allowedHosts" . | quote }}
   listen: {{ include "kvorum.listen" (dict "root" . "port" 8080) | quote }}
+  {{- /* Only when set: an older image rejects settings that it does not know. */}}
+  {{- with .Values.http.basePath }}
+  base_path: {{ quote . }}
+  {{- end }}
+  {{- with .Values.http.trustedProxies | default list | compact }}
+  trusted_proxies: {{ join "," . | quote }}
+  {{- end }}
   {{- include "kvorum.clientTls" . | nindent 2 }}
 kubernetes:
   leader_label: {{ .Values.service.leader.enabled | ternary "kvorum-leader" "" | quote }}
@@ -75,9 +82,9 @@ maintenance. They stand outside of the checksum, so that neither scaling nor wor
 {{- define "kvorum.firstSettings" -}}
 cluster:
   seeds: {{ include "kvorum.seeds" . | quote }}
-{{- with .Values.maintenance.pods }}
+{{- with include "kvorum.maintenancePods" . }}
 lifecycle:
-  maintenance: {{ join "," . | quote }}
+  maintenance: {{ quote . }}
 {{- end }}
 store:
   eviction: {{ .Values.store.eviction }}

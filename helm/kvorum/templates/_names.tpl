@@ -51,7 +51,7 @@ app.kubernetes.io/component: {{ . }}
 {{- define "kvorum.pullSecrets" -}}
 {{- $global := .Values.global | default dict -}}
 {{- $secrets := list -}}
-{{- range concat ($global.imagePullSecrets | default list) .Values.imagePullSecrets -}}
+{{- range concat ($global.imagePullSecrets | default list) .Values.imagePullSecrets | compact -}}
 {{- $secrets = append $secrets (kindIs "string" . | ternary (dict "name" .) .) -}}
 {{- end -}}
 {{- $secrets | uniq | toJson -}}
@@ -81,4 +81,9 @@ app.kubernetes.io/component: {{ . }}
 {{- with index . 1 }}
 kvorum-pool: {{ . }}
 {{- end }}
+{{- end -}}
+
+{{/* The pods under maintenance, separated by commas. Helm reads `--set 'maintenance.pods={}'` as one empty name. */}}
+{{- define "kvorum.maintenancePods" -}}
+{{- .Values.maintenance.pods | default list | compact | join "," -}}
 {{- end -}}

@@ -84,6 +84,9 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - {name: KVORUM_CONFIG, value: /etc/kvorum/kvorum.toml}
             - {name: KVORUM_PEER__ADVERTISE, value: "$(POD_NAME).{{ include "kvorum.peerDomain" $root }}:7000"}
+            {{- with $root.Values.resp.advertise }}
+            - {name: KVORUM_RESP__ADVERTISE, value: {{ quote . }}}
+            {{- end }}
             {{- if eq .pool "replicas" }}
             - {name: KVORUM_CLUSTER__ROLE, value: learner}
             {{- end }}

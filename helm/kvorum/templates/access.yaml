@@ -83,7 +83,11 @@ spec:
         # Jobs and tests of the release are always among the clients.
         - podSelector:
             matchLabels: {{ include "kvorum.selector" (list . "") | fromYaml | toJson }}
-        {{- with .Values.networkPolicy.clients | default (list (dict "podSelector" dict)) }}
+        {{- /* With --reuse-values an older release lacks the switch, and keeps its policy. */}}
+        {{- if dig "allowNamespace" (empty .Values.networkPolicy.clients) .Values.networkPolicy }}
+        - podSelector: {}
+        {{- end }}
+        {{- with .Values.networkPolicy.clients }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
       ports:

@@ -39,7 +39,7 @@ One backup at once: it shows whether the settings work, and it makes Kubernetes 
 pod, and `helm install --wait` would wait for that until night. Other settings are another job: Kubernetes refuses to change one.
 */}}
 {{- define "kvorum.firstBackup" }}
-{{- if and .Values.backup.enabled (not .Values.maintenance.pods) (gt (int .Values.replicaCount) 0) }}
+{{- if and .Values.backup.enabled (not (include "kvorum.maintenancePods" .)) (gt (int .Values.replicaCount) 0) }}
 {{- $job := include "kvorum.backupJob" . | fromYaml }}
 apiVersion: batch/v1
 kind: Job

@@ -10,6 +10,7 @@ data. The policy `hook-failed` replaces that rule, and a claim that is there alr
 each sync as an installation, and would remove the volume of a running node when the job fails there: so it leaves both out.
 */}}
 {{- define "kvorum.restoreClaim" }}
+{{- if .Values.restore.enabled }}{{ include "kvorum.checkFailedRestore" . }}{{ end }}
 {{- if and .Values.restore.enabled .Release.IsInstall }}
 {{- $claim := printf "data-%s-0" (include "kvorum.fullname" .) }}
 {{- if lookup "v1" "PersistentVolumeClaim" .Release.Namespace $claim }}
@@ -33,8 +34,14 @@ metadata:
     argocd.argoproj.io/hook: Skip
     helm.sh/hook: pre-install
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
 spec:
   backoffLimit: 3
+  # No retry helps if the backup is corrupt, missing or too new, or if the volume is not empty.
+  podFailurePolicy:
+    rules:
+      - action: FailJob
+        onExitCodes: {containerName: restore, operator: In, values: [65, 74, 76, 77]}
   template:
     metadata: {{ toJson $pod.metadata }}
     spec:
@@ -61,5 +68,17 @@ spec:
         - {{ merge (dict "name" "backup") (.Values.restore.volume | default (dict "emptyDir" dict)) | toJson }}
         - name: data
           persistentVolumeClaim: {claimName: data-{{ include "kvorum.fullname" . }}-0}
+{{- end }}
+{{- end }}
+
+{{/* A failed job stays, and its pods hold the claim. An upgrade of that release would skip the restore and start empty nodes. */}}
+{{- define "kvorum.checkFailedRestore" }}
+{{- $full := include "kvorum.fullname" . }}
+{{- $namespace := .Release.Namespace }}
+{{- $job := lookup "batch/v1" "Job" $namespace (print $full "-restore") }}
+{{- if and $job (not (dig "status" "succeeded" 0 $job)) (not (lookup "apps/v1" "StatefulSet" $namespace $full)) }}
+{{- $delete := printf "kubectl delete job/%s-restore pvc/data-%s-0 --namespace %s" $full $full $namespace }}
+{{- if .Release.IsUpgrade }}{{ $delete = printf "helm uninstall %s --namespace %s && %s" .Release.Name $namespace $delete }}{{ end }}
+{{- fail (printf "restore.enabled: an earlier restore did not finish; if nobody needs its volume, run `%s` and install again" $delete) }}
 {{- end }}
 {{- end }}

@@ -1,5 +1,6 @@
 {{- include "kvorum.object" (list . "ingress") }}
 {{ include "kvorum.object" (list . "httpRoute") }}
+{{ include "kvorum.object" (list . "backendTLSPolicy") }}
 
 {{- define "kvorum.ingress" }}
 {{- with .Values.ingress }}
@@ -23,7 +24,7 @@ spec:
     - host: {{ .host | quote }}
       http:
         paths:
-          - path: {{ .path | default "/" }}
+          - path: {{ .path | default $.Values.http.basePath | default "/" }}
             pathType: {{ .pathType | default "Prefix" }}
             backend:
               service:
@@ -46,13 +47,36 @@ metadata:
   {{- end }}
 spec:
   parentRefs: {{ toJson .parentRefs }}
-  {{- with .hostnames }}
+  {{- with .hostnames | default list | compact }}
   hostnames: {{ toJson . }}
   {{- end }}
   rules:
     - backendRefs:
         - name: {{ include "kvorum.fullname" $ }}
           port: {{ $.Values.service.ports.http }}
+      {{- with $.Values.http.basePath }}
+      matches:
+        - path: {type: PathPrefix, value: {{ quote . }}}
+      {{- end }}
 {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Makes the gateway speak TLS with the nodes. The kind exists since Gateway API 1.4. */}}
+{{- define "kvorum.backendTLSPolicy" }}
+{{- $references := .Values.httpRoute.caCertificateRefs }}
+{{- $known := .Capabilities.APIVersions.Has "gateway.networking.k8s.io/v1/BackendTLSPolicy" }}
+{{- if and .Values.httpRoute.enabled .Values.tls.clients.enabled (or $references $known) }}
+{{- $secret := dict "group" "" "kind" "Secret" "name" (include "kvorum.clientCertificateName" .) }}
+apiVersion: gateway.networking.k8s.io/v1
+kind: BackendTLSPolicy
+metadata:
+  name: {{ include "kvorum.fullname" . }}
+spec:
+  targetRefs:
+    - {group: "", kind: Service, name: {{ include "kvorum.fullname" . }}, sectionName: http}
+  validation:
+    hostname: {{ include "kvorum.fullname" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+    caCertificateRefs: {{ $references | default (list $secret) | toJson }}
 {{- end }}
 {{- end }}

@@ -18,7 +18,8 @@ tls:
   peer: {enabled: true, authoritiesSecret: authorities}
   clients: {enabled: true}
 auth: {enabled: true, existingSecret: admin, registration: open, tokensSecret: tokens}
-http: {allowedHosts: [kv.example.org]}
+http: {allowedHosts: [kv.example.org], basePath: /kv, trustedProxies: [10.0.0.0/8, "fd00::/8"]}
+resp: {advertise: "$(POD_NAME).kv.example.org:6379"}
 service:
   type: LoadBalancer
   annotations: {example.com/scheme: internal}

@@ -26,3 +26,5 @@
 - {values: {httpRoute: {enabled: true}}, says: "httpRoute.enabled: set httpRoute.parentRefs"}
 - {values: {replicas: 3}, says: "additional properties 'replicas' not allowed"}
 - {values: {service: {type: Internal}}, says: "value must be one of"}
+- {values: {http: {basePath: kv}}, says: "/http/basePath"}
+- {values: {resp: {advertise: kv.example.org}}, says: "/resp/advertise"}
