@@ -5,6 +5,8 @@
 # one is built). KVORUM_PORT_1 to _5, KVORUM_REDIS_PORT_1 to _5, KVORUM_GRAFANA_PORT and KVORUM_PROMETHEUS_PORT choose ports
 # of this machine; an empty one takes a free port. KVORUM_GRAFANA_DIGEST and the like pin an image further, as in
 # `@sha256:...`.
+#
+# The monitoring services run as users of their own, so the files that they mount must be readable by all.
 
 name: kvorum
 
@@ -72,8 +74,9 @@ x-settings: &settings
   KVORUM_HTTP__ALLOWED_HOSTS: kvorum,kvorum-1,kvorum-2,kvorum-3,kvorum-4,kvorum-5
   # Health and metrics, for Prometheus. No port of the host leads here.
   KVORUM_OPS__LISTEN: 0.0.0.0:9100
-  # One in 100 requests leaves a trace. Without other profiles there is no collector, and an empty address sends nothing.
-  OTEL_EXPORTER_OTLP_ENDPOINT: ${COMPOSE_PROFILES:+http://collector:4317}
+  # One in 100 requests leaves a trace. An empty address sends nothing. Compose can only test whether any profile is on: with
+  # profiles that lack `monitoring`, set KVORUM_OTLP_ENDPOINT to nothing or to a collector of your own.
+  OTEL_EXPORTER_OTLP_ENDPOINT: ${KVORUM_OTLP_ENDPOINT-${COMPOSE_PROFILES:+http://collector:4317}}
   OTEL_TRACES_SAMPLER: parentbased_traceidratio
   OTEL_TRACES_SAMPLER_ARG: "0.01"
   OTEL_METRICS_EXPORTER: none
@@ -98,6 +101,9 @@ services:
     environment:
       <<: *settings
       KVORUM_PEER__ADVERTISE: kvorum-1:7000
+      # Redis cluster clients get the published port, unless it is a random one. An older image ignores this spelling of
+      # `resp.advertise`, so a rollback works.
+      KVORUM_RESP_ADVERTISE: ${KVORUM_REDIS_PORT_1:+127.0.0.1:}${KVORUM_REDIS_PORT_1-127.0.0.1:6381}
     ports: ["127.0.0.1:${KVORUM_PORT_1-8081}:8080", "127.0.0.1:${KVORUM_REDIS_PORT_1-6381}:6379"]
     volumes: ["data-1:/data", "secrets:/secrets:ro"]
 
@@ -106,6 +112,7 @@ services:
     environment:
       <<: *settings
       KVORUM_PEER__ADVERTISE: kvorum-2:7000
+      KVORUM_RESP_ADVERTISE: ${KVORUM_REDIS_PORT_2:+127.0.0.1:}${KVORUM_REDIS_PORT_2-127.0.0.1:6382}
     ports: ["127.0.0.1:${KVORUM_PORT_2-8082}:8080", "127.0.0.1:${KVORUM_REDIS_PORT_2-6382}:6379"]
     volumes: ["data-2:/data", "secrets:/secrets:ro"]
 
@@ -114,6 +121,7 @@ services:
     environment:
       <<: *settings
       KVORUM_PEER__ADVERTISE: kvorum-3:7000
+      KVORUM_RESP_ADVERTISE: ${KVORUM_REDIS_PORT_3:+127.0.0.1:}${KVORUM_REDIS_PORT_3-127.0.0.1:6383}
     ports: ["127.0.0.1:${KVORUM_PORT_3-8083}:8080", "127.0.0.1:${KVORUM_REDIS_PORT_3-6383}:6379"]
     volumes: ["data-3:/data", "secrets:/secrets:ro"]
 
@@ -124,6 +132,7 @@ services:
     environment:
       <<: *settings
       KVORUM_PEER__ADVERTISE: kvorum-4:7000
+      KVORUM_RESP_ADVERTISE: ${KVORUM_REDIS_PORT_4:+127.0.0.1:}${KVORUM_REDIS_PORT_4-127.0.0.1:6384}
     ports: ["127.0.0.1:${KVORUM_PORT_4-8084}:8080", "127.0.0.1:${KVORUM_REDIS_PORT_4-6384}:6379"]
     volumes: ["data-4:/data", "secrets:/secrets:ro"]
 
@@ -133,6 +142,7 @@ services:
     environment:
       <<: *settings
       KVORUM_PEER__ADVERTISE: kvorum-5:7000
+      KVORUM_RESP_ADVERTISE: ${KVORUM_REDIS_PORT_5:+127.0.0.1:}${KVORUM_REDIS_PORT_5-127.0.0.1:6385}
     ports: ["127.0.0.1:${KVORUM_PORT_5-8085}:8080", "127.0.0.1:${KVORUM_REDIS_PORT_5-6385}:6379"]
     volumes: ["data-5:/data", "secrets:/secrets:ro"]
 
@@ -190,8 +200,8 @@ services:
       start_period: 30s
       retries: 5
     volumes:
-      - ./docker/monitoring/prometheus.yaml:/etc/prometheus/prometheus.yaml:ro
-      - ./helm/kvorum/files/rules.yaml:/etc/prometheus/rules.yaml:ro
+      - ./docker/monitoring/prometheus.yaml:/etc/prometheus/prometheus.yaml:ro,z
+      - ./helm/kvorum/files/rules.yaml:/etc/prometheus/rules.yaml:ro,z
       - metrics:/prometheus
 
   collector:
@@ -201,7 +211,11 @@ services:
     command: [--config=/etc/collector.yaml]
     read_only: true
     mem_limit: 256m
-    volumes: ["./docker/monitoring/collector.yaml:/etc/collector.yaml:ro"]
+    # The image has no HTTP client. This check makes `up --wait` fail if the configuration cannot be loaded.
+    healthcheck:
+      test: [CMD, /otelcol, validate, --config=/etc/collector.yaml]
+      interval: 10s
+    volumes: ["./docker/monitoring/collector.yaml:/etc/collector.yaml:ro,z"]
 
   tempo:
     <<: *beside
@@ -209,13 +223,17 @@ services:
     profiles: [monitoring]
     command: [-config.file=/etc/tempo.yaml]
     mem_limit: 1g
-    volumes: ["./docker/monitoring/tempo.yaml:/etc/tempo.yaml:ro", "traces:/var/tempo"]
+    # As for the collector: Tempo loads its configuration before it prints its version.
+    healthcheck:
+      test: [CMD, /tempo, -config.file=/etc/tempo.yaml, -version]
+      interval: 10s
+    volumes: ["./docker/monitoring/tempo.yaml:/etc/tempo.yaml:ro,z", "traces:/var/tempo"]
 
   grafana:
     <<: *beside
-    image: grafana/grafana:13.1.1${KVORUM_GRAFANA_DIGEST:-}
+    image: grafana/grafana:13.1.3${KVORUM_GRAFANA_DIGEST:-}
     profiles: [monitoring]
-    mem_limit: 512m
+    mem_limit: 1g
     environment:
       # Nobody logs in, and there is no administrator. Only programs of this machine reach the port. An editor may follow
       # the links from a panel to its traces.
@@ -237,9 +255,9 @@ services:
       start_period: 60s
       retries: 10
     volumes:
-      - ./docker/monitoring/grafana/datasources.yaml:/etc/grafana/provisioning/datasources/kvorum.yaml:ro
-      - ./docker/monitoring/grafana/dashboards.yaml:/etc/grafana/provisioning/dashboards/kvorum.yaml:ro
-      - ./helm/kvorum/files/dashboards:/etc/grafana/dashboards:ro
+      - ./docker/monitoring/grafana/datasources.yaml:/etc/grafana/provisioning/datasources/kvorum.yaml:ro,z
+      - ./docker/monitoring/grafana/dashboards.yaml:/etc/grafana/provisioning/dashboards/kvorum.yaml:ro,z
+      - ./helm/kvorum/files/dashboards:/etc/grafana/dashboards:ro,z
       - grafana:/var/lib/grafana
 
 volumes:

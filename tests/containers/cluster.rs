@@ -8,7 +8,7 @@ use std::process::Command;
 use std::sync::atomic::{AtomicBool, AtomicU16, Ordering};
 use std::time::{Duration, Instant};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::IMAGE;
 
@@ -43,6 +43,14 @@ pub(crate) fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
 }
 
+/// Runs a script with an option of `docker run`, in the image that the Dockerfile compiles in: Kvorum's has no shell.
+pub(crate) fn run_shell(option: &str, script: &str) -> String {
+    let dockerfile = std::fs::read_to_string(root().join("docker/Dockerfile")).expect("it is there");
+    let image = dockerfile.split_whitespace().find(|word| word.starts_with("rust:")).expect("an image");
+    docker(&["run", "--rm", "--user=0", option, "--entrypoint=/bin/bash", image, "-c", script])
+        .expect("the script succeeds")
+}
+
 /// Waits until `look` finds something.
 pub(crate) fn eventually<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
     let deadline = Instant::now() + PATIENCE;
@@ -69,7 +77,8 @@ pub(crate) fn send(
         .build()
         .new_agent();
     let request = ureq::http::Request::builder().method(method).uri(format!("http://{address}{path}"));
-    let request = request.header("Authorization", format!("Bearer {token}"));
+    let request =
+        if token.is_empty() { request } else { request.header("Authorization", format!("Bearer {token}")) };
     let answer = match method {
         "PUT" => agent.run(request.body(body).expect("a request")),
         _ => agent.run(request.body(()).expect("a request")),
@@ -88,6 +97,7 @@ pub(crate) struct Cluster {
     pub(crate) token: String,
     files: Vec<&'static str>,
     ports: [SocketAddr; NODES.len()],
+    redis_ports: [SocketAddr; NODES.len()],
 }
 
 /// A port of loopback that nobody listens on, below those that the system gives to connections.
@@ -105,32 +115,57 @@ impl Cluster {
 
     /// As [`Cluster::up`], with other files on top of compose.yaml.
     pub(crate) fn with(image: &str, name: &str, overrides: &[&'static str]) -> Cluster {
-        let mut cluster = Cluster {
+        let mut cluster = Cluster::without_token(image, name, overrides);
+        cluster.create_token();
+        cluster
+    }
+
+    /// As [`Cluster::with`], for a cluster that has no users.
+    pub(crate) fn without_token(image: &str, name: &str, overrides: &[&'static str]) -> Cluster {
+        let cluster = Cluster {
             image: image.to_owned(),
             project: format!("kvorum-{name}-{}", std::process::id()),
             token: String::new(),
             files: [&["compose.yaml"], overrides].concat(),
             ports: NODES.map(|_| free_port()),
+            redis_ports: NODES.map(|_| free_port()),
         };
         cluster.compose(&["up", "-d", "--wait", "--wait-timeout", "120"]).expect("the cluster starts");
-        let create = ["token", "create", "tests", "--user", "admin", "--data-dir", "/data"];
-        cluster.token = cluster.inside(NODES[0], &create).expect("a node needs no login in its container");
         cluster
     }
 
-    /// `docker compose` for this cluster, without anything that runs beside the nodes.
-    pub(crate) fn command(&self, arguments: &[&str]) -> Command {
-        let mut command = Command::new("docker");
-        command.current_dir(root()).args(["compose", "--project-name", &self.project]);
-        command.args(self.files.iter().flat_map(|file| ["--file", *file])).args(arguments);
+    pub(crate) fn create_token(&mut self) {
+        let create = ["token", "create", "tests", "--user", "admin", "--data-dir", "/data"];
+        self.token = self.inside(NODES[0], &create).expect("a node needs no login in its container");
+    }
+
+    /// A program whose `docker compose` addresses this cluster, without anything that runs beside the nodes.
+    pub(crate) fn program(&self, name: &str) -> Command {
+        let mut command = Command::new(name);
+        command.current_dir(root()).env("COMPOSE_PROJECT_NAME", &self.project);
         command.env(IMAGE, &self.image).env("COMPOSE_PROFILES", "");
         // An empty port is any free one.
-        for n in 1..=5 {
-            let port = self.ports.get(n - 1).map(|address| address.port().to_string()).unwrap_or_default();
-            command.env(format!("KVORUM_PORT_{n}"), port).env(format!("KVORUM_REDIS_PORT_{n}"), "");
+        for (variable, ports) in [("KVORUM_PORT", self.ports), ("KVORUM_REDIS_PORT", self.redis_ports)] {
+            for n in 1..=5 {
+                let port = ports.get(n - 1).map(|address| address.port().to_string()).unwrap_or_default();
+                command.env(format!("{variable}_{n}"), port);
+            }
         }
         command.env("KVORUM_PROMETHEUS_PORT", "");
         command
+    }
+
+    /// `docker compose` for this cluster.
+    pub(crate) fn command(&self, arguments: &[&str]) -> Command {
+        let mut command = self.program("docker");
+        command.arg("compose").args(self.files.iter().flat_map(|file| ["--file", *file])).args(arguments);
+        command
+    }
+
+    /// Runs commands of the manual on this cluster, with its ports in place of the default ones.
+    pub(crate) fn shell(&self, script: &str) -> Result<String, String> {
+        let script = script.replace(":8081", ":$KVORUM_PORT_1").replace("-p 6382", "-p $KVORUM_REDIS_PORT_2");
+        printed(self.program("bash").args(["-euo", "pipefail", "-c", &script]))
     }
 
     /// Runs `docker compose` on this cluster.
@@ -174,15 +209,33 @@ impl Cluster {
         assert_eq!(found, (200, value.to_owned()), "{key} on {node}");
     }
 
-    /// Reads a key as a Redis client does.
-    pub(crate) fn assert_gives_redis_clients(&self, node: &str, key: &str, value: &str) {
+    /// The command in the README prints a password that logs the admin in, and strangers are rejected.
+    pub(crate) fn assert_needs_the_admin_password(&self) {
+        let password = self.shell("docker compose cp kvorum-1:/secrets/admin - | tar -xO").expect("a file");
+        let address = self.ports[0];
+        let session = ureq::post(format!("http://{address}/v1/auth/login"))
+            .header("Content-Type", "application/json")
+            .send(json!({ "name": "admin", "password": password }).to_string());
+        assert_eq!(session.expect("the password is right").status(), 200);
+        let stranger = ureq::get(format!("http://{address}/v1/kv/k")).call();
+        assert!(matches!(stranger, Err(ureq::Error::StatusCode(401))), "{stranger:?}");
+    }
+
+    /// Sends a Redis command from this machine, and returns the replies to it and to the login.
+    pub(crate) fn redis(&self, node: &str, command: &str) -> String {
         let address = self.compose(&["port", node, "6379"]).expect("the port is published");
         let mut stream = TcpStream::connect(address).expect("the node listens");
         stream
-            .write_all(format!("AUTH {}\r\nGET {key}\r\nQUIT\r\n", self.token).as_bytes())
+            .write_all(format!("AUTH {}\r\n{command}\r\nQUIT\r\n", self.token).as_bytes())
             .expect("the node reads");
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).expect("the node answers");
+        let mut replies = String::new();
+        stream.read_to_string(&mut replies).expect("the node replies");
+        replies
+    }
+
+    /// Reads a key as a Redis client does.
+    pub(crate) fn assert_gives_redis_clients(&self, node: &str, key: &str, value: &str) {
+        let answer = self.redis(node, &format!("GET {key}"));
         assert_eq!(answer, format!("+OK\r\n${}\r\n{value}\r\n+OK\r\n", value.len()), "{key} on {node}");
     }
 

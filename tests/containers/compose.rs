@@ -10,12 +10,12 @@
 mod cluster;
 mod dashboards;
 mod faults;
+mod manual;
 mod upkeep;
 
-use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use cluster::{Cluster, NODES, PORT, docker, eventually, printed};
+use cluster::{Cluster, NODES, PORT, docker, eventually, printed, run_shell, say};
 use serde_json::{Value, json};
 use testcontainers::core::WaitFor;
 use testcontainers::core::wait::ExitWaitStrategy;
@@ -68,18 +68,7 @@ async fn run_beside(cluster: &Cluster, image: &str, url: &str, arguments: &[&str
 fn everybody_has_to_log_in() {
     let image = image();
     let cluster = Cluster::up(&image, "accounts");
-    let mut print = cluster.command(&["cp", "kvorum-1:/secrets/admin", "-"]);
-    let mut archive = print.stdout(Stdio::piped()).spawn().expect("docker runs");
-    let mut unpack = Command::new("tar");
-    let password = printed(unpack.arg("-xO").stdin(archive.stdout.take().expect("a pipe"))).expect("a file");
-    assert!(archive.wait().expect("it ends").success());
-    let address = cluster.compose(&["port", NODES[0], &PORT.to_string()]).expect("a port");
-    let session = ureq::post(format!("http://{address}/v1/auth/login"))
-        .header("Content-Type", "application/json")
-        .send(json!({ "name": "admin", "password": password }).to_string());
-    assert_eq!(session.expect("the password is right").status(), 200);
-    let stranger = ureq::get(format!("http://{address}/v1/kv/k")).call();
-    assert!(matches!(stranger, Err(ureq::Error::StatusCode(401))), "{stranger:?}");
+    cluster.assert_needs_the_admin_password();
 
     let load = |command: &[&str]| cluster.compose(&[&["run", "--rm", "-T", "load"], command].concat());
     load(&["set", "load:1", "v"]).expect("a key of the load");
@@ -88,7 +77,7 @@ fn everybody_has_to_log_in() {
 }
 
 /// Goal: one command makes a cluster that programs of this machine, other containers and Redis clients can use through any
-/// node.
+/// node. A Redis cluster client on this machine outlives its node.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs Docker: tests/containers/run"]
 async fn one_command_makes_a_cluster() {
@@ -107,6 +96,28 @@ async fn one_command_makes_a_cluster() {
     cluster.assert_holds(NODES[2], "beside", "written in a container");
     let bench = ["bench", "--protocol", "resp", "--requests", "50", "--connections", "2"];
     run_beside(&cluster, &image, "redis://kvorum:6379", &bench).await;
+
+    eventually("the first node lists all published ports", || {
+        (cluster.redis(NODES[0], "CLUSTER SLOTS").matches("127.0.0.1").count() >= NODES.len()).then_some(())
+    });
+    let mut client = cluster.program("python3");
+    client.arg("tests/containers/cluster_client.py").env("KVORUM_TOKEN", &cluster.token);
+    say(&(printed(&mut client).expect("the cluster client fails over") + "\n"));
+}
+
+/// Goal: Redis cluster clients in containers are not sent to the published ports, which they cannot reach.
+#[test]
+#[ignore = "needs Docker: tests/containers/run"]
+fn cluster_clients_in_containers_get_the_names_of_the_nodes() {
+    let cluster = Cluster::up(&image(), "names");
+    cluster.settled(NODES[0], &NODES);
+    let request = format!(r"AUTH {}\r\nCLUSTER NODES\r\nQUIT\r\n", cluster.token);
+    let script = format!("exec 3<>/dev/tcp/kvorum-1/6379; printf '{request}' >&3; cat <&3");
+    let nodes = eventually("all nodes are listed", || {
+        let nodes = run_shell(&format!("--network={}_default", cluster.project), &script);
+        (nodes.contains("kvorum-2:6379") && nodes.contains("kvorum-3:6379")).then_some(nodes)
+    });
+    assert!(!nodes.contains("127.0.0.1"), "{nodes}");
 }
 
 /// Goal: the image runs without rights and without a shell, and describes itself.

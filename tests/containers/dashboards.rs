@@ -181,6 +181,37 @@ fn every_panel_shows_true_figures() {
     assert_rules_work(&prometheus);
 }
 
+/// Goal: after `down` and `up` at other addresses the panel "Roles" shows each node once and by its name, and the last node
+/// still knows the number of voters.
+#[test]
+#[ignore = "needs Docker: tests/containers/run"]
+fn panels_stay_true_after_a_restart_at_other_addresses() {
+    let cluster = Cluster::up(&image(), "addresses");
+    Prometheus::beside(&cluster).reads("count(kvorum_node_info)", 3.0);
+    cluster.compose(&["stop", "prometheus"]).expect("it stops before it misses the nodes");
+    cluster.compose(&["--profile", "*", "down"]).expect("everything stops");
+    // Prometheus starts first, and takes the address of a node.
+    let prometheus = Prometheus::beside(&cluster);
+    let restart = prometheus.values("vector(time())")[0];
+    cluster.compose(&["up", "-d", "--wait"]).expect("the nodes start");
+    prometheus.reads(&format!("count(timestamp(kvorum_node_info) > {restart})"), 3.0);
+    assert_eq!(prometheus.values("count(kvorum_node_info)"), [3.0]);
+
+    let info = prometheus.get("query", "kvorum_node_info");
+    let panels = asked_by_dashboards(info["result"][0]["metric"]["kvorum_cluster"].as_str().expect("an id"));
+    let roles = &panels.iter().find(|asked| asked.place.contains("Roles")).expect("the panel").expression;
+    let rows = prometheus.get("query", roles)["result"].as_array().cloned().expect("a list of series");
+    let mut names: Vec<_> = rows.iter().map(|row| row["metric"]["name"].as_str()).collect();
+    names.sort_unstable();
+    assert_eq!(names, NODES.map(Some));
+
+    let leader = cluster.leader();
+    let follower = NODES.into_iter().find(|node| *node != leader).expect("a follower");
+    cluster.compose(&["kill", leader, follower]).expect("two nodes are killed");
+    prometheus.reads(roles, 0.0);
+    prometheus.reads("kvorum_raft_voters", 3.0);
+}
+
 /// Goal: metrics that nodes send to Prometheus have the names of those that it scrapes. So dashboards and rules work with both.
 #[test]
 #[ignore = "needs Docker: tests/containers/run"]

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use crate::cluster::{Cluster, NODES, docker, eventually, root};
+use crate::cluster::{Cluster, NODES, docker, eventually, run_shell};
 use crate::image;
 
 /// Longest time until writes go on after the leader is gone, in the best of several cases: a busy machine delays some.
@@ -129,14 +129,9 @@ fn a_node_without_its_volume_joins_again() {
     cluster.assert_holds(NODES[2], "k", "v");
 }
 
-/// Runs a shell command with the volume of a node, in the image that the Dockerfile compiles in: Kvorum's has no shell.
+/// Runs a shell command with the volume of a node.
 fn with_volume(cluster: &Cluster, volume: &str, command: &str) {
-    let dockerfile = std::fs::read_to_string(root().join("docker/Dockerfile")).expect("it is there");
-    let named = dockerfile.split_whitespace().find(|word| word.starts_with("rust:"));
-    let mount = format!("{}_{volume}:/data", cluster.project);
-    let shell = ["--entrypoint", "/bin/sh", named.expect("an image"), "-c", command];
-    docker(&[&["run", "--rm", "--user", "0", "--volume", mount.as_str()], &shell[..]].concat())
-        .expect("it is done");
+    run_shell(&format!("--volume={}_{volume}:/data", cluster.project), command);
 }
 
 /// Goal: a follower whose volume is full costs the cluster nothing and stays up. With space again, it catches

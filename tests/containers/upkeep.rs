@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use crate::cluster::{Cluster, NODES, docker, eventually};
 use crate::image;
+use crate::manual::{OPERATIONS, block};
 
 /// Goal: the upgrade node by node, with `up -d --no-deps --wait`, keeps data and secret. Clients that try once more notice
 /// nothing. And a node that is stopped ends by itself and in time.
@@ -15,10 +16,9 @@ fn nodes_are_replaced_one_by_one() {
     let containers = || NODES.map(|node| cluster.inspect(node)["Id"].clone());
     let before = containers();
     let written = cluster.loaded(|| {
-        for node in NODES {
-            let replace = ["up", "-d", "--no-deps", "--wait", "--force-recreate", node];
-            cluster.compose(&replace).expect("it is replaced");
-        }
+        // The image is the same, so Compose would keep the containers.
+        let upgrade = block(OPERATIONS, "compose build").replace("--wait", "--wait --force-recreate");
+        cluster.shell(&upgrade).expect("the nodes are replaced");
     });
     assert!(containers().iter().zip(&before).all(|(new, old)| new != old), "all containers are others");
     assert_eq!(written.failed, Vec::<String>::new());
@@ -54,7 +54,9 @@ fn three_nodes_become_five_and_three_again() {
             let id = members.iter().find(|(name, _)| name == node).expect("it was a member").1;
             eventually("it is removed", || {
                 // The leader may change meanwhile, so that the result is unknown.
-                let _ = cluster.inside(NODES[0], &["cluster", "remove", &id.to_string()]);
+                let _ = cluster.shell(&format!(
+                    "docker compose exec kvorum-1 kvorum cluster remove {id} --data-dir /data"
+                ));
                 let members = cluster.document(NODES[0], "/v1/cluster")?["members"].clone();
                 members.as_array()?.iter().all(|member| member["node"] != id).then_some(())
             });

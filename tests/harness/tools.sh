@@ -9,15 +9,16 @@ as_root() {
     if ((EUID == 0)); then "$@"; else sudo "$@"; fi
 }
 
-# Installs requirements.txt into a Python environment, and sets `tools` to its directory.
-install_python_tools() {
-    local harness=$root/tests/harness
-    tools=$cache/python
-    cmp -s "$harness/constraints.txt" "$tools/constraints.txt" && return
+# Installs the requirements.txt of a test directory, by default this one, into a Python environment. Sets `tools` to its path.
+# shellcheck disable=SC2120 # the arguments are optional
+install_python_tools() { # install_python_tools [TESTS ENVIRONMENT]
+    local tests=${1:-$root/tests/harness}
+    tools=${2:-$cache/python}
+    cmp -s "$tests/constraints.txt" "$tools/constraints.txt" && return
     python3 -m venv --clear "$tools"
     "$tools/bin/pip" install --quiet --disable-pip-version-check --no-compile \
-        --requirement "$harness/requirements.txt" --constraint "$harness/constraints.txt"
-    cp "$harness/constraints.txt" "$tools/constraints.txt"
+        --requirement "$tests/requirements.txt" --constraint "$tests/constraints.txt"
+    cp "$tests/constraints.txt" "$tools/constraints.txt"
 }
 
 # Installs a package of conda-forge, and appends its programs to PATH.
@@ -29,6 +30,10 @@ install_conda_tool() { # install_conda_tool NAME=VERSION
         touch "$prefix/installed"
     fi
     PATH=$PATH:$prefix/bin
+}
+
+install_helm() {
+    command -v helm >/dev/null || install_conda_tool kubernetes-helm=4.2.0
 }
 
 target_directory() {

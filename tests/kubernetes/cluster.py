@@ -8,12 +8,8 @@ import base64
 import json
 import os
 import pathlib
-import shutil
 import subprocess
 import time
-
-import helm_python as helm
-import yaml
 
 HERE = pathlib.Path(__file__).parent
 CHART = HERE.parent.parent / "helm/kvorum"
@@ -24,8 +20,6 @@ SMALL = {
     "image": {"tag": "test", "pullPolicy": "IfNotPresent"},
     "resources": {"requests": {"cpu": "50m", "memory": "128Mi"}, "limits": {"memory": "1Gi"}},
     "persistence": {"size": "900Mi"},
-    # Most tests read and write keys with commands in the pods. test_accounts.py has accounts on.
-    "auth": {"enabled": False},
     # Three machines that are one, and share its processors with a whole Kubernetes.
     "config": {"raft": {"heartbeat_ms": 200, "election_min_ms": 1000, "election_max_ms": 2000}},
 }
@@ -69,17 +63,10 @@ def merged(below, above):
     return {key: merged(below.get(key), above[key]) if key in above else below[key] for key in {**below, **above}}
 
 
-def chart_for_this_cluster(directory):
-    """The chart. Kubernetes before 1.27 drops some fields without a word, and for a test that will do."""
-    minor = int(json.loads(kubectl("get", "--raw", "/version"))["minor"].rstrip("+"))
-    if minor >= 27:
-        return CHART
-    copy = pathlib.Path(directory) / "kvorum"
-    shutil.copytree(CHART, copy)
-    about = yaml.safe_load((copy / "Chart.yaml").read_text())
-    del about["kubeVersion"]
-    (copy / "Chart.yaml").write_text(yaml.safe_dump(about))
-    return copy
+def recycle_volumes():
+    """Makes the volumes of deleted claims available again, where nobody provisions new ones."""
+    if lends("KVORUM_FRESH_VOLUMES"):
+        lent("KVORUM_FRESH_VOLUMES")
 
 
 def machines_of_the_api_server():
@@ -100,33 +87,32 @@ class Release:
     def __init__(self, chart, namespace, name="kvorum"):
         self.chart, self.namespace, self.name, self.values = str(chart), namespace, name, SMALL
 
-    def helm(self):
-        return helm.Config(kubeconfig_path=os.environ["KUBECONFIG"], namespace=self.namespace)
+    def helm(self, *arguments):
+        """Runs the `helm` command, with the values on its standard input."""
+        command = ["helm", *arguments, "--namespace", self.namespace, f"--timeout={2 * PATIENCE_S}s"]
+        done = subprocess.run(command, input=json.dumps(self.values), capture_output=True, text=True)
+        if done.returncode != 0:
+            raise RuntimeError(f"{' '.join(command)}: {done.stderr.strip()}")
 
     def kubectl(self, *arguments, **options):
         return kubectl("--namespace", self.namespace, *arguments, **options)
 
     def install(self, **values):
         self.values = merged(SMALL, values)
-        with self.helm() as cluster:
-            return cluster.install(self.chart, self.name, self.values, wait="watcher", timeout=PATIENCE_S)
+        self.helm("install", self.name, self.chart, "--values=-", "--wait")
 
     def upgrade(self, wait=True, **values):
         self.values = merged(self.values, values)
-        with self.helm() as cluster:
-            cluster.upgrade(self.chart, self.name, self.values, wait="watcher" if wait else None, timeout=2 * PATIENCE_S)
+        self.helm("upgrade", self.name, self.chart, "--values=-", *(["--wait"] if wait else []))
 
-    def rollback(self, revision=0, wait=True):
-        with self.helm() as cluster:
-            cluster.rollback(self.name, version=revision, wait="watcher" if wait else None, timeout=2 * PATIENCE_S)
+    def rollback(self):
+        self.helm("rollback", self.name, "--wait")
 
     def test(self):
-        with self.helm() as cluster:
-            cluster.test(self.name, timeout=PATIENCE_S)
+        self.helm("test", self.name)
 
     def uninstall(self):
-        with self.helm() as cluster:
-            cluster.uninstall(self.name, timeout=PATIENCE_S)
+        self.helm("uninstall", self.name)
         eventually("the pods are gone", lambda: not self.pods())
 
     def pods(self):
@@ -192,12 +178,16 @@ class Release:
         return f"{self.name}-{number}"
 
     def run(self, number, *command, **options):
+        """Runs a client command in the pod of a node, over the socket that needs no login."""
+        return self.exec(number, *command, "--data-dir", "/data", **options)
+
+    def exec(self, number, *command, **options):
         """Runs the program in the pod of a node."""
         return self.kubectl("exec", self.pod(number), "-c", "kvorum", "--", "kvorum", *command, **options)
 
     def cluster(self, number=0):
-        """A node's view of the cluster, over the socket that needs no login."""
-        return json.loads(self.run(number, "cluster", "status", "--json", "--data-dir", "/data"))
+        """A node's view of the cluster."""
+        return json.loads(self.run(number, "cluster", "status", "--json"))
 
     def members(self, number=0):
         """The members by the names of their pods; two of the same name are two."""
@@ -229,7 +219,9 @@ class Load:
         url = f"http://{release.name}:8080"
         release.kubectl("create", "configmap", "load", f"--from-file={HERE / 'load.py'}")
         text = (HERE / "load.yaml").read_text().replace("MACHINE", machine).replace("URL", url)
-        release.kubectl("apply", "-f", "-", text=text)
+        has_accounts = release.values.get("auth", {}).get("enabled", True)
+        token = release.run(0, "token", "create", "load", "--user", "admin", "--role", "editor") if has_accounts else ""
+        release.kubectl("apply", "-f", "-", text=text.replace("SECRET", token))
         release.kubectl("wait", "--for=condition=Ready", "pod/load", "--timeout=120s")
         self.machine = machine
 

@@ -5,11 +5,6 @@ import pytest
 import cluster
 
 
-@pytest.fixture(scope="session")
-def chart(tmp_path_factory):
-    return cluster.chart_for_this_cluster(tmp_path_factory.mktemp("chart"))
-
-
 @pytest.fixture(scope="module")
 def namespace(request):
     """Goes with everything in it, and with the data in its volumes."""
@@ -21,8 +16,7 @@ def namespace(request):
     if request.session.testsfailed:
         show(name)
     cluster.kubectl("delete", "namespace", name, "--timeout=120s", check=False)
-    if cluster.lends("KVORUM_FRESH_VOLUMES"):
-        cluster.lent("KVORUM_FRESH_VOLUMES")
+    cluster.recycle_volumes()
 
 
 def show(namespace):
@@ -36,8 +30,8 @@ def show(namespace):
 
 
 @pytest.fixture(scope="module")
-def release(chart, namespace):
-    return cluster.Release(chart, namespace)
+def release(namespace):
+    return cluster.Release(cluster.CHART, namespace)
 
 
 @pytest.fixture(scope="module")

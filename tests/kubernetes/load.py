@@ -14,6 +14,7 @@ that the documents promise to serve without a failure while nodes are replaced.
 import http.client
 import http.server
 import json
+import os
 import sys
 import threading
 import time
@@ -24,6 +25,8 @@ KEYS = 500
 PAUSE_S = 0.04
 TIMEOUT_S = 8
 MOST_FAULTS = 40
+TOKEN = os.environ.get("KVORUM_TOKEN")
+HEADERS = {"Authorization": f"Bearer {TOKEN}"} if TOKEN else {}
 
 
 class Figures:
@@ -73,7 +76,7 @@ class Client:
         try:
             if self.connection is None:
                 self.connection = http.client.HTTPConnection(self.address, timeout=TIMEOUT_S)
-            self.connection.request(method, path, body)
+            self.connection.request(method, path, body, HEADERS)
             answer = self.connection.getresponse()
             text = answer.read()
             if answer.status in (200, 201):

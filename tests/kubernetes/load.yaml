@@ -17,6 +17,7 @@ spec:
       image: python:3.13-slim-bookworm
       imagePullPolicy: IfNotPresent
       command: [python3, -u, /load/load.py, URL]
+      env: [{name: KVORUM_TOKEN, value: "SECRET"}]
       readinessProbe: {httpGet: {path: /figures, port: 8000}, periodSeconds: 1}
       securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
       volumeMounts: [{name: load, mountPath: /load}]

@@ -3,14 +3,13 @@
 import pytest
 
 
-@pytest.mark.short
 def test_everybody_has_to_log_in(release):
     """Goal: one command makes a cluster that nobody uses without a login. The jobs of the chart log in by themselves."""
     # Helm waits for the job that sets `store.*`, and fails if that fails.
-    release.install(auth={"enabled": True}, backup={"enabled": True, "size": "900Mi"})
+    release.install(backup={"enabled": True, "size": "900Mi"})
     release.await_whole(3)
     with pytest.raises(RuntimeError, match="unauthenticated"):
-        release.run(0, "get", "any")
+        release.exec(0, "get", "any")
     release.test()
     release.kubectl("create", "job", "now", f"--from=cronjob/{release.name}-backup")
     release.kubectl("wait", "--for=condition=Complete", "job/now", "--timeout=120s")

@@ -52,7 +52,7 @@ def test_a_release_that_begins_with_a_backup(release):
     """Goal: a new release of three nodes has what was in the backup, and nothing younger."""
     claim = {"persistentVolumeClaim": {"claimName": f"{release.name}-backup"}}
     second = Release(release.chart, release.namespace, "kvorum-again")
-    second.install(restore={"enabled": True, "file": backups(release)[-1], "volume": claim})
+    second.install(restore={"enabled": True, "file": backups(release)[-1], "volume": claim}, auth={"existingSecret": "kvorum-admin"})
     second.await_whole(3)
     assert second.run(2, "get", "kept") == "in the backup"
     assert second.run(1, "get", "late", check=False) == ""
@@ -73,7 +73,7 @@ def test_work_on_the_data_of_one_node(release, load, step):
 
         def is_kept():
             found = release.pods()[last]["status"].get("containerStatuses", [{}])[0]
-            return found.get("state", {}).get("running") and release.run(2, "wal", "verify", "/data/wal")
+            return found.get("state", {}).get("running") and release.exec(2, "wal", "verify", "/data/wal")
 
         eventually("the log can be checked in place", is_kept)
         assert not release.pods()[last]["status"]["containerStatuses"][0]["ready"]
@@ -90,7 +90,7 @@ def test_a_lost_quorum(release):
     release.lose_volume(1)
     release.lose_volume(2)
     release.kubectl("delete", "pod", pods[0])
-    eventually("the first pod is kept", lambda: release.run(0, "recover", "--yes", "--json"))
+    eventually("the first pod is kept", lambda: release.exec(0, "recover", "--yes", "--json"))
     release.upgrade(wait=False, maintenance={"pods": []})
     release.await_whole(3)
     assert release.run(2, "get", "before") == "the loss"

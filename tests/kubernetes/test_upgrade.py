@@ -15,7 +15,8 @@ OLDER = {"cluster": {"max_level": 1}}
 
 @pytest.mark.short
 def test_install(release):
-    release.install(config=OLDER)
+    # Accounts need feature level 3.
+    release.install(config=OLDER, auth={"enabled": False})
     release.await_whole(3)
 
 
@@ -121,3 +122,11 @@ def test_a_rollback_after_a_new_secret(release, load, step):
         release.await_whole(3)
     assert release.secret(name, "secret") == before
     load.assert_nothing_lost()
+
+
+def test_accounts_are_turned_on(release):
+    """Goal: once the feature level is raised, an upgrade creates the admin, with whose password the jobs log in."""
+    release.upgrade(auth={"enabled": True})
+    release.test()
+    with pytest.raises(RuntimeError, match="unauthenticated"):
+        release.exec(0, "get", "any")

@@ -1,0 +1,14 @@
+# Serves clients without a login while the cluster has no users. It goes on top of compose.yaml during the upgrade of a
+# cluster below feature level 3. See "Containers" in src/docs/operations.md.
+
+x-anonymous: &anonymous
+  environment:
+    KVORUM_AUTH__ENABLED: "false"
+    KVORUM_AUTH__ALLOW_ANONYMOUS: "true"
+
+services:
+  kvorum-1: *anonymous
+  kvorum-2: *anonymous
+  kvorum-3: *anonymous
+  kvorum-4: *anonymous
+  kvorum-5: *anonymous

@@ -1,0 +1,72 @@
+//! The Compose commands of the README and of the page on operations work as written, with accounts on.
+
+use crate::cluster::{Cluster, NODES, root};
+use crate::image;
+
+pub(crate) const OPERATIONS: &str = "src/docs/operations.md";
+const README: &str = "README.md";
+
+/// The first block of commands in a page that contains these words. The image under test is built already.
+pub(crate) fn block(page: &str, words: &str) -> String {
+    let text = std::fs::read_to_string(root().join(page)).expect("the page exists");
+    let mut blocks = text.split("```sh\n").skip(1).filter_map(|rest| rest.split("```").next());
+    blocks.find(|block| block.contains(words)).expect("such a block").replace("docker compose build\n", "")
+}
+
+/// Goal: a reader of the README writes and reads a key, and the load outlives the killed node.
+#[test]
+#[ignore = "needs Docker: tests/containers/run"]
+fn the_readme_works() {
+    let cluster = Cluster::up(&image(), "readme");
+    let output = cluster.shell(&block(README, "redis-cli")).expect("a token, a write and a read");
+    assert!(output.ends_with("hello"), "{output}");
+    cluster.shell(&(block(README, "compose kill") + "wait $!")).expect("the load runs to its end");
+    cluster.settled(NODES[0], &NODES);
+
+    cluster.compose(&["up", "-d", "--wait", "load"]).expect("the load starts");
+    cluster.compose(&["stop", "load"]).expect("the load stops");
+    assert_eq!(cluster.inspect("load")["State"]["ExitCode"], 0);
+}
+
+/// Goal: the runbooks need no login in the container of a node.
+#[test]
+#[ignore = "needs Docker: tests/containers/run"]
+fn the_runbooks_work() {
+    let cluster = Cluster::up(&image(), "runbooks");
+    let page = std::fs::read_to_string(root().join(OPERATIONS)).expect("the page exists").replace('\n', " ");
+    for start in ["cluster status", "cluster level", "cluster settings", "audit", "compact", "backup FILE"] {
+        let start = format!("kvorum {start}");
+        let commands: Vec<_> = page.split('`').filter(|code| code.starts_with(&start)).collect();
+        assert!(!commands.is_empty(), "the page lacks {start}");
+        for (n, command) in commands.iter().enumerate() {
+            let command = command.replace("DIR", "/data").replace("FILE", &format!("/tmp/{n}"));
+            cluster.shell(&format!("docker compose exec kvorum-1 {command}")).expect(&command);
+        }
+    }
+    let maintenance = block(OPERATIONS, "kvorum-2 maintenance").replace("mending", &cluster.project);
+    cluster.shell(&maintenance).expect("the log is verified");
+    cluster.settled(NODES[0], &NODES);
+}
+
+/// Goal: a cluster from before accounts serves its clients throughout the upgrade, and the admin can log in afterwards. The
+/// ordinary upgrade stops at its first node.
+#[test]
+#[ignore = "needs Docker: tests/containers/run"]
+fn the_upgrade_to_accounts_locks_nobody_out() {
+    let older = ["docker/anonymous.yaml", "tests/containers/level-2.yaml"];
+    let mut cluster = Cluster::without_token(&image(), "level", &older);
+    let others = |cluster: &Cluster| [NODES[1], NODES[2]].map(|node| cluster.inspect(node)["Id"].clone());
+    let before = others(&cluster);
+    cluster.shell(&block(OPERATIONS, "compose build")).expect("the loop ends");
+    assert_eq!(others(&cluster), before);
+    cluster.put(NODES[1], "k", "v");
+
+    let written = cluster.loaded(|| {
+        cluster.shell(&block(OPERATIONS, "docker/anonymous.yaml")).expect("the nodes are replaced");
+    });
+    assert_eq!(written.failed, Vec::<String>::new());
+    cluster.shell(&block(OPERATIONS, "level raise")).expect("accounts are turned on");
+    cluster.assert_needs_the_admin_password();
+    cluster.create_token();
+    cluster.assert_keeps(NODES[2], &written);
+}

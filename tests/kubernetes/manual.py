@@ -1,0 +1,52 @@
+"""Runs the commands of src/docs/kubernetes.md and of the chart's notes in a shell, as a reader would."""
+
+import os
+import re
+import shutil
+import subprocess
+
+from cluster import CHART, kubectl
+
+PAGE = CHART.parent.parent / "src/docs/kubernetes.md"
+TIMEOUT_S = 600
+
+
+class Manual:
+    """A shell in a checkout, with a namespace as its default. The chart differs only in its image tag."""
+
+    def __init__(self, directory, namespace):
+        self.directory = directory
+        self.blocks = re.findall(r"```sh\n(.*?)```", PAGE.read_text(), re.DOTALL)
+        self.unused = set(self.blocks)
+        about = shutil.copytree(CHART, directory / "helm/kvorum") / "Chart.yaml"
+        about.write_text(re.sub(r"(?m)^appVersion: .*", "appVersion: test", about.read_text()))
+        context = directory / "context"
+        current = kubectl("config", "view", "--minify", "-o", "jsonpath={.contexts[0].context['cluster', 'user']}")
+        cluster, user = current.split()
+        config = ["config", f"--kubeconfig={context}"]
+        kubectl(*config, "set-context", "manual", f"--cluster={cluster}", f"--user={user}", f"--namespace={namespace}")
+        kubectl(*config, "use-context", "manual")
+        self.environment = {**os.environ, "KUBECONFIG": f"{context}:{os.environ['KUBECONFIG']}"}
+
+    def block(self, words):
+        """The first block of commands that contains these words."""
+        block = next(block for block in self.blocks if words in block)
+        self.unused.discard(block)
+        return block
+
+    def run(self, words):
+        return self.shell(self.block(words))
+
+    def shell(self, script):
+        """Returns the output. The first command that fails raises an error."""
+        command = ["timeout", str(TIMEOUT_S), "bash", "-euo", "pipefail", "-c", script]
+        done = subprocess.run(
+            command, cwd=self.directory, env=self.environment, capture_output=True, text=True, check=False
+        )
+        if done.returncode != 0:
+            raise RuntimeError(f"{script}\nstatus {done.returncode}\n{done.stdout}{done.stderr}")
+        return done.stdout
+
+
+def commands_of(notes):
+    return re.findall(r"(?m)^  ((?:kubectl|helm|until) .*)", notes)

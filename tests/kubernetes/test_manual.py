@@ -1,0 +1,122 @@
+"""The manual and the notes work as written, with default values. The tests follow one release, in order."""
+
+import json
+import re
+
+import pytest
+
+from cluster import Release, eventually, recycle_volumes
+from manual import Manual, commands_of
+
+pytestmark = pytest.mark.short
+
+
+@pytest.fixture(scope="module")
+def manual(tmp_path_factory, namespace):
+    return Manual(tmp_path_factory.mktemp("checkout"), namespace)
+
+
+def settings(release):
+    return json.loads(release.run(0, "cluster", "settings", "--json"))
+
+
+def test_install(manual, release):
+    """Goal: one command makes a cluster that needs a login, and the notes lead to a password and a token."""
+    notes = manual.run("helm upgrade --install")
+    assert "3 of 3 voters" in manual.run("helm test")
+    # Port forwarding never returns.
+    *_, password, token = [manual.shell(line) for line in commands_of(notes) if "port-forward" not in line]
+    assert password == release.secret("kvorum-admin", "password")
+    assert token.strip() and "my-program" in release.run(0, "token", "list", "--user", "admin")
+    with pytest.raises(RuntimeError, match="unauthenticated"):
+        release.exec(0, "get", "any")
+    release.run(0, "set", "kept", "from the start")
+
+
+def test_maintenance(manual, release):
+    """Goal: manual and notes end maintenance in the same way, and later upgrades still apply the settings."""
+    notes = manual.run("wal verify").split("Wait for the nodes")[0]
+    manual.shell("\n".join(commands_of(notes)))
+    end = manual.block("maintenance.pods={}")
+    assert re.search(r"Then upgrade with (.*?)\. ", notes)[1] in end
+    manual.shell(end)
+    release.await_whole(3)
+    manual.shell("helm upgrade kvorum helm/kvorum --reuse-values --set store.eviction=noeviction")
+    assert settings(release)["eviction"] == "noeviction"
+
+
+def test_a_restore_of_a_wrong_file(manual, release):
+    """Goal: the job fails once and lists the backups. A retry names the way out, and never starts an empty cluster."""
+    manual.run("create job now")
+    install = manual.block("restore.file=latest")
+    with pytest.raises(RuntimeError, match="again-kvorum-restore"):
+        manual.shell(install.replace("latest", "wrong"))
+    assert release.kubectl("get", "job/again-kvorum-restore", "-o", "jsonpath={.status.failed}") == "1"
+    with pytest.raises(RuntimeError, match="kubectl delete job/again-kvorum-restore"):
+        manual.shell(install.replace("helm install", "helm upgrade --install"))
+    assert re.search(r"kvorum-\w+\.backup", manual.run("helm uninstall again"))
+    recycle_volumes()
+
+
+def test_a_restore_of_the_latest_backup(manual, release):
+    """Goal: the nodes serve the restored keys when Helm returns."""
+    manual.run("restore.file=latest")
+    assert Release(release.chart, release.namespace, "again-kvorum").run(2, "get", "kept") == "from the start"
+    manual.shell("helm uninstall again && kubectl delete pvc --selector app.kubernetes.io/instance=again")
+    recycle_volumes()
+
+
+def test_upgrade_and_rollback(manual, release):
+    """Goal: the image changes and changes back, and raising the feature level needs no login."""
+    lines = manual.block("helm rollback").replace("0.2.0", "second").splitlines()
+    for line, image in zip(lines, ("kvorum:second", "kvorum:test"), strict=True):
+        manual.shell(line)
+        assert {pod["spec"]["containers"][0]["image"] for pod in release.pods().values()} == {image}
+    release.await_whole(3)
+    manual.run("level raise")
+
+
+def test_a_lost_quorum(manual, release):
+    """Goal: the runbook ends with a new cluster of three that has the old keys."""
+    before = release.cluster()["cluster"]
+    manual.run("kvorum recover")
+    release.await_whole(3)
+    assert release.cluster()["cluster"] != before
+    assert release.run(2, "get", "kept") == "from the start"
+    recycle_volumes()
+
+
+def test_tokens_for_jobs(manual, release):
+    """Goal: with tokens of their own, the settings job and `helm test` need no password."""
+    manual.run("auth.tokensSecret")
+    release.test()
+    assert "admin-password" not in release.kubectl("get", "pod/kvorum-test", "-o", "json")
+
+
+def test_larger_volumes_and_scaling(manual, release):
+    """Goal: the new StatefulSet adopts the running pods, and further nodes vote and get the new size."""
+    before = release.uids()
+    # The volumes of test clusters cannot grow.
+    manual.shell(re.sub(r".*kubectl patch pvc.*", "", manual.block("persistence.size")))
+    manual.run("replicaCount=5")
+    release.await_whole(5)
+    assert before.items() <= release.uids().items()
+    assert release.kubectl("get", "pvc/data-kvorum-4", "-o", "jsonpath={.spec.resources.requests.storage}") == "20Gi"
+
+
+def test_gitops(manual, release):
+    """Goal: the rendered objects can be applied again with other values, which then take effect."""
+    release.uninstall()
+    release.kubectl("delete", "pvc", "--selector", "app.kubernetes.io/component=node")
+    recycle_volumes()
+    manual.run("openssl rand")
+    apply = manual.block("helm template")
+    manual.shell(apply)
+    release.await_whole(3)
+    manual.shell(apply.replace("--skip-tests", "--skip-tests --set store.maxKeys=777"))
+    eventually("the new limit", lambda: settings(release)["max_keys"] == 777)
+
+
+def test_no_command_is_left_out(manual):
+    """Goal: a new block in the manual needs a test here. Only the image is provided from outside."""
+    assert [block for block in manual.unused if not block.startswith("docker build")] == []
