@@ -199,8 +199,9 @@ impl Kv {
         // An unknown name may be a password in the wrong field.
         let name = user.as_ref().map_or("", |user| user.name.as_str());
         // The throttle bounds the entries of new guesses, but not those of repeated ones.
-        if self.logins.is_first(("login-failed", name), origin.address) || verdict == Verdict::Wrong {
-            self.note_of(name, "login-failed", "", origin);
+        match verdict {
+            Verdict::Repeated => self.note_once(name, "login-failed", "repeated", origin),
+            _ => self.note_of(name, "login-failed", "", origin),
         }
         Err(Error::WrongPassword)
     }
