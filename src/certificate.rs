@@ -1,16 +1,82 @@
-//! Describes certificates and failed TLS handshakes in words that an operator can act on.
+//! Reads PEM files, and describes certificates and failed TLS handshakes in words that an operator can act on.
 
 use std::error::Error;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fmt, io};
 
-use rustls::pki_types::{CertificateDer, UnixTime};
-use rustls::{AlertDescription, CertificateError};
+use rustls::pki_types::pem::{self, PemObject};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
+use rustls::{AlertDescription, CertificateError, RootCertStore};
 use x509_cert::der::{DateTime, Decode, ErrorKind, Tag};
 use x509_cert::ext::pkix::SubjectAltName;
 use x509_cert::ext::pkix::name::GeneralName;
 
+use crate::disk::Disk;
 use crate::model::Timestamp;
+use crate::text;
+
+/// A PEM file. Its errors begin with its path, and never contain its content.
+#[derive(PartialEq, Eq)]
+pub(crate) struct Pem {
+    path: PathBuf,
+    bytes: Vec<u8>,
+}
+
+impl Pem {
+    /// Reads the file. Its lines may be indented, as after a copy from YAML.
+    pub(crate) fn read(disk: &dyn Disk, path: &Path) -> Result<Pem, String> {
+        if path.to_string_lossy().contains("-----BEGIN") {
+            return Err("expected the path of a PEM file, not its content".to_owned());
+        }
+        let bytes = text::read(disk, path).map_err(|error| format!("{}: {error}", path.display()))?;
+        let lines = bytes.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii);
+        let lines: Vec<_> =
+            lines.map(|line| line.strip_prefix(text::BOM.as_bytes()).unwrap_or(line)).collect();
+        Ok(Pem { path: path.to_owned(), bytes: lines.join(&b'\n') })
+    }
+
+    /// The content, for libraries that parse it themselves.
+    pub(crate) fn as_bytes(&self) -> &[u8] {
+        &self.bytes
+    }
+
+    /// All certificates: at least one.
+    pub(crate) fn certificates(&self) -> Result<Vec<CertificateDer<'static>>, String> {
+        let all: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&self.bytes).collect();
+        let all = all.and_then(|all| if all.is_empty() { Err(pem::Error::NoItemsFound) } else { Ok(all) });
+        all.map_err(|error| self.malformed(&error, "certificate"))
+    }
+
+    /// The first private key.
+    pub(crate) fn key(&self) -> Result<PrivateKeyDer<'static>, String> {
+        PrivateKeyDer::from_pem_slice(&self.bytes)
+            .map_err(|error| self.malformed(&error, "unencrypted private key"))
+    }
+
+    /// All certificates, as trusted CAs.
+    pub(crate) fn roots(&self) -> Result<RootCertStore, String> {
+        let mut roots = RootCertStore::empty();
+        for certificate in self.certificates()? {
+            roots.add(certificate).map_err(|error| self.error(error))?;
+        }
+        Ok(roots)
+    }
+
+    /// An error about this file.
+    pub(crate) fn error(&self, reason: impl fmt::Display) -> String {
+        format!("{}: {reason}", self.path.display())
+    }
+
+    /// The parser's own messages quote a line, which is the whole key if the file has lost its line breaks.
+    fn malformed(&self, error: &pem::Error, wanted: &str) -> String {
+        match error {
+            pem::Error::NoItemsFound => self.error(format!("it holds no {wanted} in PEM format")),
+            pem::Error::Base64Decode(_) => self.error("a PEM section is encrypted, or not valid base64"),
+            _ => self.error("a PEM section needs its BEGIN and END markers, each on a line of its own"),
+        }
+    }
+}
 
 /// The parts of a certificate that matter to an operator.
 #[derive(Clone, Debug, PartialEq, Eq)]

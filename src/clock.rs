@@ -13,6 +13,12 @@ use rustix::time::{ClockId, clock_gettime};
 
 use crate::model::Timestamp;
 
+/// The clock that counts sleep. On macOS the monotonic clock does.
+#[cfg(target_os = "linux")]
+const BOOT_CLOCK: ClockId = ClockId::Boottime;
+#[cfg(not(target_os = "linux"))]
+const BOOT_CLOCK: ClockId = ClockId::Monotonic;
+
 /// The source of time.
 pub trait Clock: Send + Sync + 'static {
     /// Wall time in milliseconds since the Unix epoch. It may jump in either direction.
@@ -33,7 +39,7 @@ impl Clock for SystemClock {
     }
 
     fn boot(&self) -> Duration {
-        let time = clock_gettime(ClockId::Boottime);
+        let time = clock_gettime(BOOT_CLOCK);
         let seconds = u64::try_from(time.tv_sec).unwrap_or(0);
         Duration::new(seconds, u32::try_from(time.tv_nsec).unwrap_or(0))
     }

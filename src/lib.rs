@@ -24,5 +24,6 @@ pub mod service;
 pub mod shutdown;
 pub mod store;
 pub mod telemetry;
+mod text;
 pub mod ui;
 pub mod wal;

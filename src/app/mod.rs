@@ -14,8 +14,10 @@
 //! drain, listeners, node. The process ends with [`Error`] if the node fails under way, if a second signal comes, or
 //! if the deadline passes.
 
+mod check;
 mod reload;
 mod serve;
 
+pub(crate) use check::check;
 pub use reload::Reread;
 pub use serve::{Error, maintain, serve};

@@ -11,6 +11,7 @@ use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
+use super::check::admin_password;
 use super::reload::{Reread, end_of_maintenance, follow_hang_ups};
 use crate::clock::SystemClock;
 use crate::config::{
@@ -36,9 +37,6 @@ const LAST_TELEMETRY: Duration = Duration::from_millis(500);
 
 /// How long requests may still take after the node failed.
 const AFTER_FAILURE: Duration = Duration::from_secs(1);
-
-/// Longest file with the first admin's password that is read.
-const MAX_PASSWORD_FILE_BYTES: u64 = 4 << 10;
 
 /// Share of the memory limit that values may take; the rest is for keys' overhead, the log and requests.
 const MEMORY_SHARE_PERCENT: u64 = 75;
@@ -234,13 +232,10 @@ async fn make_admin(gate: Arc<Gate>, admin: FirstAdmin, stopped: impl Future<Out
     let make = async {
         let FirstAdmin { name, password_file } = admin;
         let shown = password_file.display().to_string();
-        let read =
-            tokio::task::spawn_blocking(move || Real.read_to_end(&password_file, MAX_PASSWORD_FILE_BYTES));
-        let text =
-            read.await.map_err(|panic| panic.to_string())?.map_err(|error| format!("{shown}: {error}"))?;
-        let password = str::from_utf8(&text).ok().and_then(|text| text.lines().next()).unwrap_or_default();
+        let read = tokio::task::spawn_blocking(move || admin_password(&password_file));
+        let password = read.await.map_err(|panic| panic.to_string())??;
         let kv = gate.kv().map_err(|error| error.to_string())?;
-        kv.begin_with_admin(&name, password.into()).await.map_err(|error| format!("{shown}: {error}"))
+        kv.begin_with_admin(&name, password).await.map_err(|error| format!("{shown}: {error}"))
     };
     let mut stopped = std::pin::pin!(stopped);
     tokio::select! {

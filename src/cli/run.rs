@@ -1,5 +1,9 @@
 //! Parses the arguments, and runs their command.
 
+use std::any::TypeId;
+use std::path::PathBuf;
+
+use clap::builder::{PathBufValueParser, Resettable, TypedValueParser};
 use clap::{CommandFactory, FromArgMatches};
 
 use super::arguments::root::{Arguments, Command};
@@ -9,11 +13,13 @@ use super::commands::{
 };
 use super::exit::{Exit, Failure};
 use super::terminal::output;
+use crate::disk::Real;
+use crate::text::{trim, trim_path};
 
 /// Runs the command line of this process, and returns its exit status.
 #[expect(clippy::print_stderr, reason = "this is where the program says why it failed")]
 pub fn run() -> Exit {
-    let matches = without_empty(Arguments::command()).get_matches();
+    let matches = with_clean_variables(Arguments::command()).get_matches();
     let json = wants_json(&matches);
     let arguments = Arguments::from_arg_matches(&matches);
     let arguments = arguments.unwrap_or_else(|error| error.exit());
@@ -37,12 +43,24 @@ fn wants_json(matches: &clap::ArgMatches) -> bool {
     here || matches.subcommand().is_some_and(|(_, below)| wants_json(below))
 }
 
-/// Ignores empty environment variables: Compose and shells write `NAME=` for variables that are not set.
-fn without_empty(command: clap::Command) -> clap::Command {
-    let is_empty =
-        |arg: &clap::Arg| arg.get_env().and_then(std::env::var_os).is_some_and(|value| value.is_empty());
-    let heed = |arg: clap::Arg| if is_empty(&arg) { arg.env(clap::builder::Resettable::Reset) } else { arg };
-    command.mut_args(heed).mut_subcommands(without_empty)
+/// Applies the rule for environment values to the variables of all options.
+fn with_clean_variables(command: clap::Command) -> clap::Command {
+    command.mut_args(clean_variable).mut_subcommands(with_clean_variables)
+}
+
+fn clean_variable(arg: clap::Arg) -> clap::Arg {
+    let Some(value) = arg.get_env().and_then(|name| std::env::var(name).ok()) else { return arg };
+    // Compose and shells write `NAME=` for variables that are not set.
+    if trim(&value).is_empty() {
+        return arg.env(Resettable::Reset);
+    }
+    // The help would print the password of a URL.
+    let arg = arg.hide_env_values(true);
+    if arg.get_value_parser().type_id() != TypeId::of::<PathBuf>() {
+        return arg;
+    }
+    let trimmed = |path: PathBuf| path.to_str().map(|text| trim_path(&Real, text).into()).unwrap_or(path);
+    arg.value_parser(PathBufValueParser::new().map(trimmed))
 }
 
 fn dispatch(arguments: Arguments) -> Result<Exit, Failure> {
@@ -62,7 +80,7 @@ fn dispatch(arguments: Arguments) -> Result<Exit, Failure> {
         Some(Command::User(command)) => accounts::user(&command),
         Some(Command::Token(command)) => accounts::token(&command),
         Some(Command::Audit(audit)) => accounts::audit(&audit),
-        Some(Command::Stats(operator)) => node::stats(&operator.server()),
+        Some(Command::Stats(server)) => node::stats(&server),
         Some(Command::Cluster(command)) => cluster::run(&command),
         Some(Command::Lifecycle(command)) => lifecycle::pre_stop(&command),
         Some(Command::Compact(server)) => node::compact(&server),

@@ -4,16 +4,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::{Args, ValueHint};
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::pki_types::CertificateDer;
 use rustls::{ClientConfig, RootCertStore};
 use ureq::tls::{Certificate, ClientCert, PrivateKey, RootCerts, TlsConfig};
 
 use super::exit::{Exit, Failure};
-use crate::disk::{Disk, Real};
-
-/// Longest file that is read.
-const MAX_FILE_BYTES: u64 = 1 << 20;
+use crate::certificate::Pem;
+use crate::disk::Real;
 
 /// Certificates of a client, for URLs that begin with `https://` or `rediss://`.
 #[derive(Args, Clone, Debug, Default)]
@@ -33,7 +30,7 @@ pub(crate) struct Tls {
 struct Material {
     authorities: Vec<CertificateDer<'static>>,
     /// The certificate with its intermediate certificates, and the key as PEM.
-    own: Option<(Vec<CertificateDer<'static>>, Vec<u8>)>,
+    own: Option<(Vec<CertificateDer<'static>>, Pem)>,
 }
 
 impl Tls {
@@ -46,7 +43,7 @@ impl Tls {
         let own = match own {
             None => None,
             Some((chain, key)) => {
-                let key = PrivateKey::from_pem(&key).map_err(|error| unusable(&error))?;
+                let key = PrivateKey::from_pem(key.as_bytes()).map_err(|error| unusable(&error))?;
                 Some(ClientCert::new_with_certs(&certificates(&chain), key))
             }
         };
@@ -69,7 +66,7 @@ impl Tls {
             .with_root_certificates(roots);
         let config = match own {
             Some((chain, key)) => {
-                let key = PrivateKeyDer::from_pem_slice(&key).map_err(|error| unusable(&error))?;
+                let key = key.key().map_err(|error| unusable(&error))?;
                 builder.with_client_auth_cert(chain, key).map_err(|error| unusable(&error))?
             }
             None => builder.with_no_client_auth(),
@@ -83,7 +80,7 @@ impl Tls {
             None => rustls_native_certs::load_native_certs().certs,
         };
         let own = match (&self.cert, &self.key) {
-            (Some(cert), Some(key)) => Some((certificates("--cert", cert)?, read("--key", key)?)),
+            (Some(cert), Some(key)) => Some((certificates("--cert", cert)?, private_key(key)?)),
             _ => None,
         };
         Ok(Material { authorities, own })
@@ -91,23 +88,17 @@ impl Tls {
 }
 
 fn certificates(option: &str, path: &Path) -> Result<Vec<CertificateDer<'static>>, Failure> {
-    let bytes = read(option, path)?;
-    let certificates: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&bytes).collect();
-    let certificates = certificates.map_err(|error| wrong(option, path, &error))?;
-    match certificates.is_empty() {
-        true => Err(wrong(option, path, &"it holds no certificate")),
-        false => Ok(certificates),
-    }
+    Pem::read(&Real, path).and_then(|pem| pem.certificates()).map_err(|error| wrong(option, &error))
 }
 
-fn read(option: &str, path: &Path) -> Result<Vec<u8>, Failure> {
-    Real.read_to_end(path, MAX_FILE_BYTES).map_err(|error| wrong(option, path, &error))
+fn private_key(path: &Path) -> Result<Pem, Failure> {
+    Pem::read(&Real, path).and_then(|pem| pem.key().map(|_| pem)).map_err(|error| wrong("--key", &error))
 }
 
 fn unusable(error: &dyn std::fmt::Display) -> Failure {
     Failure::new(Exit::Usage, format!("--cert, --key: {error}"))
 }
 
-fn wrong(option: &str, path: &Path, error: &dyn std::fmt::Display) -> Failure {
-    Failure::new(Exit::Usage, format!("{option} {}: {error}", path.display()))
+fn wrong(option: &str, error: &str) -> Failure {
+    Failure::new(Exit::Usage, format!("{option} {error}"))
 }

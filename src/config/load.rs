@@ -12,9 +12,7 @@ use super::origin::Origin;
 use super::raw::Raw;
 use super::settings::Config;
 use crate::disk::Disk;
-
-/// Largest configuration file that is read.
-const MAX_FILE_BYTES: u64 = 1 << 20;
+use crate::text::{self, redact};
 
 /// The sources of settings.
 #[derive(Debug, Default)]
@@ -60,11 +58,12 @@ type Found = (String, Value, Origin);
 
 /// Puts the sources together and checks the result.
 pub fn load(sources: &Sources, disk: &dyn Disk) -> Result<Loaded, Error> {
+    let environment = trimmed(&sources.environment, disk);
     let mut found = Vec::new();
     if let Some(path) = &sources.file {
         found.extend(from_file(path, disk)?);
     }
-    found.extend(from_environment(&sources.environment)?);
+    found.extend(from_environment(&environment)?);
     found.extend(
         sources
             .flags
@@ -76,16 +75,40 @@ pub fn load(sources: &Sources, disk: &dyn Disk) -> Result<Loaded, Error> {
     for (name, value, origin) in found {
         match KEYS.iter().find(|key| key.name == name) {
             Some(key) => in_force.insert(key.name, (value, origin)),
-            None => return Err(Error::UnknownKey { nearest: nearest(&name), key: name, origin }),
+            None => return Err(Error::UnknownKey { nearest: nearest(&name), key: redact(&name), origin }),
         };
     }
-    let config = parse(&in_force, &sources.environment)?;
+    let config = parse(&in_force, &environment)?;
     let setting = |key: &'static Key| {
         let (value, origin) = &in_force[key.name];
-        let value = if key.secret { "(secret)".to_owned() } else { value.to_string() };
+        let value = if key.secret { "(secret)".to_owned() } else { shown(value) };
         Setting { key, value, origin: origin.clone() }
     };
     Ok(Loaded { config, settings: KEYS.iter().map(setting).collect() })
+}
+
+/// Applies the rule for environment values.
+fn trimmed(variables: &[(OsString, OsString)], disk: &dyn Disk) -> Vec<(OsString, OsString)> {
+    let trim = |(name, value): &(OsString, OsString)| match (name.to_str(), value.to_str()) {
+        (Some(name), Some(value)) => (text::trim(name).into(), text::trim_path(disk, value).into()),
+        _ => (name.clone(), value.clone()),
+    };
+    variables.iter().map(trim).collect()
+}
+
+/// A value as it would stand in the environment.
+fn shown(value: &Value) -> String {
+    match &value.kind {
+        ValueKind::Array(items) => items.iter().map(shown).collect::<Vec<_>>().join(","),
+        _ => value.to_string(),
+    }
+}
+
+/// Keeps the position and the cause of a TOML error. The line that the parser quotes may hold a password.
+fn without_excerpt(message: &str) -> String {
+    let is_excerpt =
+        |line: &str| line.trim_start_matches(|c: char| c == ' ' || c.is_ascii_digit()).starts_with('|');
+    message.lines().filter(|line| !is_excerpt(line)).collect::<Vec<_>>().join(": ")
 }
 
 fn parse(
@@ -104,9 +127,9 @@ fn parse(
     Config::from_raw(raw, variables).map_err(|invalid| match invalid.key {
         Some(key) => {
             let origin = in_force.get(key).map_or(Origin::Default, |(_, origin)| origin.clone());
-            Error::BadValue { key: key.to_owned(), origin, reason: invalid.reason }
+            Error::BadValue { key: key.to_owned(), origin, reason: redact(&invalid.reason) }
         }
-        None => Error::Invalid(invalid.reason),
+        None => Error::Invalid(redact(&invalid.reason)),
     })
 }
 
@@ -119,7 +142,9 @@ fn bad_value(error: &ConfigError, in_force: &BTreeMap<&'static str, (Value, Orig
         ConfigError::At { error, key, .. } => (key, error.to_string()),
         other => (&None, other.to_string()),
     };
-    match key.as_deref().and_then(|key| in_force.get_key_value(key)) {
+    let reason = redact(&reason);
+    // The key of a list item ends with its index.
+    match key.as_deref().and_then(|key| key.split('[').next()).and_then(|key| in_force.get_key_value(key)) {
         Some((key, (_, origin))) => {
             Error::BadValue { key: (*key).to_owned(), origin: origin.clone(), reason }
         }
@@ -129,11 +154,11 @@ fn bad_value(error: &ConfigError, in_force: &BTreeMap<&'static str, (Value, Orig
 
 fn from_file(path: &Path, disk: &dyn Disk) -> Result<Vec<Found>, Error> {
     let unreadable = |source| Error::Unreadable { path: path.to_owned(), source };
-    let bytes = disk.read_to_end(path, MAX_FILE_BYTES).map_err(unreadable)?;
+    let bytes = text::read(disk, path).map_err(unreadable)?;
     let malformed = |reason: String| Error::Malformed { path: path.to_owned(), reason };
-    let text = String::from_utf8(bytes).map_err(|_| malformed("not UTF-8".to_owned()))?;
+    let text = text::decode(&bytes).map_err(malformed)?;
     let table = File::from_str(&text, FileFormat::Toml).collect().map_err(|error| match error {
-        ConfigError::FileParse { cause, .. } => malformed(cause.to_string()),
+        ConfigError::FileParse { cause, .. } => malformed(without_excerpt(&cause.to_string())),
         other => malformed(other.to_string()),
     })?;
     let mut found = Vec::new();

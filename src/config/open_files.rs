@@ -7,10 +7,16 @@ use super::settings::Config;
 /// Open files that are not for connections of the API: log, snapshots, history, listeners, probes, the runtimes.
 const OWN_FILES: usize = 256;
 
+/// `OPEN_MAX` of macOS, which reports no hard limit but may reject a higher soft limit.
+const FALLBACK_FILES: u64 = 10_240;
+
 /// Raises the process's limit of open files as far as the system allows. Returns the limit; `None` if there is none.
 pub fn raise() -> Option<u64> {
     let limit = getrlimit(Resource::Nofile);
-    let raised = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit });
+    let set = |current| setrlimit(Resource::Nofile, Rlimit { current, ..limit });
+    let is_low = limit.current.is_some_and(|current| current < FALLBACK_FILES);
+    let raised =
+        set(limit.maximum).or_else(|error| if is_low { set(Some(FALLBACK_FILES)) } else { Err(error) });
     if let Err(error) = raised {
         tracing::warn!(%error, files = limit.current, "the limit of open files could not be raised");
     }

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 
 use super::size::Size;
-use super::strict::{switch, whole};
+use super::strict::{list, switch, whole};
 
 /// All sections. Defaults stand in `keys.rs`, so every field is there when this is read.
 #[derive(Debug, Deserialize)]
@@ -33,7 +33,9 @@ pub(super) struct Raw {
 #[serde(deny_unknown_fields)]
 pub(super) struct Http {
     pub(super) listen: String,
+    #[serde(deserialize_with = "list")]
     pub(super) allowed_hosts: String,
+    #[serde(deserialize_with = "list")]
     pub(super) trusted_proxies: String,
     pub(super) base_path: String,
     pub(super) default_consistency: String,
@@ -108,6 +110,7 @@ pub(super) struct Store {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Cluster {
+    #[serde(deserialize_with = "list")]
     pub(super) seeds: String,
     pub(super) secret_file: String,
     pub(super) role: String,
@@ -183,6 +186,7 @@ pub(super) struct History {
 pub(super) struct Lifecycle {
     #[serde(deserialize_with = "whole")]
     pub(super) wait_s: u64,
+    #[serde(deserialize_with = "list")]
     pub(super) maintenance: String,
 }
 

@@ -1,7 +1,7 @@
-//! Strict numbers and switches. The config crate itself rounds `1.5`, counts `true` and `on` as 1, and takes any number
+//! Strict numbers, switches and lists. The config crate itself rounds `1.5`, counts `true` and `on` as 1, and takes any number
 //! but 0 for `true`.
 
-use serde::de::{Deserializer, Error, Visitor};
+use serde::de::{Deserializer, Error, SeqAccess, Visitor};
 
 const WHOLE: &str = "a whole number that is not negative";
 const SWITCH: &str = "a boolean, true or false";
@@ -14,6 +14,33 @@ pub(super) fn whole<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64, D
 /// `true` or `false`, also as text.
 pub(super) fn switch<'de, D: Deserializer<'de>>(deserializer: D) -> Result<bool, D::Error> {
     deserializer.deserialize_any(Switch)
+}
+
+/// A TOML list, or its items separated by commas. Returns the second form.
+pub(super) fn list<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+    deserializer.deserialize_any(List)
+}
+
+struct List;
+
+impl<'de> Visitor<'de> for List {
+    type Value = String;
+
+    fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("a list of strings, or a string with items separated by commas")
+    }
+
+    fn visit_str<E: Error>(self, text: &str) -> Result<String, E> {
+        Ok(text.to_owned())
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<String, A::Error> {
+        let mut items = Vec::new();
+        while let Some(item) = list.next_element::<String>()? {
+            items.push(item);
+        }
+        Ok(items.join(","))
+    }
 }
 
 struct Whole;

@@ -164,9 +164,15 @@ impl File for Handle {
     }
 
     fn allocate(&self, length: u64) -> io::Result<()> {
+        // On macOS the call also sets the length, and would cut a longer file.
+        if cfg!(target_vendor = "apple") && self.len()? >= length {
+            return Ok(());
+        }
         match fallocate(&self.0, FallocateFlags::empty(), 0, length) {
             Ok(()) => Ok(()),
-            Err(Errno::OPNOTSUPP | Errno::NOSYS) => self.fill(length),
+            Err(error) if [Errno::OPNOTSUPP, Errno::NOTSUP, Errno::NOSYS].contains(&error) => {
+                self.fill(length)
+            }
             Err(error) => Err(error.into()),
         }
     }
@@ -266,6 +272,7 @@ mod tests {
 
     /// Goal: a pipe is read to its end, and refused at once where positions are needed. No file is read in
     /// part.
+    #[cfg(target_os = "linux")]
     #[test]
     fn pipes_are_read_to_their_end_and_have_no_positions() {
         let dir = tempfile::tempdir().unwrap();

@@ -10,15 +10,15 @@ use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use rustix::fd::{AsRawFd, OwnedFd};
-use rustix::fs::{Mode, OFlags, chmod, open};
+use rustix::fd::OwnedFd;
+use rustix::fs::{Mode, chmod};
 use tokio::net::{UnixListener, UnixSocket};
 
-/// Longest path of a socket in bytes. The system has room for 108, with the closing zero.
-const MAX_PATH_BYTES: usize = 107;
+/// Longest path of a socket in bytes. Linux has room for 108 and macOS for 104, with the closing zero.
+const MAX_PATH_BYTES: usize = if cfg!(target_os = "linux") { 107 } else { 103 };
 
 /// Most connections that wait to be accepted.
-const BACKLOG: u32 = 16;
+const BACKLOG: u32 = 64;
 
 /// The name of a socket on which this process listens. Dropping this removes the name.
 #[derive(Debug)]
@@ -71,6 +71,20 @@ impl Short {
         if path.as_os_str().len() <= MAX_PATH_BYTES {
             return Ok(Short { path, _directory: None });
         }
+        Short::by_descriptor(directory, name)
+    }
+
+    #[cfg(not(target_os = "linux"))]
+    fn by_descriptor(_directory: &Path, _name: &str) -> io::Result<Short> {
+        let reason = format!("the path of a socket has at most {MAX_PATH_BYTES} bytes on this system");
+        Err(io::Error::new(io::ErrorKind::InvalidInput, reason))
+    }
+
+    #[cfg(target_os = "linux")]
+    fn by_descriptor(directory: &Path, name: &str) -> io::Result<Short> {
+        use rustix::fd::AsRawFd;
+        use rustix::fs::{OFlags, open};
+
         let opened = open(directory, OFlags::PATH | OFlags::DIRECTORY | OFlags::CLOEXEC, Mode::empty())?;
         let path = PathBuf::from(format!("/proc/self/fd/{}", opened.as_raw_fd())).join(name);
         Ok(Short { path, _directory: Some(opened) })
@@ -114,6 +128,7 @@ mod tests {
     }
 
     /// Goal: a directory may have a path of any length.
+    #[cfg(target_os = "linux")]
     #[tokio::test]
     async fn a_long_path_is_no_hindrance() {
         let home = tempfile::tempdir().unwrap();

@@ -2,7 +2,6 @@
 //!
 //! Kubernetes exchanges token and authorities while the pod runs, so each call reads them again.
 
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,23 +13,20 @@ use hyper::{Method, StatusCode};
 use hyper_rustls::HttpsConnectorBuilder;
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
-use rustls::pki_types::CertificateDer;
-use rustls::pki_types::pem::PemObject;
-use rustls::{ClientConfig, RootCertStore};
+use rustls::ClientConfig;
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use super::{Config, Pod};
+use crate::certificate::Pem;
 use crate::disk::Disk;
+use crate::text;
 
 /// Longest time for an answer.
 const ANSWER: Duration = Duration::from_secs(5);
 
 /// Longest answer that is read. Objects have at most 1.5 MiB.
 const MAX_ANSWER_BYTES: usize = 4 << 20;
-
-/// Longest file that is read.
-const MAX_FILE_BYTES: u64 = 1 << 20;
 
 /// The API server and this pod's way to it.
 #[derive(Clone, Debug)]
@@ -82,14 +78,13 @@ impl ApiServer {
     }
 
     fn namespace(&self) -> Result<String, String> {
-        self.read("namespace").map(|text| text.trim().to_owned())
+        self.read("namespace")
     }
 
     fn read(&self, name: &str) -> Result<String, String> {
         let path = self.config.account_dir.join(name);
-        let wrong = |path: &Path, error: &dyn std::fmt::Display| format!("{}: {error}", path.display());
-        let bytes = self.disk.read_to_end(&path, MAX_FILE_BYTES).map_err(|error| wrong(&path, &error))?;
-        String::from_utf8(bytes).map_err(|error| wrong(&path, &error))
+        let bytes = text::read(self.disk.as_ref(), &path).map_err(|error| error.to_string());
+        bytes.and_then(|bytes| text::token(&bytes)).map_err(|error| format!("{}: {error}", path.display()))
     }
 
     async fn call(&self, request: Builder, path: &str, body: String) -> Result<Value, String> {
@@ -97,7 +92,7 @@ impl ApiServer {
         let request = request
             .uri(format!("{}{path}", self.address))
             .header(ACCEPT, "application/json")
-            .header(AUTHORIZATION, format!("Bearer {}", token.trim()))
+            .header(AUTHORIZATION, format!("Bearer {token}"))
             .body(Full::new(Bytes::from(body)))
             .map_err(|error| format!("the API server cannot be asked: {error}"))?;
         let connector =
@@ -124,12 +119,7 @@ impl ApiServer {
     }
 
     fn tls(&self) -> Result<ClientConfig, String> {
-        let mut roots = RootCertStore::empty();
-        for authority in CertificateDer::pem_slice_iter(self.read("ca.crt")?.as_bytes()) {
-            let added = authority.map_err(|error| error.to_string());
-            let added = added.and_then(|authority| roots.add(authority).map_err(|error| error.to_string()));
-            added.map_err(|error| format!("the authority of the API server: {error}"))?;
-        }
+        let roots = Pem::read(self.disk.as_ref(), &self.config.account_dir.join("ca.crt"))?.roots()?;
         let provider = rustls::crypto::ring::default_provider();
         let config =
             ClientConfig::builder_with_provider(provider.into()).with_safe_default_protocol_versions();

@@ -34,7 +34,7 @@ impl Pod {
         self.domain == other.domain
     }
 
-    /// Whether its StatefulSet has been scaled down so far that it does not include this pod.
+    /// Whether its StatefulSet no longer includes this pod: it was scaled down, or `ordinals.start` was raised.
     ///
     /// No pod is surplus in a set with 0 replicas, which only pauses its cluster, or in a set that is being deleted:
     /// its volumes stay, and the cluster can come back as it was. Read replicas (`may_all_go`) have no data of their
@@ -49,7 +49,7 @@ impl Pod {
         let replicas = set["spec"]["replicas"].as_u64();
         let replicas = replicas.ok_or_else(|| format!("the StatefulSet {} names no replicas", self.set))?;
         let first = set["spec"]["ordinals"]["start"].as_u64().unwrap_or(0);
-        Ok((replicas > 0 || may_all_go) && self.number >= first + replicas)
+        Ok((replicas > 0 || may_all_go) && !(first..first.saturating_add(replicas)).contains(&self.number))
     }
 }
 
@@ -86,6 +86,9 @@ mod tests {
         assert_eq!(surplus(0, json!({"replicas": 0}), true), Ok(true));
         assert_eq!(surplus(5, json!({"replicas": 3, "ordinals": {"start": 3}}), false), Ok(false));
         assert_eq!(surplus(6, json!({"replicas": 3, "ordinals": {"start": 3}}), false), Ok(true));
+        assert_eq!(surplus(2, json!({"replicas": 3, "ordinals": {"start": 3}}), false), Ok(true));
+        assert_eq!(surplus(3, json!({"replicas": 3, "ordinals": {"start": 3}}), false), Ok(false));
+        assert_eq!(surplus(2, json!({"replicas": 0, "ordinals": {"start": 3}}), false), Ok(false));
         assert!(surplus(3, json!({}), false).is_err());
         let deleted =
             json!({"metadata": {"deletionTimestamp": "2026-11-23T08:00:00Z"}, "spec": {"replicas": 3}});

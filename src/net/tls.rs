@@ -4,24 +4,19 @@
 //! connections use the new files; existing ones stay. A certificate that is not valid now never replaces a valid one.
 
 use std::future::Future;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::RwLock;
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::ServerConfig;
 use rustls::server::WebPkiClientVerifier;
-use rustls::{RootCertStore, ServerConfig};
 use tokio::time::{MissedTickBehavior, interval};
 
-use crate::certificate::{Certificate, date};
+use crate::certificate::{Certificate, Pem, date};
 use crate::clock::Clock;
 use crate::disk::Disk;
 use crate::model::Timestamp;
-
-/// Longest file that is read.
-const MAX_FILE_BYTES: u64 = 1 << 20;
 
 /// Time between two reloads of the files.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
@@ -54,7 +49,7 @@ pub struct ServerTls {
 }
 
 struct Loaded {
-    bytes: Vec<Vec<u8>>,
+    pems: Vec<Pem>,
     certificate: Certificate,
     config: Arc<ServerConfig>,
 }
@@ -118,11 +113,11 @@ impl ServerTls {
     }
 
     fn reload(&self) -> Result<(), String> {
-        let bytes = read(self.disk.as_ref(), &self.files)?;
-        if bytes == self.loaded.read().bytes {
+        let pems = read(self.disk.as_ref(), &self.files)?;
+        if pems == self.loaded.read().pems {
             return Ok(());
         }
-        let new = Loaded::new(bytes, &self.files, self.protocols)?;
+        let new = Loaded::new(pems, &self.files, self.protocols)?;
         let now = self.clock.wall();
         if let Some(fault) = new.certificate.fault(now)
             && self.loaded.read().certificate.fault(now).is_none()
@@ -153,45 +148,35 @@ impl ServerTls {
 }
 
 /// The content of the certificate, the key and, if there is one, the file of authorities.
-fn read(disk: &dyn Disk, files: &TlsFiles) -> Result<Vec<Vec<u8>>, String> {
+fn read(disk: &dyn Disk, files: &TlsFiles) -> Result<Vec<Pem>, String> {
     let paths = [&files.cert, &files.key].into_iter().chain(&files.client_ca);
-    paths.map(|path| disk.read_to_end(path, MAX_FILE_BYTES).map_err(|error| fault_of(path, error))).collect()
-}
-
-fn fault_of(path: &Path, error: impl std::fmt::Display) -> String {
-    format!("{}: {error}", path.display())
+    paths.map(|path| Pem::read(disk, path)).collect()
 }
 
 impl Loaded {
-    fn new(bytes: Vec<Vec<u8>>, files: &TlsFiles, protocols: &[&str]) -> Result<Loaded, String> {
-        let [cert, key, authorities @ ..] = bytes.as_slice() else { return Err("no files".to_owned()) };
-        let chain: Result<Vec<CertificateDer<'static>>, _> = CertificateDer::pem_slice_iter(cert).collect();
-        let chain = chain.map_err(|error| fault_of(&files.cert, error))?;
-        let certificate = Certificate::of_chain(&chain).map_err(|error| fault_of(&files.cert, error))?;
-        let key = PrivateKeyDer::from_pem_slice(key).map_err(|error| fault_of(&files.key, error))?;
+    fn new(pems: Vec<Pem>, files: &TlsFiles, protocols: &[&str]) -> Result<Loaded, String> {
+        let [cert, key, authorities @ ..] = pems.as_slice() else { return Err("no files".to_owned()) };
+        let chain = cert.certificates()?;
+        let certificate = Certificate::of_chain(&chain).map_err(|error| cert.error(error))?;
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let builder = ServerConfig::builder_with_provider(Arc::clone(&provider))
             .with_safe_default_protocol_versions()
             .map_err(|error| error.to_string())?;
-        let builder = match files.client_ca.as_ref().zip(authorities.first()) {
+        let builder = match authorities.first() {
             None => builder.with_no_client_auth(),
-            Some((path, bytes)) => {
-                let mut roots = RootCertStore::empty();
-                for authority in CertificateDer::pem_slice_iter(bytes) {
-                    let authority = authority.map_err(|error| fault_of(path, error))?;
-                    roots.add(authority).map_err(|error| fault_of(path, error))?;
-                }
-                let verifier = WebPkiClientVerifier::builder_with_provider(roots.into(), provider).build();
-                builder.with_client_cert_verifier(verifier.map_err(|error| fault_of(path, error))?)
+            Some(ca) => {
+                let verifier =
+                    WebPkiClientVerifier::builder_with_provider(ca.roots()?.into(), provider).build();
+                builder.with_client_cert_verifier(verifier.map_err(|error| ca.error(error))?)
             }
         };
-        let mut config = builder.with_single_cert(chain, key).map_err(|error| match error {
+        let mut config = builder.with_single_cert(chain, key.key()?).map_err(|error| match error {
             rustls::Error::InconsistentKeys(_) => {
-                fault_of(&files.key, format!("this is not the key of {}", files.cert.display()))
+                key.error(format!("this is not the key of {}", files.cert.display()))
             }
-            error => fault_of(&files.cert, error),
+            error => cert.error(error),
         })?;
         config.alpn_protocols = protocols.iter().map(|protocol| protocol.as_bytes().to_vec()).collect();
-        Ok(Loaded { bytes, certificate, config: Arc::new(config) })
+        Ok(Loaded { pems, certificate, config: Arc::new(config) })
     }
 }

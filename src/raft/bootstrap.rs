@@ -241,7 +241,7 @@ impl Formation {
                     "the machine restarted without a clean shutdown while wal.durability was \"interval\": \
                      this node may have lost what it acknowledged, and waits to be admitted as a new member; \
                      its directory is untouched. If no quorum of the others is left, stop this node and use \
-                     `kvorum recover`"
+                     `kvorum recover --data-dir DIR`"
                 );
                 report = Instant::now() + REPORT_INTERVAL;
             }

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use super::snapshot;
+use crate::text::shell_word;
 use crate::wal;
 
 /// The reason why a write has no outcome. After every error but [`WriteError::UnknownOutcome`] it was
@@ -164,8 +165,9 @@ pub enum OpenError {
     #[error(
         "the machine restarted without a clean shutdown while wal.durability was \"interval\": the last {0} \
          ms of acknowledged writes before it may be missing. {1} is untouched. No other members are known \
-         that could admit this node anew (cluster.seeds names none): `kvorum recover` makes a new cluster of \
-         what is there"
+         that could admit this node anew (cluster.seeds names none): `kvorum recover --data-dir {directory}` makes a \
+         new cluster of what is there",
+        directory = shell_word(.1)
     )]
     UncleanBoot(u64, PathBuf),
     /// The disk has no space for a start.
@@ -191,7 +193,9 @@ pub enum OpenError {
     /// The node in the directory is no longer a member.
     #[error(
         "{0} is of a node that is no member of its cluster any more: {1}. To have it join as a new member, move the \
-         directory away or empty it; its data stays readable with `kvorum snapshot verify` and `kvorum wal inspect`"
+         directory away or empty it; its data stays readable with `kvorum snapshot verify FILE` and \
+         `kvorum wal inspect {directory}`",
+        directory = shell_word(.0)
     )]
     Retired(PathBuf, Retired),
     /// The listener for peers cannot be bound.

@@ -8,40 +8,41 @@ pub(crate) const LAYERS: &[Layer] = &[
     ("main", "cli"),
     (
         "lib",
-        "cli app config http resp ui grpc kubernetes net service raft store wal history certificate clock model disk auth telemetry shutdown",
+        "cli app config http resp ui grpc kubernetes net service raft store wal history certificate clock model text disk auth telemetry shutdown",
     ),
     (
         "cli",
-        "app config http kubernetes net service raft store wal history certificate clock model disk auth telemetry shutdown",
+        "app config http kubernetes net service raft store wal history certificate clock model text disk auth telemetry shutdown",
     ),
     (
         "app",
-        "config http resp ui grpc kubernetes net service raft store wal history certificate clock model disk auth telemetry shutdown",
+        "config http resp ui grpc kubernetes net service raft store wal history certificate clock model text disk auth telemetry shutdown",
     ),
     (
         "config",
-        "http resp ui grpc kubernetes net service raft store wal history model disk auth telemetry shutdown",
+        "http resp ui grpc kubernetes net service raft store wal history model text disk auth telemetry shutdown",
     ),
     // Front-ends translate between a protocol and the service, and do not know each other.
-    ("http", "net service clock model auth telemetry shutdown"),
+    ("http", "net service clock model text auth telemetry shutdown"),
     ("resp", "net service clock model auth telemetry shutdown"),
-    ("ui", "net service clock model auth telemetry shutdown"),
+    ("ui", "net service clock model text auth telemetry shutdown"),
     ("grpc", "net service clock model auth telemetry shutdown"),
     // Queries to the orchestrator, and the tasks that a node performs for it.
-    ("kubernetes", "service model disk"),
+    ("kubernetes", "service certificate model text disk"),
     // Connections, whatever they speak: neither a protocol nor an operation.
     ("net", "certificate clock model disk telemetry shutdown"),
     ("service", "raft history clock model auth telemetry shutdown"),
-    ("raft", "store wal certificate clock model disk telemetry shutdown"),
+    ("raft", "store wal certificate clock model text disk telemetry shutdown"),
     // The deterministic core: values in, outcomes out.
     ("store", "model"),
     // Bytes and indexes: neither raft nor commands.
     ("wal", "clock disk telemetry"),
     ("history", "clock model disk telemetry"),
-    ("certificate", "model"),
+    ("certificate", "model text disk"),
     ("clock", "model"),
     ("auth", "model"),
     ("model", ""),
+    ("text", "disk"),
     ("disk", ""),
     ("telemetry", "shutdown"),
     ("shutdown", ""),
@@ -135,6 +136,7 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "tokio_rustls", places: &["cli/", "net/", "raft/peer/"] },
     Home { name: "tokio_stream", places: ANYWHERE },
     Home { name: "tokio_util", places: ANYWHERE },
+    Home { name: "toml_writer", places: &["cli/"] },
     Home { name: "tonic", places: &["raft/inbound/", "raft/peer/", "grpc/"] },
     Home { name: "tonic_prost", places: &["raft/inbound/", "raft/peer/", "grpc/"] },
     Home { name: "tracing", places: ANYWHERE },

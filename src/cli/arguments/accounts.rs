@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
 
-use super::server::{Operator, Server};
+use super::server::Server;
 use crate::cli::time;
 use crate::model::Ttl;
 
@@ -50,7 +50,7 @@ pub(crate) struct PasswordSource {
 #[derive(Debug, Subcommand)]
 pub(crate) enum User {
     /// Print the users
-    List(Operator),
+    List(Server),
     /// Add a user. The first one is an admin, and from then on everybody has to log in
     Add {
         /// An e-mail address or a plain name
@@ -66,7 +66,7 @@ pub(crate) enum User {
         #[arg(long, conflicts_with = "password_file")]
         no_password: bool,
         #[command(flatten)]
-        operator: Operator,
+        server: Server,
     },
     /// Change a user's password, and end their sessions; without a name, change your own
     Passwd {
@@ -75,7 +75,7 @@ pub(crate) enum User {
         #[command(flatten)]
         password: PasswordSource,
         #[command(flatten)]
-        operator: Operator,
+        server: Server,
     },
     /// Change what a user may do
     Role {
@@ -90,14 +90,14 @@ pub(crate) enum User {
         #[arg(long, conflicts_with_all = ["read", "write"])]
         all_keys: bool,
         #[command(flatten)]
-        operator: Operator,
+        server: Server,
     },
     /// Remove a user with all sessions and tokens
     Rm {
         /// The user
         name: String,
         #[command(flatten)]
-        operator: Operator,
+        server: Server,
     },
 }
 
@@ -110,7 +110,7 @@ pub(crate) struct TokenOwner {
     #[command(flatten)]
     pub(crate) password: PasswordSource,
     #[command(flatten)]
-    pub(crate) operator: Operator,
+    pub(crate) server: Server,
 }
 
 #[derive(Debug, Subcommand)]
@@ -178,5 +178,5 @@ pub(crate) struct Audit {
     #[arg(long, value_name = "N", default_value_t = 50)]
     pub(crate) limit: u64,
     #[command(flatten)]
-    pub(crate) operator: Operator,
+    pub(crate) server: Server,
 }

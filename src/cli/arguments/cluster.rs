@@ -4,14 +4,14 @@ use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 
 use super::home::Home;
-use super::server::{Operator, Server};
+use super::server::Server;
 use crate::config::Size;
 use crate::model::Eviction;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Cluster {
     /// Print the leader, the state of the cluster and its members
-    Status(Operator),
+    Status(Server),
     /// List the members
     Members(Server),
     /// Admit a node that waits for a cluster
@@ -33,7 +33,7 @@ pub(crate) enum Cluster {
         server: Server,
     },
     /// Make the asked node leave the cluster for good; its process ends
-    Leave(Operator),
+    Leave(Server),
     /// Print the settings that all members share, or change some
     Settings(ClusterSettings),
     /// Print the level, or raise it
@@ -75,13 +75,13 @@ pub(crate) struct ClusterSettings {
 #[derive(Debug, Subcommand)]
 pub(crate) enum LevelAction {
     /// Print the level in force
-    Show(Operator),
+    Show(Server),
     /// Raise the level; there is no way back
     Raise {
         /// The new level; by default the highest that the asked node understands
         level: Option<u16>,
         #[command(flatten)]
-        operator: Operator,
+        server: Server,
     },
 }
 

@@ -9,7 +9,7 @@ use super::accounts::{Audit, Login, Token, User};
 use super::cluster::{Cluster, Lifecycle};
 use super::home::Home;
 pub(crate) use super::home::Settings;
-pub(crate) use super::server::{Operator, Server};
+pub(crate) use super::server::Server;
 use crate::cli::key;
 use crate::cli::load::{Lengths, Mix, Time};
 use crate::cli::time::{self, TimeToLive};
@@ -38,7 +38,7 @@ Examples:
   kvorum batch steps.json
   kvorum backup store.backup
 
-Client commands ask the server of --url or KVORUM_URL. `kvorum login` is needed once there are users. Exit statuses are in the manual: kvorum man";
+Client commands ask the server of --url or KVORUM_URL. Once there are users they need `kvorum login`, or --data-dir on the node's machine. Exit statuses are in the manual: kvorum man";
 
 /// When to use colours.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
@@ -88,7 +88,7 @@ pub(crate) enum Command {
     /// Print the actions on accounts, members and settings through the node
     Audit(Audit),
     /// Print figures of the node
-    Stats(Operator),
+    Stats(Server),
     /// Look at the cluster, and change it
     #[command(subcommand)]
     Cluster(Cluster),
@@ -357,7 +357,7 @@ pub(crate) struct Backup {
 
 #[derive(Args, Debug)]
 pub(crate) struct Restore {
-    /// The backup. The data directory must be empty, or not exist yet
+    /// The backup; DIR/latest is the newest one in DIR. The data directory must be empty, or not exist yet
     pub(crate) file: PathBuf,
     #[command(flatten)]
     pub(crate) home: Home,

@@ -7,11 +7,12 @@ use ureq::http::Uri;
 
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::tls::Tls;
+use crate::text::{redact, trim};
 
 /// The servers that a command asks.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Server {
-    /// URL of the server; of several, separated by commas, the first that can serve
+    /// URL of the server, with a path if a proxy needs one; of several, separated by commas, the first that can serve
     #[arg(long, env = "KVORUM_URL", default_value = "http://127.0.0.1:8080", value_name = "URL")]
     pub(crate) url: String,
     /// File with the token; by default the token of KVORUM_TOKEN, or of `kvorum login`
@@ -22,61 +23,70 @@ pub(crate) struct Server {
     pub(crate) json: bool,
     #[command(flatten)]
     pub(crate) tls: Tls,
-    /// Ask the node in this data directory over its socket instead: see [`Operator`].
-    #[arg(skip)]
-    pub(crate) socket: Option<PathBuf>,
+    /// Ask the node that runs in this data directory, over its socket instead of --url: no login is needed
+    #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
+    pub(crate) data_dir: Option<PathBuf>,
 }
 
 impl Server {
-    /// The servers: each as the user named it, and its base URL.
-    pub(crate) fn bases(&self) -> Result<Vec<(&str, String)>, Failure> {
-        let urls = self.url.split(',').map(str::trim);
-        urls.map(|url| base(url).map(|base| (url, base))).collect()
+    /// Parses each URL of the list. An error shows the list without credentials.
+    pub(crate) fn parse_urls<T>(
+        &self,
+        parse: impl Fn(&str) -> Result<T, &'static str>,
+    ) -> Result<Vec<T>, Failure> {
+        let parsed: Result<_, _> = self.url.split(',').map(trim).map(parse).collect();
+        parsed.map_err(|reason| Failure::new(Exit::Usage, format!("--url {}: {reason}", self.name())))
+    }
+
+    /// The servers: the name of each for messages, and its base URL.
+    pub(crate) fn bases(&self) -> Result<Vec<(String, String)>, Failure> {
+        self.parse_urls(|url| Ok((redact(url), base(url)?)))
+    }
+
+    /// The name of the servers for messages, without credentials and query.
+    pub(crate) fn name(&self) -> String {
+        match &self.data_dir {
+            Some(directory) => format!("the node in {}", directory.display()),
+            None => redact(trim(&self.url)).split_inclusive('?').take(1).collect(),
+        }
     }
 
     /// Refuses a list of servers, for commands that change the very node that they ask.
     pub(crate) fn expect_one(&self) -> Result<(), Failure> {
-        match self.url.contains(',') {
+        match self.data_dir.is_none() && self.url.contains(',') {
             true => Err(Failure::new(Exit::Usage, "--url: this is about one node, so name only that one")),
             false => Ok(()),
         }
     }
+
+    /// Rejects `--data-dir`, for commands that work on the caller's own login.
+    pub(crate) fn expect_url(&self, advice: &str) -> Result<(), Failure> {
+        match self.data_dir {
+            Some(_) => Err(Failure::new(Exit::Usage, format!("--data-dir needs no login: {advice}"))),
+            None => Ok(()),
+        }
+    }
 }
 
-/// The base URL of a server: scheme, host and port.
-fn base(url: &str) -> Result<String, Failure> {
-    let wrong = |what: &str| Failure::new(Exit::Usage, format!("--url {url}: {what}"));
+/// The base URL of a server: scheme, host, port, and the path under which a proxy serves it.
+fn base(url: &str) -> Result<String, &'static str> {
     let with_scheme = if url.contains("://") { url.to_owned() } else { format!("http://{url}") };
-    let parsed: Uri =
-        with_scheme.parse().map_err(|_| wrong("this is no URL, such as http://127.0.0.1:8080"))?;
+    let parsed: Uri = with_scheme.parse().map_err(|_| "this is no URL, such as http://127.0.0.1:8080")?;
     let scheme = parsed.scheme_str().filter(|scheme| matches!(*scheme, "http" | "https"));
-    let scheme = scheme.ok_or_else(|| wrong("the scheme is http or https"))?;
-    let authority = parsed.authority().ok_or_else(|| wrong("it names no host"))?;
-    let has_port = authority.as_str().rsplit(']').next().is_some_and(|rest| rest.contains(':'));
+    let scheme = scheme.ok_or("the scheme is http or https")?;
+    let authority = parsed.authority().ok_or("it names no host")?;
+    let has_port = authority.as_str().rsplit([']', '@']).next().is_some_and(|rest| rest.contains(':'));
     if has_port && authority.port_u16().is_none_or(|port| port == 0) {
-        return Err(wrong("a port is 1 to 65535"));
+        return Err("a port is 1 to 65535");
     }
-    if parsed.query().is_some() || !parsed.path().trim_matches('/').is_empty() {
-        return Err(wrong("it ends with the port: paths are added here"));
+    if parsed.query().is_some() {
+        return Err("a query is not allowed");
     }
-    Ok(format!("{scheme}://{authority}"))
-}
-
-/// The servers to ask, for commands that also work over the socket of a node, without a login.
-#[derive(Args, Clone, Debug)]
-pub(crate) struct Operator {
-    #[command(flatten)]
-    server: Server,
-    /// Ask the node that runs in this data directory, over its socket: no login is needed
-    #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
-    data_dir: Option<PathBuf>,
-}
-
-impl Operator {
-    /// The server.
-    pub(crate) fn server(&self) -> Server {
-        Server { socket: self.data_dir.clone(), ..self.server.clone() }
+    let path = parsed.path().trim_end_matches('/');
+    if path.split('/').nth(1) == Some("v1") {
+        return Err("leave out /v1: the command adds the paths of the API");
     }
+    Ok(format!("{scheme}://{authority}{path}"))
 }
 
 #[cfg(test)]
@@ -90,7 +100,8 @@ mod tests {
             assert!(base(url).is_ok_and(|base| base.starts_with("http://")), "{url}");
         }
         for url in ["http://h:99999", "h:0", "h:x", "ftp://h", "http://h/v1", "http://h?x", "", "http://"] {
-            assert_eq!(base(url).expect_err(url).exit, Exit::Usage, "{url}");
+            assert!(base(url).is_err(), "{url}");
         }
+        assert_eq!(base("https://h/apps/kv/").as_deref(), Ok("https://h/apps/kv"));
     }
 }

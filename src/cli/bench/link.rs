@@ -1,6 +1,7 @@
 //! One connection: sends a request and waits for its answer.
 
 use std::io;
+use std::path::Path;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,7 +9,7 @@ use std::time::Duration;
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
+use tokio::net::{TcpStream, UnixStream};
 use tokio::time::{Instant, Sleep, sleep, timeout};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
@@ -16,6 +17,8 @@ use tokio_rustls::client::TlsStream;
 use super::answer::{Answer, MAX_HEAD_BYTES, Malformed, Parser};
 use super::redis::Replies;
 use crate::cli::arguments::root::Protocol;
+use crate::disk::connect_at;
+use crate::raft::ADMIN_SOCKET;
 
 /// How long a connection may take to open.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -73,7 +76,20 @@ impl Link {
     ) -> io::Result<Link> {
         let stream =
             timeout(CONNECT_TIMEOUT, Wire::open(authority, tls)).await.map_err(io::Error::from)??;
-        Ok(Link {
+        Ok(Link::new(stream, protocol))
+    }
+
+    /// Connects to the socket in a data directory.
+    pub(super) async fn local(directory: &Path) -> io::Result<Link> {
+        let directory = directory.to_owned();
+        let connecting = tokio::task::spawn_blocking(move || connect_at(&directory, ADMIN_SOCKET));
+        let stream = timeout(CONNECT_TIMEOUT, connecting).await???;
+        stream.set_nonblocking(true)?;
+        Ok(Link::new(Wire::Unix(UnixStream::from_std(stream)?), Protocol::Http))
+    }
+
+    fn new(stream: Wire, protocol: Protocol) -> Link {
+        Link {
             stream,
             parser: match protocol {
                 Protocol::Http => Reader::Http(Box::new(Parser::new())),
@@ -82,20 +98,19 @@ impl Link {
             input: vec![0; MAX_HEAD_BYTES].into_boxed_slice(),
             filled: 0,
             alarm: Box::pin(sleep(ANSWER_TIMEOUT)),
-        })
+        }
     }
 
     /// Whether the server has closed the connection, as it may do with an idle one. Costs no system call if
     /// it has not.
     pub(super) fn is_closed(&self) -> bool {
-        match &self.stream {
-            Wire::Tcp(stream) => match stream.try_read(&mut [0]) {
-                Err(error) => error.kind() != io::ErrorKind::WouldBlock,
-                Ok(_) => true,
-            },
+        let read = match &self.stream {
+            Wire::Tcp(stream) => stream.try_read(&mut [0]),
+            Wire::Unix(stream) => stream.try_read(&mut [0]),
             // Reading here would take a byte out of a TLS record. The next request notices a close.
-            Wire::Tls(_) => false,
-        }
+            Wire::Tls(_) => return false,
+        };
+        !read.is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)
     }
 
     /// Sends `count` requests and waits for their answers. Returns the number of received bytes too.
@@ -126,9 +141,10 @@ impl Link {
     }
 }
 
-/// The connection below the protocol: TCP or TLS.
+/// The connection below the protocol: TCP, TLS or a Unix socket.
 enum Wire {
     Tcp(TcpStream),
+    Unix(UnixStream),
     Tls(Box<TlsStream<TcpStream>>),
 }
 
@@ -147,6 +163,7 @@ impl Wire {
     async fn write_all(&mut self, bytes: &[u8]) -> io::Result<()> {
         match self {
             Wire::Tcp(stream) => stream.write_all(bytes).await,
+            Wire::Unix(stream) => stream.write_all(bytes).await,
             Wire::Tls(stream) => {
                 stream.write_all(bytes).await?;
                 stream.flush().await
@@ -157,6 +174,7 @@ impl Wire {
     async fn read(&mut self, room: &mut [u8]) -> io::Result<usize> {
         match self {
             Wire::Tcp(stream) => stream.read(room).await,
+            Wire::Unix(stream) => stream.read(room).await,
             Wire::Tls(stream) => stream.read(room).await,
         }
     }

@@ -22,6 +22,9 @@ const MAX_RATE: u64 = 10_000_000;
 /// Most concurrent requests on a connection.
 const MAX_PIPELINE: usize = 1_000;
 
+/// Maximum connections to the socket in a data directory. The rest of its 64 stay free for administration.
+const MAX_SOCKET_CONNECTIONS: usize = 50;
+
 /// A run.
 pub(super) struct Plan {
     pub(super) targets: Arc<[Target]>,
@@ -72,12 +75,7 @@ impl Plan {
     /// Makes a plan from the arguments, or describes their fault.
     pub(super) fn new(bench: &Bench) -> Result<Plan, Failure> {
         let usage = |reason: String| Err(Failure::new(Exit::Usage, reason));
-        let target = |url: &str| {
-            let token = tokens::token(&bench.server, url)?;
-            Ok(Target::new(url, bench.protocol, &bench.server.tls)?.with(token.map(Hidden)))
-        };
-        let urls = bench.server.url.split(',').map(str::trim);
-        let targets = urls.map(target).collect::<Result<_, Failure>>()?;
+        let targets = targets(bench)?;
         if bench.zipf.is_some_and(|theta| !(theta > 0.0 && theta < 1.0)) {
             return usage("--zipf: THETA lies between 0 and 1; YCSB takes 0.99".to_owned());
         }
@@ -127,6 +125,23 @@ impl Plan {
             },
         })
     }
+}
+
+fn targets(bench: &Bench) -> Result<Arc<[Target]>, Failure> {
+    let server = &bench.server;
+    if let Some(directory) = &server.data_dir {
+        if bench.protocol != Protocol::Http || bench.connections > MAX_SOCKET_CONNECTIONS {
+            let limits = format!("--data-dir: only HTTP, and at most {MAX_SOCKET_CONNECTIONS} connections");
+            return Err(Failure::new(Exit::Usage, limits));
+        }
+        return Ok([Target::local(directory)].into());
+    }
+    let targets = server.parse_urls(|url| Ok((Target::new(url, bench.protocol)?, url.to_owned())))?;
+    let with_credentials = |(target, url): (Target, String)| {
+        let token = tokens::token(server, url.trim_end_matches('/'))?;
+        target.with(&server.tls, token.map(Hidden))
+    };
+    targets.into_iter().map(with_credentials).collect()
 }
 
 #[cfg(test)]

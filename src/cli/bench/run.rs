@@ -25,7 +25,7 @@ use crate::clock::Stopwatch;
 /// How long the run waits for answers after its end.
 const ANSWER_GRACE: Duration = Duration::from_secs(10);
 
-/// How long the run waits for answers after Ctrl-C.
+/// How long the run waits for answers after Ctrl-C or SIGTERM.
 const INTERRUPT_GRACE: Duration = Duration::from_secs(1);
 
 const INTERRUPTED: &str = "interrupted";
@@ -37,6 +37,23 @@ struct Measured {
     elapsed: Duration,
     longest_gap: Duration,
     cut_short: Option<&'static str>,
+}
+
+/// Ctrl-C and SIGTERM. One listener serves all phases, so that no signal is lost between two of them.
+struct Interrupt([Signal; 2]);
+
+impl Interrupt {
+    fn listen() -> std::io::Result<Interrupt> {
+        Ok(Interrupt([signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?]))
+    }
+
+    async fn recv(&mut self) {
+        let [interrupt, terminate] = &mut self.0;
+        tokio::select! {
+            _ = interrupt.recv() => {}
+            _ = terminate.recv() => {}
+        }
+    }
 }
 
 /// Runs the load and prints the results.
@@ -104,9 +121,10 @@ fn urls<'a>(targets: impl IntoIterator<Item = &'a Target>) -> Vec<&'a str> {
 }
 
 async fn phases(plan: &Plan) -> Result<Measured, Failure> {
+    let interrupt = &mut Interrupt::listen().map_err(|error| Failure::of(Exit::Io, &error))?;
     if plan.preload {
         let filling = End::Requests(plan.workload.keys());
-        let measured = phase(plan, "filling", Source::Filling, filling, None).await?;
+        let measured = phase(plan, interrupt, "filling", Source::Filling, filling, None).await?;
         if measured.cut_short.is_some() {
             return Ok(measured);
         }
@@ -116,16 +134,17 @@ async fn phases(plan: &Plan) -> Result<Measured, Failure> {
         }
     }
     if let Some(warmup) = plan.warmup {
-        let measured = phase(plan, "warm-up", Source::Mix, End::Time(warmup), plan.rate).await?;
+        let measured = phase(plan, interrupt, "warm-up", Source::Mix, End::Time(warmup), plan.rate).await?;
         if measured.cut_short.is_some() {
             return Ok(measured);
         }
     }
-    phase(plan, "running", Source::Mix, plan.end, plan.rate).await
+    phase(plan, interrupt, "running", Source::Mix, plan.end, plan.rate).await
 }
 
 async fn phase(
     plan: &Plan,
+    interrupt: &mut Interrupt,
     name: &'static str,
     source: Source,
     end: End,
@@ -145,7 +164,6 @@ async fn phase(
         gave_up: CancellationToken::new(),
     });
     let workers = open(&phase, plan.connections).await?;
-    let mut interrupt = signal(SignalKind::interrupt()).map_err(|error| Failure::of(Exit::Io, &error))?;
     let started = Stopwatch::start();
     let pacing = Arc::clone(&phase);
     // The runtime's timers have a resolution of a millisecond, so a request would be late by that. A thread
@@ -160,7 +178,7 @@ async fn phase(
         running.spawn(worker.run(started));
     });
     let mut progress = Progress::new(name, end.requests(rate), end.time());
-    let cut_short = watch(&phase, &mut running, &mut interrupt, &mut progress, end.time(), started).await;
+    let mut cut_short = watch(&phase, &mut running, interrupt, &mut progress, end.time(), started).await;
     phase.end();
     let ended = started.elapsed();
     pacer.thread().unpark();
@@ -168,7 +186,7 @@ async fn phase(
     tokio::select! {
         () = all_of(&mut running) => {}
         () = sleep(grace) => {}
-        _ = interrupt.recv() => {}
+        () = interrupt.recv() => cut_short = cut_short.or(Some(INTERRUPTED)),
     }
     running.shutdown().await;
     let elapsed = started.elapsed();
@@ -205,7 +223,7 @@ async fn open(phase: &Arc<Phase>, connections: usize) -> Result<Vec<Worker>, Fai
 async fn watch(
     phase: &Phase,
     running: &mut JoinSet<()>,
-    interrupt: &mut Signal,
+    interrupt: &mut Interrupt,
     progress: &mut Progress,
     lasts: Option<Duration>,
     started: Stopwatch,
@@ -223,7 +241,7 @@ async fn watch(
     loop {
         tokio::select! {
             () = &mut over => return None,
-            _ = interrupt.recv() => return Some(INTERRUPTED),
+            () = interrupt.recv() => return Some(INTERRUPTED),
             () = phase.gave_up.cancelled() => return Some(NO_SERVER),
             () = all_of(running) => return None,
             never = &mut retrying => match never {},

@@ -2,6 +2,7 @@
 
 use std::convert::Infallible;
 use std::io;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -14,8 +15,10 @@ use ureq::http::Uri;
 use super::link::Link;
 use crate::auth::Hidden;
 use crate::cli::arguments::root::Protocol;
-use crate::cli::exit::{Exit, Failure};
+use crate::cli::exit::Failure;
 use crate::cli::tls::Tls;
+use crate::raft::ADMIN_SOCKET;
+use crate::text::redact;
 
 /// Time between two attempts to reach the servers that are down.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -26,13 +29,16 @@ const REDIS_PORT: u16 = 6379;
 /// A server that requests go to.
 #[derive(Debug)]
 pub(super) struct Target {
-    /// The URL that the user gave.
+    /// The URL that the user gave, without credentials.
     pub(super) url: String,
     /// Host and port.
     pub(super) authority: String,
     /// Path before that of the API.
     pub(super) base: String,
     pub(super) protocol: Protocol,
+    /// The data directory whose socket replaces host and port.
+    data_dir: Option<PathBuf>,
+    is_encrypted: bool,
     /// TLS settings; `None` for plain TCP.
     tls: Option<Arc<ClientConfig>>,
     /// The token for this server, if any.
@@ -43,41 +49,50 @@ pub(super) struct Target {
 
 impl Target {
     /// The server at `url`. It counts as up until a connection fails.
-    pub(super) fn new(url: &str, protocol: Protocol, tls: &Tls) -> Result<Target, Failure> {
-        let wrong = |reason: &str| Failure::new(Exit::Usage, format!("--url {url}: {reason}"));
-        let uri: Uri = url.parse().map_err(|_| wrong("this is no URL"))?;
+    pub(super) fn new(url: &str, protocol: Protocol) -> Result<Target, &'static str> {
+        let uri: Uri = url.parse().map_err(|_| "this is no URL")?;
         let scheme = uri.scheme_str().unwrap_or_default();
         let is_redis = matches!(scheme, "redis" | "rediss");
         let is_encrypted = matches!(scheme, "https" | "rediss");
         match protocol {
             Protocol::Http if !matches!(scheme, "http" | "https") => {
-                return Err(wrong("this is http://HOST:PORT or https://HOST:PORT"));
+                return Err("this is http://HOST:PORT or https://HOST:PORT");
             }
             Protocol::Resp if !is_redis && scheme != "http" => {
-                return Err(wrong("with --protocol resp this is redis://HOST:PORT or rediss://HOST:PORT"));
+                return Err("with --protocol resp this is redis://HOST:PORT or rediss://HOST:PORT");
             }
             Protocol::Http | Protocol::Resp => {}
         }
-        let authority = uri.authority().ok_or_else(|| wrong("this names no host"))?;
+        let authority = uri.authority().ok_or("this names no host")?;
         let port = match protocol {
             Protocol::Http => authority.port_u16().unwrap_or(if is_encrypted { 443 } else { 80 }),
             // The port of an `http://` URL is that of the HTTP API.
             Protocol::Resp => authority.port_u16().filter(|_| is_redis).unwrap_or(REDIS_PORT),
         };
         Ok(Target {
-            url: url.to_owned(),
+            url: redact(url),
             authority: format!("{}:{port}", authority.host()),
             base: uri.path().trim_end_matches('/').to_owned(),
             protocol,
-            tls: is_encrypted.then(|| tls.for_connections()).transpose()?,
+            data_dir: None,
+            is_encrypted,
+            tls: None,
             token: None,
             down: AtomicBool::new(false),
         })
     }
 
-    /// Sets the token for this server.
-    pub(super) fn with(self, token: Option<Hidden<String>>) -> Target {
-        Target { token, ..self }
+    /// The node that runs in `directory`.
+    pub(super) fn local(directory: &Path) -> Target {
+        let target = Target::new("http://localhost", Protocol::Http).expect("the URL is valid");
+        let url = directory.join(ADMIN_SOCKET).display().to_string();
+        Target { url, data_dir: Some(directory.to_owned()), ..target }
+    }
+
+    /// Sets the certificates and the token for this server.
+    pub(super) fn with(self, tls: &Tls, token: Option<Hidden<String>>) -> Result<Target, Failure> {
+        let tls = self.is_encrypted.then(|| tls.for_connections()).transpose()?;
+        Ok(Target { tls, token, ..self })
     }
 
     /// Connects, and notes whether that worked.
@@ -88,6 +103,9 @@ impl Target {
     }
 
     async fn open(&self) -> io::Result<Link> {
+        if let Some(directory) = &self.data_dir {
+            return Link::local(directory).await;
+        }
         let mut link = Link::open(&self.authority, self.protocol, self.tls.as_ref()).await?;
         if let (Protocol::Resp, Some(token)) = (self.protocol, &self.token) {
             // HTTP sends the token with each request.
@@ -121,18 +139,13 @@ mod tests {
     /// Goal: a valid URL is parsed, and an unusable one refused.
     #[test]
     fn urls() {
-        let of = |url| {
-            Target::new(url, Protocol::Http, &Tls::default())
-                .map(|target| (target.authority, target.base))
-                .map_err(|error| error.exit)
-        };
+        let of = |url| Target::new(url, Protocol::Http).map(|target| (target.authority, target.base));
         assert_eq!(of("http://h:81/"), Ok(("h:81".to_owned(), String::new())));
         assert_eq!(of("http://[::1]/kv/"), Ok(("[::1]:80".to_owned(), "/kv".to_owned())));
         for url in ["", "nonsense", "redis://h", "h:80"] {
-            assert_eq!(of(url), Err(Exit::Usage), "{url:?}");
+            assert!(of(url).is_err(), "{url:?}");
         }
-        let resp =
-            |url| Target::new(url, Protocol::Resp, &Tls::default()).map(|target| target.authority).ok();
+        let resp = |url| Target::new(url, Protocol::Resp).map(|target| target.authority).ok();
         assert_eq!(resp("redis://h:81").as_deref(), Some("h:81"));
         assert_eq!(resp("http://h:8080").as_deref(), Some("h:6379"));
         assert_eq!(resp("https://h"), None);

@@ -5,6 +5,12 @@ use serde_json::Value;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::time;
 
+/// How servers of all versions begin to report a wrong path. It has the code of a missing key, but a script must not
+/// take a wrong `--url` for one.
+const WRONG_PATH: [&str; 3] = ["there is no such path", "this listener knows", "this socket is for"];
+
+const LOGIN_ADVICE: &str = " (use `kvorum login`, or add --data-dir DIR on the node's machine)";
+
 /// A request to a server.
 #[derive(Default)]
 pub(crate) struct Call<'a> {
@@ -15,6 +21,14 @@ pub(crate) struct Call<'a> {
     pub(crate) body: &'a [u8],
     /// Whether to wait for the answer without a limit.
     pub(crate) patient: bool,
+}
+
+impl Call<'_> {
+    /// The path with the query.
+    pub(super) fn target(&self) -> String {
+        let query: Vec<_> = self.query.iter().map(|(name, value)| format!("{name}={value}")).collect();
+        if query.is_empty() { self.path.clone() } else { format!("{}?{}", self.path, query.join("&")) }
+    }
 }
 
 /// The answer of a server.
@@ -44,15 +58,16 @@ impl Answer {
         }
         let text = |field: &str| problem[field].as_str().map(str::to_owned);
         let code = text("code").unwrap_or_else(|| format!("status {}", self.status));
+        let detail = text("detail").unwrap_or_else(|| "the server refused".to_owned());
         let exit = match (code.as_str(), problem["applied"].as_str()) {
-            ("not-found", _) => Exit::Negative,
+            ("not-found", _) if !WRONG_PATH.iter().any(|start| detail.starts_with(start)) => Exit::Negative,
             ("precondition-failed", _) => Exit::Precondition,
             (_, Some("unknown")) => Exit::UnknownOutcome,
             _ => Exit::Refused,
         };
-        let detail = text("detail").unwrap_or_else(|| "the server refused".to_owned());
         let version = problem["version"].as_u64().map(|version| format!(" (its version is {version})"));
-        let more = version.or_else(|| gone(&problem["gone"])).unwrap_or_default();
+        let login = detail.starts_with("log in first").then(|| LOGIN_ADVICE.to_owned());
+        let more = version.or(login).or_else(|| gone(&problem["gone"])).unwrap_or_default();
         let message = format!("{detail}{more} [{code}]");
         Err(Failure { exit, message, problem: Some(Box::new(problem)) })
     }

@@ -3,6 +3,7 @@
 use std::ffi::OsStr;
 use std::io::{self, Read};
 use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
 use std::time::Duration;
 
 use ureq::http::{Request, Response};
@@ -13,6 +14,7 @@ use super::{local, tokens};
 use crate::cli::arguments::root::{Consistency, Server};
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::tls::Tls;
+use crate::text::redact;
 
 /// Longest time to connect.
 const CONNECT: Duration = Duration::from_secs(5);
@@ -25,11 +27,14 @@ const MAX_ANSWER_BYTES: u64 = 64 << 20;
 
 /// Sends a request, and reads the whole answer.
 pub(crate) fn call(server: &Server, call: &Call<'_>) -> Result<Answer, Failure> {
-    if let Some(directory) = &server.socket {
-        return local::call(directory, call, ANSWER);
-    }
     let (url, response) = send(server, call)?;
-    answer(url, call, response)
+    answer(&url, call, response)
+}
+
+/// As [`call`], to the node that runs in `directory`. The node may be silent for `timeout`.
+pub(crate) fn call_socket(directory: &Path, call: &Call<'_>, timeout: Duration) -> Result<Answer, Failure> {
+    let (name, response) = send_to_socket(directory, call, timeout)?;
+    answer(&name, call, response)
 }
 
 /// Reads an answer to its end.
@@ -39,6 +44,9 @@ fn answer(url: &str, call: &Call<'_>, mut response: Response<Body>) -> Result<An
     let cookie = cookie.and_then(|cookie| cookie.split(';').next()).map(str::to_owned);
     let body = response.body_mut().with_config().limit(MAX_ANSWER_BYTES).read_to_vec();
     let body = body.map_err(|error| unreachable(url, call, error))?;
+    if local::length(&response).is_some_and(|length| length != body.len() as u64) {
+        return Err(unreachable(url, call, io::Error::from(io::ErrorKind::UnexpectedEof).into()));
+    }
     Ok(Answer { status, body, cookie })
 }
 
@@ -46,12 +54,10 @@ fn answer(url: &str, call: &Call<'_>, mut response: Response<Body>) -> Result<An
 pub(crate) fn stream<'a>(server: &'a Server, call: &'a Call<'a>) -> Result<Stream<'a>, Failure> {
     let (url, response) = send(server, call)?;
     if !response.status().is_success() {
-        answer(url, call, response)?.success()?;
+        answer(&url, call, response)?.success()?;
         return Err(Failure::new(Exit::Refused, "the answer has no content"));
     }
-    let length =
-        response.headers().get("Content-Length").and_then(|length| length.to_str().ok()?.parse().ok());
-    let length = length.ok_or_else(|| {
+    let length = local::length(&response).ok_or_else(|| {
         Failure::new(Exit::Refused, "the answer does not say how long it is: is this a Kvorum server?")
     })?;
     Ok(Stream { url, call, length, left: length, body: response.into_body().into_reader() })
@@ -59,7 +65,7 @@ pub(crate) fn stream<'a>(server: &'a Server, call: &'a Call<'a>) -> Result<Strea
 
 /// A long answer, read piece by piece.
 pub(crate) struct Stream<'a> {
-    url: &'a str,
+    url: String,
     call: &'a Call<'a>,
     length: u64,
     left: u64,
@@ -78,7 +84,7 @@ impl Stream<'_> {
             Ok(0) if self.left > 0 => Err(io::ErrorKind::UnexpectedEof.into()),
             read => read,
         };
-        let length = read.map_err(|error| unreachable(self.url, self.call, error.into()))?;
+        let length = read.map_err(|error| unreachable(&self.url, self.call, error.into()))?;
         self.left = self.left.saturating_sub(length as u64);
         Ok(length)
     }
@@ -87,15 +93,18 @@ impl Stream<'_> {
 /// Asks the servers in their order until one can serve. Returns its URL and the head of its answer.
 ///
 /// It tries the next server only if this one has certainly not done the request.
-fn send<'a>(server: &'a Server, call: &Call<'_>) -> Result<(&'a str, Response<Body>), Failure> {
+fn send(server: &Server, call: &Call<'_>) -> Result<(String, Response<Body>), Failure> {
+    if let Some(directory) = &server.data_dir {
+        return send_to_socket(directory, call, ANSWER);
+    }
     let servers = server.bases()?;
     let (mut refused, mut unreachable) = (None, None);
     for (url, base) in &servers {
         let shows_cookie = call.headers.iter().any(|(name, _)| *name == "Cookie");
         let token = if shows_cookie { None } else { tokens::token(server, base)? };
         match send_to(url, base, (&server.tls, token), call) {
-            Ok(response) if is_unavailable(&response) => refused = refused.or(Some((*url, response))),
-            Ok(response) => return Ok((*url, response)),
+            Ok(response) if is_unavailable(&response) => refused = refused.or(Some((url.clone(), response))),
+            Ok(response) => return Ok((url.clone(), response)),
             Err(failure) if failure.exit == Exit::Unreachable => unreachable = unreachable.or(Some(failure)),
             Err(failure) => return Err(failure),
         }
@@ -109,6 +118,17 @@ fn send<'a>(server: &'a Server, call: &Call<'_>) -> Result<(&'a str, Response<Bo
             }
         }
     })
+}
+
+fn send_to_socket(
+    directory: &Path,
+    call: &Call<'_>,
+    timeout: Duration,
+) -> Result<(String, Response<Body>), Failure> {
+    let (name, stream) = local::connect(directory)?;
+    let response =
+        local::send(stream, call, timeout).map_err(|error| unreachable(&name, call, error.into()))?;
+    Ok((name, response))
 }
 
 /// Whether a Kvorum server says that it cannot serve at the moment and has done nothing. A proxy may answer with the
@@ -136,11 +156,7 @@ fn send_to(
         config = config.tls_config(tls.for_requests()?);
     }
     let agent = config.build().new_agent();
-    let mut target = base.to_owned() + &call.path;
-    for (number, (name, value)) in call.query.iter().enumerate() {
-        target += &format!("{}{name}={value}", if number == 0 { '?' } else { '&' });
-    }
-    let mut request = Request::builder().method(call.method).uri(target);
+    let mut request = Request::builder().method(call.method).uri(format!("{base}{}", call.target()));
     for (name, value) in call.headers.iter().filter(|(_, value)| !value.is_empty()) {
         request = request.header(*name, value);
     }
@@ -158,7 +174,7 @@ fn send_to(
 /// No answer came. A write that was sent may have happened.
 fn unreachable(url: &str, call: &Call<'_>, error: ureq::Error) -> Failure {
     match error {
-        ureq::Error::BadUri(reason) => Failure::new(Exit::Usage, format!("{url}: {reason}")),
+        ureq::Error::BadUri(reason) => Failure::new(Exit::Usage, format!("{url}: {}", redact(&reason))),
         ureq::Error::HostNotFound
         | ureq::Error::ConnectionFailed
         | ureq::Error::Timeout(ureq::Timeout::Connect) => not_there(url, &error),

@@ -1,88 +1,79 @@
-//! A client of the socket in a data directory. Each request has a connection of its own.
+//! A client of the socket in a data directory.
+//!
+//! Each request has a connection of its own and uses HTTP/1.0, so that no response is chunked.
 
-use std::io::{self, Read, Write};
+use std::io::{self, BufRead, BufReader, ErrorKind, Write};
+use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::time::Duration;
 
-use httparse::{EMPTY_HEADER, Response, Status};
+use httparse::EMPTY_HEADER;
+use ureq::Body;
+use ureq::http::Response;
 
-use super::exchange::{Answer, Call};
+use super::exchange::Call;
 use crate::cli::exit::{Exit, Failure};
 use crate::disk::connect_at;
 use crate::raft::ADMIN_SOCKET;
 
-/// Longest answer that is taken.
-const MAX_ANSWER_BYTES: u64 = 4 << 20;
+/// Maximum length of the head of a response.
+const MAX_HEAD_BYTES: u64 = 64 << 10;
 
 /// Most headers of an answer.
 const MAX_HEADERS: usize = 32;
 
 /// Whether a node listens to the socket in `directory`.
 pub(crate) fn is_there(directory: &Path) -> bool {
-    connect_at(directory, ADMIN_SOCKET).is_ok()
+    connect(directory).is_ok()
 }
 
-/// Sends a request to the node that runs in `directory`. The node may be silent for `patience`.
-pub(crate) fn call(directory: &Path, call: &Call<'_>, patience: Duration) -> Result<Answer, Failure> {
-    let asked = ask(directory, call, patience);
-    let bytes = asked.map_err(|error| {
-        let socket = directory.join(ADMIN_SOCKET);
-        Failure::new(Exit::Unreachable, format!("no node answers at {}: {error}", socket.display()))
-    })?;
-    answer(&bytes)
-        .ok_or_else(|| Failure::new(Exit::Refused, "the answer is not whole: is this a Kvorum server?"))
+/// Connects to the node that runs in `directory`. Returns the name of the socket too.
+pub(super) fn connect(directory: &Path) -> Result<(String, UnixStream), Failure> {
+    let name = directory.join(ADMIN_SOCKET).display().to_string();
+    match connect_at(directory, ADMIN_SOCKET) {
+        Ok(stream) => Ok((name, stream)),
+        Err(error) => Err(Failure::new(Exit::Unreachable, format!("no node answers at {name}: {error}"))),
+    }
 }
 
-fn ask(directory: &Path, call: &Call<'_>, patience: Duration) -> io::Result<Vec<u8>> {
-    let mut stream = connect_at(directory, ADMIN_SOCKET)?;
-    stream.set_read_timeout(Some(patience))?;
-    stream.set_write_timeout(Some(patience))?;
-    let Call { method, path, query, headers, body, .. } = call;
-    let query: Vec<_> = query.iter().map(|(name, value)| format!("{name}={value}")).collect();
-    let query = if query.is_empty() { String::new() } else { format!("?{}", query.join("&")) };
-    let headers: String = headers.iter().map(|(name, value)| format!("{name}: {value}\r\n")).collect();
-    let request = format!(
-        "{method} {path}{query} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: {}\r\n\
-         User-Agent: kvorum/{}\r\n{headers}\r\n",
-        body.len(),
+/// Sends a request and waits for the head of the response. The node may be silent for `timeout`.
+pub(super) fn send(mut stream: UnixStream, call: &Call<'_>, timeout: Duration) -> io::Result<Response<Body>> {
+    stream.set_read_timeout((!call.patient).then_some(timeout))?;
+    stream.set_write_timeout(Some(timeout))?;
+    let headers = call.headers.iter().filter(|(name, _)| *name != "Expect");
+    let headers: String = headers.map(|(name, value)| format!("{name}: {value}\r\n")).collect();
+    let head = format!(
+        "{} {} HTTP/1.0\r\nHost: localhost\r\nContent-Length: {}\r\nUser-Agent: kvorum/{}\r\n{headers}\r\n",
+        call.method,
+        call.target(),
+        call.body.len(),
         env!("CARGO_PKG_VERSION")
     );
-    stream.write_all(&[request.as_bytes(), body].concat())?;
+    let sent = stream.write_all(head.as_bytes()).and_then(|()| stream.write_all(call.body));
+    // A node rejects an oversized body without reading it. Its response explains the failed write.
+    receive(BufReader::new(stream)).or_else(|error| sent.and(Err(error)))
+}
+
+/// The `Content-Length` of a response.
+pub(super) fn length<T>(response: &Response<T>) -> Option<u64> {
+    response.headers().get("Content-Length")?.to_str().ok()?.parse().ok()
+}
+
+fn receive(stream: impl BufRead + Send + Sync + 'static) -> io::Result<Response<Body>> {
+    let mut stream = stream.take(MAX_HEAD_BYTES);
     let mut bytes = Vec::new();
-    stream.take(MAX_ANSWER_BYTES).read_to_end(&mut bytes)?;
-    Ok(bytes)
-}
-
-/// Parses an answer that ended with its connection; `None` if it is malformed or incomplete.
-fn answer(bytes: &[u8]) -> Option<Answer> {
-    let mut headers = [EMPTY_HEADER; MAX_HEADERS];
-    let mut head = Response::new(&mut headers);
-    let Ok(Status::Complete(length)) = head.parse(bytes) else { return None };
-    let body = bytes.get(length..)?;
-    let status = head.code.unwrap_or(0);
-    let announced = head.headers.iter().find(|header| header.name.eq_ignore_ascii_case("content-length"));
-    let announced: usize = match announced {
-        Some(length) => str::from_utf8(length.value).ok()?.parse().ok()?,
-        // "No content" has no length.
-        None if status == 204 => 0,
-        None => return None,
-    };
-    (body.len() == announced).then(|| Answer { status, body: body.to_vec(), cookie: None })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Goal: an answer is taken whole or not at all.
-    #[test]
-    fn answers_are_whole() {
-        let whole = b"HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n{}";
-        let taken = answer(whole).expect("whole");
-        assert_eq!((taken.status, taken.body.as_slice()), (200, b"{}".as_slice()));
-        for length in 0..whole.len() {
-            assert!(answer(&whole[..length]).is_none(), "{length} bytes");
+    while !bytes.ends_with(b"\r\n\r\n") {
+        if stream.read_until(b'\n', &mut bytes)? == 0 {
+            return Err(ErrorKind::UnexpectedEof.into());
         }
-        assert!(answer(b"HTTP/1.1 200 OK\r\n\r\n{}").is_none(), "it does not say how long it is");
     }
+    let mut headers = [EMPTY_HEADER; MAX_HEADERS];
+    let mut head = httparse::Response::new(&mut headers);
+    head.parse(&bytes).map_err(io::Error::other)?;
+    let response = Response::builder().status(head.code.unwrap_or(0));
+    let response =
+        head.headers.iter().fold(response, |response, field| response.header(field.name, field.value));
+    let response = response.body(()).map_err(io::Error::other)?;
+    stream.set_limit(length(&response).unwrap_or(u64::MAX));
+    Ok(response.map(|()| Body::builder().reader(stream)))
 }

@@ -11,24 +11,34 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Map, Value};
 
+use crate::auth::Presented;
 use crate::cli::arguments::server::Server;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::input;
 use crate::disk::{self, Disk, Real};
+use crate::text;
 
 const FILE: &str = "tokens.json";
 
 /// The token for the server at `base`, if there is one.
 pub(crate) fn token(server: &Server, base: &str) -> Result<Option<String>, Failure> {
+    let parse = |source: &str, bytes: &[u8]| {
+        text::token(bytes)
+            .map(Some)
+            .map_err(|reason| Failure::new(Exit::Usage, format!("{source}: {reason}")))
+    };
     if let Some(file) = &server.token_file {
-        let text = input::file(file)?;
-        let token = str::from_utf8(&text).ok().and_then(|text| text.lines().next()).map(str::trim);
-        let token = token.filter(|token| !token.is_empty());
-        let none = || Failure::new(Exit::Usage, format!("{}: there is no token in it", file.display()));
-        return token.map(|token| Some(token.to_owned())).ok_or_else(none);
+        if file.to_str().map(text::trim).and_then(Presented::parse).is_some() {
+            return Err(Failure::new(
+                Exit::Usage,
+                "--token-file takes a file: put the token itself in KVORUM_TOKEN",
+            ));
+        }
+        return parse(&file.to_string_lossy(), &input::file(file)?);
     }
-    if let Some(token) = std::env::var("KVORUM_TOKEN").ok().filter(|token| !token.is_empty()) {
-        return Ok(Some(token));
+    let variable = std::env::var("KVORUM_TOKEN").unwrap_or_default();
+    if !text::trim(&variable).is_empty() {
+        return parse("KVORUM_TOKEN", variable.as_bytes());
     }
     Ok(kept()?.get(base).and_then(Value::as_str).map(str::to_owned))
 }
@@ -49,7 +59,10 @@ pub(crate) fn keep(server: &Server, token: Option<&str>) -> Result<PathBuf, Fail
     let file = directory.join(FILE);
     Real.create_dir_all(&directory)
         .and_then(|()| disk::replace(&Real, &directory, FILE, text.as_bytes()))
-        .map_err(|error| Failure::new(Exit::Io, format!("{}: {error}", file.display())))?;
+        .map_err(|error| {
+            let advice = "use --token-file, or --data-dir DIR on the node's machine";
+            Failure::new(Exit::Io, format!("{}: {error}; {advice}", file.display()))
+        })?;
     Ok(file)
 }
 
@@ -59,7 +72,7 @@ fn kept() -> Result<Map<String, Value>, Failure> {
         return Ok(Map::new());
     }
     let wrong = || Failure::new(Exit::Io, format!("{}: this is no list of tokens", file.display()));
-    serde_json::from_slice(&input::file(&file)?).map_err(|_| wrong())
+    serde_json::from_slice(&text::normalize(&input::file(&file)?)).map_err(|_| wrong())
 }
 
 fn directory() -> Option<PathBuf> {

@@ -13,46 +13,43 @@ use crate::cli::client::http::{call, encoded};
 use crate::cli::client::tokens;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::output::{self, Table};
-use crate::cli::terminal::password;
+use crate::cli::terminal::password::{self, Entered};
 use crate::disk::{self, Disk, Real};
 use crate::model::Timestamp;
 
 /// Runs a `user` command.
 pub(crate) fn user(command: &User) -> Result<Exit, Failure> {
     match command {
-        User::List(operator) => users(&operator.server()),
-        User::Add { name, role, grants, password, no_password, operator } => {
-            let server = operator.server();
+        User::List(server) => users(server),
+        User::Add { name, role, grants, password, no_password, server } => {
             let mut user = json!({ "name": name, "role": role.name(), "grants": listed(grants) });
             if !no_password {
                 user["password"] = password.chosen()?.into();
             }
-            let added = ask(&server, "POST", "/v1/users", Some(&user))?;
-            report(&server, &added, &format!("{} was added: {}", text(&added["name"]), text(&added["role"])))
+            let added = ask(server, "POST", "/v1/users", Some(&user))?;
+            report(server, &added, &format!("{} was added: {}", text(&added["name"]), text(&added["role"])))
         }
-        User::Passwd { name: Some(name), password, operator } => {
-            let server = operator.server();
+        User::Passwd { name: Some(name), password, server } => {
             let change = json!({ "password": password.chosen()? });
-            let changed = ask(&server, "PUT", &of_user(name), Some(&change))?;
+            let changed = ask(server, "PUT", &of_user(name), Some(&change))?;
             report(
-                &server,
+                server,
                 &changed,
                 &format!("{name} has another password, and all their sessions have ended"),
             )
         }
-        User::Passwd { name: None, password, operator } => own_password(&operator.server(), password),
-        User::Role { name, role, grants, all_keys, operator } => {
-            let server = operator.server();
+        User::Passwd { name: None, password, server } => own_password(server, password),
+        User::Role { name, role, grants, all_keys, server } => {
             let grants = listed(grants);
             let mut change = json!({ "role": role.name() });
             if *all_keys || grants.as_array().is_some_and(|grants| !grants.is_empty()) {
                 change["grants"] = grants;
             }
-            let changed = ask(&server, "PUT", &of_user(name), Some(&change))?;
-            report(&server, &changed, &format!("{name}: {}", text(&changed["role"])))
+            let changed = ask(server, "PUT", &of_user(name), Some(&change))?;
+            report(server, &changed, &format!("{name}: {}", text(&changed["role"])))
         }
-        User::Rm { name, operator } => {
-            ask(&operator.server(), "DELETE", &of_user(name), None)?;
+        User::Rm { name, server } => {
+            ask(server, "DELETE", &of_user(name), None)?;
             output::line(&format!("{name} was removed"))
         }
     }
@@ -61,10 +58,10 @@ pub(crate) fn user(command: &User) -> Result<Exit, Failure> {
 /// Runs a `token` command.
 pub(crate) fn token(command: &Token) -> Result<Exit, Failure> {
     let (Token::List { owner, .. } | Token::Create { owner, .. } | Token::Rm { owner, .. }) = command;
-    let server = owner.operator.server();
-    let Some(name) = &owner.login else { return manage_tokens(command, &server, None) };
+    let server = &owner.server;
+    let Some(name) = &owner.login else { return manage_tokens(command, server, None) };
     let password = owner.password.known("Password: ")?;
-    within_session(&server, (name, &password), |server, cookie| manage_tokens(command, server, cookie))
+    within_session(server, (name, &password), |server, cookie| manage_tokens(command, server, cookie))
 }
 
 fn manage_tokens(command: &Token, server: &Server, cookie: Option<&str>) -> Result<Exit, Failure> {
@@ -103,6 +100,7 @@ fn new_token(label: &str, role: Option<Role>, grants: &Grants) -> Value {
 
 /// Logs in, and keeps a token.
 pub(crate) fn login(login: &Login) -> Result<Exit, Failure> {
+    login.server.expect_url("add it to the command that you want to run")?;
     let name = login.name.clone().map_or_else(|| password::line("Name: "), Ok)?;
     let password = login.password.known("Password: ")?;
     let host = std::env::var("HOSTNAME").unwrap_or_default();
@@ -118,6 +116,7 @@ pub(crate) fn login(login: &Login) -> Result<Exit, Failure> {
 
 /// Ends the token that `login` kept.
 pub(crate) fn logout(server: &Server) -> Result<Exit, Failure> {
+    server.expect_url("there is nothing to log out of")?;
     let ended = request(server, "POST", "/v1/auth/logout", None, None).and_then(Answer::success);
     // This machine forgets the token even if the server refuses.
     tokens::keep(server, None)?;
@@ -127,8 +126,8 @@ pub(crate) fn logout(server: &Server) -> Result<Exit, Failure> {
 
 /// Prints the audit trail.
 pub(crate) fn audit(audit: &Audit) -> Result<Exit, Failure> {
-    let server = audit.operator.server();
-    let trail = ask(&server, "GET", &format!("/v1/audit?limit={}", audit.limit), None)?;
+    let server = &audit.server;
+    let trail = ask(server, "GET", &format!("/v1/audit?limit={}", audit.limit), None)?;
     if server.json {
         return output::line(&trail.to_string());
     }
@@ -191,10 +190,11 @@ fn write_token(file: &Path, create: impl FnOnce() -> Result<Value, Failure>) -> 
 
 /// Changes the caller's own password, for which the old one is needed.
 fn own_password(server: &Server, source: &PasswordSource) -> Result<Exit, Failure> {
+    server.expect_url("name the user whose password changes")?;
     let name = password::line("Name: ")?;
     let none = PasswordSource { password_file: None };
     let old = none.known("Password until now: ")?;
-    let change = json!({ "old": old, "new": source.chosen()? });
+    let change = json!({ "old": old.text, "new": source.chosen()? });
     within_session(server, (&name, &old), |server, cookie| {
         request(server, "PUT", "/v1/auth/password", Some(&change), cookie)?.success()
     })?;
@@ -204,11 +204,17 @@ fn own_password(server: &Server, source: &PasswordSource) -> Result<Exit, Failur
 /// Logs in, does `work`, and logs out.
 fn within_session<T>(
     server: &Server,
-    (name, password): (&str, &str),
+    (name, password): (&str, &Entered),
     work: impl FnOnce(&Server, Option<&str>) -> Result<T, Failure>,
 ) -> Result<T, Failure> {
-    let login = json!({ "name": name, "password": password });
-    let answer = request(server, "POST", "/v1/auth/login", Some(&login), Some(""))?;
+    let log_in = |password: &str| {
+        let login = json!({ "name": name, "password": password });
+        request(server, "POST", "/v1/auth/login", Some(&login), Some(""))
+    };
+    let mut answer = log_in(&password.text)?;
+    if let Some(verbatim) = password.verbatim.as_ref().filter(|_| answer.status == 401) {
+        answer = log_in(verbatim)?;
+    }
     let cookie = answer.cookie.clone();
     answer.success()?;
     let done = work(server, cookie.as_deref());

@@ -25,12 +25,16 @@ use crate::cli::terminal::{input, output};
 use crate::clock::{Clock, SystemClock};
 use crate::disk::{Disk, File, Real, TEMPORARY, is_full};
 use crate::raft::{self, snapshot};
+use crate::text::shell_word;
 
 /// Length of a piece on its way from the server to the file.
 const PIECE_BYTES: usize = 128 << 10;
 
 /// The file is synced each time after this many bytes, so that the last sync is short.
 const SYNC_BYTES: u64 = 8 << 20;
+
+/// Maximum number of backups that an error lists.
+const MAX_LISTED: usize = 20;
 
 /// Fetches a backup.
 pub(crate) fn backup(backup: &Backup) -> Result<Exit, Failure> {
@@ -140,9 +144,10 @@ impl Drop for Arriving {
 /// Creates a new cluster from a backup.
 pub(crate) fn restore(restore: &Restore) -> Result<Exit, Failure> {
     let Restore { file, home, ttl, json } = restore;
-    input::expect_regular(file)?;
+    let file = find(file)?;
+    input::expect_regular(&file)?;
     let config = loaded(&home.settings())?.config;
-    let what = raft::Restore { file: file.clone(), lifetimes: (*ttl).into() };
+    let what = raft::Restore { file, lifetimes: (*ttl).into() };
     let mut progress = Progress::new("restore");
     let restored =
         raft::restore(Arc::new(Real), &config.data_dir, config.wal, &SystemClock, &what, &mut |done, of| {
@@ -150,6 +155,26 @@ pub(crate) fn restore(restore: &Restore) -> Result<Exit, Failure> {
         });
     drop(progress);
     tell(restored, &config.data_dir, *json)
+}
+
+/// The backup that `file` names. `DIR/latest` is the newest backup in `DIR`, unless a file has that name.
+#[expect(clippy::print_stderr, reason = "the choice is a note, not the result")]
+fn find(file: &Path) -> Result<PathBuf, Failure> {
+    if Real.exists(file).map_err(|error| failed(file, &error))? {
+        return Ok(file.to_owned());
+    }
+    let directory = file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let names = rotation::newest_first(&Real, directory).map_err(|error| failed(file, &error))?;
+    if let Some(newest) = names.first().filter(|_| file.ends_with("latest")) {
+        eprintln!("restoring the newest backup: {}", newest.escape_debug());
+        return Ok(directory.join(newest));
+    }
+    let listed: Vec<_> = names.iter().take(MAX_LISTED).map(|name| name.escape_debug().to_string()).collect();
+    let found = match listed.is_empty() {
+        true => format!("there is no backup in {}", directory.display()),
+        false => format!("the newest backups in {}: {}", directory.display(), listed.join(", ")),
+    };
+    Err(Failure::new(Exit::Io, format!("{}: no such file; {found}", file.display())))
 }
 
 /// Makes one of the remaining nodes a cluster of its own.
@@ -194,8 +219,10 @@ fn tell(
         );
     }
     output::line(&format!(
-        "{directory}: a new cluster {cluster}; {} keys, revision {}. Start it: kvorum serve --data-dir {directory}",
-        restored.keys, restored.revision,
+        "{directory}: a new cluster {cluster}; {} keys, revision {}. Start it: kvorum serve --data-dir {}",
+        restored.keys,
+        restored.revision,
+        shell_word(data_dir),
     ))
 }
 

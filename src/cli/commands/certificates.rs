@@ -7,10 +7,8 @@ use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
     KeyUsagePurpose, date_time_ymd,
 };
-use rustls::pki_types::CertificateDer;
-use rustls::pki_types::pem::PemObject;
 
-use crate::certificate::{Certificate, date};
+use crate::certificate::{Certificate, Pem, date};
 use crate::cli::arguments::root::Certificates;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::output;
@@ -34,9 +32,6 @@ const AUTHORITY_KEY: &str = "ca-key.pem";
 const CERTIFICATE: &str = "cert.pem";
 const KEY: &str = "key.pem";
 
-/// Longest file that is read.
-const MAX_FILE_BYTES: u64 = 1 << 20;
-
 /// Makes the certificates that are missing or end soon. Others stay, because nodes use them.
 pub(crate) fn generate(certificates: &Certificates) -> Result<Exit, Failure> {
     let dir = &certificates.dir;
@@ -51,8 +46,8 @@ pub(crate) fn generate(certificates: &Certificates) -> Result<Exit, Failure> {
     }
     Real.create_dir_all(dir).map_err(|error| failed(&error))?;
     let write = |name: &str, text: &str| disk::replace(&Real, dir, name, text.as_bytes());
-    let known = Real.read_to_end(&dir.join(AUTHORITY_KEY), MAX_FILE_BYTES).ok();
-    let known = known.and_then(|pem| KeyPair::from_pem(std::str::from_utf8(&pem).ok()?).ok());
+    let known = Pem::read(&Real, &dir.join(AUTHORITY_KEY)).ok();
+    let known = known.and_then(|pem| KeyPair::from_pem(std::str::from_utf8(pem.as_bytes()).ok()?).ok());
     let authority = match known {
         Some(key) => Issuer::new(authority(), key),
         None => {
@@ -79,8 +74,7 @@ pub(crate) fn generate(certificates: &Certificates) -> Result<Exit, Failure> {
 
 /// The end of the existing certificate, if that is far enough away.
 fn holds(dir: &Path) -> Option<String> {
-    let pem = Real.read_to_end(&dir.join(CERTIFICATE), MAX_FILE_BYTES).ok()?;
-    let chain: Vec<_> = CertificateDer::pem_slice_iter(&pem).collect::<Result<_, _>>().ok()?;
+    let chain = Pem::read(&Real, &dir.join(CERTIFICATE)).ok()?.certificates().ok()?;
     let until = Certificate::of_chain(&chain).ok()?.until;
     let left = Duration::from_millis(until.millis_since(SystemClock.wall()));
     (left > RENEWAL).then(|| date(until))

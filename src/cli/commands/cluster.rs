@@ -12,7 +12,7 @@ use crate::cli::terminal::output::{self, Table};
 /// Runs a `cluster` command.
 pub(crate) fn run(command: &Cluster) -> Result<Exit, Failure> {
     match command {
-        Cluster::Status(operator) => status(&operator.server()),
+        Cluster::Status(server) => status(server),
         Cluster::Members(server) => members(server),
         Cluster::Add { address, server } => {
             let done = ask(server, "POST", "/members", Some(&json!({ "address": address })))?;
@@ -31,20 +31,17 @@ pub(crate) fn run(command: &Cluster) -> Result<Exit, Failure> {
             let done = ask(server, "POST", "/transfer", Some(&body))?;
             told(server, &done, &format!("member {} leads", done["node"]))
         }
-        Cluster::Leave(operator) => {
-            let server = operator.server();
+        Cluster::Leave(server) => {
             server.expect_one()?;
-            let done = ask(&server, "POST", "/leave", None)?;
-            told(&server, &done, &format!("member {} has left and ends", done["node"]))
+            let done = ask(server, "POST", "/leave", None)?;
+            told(server, &done, &format!("member {} has left and ends", done["node"]))
         }
         Cluster::Settings(settings) => change(settings),
-        Cluster::Level { action: LevelAction::Show(operator) } => {
-            let server = operator.server();
-            let level = ask(&server, "GET", "/level", None)?;
-            told(&server, &level, &level_text(&level))
+        Cluster::Level { action: LevelAction::Show(server) } => {
+            let level = ask(server, "GET", "/level", None)?;
+            told(server, &level, &level_text(&level))
         }
-        Cluster::Level { action: LevelAction::Raise { level, operator } } => {
-            let server = &operator.server();
+        Cluster::Level { action: LevelAction::Raise { level, server } } => {
             let level = match level {
                 Some(level) => json!(level),
                 None => ask(server, "GET", "/level", None)?["max_level"].clone(),

@@ -10,7 +10,7 @@ use crate::cli::arguments::cluster::Lifecycle;
 use crate::cli::arguments::home::Settings;
 use crate::cli::arguments::server::Server;
 use crate::cli::client::exchange::{Answer, Call};
-use crate::cli::client::http::call;
+use crate::cli::client::http::{call, call_socket};
 use crate::cli::client::local;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::output;
@@ -85,8 +85,13 @@ pub(crate) fn pre_stop(command: &Lifecycle) -> Result<Exit, Failure> {
     };
     let way = match url {
         Some(url) => {
-            let server =
-                Server { url: url.clone(), token_file: None, json: *json, socket: None, tls: Tls::default() };
+            let server = Server {
+                url: url.clone(),
+                token_file: None,
+                json: *json,
+                data_dir: None,
+                tls: Tls::default(),
+            };
             server.expect_one()?;
             Way::Api(server)
         }
@@ -118,7 +123,7 @@ fn ask(way: &Way, wish: Wish, patience: Duration) -> Result<Answer, Failure> {
     let asked = Call { method: "POST", path: wish.path().to_owned(), ..Call::default() };
     match way {
         Way::Api(server) => call(server, &asked),
-        Way::Socket(directory) => local::call(directory, &asked, patience),
+        Way::Socket(directory) => call_socket(directory, &asked, patience),
     }
 }
 

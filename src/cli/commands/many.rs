@@ -1,7 +1,5 @@
 //! `keys`, `clear`, `batch`.
 
-use std::ffi::OsStr;
-
 use serde_json::{Value, json};
 
 use crate::cli::arguments::root::{Batch, Clear, Keys};
@@ -11,7 +9,7 @@ use crate::cli::exit::{Exit, Failure};
 use crate::cli::key;
 use crate::cli::terminal::input;
 use crate::cli::terminal::output::{self, Table};
-use crate::http::json as json_of;
+use crate::cli::terminal::steps::Steps;
 
 /// Keys of a page.
 const PAGE: u64 = 1_000;
@@ -65,7 +63,7 @@ fn show(keys: &Keys, items: &[Value], table: &mut Table<4>) -> Result<Exit, Fail
 
 /// Removes every key.
 pub(crate) fn clear(clear: &Clear) -> Result<Exit, Failure> {
-    let question = format!("Remove every key of {}?", clear.server.url);
+    let question = format!("Remove every key of {}?", clear.server.name());
     if !clear.yes && !input::confirmed(&question, "to remove every key without being asked say --yes")? {
         return Ok(Exit::Negative);
     }
@@ -80,8 +78,7 @@ pub(crate) fn clear(clear: &Clear) -> Result<Exit, Failure> {
 
 /// Does several steps, or none.
 pub(crate) fn batch(batch: &Batch) -> Result<Exit, Failure> {
-    let text = if batch.file == OsStr::new("-") { input::standard()? } else { input::file(&batch.file)? };
-    let steps = steps(&text).map_err(|reason| Failure::new(Exit::Usage, reason))?;
+    let Steps { steps, lines } = input::parse(&batch.file, Steps::parse)?;
     let names: Vec<_> = steps.iter().map(|step| step["op"].as_str().unwrap_or("?").to_owned()).collect();
     let body = json!({ "steps": steps }).to_string().into_bytes();
     let request = Call {
@@ -91,7 +88,8 @@ pub(crate) fn batch(batch: &Batch) -> Result<Exit, Failure> {
         body: &body,
         ..Call::default()
     };
-    let done = call(&batch.server, &request)?.success()?.json()?;
+    let done =
+        call(&batch.server, &request)?.success().map_err(|failure| at_line(failure, &lines))?.json()?;
     if batch.server.json {
         return output::line(&done.to_string());
     }
@@ -101,27 +99,13 @@ pub(crate) fn batch(batch: &Batch) -> Result<Exit, Failure> {
     Table::new(["STEP", "OP", "RESULT"]).rows(&rows)
 }
 
-/// The steps of a document, of a list, or of lines.
-fn steps(text: &[u8]) -> Result<Vec<Value>, String> {
-    match json_of(text) {
-        Ok(Value::Array(steps)) => return Ok(steps),
-        Ok(Value::Object(mut document)) => match document.remove("steps") {
-            Some(Value::Array(steps)) if document.is_empty() => return Ok(steps),
-            Some(_) => return Err("a batch has the list `steps` and nothing else".to_owned()),
-            None => return Ok(vec![Value::Object(document)]),
-        },
-        _ => {}
+/// Adds the line of the step that the server rejected.
+fn at_line(mut failure: Failure, lines: &[usize]) -> Failure {
+    let step = failure.problem.as_ref().and_then(|problem| usize::try_from(problem["step"].as_u64()?).ok());
+    if let Some(line) = step.and_then(|step| lines.get(step)) {
+        failure.message = format!("line {line}: {}", failure.message);
     }
-    let lines = text.split(|byte| *byte == b'\n').enumerate();
-    let lines = lines.filter(|(_, line)| !line.trim_ascii().is_empty());
-    lines
-        .map(|(at, line)| {
-            json_of(line).map_err(|error| {
-                let what = if error.is_data() { "" } else { "this is no JSON: " };
-                format!("line {}: {what}{error}", at + 1)
-            })
-        })
-        .collect()
+    failure
 }
 
 fn told(result: &Value) -> String {
@@ -133,26 +117,4 @@ fn told(result: &Value) -> String {
         })
         .collect();
     if told.is_empty() { "ok".to_owned() } else { told.join(" ") }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Goal: the three ways to write steps mean the same.
-    #[test]
-    fn steps_are_read_in_three_ways() {
-        let wanted = vec![json!({"op": "get", "key": "a"}), json!({"op": "get", "key": "b"})];
-        for text in [
-            r#"{"steps": [{"op": "get", "key": "a"}, {"op": "get", "key": "b"}]}"#,
-            r#"[{"op": "get", "key": "a"}, {"op": "get", "key": "b"}]"#,
-            "{\"op\": \"get\", \"key\": \"a\"}\n\n{\"op\": \"get\", \"key\": \"b\"}\n",
-        ] {
-            assert_eq!(steps(text.as_bytes()).expect("steps"), wanted, "{text}");
-        }
-        assert_eq!(steps(br#"{"op": "get", "key": "a"}"#).expect("one step"), wanted[..1]);
-        assert!(steps(b"{\"op\": 1}\nnonsense").expect_err("no JSON").starts_with("line 2"));
-        assert!(steps(br#"{"steps": 5}"#).is_err());
-        assert_eq!(steps(b"").expect("nothing"), Vec::<Value>::new());
-    }
 }

@@ -10,8 +10,9 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::disk::Disk;
+use crate::disk::{Disk, TEMPORARY};
 use crate::model::Timestamp;
+use crate::raft::snapshot;
 
 const FIRST_PART: &str = "kvorum-";
 const LAST_PART: &str = ".backup";
@@ -35,6 +36,23 @@ pub(crate) fn remove_old(disk: &dyn Disk, directory: &Path, keep: usize) -> io::
     }
     disk.sync_dir(directory)?;
     Ok(names)
+}
+
+/// The names of the backups in a directory, the newest first.
+///
+/// A regular backup has the time in its name, even if it is corrupt: a restore must report that, and not take an older
+/// one. Any other file has the time in its header, if it is a backup.
+pub(crate) fn newest_first(disk: &dyn Disk, directory: &Path) -> io::Result<Vec<String>> {
+    let dated = |name: String| {
+        let time = snapshot::time(disk, &directory.join(&name)).ok();
+        let is_regular = is_named_after_a_time(&name) && name.ends_with(LAST_PART);
+        let regular_path = if is_regular { directory.join(&name) } else { path(directory, time?) };
+        Some((regular_path, time, name))
+    };
+    let names = disk.read_dir(directory)?.into_iter().filter(|name| !name.ends_with(TEMPORARY));
+    let mut backups: Vec<_> = names.filter_map(dated).collect();
+    backups.sort_unstable();
+    Ok(backups.into_iter().rev().map(|(.., name)| name).collect())
 }
 
 /// Whether a name is that of a regular backup, or of one that broke off.

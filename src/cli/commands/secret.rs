@@ -10,12 +10,10 @@ use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::output;
 use crate::clock::Stopwatch;
 use crate::disk::{self, Disk, Real, is_full};
+use crate::text;
 
 /// Random bytes of a secret; it is written as twice as many digits.
 const SECRET_BYTES: usize = 32;
-
-/// Longest file that is read.
-const MAX_FILE_BYTES: u64 = 64 << 10;
 
 /// Time in which all nodes have read a changed file. They look every second.
 const SPREAD: Duration = Duration::from_secs(5);
@@ -41,23 +39,22 @@ fn secret(file: &Path, exchange: bool) -> Result<Exit, Failure> {
         return Err(Failure::new(Exit::Usage, format!("{shown} is not the name of a file")));
     };
     let parent = file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let write = |text: String| disk::replace(&Real, parent, name, text.as_bytes()).map_err(failed);
-    let new = random();
+    let write = |lines: &[&[u8]]| disk::replace(&Real, parent, name, &lines.concat()).map_err(failed);
+    let new = random().into_bytes();
     if !Real.exists(file).map_err(failed)? {
-        write(new)?;
+        write(&[&new])?;
         return output::line(&format!("{shown}: a new secret"));
     }
     if !exchange {
         return output::line(&format!("{shown} is there already and stays as it is"));
     }
-    let old = Real.read_to_end(file, MAX_FILE_BYTES).map_err(failed)?;
-    let old = String::from_utf8_lossy(&old).trim_end().to_owned() + "\n";
+    let old = [text::read(&Real, file).map_err(failed)?.trim_ascii_end(), b"\n"].concat();
     // Nodes send the first line and accept all. No node may send a secret that another one does not know yet.
-    write(format!("{old}{new}"))?;
+    write(&[&old, &new])?;
     wait(SPREAD);
-    write(format!("{new}{old}"))?;
+    write(&[&new, &old])?;
     wait(SPREAD);
-    write(new)?;
+    write(&[&new])?;
     output::line(&format!("{shown}: the secret was exchanged"))
 }
 

@@ -1,21 +1,22 @@
 //! `config check`, `config show`, and [`loaded`], which other commands use too.
 
-use std::sync::Arc;
+use toml_writer::{ToTomlValue, TomlStringBuilder};
 
+use crate::app;
 use crate::cli::arguments::root::{Config, ConfigAction, Settings};
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::output;
 use crate::config::{Loaded, Sources, load};
 use crate::disk::Real;
-use crate::raft;
+use crate::text::redact;
 
 /// Checks or shows the configuration.
 pub(crate) fn run(config: &Config) -> Result<Exit, Failure> {
     match &config.action {
         ConfigAction::Check(settings) => {
             let config = loaded(settings)?.config;
-            let checked =
-                raft::check_files(&(Arc::new(Real) as _), &config.peer, config.restore_from.as_ref());
+            output::show_warnings();
+            let checked = app::check(&config);
             checked.map_err(|(key, what)| Failure::new(Exit::Configuration, format!("`{key}`: {what}")))?;
             output::line("the configuration can be used")
         }
@@ -33,7 +34,7 @@ pub(crate) fn loaded(settings: &Settings) -> Result<Loaded, Failure> {
     flag("--listen", "http.listen", &settings.listen);
     for pair in &settings.set {
         let Some((key, value)) = pair.split_once('=') else {
-            return Err(Failure::new(Exit::Usage, format!("--set {pair}: KEY=VALUE is wanted")));
+            return Err(Failure::new(Exit::Usage, format!("--set {}: KEY=VALUE is wanted", redact(pair))));
         };
         flags.push(("--set".to_owned(), key.trim().to_owned(), value.trim().to_owned()));
     }
@@ -54,7 +55,9 @@ fn show(loaded: &Loaded) -> Result<Exit, Failure> {
         }
         let seeds = if setting.key.seeds { " Seeds a new cluster only." } else { "" };
         text += &format!("# {}.{seeds}\n", setting.key.doc);
-        text += &format!("{key} = {:?}  # {}\n", setting.value, setting.origin);
+        let value = TomlStringBuilder::new(&setting.value).as_basic().to_toml_value();
+        let origin = setting.origin.to_string().replace(char::is_control, " ");
+        text += &format!("{key} = {value}  # {origin}\n");
     }
     output::print(&text)
 }

@@ -5,6 +5,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use crate::cli::time;
+use crate::text::parse_size;
 
 /// Longest value of a load.
 const MAX_VALUE_BYTES: u64 = 64 << 20;
@@ -37,8 +38,9 @@ impl FromStr for Lengths {
 
     fn from_str(text: &str) -> Result<Lengths, String> {
         let (shortest, longest) = text.split_once('-').unwrap_or((text, text));
-        let parsed = (shortest.parse::<u64>(), longest.parse::<u64>());
-        let (Ok(shortest), Ok(longest)) = parsed else {
+        let length = |text: &str| parse_size(text.strip_prefix('+').unwrap_or(text));
+        let parsed = (length(shortest), length(longest));
+        let (Some(shortest), Some(longest)) = parsed else {
             return Err("a length is a number of bytes, or a range of them, as in 64 or 64-1024".to_owned());
         };
         if shortest > longest || longest > MAX_VALUE_BYTES {
@@ -62,8 +64,8 @@ mod tests {
             assert!(text.parse::<Time>().is_err(), "{text:?}");
         }
         assert_eq!("64".parse(), Ok(Lengths(64..65)));
-        assert_eq!("0-1024".parse(), Ok(Lengths(0..1_025)));
-        for text in ["", "-", "64-", "9-8", "64KiB", "99999999999", "1-2-3"] {
+        assert_eq!("0-1KiB".parse(), Ok(Lengths(0..1_025)));
+        for text in ["", "-", "64-", "9-8", "65MiB", "99999999999", "1-2-3"] {
             assert!(text.parse::<Lengths>().is_err(), "{text:?}");
         }
     }

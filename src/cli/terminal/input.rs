@@ -25,6 +25,15 @@ pub(crate) fn file(path: &Path) -> Result<Vec<u8>, Failure> {
     })
 }
 
+/// Parses a file, or standard input for `-`. An error names the source.
+pub(crate) fn parse<T>(path: &Path, parser: impl FnOnce(&[u8]) -> Result<T, String>) -> Result<T, Failure> {
+    let (bytes, source) = match path == Path::new("-") {
+        true => (standard()?, Path::new("standard input")),
+        false => (file(path)?, path),
+    };
+    parser(&bytes).map_err(|reason| Failure::new(Exit::Usage, format!("{}: {reason}", source.display())))
+}
+
 /// Refuses files that cannot be read at every position, such as pipes: a good backup in a pipe is no damaged file.
 /// Other errors of `path` are left to its reader.
 pub(crate) fn expect_regular(path: &Path) -> Result<(), Failure> {

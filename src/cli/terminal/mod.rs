@@ -5,3 +5,4 @@ pub(super) mod input;
 pub(super) mod output;
 pub(super) mod password;
 pub(super) mod progress;
+pub(super) mod steps;

@@ -10,6 +10,7 @@ use crate::cli::arguments::root::Colour;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::time;
 use crate::clock::Stopwatch;
+use crate::telemetry;
 
 /// Writes text.
 pub(crate) fn print(text: &str) -> Result<Exit, Failure> {
@@ -186,6 +187,12 @@ pub(crate) fn bytes(bytes: &[u8]) -> Result<Exit, Failure> {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(Exit::Done),
         Err(error) => Err(Failure::new(Exit::Io, format!("cannot write to standard output: {error}"))),
     }
+}
+
+/// Prints logged warnings to standard error, for commands that read files as the server does.
+pub(crate) fn show_warnings() {
+    let config = telemetry::Config { level: "off,kvorum=warn".to_owned(), format: telemetry::Format::Text };
+    telemetry::start(&config).expect("the level is valid");
 }
 
 #[cfg(test)]

@@ -1,38 +1,43 @@
 //! Reads a password from a file, standard input, or a terminal that does not show it.
 
 use std::io::{self, BufRead, IsTerminal, Write};
-use std::path::Path;
 
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 
-use super::input;
+use super::{input, output};
 use crate::cli::arguments::accounts::PasswordSource;
 use crate::cli::exit::{Exit, Failure};
+use crate::text;
+
+/// A password that the user typed or saved.
+pub(crate) struct Entered {
+    pub(crate) text: String,
+    /// The first line of its file with byte order mark and CR, if that differs. Older versions set this as the password.
+    pub(crate) verbatim: Option<String>,
+}
 
 impl PasswordSource {
     /// A password to log in with.
-    pub(crate) fn known(&self, question: &str) -> Result<String, Failure> {
-        match &self.password_file {
-            Some(file) if file == Path::new("-") => first_line(&input::standard()?, "standard input"),
-            Some(file) => first_line(&input::file(file)?, &file.display().to_string()),
-            None => hidden(question),
-        }
+    pub(crate) fn known(&self, question: &str) -> Result<Entered, Failure> {
+        let Some(file) = &self.password_file else {
+            return Ok(Entered { text: hidden(question)?, verbatim: None });
+        };
+        output::show_warnings();
+        input::parse(file, |bytes| {
+            let text = text::password(bytes)?;
+            let line = str::from_utf8(bytes).ok().and_then(|all| all.lines().next());
+            Ok(Entered { verbatim: line.filter(|line| *line != text).map(str::to_owned), text })
+        })
     }
 
     /// A new password. On a terminal it must be typed twice.
     pub(crate) fn chosen(&self) -> Result<String, Failure> {
-        let password = self.known("New password: ")?;
+        let password = self.known("New password: ")?.text;
         if self.password_file.is_none() && hidden("Again: ")? != password {
             return Err(Failure::new(Exit::Usage, "the two passwords differ"));
         }
         Ok(password)
     }
-}
-
-fn first_line(text: &[u8], what: &str) -> Result<String, Failure> {
-    let line = str::from_utf8(text).ok().and_then(|text| text.lines().next()).filter(|line| !line.is_empty());
-    line.map(str::to_owned)
-        .ok_or_else(|| Failure::new(Exit::Usage, format!("{what}: there is no password in it")))
 }
 
 /// Asks for a line on a terminal.

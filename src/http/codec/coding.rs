@@ -80,10 +80,13 @@ impl Coding {
     pub(crate) fn decode(self, bytes: &[u8]) -> Result<Value, Refusal> {
         match self {
             Coding::Json => json(bytes).map_err(|error| {
-                // The parser's own text may contain parts of the body.
-                let (line, column) = (error.line(), error.column());
-                let what = if error.is_data() { REPEATED } else { "the body is not well-formed JSON" };
-                Refusal::invalid(format!("{what} at line {line}, column {column}"))
+                let what = match str::from_utf8(bytes) {
+                    _ if error.is_data() => REPEATED,
+                    Ok(_) => "the body is not well-formed JSON",
+                    Err(_) => "the body is not UTF-8",
+                };
+                // A syntax error has a fixed text with line and column, and quotes nothing.
+                Refusal::invalid(format!("{what}: {error}"))
             }),
             Coding::MessagePack => {
                 let mut rest = bytes;

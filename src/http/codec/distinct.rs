@@ -8,8 +8,13 @@ use std::fmt;
 use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Number, Value};
 
+use super::fields::field_name;
+use crate::text::BOM;
+
 /// Reads one document. The error [is of data](serde_json::Error::is_data) if an object has a name twice.
 pub fn json(text: &[u8]) -> Result<Value, serde_json::Error> {
+    // RFC 8259 lets a parser ignore the byte order mark.
+    let text = text.strip_prefix(BOM.as_bytes()).unwrap_or(text);
     serde_json::from_slice::<Distinct>(text).map(|Distinct(value)| value)
 }
 
@@ -70,7 +75,7 @@ impl<'de> Visitor<'de> for Reader {
         let mut map = Map::new();
         while let Some(name) = fields.next_key::<String>()? {
             if map.contains_key(&name) {
-                return Err(Error::custom("an object has a name twice"));
+                return Err(Error::custom(format_args!("field `{}` is repeated", field_name(&name))));
             }
             let Distinct(value) = fields.next_value()?;
             map.insert(name, value);

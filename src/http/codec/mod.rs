@@ -6,6 +6,7 @@ mod coding;
 mod cookies;
 mod distinct;
 mod etag;
+mod fields;
 mod params;
 mod payload;
 pub(crate) mod percent;
@@ -19,9 +20,10 @@ pub(crate) use coding::{Coding, JSON};
 pub(crate) use cookies::{is_secure, session, set_session};
 pub use distinct::json;
 pub(crate) use etag::{EntityTag, NOT_MODIFIED, described, tag, version_headers};
+pub(crate) use fields::{field_name, parsed};
 pub(crate) use params::{KEYS, Param, Parameter, key, number, pairs, query, query_bytes};
 pub(crate) use payload::{
-    Conditional, Document, Encoded, OptionalDocument, SMALL_BYTES, Tagged, media_types, reason,
+    Conditional, Document, Encoded, OptionalDocument, SMALL_BYTES, Tagged, media_types,
 };
 pub(crate) use preconditions::{IfAbsent, IfMatch, Known, precondition, title};
 pub(crate) use problem::{PROBLEM, Problem, Refusal, problem, status};

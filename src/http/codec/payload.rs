@@ -13,6 +13,7 @@ use serde_json::Value;
 
 use super::coding::{Coding, JSON, MESSAGE_PACK};
 use super::etag::{EntityTag, NOT_MODIFIED, tag, version_headers};
+use super::fields::{parsed, reject_null};
 use super::problem::Refusal;
 use super::request_body::{Bodies, Incoming};
 use crate::model::Version;
@@ -106,35 +107,8 @@ impl<T, const LIMIT: u64> Document<T, LIMIT> {
 
 fn decoded(coding: Coding, bytes: &[u8]) -> Result<Value, Refusal> {
     let document = coding.decode(bytes)?;
-    if has_null(&document) {
-        return Err(Refusal::invalid("a field is null: leave out what is not said"));
-    }
+    reject_null(&document)?;
     Ok(document)
-}
-
-fn parsed<T: ParseFromJSON>(document: Value) -> Result<T, Refusal> {
-    T::parse_from_json(Some(document)).map_err(|error| Refusal::invalid(reason(error.message())))
-}
-
-fn has_null(document: &Value) -> bool {
-    match document {
-        Value::Null => true,
-        Value::Array(items) => items.iter().any(has_null),
-        Value::Object(fields) => fields.values().any(has_null),
-        _ => false,
-    }
-}
-
-/// The error of poem-openapi for a document that does not fit its schema, without the value that it found.
-pub(crate) fn reason(message: &str) -> String {
-    message
-        .split(", found")
-        .next()
-        .unwrap_or_default()
-        .chars()
-        .filter(|c| !c.is_control())
-        .take(200)
-        .collect()
 }
 
 /// A document as an answer.

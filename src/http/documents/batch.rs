@@ -1,13 +1,13 @@
 //! Batches as documents.
 
 use bytes::Bytes;
-use poem_openapi::types::{Base64, ParseFromJSON, ToJSON};
+use poem_openapi::types::{Base64, ToJSON};
 use poem_openapi::{Object, Union};
 use serde_json::Value;
 
 use super::deadline::{expiry, ttl};
 use super::keys::text_or_base64;
-use crate::http::codec::{Refusal, Text, reason};
+use crate::http::codec::{Refusal, Text, field_name, parsed};
 use crate::model::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS};
 use crate::model::{Check, Condition, Expiry, Key, Version};
 use crate::service::{Step, StepDone};
@@ -190,11 +190,14 @@ fn step(document: Value) -> Result<Step, Refusal> {
     for name in document.as_object().into_iter().flat_map(|fields| fields.keys()) {
         if !COMMON.contains(&name.as_str()) && !known.contains(&name.as_str()) {
             let names: Vec<_> = COMMON.iter().chain(*known).copied().collect();
-            return Err(Refusal::invalid(format!("an unknown field; {op} knows {}", names.join(", "))));
+            return Err(Refusal::invalid(format!(
+                "an unknown field `{}`; {op} knows {}",
+                field_name(name),
+                names.join(", ")
+            )));
         }
     }
-    let body = StepBody::parse_from_json(Some(document));
-    body.map_err(|error| Refusal::invalid(reason(error.message())))?.step()
+    parsed::<StepBody>(document)?.step()
 }
 
 impl StepBody {

@@ -1,8 +1,7 @@
 //! Administration of the node from its own machine, over a socket in the data directory. Whoever may open the socket
 //! controls the node anyway, and needs no port, no URL and no credentials.
 //!
-//! The socket serves to add the first user, to replace the lost password of an admin, and to ask whether the node may
-//! stop. It gives no access to keys.
+//! The socket serves the whole API with an admin's rights. Its owner can read the data files and add an admin in any case.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -18,7 +17,7 @@ use crate::net;
 use crate::service::Gate;
 
 /// Connections of this listener.
-const CONNECTIONS: usize = 16;
+const CONNECTIONS: usize = 64;
 
 /// Serves the administration of the node from its own machine.
 pub struct AdminSocket {

@@ -40,21 +40,6 @@ const READS: &str = "GET, HEAD";
 /// Paths with the same answer for everybody: their callers are not identified.
 const PUBLIC: [&str; 4] = [DOCUMENT, PAGE, "/healthz", "/readyz"];
 
-/// The paths of the socket in the data directory, and those below the last three. None is about keys or other nodes.
-const ADMINISTRATION: [&str; 9] = [
-    "/v1/cluster",
-    "/v1/cluster/leave",
-    "/v1/cluster/stop",
-    "/v1/cluster/level",
-    "/v1/stats",
-    "/v1/audit",
-    "/v1/auth/sessions",
-    "/v1/auth/tokens",
-    USERS,
-];
-
-const USERS: &str = "/v1/users";
-
 /// Everything that one HTTP listener answers.
 pub(crate) struct Router {
     gate: Arc<Gate>,
@@ -167,7 +152,7 @@ impl Router {
             return (Err(refusal), None);
         }
         if self.is_socket {
-            return (self.administer(asked.operation, request).await, None);
+            return (self.serve_to(Principal::Node, asked, request).await, None);
         }
         if PUBLIC.contains(&request.uri().path()) {
             return (self.routed(asked.operation, Principal::STRANGER, request).await, None);
@@ -180,17 +165,6 @@ impl Router {
             }
             Err(error) => (Err(error.into()), None),
         }
-    }
-
-    async fn administer(&self, operation: Option<&Operation>, request: Request) -> Result<Response, Refusal> {
-        let path = request.uri().path();
-        // A single user, session or token.
-        let whole = path.rsplit_once('/').map_or(path, |(before, _)| before);
-        let is_one = whole == USERS || whole.starts_with("/v1/auth/");
-        if !ADMINISTRATION.contains(if is_one { &whole } else { &path }) {
-            return Err(Refusal::NoSuchPath("this socket is for accounts and for the node itself"));
-        }
-        self.routed(operation, Principal::Node, request).await
     }
 
     async fn serve_to(

@@ -41,6 +41,7 @@ use crate::raft::OpenError;
 use crate::raft::member::Member;
 pub(super) use crate::raft::member::{hex, random_id};
 use crate::raft::types::GroupId;
+use crate::text::shell_word;
 use crate::wal::{self, Durability};
 
 /// The socket in the data directory, over which the administrator of the machine controls the node.
@@ -215,11 +216,10 @@ impl Directory {
             return Ok(Some(identity));
         }
         if self.is_being_restored()? {
-            return Err(self.foreign(match self.is_being_recovered()? {
-                true => "its recovery was not finished: run `kvorum recover` again",
-                false => {
-                    "a restore into it was not finished: run `kvorum restore` again, or use an empty directory"
-                }
+            let again = format!("--data-dir {}` again", shell_word(&self.root));
+            return Err(self.foreign(&match self.is_being_recovered()? {
+                true => format!("its recovery was not finished: run `kvorum recover {again}"),
+                false => format!("a restore into it was not finished: run `kvorum restore FILE {again}, or use an empty directory"),
             }));
         }
         if !self.names(&self.snapshots())?.is_empty() {

@@ -4,13 +4,17 @@
 //! replaced without a stop: add the new one as the second line on all nodes, then move it to the first line,
 //! then remove the old one. The node reads the file again when it changes, also if it is a symbolic link that
 //! now leads elsewhere.
+//!
+//! Comments are never sent or accepted. Older versions take every line byte for byte. So that they can share a file
+//! with this one, a node sends the first line in the encoding of the file, and accepts a secret in any encoding.
 
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 
 use parking_lot::RwLock;
 
 use crate::disk::Disk;
+use crate::text;
 
 /// Longest file that is read.
 const MAX_FILE_BYTES: u64 = 64 << 10;
@@ -21,7 +25,17 @@ const MIN_SECRET_BYTES: usize = 16;
 /// The secret that every call of a peer must carry. Without a file no secret is needed.
 pub(crate) struct Secret {
     file: Option<(Arc<dyn Disk>, PathBuf)>,
-    lines: RwLock<Vec<Vec<u8>>>,
+    lines: RwLock<Lines>,
+    /// Limits the log to one report of a peer that sends a comment.
+    comment_reported: Once,
+}
+
+/// The content of the file.
+#[derive(Default, PartialEq, Eq)]
+struct Lines {
+    sent: Option<Vec<u8>>,
+    secrets: Vec<Vec<u8>>,
+    comments: Vec<Vec<u8>>,
 }
 
 impl Secret {
@@ -31,7 +45,7 @@ impl Secret {
     /// A description of the fault in the file.
     pub(crate) fn load(disk: &Arc<dyn Disk>, path: Option<PathBuf>) -> Result<Secret, String> {
         let file = path.map(|path| (Arc::clone(disk), path));
-        let secret = Secret { file, lines: RwLock::default() };
+        let secret = Secret { file, lines: RwLock::default(), comment_reported: Once::new() };
         secret.reload()?;
         Ok(secret)
     }
@@ -45,19 +59,13 @@ impl Secret {
         let Some((disk, path)) = &self.file else { return Ok(()) };
         let bytes =
             disk.read_to_end(path, MAX_FILE_BYTES).map_err(|error| format!("{}: {error}", path.display()))?;
-        let lines: Vec<Vec<u8>> = bytes
-            .split(|byte| *byte == b'\n')
-            .map(|line| line.trim_ascii().to_vec())
-            .filter(|line| !line.is_empty())
-            .collect();
-        if lines.is_empty() {
-            return Err(format!("{} holds no secret", path.display()));
-        }
-        if lines.iter().any(|line| line.len() < MIN_SECRET_BYTES) {
-            return Err(format!("{}: a secret is shorter than {MIN_SECRET_BYTES} bytes", path.display()));
-        }
+        let lines = Lines::parse(&bytes).map_err(|reason| format!("{} {reason}", path.display()))?;
         let mut current = self.lines.write();
         if *current != lines {
+            if lines.secrets.iter().any(|secret| secret.starts_with(b"#")) {
+                let file = path.display();
+                tracing::warn!(%file, "a line that begins with # is used as a secret; a comment needs a space after #");
+            }
             *current = lines;
         }
         Ok(())
@@ -65,7 +73,7 @@ impl Secret {
 
     /// The secret that this node sends, if any.
     pub(super) fn sent(&self) -> Option<Vec<u8>> {
-        self.lines.read().first().cloned()
+        self.lines.read().sent.clone()
     }
 
     /// Whether `given` is one of the secrets. The time does not depend on the position of the first
@@ -76,8 +84,61 @@ impl Secret {
         }
         let given = given.unwrap_or_default();
         let lines = self.lines.read();
-        lines.iter().fold(false, |accepted, line| accepted | is_equal(line, given))
+        if contains(&lines.secrets, given) {
+            return true;
+        }
+        let given = decoded(given);
+        if contains(&lines.comments, &given) {
+            self.comment_reported.call_once(|| {
+                tracing::error!(
+                    "a peer sends a comment of cluster.secret_file as its secret, as older versions do: \
+                     make the secret the first line of the file on that node"
+                );
+            });
+        }
+        contains(&lines.secrets, &given)
     }
+}
+
+impl Lines {
+    fn parse(bytes: &[u8]) -> Result<Lines, String> {
+        let normalized = text::normalize(bytes);
+        let is_alone = lines(&normalized).count() == 1;
+        let (comments, secrets): (Vec<_>, Vec<_>) =
+            lines(&normalized).map(<[u8]>::to_vec).partition(|line| is_comment(line, is_alone));
+        let first = secrets.first().ok_or("holds no secret, only empty lines or # comments")?;
+        if secrets.iter().any(|secret| secret.len() < MIN_SECRET_BYTES) {
+            return Err(format!("is invalid: a secret is shorter than {MIN_SECRET_BYTES} bytes"));
+        }
+        let verbatim = lines(bytes).next().filter(|line| decoded(line) == *first);
+        Ok(Lines { sent: Some(verbatim.unwrap_or(first).to_vec()), secrets, comments })
+    }
+}
+
+/// The lines that are not empty, trimmed.
+fn lines(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
+    bytes.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii).filter(|line| !line.is_empty())
+}
+
+/// The secret in a line that still has the encoding of its file.
+fn decoded(line: &[u8]) -> Vec<u8> {
+    // A line of big-endian UTF-16 ends with the first half of its LF.
+    let line = line.strip_suffix(b"\0").filter(|rest| rest.len().is_multiple_of(2)).unwrap_or(line);
+    lines(&text::normalize(line)).next().unwrap_or_default().to_vec()
+}
+
+/// Whether a line is a comment. A generated secret may begin with `#` too, so the rest of the line decides.
+fn is_comment(line: &[u8], is_alone: bool) -> bool {
+    let Some(rest) = line.strip_prefix(b"#") else { return false };
+    let is_prose = rest.contains(&b' ') && !rest.iter().any(|byte| byte.is_ascii_control() && *byte != b'\t');
+    let is_divider = rest.iter().all(u8::is_ascii_punctuation);
+    rest.first().is_some_and(u8::is_ascii_whitespace)
+        || line.len() < MIN_SECRET_BYTES
+        || !is_alone && (is_prose || is_divider)
+}
+
+fn contains(lines: &[Vec<u8>], given: &[u8]) -> bool {
+    lines.iter().fold(false, |found, line| found | is_equal(line, given))
 }
 
 fn is_equal(a: &[u8], b: &[u8]) -> bool {
@@ -112,6 +173,48 @@ mod tests {
         write("the-new-secret-of-us\n");
         secret.reload().expect("one secret");
         assert!(!secret.accepts(Some(b"the-old-secret-of-us")));
+    }
+
+    fn loaded(content: &[u8]) -> Result<Secret, String> {
+        let directory = tempfile::tempdir().expect("a directory");
+        crate::disk::replace(&Real, directory.path(), "secret", content).expect("written");
+        Secret::load(&(Arc::new(Real) as _), Some(directory.path().join("secret")))
+    }
+
+    /// Goal: whoever knows only a comment is no member.
+    #[test]
+    fn a_comment_is_no_secret() {
+        for comment in
+            ["# the secret of the cluster", "#the secret of the cluster", "#prod", "#-----------------"]
+        {
+            let secret =
+                loaded(format!("\u{feff}{comment}\r\n0123456789abcdef\r\n").as_bytes()).expect(comment);
+            assert_eq!(secret.sent().as_deref(), Some(&b"0123456789abcdef"[..]), "{comment}");
+            assert!(!secret.accepts(Some(comment.as_bytes())), "{comment}");
+        }
+        assert!(loaded(b"# put the secret below this line\n").is_err());
+    }
+
+    /// Goal: a node sends and accepts the same bytes as a version that takes the first line byte for byte.
+    #[test]
+    fn older_versions_can_share_the_file() {
+        let plain = loaded(b"0123456789abcdef").expect("a secret");
+        let marked = "\u{feff}0123456789abcdef";
+        let encoded = [
+            format!("{marked}\r\n").into_bytes(),
+            marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+            format!("{marked}\r\n").encode_utf16().flat_map(u16::to_be_bytes).collect(),
+        ];
+        let odd: [&[u8]; 3] =
+            [b"#0123456789abcdef\n", b"#1 of our pass phrases", b"\xff\x00binary\r0123456789"];
+        for file in encoded.iter().map(Vec::as_slice).chain(odd) {
+            let secret = loaded(file).expect("a secret");
+            assert_eq!(secret.sent().as_deref(), Some(file.trim_ascii()));
+            assert!(secret.accepts(Some(file.trim_ascii())), "{file:?}");
+            assert_eq!(plain.accepts(Some(file.trim_ascii())), !odd.contains(&file), "{file:?}");
+        }
+        let rotating = loaded(b"0123456789abcdef\n#0123456789abcdef\n").expect("two secrets");
+        assert!(rotating.accepts(Some(b"#0123456789abcdef")));
     }
 
     #[test]

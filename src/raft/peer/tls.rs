@@ -12,7 +12,6 @@
 
 use std::io;
 use std::net::SocketAddr;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,8 +19,7 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::StreamExt;
 use parking_lot::{Mutex, RwLock};
 use rustls::client::verify_server_cert_signed_by_trust_anchor;
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
@@ -30,14 +28,11 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 use super::transport::{Connection, Incoming, Transport, accept};
 use super::unproven::{MAX_UNPROVEN, UnprovenLimit};
-use crate::certificate::{Certificate, Handshake, date, wrong_with};
+use crate::certificate::{Certificate, Handshake, Pem, date, wrong_with};
 use crate::clock::Clock;
 use crate::disk::Disk;
 use crate::model::Timestamp;
 use crate::raft::TlsFiles;
-
-/// Longest file that is read.
-const MAX_FILE_BYTES: u64 = 1 << 20;
 
 /// Most concurrent handshakes. [`UnprovenLimit`] closes the oldest connection before there are so many.
 const MAX_HANDSHAKES: usize = 2 * MAX_UNPROVEN;
@@ -54,9 +49,9 @@ const DAY: Duration = Duration::from_secs(86_400);
 /// Shortest time between two log lines about refused connections.
 const REFUSED_LOG_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The loaded files, their bytes, and the TLS settings made from them.
+/// The loaded files, and the TLS settings made from them.
 struct Loaded {
-    bytes: [Vec<u8>; 3],
+    pems: [Pem; 3],
     /// The certificate of this node. Its validity is the time in which the intermediate certificates are
     /// valid too.
     own: Certificate,
@@ -88,7 +83,7 @@ impl Tls {
         files: TlsFiles,
         clock: Arc<dyn Clock>,
     ) -> Result<Arc<Tls>, String> {
-        let loaded = Loaded::of(read(disk.as_ref(), &files)?, &files)?;
+        let loaded = Loaded::of(read(disk.as_ref(), &files)?)?;
         let Certificate { names, until, .. } = &loaded.own;
         tracing::info!(names, until = date(*until), "this node uses a certificate for peers");
         let disk = Arc::clone(disk);
@@ -106,11 +101,11 @@ impl Tls {
     /// A description of the fault in the files.
     pub(crate) fn reload(&self) -> Result<(), String> {
         self.warn();
-        let bytes = read(self.disk.as_ref(), &self.files)?;
-        if bytes == self.loaded.read().bytes {
+        let pems = read(self.disk.as_ref(), &self.files)?;
+        if pems == self.loaded.read().pems {
             return Ok(());
         }
-        let new = Loaded::of(bytes, &self.files)?;
+        let new = Loaded::of(pems)?;
         let now = self.clock.wall();
         if let Some(fault) = new.fault(now)
             && self.loaded.read().fault(now).is_none()
@@ -167,47 +162,35 @@ impl Tls {
     }
 }
 
-fn read(disk: &dyn Disk, files: &TlsFiles) -> Result<[Vec<u8>; 3], String> {
-    let one = |path: &PathBuf| {
-        disk.read_to_end(path, MAX_FILE_BYTES).map_err(|error| format!("{}: {error}", path.display()))
-    };
-    Ok([one(&files.cert)?, one(&files.key)?, one(&files.ca)?])
+fn read(disk: &dyn Disk, files: &TlsFiles) -> Result<[Pem; 3], String> {
+    Ok([Pem::read(disk, &files.cert)?, Pem::read(disk, &files.key)?, Pem::read(disk, &files.ca)?])
 }
 
 impl Loaded {
-    fn of(bytes: [Vec<u8>; 3], files: &TlsFiles) -> Result<Loaded, String> {
-        let wrong = |path: &PathBuf, error: &dyn std::fmt::Display| format!("{}: {error}", path.display());
-        let [cert, key, ca] = &bytes;
-        let chain: Vec<CertificateDer<'static>> = CertificateDer::pem_slice_iter(cert)
-            .collect::<Result<_, _>>()
-            .map_err(|e| wrong(&files.cert, &e))?;
-        let key = PrivateKeyDer::from_pem_slice(key).map_err(|error| wrong(&files.key, &error))?;
-        let mut roots = RootCertStore::empty();
-        for authority in CertificateDer::pem_slice_iter(ca) {
-            let authority = authority.map_err(|error| wrong(&files.ca, &error))?;
-            roots.add(authority).map_err(|error| wrong(&files.ca, &error))?;
-        }
-        let own = Certificate::of_chain(&chain).map_err(|error| wrong(&files.cert, &error))?;
+    fn of(pems: [Pem; 3]) -> Result<Loaded, String> {
+        let [cert, key, ca] = &pems;
+        let (chain, key, roots) = (cert.certificates()?, key.key()?, ca.roots()?);
+        let own = Certificate::of_chain(&chain).map_err(|error| cert.error(error))?;
         let roots = Arc::new(roots);
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let versions: &[&rustls::SupportedProtocolVersion] = &[&rustls::version::TLS13];
         let verifier =
             WebPkiClientVerifier::builder_with_provider(Arc::clone(&roots), Arc::clone(&provider)).build();
-        let verifier = verifier.map_err(|error| wrong(&files.ca, &error))?;
+        let verifier = verifier.map_err(|error| ca.error(error))?;
         let foreign = foreign(&chain, &own, &roots, (verifier.as_ref(), &provider));
         let server = ServerConfig::builder_with_provider(Arc::clone(&provider))
             .with_protocol_versions(versions)
             .and_then(|builder| {
                 builder.with_client_cert_verifier(verifier).with_single_cert(chain.clone(), key.clone_key())
             });
-        let mut server = server.map_err(|error| wrong(&files.cert, &error))?;
+        let mut server = server.map_err(|error| cert.error(error))?;
         let client = ClientConfig::builder_with_provider(provider)
             .with_protocol_versions(versions)
             .and_then(|builder| builder.with_root_certificates(roots).with_client_auth_cert(chain, key));
-        let mut client = client.map_err(|error| wrong(&files.cert, &error))?;
+        let mut client = client.map_err(|error| cert.error(error))?;
         server.alpn_protocols = vec![b"h2".to_vec()];
         client.alpn_protocols = vec![b"h2".to_vec()];
-        Ok(Loaded { bytes, own, foreign, client: Arc::new(client), server: Arc::new(server) })
+        Ok(Loaded { pems, own, foreign, client: Arc::new(client), server: Arc::new(server) })
     }
 
     /// The fault that members find in this node's certificate at a time, as the end of a sentence about it.

@@ -61,4 +61,5 @@ pub use header::Meta;
 pub use load::Loaded;
 pub use rewrite::{Change, Deadlines, Rewrite};
 pub use transfer::{Receiving, Sending};
+pub(crate) use verify::time;
 pub use verify::{Summary, level, verify};

@@ -10,7 +10,7 @@ use super::pace::Pace;
 use super::reader::Reader;
 use super::record::Records;
 use crate::disk::Disk;
-use crate::model::Level;
+use crate::model::{Level, Timestamp};
 use crate::store::Globals;
 
 /// The content of a valid snapshot.
@@ -47,6 +47,11 @@ pub fn verify(disk: &dyn Disk, path: &Path) -> Result<Summary, Error> {
 /// Those of [`verify`], for the header.
 pub fn level(disk: &dyn Disk, path: &Path) -> Result<Level, Error> {
     Ok(Reader::open(disk, path)?.header().globals.level)
+}
+
+/// The cluster time of the state in a snapshot, from its header.
+pub(crate) fn time(disk: &dyn Disk, path: &Path) -> Result<Timestamp, Error> {
+    Ok(Reader::open(disk, path)?.header().globals.now)
 }
 
 /// As [`verify`], at the given pace.

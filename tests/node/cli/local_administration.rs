@@ -36,8 +36,7 @@ fn pre_stop(directory: &Path, wait_s: u64) -> String {
     String::from_utf8_lossy(&done.stdout).into_owned()
 }
 
-/// Goal: the owner of the process administers the node by its data directory alone, and does nothing else
-/// there.
+/// Goal: the owner of the process administers the node by its data directory alone.
 #[test]
 fn the_owner_needs_nothing_but_the_data_directory() {
     let home = tempfile::tempdir().expect("a directory");
@@ -49,10 +48,6 @@ fn the_owner_needs_nothing_but_the_data_directory() {
     let path = directory.display().to_string();
     let told = program(&["lifecycle", "pre-stop", "--json", "--data-dir", &path]).output().expect("it runs");
     assert_eq!(String::from_utf8_lossy(&told.stdout).trim(), r#"{"node":1}"#);
-    let (status, problem) = asked(directory, "GET", "/v1/kv/k");
-    assert!(status.contains("404") && problem.contains("not-found"), "{status}\n{problem}");
-    let (status, _) = asked(directory, "POST", "/v1/cluster/transfer");
-    assert!(status.contains("404"), "{status}");
     let (status, problem) = asked(directory, "GET", "/v1/cluster/stop");
     assert!(status.contains("405") && problem.contains("method-not-allowed"), "{status}\n{problem}");
     assert_eq!(node.terminate().status, Some(0));

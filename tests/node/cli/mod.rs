@@ -6,3 +6,6 @@ mod commands;
 mod local_administration;
 mod maintenance;
 mod many;
+mod runbook;
+mod typed_input;
+mod workspace;

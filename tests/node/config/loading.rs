@@ -235,7 +235,7 @@ fn bad_values() {
         ("http.request_timeout_ms", "0", "10"),
         ("http.max_connections", "0", "1"),
         ("data.dir", "", "directory"),
-        ("store.max_bytes", "1.5GiB", "KiB"),
+        ("store.max_bytes", "1,5GiB", "KiB"),
         ("store.max_keys", "-1", "store.max_keys"),
         ("store.eviction", "mru", "volatile-lru"),
         ("store.max_value_bytes", "1GiB", "16711680"),
@@ -288,7 +288,7 @@ fn numbers_and_switches_are_taken_as_they_are_meant() {
     }
     assert!(tried > 15, "numbers, sizes and switches were tried: {tried}");
     refused(from_file("[store]\nmax_keys = 1.5\n"), &["`store.max_keys`", "1.5", "whole number"]);
-    for digits in ["+1", " 1", "1 ", "1e3", "1_000", "0x10", " "] {
+    for digits in ["+1", "1 1", "1 # one", "1e3", "1_000", "0x10"] {
         refused(from_environment(&[("KVORUM_STORE__MAX_KEYS", digits)]), &["`store.max_keys`"]);
     }
 }

@@ -360,7 +360,10 @@ fn a_batch_does_nothing_if_a_step_fails() {
         assert_eq!(answer.status, status, "{text}");
         let problem = answer.problem(status, code);
         assert_eq!(problem["applied"], "no", "{text}");
-        if problem["detail"] != "a field is null: leave out what is not said" {
+        if !problem["detail"]
+            .as_str()
+            .is_some_and(|detail| detail.starts_with("field `steps[2].") && detail.contains("is null"))
+        {
             assert_eq!(problem["step"], 2, "{text}: {problem}");
         }
         let said = problem.to_string();

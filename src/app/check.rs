@@ -1,0 +1,78 @@
+//! Finds the faults of a configuration that loading it does not find, without starting a node.
+//!
+//! Every file is read by the function that reads it at a start. Nothing is bound or written, so the check can run
+//! beside the node.
+
+use std::io::ErrorKind;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::Arc;
+
+use crate::auth::{Hidden, Password};
+use crate::clock::SystemClock;
+use crate::config::Config;
+use crate::disk::{Disk, Real};
+use crate::net::ServerTls;
+use crate::{raft, text};
+
+/// The key of a setting, and the reason why it is rejected.
+type Rejection = (&'static str, String);
+
+/// Checks the files, the data directory and the listen addresses of a configuration.
+pub(crate) fn check(config: &Config) -> Result<(), Rejection> {
+    let disk: Arc<dyn Disk> = Arc::new(Real);
+    raft::check_files(&disk, &config.peer, config.restore_from.as_ref())?;
+    if let Some(restore) = &config.restore_from {
+        raft::snapshot::verify(&Real, &restore.file)
+            .map_err(|error| ("cluster.restore_from", error.to_string()))?;
+    }
+    let resp_tls = config.resp.listen.and(config.resp.tls.as_ref());
+    for (key, files) in [("http.tls_*", config.http.tls.as_ref()), ("resp.tls_*", resp_tls)] {
+        let load = |files| ServerTls::load(files, &[], Arc::clone(&disk), Arc::new(SystemClock));
+        files.cloned().map(load).transpose().map_err(|reason| (key, reason))?;
+    }
+    if let Some(admin) = &config.first_admin {
+        admin_password(&admin.password_file).map_err(|reason| ("auth.admin_password_file", reason))?;
+    }
+    if let Some(error) =
+        disk.read_dir(&config.data_dir).err().filter(|error| error.kind() != ErrorKind::NotFound)
+    {
+        return Err(("data.dir", format!("{}: {error}", config.data_dir.display())));
+    }
+    check_listeners(config)
+}
+
+/// Reads and validates the password of the first admin.
+pub(super) fn admin_password(path: &Path) -> Result<Hidden<String>, String> {
+    let invalid = |reason: &dyn std::fmt::Display| format!("{}: {reason}", path.display());
+    let bytes = text::read(&Real, path).map_err(|error| invalid(&error))?;
+    let password = text::password(&bytes).map_err(|reason| invalid(&reason))?;
+    Password::new(Hidden(password.clone())).map_err(|error| invalid(&error))?;
+    Ok(Hidden(password))
+}
+
+/// Rejects two listeners on one port.
+fn check_listeners(config: &Config) -> Result<(), Rejection> {
+    let listeners = [
+        ("http.listen", Some(config.http.listen)),
+        ("ops.listen", config.http.ops_listen),
+        ("resp.listen", config.resp.listen.filter(|_| !config.resp.may_be_taken)),
+        ("peer.listen", config.peer.listen),
+    ];
+    let mut taken = Vec::new();
+    for (key, address) in listeners {
+        let Some(address) = address.filter(|address| address.port() != 0) else { continue };
+        if let Some((other, _)) =
+            taken.iter().find(|(_, used)| covers(*used, address) || covers(address, *used))
+        {
+            return Err((key, format!("{address} is already used by `{other}`")));
+        }
+        taken.push((key, address));
+    }
+    Ok(())
+}
+
+fn covers(one: SocketAddr, other: SocketAddr) -> bool {
+    let is_wildcard = one.ip().is_unspecified() && one.is_ipv4() == other.is_ipv4();
+    one.port() == other.port() && (is_wildcard || one.ip() == other.ip())
+}

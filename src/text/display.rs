@@ -1,0 +1,42 @@
+//! Users' text in messages.
+
+use std::path::Path;
+
+/// Hides the credentials of a URL, or of a message that contains one.
+///
+/// The URL may be malformed, and a password may contain any character. So this hides everything from the scheme to the
+/// last `@`.
+pub(crate) fn redact(text: &str) -> String {
+    let Some((before, host)) = text.rsplit_once('@') else { return text.to_owned() };
+    match before.split_once("://") {
+        Some((scheme, _)) => format!("{scheme}://***@{host}"),
+        None if before.contains(':') => format!("***@{host}"),
+        None => text.to_owned(),
+    }
+}
+
+/// A path as one word of a POSIX shell, for commands that the user copies from a message.
+pub(crate) fn shell_word(path: &Path) -> String {
+    let path = path.to_string_lossy();
+    let path = if path.starts_with('-') { format!("./{path}") } else { path.into_owned() };
+    let is_plain = path.chars().all(|c| c.is_ascii_alphanumeric() || "/._-".contains(c));
+    if is_plain { path } else { format!("'{}'", path.replace('\'', r"'\''")) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn credentials_are_hidden() {
+        assert_eq!(redact("https://ada:p@ss /w,d@host:1/kv"), "https://***@host:1/kv");
+        assert_eq!(redact("ada:password@host"), "***@host");
+        assert_eq!(redact("ada@example.com"), "ada@example.com");
+    }
+
+    #[test]
+    fn paths_are_one_word() {
+        let words = ["/data", "-d", "Ada's $HOME"].map(|path| shell_word(Path::new(path)));
+        assert_eq!(words, ["/data", "./-d", r"'Ada'\''s $HOME'"]);
+    }
+}

@@ -1,0 +1,16 @@
+//! Text that people write: files, environment values and sizes. Each has one rule, for the server and all commands.
+//!
+//! Editors and shells add byte order marks, UTF-16 and carriage returns. This module removes them, so that the parsers
+//! of secrets, PEM, TOML and JSON see plain UTF-8. Values of keys are bytes, and never pass through here.
+//!
+//! Invariant: an error never contains the content of a file.
+
+mod display;
+mod file;
+mod size;
+mod variable;
+
+pub(crate) use display::{redact, shell_word};
+pub(crate) use file::{BOM, decode, normalize, password, read, token};
+pub(crate) use size::parse_size;
+pub(crate) use variable::{trim, trim_path};
