@@ -2,5 +2,6 @@
 
 mod ack_after_fsync;
 mod data_dir;
+mod fixtures;
 mod history;
 mod kill9;
