@@ -17,6 +17,9 @@ const REMINDER_INTERVAL: Duration = Duration::from_secs(60);
 /// again sooner.
 const STREAM_TROUBLE_DELAY: Duration = Duration::from_secs(5);
 
+/// A member that joins has this time to create its log and respond for the first time.
+const JOIN_GRACE: Duration = Duration::from_secs(5);
+
 /// A missing leader is logged after this time. A shorter gap is an election.
 const ELECTION_GRACE: Duration = Duration::from_secs(3);
 
@@ -27,6 +30,8 @@ pub(crate) struct Notices {
     leaderless: Option<Trouble>,
     /// Members in trouble, as seen by this node as the leader.
     members: BTreeMap<u64, Trouble>,
+    /// When this leader first saw each member; `None` for those that were members before it led.
+    joined: BTreeMap<u64, Option<Instant>>,
 }
 
 struct Trouble {
@@ -95,10 +100,16 @@ impl Notices {
         let membership = members.since().and_then(|_| members.hard_state.membership());
         let Some(membership) = membership else {
             self.members.clear();
+            self.joined.clear();
             return;
         };
         self.members.retain(|id, _| membership.get_node(id).is_some());
+        let now = (!self.joined.is_empty()).then(Instant::now);
+        self.joined = membership.nodes().map(|(id, _)| (*id, *self.joined.get(id).unwrap_or(&now))).collect();
         for (id, member) in membership.nodes().filter(|(id, _)| **id != members.leader.node) {
+            if self.joined[id].is_some_and(|at| at.elapsed() < JOIN_GRACE) && !members.has_answered(*id) {
+                continue;
+            }
             let Some(reason) = members.trouble(*id) else {
                 if let Some(away_s) = self.members.remove(id).and_then(|trouble| trouble.lasted_s()) {
                     tracing::info!(member = id, address = member.advertise, away_s, "a member follows again");
