@@ -5,6 +5,7 @@ use std::panic::AssertUnwindSafe;
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -55,6 +56,11 @@ impl Tasks {
     /// Starts a task. It must end soon after [`Tasks::stopped`] completes. If it ends or panics earlier,
     /// [`Tasks::broken`] completes. A task that is dropped with its runtime does not count as ended.
     pub fn spawn(&self, name: &'static str, task: impl Future<Output = ()> + Send + 'static) {
+        self.spawn_boxed(name, task.boxed());
+    }
+
+    /// Not generic, so that tokio's task code is compiled once and not for each future.
+    fn spawn_boxed(&self, name: &'static str, task: BoxFuture<'static, ()>) {
         let Tasks { stop, broken, .. } = self.clone();
         self.tracker.spawn(async move {
             // The process ends after a panic, so the state of the task is not used again.
