@@ -12,10 +12,10 @@ permissions:
 
 jobs:
   gate:
-    uses: ./.github/workflows/test.yaml
+    uses: $/.github/workflows/test.yaml
 
   kubernetes:
-    uses: ./.github/workflows/kubernetes.yaml
+    uses: $/.github/workflows/kubernetes.yaml
 
   checks:
     name: ${{ matrix.steps }}
@@ -26,7 +26,7 @@ jobs:
           - release install portability
           - upgrade calm simulate linearize fuzz
           - planted
-    uses: ./.github/workflows/steps.yaml
+    uses: $/.github/workflows/steps.yaml
     with:
       steps: ${{ matrix.steps }}
 

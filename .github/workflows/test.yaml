@@ -25,7 +25,7 @@ jobs:
           - build test bugs
           - fmt python deny lint doc deployment
           - contract clients browser
-    uses: ./.github/workflows/steps.yaml
+    uses: $/.github/workflows/steps.yaml
     with:
       steps: ${{ matrix.steps }}
 
