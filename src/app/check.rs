@@ -20,6 +20,7 @@ type Rejection = (&'static str, String);
 
 /// Checks the files, the data directory and the listen addresses of a configuration.
 pub(crate) fn check(config: &Config) -> Result<(), Rejection> {
+    config.export.log_warnings();
     let disk: Arc<dyn Disk> = Arc::new(Real);
     raft::check_files(&disk, &config.peer, config.restore_from.as_ref())?;
     if let Some(restore) = &config.restore_from {

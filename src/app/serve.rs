@@ -199,6 +199,7 @@ async fn run((loaded, reread): (Loaded, Reread), config: Config, raft: Handle) -
 
 /// Starts to export telemetry, if the configuration asks for it.
 fn export(config: &Config, gate: &Arc<Gate>, node: &Node) -> Result<Option<Exporter>, Error> {
+    config.export.log_warnings();
     if !config.export.is_on() {
         return Ok(None);
     }

@@ -18,17 +18,19 @@ use opentelemetry_proto::transform::common::tonic::{Attributes, ResourceAttribut
 use opentelemetry_proto::transform::trace::tonic::group_spans_by_resource_and_scope;
 use opentelemetry_sdk::trace::SpanData;
 use tokio::sync::mpsc;
-use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep, timeout_at};
+use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep, sleep_until, timeout_at};
 use tokio_util::sync::CancellationToken;
 
-use super::delivery::{Delivery, Failure};
+use super::delivery::Delivery;
+use super::delta::delta;
+use super::failure::{Failure, excerpt};
 use super::messages::{attribute, metrics};
 use super::settings::{Batching, Settings};
 use crate::telemetry::losses::{Signal, drop_some};
 use crate::telemetry::metrics::Sheet;
 use crate::telemetry::trace;
 
-/// Delays between attempts to send the same message.
+/// Delays between attempts to send the same message, before jitter.
 const RETRIES: [Duration; 4] =
     [Duration::from_millis(500), Duration::from_secs(1), Duration::from_secs(2), Duration::from_secs(4)];
 
@@ -54,14 +56,14 @@ impl Exporter {
     /// Starts to send the telemetry that `settings` select, and to trace requests.
     ///
     /// # Errors
-    /// The system cannot start a thread, or has no certificates of authorities while the receiver needs TLS.
+    /// The system cannot start a thread.
     pub fn start(settings: Settings, identity: &Identity, source: Source) -> io::Result<Exporter> {
         let stop = CancellationToken::new();
         let resource = resource(&settings, identity);
-        let traces = settings.traces.clone().map(Delivery::new).transpose()?;
+        let traces = settings.traces.clone().map(Delivery::new);
         let traces =
             traces.map(|delivery| (delivery, trace::begin(settings.sampling.0, settings.batching.queue)));
-        let metrics = settings.metrics.clone().map(Delivery::new).transpose()?;
+        let metrics = settings.metrics.clone().map(Delivery::new);
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let (over, ended) = channel();
         let stopped = stop.clone();
@@ -76,7 +78,8 @@ impl Exporter {
                 let reports = async {
                     if let Some(delivery) = metrics {
                         let route = Route::new(delivery, Signal::Metrics, &stopped);
-                        send_reports(route, source, settings.interval, resource.clone()).await;
+                        send_reports(route, source, settings.interval, settings.is_delta, resource.clone())
+                            .await;
                     }
                 };
                 tokio::join!(spans, reports);
@@ -117,18 +120,32 @@ struct Route {
     stopped: CancellationToken,
     /// Whether the last message was refused.
     is_failing: bool,
+    /// Whether the last response reported a partial success.
+    is_partial: bool,
+    /// The receiver has asked to get no message before this time.
+    not_before: Instant,
 }
 
 impl Route {
     fn new(delivery: Delivery, signal: Signal, stopped: &CancellationToken) -> Route {
-        Route { delivery, signal, stopped: stopped.clone(), is_failing: false }
+        Route {
+            delivery,
+            signal,
+            stopped: stopped.clone(),
+            is_failing: false,
+            is_partial: false,
+            not_before: Instant::now(),
+        }
     }
 
     /// Sends a message, with retries. `None` if the receiver refused it.
     async fn deliver<A: prost::Message + Default>(&mut self, message: &impl prost::Message) -> Option<A> {
         let mut retries = RETRIES.iter();
         loop {
-            let failure = match self.delivery.send(message).await {
+            if Instant::now() < self.not_before {
+                self.stopped.run_until_cancelled(sleep_until(self.not_before)).await?;
+            }
+            let Failure { reason, retry_after } = match self.delivery.send(message).await {
                 Ok(answer) => {
                     if std::mem::take(&mut self.is_failing) {
                         tracing::info!(signal = self.signal.name(), "the receiver takes telemetry again");
@@ -137,7 +154,6 @@ impl Route {
                 }
                 Err(failure) => failure,
             };
-            let (Failure::Transient(reason) | Failure::Final(reason)) = &failure;
             if !std::mem::replace(&mut self.is_failing, true) {
                 let signal = self.signal.name();
                 tracing::warn!(
@@ -146,13 +162,31 @@ impl Route {
                     "the receiver does not take telemetry; it is dropped until it does"
                 );
             }
-            let (Failure::Transient(_), Some(wait)) = (&failure, retries.next()) else { return None };
-            tokio::select! {
-                () = sleep(*wait) => {}
-                () = self.stopped.cancelled() => return None,
-            }
+            self.not_before = Instant::now() + retry_after?;
+            let backoff = jitter(*retries.next()?);
+            self.stopped.run_until_cancelled(sleep(retry_after? + backoff)).await?;
         }
     }
+
+    /// Logs the first of a series of partial successes. Returns the number of rejected items.
+    fn report_partial(&mut self, rejected: i64, message: &str) -> u64 {
+        let was_partial = std::mem::replace(&mut self.is_partial, rejected > 0 || !message.is_empty());
+        if self.is_partial && !was_partial {
+            let reason = excerpt(message);
+            tracing::warn!(
+                signal = self.signal.name(),
+                rejected,
+                reason,
+                "the receiver reports a partial success"
+            );
+        }
+        u64::try_from(rejected).unwrap_or(0)
+    }
+}
+
+/// Between 0.5 and 1.5 times `delay`, so that nodes do not retry in step.
+fn jitter(delay: Duration) -> Duration {
+    delay.mul_f64(0.5 + f64::from(getrandom::u32().unwrap_or(0)) / f64::from(u32::MAX))
 }
 
 /// Sends spans until the queue is closed and empty.
@@ -189,18 +223,26 @@ async fn send_spans(
         let resource_spans = group_spans_by_resource_and_scope(batch, &resource);
         let answer = route.deliver(&ExportTraceServiceRequest { resource_spans }).await;
         let lost = answer.map_or(count, |answer: ExportTraceServiceResponse| {
-            answer.partial_success.map_or(0, |partly| u64::try_from(partly.rejected_spans).unwrap_or(0))
+            let partial = answer.partial_success.unwrap_or_default();
+            route.report_partial(partial.rejected_spans, &partial.error_message)
         });
         drop_some(Signal::Traces, lost.min(count));
     }
 }
 
 /// Sends the figures of the node periodically, and once more at the end.
-async fn send_reports(mut route: Route, source: Source, every: Duration, resource: Vec<KeyValue>) {
+async fn send_reports(
+    mut route: Route,
+    source: Source,
+    every: Duration,
+    is_delta: bool,
+    resource: Vec<KeyValue>,
+) {
     let began = now();
     let mut ticks = interval_at(Instant::now() + every, every);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut is_last = false;
+    let mut delivered = Default::default();
     while !is_last {
         tokio::select! {
             _ = ticks.tick() => {}
@@ -208,11 +250,16 @@ async fn send_reports(mut route: Route, source: Source, every: Duration, resourc
         }
         let source = Arc::clone(&source);
         let Ok(sheet) = tokio::task::spawn_blocking(move || source()).await else { continue };
-        let resource_metrics = vec![metrics(&sheet.into_families(), resource.clone(), began, now())];
+        let report = metrics(&sheet.into_families(), resource.clone(), began, now());
+        let resource_metrics = vec![if is_delta { delta(&report, &delivered) } else { report.clone() }];
         let answer = route.deliver(&ExportMetricsServiceRequest { resource_metrics }).await;
-        // Counters are sums since the start, so a later report makes up for one that is lost.
+        // Deltas count from the last delivered report, so a later report makes up for one that is lost.
+        if is_delta && answer.is_some() {
+            delivered = report;
+        }
         let is_lost = answer.is_none_or(|answer: ExportMetricsServiceResponse| {
-            answer.partial_success.is_some_and(|partly| partly.rejected_data_points > 0)
+            let partial = answer.partial_success.unwrap_or_default();
+            route.report_partial(partial.rejected_data_points, &partial.error_message) > 0
         });
         drop_some(Signal::Metrics, u64::from(is_lost));
     }

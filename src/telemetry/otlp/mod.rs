@@ -11,9 +11,12 @@
 //! The standard variables `OTEL_*` name the receiver, so a platform can set them for all of its programs.
 
 mod delivery;
+mod delta;
 mod exporter;
+mod failure;
 mod messages;
 mod settings;
+mod variables;
 
 pub use exporter::{Exporter, Identity, Source};
 pub use settings::{Settings, Switch};

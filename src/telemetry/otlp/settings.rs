@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
+use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
 
@@ -13,11 +14,21 @@ use hyper::header::{HeaderMap, HeaderName, HeaderValue};
 use hyper::http::Uri;
 use opentelemetry_sdk::trace::Sampler;
 
+use super::variables::{Variables, pairs};
+
 /// The standard port for gRPC.
 const GRPC_PORT: u16 = 4_317;
 
 /// Share of requests that are traced unless `OTEL_TRACES_SAMPLER` says otherwise.
 const DEFAULT_RATIO: f64 = 0.01;
+
+/// The timeout that 0, "no limit", stands for. A receiver that hangs must not end the export for good.
+const LONG_TIMEOUT: Duration = Duration::from_secs(3_600);
+
+/// Exporters of the specification that Kvorum lacks.
+const OTHER_EXPORTERS: [&str; 6] = ["console", "jaeger", "logging", "otlp/stdout", "prometheus", "zipkin"];
+
+const LIST: &str = "a list such as name=value,other=value";
 
 /// Whether a signal is sent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -55,6 +66,9 @@ pub struct Settings {
     pub(super) batching: Batching,
     /// Time from one report of metrics to the next.
     pub(super) interval: Duration,
+    /// Whether counters and histograms report their change since the last report.
+    pub(super) is_delta: bool,
+    warnings: Vec<String>,
 }
 
 /// The choice of the requests that are traced.
@@ -92,6 +106,11 @@ pub(super) struct Target {
     pub(super) headers: HeaderMap,
     /// How long the receiver may take for a message.
     pub(super) timeout: Duration,
+    pub(super) gzip: bool,
+    /// The CAs that sign the receiver's certificate; `None` for those of the machine.
+    pub(super) ca_file: Option<PathBuf>,
+    /// The client certificate and its key.
+    pub(super) client_files: Option<(PathBuf, PathBuf)>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -123,175 +142,172 @@ impl Settings {
     /// Reads the variables. Empty ones count as missing.
     ///
     /// # Errors
-    /// The invalid variable, and the valid values.
+    /// None at present: an unusable value gives a warning and counts as missing.
     pub fn read(
         variables: &[(OsString, OsString)],
         traces: Switch,
         metrics: Switch,
     ) -> Result<Settings, String> {
-        let known = variables.iter().filter_map(|(name, value)| {
-            let name = name.to_str().filter(|name| name.starts_with("OTEL_"))?;
-            Some((name, value.to_str().map(str::trim)))
-        });
-        let variables = Variables(known.filter(|(_, value)| *value != Some("")).collect());
-        if variables.parsed("OTEL_SDK_DISABLED", "true or false", |text| text.to_lowercase().parse().ok())?
-            == Some(true)
-        {
-            return Ok(Settings::default());
+        let variables = Variables::new(variables);
+        let mut settings = Settings::default();
+        if !variables.is_true("OTEL_SDK_DISABLED") {
+            settings.traces = variables.target(&TRACES, traces);
+            settings.metrics = variables.target(&METRICS, metrics);
         }
-        let traces = variables.target(&TRACES, traces)?;
-        let metrics = variables.target(&METRICS, metrics)?;
-        if traces.is_none() && metrics.is_none() {
-            return Ok(Settings::default());
+        if settings.is_on() {
+            settings.resource = variables.resource();
+            settings.sampling = variables.sampling();
+            settings.batching = variables.batching();
+            settings.interval =
+                variables.millis("OTEL_METRIC_EXPORT_INTERVAL", 1).unwrap_or(Duration::from_secs(60));
+            settings.is_delta = variables.is_delta();
+            // Buckets are fixed, so this only warns about another choice.
+            let aggregation = "OTEL_EXPORTER_OTLP_METRICS_DEFAULT_HISTOGRAM_AGGREGATION";
+            variables.choice(aggregation, &[("explicit_bucket_histogram", ())]);
         }
-        Ok(Settings {
-            traces,
-            metrics,
-            resource: variables.resource()?,
-            sampling: variables.sampling()?,
-            batching: variables.batching()?,
-            interval: variables.millis("OTEL_METRIC_EXPORT_INTERVAL")?.unwrap_or(Duration::from_secs(60)),
-        })
+        settings.warnings = variables.into_warnings();
+        Ok(settings)
     }
 
     /// Whether anything is sent.
     pub fn is_on(&self) -> bool {
         self.traces.is_some() || self.metrics.is_some()
     }
-}
 
-/// Variables by name; `None` if the value is not UTF-8.
-struct Variables<'a>(BTreeMap<&'a str, Option<&'a str>>);
-
-impl Variables<'_> {
-    fn text(&self, name: &str) -> Result<Option<&str>, String> {
-        match self.0.get(name) {
-            None => Ok(None),
-            Some(Some(value)) => Ok(Some(value)),
-            Some(None) => Err(format!("{name} is not UTF-8")),
+    /// Logs one line for each variable that cannot be used.
+    pub(crate) fn log_warnings(&self) {
+        for reason in &self.warnings {
+            tracing::warn!(reason, "an OpenTelemetry variable cannot be used");
         }
     }
+}
 
-    /// The value of a variable as `parse` reads it.
-    fn parsed<T>(
-        &self,
-        name: &str,
-        wanted: &str,
-        parse: impl Fn(&str) -> Option<T>,
-    ) -> Result<Option<T>, String> {
-        let Some(text) = self.text(name)? else { return Ok(None) };
-        parse(text).map(Some).ok_or_else(|| format!("{name}={text}: {wanted} is wanted"))
-    }
-
-    fn millis(&self, name: &str) -> Result<Option<Duration>, String> {
-        let positive = |text: &str| text.parse().ok().filter(|millis| *millis > 0).map(Duration::from_millis);
-        self.parsed(name, "a number of milliseconds above 0", positive)
-    }
-
+impl Variables<'_> {
     /// The name of the variable that applies to a signal: its own, or else the common one.
     fn of(&self, names: &Names, what: &str) -> String {
         let own = format!("OTEL_EXPORTER_OTLP_{}_{what}", names.variable);
-        if self.0.contains_key(own.as_str()) { own } else { format!("OTEL_EXPORTER_OTLP_{what}") }
+        if self.has(&own) { own } else { format!("OTEL_EXPORTER_OTLP_{what}") }
     }
 
-    fn target(&self, names: &Names, switch: Switch) -> Result<Option<Target>, String> {
-        let chosen = format!("OTEL_{}_EXPORTER", names.variable);
-        let is_wanted = self.parsed(&chosen, "otlp or none", |text| match text {
-            "otlp" => Some(true),
-            "none" => Some(false),
-            _ => None,
-        })?;
-        let endpoint = self.of(names, "ENDPOINT");
+    /// Whether the list of exporters for a signal has OTLP. `None` if it names no known exporter.
+    fn wants_otlp(&self, names: &Names) -> Option<bool> {
+        let name = format!("OTEL_{}_EXPORTER", names.variable);
+        let list = self.text(&name)?.to_lowercase();
+        let list: Vec<_> = list.split(',').map(str::trim).collect();
+        let is_supported = |exporter: &&str| matches!(*exporter, "otlp" | "none");
+        if !list.iter().all(is_supported) {
+            self.warn(format!("{name} names an unsupported exporter: only otlp and none have an effect"));
+        }
+        let is_known =
+            list.iter().any(|exporter| is_supported(exporter) || OTHER_EXPORTERS.contains(exporter));
+        is_known.then(|| list.contains(&"otlp"))
+    }
+
+    fn target(&self, names: &Names, switch: Switch) -> Option<Target> {
         let is_on = match switch {
             Switch::Off => false,
-            Switch::On => is_wanted != Some(false),
-            Switch::Auto => is_wanted.unwrap_or_else(|| self.0.contains_key(endpoint.as_str())),
+            Switch::On => self.wants_otlp(names) != Some(false),
+            Switch::Auto => self.wants_otlp(names).unwrap_or_else(|| self.has(&self.of(names, "ENDPOINT"))),
         };
         if !is_on {
-            return Ok(None);
+            return None;
         }
-        let is_url = |text: &str| {
-            let uri = Uri::from_str(text).ok()?;
-            let scheme = uri.scheme_str()?;
-            (matches!(scheme, "http" | "https") && uri.host().is_some_and(|host| !host.is_empty()))
-                .then_some(uri)
-        };
-        let uri = self.parsed(&endpoint, "an URL such as http://collector:4317", is_url)?;
-        let protocol =
-            self.parsed(&self.of(names, "PROTOCOL"), "grpc or http/protobuf", |text| match text {
-                "grpc" => Some(Protocol::Grpc),
-                "http/protobuf" => Some(Protocol::Http),
-                _ => None,
-            })?;
-        let is_grpc_port = uri.as_ref().is_some_and(|uri| uri.port_u16() == Some(GRPC_PORT));
-        let protocol = protocol.unwrap_or(if is_grpc_port { Protocol::Grpc } else { Protocol::Http });
-        let uri = uri.unwrap_or_else(|| match protocol {
-            Protocol::Grpc => Uri::from_static("http://localhost:4317"),
-            Protocol::Http => Uri::from_static("http://localhost:4318"),
-        });
-        let is_own = endpoint.contains(names.variable);
-        Ok(Some(Target {
-            uri: with_path(&uri, names, protocol, is_own)
-                .ok_or(format!("{endpoint}: its path is too long"))?,
+        let (protocol, uri) = self.endpoint(names)?;
+        let timeout = self.millis(&self.of(names, "TIMEOUT"), 0).unwrap_or(Duration::from_secs(10));
+        let file = |what| self.text(&self.of(names, what)).map(PathBuf::from);
+        let (certificate, key) = (file("CLIENT_CERTIFICATE"), file("CLIENT_KEY"));
+        if certificate.is_some() != key.is_some() {
+            let name = self.of(names, if key.is_some() { "CLIENT_KEY" } else { "CLIENT_CERTIFICATE" });
+            self.warn(format!("{name} is ignored: set both the client certificate and its key"));
+        }
+        Some(Target {
             protocol,
-            headers: self.headers(&self.of(names, "HEADERS"))?,
-            timeout: self.millis(&self.of(names, "TIMEOUT"))?.unwrap_or(Duration::from_secs(10)),
-        }))
+            uri,
+            headers: self.parsed(&self.of(names, "HEADERS"), LIST, headers).unwrap_or_default(),
+            timeout: if timeout.is_zero() { LONG_TIMEOUT } else { timeout },
+            gzip: self.choice(&self.of(names, "COMPRESSION"), &[("gzip", true), ("none", false)])
+                == Some(true),
+            ca_file: file("CERTIFICATE"),
+            client_files: certificate.zip(key),
+        })
     }
 
-    fn headers(&self, name: &str) -> Result<HeaderMap, String> {
-        // A value may be a secret, so it is not repeated.
-        let wrong = || format!("{name}: a list such as name=value,other=value is wanted");
-        let mut headers = HeaderMap::new();
-        for (key, value) in pairs(self.text(name)?).ok_or_else(wrong)? {
-            let key = HeaderName::from_str(&key).map_err(|_| wrong())?;
-            let mut value = HeaderValue::from_str(&value).map_err(|_| wrong())?;
-            value.set_sensitive(true);
-            headers.insert(key, value);
+    /// `None` if the endpoint is unusable: its data and headers must not go to the default one instead.
+    fn endpoint(&self, names: &Names) -> Option<(Protocol, Uri)> {
+        let protocols = [("grpc", Protocol::Grpc), ("http/protobuf", Protocol::Http)];
+        let chosen = self.choice(&self.of(names, "PROTOCOL"), &protocols);
+        let name = self.of(names, "ENDPOINT");
+        let scheme = if self.is_true(&self.of(names, "INSECURE")) { "http" } else { "https" };
+        let parse = |text: &str| {
+            let text = text.strip_prefix("dns:///").unwrap_or(text);
+            let has_scheme = text.contains("://");
+            let uri: Uri =
+                if has_scheme { text.parse() } else { format!("{scheme}://{text}").parse() }.ok()?;
+            let by_port = if uri.port_u16() == Some(GRPC_PORT) { Protocol::Grpc } else { Protocol::Http };
+            let protocol = chosen.unwrap_or(by_port);
+            let is_valid = matches!(uri.scheme_str()?, "http" | "https")
+                && !uri.host()?.is_empty()
+                && (has_scheme || protocol == Protocol::Grpc && uri.path() == "/");
+            is_valid.then_some((protocol, with_path(&uri, names, protocol, name.contains(names.variable))?))
+        };
+        match chosen {
+            _ if self.has(&name) => {
+                self.parsed(&name, "a URL such as http://collector:4317; nothing is sent", parse)
+            }
+            Some(Protocol::Grpc) => parse("http://localhost:4317"),
+            _ => parse("http://localhost:4318"),
         }
-        Ok(headers)
     }
 
-    fn resource(&self) -> Result<BTreeMap<String, String>, String> {
-        let name = "OTEL_RESOURCE_ATTRIBUTES";
-        let wrong = || format!("{name}: a list such as name=value,other=value is wanted");
-        let mut resource: BTreeMap<_, _> = pairs(self.text(name)?).ok_or_else(wrong)?.into_iter().collect();
-        if let Some(service) = self.text("OTEL_SERVICE_NAME")? {
-            resource.insert("service.name".to_owned(), service.to_owned());
-        }
-        Ok(resource)
+    fn resource(&self) -> BTreeMap<String, String> {
+        let attributes = self.parsed("OTEL_RESOURCE_ATTRIBUTES", LIST, pairs).unwrap_or_default();
+        let mut resource = BTreeMap::from_iter(attributes);
+        resource.extend(self.text("OTEL_SERVICE_NAME").map(|service| ("service.name".to_owned(), service)));
+        resource
     }
 
-    fn sampling(&self) -> Result<Sampling, String> {
+    fn sampling(&self) -> Sampling {
         let share = |text: &str| text.parse().ok().filter(|ratio| (0.0..=1.0).contains(ratio));
-        let ratio = self.parsed("OTEL_TRACES_SAMPLER_ARG", "a share from 0 to 1", share)?;
+        let ratio = self.parsed("OTEL_TRACES_SAMPLER_ARG", "a ratio from 0 to 1", share);
         let by_ratio = || Sampler::TraceIdRatioBased(ratio.unwrap_or(DEFAULT_RATIO));
-        let wanted = "always_on, always_off, traceidratio or one of these after parentbased_";
-        let sampler = self.parsed("OTEL_TRACES_SAMPLER", wanted, |text| {
-            let (text, follows) =
-                text.strip_prefix("parentbased_").map_or((text, false), |rest| (rest, true));
-            let sampler = match text {
-                "always_on" => Sampler::AlwaysOn,
-                "always_off" => Sampler::AlwaysOff,
-                "traceidratio" => by_ratio(),
-                _ => return None,
-            };
-            Some(if follows { Sampler::ParentBased(Box::new(sampler)) } else { sampler })
-        })?;
-        Ok(Sampling(sampler.unwrap_or_else(|| Sampler::ParentBased(Box::new(by_ratio())))))
+        let by_parent = |root: Sampler| Sampler::ParentBased(Box::new(root));
+        let samplers = [
+            ("always_on", Sampler::AlwaysOn),
+            ("always_off", Sampler::AlwaysOff),
+            ("traceidratio", by_ratio()),
+            ("parentbased_always_on", by_parent(Sampler::AlwaysOn)),
+            ("parentbased_always_off", by_parent(Sampler::AlwaysOff)),
+            ("parentbased_traceidratio", by_parent(by_ratio())),
+        ];
+        Sampling(self.choice("OTEL_TRACES_SAMPLER", &samplers).unwrap_or_else(|| by_parent(by_ratio())))
     }
 
-    fn batching(&self) -> Result<Batching, String> {
+    fn batching(&self) -> Batching {
         let default = Batching::default();
         let count = |name| {
             let positive = |text: &str| text.parse().ok().filter(|count| (1..=1_000_000).contains(count));
             self.parsed(name, "a number from 1 to 1000000", positive)
         };
-        let queue = count("OTEL_BSP_MAX_QUEUE_SIZE")?.unwrap_or(default.queue);
-        let most = count("OTEL_BSP_MAX_EXPORT_BATCH_SIZE")?.unwrap_or(default.most).min(queue);
-        let delay = self.millis("OTEL_BSP_SCHEDULE_DELAY")?.unwrap_or(default.delay);
-        Ok(Batching { queue, most, delay })
+        let queue = count("OTEL_BSP_MAX_QUEUE_SIZE").unwrap_or(default.queue);
+        let most = count("OTEL_BSP_MAX_EXPORT_BATCH_SIZE").unwrap_or(default.most).min(queue);
+        let delay = self.millis("OTEL_BSP_SCHEDULE_DELAY", 1).unwrap_or(default.delay);
+        Batching { queue, most, delay }
     }
+
+    fn is_delta(&self) -> bool {
+        let choices = [("cumulative", false), ("delta", true), ("lowmemory", true)];
+        self.choice("OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE", &choices).unwrap_or(false)
+    }
+}
+
+fn headers(text: &str) -> Option<HeaderMap> {
+    let mut headers = HeaderMap::new();
+    for (name, value) in pairs(text)? {
+        let mut value = HeaderValue::from_str(&value).ok()?;
+        value.set_sensitive(true);
+        headers.try_insert(HeaderName::from_str(&name).ok()?, value).ok()?;
+    }
+    Some(headers)
 }
 
 /// The address for the messages of a signal. An HTTP endpoint for this signal alone is already complete.
@@ -305,33 +321,6 @@ fn with_path(uri: &Uri, names: &Names, protocol: Protocol, is_own: bool) -> Opti
     let mut parts = uri.clone().into_parts();
     parts.path_and_query = Some(path.parse().ok()?);
     Uri::from_parts(parts).ok()
-}
-
-/// Parses `name=value,other=value`, with values that may be percent-encoded. `None` if the text is invalid.
-fn pairs(text: Option<&str>) -> Option<Vec<(String, String)>> {
-    let entries = text.unwrap_or_default().split(',').map(str::trim).filter(|entry| !entry.is_empty());
-    let pair = |entry: &str| {
-        let (name, value) = entry.split_once('=')?;
-        let name = name.trim();
-        (!name.is_empty()).then(|| Some((name.to_owned(), decoded(value.trim())?)))?
-    };
-    entries.map(pair).collect()
-}
-
-fn decoded(text: &str) -> Option<String> {
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text.as_bytes();
-    while let Some((first, after)) = rest.split_first() {
-        rest = after;
-        if *first == b'%' {
-            let (digits, after) = rest.split_at_checked(2)?;
-            bytes.push(u8::from_str_radix(str::from_utf8(digits).ok()?, 16).ok()?);
-            rest = after;
-        } else {
-            bytes.push(*first);
-        }
-    }
-    String::from_utf8(bytes).ok()
 }
 
 #[cfg(test)]
@@ -394,25 +383,44 @@ mod tests {
         assert_eq!(settings.resource["deployment.environment.name"], "test");
     }
 
-    /// Goal: an invalid value is refused with the name of its variable, and a secret is not repeated.
+    /// Goal: an invalid value gives one warning with the name of its variable, and a secret is not repeated.
     #[test]
     fn slips_are_named() {
         let endpoint = ("OTEL_EXPORTER_OTLP_ENDPOINT", "http://c:4317");
         for (name, value) in [
-            ("OTEL_EXPORTER_OTLP_ENDPOINT", "collector:4317"),
-            ("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "ftp://c"),
+            ("OTEL_EXPORTER_OTLP_ENDPOINT", "collector:4318"),
+            ("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "ftp://user:secret@c"),
             ("OTEL_EXPORTER_OTLP_PROTOCOL", "http/json"),
-            ("OTEL_EXPORTER_OTLP_TIMEOUT", "0"),
+            ("OTEL_EXPORTER_OTLP_TIMEOUT", "-1"),
+            ("OTEL_EXPORTER_OTLP_COMPRESSION", "zstd"),
+            ("OTEL_EXPORTER_OTLP_CLIENT_KEY", "key.pem"),
             ("OTEL_EXPORTER_OTLP_HEADERS", "secret"),
             ("OTEL_RESOURCE_ATTRIBUTES", "a=%zz"),
-            ("OTEL_TRACES_SAMPLER", "sometimes"),
+            ("OTEL_TRACES_SAMPLER", "xray"),
             ("OTEL_TRACES_SAMPLER_ARG", "2"),
             ("OTEL_TRACES_EXPORTER", "zipkin"),
             ("OTEL_METRIC_EXPORT_INTERVAL", "1s"),
-            ("OTEL_SDK_DISABLED", "maybe"),
+            ("OTEL_SDK_DISABLED", "1"),
         ] {
-            let refused = read(&[endpoint, (name, value)]).expect_err(name);
-            assert!(refused.starts_with(name) && !refused.contains("secret"), "{refused}");
+            let settings = read(&[endpoint, (name, value)]).expect(name);
+            let [warning] = settings.warnings.as_slice() else { panic!("{name}: {:?}", settings.warnings) };
+            assert!(warning.starts_with(name) && !warning.contains("secret"), "{warning}");
+            let is_off = name.ends_with("_ENDPOINT") || name.ends_with("_EXPORTER");
+            assert_eq!(settings.traces.is_none(), is_off, "{name}");
+        }
+    }
+
+    /// Goal: a gRPC endpoint without a scheme uses TLS unless it is declared insecure.
+    #[test]
+    fn grpc_endpoints_need_no_scheme() {
+        for (endpoint, insecure, base) in [
+            ("c:4317", "", "https://c:4317"),
+            ("dns:///c:4317", "TRUE", "http://c:4317"),
+            ("https://c:4317", "true", "https://c:4317"),
+        ] {
+            let [traces, _] =
+                uris(&[("OTEL_EXPORTER_OTLP_ENDPOINT", endpoint), ("OTEL_EXPORTER_OTLP_INSECURE", insecure)]);
+            assert_eq!(traces, Some((Protocol::Grpc, format!("{base}{}", TRACES.grpc))));
         }
     }
 }

@@ -10,7 +10,7 @@ use super::receiver::{Receiver, Seen};
 use super::scrape::Scrape;
 use crate::harness::cluster::{Cluster, leader_of, settled};
 use crate::harness::http::Connection;
-use crate::harness::{Node, PROGRAM, eventually, program};
+use crate::harness::{Node, PROGRAM, eventually};
 
 const DROPPED: &str = "kvorum_telemetry_dropped_total";
 
@@ -18,7 +18,7 @@ const DROPPED: &str = "kvorum_telemetry_dropped_total";
 const SOON: (&str, &str) = ("OTEL_BSP_SCHEDULE_DELAY", "50");
 
 /// A node that sends telemetry as the variables say.
-fn node(directory: &tempfile::TempDir, variables: &[(&str, &str)]) -> Node {
+pub(super) fn node(directory: &tempfile::TempDir, variables: &[(&str, &str)]) -> Node {
     let mut command = Command::new(PROGRAM);
     command.envs(variables.iter().copied()).env(SOON.0, SOON.1);
     Node::try_start(command, directory.path(), &[]).expect("the node starts")
@@ -214,19 +214,12 @@ fn a_receiver_that_takes_nothing_keeps_nobody_waiting() {
     assert_eq!(node.terminate().status, Some(0));
 }
 
-/// Goal: a variable that makes no sense is named in one line, and nothing is begun.
+/// Goal: an unusable endpoint is named without its credentials, and the node serves.
 #[test]
-fn a_variable_that_makes_no_sense_is_refused() {
+fn an_unusable_endpoint_gives_a_warning() {
     let directory = tempfile::tempdir().expect("a directory");
-    let data = directory.path().join("data");
-    let mut serve = program(&["serve", "--data-dir"]);
-    let ended =
-        serve.arg(&data).env("OTEL_EXPORTER_OTLP_ENDPOINT", "collector:4317").output().expect("it runs");
-    let said = String::from_utf8_lossy(&ended.stderr);
-    assert!(!ended.status.success());
-    assert!(
-        said.contains("OTEL_EXPORTER_OTLP_ENDPOINT=collector:4317") && said.trim().lines().count() == 1,
-        "{said}"
-    );
-    assert!(!data.exists());
+    let mut node = node(&directory, &[("OTEL_EXPORTER_OTLP_ENDPOINT", "ftp://ada:hunter2@127.0.0.1")]);
+    let reason = node.wait_for("an OpenTelemetry variable cannot be used")["reason"].to_string();
+    assert!(reason.contains("OTEL_EXPORTER_OTLP_ENDPOINT") && !node.said().contains("hunter2"), "{reason}");
+    assert_eq!(node.put("/v1/kv/k", b"v").status, 201);
 }

@@ -3,5 +3,6 @@
 mod counts;
 mod export;
 mod page;
+mod protocol;
 mod receiver;
 mod scrape;

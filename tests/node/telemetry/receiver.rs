@@ -1,5 +1,6 @@
 //! A receiver of OTLP, kind or not. It takes HTTP and, on the same port, gRPC without TLS.
 
+use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -10,6 +11,8 @@ use opentelemetry_proto::tonic::collector::metrics::v1::ExportMetricsServiceRequ
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use opentelemetry_proto::tonic::common::v1::KeyValue;
 use opentelemetry_proto::tonic::common::v1::any_value::Value;
+use opentelemetry_proto::tonic::metrics::v1::Metric;
+use opentelemetry_proto::tonic::metrics::v1::metric::Data;
 use prost::Message;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -36,6 +39,10 @@ struct Taken {
     /// Names of metrics, with the headers of the request that brought them.
     metrics: Vec<String>,
     headers: Vec<(String, String)>,
+    /// The metrics of all reports.
+    history: Vec<Metric>,
+    /// The next HTTP responses.
+    responses: VecDeque<Vec<u8>>,
 }
 
 /// Takes telemetry on a port of this machine until the test ends.
@@ -65,6 +72,23 @@ impl Receiver {
     /// Whether it takes requests and never answers.
     pub(crate) fn hang(&self, hangs: bool) {
         self.hangs.store(hangs, Ordering::SeqCst);
+    }
+
+    /// Queues the response to one HTTP request. `head` is its status, and further lines with headers.
+    pub(crate) fn respond(&self, head: &str, body: &[u8]) {
+        let head = format!("HTTP/1.1 {head}\r\ncontent-length: {}\r\n\r\n", body.len());
+        self.taken.lock().expect("no panic").responses.push_back([head.as_bytes(), body].concat());
+    }
+
+    /// The data of a metric in each report.
+    pub(crate) fn series(&self, name: &str) -> Vec<Data> {
+        let taken = self.taken.lock().expect("no panic");
+        taken
+            .history
+            .iter()
+            .filter(|metric| metric.name == name)
+            .filter_map(|metric| metric.data.clone())
+            .collect()
     }
 
     pub(crate) fn spans(&self) -> Vec<Seen> {
@@ -112,6 +136,7 @@ async fn grpc(stream: TcpStream, taken: &Mutex<Taken>, hangs: &AtomicBool) -> Re
             .headers
             .iter()
             .map(|(name, value)| (name.to_string(), value.to_str().unwrap_or_default().to_owned()));
+        assert_eq!(bytes[0] == 1, head.headers.contains_key("grpc-encoding"));
         take(taken, head.uri.path(), headers.collect(), &bytes[5..]);
         if hangs.load(Ordering::SeqCst) {
             std::mem::forget(respond);
@@ -157,11 +182,20 @@ async fn http(mut stream: TcpStream, taken: &Mutex<Taken>, hangs: &AtomicBool) -
         if hangs.load(Ordering::SeqCst) {
             std::future::pending::<()>().await;
         }
-        stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n").await?;
+        let response = taken.lock().expect("no panic").responses.pop_front();
+        stream
+            .write_all(response.as_deref().unwrap_or(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n"))
+            .await?;
     }
 }
 
 fn take(taken: &Mutex<Taken>, path: &str, headers: Vec<(String, String)>, message: &[u8]) {
+    let mut plain = Vec::new();
+    let is_gzip = headers.iter().any(|(name, value)| name.ends_with("-encoding") && value == "gzip");
+    if is_gzip {
+        std::io::copy(&mut flate2::read::GzDecoder::new(message), &mut plain).expect("gzip");
+    }
+    let message = if is_gzip { &plain[..] } else { message };
     let mut taken = taken.lock().expect("no panic");
     taken.headers = headers;
     if path.to_lowercase().contains("trace") {
@@ -183,7 +217,9 @@ fn take(taken: &Mutex<Taken>, path: &str, headers: Vec<(String, String)>, messag
     } else {
         let message = ExportMetricsServiceRequest::decode(message).expect("metrics");
         let scopes = message.resource_metrics.into_iter().flat_map(|of_node| of_node.scope_metrics);
-        taken.metrics = scopes.flat_map(|scope| scope.metrics).map(|metric| metric.name).collect();
+        let metrics: Vec<_> = scopes.flat_map(|scope| scope.metrics).collect();
+        taken.metrics = metrics.iter().map(|metric| metric.name.clone()).collect();
+        taken.history.extend(metrics);
     }
 }
 
