@@ -46,7 +46,8 @@ impl Gate {
 
 impl Kv {
     fn can_check_logins(&self) -> bool {
-        self.node.has_users()
-            || self.node.contact().last_seen().is_some() && !self.logins.awaits_admin.load(Relaxed)
+        // No admin comes while the feature level is too low, and the login reports that.
+        let awaits_admin = self.logins.awaits_admin.load(Relaxed) && self.lockout().is_none();
+        self.node.has_users() || self.node.contact().last_seen().is_some() && !awaits_admin
     }
 }
