@@ -165,6 +165,7 @@ async fn run((loaded, reread): (Loaded, Reread), config: Config, raft: Handle) -
     }
     // Before the gate opens, so that the first request can be traced.
     let exporter = export(&config, &gate, &node)?;
+    tasks.spawn("memory", super::memory::watch(&gate, node.clone(), raft, tasks.stopped()));
     gate.open(kv);
     if let Some(admin) = admin {
         tasks.spawn("first-admin", make_admin(Arc::clone(&gate), admin, tasks.stopped()));

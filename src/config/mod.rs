@@ -33,4 +33,5 @@ pub use origin::Origin;
 pub use settings::{Config, FirstAdmin};
 pub use size::Size;
 pub use threads::Threads;
+pub(crate) use usage::anonymous_bytes;
 pub use usage::usage;

@@ -27,6 +27,12 @@ pub fn usage(disk: &dyn Disk) -> Usage {
     }
 }
 
+/// The resident memory that the kernel cannot reclaim: all but mapped files. Zero without `/proc`.
+pub(crate) fn anonymous_bytes(disk: &dyn Disk) -> u64 {
+    let status = text(disk, Path::new("/proc/self/status")).unwrap_or_default();
+    bytes(&status, "RssAnon:").or_else(|| bytes(&status, "VmRSS:")).unwrap_or(0)
+}
+
 /// A size in `/proc/self/status`.
 fn bytes(status: &str, name: &str) -> Option<u64> {
     let kibibytes = status.lines().find_map(|line| line.strip_prefix(name))?;

@@ -142,6 +142,11 @@ impl Command {
         }
     }
 
+    /// Whether this command may need memory for a value.
+    pub(crate) fn stores_value(&self) -> bool {
+        matches!(self, Command::Set { .. } | Command::Add { .. })
+    }
+
     /// Bytes of keys and values, for the limits on transactions and queues.
     pub fn size(&self) -> usize {
         let value = match self {

@@ -90,6 +90,13 @@ impl Draft {
         self.spent_bytes += bytes as u64;
     }
 
+    /// The memory of the draft and of the task's result, at most.
+    pub(super) fn held_bytes(&self) -> usize {
+        let values = self.known.values().filter(|known| known.change != Change::Value);
+        let read: usize = values.filter_map(|known| Some(known.held.as_ref()?.value.len())).sum();
+        read + self.spent_bytes as usize + self.known.len() * size_of::<(Key, Known)>()
+    }
+
     /// Whether the task has passed [`MAX_READ_BYTES`]. It should stop then, because its result is void.
     pub fn is_overspent(&self) -> bool {
         self.spent_bytes > MAX_READ_BYTES

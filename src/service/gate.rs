@@ -12,7 +12,9 @@ use tokio_util::sync::CancellationToken;
 use super::{Caller, Error, Kv, MemoryBudget, Traffic};
 use crate::history::{Durations, Sample};
 use crate::model::{NodeId, Timestamp};
-use crate::telemetry::metrics::{BUILD, CERTIFICATE_EXPIRY, Sheet, TELEMETRY_DROPPED, UPTIME};
+use crate::telemetry::metrics::{
+    BUILD, CERTIFICATE_EXPIRY, CLIENT_MEMORY, CLIENT_MEMORY_WAITING, Sheet, TELEMETRY_DROPPED, UPTIME,
+};
 use crate::telemetry::{Signal, dropped};
 
 const NOT_READY: Error = Error::Unavailable("the node is not ready to serve");
@@ -89,6 +91,8 @@ impl Gate {
         for (listener, read) in self.certificates.lock().iter() {
             sheet.add(&CERTIFICATE_EXPIRY, &[listener], read().0 as f64 / 1_000.0);
         }
+        sheet.count(&CLIENT_MEMORY, &[], self.memory.held_bytes());
+        sheet.count(&CLIENT_MEMORY_WAITING, &[], self.memory.waiting());
         sheet.add(&UPTIME, &[], self.since.elapsed().as_secs_f64());
         sheet.count(&BUILD, &[env!("CARGO_PKG_VERSION")], 1);
         sheet.add_process();

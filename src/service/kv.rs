@@ -82,7 +82,7 @@ impl Kv {
     pub async fn get(&self, principal: &Principal, request: Get) -> Result<Entry, Error> {
         let mut timed = self.begin(&self.counters.get, "get");
         let query = Query::Get(request.key);
-        let read = self.look(principal, &query, request.consistency, self.deadline(&timed)).await?;
+        let read = self.read(principal, &query, request.consistency, self.deadline(&timed), true).await?;
         let Answer::Value(found) = read.answer else { return Err(Error::unexpected("the answer to a get")) };
         self.counters.looked_up(found.is_some());
         let found = found.ok_or_else(|| self.absent(&query, read.now))?;
@@ -194,7 +194,7 @@ impl Kv {
         let timed = self.begin(&self.counters.scan, "scan");
         let Scan { prefix, cursor, limit, values, consistency } = request;
         let query = Query::Scan { cursor, limit, prefix, values };
-        let read = self.look(principal, &query, consistency, self.deadline(&timed)).await?;
+        let read = self.read(principal, &query, consistency, self.deadline(&timed), true).await?;
         let Answer::Page(page) = read.answer else { return Err(Error::unexpected("the answer to a scan")) };
         Ok(Page { items: page.items, cursor: page.cursor, now: read.now })
     }
@@ -265,7 +265,7 @@ impl Kv {
         consistency: Consistency,
         deadline: Instant,
     ) -> Result<(Vec<Answer>, Timestamp), Error> {
-        let read = self.look(principal, query, consistency, deadline).await?;
+        let read = self.read(principal, query, consistency, deadline, true).await?;
         match read.answer {
             Answer::Many(answers) => Ok((answers, read.now)),
             _ => Err(Error::unexpected("the answer to a batch")),

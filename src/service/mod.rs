@@ -58,6 +58,7 @@ pub use history::{MAX_POINTS, Point, Series, StatsHistory};
 pub use kv::{Config, Kv};
 pub use logins::AccountsConfig;
 pub use memory::{MemoryBudget, Reservation};
+pub(crate) use memory::{Part, Share};
 pub use percentiles::Percentiles;
 pub use pipeline::{Edit, Edited};
 pub use prefix::Tally;

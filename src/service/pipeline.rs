@@ -13,6 +13,7 @@ use super::draft::Draft;
 use super::error::Error;
 use super::history::Timed;
 use super::kv::Kv;
+use super::memory::{Part, Share};
 use super::read_limit;
 use crate::model::{
     Answer, Check, Condition, Found, Key, Mode, Outcome, Principal, Query, Transaction, Version,
@@ -52,13 +53,14 @@ impl Kv {
     ) -> Result<Read, Error> {
         let timed = self.time(operation);
         self.counters.asked(query);
-        self.limit_read(principal, query)?;
-        let read = pin!(self.peek(principal, query, consistency, self.deadline(&timed)));
+        let deadline = self.deadline(&timed);
+        if let Query::Many(queries) = query {
+            let bytes = self.limit_read(principal, queries.len(), read_limit::value_keys(queries))?;
+            Share::grow(Part::Values, bytes, deadline).await?;
+        }
+        let read = pin!(self.read(principal, query, consistency, deadline, is_use));
         let read = self.read_with_quorum(timed.started(), consistency, read).await?;
         self.counters.answered(&read.answer);
-        if is_use {
-            self.node.note_use(&read.answer);
-        }
         Ok(read)
     }
 
@@ -110,6 +112,8 @@ impl Kv {
             if Some(lost) == attempts {
                 return Err(Error::Conflict("others keep changing these keys".into()));
             }
+            let bytes = self.limit_read(principal, keys.len(), keys.iter())?;
+            Share::grow(Part::Values, bytes, deadline).await?;
             let held = self.edits.hold(&keys).await;
             let (mut draft, is_unchanged) = {
                 let read = pin!(self.read_draft(principal, &keys, watched, deadline));
@@ -121,7 +125,7 @@ impl Kv {
             }
             let missing = draft.take_missing();
             if !missing.is_empty() {
-                drop(held);
+                drop((held, draft, result));
                 keys.extend(missing);
                 keys.sort_unstable();
                 keys.dedup();
@@ -131,6 +135,13 @@ impl Kv {
             }
             if !is_unchanged {
                 return Ok(Edited::Changed);
+            }
+            let bytes = draft.held_bytes();
+            if !Share::try_grow(Part::Values, bytes) {
+                // The clients that hold the memory may be waiting for these keys.
+                drop((held, draft, result));
+                read_limit::wait_to_repeat(bytes, deadline).await?;
+                continue;
             }
             if !draft.is_changed() {
                 return Ok(Edited::Done(result));

@@ -1,13 +1,18 @@
-//! Refuses a request whose answers would pass [`MAX_READ_BYTES`], before it has any effect.
+//! Counts the values that a request reads in the memory budget. Rejects a request whose answers would pass
+//! [`MAX_READ_BYTES`], before it has any effect.
 //!
 //! The lengths are those of this node's copy. A value that grows at the same moment counts with its old length.
 
 use std::collections::HashMap;
 
+use tokio::time::Instant;
+
 use super::error::Error;
 use super::kv::Kv;
+use super::memory::{Part, Share};
 use crate::model::limits::MAX_READ_BYTES;
-use crate::model::{Command, Key, Principal, Query, Transaction};
+use crate::model::{Answer, Command, Item, Key, Principal, Query, Transaction};
+use crate::raft::{Consistency, Read};
 
 /// Queries of a read that need no check: a reader shares values with the store, and copies at most 16 KiB of each.
 const UNCHECKED_QUERIES: usize = (MAX_READ_BYTES >> 14) as usize;
@@ -18,24 +23,60 @@ pub(super) fn exceeded() -> Error {
 }
 
 impl Kv {
-    /// Checks a read of this node's store.
-    pub(super) fn limit_read(&self, principal: &Principal, query: &Query) -> Result<(), Error> {
-        match query {
-            Query::Many(queries) if queries.len() > UNCHECKED_QUERIES => {
-                check(value_keys(queries).map(|key| self.node.known_length(principal, key)))
+    /// Waits until the budget has `bytes` for a reply that a front-end collects from several reads.
+    pub(crate) async fn reserve_reply(&self, bytes: usize) -> Result<(), Error> {
+        Share::grow(Part::Values, bytes, Instant::now() + self.config.request_timeout).await
+    }
+
+    /// Reads within the budget. An answer that does not fit is dropped, and read again once there is memory for it.
+    /// With `is_use`, the keys count as used in the LRU order.
+    pub(super) async fn read(
+        &self,
+        principal: &Principal,
+        query: &Query,
+        consistency: Consistency,
+        deadline: Instant,
+        is_use: bool,
+    ) -> Result<Read, Error> {
+        loop {
+            let read = self.peek(principal, query, consistency, deadline).await?;
+            let bytes = answer_bytes(&read.answer);
+            if Share::try_grow(Part::Values, bytes) {
+                if is_use {
+                    self.node.note_use(&read.answer);
+                }
+                return Ok(read);
             }
-            _ => Ok(()),
+            drop(read);
+            wait_to_repeat(bytes, deadline).await?;
         }
     }
 
-    /// Checks the reads inside a transaction. A follower gets a copy of each value from the leader.
-    pub(super) fn limit_reads_of(
+    /// The memory to reserve before a read of `count` queries for the values of `keys`.
+    pub(super) fn limit_read<'a>(
+        &self,
+        principal: &Principal,
+        count: usize,
+        keys: impl Iterator<Item = &'a Key>,
+    ) -> Result<usize, Error> {
+        if count <= UNCHECKED_QUERIES {
+            return Ok(0);
+        }
+        check(count, keys.map(|key| self.node.known_length(principal, key)))
+    }
+
+    /// Checks that the node has the memory for a transaction, and returns the bytes to reserve for its reads. A write
+    /// cannot be repeated, and a follower gets a copy of each value from the leader.
+    pub(super) fn limit_write(
         &self,
         transaction: &Transaction,
         reads: &[(usize, Query)],
-    ) -> Result<(), Error> {
-        if reads.len() as u64 * self.max_value_bytes() <= MAX_READ_BYTES {
-            return Ok(());
+    ) -> Result<usize, Error> {
+        if !self.node.has_memory_for(transaction) {
+            return Err(Error::OutOfMemory);
+        }
+        if reads.is_empty() {
+            return Ok(0);
         }
         let mut written = HashMap::new();
         for command in &transaction.commands {
@@ -48,15 +89,40 @@ impl Kv {
             let stored = self.node.known_length(&transaction.principal, key);
             written.get(key).map_or(stored, |written| stored.max(*written as u64))
         };
-        check(value_keys(reads.iter().map(|(_, query)| query)).map(length))
+        check(reads.len(), value_keys(reads.iter().map(|(_, query)| query)).map(length))
     }
 }
 
 /// The keys whose values the queries ask for.
-fn value_keys<'a>(queries: impl IntoIterator<Item = &'a Query>) -> impl Iterator<Item = &'a Key> {
+pub(super) fn value_keys<'a>(queries: impl IntoIterator<Item = &'a Query>) -> impl Iterator<Item = &'a Key> {
     queries.into_iter().filter_map(|query| if let Query::Get(key) = query { Some(key) } else { None })
 }
 
-fn check(lengths: impl Iterator<Item = u64>) -> Result<(), Error> {
-    if lengths.sum::<u64>() > MAX_READ_BYTES { Err(exceeded()) } else { Ok(()) }
+/// Waits for the memory to repeat an operation that needed `bytes`. Its values may grow meanwhile.
+pub(super) async fn wait_to_repeat(bytes: usize, deadline: Instant) -> Result<(), Error> {
+    Share::grow(Part::Values, bytes + bytes / 4, deadline).await
+}
+
+/// The memory of `count` answers with values of these lengths.
+fn check(count: usize, lengths: impl Iterator<Item = u64>) -> Result<usize, Error> {
+    let bytes = lengths.sum::<u64>();
+    if bytes > MAX_READ_BYTES {
+        Err(exceeded())
+    } else {
+        Ok(bytes as usize + (count + 1) * size_of::<Answer>())
+    }
+}
+
+/// The memory of an answer. A value that it shares with the store counts too, because the store may drop it.
+fn answer_bytes(answer: &Answer) -> usize {
+    let of_item =
+        |item: &Item| item.key.as_bytes().len() + item.value.as_ref().map_or(0, |value| value.len());
+    let content = match answer {
+        Answer::Value(found) => found.as_ref().map_or(0, |found| found.value.len()),
+        Answer::Item(item) => item.as_ref().map_or(0, of_item),
+        Answer::Page(page) => page.items.iter().map(|item| size_of::<Item>() + of_item(item)).sum(),
+        Answer::Many(answers) => answers.iter().map(answer_bytes).sum(),
+        Answer::Denied(_) => 0,
+    };
+    size_of::<Answer>() + content
 }

@@ -258,6 +258,17 @@ impl Store {
         frozen.into_iter().for_each(|keyspace| effects.discard_keyspace(keyspace));
     }
 
+    /// Whether [`Store::defragment`] has work to do.
+    pub fn is_fragmented(&self) -> bool {
+        self.keyspace.is_fragmented()
+    }
+
+    /// Moves a bounded number of entries out of sparse pages. Changes nothing that is replicated, so each node calls
+    /// it when it likes, also during a cut.
+    pub fn defragment(&mut self) {
+        self.keyspace.defragment();
+    }
+
     /// A touch names an entry by slot and version, so it skips an entry that was written or replaced since the read.
     fn touch(&mut self, touch: Touch, effects: &mut Effects) {
         let Some(address) = self.keyspace.slots.get(touch.slot) else { return };

@@ -109,6 +109,7 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "indicatif", places: &["cli/"] },
     Home { name: "ipnet", places: &["http/"] },
     Home { name: "lz4_flex", places: &["raft/"] },
+    Home { name: "memmap2", places: &["store/"] },
     Home { name: "mimalloc", places: &["main.rs"] },
     Home { name: "openraft", places: &["raft/"] },
     Home { name: "opentelemetry", places: &["telemetry/"] },

@@ -11,5 +11,6 @@ mod cli;
 mod config;
 mod disk;
 mod http;
+mod memory;
 mod resp;
 mod telemetry;

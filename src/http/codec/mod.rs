@@ -5,6 +5,7 @@ mod caller;
 mod coding;
 mod cookies;
 mod distinct;
+mod elements;
 mod etag;
 mod fields;
 mod params;

@@ -12,12 +12,13 @@ use poem_openapi::{ApiExtractor, ApiExtractorType, ApiResponse, ExtractParamOpti
 use serde_json::Value;
 
 use super::coding::{Coding, JSON, MESSAGE_PACK};
+use super::elements::parsed_bytes;
 use super::etag::{EntityTag, NOT_MODIFIED, tag, version_headers};
 use super::fields::{parsed, reject_null};
 use super::problem::Refusal;
 use super::request_body::{Bodies, Incoming};
 use crate::model::Version;
-use crate::service::{Error, Reservation};
+use crate::service::{Error, Part, Reservation};
 
 /// Longest document about a single key, as it is sent.
 pub(crate) const SMALL_BYTES: u64 = 4 << 10;
@@ -101,6 +102,7 @@ impl<T, const LIMIT: u64> Document<T, LIMIT> {
     pub(crate) async fn value(self, bodies: &Bodies) -> Result<(Value, Reservation<'_>), Refusal> {
         let coding = self.coding?;
         let (bytes, room) = self.body.read(LIMIT, Error::BodyTooLarge { limit_bytes: LIMIT }, bodies).await?;
+        bodies.reserve(Part::Parsed, parsed_bytes(coding, &bytes)?, true).await?;
         Ok((decoded(coding, &bytes)?, room))
     }
 }

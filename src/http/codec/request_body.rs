@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use futures_util::{FutureExt, StreamExt};
-use poem::http::{HeaderMap, header};
+use poem::http::{HeaderMap, Version, header};
 use poem::{Body, Request, RequestBody};
 use poem_openapi::registry::{MetaMediaType, MetaRequest, MetaSchema, MetaSchemaRef};
 use poem_openapi::{ApiExtractor, ApiExtractorType, ExtractParamOptions};
@@ -16,10 +16,13 @@ use tokio::time::Instant;
 use super::accept::{OCTETS, TEXT};
 use super::problem::Refusal;
 use crate::net::Watch;
-use crate::service::{Error, Gate, MemoryBudget, Reservation};
+use crate::service::{Error, Gate, Part, Reservation, Share};
 
 /// Each time this many bytes of a body arrive, it gets a second more than `http.body_timeout_ms`.
 const PACE_BYTES: u64 = 16 << 10;
+
+/// Bytes of a body that must arrive before its announced length is reserved.
+const UNANNOUNCED_BYTES: usize = 16 << 10;
 
 /// Time that a body still has once the node stops.
 const STOPPING: Duration = Duration::from_millis(500);
@@ -57,6 +60,8 @@ impl<'a> ApiExtractor<'a> for ValueBody {
 pub(crate) struct Incoming {
     body: Body,
     length: Option<u64>,
+    /// Whether it may wait for memory. Over HTTP/2 it would fill the window that all requests of the connection share.
+    may_wait: bool,
     watch: Option<Arc<Watch>>,
 }
 
@@ -66,12 +71,12 @@ impl Incoming {
         let length = check(request.headers())?;
         let watch = request.extensions().get::<Arc<Watch>>().cloned();
         let body = body.take().map_err(|_| Refusal::invalid("the body was read already"))?;
-        Ok(Incoming { body, length, watch })
+        Ok(Incoming { body, length, may_wait: request.version() != Version::HTTP_2, watch })
     }
 
     /// Reads the body, and reserves memory for it. Fails with `too_large` beyond `limit_bytes`.
     pub(crate) async fn read(
-        self,
+        mut self,
         limit_bytes: u64,
         too_large: Error,
         bodies: &Bodies,
@@ -82,7 +87,7 @@ impl Incoming {
         if let Some(watch) = &self.watch {
             watch.reads_body();
         }
-        let read = bodies.read(self.body, limit_bytes, too_large).await;
+        let read = bodies.read(&mut self, limit_bytes, too_large).await;
         if let Some(watch) = &self.watch {
             watch.read_body(read.is_ok());
         }
@@ -105,53 +110,75 @@ fn check(headers: &HeaderMap) -> Result<Option<u64>, Refusal> {
 pub(crate) struct Bodies {
     timeout: Duration,
     gate: Arc<Gate>,
-    memory: fn(&Gate) -> &MemoryBudget,
+    /// Whether the bodies count in the budget for logins, and not in the share of their request.
+    are_logins: bool,
 }
 
 impl Bodies {
     /// A body must arrive within `timeout` and a second for each [`PACE_BYTES`] of it, and soon after `gate` drains.
     pub(crate) fn new(timeout: Duration, gate: Arc<Gate>) -> Bodies {
-        Bodies { timeout, gate, memory: Gate::memory }
+        Bodies { timeout, gate, are_logins: false }
     }
 
     /// The same for clients that have not logged in.
     pub(crate) fn of_logins(&self) -> Bodies {
-        Bodies { timeout: self.timeout, gate: Arc::clone(&self.gate), memory: Gate::login_memory }
+        Bodies { timeout: self.timeout, gate: Arc::clone(&self.gate), are_logins: true }
     }
 
     async fn read(
         &self,
-        body: Body,
+        incoming: &mut Incoming,
         limit_bytes: u64,
         too_large: Error,
     ) -> Result<(Bytes, Reservation<'_>), Refusal> {
-        let mut stream = pin!(body.into_bytes_stream());
+        let mut stream = pin!(std::mem::take(&mut incoming.body).into_bytes_stream());
         let mut reservation = Reservation::default();
-        let started = Instant::now();
+        let mut started = Instant::now();
         // A body of one chunk, as most are, is handed on without a copy.
         let mut first = Bytes::new();
         let mut rest = BytesMut::new();
+        let mut received = 0;
         loop {
             let chunk = match stream.next().now_or_never() {
                 Some(chunk) => chunk,
-                None => self.wait(stream.next(), started, reservation.bytes()).await?,
+                None => self.wait(stream.next(), started, received as u64).await?,
             };
             let Some(chunk) = chunk else { break };
             let chunk = chunk.map_err(|_| Refusal::invalid("the body ended before it was complete"))?;
-            if reservation.bytes() + chunk.len() as u64 > limit_bytes {
+            received += chunk.len();
+            if received as u64 > limit_bytes {
                 return Err(too_large.into());
             }
-            (self.memory)(&self.gate).reserve(&mut reservation, chunk.len() as u64)?;
-            if first.is_empty() {
+            if self.are_logins {
+                self.gate.login_memory().reserve(&mut reservation, chunk.len() as u64)?;
+            }
+            let capacity = match incoming.length {
+                Some(length) if received > UNANNOUNCED_BYTES => received.max(length as usize),
+                _ => received.next_power_of_two(),
+            };
+            started += self.reserve(Part::Request, capacity, incoming.may_wait).await?;
+            if received == chunk.len() {
                 first = chunk;
                 continue;
             }
-            if rest.is_empty() {
-                rest.extend_from_slice(&first);
+            if let Some(share) = Share::current() {
+                share.progress(chunk.len());
             }
+            rest.reserve(capacity - rest.len());
+            rest.extend_from_slice(&std::mem::take(&mut first));
             rest.extend_from_slice(&chunk);
         }
         Ok((if rest.is_empty() { first } else { rest.freeze() }, reservation))
+    }
+
+    /// Reserves memory in the share of the request. Returns how long it has waited.
+    pub(super) async fn reserve(&self, part: Part, bytes: usize, may_wait: bool) -> Result<Duration, Error> {
+        if self.are_logins || Share::try_grow(part, bytes) {
+            return Ok(Duration::ZERO);
+        }
+        let since = Instant::now();
+        Share::grow(part, bytes, if may_wait { since + self.timeout } else { since }).await?;
+        Ok(since.elapsed())
     }
 
     /// Waits for the next chunk, as long as the body keeps its pace.
@@ -166,9 +193,16 @@ impl Bodies {
             self.gate.drained().await;
             tokio::time::sleep(STOPPING).await;
         };
+        let timeout = tokio::time::sleep_until(started + self.timeout + pace);
+        let too_slow = async {
+            match Share::current() {
+                Some(share) => drop(share.unless_stalled(timeout).await),
+                None => timeout.await,
+            }
+        };
         tokio::select! {
             next = next => Ok(next),
-            () = tokio::time::sleep_until(started + self.timeout + pace) => Err(Refusal::TooSlow("the body of the request")),
+            () = too_slow => Err(Refusal::TooSlow("the body of the request")),
             () = stopping => Err(Error::Unavailable("the node is stopping").into()),
         }
     }

@@ -26,6 +26,7 @@ use poem::{Addr, Endpoint, Response};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::Notify;
 
+use super::budget::{Budgeted, keep_counted};
 use super::connection::Connection;
 use super::hosts::Hosts;
 use super::http2_body::Intake;
@@ -159,10 +160,11 @@ impl Server {
     pub async fn serve(mut self, gate: Arc<Gate>, stop: impl Future<Output = ()>, patience: Duration) {
         let Config { default_consistency, body_timeout, .. } = self.config;
         let dismissal = gate.dismissal();
+        let memory = gate.memory().clone();
         let router = Router::new(gate, self.config.hosts.clone(), default_consistency, body_timeout);
         let router = router.with_pages(self.pages.take()).behind(self.config.proxies.clone());
         let traffic = router.traffic();
-        self.run(router, Some(traffic), dismissal, stop, patience).await;
+        self.run(Budgeted(router, memory), Some(traffic), dismissal, stop, patience).await;
     }
 
     /// As [`Server::serve`], but answers probes only.
@@ -282,6 +284,7 @@ where
         Err(error) => error.into_response(),
     };
     let mut response: hyper::Response<Content> = response.into();
+    keep_counted(&mut response, &watch);
     if watch.has_unread() {
         response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
     }

@@ -7,6 +7,7 @@
 //! ```
 
 mod admin_socket;
+mod budget;
 mod connection;
 mod exposition;
 mod hosts;

@@ -70,11 +70,16 @@ impl Body for Outgoing {
     }
 
     fn size_hint(&self) -> SizeHint {
-        let (mut hint, rest) = (self.content.size_hint(), self.rest.len() as u64);
-        if let Some(upper) = hint.upper() {
-            hint.set_upper(upper + rest);
-        }
-        hint.set_lower(hint.lower() + rest);
-        hint
+        size_with(&self.content, &self.rest)
     }
+}
+
+/// The size of `content`, and of the `rest` that was taken from it.
+pub(super) fn size_with(content: &Content, rest: &Bytes) -> SizeHint {
+    let (mut hint, rest) = (content.size_hint(), rest.len() as u64);
+    if let Some(upper) = hint.upper() {
+        hint.set_upper(upper + rest);
+    }
+    hint.set_lower(hint.lower() + rest);
+    hint
 }

@@ -9,6 +9,7 @@
 
 mod applied_index;
 mod lru_sample;
+mod memory_limit;
 mod removals;
 mod replica;
 mod snapshots;
@@ -16,6 +17,7 @@ mod state_hash;
 mod state_machine;
 
 pub(crate) use lru_sample::{LruSample, SAMPLE_SIZE};
+pub(crate) use memory_limit::MemoryLimit;
 pub use removals::{Gone, Noted, Removals};
 pub(crate) use replica::{Applied, Replica};
 pub(crate) use snapshots::{Snapshot, SnapshotFile, Snapshots};

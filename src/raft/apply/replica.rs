@@ -96,6 +96,8 @@ pub(crate) struct Replica {
     has_users: AtomicBool,
     /// The longest value that the store takes. A copy that needs no lock.
     max_value_bytes: AtomicU64,
+    /// Accounted bytes; `u64::MAX` if `max_bytes` limits them. A copy that needs no lock.
+    unlimited_bytes: AtomicU64,
     /// The highest level that this node understands.
     max_level: Level,
     /// Hashes of the state after some of the entries.
@@ -124,6 +126,7 @@ impl Replica {
         let level = Arc::new(AtomicU16::new(store.level().0));
         let has_users = AtomicBool::new(!store.accounts().is_empty());
         let max_value_bytes = AtomicU64::new(store.settings().max_value_bytes);
+        let unlimited_bytes = AtomicU64::new(unlimited_bytes(&store));
         let (store, applied) = (RwLock::new(store), Mutex::new(applied));
         let (refusal, state_machine_gone, progress) =
             (OnceLock::new(), CancellationToken::new(), Notify::new());
@@ -143,6 +146,7 @@ impl Replica {
             level,
             has_users,
             max_value_bytes,
+            unlimited_bytes,
             max_level,
             checkpoints: Checkpoints::new(hash_every),
             diverged: AtomicBool::new(false),
@@ -201,6 +205,11 @@ impl Replica {
     /// The longest value that the store takes.
     pub(crate) fn max_value_bytes(&self) -> u64 {
         self.max_value_bytes.load(Ordering::Acquire)
+    }
+
+    /// The accounted bytes of the store, unless `max_bytes` limits them.
+    pub(super) fn unlimited_bytes(&self) -> Option<u64> {
+        Some(self.unlimited_bytes.load(Ordering::Acquire)).filter(|bytes| *bytes != u64::MAX)
     }
 
     /// The level in force, shared with readers that need no lock.
@@ -343,6 +352,7 @@ impl Replica {
     fn note(&self, store: &Store) {
         self.now_ms.store(store.now().0, Ordering::Release);
         self.level.store(store.level().0, Ordering::Release);
+        self.unlimited_bytes.store(unlimited_bytes(store), Ordering::Release);
         self.has_users.store(!store.accounts().is_empty(), Ordering::Release);
         self.max_value_bytes.store(store.settings().max_value_bytes, Ordering::Release);
     }
@@ -384,6 +394,10 @@ struct Progress {
     /// One reply for each applied transaction, if callers wait for this entry.
     replies: Vec<Reply>,
     noted: Noted,
+}
+
+fn unlimited_bytes(store: &Store) -> u64 {
+    if store.settings().max_bytes == 0 { store.bytes() } else { u64::MAX }
 }
 
 /// Decodes an entry. Fails if this version cannot apply it.

@@ -20,6 +20,7 @@ mod health;
 mod host;
 mod leadership;
 mod maintenance;
+mod memory;
 mod open;
 mod operations;
 mod peer_setup;

@@ -8,8 +8,8 @@
 //! one after the other. So their order in the log is the order of the queue. Only a leader takes
 //! transactions. An entry is bound to the term in which it got its time: raft refuses it in any other term.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use openraft::errors::ClientWriteError;
@@ -18,7 +18,7 @@ use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::model::{Command, LogEntry, Query, Transaction, codec};
-use crate::raft::apply::{LruSample, Raft, Replica};
+use crate::raft::apply::{LruSample, MemoryLimit, Raft, Replica};
 use crate::raft::proposal::{
     Batch, Budget, Caller, InFlight, InFlightSlot, Packing, ParcelKind, Proposal, ReplySender, Ticket, Wakeup,
 };
@@ -49,6 +49,8 @@ pub(crate) struct Batcher {
     changed: Arc<Notify>,
     pub(super) wakeup: Wakeup,
     pub(super) budget: Budget,
+    /// The memory limit of the process, if it has one.
+    pub(crate) memory: OnceLock<MemoryLimit>,
     flight: InFlight,
     touches: Arc<LruSample>,
     wal: Wal,
@@ -127,6 +129,7 @@ impl Batcher {
             wakeup: Wakeup::new(Arc::clone(&changed)),
             changed,
             budget: Budget::new(),
+            memory: OnceLock::new(),
             touches,
             wal,
             is_exhausted: AtomicBool::new(false),
@@ -138,6 +141,11 @@ impl Batcher {
     /// Number of transactions that this node has accepted as the leader and not answered yet.
     pub(crate) fn pending(&self) -> u64 {
         self.pending.load(Ordering::Relaxed)
+    }
+
+    /// Whether this node has the memory for a transaction.
+    pub(crate) fn has_memory_for(&self, transaction: &Transaction) -> bool {
+        self.memory.get().is_none_or(|memory| memory.admits(transaction))
     }
 
     /// Sets whether this node can free no more space on its disk.

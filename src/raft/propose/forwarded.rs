@@ -15,9 +15,9 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout_at};
 
 use super::batcher::{Batcher, QueuedTransaction};
-use crate::model::{Query, Transaction};
+use crate::model::{Outcome, Query, Timestamp, Transaction};
 use crate::raft::WriteError;
-use crate::raft::proposal::{Caller, ReplySender, Ticket, WriteResult};
+use crate::raft::proposal::{Caller, Reply, ReplySender, Ticket, WriteResult};
 use crate::telemetry::trace::{Context, Stages};
 
 /// A transaction that another member has forwarded.
@@ -30,6 +30,18 @@ pub(crate) struct ForwardedWrite {
     pub(crate) trace: Option<Context>,
 }
 
+impl ForwardedWrite {
+    /// The result if this leader lacks the memory, in a form that members of every version understand.
+    fn out_of_memory(&self) -> WriteResult {
+        if !self.reads.is_empty() {
+            // A reply must answer the reads, and only apply can do that.
+            return Err(WriteError::Overloaded);
+        }
+        let outcomes = vec![Outcome::OutOfMemory; self.transaction.commands.len()];
+        Ok(Reply { outcomes, answers: Vec::new(), failed_check: None, now: Timestamp::default() })
+    }
+}
+
 /// The result of a transaction, and its place in the message.
 type Numbered = (usize, WriteResult);
 
@@ -39,6 +51,17 @@ impl Batcher {
         self: Arc<Batcher>,
         writes: Vec<ForwardedWrite>,
     ) -> BoxStream<'static, Numbered> {
+        if self.term().is_none() || writes.iter().all(|write| self.has_memory_for(&write.transaction)) {
+            return self.write_admitted(writes);
+        }
+        let (admitted, rejected): (Vec<_>, Vec<_>) =
+            writes.into_iter().enumerate().partition(|(_, write)| self.has_memory_for(&write.transaction));
+        let rejected = stream::iter(rejected).map(|(place, write)| (place, write.out_of_memory()));
+        let (places, admitted): (Vec<_>, Vec<_>) = admitted.into_iter().unzip();
+        rejected.chain(self.write_admitted(admitted).map(move |(at, result)| (places[at], result))).boxed()
+    }
+
+    fn write_admitted(self: Arc<Batcher>, writes: Vec<ForwardedWrite>) -> BoxStream<'static, Numbered> {
         let count = writes.len();
         let results = async move {
             match self.queue_all(writes).await {

@@ -66,7 +66,7 @@ fn switch(request: &Request<'_>) -> Result<bool, Failure> {
     if is_on || request.is(2, "OFF") { Ok(is_on) } else { Err(Failure::SYNTAX) }
 }
 
-/// Nothing depends on it: no connection is ended to save memory.
+/// Nothing depends on it: the memory budget treats all connections alike.
 pub(super) fn no_evict(request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
     switch(request)?;
     ok(output)

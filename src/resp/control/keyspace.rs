@@ -5,7 +5,7 @@ use std::pin::pin;
 use tokio::time::Instant;
 
 use super::glob;
-use crate::model::limits::MAX_SCAN_ITEMS;
+use crate::model::limits::{MAX_READ_BYTES, MAX_SCAN_ITEMS};
 use crate::model::{Found, Item, Page, Query};
 use crate::resp::data::{Failure, Words};
 use crate::resp::session::Session;
@@ -67,10 +67,40 @@ pub(super) async fn keys(
     request: &Request<'_>,
     output: &mut Output,
 ) -> Result<(), Failure> {
-    let mut found = Vec::new();
-    visit(session, request.word(1), &mut |item| found.push(item.key)).await?;
-    output.array(found.len());
-    found.iter().for_each(|key| output.bulk(key.as_bytes()));
+    list(session, request.word(1), |_| true, usize::MAX, output).await
+}
+
+/// Replies with up to `maximum` wanted keys that match. The reply counts in the memory budget while it grows.
+pub(super) async fn list(
+    session: &Session,
+    pattern: &[u8],
+    is_wanted: impl Fn(&[u8]) -> bool,
+    maximum: usize,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    let kv = session.shared.gate.kv()?;
+    let mut found = Output::new(output.protocol);
+    let mut count = 0;
+    let mut cursor = Some(0);
+    while let Some(at) = cursor {
+        let page = page(session, at, MAX_SCAN_ITEMS, glob::prefix(pattern)).await?;
+        let mut piece = Output::new(output.protocol);
+        for item in matching(pattern, page.items).await {
+            if count < maximum && is_wanted(item.key.as_bytes()) {
+                piece.bulk(item.key.as_bytes());
+                count += 1;
+            }
+        }
+        found.append_piece(&piece);
+        let bytes = found.len() as u64;
+        if bytes > MAX_READ_BYTES && bytes > kv.stats(&session.principal())?.store.bytes / 4 {
+            return Err(Failure::of("ERR too many keys for one reply: use SCAN"));
+        }
+        kv.reserve_reply(output.len() + found.len()).await?;
+        cursor = page.cursor;
+    }
+    output.array(count);
+    output.append(found);
     Ok(())
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
 
-use super::keyspace::visit;
+use super::keyspace::{list, visit};
 use super::topology::{Other, member_id, others, own_address, replicas};
 use crate::model::NodeId;
 use crate::resp::data::{Failure, Words};
@@ -251,16 +251,7 @@ pub(super) async fn keys_in_slot(
 ) -> Result<(), Failure> {
     let (wanted, most) = (asked_slot(request)?, request.integer(3)?);
     let most = usize::try_from(most).map_err(|_| Failure::of("ERR Invalid number of keys"))?;
-    let mut found = Vec::new();
-    visit(session, b"*", &mut |item| {
-        if found.len() < most && slot(item.key.as_bytes()) == wanted {
-            found.push(item.key);
-        }
-    })
-    .await?;
-    output.array(found.len());
-    found.iter().for_each(|key| output.bulk(key.as_bytes()));
-    Ok(())
+    list(session, b"*", |key| slot(key) == wanted, most, output).await
 }
 
 #[cfg(test)]

@@ -201,6 +201,8 @@ async fn write(kv: &Kv, session: &Session, plan: Plan, operation: &'static str) 
         // Before the first transaction, so that the other commands can still run by themselves.
         return Err(Error::InvalidArgument(TransactionTooLarge.to_string()));
     }
+    // A leader that lacks memory rejects a transaction as a whole, though its deletes could run alone.
+    let may_split = plan.is_unit || !plan.commands.iter().all(Command::stores_value);
     let (mut commands, mut start) = (plan.commands, 0);
     let mut reads = plan.before.into_iter().zip(plan.queries).peekable();
     let (mut answers, mut outcomes) = (Vec::new(), Vec::new());
@@ -218,7 +220,7 @@ async fn write(kv: &Kv, session: &Session, plan: Plan, operation: &'static str) 
         answers.extend(reply.answers);
         outcomes.extend(reply.outcomes);
         if rest.is_empty() {
-            let is_refused = plan.is_unit && outcomes.iter().all(|outcome| *outcome == Outcome::OutOfMemory);
+            let is_refused = may_split && outcomes.iter().all(|outcome| *outcome == Outcome::OutOfMemory);
             let results = Results::new(answers, outcomes, reply.now);
             return if is_refused { Err(Error::OutOfMemory) } else { Ok(results) };
         }

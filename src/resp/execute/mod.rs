@@ -1,9 +1,12 @@
 //! Turns requests into replies, and batches commands where possible.
 
 mod batch;
+mod input;
 mod outlet;
 mod pipeline;
 mod transaction;
 
+pub(crate) use input::Input;
 pub(crate) use outlet::Outlet;
 pub(crate) use pipeline::execute;
+pub(crate) use transaction::session_bytes;

@@ -1,64 +1,88 @@
 //! Sends replies to a client.
 
 use std::future::poll_fn;
-use std::io;
-use std::pin::{Pin, pin};
+use std::io::{self, IoSlice};
+use std::pin::Pin;
+use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll};
 
-use bytes::BytesMut;
+use futures_util::FutureExt;
 use tokio::io::AsyncReadExt;
 
+use super::input::Input;
 use crate::net::{Stream, Watch};
 use crate::resp::session::Session;
 use crate::resp::wire::Output;
+use crate::service::Part;
 
 /// Bytes of replies after which they are sent before more requests run.
-pub(super) const MAX_OUTPUT_BYTES: usize = 32 << 20;
-
-/// Bytes of requests after which the node stops reading from a client that takes no replies.
-const MAX_READ_AHEAD_BYTES: usize = 64 << 20;
+const MAX_OUTPUT_BYTES: usize = 128 << 10;
 
 /// Memory for replies that is kept while requests follow each other.
-const KEPT_BYTES: usize = 64 << 10;
+const KEPT_BYTES: usize = 4 << 10;
+
+/// Maximum pieces in one write.
+const MAX_PIECES: usize = 512;
 
 /// The sending side of a connection.
 pub(crate) struct Outlet<'a> {
     pub(crate) stream: &'a mut dyn Stream,
     pub(crate) watch: &'a Watch,
     /// Takes the requests that arrive while a reply waits.
-    pub(crate) input: &'a mut BytesMut,
+    pub(crate) input: &'a mut Input,
 }
 
 impl Outlet<'_> {
     /// Sends all replies.
     pub(crate) async fn send(&mut self, session: &Session, output: &mut Output) -> io::Result<()> {
-        if output.is_empty() {
-            return Ok(());
+        if !output.is_empty() {
+            self.count(output)?;
+            session.shared.figures.sent_bytes.fetch_add(output.len() as u64, Relaxed);
+            self.write(output, !session.is_stranger()).await?;
+            output.clear(KEPT_BYTES);
         }
-        session.shared.figures.sent_bytes.fetch_add(output.len() as u64, Relaxed);
-        self.write(output, !session.is_stranger()).await?;
-        output.clear(KEPT_BYTES);
-        Ok(())
+        self.count(output)
+    }
+
+    /// Sends the replies if they hold much memory.
+    pub(super) async fn send_if_full(&mut self, session: &Session, output: &mut Output) -> io::Result<()> {
+        if output.len() < MAX_OUTPUT_BYTES { self.count(output) } else { self.send(session, output).await }
+    }
+
+    /// Counts the replies in the budget, in place of the values that they were made from.
+    fn count(&self, output: &Output) -> io::Result<()> {
+        self.input.share.record(&[(Part::Values, 0), (Part::Reply, output.len())])
     }
 
     async fn write(&mut self, output: &Output, may_read: bool) -> io::Result<()> {
-        for mut piece in output.pieces() {
-            while !piece.is_empty() {
-                let sent = self.wait(may_read, |stream, context| stream.poll_write(context, piece)).await?;
-                if sent == 0 {
-                    return Err(io::ErrorKind::WriteZero.into());
-                }
-                piece = piece.get(sent..).unwrap_or_default();
+        if let Some(bytes) = output.contiguous() {
+            self.write_all(&mut [IoSlice::new(bytes)], may_read).await?;
+        } else {
+            let mut pieces: Vec<_> = output.pieces().map(IoSlice::new).collect();
+            pieces.retain(|piece| !piece.is_empty());
+            for pieces in pieces.chunks_mut(MAX_PIECES) {
+                self.write_all(pieces, may_read).await?;
             }
         }
         // TLS accepts bytes that the socket has no room for yet.
         self.wait(may_read, |stream, context| stream.poll_flush(context)).await
     }
 
-    /// Sends the replies if they hold much memory.
-    pub(super) async fn send_if_full(&mut self, session: &Session, output: &mut Output) -> io::Result<()> {
-        if output.len() < MAX_OUTPUT_BYTES { Ok(()) } else { self.send(session, output).await }
+    async fn write_all(&mut self, mut pieces: &mut [IoSlice<'_>], may_read: bool) -> io::Result<()> {
+        while !pieces.is_empty() {
+            let write = self.wait(may_read, |stream, context| match &*pieces {
+                [piece] => stream.poll_write(context, piece),
+                pieces => stream.poll_write_vectored(context, pieces),
+            });
+            let sent = write.await?;
+            if sent == 0 {
+                return Err(io::ErrorKind::WriteZero.into());
+            }
+            self.input.share.progress(sent);
+            IoSlice::advance_slices(&mut pieces, sent);
+        }
+        Ok(())
     }
 
     /// Waits until `write` makes progress. The watch ends a connection that stalls.
@@ -67,26 +91,48 @@ impl Outlet<'_> {
         may_read: bool,
         mut write: impl FnMut(Pin<&mut dyn Stream>, &mut Context<'_>) -> Poll<io::Result<T>>,
     ) -> io::Result<T> {
-        poll_fn(|context| {
-            let written = write(Pin::new(&mut *self.stream), context);
-            self.watch.sent(written.is_ready());
-            if written.is_pending() && may_read {
-                self.read_ahead(context);
-            }
+        let watch = self.watch;
+        let mut write = |stream: &mut dyn Stream, context: &mut Context<'_>| {
+            let written = write(Pin::new(stream), context);
+            watch.sent(written.is_ready());
             written
-        })
-        .await
+        };
+        if let Poll::Ready(written) = poll_fn(|context| Poll::Ready(write(self.stream, context))).await {
+            return written;
+        }
+        Box::pin(self.read_ahead(may_read, write)).await
     }
 
-    /// Reads the requests that have arrived. Many clients write a whole pipeline before they read a reply, so both
-    /// sides would wait for each other otherwise.
-    fn read_ahead(&mut self, context: &mut Context<'_>) {
-        while self.input.len() < MAX_READ_AHEAD_BYTES {
-            let read = pin!((&mut self.stream).read_buf(self.input)).poll(context);
-            // After the end of the input, or an error, the client may still take its replies.
-            if !matches!(read, Poll::Ready(Ok(1..))) {
-                break;
+    /// Reads requests until `write` makes progress. Many clients write a whole pipeline before they read a reply, so
+    /// both sides would wait for each other otherwise.
+    async fn read_ahead<T>(
+        &mut self,
+        mut may_read: bool,
+        mut write: impl FnMut(&mut dyn Stream, &mut Context<'_>) -> Poll<io::Result<T>>,
+    ) -> io::Result<T> {
+        let share = Arc::clone(&self.input.share);
+        let stream = &mut *self.stream;
+        loop {
+            let written_or_readable = poll_fn(|context| match write(stream, context) {
+                Poll::Pending if may_read => stream.poll_readable(context).map(|_| None),
+                written => written.map(Some),
+            });
+            if let Some(written) = share.unless_stalled(written_or_readable).await? {
+                return written;
             }
+            // A client that waits for the budget does not stall.
+            let chunk = tokio::select! {
+                biased;
+                chunk = self.input.reserve_ahead() => chunk,
+                written = poll_fn(|context| write(stream, context)) => return written,
+            };
+            match chunk.map(|chunk| (&mut *stream).read_buf(chunk).now_or_never()) {
+                Some(Some(Ok(read @ 1..))) => share.progress(read),
+                Some(None) => {}
+                // After the end of the input, or an error, the client may still take its replies.
+                _ => may_read = false,
+            }
+            tokio::task::coop::consume_budget().await;
         }
     }
 }
@@ -123,7 +169,7 @@ mod tests {
         let mut outlet = Outlet {
             stream: &mut stream,
             watch: &Watch::new(Default::default()),
-            input: &mut BytesMut::new(),
+            input: &mut Input::new(crate::service::Share::new(&Default::default())),
         };
         outlet.write(&output, true).await.expect("it is sent");
         drop(stream);

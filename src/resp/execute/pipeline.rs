@@ -35,7 +35,14 @@ pub(crate) async fn execute(
             }
             Ok(spec) if runs_alone(session, spec) => {
                 batch.finish(session, output, outlet).await?;
-                Box::pin(single(session, spec, request, output)).await;
+                let command = Box::pin(single(session, spec, request, output));
+                match spec.run {
+                    // The client chooses how long this takes.
+                    Run::Control(Control::Wait | Control::Waitaof) => {
+                        outlet.input.share.unless_stalled(command).await?
+                    }
+                    _ => command.await,
+                }
                 // The command may have changed the store's limits.
                 batch = Batch::new(session);
             }

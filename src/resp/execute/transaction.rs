@@ -7,16 +7,15 @@
 use tokio::time::Instant;
 
 use crate::model::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS};
-use crate::model::{Answer, Check, Condition, Mode, Outcome, Query, Transaction, Version};
+use crate::model::{Answer, Check, Condition, Key, Mode, Outcome, Query, Transaction, Version};
 use crate::resp::control;
-use crate::resp::data::{Failure, Plan, Results, Shape, Words};
+use crate::resp::data::{Failure, Plan, Results, Shape};
 use crate::resp::session::{Queue, Session, note};
 use crate::resp::table::{Control, Run, Spec};
-use crate::resp::wire::{Output, Request};
+use crate::resp::wire::{Output, Request, WORD_BYTES};
 use crate::service::{Consistency, Edit, Edited, Error, Kv};
 
 use super::batch::{edit_all, traced};
-use super::outlet::MAX_OUTPUT_BYTES;
 
 /// Most commands that wait for EXEC.
 const MAX_QUEUED: usize = 10_000;
@@ -24,8 +23,8 @@ const MAX_QUEUED: usize = 10_000;
 /// Most bytes of their words: more than any transaction takes, so that the error comes at once.
 const MAX_QUEUED_BYTES: usize = 2 * MAX_TRANSACTION_BYTES;
 
-/// Memory for a word beside its bytes.
-const WORD_BYTES: usize = 8;
+/// Bytes of replies to commands that are not on keys, after which a transaction runs no more of those.
+const MAX_CONTROL_REPLY_BYTES: usize = 32 << 20;
 
 const ABORTED: Failure = Failure::of("EXECABORT Transaction discarded because of previous errors.");
 
@@ -36,6 +35,12 @@ type Planned<'a> = (&'static Spec, Request<'a>);
 pub(super) fn is_immediate(spec: &Spec) -> bool {
     use Control::{Discard, Exec, Multi, Quit, Reset, Watch};
     matches!(spec.run, Run::Control(Exec | Discard | Multi | Watch | Quit | Reset))
+}
+
+/// The memory of the queued commands and the watched keys.
+pub(crate) fn session_bytes(session: &Session) -> usize {
+    let watched: usize = session.watched.versions.keys().map(|key| key.as_bytes().len() + WORD_BYTES).sum();
+    watched + session.queue.as_ref().map_or(0, |queue| queue.bytes)
 }
 
 /// Adds a command to the transaction.
@@ -104,7 +109,8 @@ async fn note_versions(session: &mut Session, request: &Request<'_>) -> Result<(
     if session.watched.versions.len() + request.len() - 1 > MAX_TRANSACTION_COMMANDS {
         return Err(Failure::of("ERR too many watched keys"));
     }
-    let keys = (1..request.len()).map(|at| request.key(at)).collect::<Result<Vec<_>, _>>()?;
+    // Copies, because a shared key would keep the whole buffer of the request.
+    let keys = request.words(1).map(|word| Key::new(word.to_vec())).collect::<Result<Vec<_>, _>>()?;
     let query = Query::Many(keys.iter().cloned().map(Query::Describe).collect());
     let kv = session.shared.gate.kv()?;
     let read = kv.ask(&session.principal(), "watch", &query, Consistency::Linearizable, false).await?;
@@ -153,12 +159,17 @@ pub(super) async fn commit(session: &mut Session, output: &mut Output) -> Result
         replies.into_iter().for_each(|reply| output.append(reply));
         return Ok(());
     }
+    let key_bytes: usize = replies.iter().map(Output::len).sum();
+    let mut control_bytes = 0;
     let mut replies = replies.into_iter();
     for (spec, request) in requests {
         match spec.run {
             Run::Control(control) => {
                 let begun = Instant::now();
-                let done = Box::pin(run_queued(control, session, (spec, request), output)).await;
+                let before = output.len();
+                let held = (key_bytes, control_bytes);
+                let done = Box::pin(run_queued(control, session, (spec, request), held, output)).await;
+                control_bytes += output.len().saturating_sub(before);
                 let error = done.as_ref().err().map(Failure::word);
                 session.shared.figures.called(&[(spec, error)], begun);
                 if let Err(failure) = done {
@@ -171,18 +182,20 @@ pub(super) async fn commit(session: &mut Session, output: &mut Output) -> Result
     Ok(())
 }
 
-/// Runs a queued command that is not on keys.
+/// Runs a queued command that is not on keys. The other replies hold `key_bytes` and `control_bytes`.
 async fn run_queued(
     control: Control,
     session: &mut Session,
     (spec, request): Planned<'_>,
+    (key_bytes, control_bytes): (usize, usize),
     output: &mut Output,
 ) -> Result<(), Failure> {
     // The user may have lost a role since the command was queued.
     control::admit(session, spec)?;
-    if output.end() > MAX_OUTPUT_BYTES {
+    if control_bytes > MAX_CONTROL_REPLY_BYTES {
         return Err(Failure::of("ERR the replies of the transaction are too large"));
     }
+    session.shared.gate.kv()?.reserve_reply(key_bytes + control_bytes).await?;
     control::run(control, session, request, output).await
 }
 

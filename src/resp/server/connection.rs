@@ -12,19 +12,16 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll};
 
-use bytes::BytesMut;
 use futures_util::StreamExt;
 use futures_util::future::{BoxFuture, FutureExt};
 use futures_util::stream::FuturesUnordered;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::net::{Stopping, Stream, Watch};
-use crate::resp::execute::{Outlet, execute};
+use crate::resp::execute::{Input, Outlet, execute, session_bytes};
 use crate::resp::session::Session;
 use crate::resp::wire::{Output, Parser, Requests};
-
-/// Room for one read of the socket.
-const READ_BYTES: usize = 16 << 10;
+use crate::service::{Part, Share};
 
 /// The time at which a connection has to end.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -42,9 +39,9 @@ struct Ends {
 }
 
 impl Ends {
-    /// Whether the connection is to end now that its requests are answered.
-    fn poll(&mut self, context: &mut Context<'_>) -> bool {
-        self.is_soon || matches!(self.waiting.poll_next_unpin(context), Poll::Ready(Some(_)))
+    /// Ready if the connection is to end now that its requests are answered.
+    fn poll(&mut self, context: &mut Context<'_>) -> Poll<()> {
+        if self.is_soon { Poll::Ready(()) } else { self.waiting.poll_next_unpin(context).map(drop) }
     }
 
     /// Returns when the connection is to end at once.
@@ -60,20 +57,23 @@ pub(super) struct Connection<S: Stream> {
     stream: S,
     session: Session,
     watch: Arc<Watch>,
-    buffer: BytesMut,
+    input: Input,
     parser: Parser,
-    requests: Requests,
     output: Output,
 }
 
 impl<S: Stream> Connection<S> {
     pub(super) fn new(stream: S, session: Session, watch: Arc<Watch>) -> Connection<S> {
-        let (buffer, parser, requests, output) = Default::default();
-        Connection { stream, session, watch, buffer, parser, requests, output }
+        let input = Input::new(Share::new(session.shared.gate.memory()));
+        Connection { stream, session, watch, input, parser: Parser::default(), output: Output::default() }
     }
 
     /// Serves the client until the connection ends.
-    pub(super) async fn run(mut self, stopping: Stopping) -> io::Result<()> {
+    pub(super) async fn run(&mut self, stopping: Stopping) -> io::Result<()> {
+        Arc::clone(&self.input.share).scope(self.serve(stopping)).await
+    }
+
+    async fn serve(&mut self, stopping: Stopping) -> io::Result<()> {
         let watch = Arc::clone(&self.watch);
         let now = {
             let (watch, stopping) = (Arc::clone(&watch), stopping.clone());
@@ -92,7 +92,12 @@ impl<S: Stream> Connection<S> {
         let waiting = [now.boxed(), soon.boxed()].into_iter().collect();
         let mut ends = Ends { waiting, is_soon: false };
         loop {
-            if !self.wait(&mut ends).await? || self.stream.read_buf(&mut self.buffer).await? == 0 {
+            let is_open = tokio::select! {
+                biased;
+                is_open = self.read() => is_open?,
+                () = poll_fn(|context| ends.poll(context)) => false,
+            };
+            if !is_open {
                 return Ok(());
             }
             let busy = watch.begin(false);
@@ -108,48 +113,59 @@ impl<S: Stream> Connection<S> {
         }
     }
 
-    /// Waits until something can be read. `false`: the connection is to end. While it waits, it holds no memory but
-    /// that of an incomplete request.
-    async fn wait(&mut self, ends: &mut Ends) -> io::Result<bool> {
-        let Connection { stream, buffer, output, requests, .. } = self;
-        let is_readable = poll_fn(|context| {
+    /// Reads more input. `false`: the connection is to end. While it waits, it holds no buffer but that of an
+    /// incomplete request.
+    async fn read(&mut self) -> io::Result<bool> {
+        let Connection { stream, input, parser, output, watch, .. } = self;
+        let readable = poll_fn(|context| {
             let readable = stream.poll_readable(context);
             if readable.is_pending() {
-                if buffer.is_empty() {
-                    *buffer = BytesMut::new();
-                    *requests = Requests::default();
-                }
                 output.clear(0);
-                if ends.poll(context) {
-                    return Poll::Ready(Ok(false));
-                }
             }
-            readable.map_ok(|()| true)
-        })
-        .await?;
-        buffer.reserve(READ_BYTES.max(self.parser.wanted().saturating_sub(buffer.len())));
-        Ok(is_readable)
+            readable
+        });
+        input.share.unless_stalled(readable).await??;
+        input.reserve(parser.wanted(), watch).await;
+        let read = input.share.unless_stalled(stream.read_buf(&mut input.buffer)).await??;
+        input.share.progress(read);
+        Ok(read > 0)
     }
 
-    /// Answers the requests that have arrived. `false`: the connection is to end.
+    /// Answers the requests that have arrived, and those that are read ahead meanwhile. `false`: the connection is to end.
     async fn answer(&mut self) -> io::Result<bool> {
-        let Connection { stream, session, watch, buffer, parser, requests, output } = self;
+        while self.answer_buffer().await? {
+            if !self.input.has_ahead() {
+                return Ok(true);
+            }
+            self.input.reserve(self.parser.wanted(), &self.watch).await;
+            self.input.take_ahead()?;
+        }
+        Ok(false)
+    }
+
+    /// Answers the complete requests in the buffer. `false`: the connection is to end.
+    async fn answer_buffer(&mut self) -> io::Result<bool> {
+        let Connection { stream, session, watch, input, parser, output } = self;
         let result = loop {
             parser.is_strict = session.is_stranger();
-            let before = buffer.len();
-            let result = parser.advance(buffer);
-            *requests = parser.take(buffer, std::mem::take(requests));
-            session.shared.figures.received_bytes.fetch_add((before - buffer.len()) as u64, Relaxed);
-            let mut outlet = Outlet { stream, watch, input: buffer };
-            Box::pin(execute(session, requests, output, &mut outlet)).await?;
+            let before = input.buffer.len();
+            let result = parser.advance(&mut input.buffer);
+            input.share.hold(Part::Parsed, parser.parsed_bytes()).await;
+            if !parser.has_whole() {
+                break result;
+            }
+            let requests = parser.take(&mut input.buffer, Requests::default());
+            session.shared.figures.received_bytes.fetch_add((before - input.buffer.len()) as u64, Relaxed);
+            Box::pin(execute(session, &requests, output, &mut Outlet { stream, watch, input })).await?;
+            drop(requests);
+            input.release(session_bytes(session))?;
             if session.is_closing {
                 break result;
             }
             // A request too large for a stranger may come right behind their login.
             let has_logged_in = parser.is_strict && !session.is_stranger();
-            // The parser may have paused, and the outlet may have read ahead.
-            let has_more =
-                if result.is_ok() { !requests.is_empty() && !buffer.is_empty() } else { has_logged_in };
+            // The parser may have paused.
+            let has_more = if result.is_ok() { !input.buffer.is_empty() } else { has_logged_in };
             if !has_more {
                 break result;
             }
@@ -159,7 +175,7 @@ impl<S: Stream> Connection<S> {
         {
             session.is_closing = true;
             output.error(&format!("ERR Protocol error: {violation}"));
-            Outlet { stream, watch, input: buffer }.send(session, output).await?;
+            Outlet { stream, watch, input }.send(session, output).await?;
         }
         Ok(!session.is_closing)
     }

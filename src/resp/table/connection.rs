@@ -117,7 +117,7 @@ pub(super) const ROWS: &[Spec] = &[
         group: GROUP,
         flags: Flags::ADMIN.and(Flags::NOSCRIPT).and(Flags::LOADING).and(Flags::STALE).and(Flags::CONNECTION),
         keys: &[],
-        summary: "Is accepted: no connection is ended to save memory",
+        summary: "Is accepted and has no effect",
         run: Run::Control(Control::ClientNoEvict),
         number: 0,
     },

@@ -5,5 +5,5 @@ mod request;
 mod words;
 
 pub(crate) use output::{Output, Protocol};
-pub(crate) use request::MAX_BULK_BYTES;
+pub(crate) use request::{MAX_BULK_BYTES, MAX_REQUEST_BYTES, WORD_BYTES};
 pub use request::{Parser, Request, Requests, Violation};

@@ -5,6 +5,10 @@ use bytes::Bytes;
 /// Values of at least this many bytes are not copied into the buffer, but sent from their own memory.
 const SHARED_BYTES: usize = 16 << 10;
 
+/// Once the buffer is this long, values from [`MIN_SHARED_BYTES`] on are not copied either.
+const LONG_BUFFER_BYTES: usize = 256 << 10;
+const MIN_SHARED_BYTES: usize = 128;
+
 /// The protocol of a connection.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Protocol {
@@ -57,7 +61,7 @@ impl Output {
     pub(crate) fn clear(&mut self, most: usize) {
         self.buffer.clear();
         self.buffer.shrink_to(most);
-        self.shared.clear();
+        self.shared = Vec::new();
         self.shared_bytes = 0;
     }
 
@@ -72,8 +76,23 @@ impl Output {
         before.chain([self.buffer.get(last..).unwrap_or_default()])
     }
 
+    /// The bytes to send, if they are one piece.
+    pub(crate) fn contiguous(&self) -> Option<&[u8]> {
+        self.shared.is_empty().then_some(&self.buffer)
+    }
+
+    /// Adds the replies of another output as a piece, so that a long reply never needs one large buffer.
+    pub(crate) fn append_piece(&mut self, other: &Output) {
+        self.shared.push((self.buffer.len(), other.pieces().collect::<Vec<_>>().concat().into()));
+        self.shared_bytes += other.len();
+    }
+
     /// Adds the replies of another output.
     pub(crate) fn append(&mut self, other: Output) {
+        if self.is_empty() {
+            *self = Output { protocol: self.protocol, ..other };
+            return;
+        }
         let start = self.buffer.len();
         self.buffer.extend_from_slice(&other.buffer);
         self.shared.extend(other.shared.into_iter().map(|(at, value)| (start + at, value)));
@@ -112,7 +131,8 @@ impl Output {
 
     /// A string. A large one is sent from its own memory.
     pub(crate) fn value(&mut self, value: &Bytes) {
-        if value.len() < SHARED_BYTES {
+        let shared_from = if self.buffer.len() < LONG_BUFFER_BYTES { SHARED_BYTES } else { MIN_SHARED_BYTES };
+        if value.len() < shared_from {
             return self.bulk(value);
         }
         self.number(b'$', value.len() as i64);

@@ -14,7 +14,10 @@ use bytes::{Bytes, BytesMut};
 const MAX_LINE_BYTES: usize = 64 << 10;
 
 /// Most arguments of a request.
-const MAX_ARGUMENTS: i64 = 1 << 20;
+const MAX_ARGUMENTS: i64 = 1 << 18;
+
+/// Memory for a word beside its bytes: its span, and the query or command that it becomes.
+pub(crate) const WORD_BYTES: usize = 128;
 
 /// Words after which the parser begins no further request until the complete ones are taken.
 const WORDS_A_TURN: usize = 1 << 16;
@@ -23,7 +26,7 @@ const WORDS_A_TURN: usize = 1 << 16;
 pub(crate) const MAX_BULK_BYTES: i64 = 32 << 20;
 
 /// Longest request. No transaction takes half as much.
-const MAX_REQUEST_BYTES: usize = 64 << 20;
+pub(crate) const MAX_REQUEST_BYTES: usize = 64 << 20;
 
 /// Most arguments, and longest argument, before a client has logged in: enough for the login. As in Redis.
 const STRICT: (i64, i64) = (10, 16 << 10);
@@ -147,6 +150,16 @@ impl Parser {
         self.bulk.map_or(0, |length| self.at + length + 2)
     }
 
+    /// Whether [`Parser::take`] would remove anything from the buffer.
+    pub(crate) fn has_whole(&self) -> bool {
+        self.whole > 0
+    }
+
+    /// The memory that the parsed words need beside the buffer: to wait, or to run once a request is complete.
+    pub(crate) fn parsed_bytes(&self) -> usize {
+        self.spans.len() * if self.has_whole() { WORD_BYTES } else { size_of::<Span>() }
+    }
+
     fn end(&mut self) {
         self.ends.push(self.spans.len() as u32);
         self.whole = self.at;
@@ -178,8 +191,7 @@ impl Parser {
         let length = match self.bulk {
             Some(length) => length,
             None => {
-                let next = buffer.get(self.at).filter(|_| self.spans.len() < WORDS_A_TURN);
-                let Some(first) = next else { return Ok(false) };
+                let Some(first) = buffer.get(self.at) else { return Ok(false) };
                 let (length, next) = match number(buffer, self.at) {
                     Line::Partial if buffer.len() - self.at > MAX_LINE_BYTES => {
                         return Err(Violation::LongBulkHead);

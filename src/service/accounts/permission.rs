@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use crate::model::{Answer, Command, Denial, Principal, Query, Role, Transaction, UserName};
 use crate::raft::{Consistency, Read, ReadError, Reply};
-use crate::service::{Error, Kv};
+use crate::service::{Error, Kv, Part, Share};
 
 const STALE: Error = Error::Unavailable(
     "this node has not heard of a leader for auth.max_stale_ms, so it cannot know whether the session still holds",
@@ -133,7 +133,7 @@ impl Kv {
             self.node.barrier(Consistency::Linearizable, deadline).await?;
             self.refusal(&transaction, &reads).map_or(Ok(()), |denial| Err(Error::from(denial)))?;
         }
-        self.limit_reads_of(&transaction, &reads)?;
+        Share::grow(Part::Values, self.limit_write(&transaction, &reads)?, deadline).await?;
         let has_commands = !transaction.commands.is_empty();
         let reply = if transaction.commands.iter().any(|command| matches!(command, Command::Clear)) {
             let principal = transaction.principal;

@@ -1,4 +1,4 @@
-//! Memory for records: pages of 64 KiB, each cut into cells of one size class.
+//! Memory for records: pages of 256 KiB, each cut into cells of one size class.
 //!
 //! ```text
 //! page of class 112:  | cell | cell | free -> | cell | ... | never used ... | slack |
@@ -7,18 +7,24 @@
 //! A page that empties is returned, so memory of one class serves another when value sizes change. Cells are
 //! taken from the page that was last full, which lets the emptier pages of a class drain.
 //!
+//! Pages are mapped from the system: in the allocator, a page in use would keep its free neighbours resident.
+//!
 //! No replicated state depends on where a cell lies.
 
+use std::alloc::{Layout, handle_alloc_error};
+
+use memmap2::MmapMut;
+
 /// Bytes of a page.
-pub(super) const PAGE_BYTES: usize = 64 << 10;
+pub(super) const PAGE_BYTES: usize = 256 << 10;
 
 /// Largest cell.
 pub(super) const MAX_CELL: usize = 2_048;
 
 const UNIT: usize = 8;
-const UNIT_BITS: u32 = 13;
+const UNIT_BITS: u32 = 15;
 const MAX_PAGES: usize = 1 << (32 - UNIT_BITS);
-const SPARE_PAGES: usize = 16;
+const SPARE_PAGES: usize = 8;
 const NONE: u32 = u32::MAX;
 const FULL: u16 = u16::MAX;
 
@@ -91,8 +97,6 @@ impl Default for Address {
     }
 }
 
-type Bytes = Box<[u8; PAGE_BYTES]>;
-
 /// State of a page. Offsets are in units of 8 bytes.
 #[derive(Clone, Copy)]
 struct Page {
@@ -106,12 +110,14 @@ struct Page {
 
 /// The pages.
 pub(super) struct Cells {
-    bytes: Vec<Option<Bytes>>,
+    bytes: Vec<Option<MmapMut>>,
     pages: Vec<Page>,
     /// For each class the pages with room, linked through [`Page::next`].
     open: [u32; SIZES.len()],
     vacant: Vec<u32>,
-    spare: Vec<Bytes>,
+    spare: Vec<MmapMut>,
+    /// For each class the free cells in its pages.
+    free: [usize; SIZES.len()],
     roomy_pages: usize,
 }
 
@@ -128,6 +134,7 @@ impl Cells {
             open: [NONE; SIZES.len()],
             vacant: Vec::new(),
             spare: Vec::new(),
+            free: [0; SIZES.len()],
             roomy_pages: MAX_PAGES / 4 * 3,
         }
     }
@@ -179,6 +186,7 @@ impl Cells {
         }
         let page = &mut self.pages[number as usize];
         page.used += 1;
+        self.free[usize::from(class)] -= 1;
         if page.is_full() {
             self.unlink(number);
         }
@@ -193,6 +201,7 @@ impl Cells {
         let next = page.free;
         page.free = (address.offset() / UNIT) as u16;
         page.used -= 1;
+        self.free[usize::from(page.class)] += 1;
         let is_empty = page.used == 0;
         self.at_mut(address)[..2].copy_from_slice(&next.to_le_bytes());
         if was_full {
@@ -204,7 +213,31 @@ impl Cells {
         }
     }
 
+    /// Bytes of free cells, apart from the one page that each class is filling.
+    pub(super) fn wasted_bytes(&self) -> usize {
+        let wasted = |(free, size): (&usize, u16)| (free * usize::from(size)).saturating_sub(PAGE_BYTES);
+        self.free.iter().zip(SIZES).map(wasted).sum()
+    }
+
+    /// Moves a cell to the page that its class is filling, if more than a sixteenth of its own page is free.
+    pub(super) fn move_if_sparse(&mut self, old: Address) -> Option<Address> {
+        let Page { class, used, .. } = self.pages[old.page()];
+        if usize::from(used) * 16 >= capacity(class) * 15
+            || self.open[usize::from(class)] == old.page() as u32
+        {
+            return None;
+        }
+        let size = usize::from(SIZES[usize::from(class)]);
+        let mut cell = [0; MAX_CELL];
+        cell[..size].copy_from_slice(&self.at(old)[..size]);
+        let new = self.take(class);
+        self.at_mut(new)[..size].copy_from_slice(&cell[..size]);
+        self.give(old);
+        Some(new)
+    }
+
     fn add_page(&mut self, class: u8) -> u32 {
+        self.free[usize::from(class)] += capacity(class);
         let bytes = self.spare.pop().unwrap_or_else(blank);
         let page = Page { class, used: 0, fresh: 0, free: FULL, previous: NONE, next: NONE };
         let number = match self.vacant.pop() {
@@ -226,6 +259,8 @@ impl Cells {
 
     fn return_page(&mut self, number: u32) {
         let bytes = self.bytes[number as usize].take();
+        let class = self.pages[number as usize].class;
+        self.free[usize::from(class)] -= capacity(class);
         self.vacant.push(number);
         if self.spare.len() < SPARE_PAGES {
             self.spare.extend(bytes);
@@ -261,8 +296,13 @@ impl Page {
     }
 }
 
-fn blank() -> Bytes {
-    vec![0; PAGE_BYTES].into_boxed_slice().try_into().expect("the length is PAGE_BYTES")
+/// Cells in a page of `class`.
+fn capacity(class: u8) -> usize {
+    PAGE_BYTES / usize::from(SIZES[usize::from(class)])
+}
+
+fn blank() -> MmapMut {
+    MmapMut::map_anon(PAGE_BYTES).unwrap_or_else(|_| handle_alloc_error(Layout::new::<[u8; PAGE_BYTES]>()))
 }
 
 #[cfg(test)]
@@ -283,12 +323,12 @@ mod tests {
     fn pages_that_empty_serve_another_class() {
         let mut cells = Cells::new();
         let (small, large) = (class_of(40), class_of(MAX_CELL));
-        let taken: Vec<Address> = (0..5_000).map(|_| cells.take(small)).collect();
+        let taken: Vec<Address> = (0..20_000).map(|_| cells.take(small)).collect();
         let pages = cells.page_count();
         taken.iter().for_each(|&address| cells.give(address));
         assert_eq!(cells.page_count(), 0);
-        let again: Vec<Address> = (0..pages * 32).map(|_| cells.take(large)).collect();
-        assert_eq!(again.len(), pages * 32);
+        let again: Vec<Address> = (0..pages * capacity(large)).map(|_| cells.take(large)).collect();
+        assert_eq!(again.len(), pages * capacity(large));
         assert_eq!((cells.page_count(), cells.pages.len()), (pages, pages), "numbers are used again");
     }
 
@@ -296,9 +336,9 @@ mod tests {
     fn cells_do_not_overlap() {
         let mut cells = Cells::new();
         let class = class_of(112);
-        let mut taken: Vec<Address> = (0..2_000).map(|_| cells.take(class)).collect();
-        taken.drain(500..1_500).for_each(|address| cells.give(address));
-        taken.extend((0..1_500).map(|_| cells.take(class)));
+        let mut taken: Vec<Address> = (0..8_000).map(|_| cells.take(class)).collect();
+        taken.drain(2_000..6_000).for_each(|address| cells.give(address));
+        taken.extend((0..6_000).map(|_| cells.take(class)));
         let mut starts: Vec<usize> = taken.iter().map(|a| a.page() * PAGE_BYTES + a.offset()).collect();
         starts.sort_unstable();
         assert!(starts.windows(2).all(|pair| pair[0] + 112 <= pair[1]));

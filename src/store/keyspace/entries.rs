@@ -11,6 +11,7 @@ use super::index::Index;
 use super::lru::List;
 use super::record::{Record, Records, Stamp};
 use super::slots::Slots;
+use crate::model::Slot;
 use crate::store::hash::{content_hash, key_hash, order_hash};
 use crate::store::level::cost;
 
@@ -47,6 +48,8 @@ pub(crate) struct Keyspace {
     pub(crate) volatile_totals: Totals,
     pub(crate) contents: u64,
     pub(crate) order: u64,
+    /// The next slot of the running pass of defragmentation.
+    pub(super) pass: Option<Slot>,
 }
 
 /// A record's part of the state hash, without its place.
@@ -73,6 +76,7 @@ impl Keyspace {
             volatile_totals: Totals::default(),
             contents: 0,
             order: 0,
+            pass: None,
         }
     }
 

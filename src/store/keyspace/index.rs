@@ -18,9 +18,9 @@ use super::cells::Address;
 use super::paged::Paged;
 
 const WAYS: usize = 12;
-/// Keys a bucket, in quarters: the table grows past 8.5 and shrinks below 2.5.
+/// Keys a bucket, in quarters: the table grows past 8.5 and shrinks below 4.
 const GROW_QUARTERS: usize = 34;
-const SHRINK_QUARTERS: usize = 10;
+const SHRINK_QUARTERS: usize = 16;
 const NO_BUCKET: u32 = u32::MAX;
 
 /// Has no alignment attribute: mimalloc aligns pages of 16 KiB anyway, and takes more memory for an aligned type.

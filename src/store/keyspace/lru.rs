@@ -59,6 +59,21 @@ impl List {
         }
     }
 
+    /// Keeps the place of an entry whose record has moved.
+    pub(super) fn moved(&mut self, records: &mut Records, old: Address, new: Address) {
+        for end in [&mut self.head, &mut self.tail, &mut self.cursor] {
+            if *end == old {
+                *end = new;
+            }
+        }
+        if let Some(previous) = records.at(new).previous().some() {
+            records.set_next(previous, new);
+        }
+        if let Some(next) = records.at(new).next().some() {
+            records.set_previous(next, new);
+        }
+    }
+
     /// Takes an entry out.
     pub(super) fn unlink(&mut self, records: &mut Records, address: Address) {
         let record = records.at(address);

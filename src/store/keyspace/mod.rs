@@ -10,7 +10,9 @@
 
 mod cells;
 mod deadlines;
+mod defragment;
 mod entries;
+mod heap;
 mod index;
 mod lru;
 mod paged;

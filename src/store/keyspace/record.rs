@@ -14,6 +14,7 @@
 use bytes::Bytes;
 
 use super::cells::{Address, Cells, MAX_CELL, class_of};
+use super::heap::Heap;
 use super::paged::Paged;
 use crate::model::{Slot, Timestamp};
 use crate::store::hash::value_hash;
@@ -55,6 +56,7 @@ pub(crate) struct Records {
     cells: Cells,
     outers: Paged<Place, 512>,
     free_outer: u32,
+    heap: Heap,
     moving: Vec<u8>,
 }
 
@@ -163,7 +165,13 @@ impl<'a> Record<'a> {
 
 impl Records {
     pub(super) fn new() -> Records {
-        Records { cells: Cells::new(), outers: Paged::new(), free_outer: NONE, moving: Vec::new() }
+        Records {
+            cells: Cells::new(),
+            outers: Paged::new(),
+            free_outer: NONE,
+            heap: Heap::new(),
+            moving: Vec::new(),
+        }
     }
 
     pub(crate) fn at(&self, address: Address) -> Record<'_> {
@@ -244,6 +252,38 @@ impl Records {
         outer.map(|number| self.give_outer(number).value)
     }
 
+    /// Bytes that defragmentation may free.
+    pub(super) fn wasted_bytes(&self) -> usize {
+        self.cells.wasted_bytes() + self.heap.wasted_bytes()
+    }
+
+    /// Begins a pass of defragmentation.
+    pub(super) fn begin_pass(&mut self) {
+        self.heap.begin_pass();
+    }
+
+    /// Moves a record out of a sparse page. Returns its new address.
+    pub(super) fn move_cell(&mut self, address: Address) -> Option<Address> {
+        self.cells.move_if_sparse(address)
+    }
+
+    /// Reallocates an outer key and value of a sparse size class. Returns the bytes copied.
+    pub(super) fn move_outer(&mut self, address: Address) -> usize {
+        let record = self.at(address);
+        let Some(number) = record.is_outer().then(|| record.outer_number()) else { return 0 };
+        let Place::Taken(Outer { key, value, .. }) = self.outers.get_mut(number as usize) else { return 0 };
+        let mut copied = 0;
+        if self.heap.is_sparse(key.len()) {
+            *key = Box::from(&**key);
+            copied += key.len();
+        }
+        if self.heap.is_sparse(value.len()) {
+            *value = Bytes::copy_from_slice(value);
+            copied += value.len();
+        }
+        copied
+    }
+
     pub(super) fn set_previous(&mut self, address: Address, previous: Address) {
         self.cells.at_mut(address)[..4].copy_from_slice(&previous.raw().to_le_bytes());
     }
@@ -267,6 +307,8 @@ impl Records {
     }
 
     fn take_outer(&mut self, outer: Outer) -> u32 {
+        self.heap.add(outer.key.len());
+        self.heap.add(outer.value.len());
         let number = self.free_outer;
         if number == NONE {
             self.outers.push(Place::Taken(outer));
@@ -282,7 +324,11 @@ impl Records {
     fn give_outer(&mut self, number: u32) -> Outer {
         let free = Place::Free(std::mem::replace(&mut self.free_outer, number));
         match std::mem::replace(self.outers.get_mut(number as usize), free) {
-            Place::Taken(outer) => outer,
+            Place::Taken(outer) => {
+                self.heap.remove(outer.key.len());
+                self.heap.remove(outer.value.len());
+                outer
+            }
             Place::Free(_) => unreachable!("a stub names an outer value that is there"),
         }
     }

@@ -152,6 +152,10 @@ metrics! {
         "Samples and slow requests that are missing in this node's history because too many were waiting.";
     TELEMETRY_DROPPED: Counter "kvorum_telemetry_dropped_total" ["signal"] Node
         "Spans (traces) and reports (metrics) that no OTLP receiver got, because none took them or too many were waiting.";
+    CLIENT_MEMORY: Gauge "kvorum_client_memory_bytes" [] Node
+        "Bytes of requests, read-ahead and replies that count in the memory budget for clients.";
+    CLIENT_MEMORY_WAITING: Gauge "kvorum_client_memory_waiting" [] Node
+        "Clients that wait for their share of the memory budget.";
     UPTIME: Gauge "kvorum_uptime_seconds" [] Node
         "Seconds since the process started.";
     NODE: Gauge "kvorum_node_info" ["name"] Node

@@ -4,6 +4,7 @@
 
 mod bounded;
 mod cut;
+mod defragment;
 mod fixture;
 mod generate;
 mod golden;

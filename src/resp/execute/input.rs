@@ -1,0 +1,94 @@
+//! The bytes that a client has sent and the node has not run yet. Memory is granted before it is allocated.
+
+use std::collections::VecDeque;
+use std::io;
+use std::sync::Arc;
+
+use bytes::{Buf, BytesMut};
+
+use crate::net::Watch;
+use crate::resp::wire::MAX_REQUEST_BYTES;
+use crate::service::{Part, Share};
+
+/// Space for one read of the socket.
+const READ_BYTES: usize = 16 << 10;
+
+/// Size of a chunk of read-ahead.
+const CHUNK_BYTES: usize = 64 << 10;
+
+/// Bytes of requests after which the node stops reading from a client that takes no replies.
+const MAX_READ_AHEAD_BYTES: usize = 64 << 20;
+
+/// The input of a connection.
+pub(crate) struct Input {
+    /// The memory of the connection.
+    pub(crate) share: Arc<Share>,
+    /// The bytes that the parser sees.
+    pub(crate) buffer: BytesMut,
+    /// The bytes after those, which arrived while a reply waited.
+    ahead: VecDeque<BytesMut>,
+}
+
+impl Input {
+    pub(crate) fn new(share: Arc<Share>) -> Input {
+        Input { share, buffer: BytesMut::new(), ahead: VecDeque::new() }
+    }
+
+    /// Waits until the buffer has free space. The parser needs a length of `wanted` to go on.
+    pub(crate) async fn reserve(&mut self, wanted: usize, watch: &Arc<Watch>) {
+        let length = self.buffer.len();
+        if length < self.buffer.capacity() {
+            return;
+        }
+        // An announced length alone takes no memory.
+        let needed = if length < READ_BYTES { 0 } else { wanted.max(2 * length).min(MAX_REQUEST_BYTES) };
+        let capacity = needed.max(length) + if self.has_ahead() { CHUNK_BYTES } else { READ_BYTES };
+        if !self.share.try_hold(Part::Request, capacity) {
+            // A client that waits for the node is not idle.
+            let _busy = watch.begin(false);
+            self.share.hold(Part::Request, capacity).await;
+        }
+        let old = std::mem::replace(&mut self.buffer, BytesMut::with_capacity(capacity));
+        self.buffer.extend_from_slice(&old);
+    }
+
+    /// Frees the memory of the requests that have run. The session keeps `session_bytes` of them.
+    pub(crate) fn release(&mut self, session_bytes: usize) -> io::Result<()> {
+        self.buffer = BytesMut::from(self.buffer.as_ref());
+        let rest = self.buffer.len();
+        self.share.record(&[(Part::Request, rest), (Part::Parsed, 0), (Part::Session, session_bytes)])
+    }
+
+    /// Whether there is read-ahead. It comes before the bytes in the socket.
+    pub(crate) fn has_ahead(&self) -> bool {
+        !self.ahead.is_empty()
+    }
+
+    /// Moves read-ahead into the free space of the buffer.
+    pub(crate) fn take_ahead(&mut self) -> io::Result<()> {
+        while let Some(chunk) = self.ahead.front_mut() {
+            let length = chunk.len().min(self.buffer.capacity() - self.buffer.len());
+            self.buffer.extend_from_slice(chunk.get(..length).unwrap_or_default());
+            chunk.advance(length);
+            if !chunk.is_empty() {
+                break;
+            }
+            self.ahead.pop_front();
+        }
+        self.ahead.shrink_to(2 * self.ahead.len());
+        self.share.record(&[(Part::ReadAhead, self.ahead.len() * CHUNK_BYTES)])
+    }
+
+    /// Waits for a chunk of read-ahead with free space. `None` at the limit of the connection.
+    pub(super) async fn reserve_ahead(&mut self) -> Option<&mut BytesMut> {
+        if self.ahead.back().is_none_or(|chunk| chunk.len() == chunk.capacity()) {
+            let bytes = self.ahead.len() * CHUNK_BYTES;
+            if bytes >= MAX_READ_AHEAD_BYTES {
+                return None;
+            }
+            self.share.hold(Part::ReadAhead, bytes + CHUNK_BYTES).await;
+            self.ahead.push_back(BytesMut::with_capacity(CHUNK_BYTES));
+        }
+        self.ahead.back_mut()
+    }
+}

@@ -1,0 +1,6 @@
+//! The memory of a node: the budget for clients, defragmentation, and the limit of its control group.
+
+mod budget;
+mod limit;
+mod probe;
+mod release;

@@ -1,0 +1,37 @@
+//! An idle node returns the memory of deleted values to the system.
+
+use super::probe::{MIB, start, status};
+use crate::harness::eventually;
+
+/// Buffers of the log, spare pages and caches of the allocator, beyond those of a new node: about 40 MiB.
+const OVERHEAD_BYTES: usize = 48 * MIB;
+
+/// Writes 100 MB of values, and deletes nine in ten.
+fn memory_follows_deletes(length: usize) {
+    let (_directory, node, mut link) = start();
+    let before = status(&node, "RssAnon");
+    let value = "v".repeat(length);
+    let keys: Vec<_> = (0..100_000_000 / length).map(|n| n.to_string()).collect();
+    for keys in keys.chunks(400_000 / length) {
+        let pairs = keys.iter().flat_map(|key| [key.as_str(), &value]);
+        assert_eq!(link.ask(&["MSET"].into_iter().chain(pairs).collect::<Vec<_>>()), b"+OK\r\n");
+    }
+    for keys in keys.chunks(1_000) {
+        let doomed = keys.iter().map(String::as_str).filter(|key| !key.ends_with('0'));
+        assert_eq!(link.ask(&["DEL"].into_iter().chain(doomed).collect::<Vec<_>>()), b":900\r\n");
+    }
+    let accounted = node.get("/v1/stats").json()["store"]["bytes"].as_u64().expect("a number") as usize;
+    let maximum = before + OVERHEAD_BYTES + accounted * 3 / 2;
+    eventually("the memory is returned", || (status(&node, "RssAnon") <= maximum).then_some(()));
+    assert_eq!(node.get("/v1/kv/10").body, value.as_bytes());
+}
+
+#[test]
+fn pages_of_small_values_are_returned() {
+    memory_follows_deletes(1_000);
+}
+
+#[test]
+fn pages_of_medium_values_are_returned() {
+    memory_follows_deletes(4_000);
+}
