@@ -120,6 +120,10 @@ class Release:
         labels = f"app.kubernetes.io/instance={self.name},app.kubernetes.io/component=node"
         return {pod["metadata"]["name"]: pod for pod in json.loads(self.kubectl("get", "pods", "-l", labels, "-o", "json"))["items"]}
 
+    def container_status(self, number):
+        """The status of a node's container. It is empty while the pod is being replaced."""
+        return self.pods().get(self.pod(number), {}).get("status", {}).get("containerStatuses", [{}])[0]
+
     def uids(self):
         """The uid of each pod. A successor of the same name has another."""
         return {name: pod["metadata"]["uid"] for name, pod in self.pods().items()}

@@ -72,11 +72,11 @@ def test_work_on_the_data_of_one_node(release, load, step):
         release.kubectl("delete", "pod", last)
 
         def is_kept():
-            found = release.pods()[last]["status"].get("containerStatuses", [{}])[0]
+            found = release.container_status(2)
             return found.get("state", {}).get("running") and release.exec(2, "wal", "verify", "/data/wal")
 
         eventually("the log can be checked in place", is_kept)
-        assert not release.pods()[last]["status"]["containerStatuses"][0]["ready"]
+        assert not release.container_status(2)["ready"]
         release.upgrade(wait=False, maintenance={"pods": []})
         release.await_whole(3)
     load.assert_nothing_lost()

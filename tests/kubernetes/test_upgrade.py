@@ -49,7 +49,7 @@ def test_no_way_back_after_the_level_was_raised(release, step):
         last = release.pod(2)
 
         def refusal():
-            state = release.pods()[last]["status"]["containerStatuses"][0]
+            state = release.container_status(2)
             ended = [state[which].get("terminated") for which in ("state", "lastState") if which in state]
             return any(end and end["exitCode"] == 77 for end in ended)
 
