@@ -361,7 +361,7 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
         };
         match installed {
             Ok(installed) => {
-                self.backoff().succeeded();
+                self.backoff().reset();
                 tracing::info!(to = self.id, bytes, "a member has installed a snapshot");
                 Ok(SnapshotResponse::new(convert::from_vote(installed.vote)))
             }

@@ -114,6 +114,11 @@ impl PeerBackoff {
         self.state.lock().reason = None;
     }
 
+    /// Records a success that ends the series of failures: the next failure gets the shortest delay.
+    pub(crate) fn reset(&self) {
+        *self.state.lock() = State::default();
+    }
+
     /// Allows the next attempt at once, because it has other content than the failed one.
     pub(crate) fn reset_delay(&self) {
         if let Some(failures) = &mut self.state.lock().failures {
@@ -199,6 +204,15 @@ mod tests {
         tokio::time::advance(LIGHT_PACE.longest).await;
         backoff.unanswered(&error);
         assert!(backoff.is_ready());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_reset_forgets_earlier_failures() {
+        let (backoff, error) = (PeerBackoff::new(Purpose::Snapshots), CallError::Unsent("closed".into()));
+        (0..10).for_each(|_| backoff.failed(&error));
+        backoff.reset();
+        backoff.failed(&error);
+        assert!(waited(&backoff).await <= SNAPSHOT_PACE.first + TIMER);
     }
 
     #[tokio::test(start_paused = true)]
