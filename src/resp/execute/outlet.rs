@@ -126,7 +126,7 @@ impl Outlet<'_> {
                 chunk = self.input.reserve_ahead() => chunk,
                 written = poll_fn(|context| write(stream, context)) => return written,
             };
-            match chunk.map(|chunk| (&mut *stream).read_buf(chunk).now_or_never()) {
+            match chunk.map(|chunk| (*stream).read_buf(chunk).now_or_never()) {
                 Some(Some(Ok(read @ 1..))) => share.progress(read),
                 Some(None) => {}
                 // After the end of the input, or an error, the client may still take its replies.

@@ -18,4 +18,4 @@ mod budget;
 mod share;
 
 pub use budget::{MemoryBudget, Reservation};
-pub(crate) use share::{Part, Share};
+pub(crate) use share::{FREE_BYTES, Part, Share};

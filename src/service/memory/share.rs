@@ -10,7 +10,7 @@ use super::budget::{Claim, Grant, MemoryBudget};
 use crate::service::error::Error;
 
 /// Bytes of a share that do not count. The limit on connections bounds their sum.
-const FREE_BYTES: usize = 32 << 10;
+pub(crate) const FREE_BYTES: usize = 32 << 10;
 
 /// Operations do not look for the current share if they need no more than this.
 const NEGLIGIBLE_BYTES: usize = 8 << 10;
