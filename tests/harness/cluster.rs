@@ -14,9 +14,10 @@ use tempfile::TempDir;
 use crate::harness::ports::free_port;
 use crate::harness::{Ended, Node, PROGRAM, eventually, serve};
 
-/// Timeouts that a busy machine meets. A test whose subject is timing sets its own.
+/// Timeouts that a busy machine meets: with the lease, an election starts after 1.5 to 2 s of silence. A test
+/// whose subject is timing sets its own.
 const TIMEOUTS: [(&str, &str); 3] =
-    [("raft.heartbeat_ms", "100"), ("raft.election_min_ms", "1000"), ("raft.election_max_ms", "2000")];
+    [("raft.heartbeat_ms", "100"), ("raft.election_min_ms", "500"), ("raft.election_max_ms", "1000")];
 
 /// Directories and ports for the nodes of a cluster.
 pub(crate) struct Cluster {
@@ -60,7 +61,7 @@ impl Cluster {
 
     /// With the product's default timeouts in place of [`TIMEOUTS`].
     pub(crate) fn with_default_timeouts(mut self) -> Cluster {
-        self.settings.drain(..TIMEOUTS.len());
+        self.settings.retain(|(key, value)| !TIMEOUTS.contains(&(key.as_str(), value.as_str())));
         self
     }
 

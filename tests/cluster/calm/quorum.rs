@@ -12,7 +12,7 @@ const LEADERLESS: Duration = Duration::from_secs(12);
 
 #[test]
 fn the_last_of_three_members_is_calm_and_says_that_nobody_leads() {
-    let places = Cluster::of(3, 3).with("http.request_timeout_ms", "1000");
+    let places = Cluster::of(3, 3).with_default_timeouts().with("http.request_timeout_ms", "1000");
     let mut group = Group::at(places);
     group.start_all(0..3);
     let whole = group.whole("whole cluster of three");
