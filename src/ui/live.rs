@@ -13,9 +13,9 @@ use tokio::time::{Interval, MissedTickBehavior, interval};
 use super::context::Context;
 use super::health::Health;
 use super::slots::{Slot, Viewer};
-use super::stats::{Latest, values};
+use super::stats::{Latest, leader, values};
 use super::visit::Visit;
-use crate::model::{NodeId, Principal};
+use crate::model::Principal;
 use crate::service::{Error, Point, Sample};
 
 /// Time between two events.
@@ -34,8 +34,6 @@ struct Listener {
     beats: Interval,
     wants_figures: bool,
     before: Option<Sample>,
-    /// The last known leader.
-    leader: Option<NodeId>,
     is_first: bool,
     is_over: bool,
     _slot: Slot,
@@ -58,7 +56,6 @@ pub(super) fn events(context: &Arc<Context>, visit: &Visit) -> Result<Response, 
         beats,
         wants_figures: visit.query.bytes("figures").is_some(),
         before: None,
-        leader: None,
         is_first: true,
         is_over: false,
         _slot: slot,
@@ -109,17 +106,9 @@ impl Listener {
         let before = self.before.replace(now)?;
         let point = Point::between(&before, &now);
         let kv = self.context.kv().ok()?;
-        let leader =
-            Some(NodeId(point.figure("leader") as u64)).filter(|leader| leader.0 > 0).or(self.leader);
-        let mark = match (self.leader, leader) {
-            (Some(before), Some(leader)) if before != leader => {
-                Some(self.context.pulse.names(kv).await.leads(leader))
-            }
-            _ => None,
-        };
-        self.leader = leader;
+        let leader = leader(&point, &self.context.pulse.names(kv).await);
         let latest = Latest::of(&point, &kv.stats(&self.principal).ok()?).told();
-        Some(json!({ "at": point.at.0, "values": values(&point), "mark": mark, "latest": latest }))
+        Some(json!({ "at": point.at.0, "values": values(&point), "leader": leader, "latest": latest }))
     }
 }
 

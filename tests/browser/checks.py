@@ -260,6 +260,19 @@ def a_leader_dies(pages, cluster):
     expect(line).not_to_have_attribute("d", line.get_attribute("d"))
 
 
+def an_early_leader_change_is_marked(pages, cluster):
+    """The charts mark a change of leader that falls between the page's load and its first event."""
+    page, held = pages.open("/keys"), []
+    page.route("**/live?*", lambda route: held.append(route))
+    page.goto(cluster.url(0) + "/stats")
+    expect(page.locator(".plot svg")).to_have_count(8)
+    status, body = cluster.ask(0, "POST", "/v1/cluster/transfer", b"{}", **{"Content-Type": "application/json"})
+    assert status == 200, body
+    expect(page.locator(".plot .mark")).to_have_count(0)
+    held[0].continue_()
+    expect(page.locator(".plot .mark")).to_have_count(8)
+
+
 def the_cluster_is_changed(pages, cluster):
     """Leadership moves, a limit is set, a wrong one is refused in place, a member is removed after a question."""
     pages.expected = ["status of 400"]

@@ -192,13 +192,20 @@ function chart(section) {
 async function load(address) {
   const response = await fetch(address).catch(() => null);
   if (!response?.ok || document.querySelector("[data-series]")?.dataset.series !== address) return;
-  const { now, span_ms: span, step_ms: step, points, marks } = await response.json();
-  known = { now, span, step, points, marks, read: performance.now() };
+  const { now, span_ms: span, step_ms: step, points, leaders } = await response.json();
+  known = { now, span, step, points, marks: [], leader: null, read: performance.now() };
+  for (const [at, leader] of leaders) markLeader(at, leader);
   drawAll();
 }
 
+// Marks the time if the leader has changed.
+function markLeader(at, [id, label]) {
+  if (known.leader !== null && known.leader !== id) known.marks.push([at, label]);
+  known.leader = id;
+}
+
 // Adds the figures of a second. Where the lines would get too dense, a point is the mean of several seconds.
-function add({ at, values, mark, latest }) {
+function add({ at, values, leader, latest }) {
   latest.forEach(({ value, note, bad, share }, place) => {
     const tile = document.querySelectorAll(".tile")[place];
     tile.querySelector(".figure").textContent = value;
@@ -207,7 +214,7 @@ function add({ at, values, mark, latest }) {
     tile.querySelector("rect")?.setAttribute("width", `${share}%`);
   });
   if (!known) return;
-  if (mark) known.marks.push([at, mark]);
+  if (leader) markLeader(at, leader);
   const place = Math.floor(at / (known.span / PLACES));
   const last = known.points.at(-1);
   if (last?.place === place) {

@@ -14,4 +14,4 @@ mod series;
 pub(super) use charts::values;
 pub(super) use latest::Latest;
 pub(super) use page::show;
-pub(super) use series::series;
+pub(super) use series::{leader, series};

@@ -57,28 +57,26 @@ pub(in crate::ui) async fn series(context: &Context, visit: &Visit) -> Result<Re
     let range = Range::of(visit);
     let (now, Series { points, step_s, .. }) = range.read(context, visit, None).await?;
     let names = context.pulse.names(context.kv()?).await;
+    // The last stored point may be older than the current leader.
+    let current = context.gate.measure().map(|sample| Point::between(&sample, &sample))?;
+    let leaders =
+        points.iter().chain([&current]).filter_map(|point| Some((point.at.0, leader(point, &names)?)));
+    let mut leaders: Vec<_> = leaders.collect();
+    leaders.dedup_by_key(|(_, (id, _))| *id);
     let document = json!({
         "now": now.0,
         "span_ms": range.span_s * 1_000,
         "step_ms": step_s * 1_000,
         "points": points.iter().map(|point| json!([point.at.0, values(point)])).collect::<Vec<_>>(),
-        "marks": marks(&points, &names).iter().map(|(at, text)| json!([at.0, text])).collect::<Vec<_>>(),
+        "leaders": leaders,
     });
     let response =
         Response::builder().header(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
     Ok(response.body(document.to_string()))
 }
 
-/// The changes of leader, with their times.
-fn marks(points: &[Point], names: &Names) -> Vec<(Timestamp, String)> {
-    let led = points
-        .iter()
-        .map(|point| (point.at, point.figure("leader") as u64))
-        .filter(|(_, leader)| *leader > 0);
-    let led: Vec<(Timestamp, u64)> = led.collect();
-    let changes = led.windows(2).filter_map(|pair| match pair {
-        [(_, before), (at, leader)] if before != leader => Some((*at, names.leads(NodeId(*leader)))),
-        _ => None,
-    });
-    changes.collect()
+/// The leader at a point, as its id and the label of its mark. `assets/charts.js` marks each change of the id.
+pub(in crate::ui) fn leader(point: &Point, names: &Names) -> Option<(u64, String)> {
+    let id = point.figure("leader") as u64;
+    (id > 0).then(|| (id, names.leads(NodeId(id))))
 }
