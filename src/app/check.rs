@@ -8,6 +8,8 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
+use rustix::fs::{Access, access};
+
 use crate::auth::{Hidden, Password};
 use crate::clock::SystemClock;
 use crate::config::Config;
@@ -35,12 +37,22 @@ pub(crate) fn check(config: &Config) -> Result<(), Rejection> {
     if let Some(admin) = &config.first_admin {
         admin_password(&admin.password_file).map_err(|reason| ("auth.admin_password_file", reason))?;
     }
-    if let Some(error) =
-        disk.read_dir(&config.data_dir).err().filter(|error| error.kind() != ErrorKind::NotFound)
-    {
-        return Err(("data.dir", format!("{}: {error}", config.data_dir.display())));
-    }
+    check_data_dir(&disk, &config.data_dir).map_err(|reason| ("data.dir", reason))?;
     check_listeners(config)
+}
+
+/// Checks that the node can write to its data directory or create it, and that the directory's identity is readable.
+fn check_data_dir(disk: &Arc<dyn Disk>, data_dir: &Path) -> Result<(), String> {
+    let absolute = std::path::absolute(data_dir).map_err(|error| error.to_string())?;
+    for path in absolute.ancestors() {
+        let usable = disk.read_dir(path).and_then(|_| Ok(access(path, Access::WRITE_OK | Access::EXEC_OK)?));
+        match usable {
+            Ok(()) => break,
+            Err(error) if error.kind() == ErrorKind::NotFound => {}
+            Err(error) => return Err(format!("{}: {error}", path.display())),
+        }
+    }
+    raft::check_identity(disk, data_dir).map_err(|error| error.to_string())
 }
 
 /// Reads and validates the password of the first admin.

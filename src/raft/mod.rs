@@ -50,6 +50,7 @@ mod types;
 pub use apply::{Gone, Noted, Removals};
 pub use cluster::{Cluster, MemberStatus};
 pub use config::{Config, PeerConfig, SnapshotConfig, TlsFiles};
+pub(crate) use datadir::check_identity;
 pub use datadir::{ADMIN_SOCKET, Restored, check_files, recover, restore};
 pub use error::{AdminError, ClusterError, Failure, OpenError, ReadError, Retired, WriteError};
 pub use member::check_address;

@@ -19,7 +19,7 @@ pub use identity::ADMIN_SOCKET;
 pub(crate) use identity::{Directory, FIRST_NODE, GivenPromise};
 pub use lost_quorum::recover;
 pub use recovery::check_files;
-pub(crate) use recovery::{Claimed, Recovered, Recovery, claim, recover_node};
+pub(crate) use recovery::{Claimed, Recovered, Recovery, check_identity, claim, recover_node};
 pub(crate) use restore::Beginning;
 pub use restore::{Restored, restore};
 pub(crate) use time_note::{TimeNote, noted};

@@ -2,6 +2,7 @@
 //!
 //! All checks come before the first write to the log. So a directory that is refused stays unchanged.
 
+use std::path::Path;
 use std::sync::Arc;
 
 use super::identity::{Directory, GROUP};
@@ -223,6 +224,15 @@ pub fn check_files(
     if let Some(Restore { file, .. }) = restore_from {
         let level = snapshot::level(disk.as_ref(), file);
         level.map_err(|error| ("cluster.restore_from", error.to_string()))?;
+    }
+    Ok(())
+}
+
+/// Checks the identity in a data directory that has one. Takes no lock, so a node may be running there.
+pub(crate) fn check_identity(disk: &Arc<dyn Disk>, data_dir: &Path) -> Result<(), OpenError> {
+    let directory = Directory::new(Arc::clone(disk), data_dir);
+    if directory.has_node()? {
+        directory.known()?;
     }
     Ok(())
 }

@@ -45,6 +45,7 @@ fn credentials_are_read_from_any_encoding() {
 fn config_check_finds_what_serve_rejects() {
     let home = Workspace::new();
     home.save("short", "admin\n");
+    home.save("node.json", "{");
     home.save("comment", "# put the secret below this line\n");
     for (settings, expected) in [
         ("auth.admin_password_file=short", "at least 8"),
@@ -54,6 +55,7 @@ fn config_check_finds_what_serve_rejects() {
         ("resp.tls_cert_file=short --set resp.tls_key_file=short", "resp.tls"),
         ("ops.listen=0.0.0.0:8080", "used by `http.listen`"),
         ("data.dir=short/data", "data.dir"),
+        ("data.dir=.", "node.json"),
     ] {
         let printed = home.run(&format!("config check --set {settings}"), 78);
         assert!(printed.contains(expected), "{settings}: {printed}");
