@@ -28,12 +28,15 @@ pub(super) fn watch<F: Future<Output = ()>>(
     stopped: F,
 ) -> impl Future<Output = ()> + use<F> {
     let limit = memory_limit_bytes(&Real);
+    let budget = gate.memory().clone();
     if let Some(limit) = limit {
-        gate.memory().fit(limit);
+        budget.fit(limit);
     }
     let observe = move || {
         if let Some(limit) = limit {
-            node.observe_memory(anonymous_bytes(&Real), limit);
+            let resident = anonymous_bytes(&Real);
+            node.observe_memory(resident, limit);
+            budget.observe(resident, limit);
         }
     };
     observe();

@@ -57,7 +57,7 @@ pub use gate::{Gate, ReadExpiry};
 pub use history::{MAX_POINTS, Point, Series, StatsHistory};
 pub use kv::{Config, Kv};
 pub use logins::AccountsConfig;
-pub(crate) use memory::{FREE_BYTES, Part, Share};
+pub(crate) use memory::{FREE_BYTES, FREE_STREAM_BYTES, Part, Share};
 pub use memory::{MemoryBudget, Reservation};
 pub use percentiles::Percentiles;
 pub use pipeline::{Edit, Edited};

@@ -394,6 +394,11 @@ impl Store {
         keys
     }
 
+    /// Takes all keys out of a store that a snapshot is about to replace. Dropping the result frees them.
+    pub(crate) fn unload(&mut self) -> impl Send + use<> {
+        std::mem::replace(&mut self.keyspace, Box::new(Keyspace::new(self.hash_seed, 0)))
+    }
+
     /// Gives an empty keyspace another hash seed.
     pub(super) fn reseed(&mut self, hash_seed: u128) {
         self.hash_seed = hash_seed;

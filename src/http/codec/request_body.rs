@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use super::accept::{OCTETS, TEXT};
 use super::problem::Refusal;
 use crate::net::Watch;
-use crate::service::{Error, FREE_BYTES, Gate, Part, Reservation, Share};
+use crate::service::{Error, FREE_BYTES, FREE_STREAM_BYTES, Gate, Part, Reservation, Share};
 
 /// Each time this many bytes of a body arrive, it gets a second more than `http.body_timeout_ms`.
 const PACE_BYTES: u64 = 16 << 10;
@@ -151,7 +151,7 @@ impl Bodies {
             }
             if self.are_logins {
                 self.gate.login_memory().reserve(&mut reservation, chunk.len() as u64)?;
-            } else if !incoming.may_wait {
+            } else if !incoming.may_wait && received > FREE_STREAM_BYTES {
                 // An HTTP/2 connection has many requests at once, so the free bytes of their shares count too.
                 let uncounted = received.min(FREE_BYTES) as u64 - reservation.bytes();
                 self.gate.memory().reserve(&mut reservation, uncounted)?;

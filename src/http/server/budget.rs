@@ -8,12 +8,13 @@ use std::task::{Context, Poll, ready};
 use bytes::Bytes;
 use http_body_util::BodyExt;
 use hyper::body::{Body, Frame, SizeHint};
+use poem::http::Version;
 use poem::{Endpoint, Request, Response};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::response_body::{Content, size_with};
 use crate::net::Watch;
-use crate::service::{MemoryBudget, Part, Share};
+use crate::service::{FREE_BYTES, FREE_STREAM_BYTES, MemoryBudget, Part, Share};
 
 /// A counted response leaves in pieces of this size, which show the progress of its client.
 const PIECE_BYTES: usize = 256 << 10;
@@ -30,13 +31,18 @@ impl<E: Endpoint<Output = Response>> Endpoint for Budgeted<E> {
 
     async fn call(&self, request: Request) -> poem::Result<Response> {
         let share = Share::new(&self.1);
+        let is_multiplexed = request.version() == Version::HTTP_2;
         let mut response = Arc::clone(&share).scope(pin!(self.0.call(request))).await?;
         let content = Content::from(response.take_body());
         let length = content.size_hint().exact();
         response.set_body(content);
+        // An HTTP/2 connection has many responses at once, so each gives up most of its free bytes.
+        let forfeited = if is_multiplexed { FREE_BYTES - FREE_STREAM_BYTES } else { 0 };
         let done = [(Part::Request, 0), (Part::Parsed, 0)];
         let recorded = share.record(&done).and_then(|()| match length {
-            Some(length) => share.record(&[(Part::Values, 0), (Part::Reply, length as usize)]),
+            Some(length) => {
+                share.record(&[(Part::Values, 0), (Part::Reply, length as usize), (Part::Session, forfeited)])
+            }
             // A stream holds the values that it has yet to encode.
             None => Ok(()),
         });

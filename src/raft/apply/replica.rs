@@ -21,7 +21,7 @@ use std::mem::take;
 use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use parking_lot::{Mutex, RwLock, RwLockWriteGuard};
+use parking_lot::{Mutex, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use tokio::sync::{Notify, OwnedMutexGuard};
 use tokio_util::sync::CancellationToken;
 
@@ -104,6 +104,8 @@ pub(crate) struct Replica {
     pub(crate) checkpoints: Checkpoints,
     /// The state differs from the state of the majority. Nothing may be read from it.
     pub(crate) diverged: AtomicBool,
+    /// The keys were freed for a snapshot that is still loading. Changes only under the store's write lock.
+    is_unloaded: AtomicBool,
     /// Notified after each entry.
     progress: Notify,
 }
@@ -150,6 +152,7 @@ impl Replica {
             max_level,
             checkpoints: Checkpoints::new(hash_every),
             diverged: AtomicBool::new(false),
+            is_unloaded: AtomicBool::new(false),
             progress,
         }
     }
@@ -364,6 +367,21 @@ impl Replica {
         self.progress.notify_waiters();
     }
 
+    /// The store, to read keys from. `None` between [`Replica::unload`] and [`Replica::install`].
+    pub(crate) fn readable(&self) -> Option<RwLockReadGuard<'_, Store>> {
+        let store = self.store.read();
+        (!self.is_unloaded.load(Ordering::Relaxed)).then_some(store)
+    }
+
+    /// Frees all keys, so that a snapshot fits into memory. Settings and accounts stay. Blocks.
+    pub(super) fn unload(&self) {
+        let mut store = self.store.write();
+        self.is_unloaded.store(true, Ordering::Relaxed);
+        let keys = store.unload();
+        drop(store);
+        drop(keys);
+    }
+
     /// Replaces the store with the content of a snapshot. Returns the old store, so that the caller can free
     /// its memory where that delays no other work.
     pub(super) fn install(&self, store: Store, last: Option<LogId>, membership: StoredMembership) -> Store {
@@ -374,6 +392,7 @@ impl Replica {
         let mut current = self.store.write();
         self.note(&store);
         let old = std::mem::replace(&mut *current, store);
+        self.is_unloaded.store(false, Ordering::Relaxed);
         drop(current);
         *applied = Applied { last, membership };
         if let Some(last) = last {

@@ -6,7 +6,7 @@
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use openraft::type_config::alias::SnapshotOf;
 use parking_lot::Mutex;
@@ -63,6 +63,8 @@ struct Inner {
     stopping: AtomicBool,
     /// Durations of the snapshots that this process has taken, in milliseconds.
     durations_ms: Histogram,
+    /// Bytes that the process may still allocate.
+    free_memory_bytes: AtomicU64,
 }
 
 /// The state of the newest snapshot on disk. A new snapshot is whole. The disk may damage it later.
@@ -105,6 +107,7 @@ impl Snapshots {
             progress: Mutex::default(),
             stopping: AtomicBool::new(false),
             durations_ms: Histogram::new(DURATION_BOUNDS_MS),
+            free_memory_bytes: AtomicU64::new(u64::MAX),
         })))
     }
 
@@ -355,7 +358,13 @@ impl Snapshots {
         openraft_snapshot(&meta, found.clone()).map_err(corrupt)
     }
 
-    /// Replaces the store with the content of a snapshot that is whole and synced in the folder.
+    /// Notes how many bytes the process may still allocate.
+    pub(crate) fn observe_free_memory(&self, bytes: u64) {
+        self.0.free_memory_bytes.store(bytes, Ordering::Relaxed);
+    }
+
+    /// Replaces the store with the content of a snapshot that is whole and synced in the folder. The old store
+    /// serves stale reads meanwhile, if both fit into memory.
     pub(super) async fn install(
         &self,
         replica: &Arc<Replica>,
@@ -367,7 +376,15 @@ impl Snapshots {
         let found = Found { path: file.path.clone(), last_log: to_wal(&last), bytes: file.bytes };
         let folder = self.0.folder.clone();
         let cluster = self.0.cluster;
-        let loading = tokio::task::spawn_blocking(move || folder.load(&found, cluster));
+        let free_bytes = self.0.free_memory_bytes.load(Ordering::Relaxed);
+        let outdated = Arc::clone(replica);
+        let loading = tokio::task::spawn_blocking(move || {
+            // Resident memory exceeds the accounted bytes, and clients go on allocating.
+            if folder.send(&found.path)?.globals().bytes > free_bytes / 2 {
+                outdated.unload();
+            }
+            folder.load(&found, cluster)
+        });
         let loaded = loading.await.map_err(io::Error::other)?.map_err(io::Error::other)?;
         let old = replica.install(loaded.store, Some(last), meta.last_membership.clone());
         tokio::task::spawn_blocking(move || drop(old));

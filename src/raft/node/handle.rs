@@ -201,13 +201,13 @@ impl Node {
         stamp: Option<Timestamp>,
         deadline: Instant,
     ) -> Result<Read, ReadError> {
-        let mut read = self.read_store(asked, consistency, stamp);
+        let mut read = self.read_store(asked, consistency, stamp)?;
         // A loop, because a write in the meantime may bring a deadline that passes at once.
         while consistency != Consistency::Stale
             && let Some(passed) = passed_deadline(&read.answer, read.now)
         {
             Box::pin(self.wait_for_expiry(passed, deadline)).await?;
-            read = self.read_store(asked, consistency, stamp);
+            read = self.read_store(asked, consistency, stamp)?;
         }
         Ok(read)
     }
@@ -246,8 +246,8 @@ impl Node {
         (principal, query): (&Principal, &Query),
         consistency: Consistency,
         stamp: Option<Timestamp>,
-    ) -> Read {
-        let store = self.group.replica.store.read();
+    ) -> Result<Read, ReadError> {
+        let store = self.group.replica.readable().ok_or(ReadError::Unavailable)?;
         let state_now = store.now();
         let presence_at = match consistency {
             Consistency::Linearizable | Consistency::Lease => state_now,
@@ -262,7 +262,7 @@ impl Node {
                 state_now.max(stamp.unwrap_or_else(|| self.group.time.now()))
             }
         };
-        Read { answer, now }
+        Ok(Read { answer, now })
     }
 
     /// Waits until the time in the store has reached `passed`, a deadline that has passed on the leader's

@@ -20,6 +20,7 @@ impl Node {
     pub(crate) fn observe_memory(&self, resident_bytes: u64, limit_bytes: u64) {
         let new = || MemoryLimit::new(Arc::clone(&self.group.replica), limit_bytes);
         self.group.batcher.memory.get_or_init(new).observe(resident_bytes);
+        self.group.snapshots.observe_free_memory(limit_bytes.saturating_sub(resident_bytes));
     }
 
     /// Whether this node has the memory for a transaction. The leader checks a forwarded one again.

@@ -36,6 +36,8 @@ struct Pool {
     overdraft: u64,
     /// The lengths of the queues.
     waiting: [usize; 2],
+    /// Whether the process is near its memory limit.
+    is_under_pressure: bool,
 }
 
 /// The bytes that one client holds.
@@ -83,6 +85,11 @@ impl MemoryBudget {
     /// Limits the budget to an eighth of the memory of the process.
     pub(crate) fn fit(&self, process_bytes: u64) {
         self.0.pool.lock().limit = MAX_HELD_BYTES.min(process_bytes / 8);
+    }
+
+    /// Notes the resident memory of the process, and its limit.
+    pub(crate) fn observe(&self, resident_bytes: u64, process_bytes: u64) {
+        self.0.pool.lock().is_under_pressure = resident_bytes >= process_bytes / 4 * 3;
     }
 
     /// The bytes that clients hold.
@@ -141,6 +148,13 @@ impl MemoryBudget {
             }
             released.await;
         }
+    }
+
+    /// Whether a grant endangers the process. A reply shares its values with the store, so it starts to cost memory
+    /// only when they are overwritten.
+    pub(super) fn is_excessive(&self, grant: Grant) -> bool {
+        let pool = self.0.pool.lock();
+        pool.is_under_pressure && grant.bytes > pool.limit
     }
 
     /// Whether other clients need the memory of a grant. A large request never displaces a small one.

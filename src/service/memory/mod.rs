@@ -18,4 +18,4 @@ mod budget;
 mod share;
 
 pub use budget::{MemoryBudget, Reservation};
-pub(crate) use share::{FREE_BYTES, Part, Share};
+pub(crate) use share::{FREE_BYTES, FREE_STREAM_BYTES, Part, Share};

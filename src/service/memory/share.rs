@@ -12,6 +12,9 @@ use crate::service::error::Error;
 /// Bytes of a share that do not count. The limit on connections bounds their sum.
 pub(crate) const FREE_BYTES: usize = 32 << 10;
 
+/// The same for one of the many requests of an HTTP/2 connection.
+pub(crate) const FREE_STREAM_BYTES: usize = 1 << 10;
+
 /// Operations do not look for the current share if they need no more than this.
 const NEGLIGIBLE_BYTES: usize = 8 << 10;
 
@@ -119,12 +122,13 @@ impl Share {
         }
     }
 
-    /// Returns once the client stalls while others need its memory. Await this only while waiting for the client,
-    /// and anew after the share has grown. The times of all calls add up.
+    /// Returns once the client stalls while others need its memory, or once its share endangers the process. Await this
+    /// only while waiting for the client, and anew after the share has grown. The times of all calls add up.
     pub(crate) async fn stalled(&self) {
         while self.is_counted() {
             let waited = Duration::from_micros(self.waited_us.load(Relaxed));
-            if waited >= STALL_TIMEOUT && self.budget.is_wanted(*self.grant.lock()) {
+            let grant = *self.grant.lock();
+            if waited >= STALL_TIMEOUT && self.budget.is_wanted(grant) || self.budget.is_excessive(grant) {
                 return tracing::debug!(bytes = self.total.load(Relaxed), "dropping a stalled client");
             }
             let _timer = WaitTimer { share: self, since: Instant::now() };

@@ -1,8 +1,12 @@
 //! A node rejects writes before it reaches the memory limit of its control group.
 
+use std::io::Write;
+use std::net::TcpStream;
 use std::process::Command;
 
-use super::probe::{MIB, SETTINGS, status};
+use rustix::process::Signal;
+
+use super::probe::{MIB, SETTINGS, gauge, status};
 use crate::harness::cluster::{Cluster, settled};
 use crate::harness::link::Link;
 use crate::harness::require::skip;
@@ -76,4 +80,55 @@ fn a_full_leader_rejects_forwarded_writes() {
     assert_eq!(codes(&mut link, &["SET k v", "DEL k", "INCR k"]), ["-OOM", ":0", "-OOM"]);
     assert_eq!(codes(&mut link, &["SET k v GET"]), ["-TRYAGAIN"]);
     assert_eq!(leader.get("/v1/kv/k").status, 404);
+}
+
+/// Writes `count` values of 1 MiB, each filled with `byte`. Returns how many were stored.
+fn fill(node: &Node, count: usize, byte: u8) -> usize {
+    (0..count).filter(|n| node.put(&format!("/v1/kv/{n}"), &vec![byte; MIB]).status < 300).count()
+}
+
+/// Goal: an unread reply cannot keep a second copy of the store alive while its keys are overwritten.
+#[test]
+fn a_reply_that_pins_old_values_is_dropped() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let Some(command) = limited(256 * MIB) else { return };
+    let mut node = Node::try_start(command, directory.path(), SETTINGS).expect("it starts");
+    assert_eq!(fill(&node, 110, b'a'), 110);
+    let keys: Vec<_> = (0..110).map(|n| n.to_string()).collect();
+    let mut reader = TcpStream::connect(node.redis_address()).expect("the node listens");
+    reader.write_all(format!("MGET {}\r\n", keys.join(" ")).as_bytes()).expect("the node reads");
+    eventually("the reply counts", || (gauge(&node, "bytes") > 100 * MIB).then_some(()));
+    fill(&node, 110, b'b');
+    eventually("the reader is dropped", || (gauge(&node, "bytes") == 0).then_some(()));
+    assert!(status(&node, "VmHWM") < 256 * MIB, "{} MiB", status(&node, "VmHWM") / MIB);
+}
+
+/// Goal: a member that has no memory for two stores frees the old one before it loads a snapshot, and never reports a
+/// key as absent meanwhile.
+#[test]
+fn a_snapshot_replaces_a_full_store_in_place() {
+    let Some(command) = limited(256 * MIB) else { return };
+    let cluster = Cluster::of(2, 1).with("wal.keep_bytes", "0").with("wal.cache_bytes", "1MiB");
+    let leader = cluster.start(0);
+    let learner =
+        cluster.try_begin_as(command, cluster.path(1), cluster.peers[1], &[("cluster.role", "learner")]);
+    let learner = learner.join().expect("no panic").expect("it starts");
+    let first_byte = |key: usize| {
+        let response = learner.get(&format!("/v1/kv/{key}?consistency=stale"));
+        (response.status, response.body.first().copied())
+    };
+    assert_eq!(fill(&leader, 120, b'a'), 120);
+    eventually("the learner has all keys", || (first_byte(119) == (200, Some(b'a'))).then_some(()));
+    learner.signal(Signal::STOP);
+    assert_eq!(fill(&leader, 120, b'b'), 120);
+    for _ in 0..2 {
+        assert!(leader.client(&["compact"]).status.success());
+    }
+    learner.signal(Signal::CONT);
+    eventually("the learner has the new values", || {
+        let (status, byte) = first_byte(119);
+        assert!(matches!(status, 200 | 503), "{status}");
+        (status == 200 && byte == Some(b'b')).then_some(())
+    });
+    assert!(status(&learner, "VmHWM") < 256 * MIB, "{} MiB", status(&learner, "VmHWM") / MIB);
 }

@@ -27,6 +27,11 @@ fn memory_follows_deletes(length: usize) {
 }
 
 #[test]
+fn pages_of_tiny_values_are_returned() {
+    memory_follows_deletes(100);
+}
+
+#[test]
 fn pages_of_small_values_are_returned() {
     memory_follows_deletes(1_000);
 }
