@@ -182,7 +182,7 @@ mod tests {
         let failure = Failure::from(app::Error::Open(open));
         assert_eq!(failure.message, "the node did not start: /data: no such thing");
         let system = Failure::from(app::Error::System(io("too many files")));
-        assert_eq!(system.message, "the system refused: too many files");
+        assert_eq!(system.message, "a system call failed: too many files");
     }
 
     #[test]

@@ -4,9 +4,6 @@ use clap::Args;
 
 use crate::model::Ttl;
 
-/// The units of a time on the command line, with their milliseconds.
-const UNITS: [(&str, u64); 5] = [("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000), ("d", 86_400_000)];
-
 /// How long a key lives after it is written.
 #[derive(Args, Clone, Copy, Debug)]
 pub(crate) struct TimeToLive {
@@ -36,15 +33,24 @@ pub(crate) fn ttl_ms(text: &str) -> Result<Ttl, String> {
     Ttl::from_millis(millis).map_err(|error| error.to_string())
 }
 
-/// The milliseconds of a time with its unit.
+/// Parses a duration with its unit, such as `30s` or `1h30m`, into milliseconds.
 pub(crate) fn millis(text: &str) -> Result<u64, String> {
-    let digits = text.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(text.len());
-    let (number, unit) = text.split_at(digits);
-    let unit = UNITS.iter().find(|(name, _)| *name == unit);
-    let (Ok(number), Some((_, unit_ms))) = (number.parse::<u64>(), unit) else {
-        return Err("a time is a whole number with ms, s, m, h or d, as in 30s".to_owned());
-    };
-    number.checked_mul(*unit_ms).ok_or_else(|| "this time is too long".to_owned())
+    const EXPECTED: &str = "expected a number with a unit (ms, s, m, h, d), as in 30s";
+    const TOO_LONG: &str = "duration is too long";
+    // humantime reads `5M` as five months, but it is usually a typo for five minutes.
+    if text.contains('M') {
+        return Err(EXPECTED.to_owned());
+    }
+    // humantime counts `ms` in 64-bit nanoseconds, which overflow below the maximum TTL.
+    let digits = text.strip_suffix("ms").filter(|digits| !digits.starts_with('+'));
+    if let Some(millis) = digits.and_then(|digits| digits.parse::<u64>().ok()) {
+        return Ok(millis);
+    }
+    let duration = humantime::parse_duration(text).map_err(|_| EXPECTED.to_owned())?;
+    if !duration.subsec_nanos().is_multiple_of(1_000_000) {
+        return Err("duration must be a whole number of milliseconds".to_owned());
+    }
+    u64::try_from(duration.as_millis()).map_err(|_| TOO_LONG.to_owned())
 }
 
 /// A time for people, in the largest unit that leaves a number of two digits or more.
@@ -69,13 +75,23 @@ mod tests {
     /// Goal: a time is read with its unit only, so that nobody takes seconds for milliseconds.
     #[test]
     fn times_have_units() {
-        let good =
-            [("500ms", 500), ("60s", 60_000), ("5m", 300_000), ("12h", 43_200_000), ("7d", 604_800_000)];
+        let good = [
+            ("500ms", 500),
+            ("60s", 60_000),
+            ("5m", 300_000),
+            ("12h", 43_200_000),
+            ("7d", 604_800_000),
+            ("1.5s", 1_500),
+            ("5 m", 300_000),
+            ("1w", 604_800_000),
+            ("1h30m", 5_400_000),
+            ("20000000000000ms", 20_000_000_000_000),
+        ];
         for (text, ms) in good {
             assert_eq!(ttl(text).map(Ttl::millis), Ok(ms), "{text}");
         }
         for text in
-            ["", "60", "s", "0s", "-1s", "1.5s", "5 m", "1w", "99999999999999999999s", "300000000000d"]
+            ["", "60", "s", "0s", "-1s", "+1ms", "5M", "1.5ms", "99999999999999999999s", "300000000000d"]
         {
             assert!(ttl(text).is_err(), "{text:?}");
         }

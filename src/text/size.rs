@@ -1,4 +1,6 @@
 //! Sizes in bytes, for settings, flags and the dashboard: `67108864`, `64MiB`, `1.5 GiB`, `10MB`.
+//!
+//! The bytesize crate does not fit: it reads `K` to `T` as powers of 1,000, and saturates on overflow.
 
 /// Parses a size. `KB` to `TB` are powers of 1,000. `KiB`, `Ki` and `K` to `T` are powers of 1,024. Case does not
 /// matter. A fraction needs a unit, and is rounded to whole bytes.

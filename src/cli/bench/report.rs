@@ -6,6 +6,7 @@ use serde_json::{Map, Value, json};
 
 use super::tally::{Latencies, Tally};
 use crate::cli::load::Operation;
+use crate::cli::terminal::figures::grouped;
 
 /// The results of a run.
 pub(super) struct Report<'a> {
@@ -143,19 +144,6 @@ fn latencies(requests: u64, measured: &Latencies) -> Value {
     }
     fields.insert("max_us".to_owned(), (measured.max().as_micros() as u64).into());
     Value::Object(fields)
-}
-
-/// A number with a comma before every three digits.
-fn grouped(number: u64) -> String {
-    let digits = number.to_string();
-    let mut text = String::new();
-    for (at, digit) in digits.chars().enumerate() {
-        if at > 0 && (digits.len() - at).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
 }
 
 fn bytes(count: f64) -> String {

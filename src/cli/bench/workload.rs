@@ -3,8 +3,10 @@
 
 use std::ops::Range;
 
+use rand::RngExt;
+
 use super::zipf::Choice;
-use crate::cli::load::{Mix, Operation, Random, scatter};
+use crate::cli::load::{Mix, Operation, Random, scatter, seeded};
 
 /// The pool of random bytes is longer than the longest value by this much, so that values differ.
 const POOL_SLACK_BYTES: usize = 64 << 10;
@@ -43,9 +45,9 @@ impl Workload {
         mix: Mix,
         value_bytes: Range<u64>,
     ) -> Workload {
-        let mut random = Random::new(seed, POOL_STREAM);
+        let mut random = seeded(seed, POOL_STREAM);
         let pool_bytes = value_bytes.end as usize + POOL_SLACK_BYTES;
-        let pool = (0..pool_bytes.div_ceil(8)).flat_map(|_| random.next().to_le_bytes()).collect();
+        let pool = (0..pool_bytes.div_ceil(8)).flat_map(|_| random.random::<u64>().to_le_bytes()).collect();
         Workload { seed, keys, choice: Choice::new(keys, theta), mix, value_bytes, pool }
     }
 
@@ -61,7 +63,7 @@ impl Workload {
 
     /// Request `number` of the mix.
     pub(super) fn mixed(&self, number: u64) -> Request {
-        let mut random = Random::new(self.seed, number);
+        let mut random = seeded(self.seed, number);
         let operation = self.mix.draw(&mut random);
         let key = scatter(self.choice.draw(&mut random));
         let value = if operation == Operation::Set { self.value(&mut random) } else { 0..0 };
@@ -70,14 +72,13 @@ impl Workload {
 
     /// The write of key `number`. After one such write for each number, every key exists.
     pub(super) fn filling(&self, number: u64) -> Request {
-        let value = self.value(&mut Random::new(!self.seed, number));
+        let value = self.value(&mut seeded(!self.seed, number));
         Request { operation: Operation::Set, key: scatter(number), value }
     }
 
     fn value(&self, random: &mut Random) -> Range<usize> {
-        let lengths = self.value_bytes.end - self.value_bytes.start;
-        let length = (self.value_bytes.start + random.below(lengths)) as usize;
-        let start = random.below((self.pool.len() - length) as u64) as usize;
+        let length = random.random_range::<u64, _>(self.value_bytes.clone()) as usize;
+        let start: usize = random.random_range(0..self.pool.len() - length);
         start..start + length
     }
 }

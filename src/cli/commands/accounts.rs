@@ -101,7 +101,8 @@ fn new_token(label: &str, role: Option<Role>, grants: &Grants) -> Value {
 /// Logs in, and keeps a token.
 pub(crate) fn login(login: &Login) -> Result<Exit, Failure> {
     login.server.expect_url("add it to the command that you want to run")?;
-    let name = login.name.clone().map_or_else(|| password::line("Name: "), Ok)?;
+    let name =
+        login.name.clone().map_or_else(|| password::line("Name: ", "use --name and --password-file"), Ok)?;
     let password = login.password.known("Password: ")?;
     let host = std::env::var("HOSTNAME").unwrap_or_default();
     let mut new = new_token(format!("kvorum login {host}").trim_end(), login.role, &login.grants);
@@ -191,7 +192,7 @@ fn write_token(file: &Path, create: impl FnOnce() -> Result<Value, Failure>) -> 
 /// Changes the caller's own password, for which the old one is needed.
 fn own_password(server: &Server, source: &PasswordSource) -> Result<Exit, Failure> {
     server.expect_url("name the user whose password changes")?;
-    let name = password::line("Name: ")?;
+    let name = password::line("Name: ", "an admin can run `kvorum user passwd NAME --password-file FILE`")?;
     let none = PasswordSource { password_file: None };
     let old = none.known("Password until now: ")?;
     let change = json!({ "old": old.text, "new": source.chosen()? });

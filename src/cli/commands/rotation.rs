@@ -10,6 +10,8 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use chrono::{DateTime, Utc};
+
 use crate::disk::{Disk, TEMPORARY};
 use crate::model::Timestamp;
 use crate::raft::snapshot;
@@ -70,24 +72,8 @@ fn is_named_after_a_time(name: &str) -> bool {
 
 /// A moment in UTC, as `20261123T031700Z` (ISO 8601, basic format).
 fn in_utc(at: Timestamp) -> String {
-    let seconds = at.0 / 1_000;
-    let (day, second) = (seconds / 86_400, seconds % 86_400);
-    let (year, month, day) = date(day);
-    let (hour, minute, second) = (second / 3_600, second / 60 % 60, second % 60);
-    format!("{year:04}{month:02}{day:02}T{hour:02}{minute:02}{second:02}Z")
-}
-
-/// The date of a day, counted from 1970. Years begin in March here, so that a leap day is the last of its year (Howard Hinnant,
-/// "chrono-Compatible Low-Level Date Algorithms", `civil_from_days`).
-fn date(day: u64) -> (u64, u64, u64) {
-    let day = day + 719_468;
-    let (era, of_era) = (day / 146_097, day % 146_097);
-    let year = (of_era - of_era / 1_460 + of_era / 36_524 - of_era / 146_096) / 365;
-    let of_year = of_era - (365 * year + year / 4 - year / 100);
-    let month = (5 * of_year + 2) / 153;
-    let of_month = of_year - (153 * month + 2) / 5 + 1;
-    let (month, next_year) = if month < 10 { (month + 3, 0) } else { (month - 9, 1) };
-    (era * 400 + year + next_year, month, of_month)
+    let time = i64::try_from(at.0).ok().and_then(DateTime::from_timestamp_millis);
+    time.unwrap_or(DateTime::<Utc>::MAX_UTC).format("%Y%m%dT%H%M%SZ").to_string()
 }
 
 #[cfg(test)]

@@ -2,6 +2,8 @@
 
 use std::str::FromStr;
 
+use rand::RngExt;
+
 use super::random::Random;
 
 /// The operation of a request.
@@ -54,7 +56,7 @@ const MAX_WEIGHT: u64 = 1_000_000;
 impl Mix {
     /// Draws an operation according to the weights.
     pub(crate) fn draw(&self, random: &mut Random) -> Operation {
-        let mut at = random.below(self.total);
+        let mut at: u64 = random.random_range(0..self.total);
         for (operation, weight) in &self.weights {
             match at.checked_sub(*weight) {
                 Some(rest) => at = rest,
@@ -106,6 +108,7 @@ impl std::fmt::Display for Mix {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::cli::load::seeded;
 
     /// Goal: operations are drawn in proportion to their weights.
     #[test]
@@ -113,7 +116,7 @@ mod tests {
         let mix: Mix = "get=70,set=20,incr=10,del=0".parse().expect("a mix");
         let mut counts = [0_u32; 5];
         for stream in 0..100_000 {
-            counts[mix.draw(&mut Random::new(5, stream)) as usize] += 1;
+            counts[mix.draw(&mut seeded(5, stream)) as usize] += 1;
         }
         assert!((69_000..71_000).contains(&counts[Operation::Get as usize]), "{counts:?}");
         assert!((19_000..21_000).contains(&counts[Operation::Set as usize]), "{counts:?}");

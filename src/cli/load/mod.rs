@@ -7,5 +7,5 @@ mod random;
 mod units;
 
 pub(super) use mix::{Mix, Operation};
-pub(super) use random::{Random, scatter};
+pub(super) use random::{Random, scatter, seeded};
 pub(super) use units::{Lengths, Time};

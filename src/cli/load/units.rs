@@ -57,10 +57,12 @@ mod tests {
     /// Goal: valid times and lengths are parsed, and all others refused.
     #[test]
     fn times_and_lengths() {
-        for (text, ms) in [("500ms", 500), ("30s", 30_000), ("5m", 300_000), ("1h", 3_600_000)] {
+        for (text, ms) in
+            [("500ms", 500), ("1.5s", 1_500), ("30s", 30_000), ("5m", 300_000), ("1h", 3_600_000)]
+        {
             assert_eq!(text.parse(), Ok(Time(Duration::from_millis(ms))));
         }
-        for text in ["", "5", "s", "0s", "-1s", "1.5s", "31d", "99999999999999999999s", "800h"] {
+        for text in ["", "5", "s", "0s", "-1s", "31d", "99999999999999999999s", "800h"] {
             assert!(text.parse::<Time>().is_err(), "{text:?}");
         }
         assert_eq!("64".parse(), Ok(Lengths(64..65)));

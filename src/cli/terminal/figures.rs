@@ -118,7 +118,7 @@ pub(crate) fn shown(value: &Value, unit: Unit) -> String {
 }
 
 /// A count with its digits in groups of three: 1,000,000.
-fn grouped(count: u64) -> String {
+pub(crate) fn grouped(count: u64) -> String {
     let digits = count.to_string();
     let mut text = String::new();
     for (at, digit) in digits.chars().enumerate() {

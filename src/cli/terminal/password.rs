@@ -1,4 +1,7 @@
 //! Reads a password from a file, standard input, or a terminal that does not show it.
+//!
+//! The prompt does not use rpassword: that crate drops tabs, which a password may contain, and it needs a controlling
+//! terminal, which a command under `su -c` lacks.
 
 use std::io::{self, BufRead, IsTerminal, Write};
 
@@ -8,6 +11,9 @@ use super::{input, output};
 use crate::cli::arguments::accounts::PasswordSource;
 use crate::cli::exit::{Exit, Failure};
 use crate::text;
+
+/// Every command that takes a password has this option.
+const USE_FILE: &str = "use --password-file";
 
 /// A password that the user typed or saved.
 pub(crate) struct Entered {
@@ -20,7 +26,7 @@ impl PasswordSource {
     /// A password to log in with.
     pub(crate) fn known(&self, question: &str) -> Result<Entered, Failure> {
         let Some(file) = &self.password_file else {
-            return Ok(Entered { text: hidden(question)?, verbatim: None });
+            return Ok(Entered { text: hidden(question, USE_FILE)?, verbatim: None });
         };
         output::show_warnings();
         input::parse(file, |bytes| {
@@ -33,21 +39,18 @@ impl PasswordSource {
     /// A new password. On a terminal it must be typed twice.
     pub(crate) fn chosen(&self) -> Result<String, Failure> {
         let password = self.known("New password: ")?.text;
-        if self.password_file.is_none() && hidden("Again: ")? != password {
+        if self.password_file.is_none() && hidden("Retype new password: ", USE_FILE)? != password {
             return Err(Failure::new(Exit::Usage, "the two passwords differ"));
         }
         Ok(password)
     }
 }
 
-/// Asks for a line on a terminal.
+/// Prompts for a line. Without a terminal it fails with `advice`, which names an option of the running command.
 #[expect(clippy::print_stderr, reason = "a question is no result")]
-pub(crate) fn line(question: &str) -> Result<String, Failure> {
+pub(crate) fn line(question: &str, advice: &str) -> Result<String, Failure> {
     if !io::stdin().is_terminal() {
-        return Err(Failure::new(
-            Exit::Usage,
-            "there is no terminal to ask: say it with --name and --password-file",
-        ));
+        return Err(Failure::new(Exit::Usage, format!("cannot prompt without a terminal: {advice}")));
     }
     eprint!("{question}");
     let _ = io::stderr().flush();
@@ -59,14 +62,14 @@ pub(crate) fn line(question: &str) -> Result<String, Failure> {
 
 /// Asks for a line that is not shown.
 #[expect(clippy::print_stderr, reason = "what was typed has no line end on the screen")]
-fn hidden(question: &str) -> Result<String, Failure> {
+fn hidden(question: &str, advice: &str) -> Result<String, Failure> {
     let before = tcgetattr(io::stdin()).ok();
     if let Some(before) = &before {
         let mut silent = before.clone();
         silent.local_modes.remove(LocalModes::ECHO);
         let _ = tcsetattr(io::stdin(), OptionalActions::Flush, &silent);
     }
-    let typed = line(question);
+    let typed = line(question, advice);
     if let Some(before) = &before {
         let _ = tcsetattr(io::stdin(), OptionalActions::Now, before);
         eprintln!();

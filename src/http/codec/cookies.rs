@@ -11,8 +11,7 @@
 //! Behind a proxy that speaks HTTPS, the browser's `Origin` and the proxy's `X-Forwarded-Proto` show the scheme. A
 //! client that forges them only gets a stricter cookie.
 
-use std::time::Duration;
-
+use cookie::{Cookie, SameSite, time};
 use poem::http::{HeaderMap, HeaderName, HeaderValue, header};
 
 use crate::service::SessionChange;
@@ -30,7 +29,7 @@ const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto")
 
 /// The session cookie of a request. The one for HTTPS goes first, because it is harder for others to set.
 pub(crate) fn session<'a>(headers: &'a HeaderMap, base_path: &str) -> Option<&'a str> {
-    cookie(headers, secure_name(base_path)).or_else(|| cookie(headers, SESSION))
+    find(headers, secure_name(base_path)).or_else(|| find(headers, SESSION))
 }
 
 fn secure_name(base_path: &str) -> &'static str {
@@ -38,10 +37,11 @@ fn secure_name(base_path: &str) -> &'static str {
 }
 
 /// The value of a cookie. Cookies of other programs on the same host may hold any bytes.
-fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+fn find<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     let lines = headers.get_all(header::COOKIE).into_iter();
-    let mut cookies = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
-    cookies.find_map(|cookie| str::from_utf8(cookie.trim_ascii()).ok()?.strip_prefix(name)?.strip_prefix('='))
+    let pairs = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
+    let mut cookies = pairs.filter_map(|pair| Cookie::parse(str::from_utf8(pair).ok()?).ok());
+    cookies.find(|cookie| cookie.name() == name)?.value_raw()
 }
 
 /// Whether the client of a request sees HTTPS.
@@ -50,21 +50,26 @@ pub(crate) fn is_secure(headers: &HeaderMap) -> bool {
         headers.get(name).is_some_and(|value| value.as_bytes().to_ascii_lowercase().starts_with(start))
     };
     // A browser sends these cookies only over HTTPS, even if the request names no origin.
-    let shows_secure = || [SECURE_SESSION, SCOPED_SESSION].iter().any(|name| cookie(headers, name).is_some());
+    let shows_secure = || [SECURE_SESSION, SCOPED_SESSION].iter().any(|name| find(headers, name).is_some());
     begins(header::ORIGIN, b"https://") || begins(FORWARDED_PROTO, b"https") || shows_secure()
 }
 
 /// Sets or deletes the session cookie of a browser.
 pub(crate) fn set_session(headers: &mut HeaderMap, change: &SessionChange, is_secure: bool, base_path: &str) {
     let path = if base_path.is_empty() { "/" } else { base_path };
-    let (name, secure) = if is_secure { (secure_name(base_path), "; Secure") } else { (SESSION, "") };
-    let (value, age) = match change {
+    let name = if is_secure { secure_name(base_path) } else { SESSION };
+    let (value, age_s) = match change {
         SessionChange::Begin { token, keep, .. } => (token.0.as_str(), keep.map(|keep| keep.as_secs())),
-        SessionChange::End => ("", Some(Duration::ZERO.as_secs())),
+        SessionChange::End => ("", Some(0)),
     };
-    let age = age.map(|age| format!("; Max-Age={age}")).unwrap_or_default();
-    let cookie = format!("{name}={value}; Path={path}; HttpOnly; SameSite=Strict{secure}{age}");
-    if let Ok(mut cookie) = HeaderValue::try_from(cookie) {
+    let mut cookie = Cookie::build((name, value))
+        .path(path)
+        .http_only(true)
+        .same_site(SameSite::Strict)
+        .secure(is_secure)
+        .build();
+    cookie.set_max_age(age_s.map(|age_s| time::Duration::seconds(i64::try_from(age_s).unwrap_or(i64::MAX))));
+    if let Ok(mut cookie) = HeaderValue::try_from(cookie.to_string()) {
         cookie.set_sensitive(true);
         headers.append(header::SET_COOKIE, cookie);
     }
@@ -72,6 +77,8 @@ pub(crate) fn set_session(headers: &mut HeaderMap, change: &SessionChange, is_se
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
 
     fn headers(pairs: &[(HeaderName, &'static str)]) -> HeaderMap {
@@ -106,14 +113,14 @@ mod tests {
         };
         let session = crate::model::CredentialId(7);
         let begin = |keep| SessionChange::Begin { session, token: "t".into(), keep };
-        assert_eq!(set(&begin(None), false), "kvorum_session=t; Path=/; HttpOnly; SameSite=Strict");
+        assert_eq!(set(&begin(None), false), "kvorum_session=t; HttpOnly; SameSite=Strict; Path=/");
         assert_eq!(
             set(&begin(Some(Duration::from_secs(60))), true),
-            "__Host-kvorum_session=t; Path=/; HttpOnly; SameSite=Strict; Secure; Max-Age=60"
+            "__Host-kvorum_session=t; HttpOnly; SameSite=Strict; Secure; Path=/; Max-Age=60"
         );
         assert_eq!(
             set(&SessionChange::End, false),
-            "kvorum_session=; Path=/; HttpOnly; SameSite=Strict; Max-Age=0"
+            "kvorum_session=; HttpOnly; SameSite=Strict; Path=/; Max-Age=0"
         );
         assert!(is_secure(&headers(&[(header::ORIGIN, "https://kv.example.com")])));
         assert!(is_secure(&headers(&[(FORWARDED_PROTO, "https")])));

@@ -119,7 +119,7 @@ fn a_session_works_behind_a_proxy_with_its_own_login() {
     let response = log_in(&node, PASSWORD, &[("Forwarded", "proto=https")]);
     let cookie = response.header("set-cookie").expect("a cookie");
     assert!(cookie.starts_with("__Secure-kvorum_session="), "{cookie}");
-    assert!(cookie.ends_with("; Path=/kv; HttpOnly; SameSite=Strict; Secure"), "{cookie}");
+    assert!(cookie.ends_with("; HttpOnly; SameSite=Strict; Secure; Path=/kv"), "{cookie}");
     let session = Holder::of_session(&response);
     for (credentials, status) in [("Basic YTpi", 200), ("Bearer a.b.c", 200), ("Bearer kvorum_1_x", 401)] {
         let me = session.send_with(&node, "GET", "/kv/v1/auth/me", &[("Authorization", credentials)], b"");
