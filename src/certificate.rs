@@ -71,7 +71,7 @@ impl Pem {
     /// The parser's own messages quote a line, which is the whole key if the file has lost its line breaks.
     fn malformed(&self, error: &pem::Error, wanted: &str) -> String {
         match error {
-            pem::Error::NoItemsFound => self.error(format!("it holds no {wanted} in PEM format")),
+            pem::Error::NoItemsFound => self.error(format!("it contains no {wanted} in PEM format")),
             pem::Error::Base64Decode(_) => self.error("a PEM section is encrypted, or not valid base64"),
             _ => self.error("a PEM section needs its BEGIN and END markers, each on a line of its own"),
         }
@@ -96,7 +96,7 @@ impl Certificate {
     /// The chain is empty, or one of its certificates is malformed.
     pub(crate) fn of_chain(chain: &[CertificateDer<'_>]) -> Result<Certificate, String> {
         let mut parsed = chain.iter().map(Certificate::parse);
-        let mut own = parsed.next().ok_or("it holds no certificate")??;
+        let mut own = parsed.next().ok_or("it contains no certificate")??;
         for other in parsed {
             let other = other?;
             own.from = own.from.max(other.from);
@@ -182,9 +182,9 @@ impl fmt::Display for Handshake {
         match handshake_failure(&self.0) {
             Some(words) => f.write_str(&words),
             None if self.0.kind() == io::ErrorKind::UnexpectedEof => {
-                f.write_str("it ended the connection instead of a TLS handshake")
+                f.write_str("it closed the connection during the TLS handshake")
             }
-            None => write!(f, "no TLS handshake: {}", self.0),
+            None => write!(f, "TLS handshake failed: {}", self.0),
         }
     }
 }
@@ -217,24 +217,24 @@ pub(crate) fn handshake_failure(error: &(dyn Error + 'static)) -> Option<String>
 fn words(error: &rustls::Error) -> String {
     match error {
         rustls::Error::InvalidCertificate(wrong) => format!("its certificate {}", wrong_with(wrong)),
-        rustls::Error::NoCertificatesPresented => "it shows no certificate".into(),
+        rustls::Error::NoCertificatesPresented => "it presented no certificate".into(),
         rustls::Error::InvalidMessage(_) => "it does not speak TLS".into(),
         rustls::Error::AlertReceived(alert) => match alert {
             AlertDescription::CertificateExpired => {
-                "it finds this node's certificate expired, or not valid yet".into()
+                "it reports this node's certificate as expired or not yet valid".into()
             }
-            AlertDescription::UnknownCA => {
-                "it does not trust the authority of this node's certificate".into()
+            AlertDescription::UnknownCA => "it does not trust the CA of this node's certificate".into(),
+            AlertDescription::CertificateRequired => {
+                "it requires a client certificate and received none".into()
             }
-            AlertDescription::CertificateRequired => "it asks for a certificate and got none".into(),
             AlertDescription::BadCertificate
             | AlertDescription::CertificateUnknown
             | AlertDescription::UnsupportedCertificate
-            | AlertDescription::AccessDenied => "it refuses this node's certificate".into(),
-            AlertDescription::ProtocolVersion => "it speaks another version of TLS".into(),
-            other => format!("it ends the TLS handshake with {other:?}"),
+            | AlertDescription::AccessDenied => "it rejects this node's certificate".into(),
+            AlertDescription::ProtocolVersion => "it uses an incompatible TLS version".into(),
+            other => format!("it aborted the TLS handshake with {other:?}"),
         },
-        other => format!("no TLS handshake: {other}"),
+        other => format!("TLS handshake failed: {other}"),
     }
 }
 
@@ -249,14 +249,14 @@ pub(crate) fn wrong_with(error: &CertificateError) -> String {
         CertificateError::NotValidYet => "is not valid yet".into(),
         // An authority that was created again under the same name signs with another key.
         CertificateError::UnknownIssuer | CertificateError::BadSignature => {
-            "comes from no authority of peer.tls_ca_file".into()
+            "is not signed by a CA in peer.tls_ca_file".into()
         }
         CertificateError::NotValidForNameContext { expected, presented } => {
-            format!("is for {}, and not for {}", presented.join(", "), expected.to_str())
+            format!("is valid for {}, not for {}", presented.join(", "), expected.to_str())
         }
-        CertificateError::NotValidForName => "is not for the host of its address".into(),
+        CertificateError::NotValidForName => "is not valid for the host of its address".into(),
         CertificateError::InvalidPurpose | CertificateError::InvalidPurposeContext { .. } => {
-            "is not meant for servers and clients alike".into()
+            "does not allow both server and client authentication".into()
         }
         other => format!("does not verify: {other}"),
     }
@@ -286,11 +286,11 @@ mod tests {
             (rustls::Error::InvalidCertificate(expired), "its certificate expired on 2023-11-14T22:13:20Z"),
             (
                 rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer),
-                "its certificate comes from no authority of peer.tls_ca_file",
+                "its certificate is not signed by a CA in peer.tls_ca_file",
             ),
             (
                 rustls::Error::AlertReceived(AlertDescription::UnknownCA),
-                "it does not trust the authority of this node's certificate",
+                "it does not trust the CA of this node's certificate",
             ),
         ] {
             let wrapped = Handshake(io::Error::new(io::ErrorKind::InvalidData, error));

@@ -30,10 +30,10 @@ impl Config {
     /// Checks the settings.
     pub fn validate(&self) -> Result<(), String> {
         if self.deadline < Duration::from_millis(100) {
-            return Err("shutdown.deadline_ms is at least 100".to_owned());
+            return Err("shutdown.deadline_ms must be at least 100".to_owned());
         }
         if self.drain >= self.deadline {
-            return Err("shutdown.drain_ms is less than shutdown.deadline_ms".to_owned());
+            return Err("shutdown.drain_ms must be less than shutdown.deadline_ms".to_owned());
         }
         Ok(())
     }
@@ -66,7 +66,7 @@ impl Tasks {
             // The process ends after a panic, so the state of the task is not used again.
             let ended = AssertUnwindSafe(task).catch_unwind().await;
             if !stop.is_cancelled() {
-                tracing::error!(name, panicked = ended.is_err(), "a task ended before its time");
+                tracing::error!(name, panicked = ended.is_err(), "a task exited unexpectedly");
                 broken.cancel();
             }
         });

@@ -39,9 +39,9 @@ pub(super) async fn follow_hang_ups(
                 loaded = new;
             }
             Ok(Err(error)) => {
-                tracing::warn!(error, "SIGHUP: the configuration is wrong, and nothing of it is used");
+                tracing::warn!(error, "SIGHUP: the configuration is invalid and was not applied");
             }
-            Err(panic) => tracing::warn!(error = %panic, "SIGHUP: the configuration was not read again"),
+            Err(panic) => tracing::warn!(error = %panic, "SIGHUP: the configuration was not reloaded"),
         }
     }
 }
@@ -50,12 +50,12 @@ pub(super) async fn follow_hang_ups(
 fn change(old: &Loaded, new: &Loaded) {
     let level = &new.config.telemetry.level;
     if let Err(error) = telemetry::set_level(level) {
-        tracing::warn!(error, "SIGHUP: the log level stays as it was");
+        tracing::warn!(error, "SIGHUP: the log level is unchanged");
     }
     let mut waiting = old.differences(new);
     waiting.retain(|key| *key != LOG_LEVEL);
     let waiting = waiting.join(", ");
-    tracing::info!(level, at_the_next_start = waiting, "SIGHUP: the configuration was read again");
+    tracing::info!(level, at_the_next_start = waiting, "SIGHUP: configuration reloaded");
 }
 
 /// Waits until the configuration says that the node may start, and returns it. In Kubernetes the file changes under a

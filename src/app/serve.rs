@@ -45,10 +45,10 @@ const MEMORY_SHARE_PERCENT: u64 = 75;
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// The system refused something that a process needs.
-    #[error("the system refused")]
+    #[error("a system call failed")]
     System(#[from] std::io::Error),
     /// The listener cannot be bound.
-    #[error("cannot listen on {address}, which is `{setting}`")]
+    #[error("cannot listen on {address} (`{setting}`)")]
     Listen {
         /// The key of the setting.
         setting: &'static str,
@@ -59,22 +59,22 @@ pub enum Error {
         source: std::io::Error,
     },
     /// The certificate of a listener cannot be used.
-    #[error("no TLS: {0}")]
+    #[error("cannot set up TLS: {0}")]
     Tls(String),
     /// The node did not open.
     #[error("the node did not start")]
     Open(#[from] OpenError),
     /// The node cannot go on.
-    #[error("the node cannot go on")]
+    #[error("the node failed")]
     Node(#[from] Failure),
     /// A part of the process ended too early.
-    #[error("a part of the process ended before its time: {0}")]
+    #[error("a task exited unexpectedly: {0}")]
     Broken(String),
     /// A second signal came.
-    #[error("ended by a second signal")]
+    #[error("stopped by a second signal")]
     Interrupted,
     /// Shutdown took too long.
-    #[error("shutdown did not end before shutdown.deadline_ms")]
+    #[error("shutdown did not finish within shutdown.deadline_ms")]
     Deadline,
 }
 
@@ -117,16 +117,16 @@ fn stand_in<T>(config: &Config, end: impl Future<Output = T>) -> Result<Option<T
     runtime("front", 1)?.block_on(async {
         let mut signals = Signals::listen()?;
         let tasks = Tasks::new();
-        let gate = Arc::new(Gate::closed("the node is under maintenance: its data directory is left alone"));
+        let gate = Arc::new(Gate::closed("the node is under maintenance: its data directory is not in use"));
         listen_to_probes(config, &gate, &tasks).await?;
-        tracing::info!(data_dir = %config.data_dir.display(), "under maintenance; no node runs here");
+        tracing::info!(data_dir = %config.data_dir.display(), "under maintenance; the node is not running");
         let ended = tokio::select! {
             signal = signals.next() => {
                 tracing::info!(signal, "stopping");
                 None
             }
             ended = end => {
-                tracing::info!("the maintenance is over: the node starts");
+                tracing::info!("maintenance is over: the node starts");
                 Some(ended)
             }
             () = tasks.broken() => return Err(Error::Broken("a listener".to_owned())),
@@ -167,6 +167,7 @@ async fn run((loaded, reread): (Loaded, Reread), config: Config, raft: Handle) -
     let exporter = export(&config, &gate, &node)?;
     tasks.spawn("memory", super::memory::watch(&gate, node.clone(), raft, tasks.stopped()));
     gate.open(kv);
+    gate.share_stats();
     if let Some(admin) = admin {
         tasks.spawn("first-admin", make_admin(Arc::clone(&gate), admin, tasks.stopped()));
     }
@@ -223,7 +224,7 @@ fn duties(config: &Config, gate: &Arc<Gate>, disk: &Arc<dyn Disk>) -> Option<Dut
     match pod.and_then(|pod| Ok((pod, api?))) {
         Ok((pod, api)) => Some(Duties::new(Arc::clone(gate), api, kubernetes, pod)),
         Err(reason) => {
-            tracing::warn!(reason, "the settings kubernetes.* have no effect");
+            tracing::warn!(reason, "the kubernetes.* settings have no effect");
             None
         }
     }
@@ -242,7 +243,7 @@ async fn make_admin(gate: Arc<Gate>, admin: FirstAdmin, stopped: impl Future<Out
     let mut stopped = std::pin::pin!(stopped);
     tokio::select! {
         made = make => if let Err::<(), String>(error) = made {
-            tracing::error!(error, "the first admin is not made: auth.admin_password_file");
+            tracing::error!(error, "cannot create the first admin from auth.admin_password_file");
         },
         () = &mut stopped => return,
     }
@@ -313,7 +314,7 @@ async fn listen_to_redis_clients(
     let resp = resp::Server::bind(address, config.resp.clone(), tls, Box::new(|| usage(&Real))).await;
     let resp = match resp {
         Err(error) if error.kind() == ErrorKind::AddrInUse && config.resp.may_be_taken => {
-            tracing::info!(%address, "another process has the port of Redis: this node serves no Redis clients");
+            tracing::info!(%address, "the Redis port is in use by another process: this node serves no Redis clients");
             return Ok(None);
         }
         resp => resp.map_err(|source| Error::Listen { setting: "resp.listen", address, source })?,
@@ -342,7 +343,7 @@ fn administer(config: &Config, gate: &Arc<Gate>, tasks: &Tasks) -> Option<Socket
         Ok(listening) => listening,
         Err(error) => {
             let socket = config.data_dir.join(ADMIN_SOCKET);
-            tracing::warn!(%error, socket = %socket.display(), "cannot be administered over a socket, only over the API");
+            tracing::warn!(%error, socket = %socket.display(), "cannot open the admin socket; use the HTTP API to administer this node");
             return None;
         }
     };
@@ -378,7 +379,7 @@ async fn stop(
     tokio::time::sleep(config.shutdown.drain).await;
     let requests = deadline - CLOSING.min(config.shutdown.deadline / 2);
     if !tasks.stop(requests).await {
-        tracing::warn!("some requests did not end in time and were cut off");
+        tracing::warn!("some requests did not finish in time and were aborted");
     }
     if let Some(exporter) = exporter {
         // The exporter's last report needs the node.
@@ -407,7 +408,7 @@ fn report(config: &Config, node: &Node, disk: &dyn Disk) {
             max_keys = store.max_keys,
             eviction = store.eviction.name(),
             max_value_bytes = store.max_value_bytes,
-            "the configuration's store.* differ from the cluster's settings, which count; store.* only seed a new one"
+            "store.* in the configuration differs from the cluster settings, which apply; store.* only seeds a new cluster"
         );
     }
     let Some(limit) = memory_limit_bytes(disk) else { return };
@@ -422,7 +423,7 @@ fn report(config: &Config, node: &Node, disk: &dyn Disk) {
             limit_bytes = limit,
             max_bytes = store.max_bytes,
             advised_bytes = most,
-            "store.max_bytes leaves too little of the control group's memory limit for everything else"
+            "store.max_bytes leaves too little headroom below the control group's memory limit"
         );
     }
 }

@@ -32,10 +32,10 @@ pub struct Password(Hidden<String>);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PasswordError {
     /// Fewer than 8 characters.
-    #[error("a password has at least {MIN_CHARS} characters")]
+    #[error("a password must have at least {MIN_CHARS} characters")]
     TooShort,
     /// More than 1,024 bytes.
-    #[error("a password has at most {MAX_BYTES} bytes")]
+    #[error("a password must have at most {MAX_BYTES} bytes")]
     TooLong,
 }
 

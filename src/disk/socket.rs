@@ -76,7 +76,7 @@ impl Short {
 
     #[cfg(not(target_os = "linux"))]
     fn by_descriptor(_directory: &Path, _name: &str) -> io::Result<Short> {
-        let reason = format!("the path of a socket has at most {MAX_PATH_BYTES} bytes on this system");
+        let reason = format!("a socket path must have at most {MAX_PATH_BYTES} bytes on this system");
         Err(io::Error::new(io::ErrorKind::InvalidInput, reason))
     }
 

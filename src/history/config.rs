@@ -21,10 +21,10 @@ impl Config {
     /// Checks the settings. The error names the wrong one.
     pub fn validate(&self) -> Result<(), String> {
         if !(1..=3_600).contains(&self.sample.as_secs()) {
-            return Err("history.sample_s is 1 to 3600".to_owned());
+            return Err("history.sample_s must be from 1 to 3600".to_owned());
         }
         if self.slow > Duration::from_secs(3_600) {
-            return Err("history.slow_ms is 0 to 3600000".to_owned());
+            return Err("history.slow_ms must be from 0 to 3600000".to_owned());
         }
         Ok(())
     }

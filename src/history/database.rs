@@ -60,7 +60,7 @@ fn fenced<T>(call: impl FnOnce() -> sled::Result<T>) -> io::Result<T> {
         Ok(Ok(done)) => Ok(done),
         Ok(Err(sled::Error::Io(error))) => Err(error),
         Ok(Err(error)) => Err(io::Error::other(error)),
-        Err(_panic) => Err(io::Error::other("the database met a broken invariant")),
+        Err(_panic) => Err(io::Error::other("the database panicked")),
     }
 }
 

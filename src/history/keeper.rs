@@ -40,7 +40,7 @@ enum Note {
 
 /// A query has no answer: there is no database at the moment, or too many notes wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the node's history cannot be read at the moment")]
+#[error("the node's history is temporarily unavailable")]
 pub struct Ask;
 
 /// A node's history. Clones are cheap and name the same history.
@@ -151,7 +151,7 @@ impl Keeper {
             }
         }
         if let Some(Err(error)) = self.database.take().map(Database::close) {
-            tracing::warn!(%error, "the history did not close in order");
+            tracing::warn!(%error, "the history did not close cleanly");
         }
     }
 
@@ -190,7 +190,7 @@ impl Keeper {
     /// Nobody could ever read the entries of a database whose files were removed. So a new one begins.
     fn notice_removal(&mut self) {
         if self.database.is_some() && !self.disk.exists(&self.dir.join("db")).unwrap_or(true) {
-            tracing::warn!(dir = %self.dir.display(), "the history was removed and is begun anew");
+            tracing::warn!(dir = %self.dir.display(), "the history was removed; starting a new one");
             self.close();
             self.open();
         }
@@ -206,7 +206,7 @@ impl Keeper {
         });
         match opened {
             Ok(database) => self.database = Some(database),
-            Err(error) => tracing::warn!(%error, "the node goes without history"),
+            Err(error) => tracing::warn!(%error, "the node runs without history"),
         }
     }
 
@@ -214,12 +214,12 @@ impl Keeper {
     fn give_up(&mut self, error: &io::Error) {
         self.close();
         if is_full(error) {
-            tracing::warn!(%error, "the history is closed until there is space");
+            tracing::warn!(%error, "the history is closed until there is free space");
             return;
         }
         match self.set_aside(error) {
             Ok(()) => self.open(),
-            Err(error) => tracing::warn!(%error, "the node goes without history"),
+            Err(error) => tracing::warn!(%error, "the node runs without history"),
         }
     }
 
@@ -245,7 +245,7 @@ impl Keeper {
             }
         }
         self.disk.rename(&self.dir, &name(1))?;
-        tracing::warn!(%error, aside = %name(1).display(), "the history cannot be used: it is set aside and begun anew");
+        tracing::warn!(%error, aside = %name(1).display(), "the history is unusable: moving it aside and starting a new one");
         Ok(())
     }
 }

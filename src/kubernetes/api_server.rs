@@ -94,7 +94,7 @@ impl ApiServer {
             .header(ACCEPT, "application/json")
             .header(AUTHORIZATION, format!("Bearer {token}"))
             .body(Full::new(Bytes::from(body)))
-            .map_err(|error| format!("the API server cannot be asked: {error}"))?;
+            .map_err(|error| format!("cannot query the API server: {error}"))?;
         let connector =
             HttpsConnectorBuilder::new().with_tls_config(self.tls()?).https_only().enable_http1().build();
         let client = Client::builder(TokioExecutor::new()).build(connector);
@@ -105,14 +105,16 @@ impl ApiServer {
             Ok((status, body.map_err(|error| error.to_string())?.to_bytes()))
         };
         let (status, body): (StatusCode, Bytes) = match timeout(ANSWER, exchange).await {
-            Ok(answer) => answer.map_err(|error: String| format!("no answer of the API server: {error}"))?,
-            Err(_) => return Err(format!("no answer of the API server in {} s", ANSWER.as_secs())),
+            Ok(answer) => {
+                answer.map_err(|error: String| format!("no response from the API server: {error}"))?
+            }
+            Err(_) => return Err(format!("no response from the API server in {} s", ANSWER.as_secs())),
         };
         let answer: Value = serde_json::from_slice(&body).unwrap_or_default();
         match status {
             StatusCode::OK => Ok(answer),
             status => Err(format!(
-                "the API server answers {status}: {}",
+                "the API server returned {status}: {}",
                 answer["message"].as_str().unwrap_or_default()
             )),
         }

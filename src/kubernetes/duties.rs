@@ -117,7 +117,7 @@ impl Duties {
                     Ok(()) => tracing::info!(
                         node = member.node.0,
                         pod = pod.name(),
-                        "removed a member that scaling took away before it could leave"
+                        "removed a member whose pod was scaled away before it could leave"
                     ),
                     Err(error) => {
                         tracing::warn!(pod = pod.name(), %error, "a lost member could not be removed")

@@ -47,7 +47,8 @@ impl Pod {
             return Err(format!("the StatefulSet {} is being deleted", self.set));
         }
         let replicas = set["spec"]["replicas"].as_u64();
-        let replicas = replicas.ok_or_else(|| format!("the StatefulSet {} names no replicas", self.set))?;
+        let replicas =
+            replicas.ok_or_else(|| format!("the StatefulSet {} has no replica count", self.set))?;
         let first = set["spec"]["ordinals"]["start"].as_u64().unwrap_or(0);
         Ok((replicas > 0 || may_all_go) && !(first..first.saturating_add(replicas)).contains(&self.number))
     }

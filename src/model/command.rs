@@ -193,7 +193,9 @@ pub struct Transaction {
 
 /// A transaction over [`MAX_TRANSACTION_COMMANDS`] or [`MAX_TRANSACTION_BYTES`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a transaction has at most {MAX_TRANSACTION_COMMANDS} commands and {MAX_TRANSACTION_BYTES} bytes")]
+#[error(
+    "a transaction must have at most {MAX_TRANSACTION_COMMANDS} commands and {MAX_TRANSACTION_BYTES} bytes"
+)]
 pub struct TransactionTooLarge;
 
 impl Transaction {

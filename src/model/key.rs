@@ -16,10 +16,10 @@ pub struct Key(Bytes);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum KeyError {
     /// No bytes at all.
-    #[error("a key has at least 1 byte")]
+    #[error("a key must not be empty")]
     Empty,
     /// More than [`MAX_KEY_BYTES`].
-    #[error("a key has at most {MAX_KEY_BYTES} bytes, this one has {0}")]
+    #[error("the key has {0} bytes; the maximum is {MAX_KEY_BYTES}")]
     TooLarge(usize),
 }
 

@@ -22,7 +22,7 @@ pub enum Eviction {
 
 /// No eviction policy has this name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("unknown eviction policy {0:?}: lru, volatile-lru, volatile-ttl or noeviction")]
+#[error("unknown eviction policy {0:?}: expected lru, volatile-lru, volatile-ttl or noeviction")]
 pub struct UnknownEviction(pub String);
 
 impl Eviction {

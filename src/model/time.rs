@@ -34,10 +34,10 @@ pub struct Ttl(u64);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TtlError {
     /// Zero milliseconds.
-    #[error("a time to live is at least 1 ms")]
+    #[error("a TTL must be at least 1 ms")]
     Zero,
     /// More than [`MAX_DEADLINE_MS`].
-    #[error("a time to live is at most {MAX_DEADLINE_MS} ms")]
+    #[error("a TTL must be at most {MAX_DEADLINE_MS} ms")]
     TooLarge,
 }
 

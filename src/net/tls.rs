@@ -100,7 +100,7 @@ impl ServerTls {
             if let Some(error) = fault.as_ref().filter(|_| fault != logged) {
                 tracing::error!(
                     error,
-                    "the new certificate for clients cannot be used; the former one holds"
+                    "the new certificate for clients is unusable; the previous one stays in use"
                 );
             }
             logged = fault;
@@ -125,7 +125,7 @@ impl ServerTls {
             return Err(format!("{}: it {fault}", self.files.cert.display()));
         }
         *self.loaded.write() = new;
-        self.report("the certificate for clients was exchanged");
+        self.report("the certificate for clients was rotated");
         Ok(())
     }
 
@@ -140,7 +140,7 @@ impl ServerTls {
         let certificate = self.loaded.read().certificate.clone();
         let file = self.files.cert.display();
         if let Some(fault) = certificate.fault(now) {
-            tracing::error!(%file, fault, "clients refuse the certificate of this listener");
+            tracing::error!(%file, fault, "clients reject the certificate of this listener");
         } else if now.0 + EXPIRY_NOTICE.as_millis() as u64 >= certificate.until.0 {
             tracing::warn!(%file, until = date(certificate.until), "the certificate for clients expires soon");
         }
@@ -172,7 +172,7 @@ impl Loaded {
         };
         let mut config = builder.with_single_cert(chain, key.key()?).map_err(|error| match error {
             rustls::Error::InconsistentKeys(_) => {
-                key.error(format!("this is not the key of {}", files.cert.display()))
+                key.error(format!("the key does not match {}", files.cert.display()))
             }
             error => cert.error(error),
         })?;

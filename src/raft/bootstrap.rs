@@ -140,17 +140,17 @@ impl BootstrapState {
         };
         let _turn = self.promise_lock.lock();
         if self.cluster.get().is_some() {
-            return answer(false, "it is a member of a cluster already");
+            return answer(false, "it is already a member of a cluster");
         }
         if !self.may_promise {
-            return answer(false, "it waits to be admitted again to the cluster that it was in");
+            return answer(false, "it is waiting to rejoin its previous cluster");
         }
         if asked.seeds != self.name.seeds {
-            return answer(false, "it has another list of seeds");
+            return answer(false, "it has a different seed list");
         }
         let level = u16::try_from(asked.level).map_or(Level(u16::MAX), Level);
         if level > self.name.max_level {
-            return answer(false, "it does not understand the level of the cluster to be");
+            return answer(false, "it does not support the feature level of the new cluster");
         }
         let wanted = GivenPromise {
             cluster: asked.cluster.into(),
@@ -162,7 +162,7 @@ impl BootstrapState {
             Ok(Some(given)) if given == wanted => return answer(true, ""),
             // A promise for another list of seeds does not count.
             Ok(Some(given)) if given.seeds == wanted.seeds && given.cluster != wanted.cluster => {
-                return answer(false, "it has promised itself to another creator");
+                return answer(false, "it has already agreed to another node's bootstrap");
             }
             Ok(_) => {}
             Err(error) => return answer(false, &error.to_string()),
@@ -222,7 +222,7 @@ impl Formation {
         let links = self.links();
         let mut report = Instant::now();
         loop {
-            let mut missing = "a member that answers".to_owned();
+            let mut missing = "a response from a member".to_owned();
             let (hello, errors) = self.hello(&links).await;
             for seed in hello.into_values() {
                 if seed.hello.cluster.map(u128::from) != Some(old.cluster) {
@@ -239,9 +239,9 @@ impl Formation {
                     waiting = missing,
                     errors,
                     "the machine restarted without a clean shutdown while wal.durability was \"interval\": \
-                     this node may have lost what it acknowledged, and waits to be admitted as a new member; \
-                     its directory is untouched. If no quorum of the others is left, stop this node and use \
-                     `kvorum recover --data-dir DIR`"
+                     this node may have lost acknowledged writes, and waits to be admitted as a new \
+                     member; its directory is untouched. If no quorum of the others is left, stop this \
+                     node and use `kvorum recover --data-dir DIR`"
                 );
                 report = Instant::now() + REPORT_INTERVAL;
             }
@@ -294,7 +294,7 @@ impl Formation {
             return Ok(Err(format!("the seed {seed}")));
         }
         if let Some((seed, _)) = hello.iter().find(|(_, seed)| seed.hello.seeds != name.seeds) {
-            return Ok(Err(format!("the seed {seed} to have the same list of seeds")));
+            return Ok(Err(format!("the seed {seed} to have the same seed list")));
         }
         if name.seeds.first() != Some(&name.advertise) {
             return Ok(Err(format!("the seed {} to create the cluster", name.seeds[0])));
@@ -303,7 +303,7 @@ impl Formation {
         let known = levels.chain([name.max_level]).min().unwrap_or(Level::FIRST).max(Level::FIRST);
         let level = self.level(known)?;
         if level > known {
-            return Ok(Err(format!("every seed to understand level {level}, which is that of the backup")));
+            return Ok(Err(format!("every seed to support feature level {level}, which the backup needs")));
         }
         match self.promises(hello, level).await? {
             Ok(incarnations) => self.create(&incarnations, level).await.map(Ok),
@@ -318,9 +318,8 @@ impl Formation {
         let max_level = self.bootstrap.name.max_level;
         if level > max_level {
             let file = beginning.what.file.display();
-            let what = format!(
-                "{file} is at level {level}, and this node understands levels up to {max_level} only"
-            );
+            let what =
+                format!("{file} is at feature level {level}, but this node supports only up to {max_level}");
             return Err(OpenError::LevelTooHigh(what));
         }
         Ok(level)
@@ -366,7 +365,7 @@ impl Formation {
         // The creator promises the same as the others.
         let own = self.bootstrap.promise(&asked);
         if !own.granted {
-            return Ok(Err(format!("itself: {}", own.reason)));
+            return Ok(Err(format!("this node: {}", own.reason)));
         }
         let mut incarnations = BTreeMap::new();
         for (seed, found) in hello {
@@ -375,10 +374,10 @@ impl Formation {
                     incarnations.insert((*seed).clone(), promised.incarnation.into());
                 }
                 Ok(PeerResponse::Promised(promised)) => {
-                    return Ok(Err(format!("the promise of {seed}: {}", promised.reason)));
+                    return Ok(Err(format!("the agreement of {seed}: {}", promised.reason)));
                 }
-                Ok(_) => return Ok(Err(format!("a sensible answer of {seed}"))),
-                Err(error) => return Ok(Err(format!("the promise of {seed}: {error}"))),
+                Ok(_) => return Ok(Err(format!("a valid response from {seed}"))),
+                Err(error) => return Ok(Err(format!("the agreement of {seed}: {error}"))),
             }
         }
         Ok(Ok(incarnations))
@@ -430,13 +429,13 @@ impl Formation {
                 tracing::info!(cluster = format!("{cluster:032x}"), node, "this node has joined a cluster");
                 if self.beginning.is_some() {
                     tracing::info!(
-                        "not restored: cluster.restore_from is for a new cluster, and this one is there already"
+                        "not restored: cluster.restore_from is for a new cluster, and this cluster already exists"
                     );
                 }
                 Ok(wal::Identity { cluster, node, incarnation })
             }
             Ok(PeerResponse::Joined(Joined { reason, .. })) => Err(reason),
-            Ok(_) => Err("the answer is to another question".to_owned()),
+            Ok(_) => Err("unexpected response".to_owned()),
             Err(error) => Err(error.to_string()),
         }
     }

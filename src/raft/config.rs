@@ -98,11 +98,11 @@ impl PeerConfig {
             check_address(seed).map_err(|what| ("cluster.seeds", format!("{seed} {what}")))?;
             // All seeds create a new cluster together. A duplicate would make it smaller than it looks.
             if self.seeds.iter().take(at).any(|other| other.eq_ignore_ascii_case(seed)) {
-                return Err(("cluster.seeds", format!("{seed} stands there twice")));
+                return Err(("cluster.seeds", format!("{seed} is listed twice")));
             }
         }
         if self.seeds.len() as u64 > FOUNDERS_MAX {
-            return Err(("cluster.seeds", format!("at most {FOUNDERS_MAX} seeds are possible")));
+            return Err(("cluster.seeds", format!("at most {FOUNDERS_MAX} seeds are allowed")));
         }
         if let Some(advertise) = &self.advertise {
             check_address(advertise).map_err(|what| ("peer.advertise", format!("{advertise} {what}")))?;
@@ -110,20 +110,21 @@ impl PeerConfig {
         let Some(listen) = self.listen else {
             return match self.seeds.is_empty() && !self.learner {
                 true => Ok(()),
-                false => {
-                    Err(("peer.listen", "a node that is to be one of several must listen to them".into()))
-                }
+                false => Err(("peer.listen", "a node with peers needs a peer listener".into())),
             };
         };
         // `::ffff:127.0.0.1` is 127.0.0.1.
         if !listen.ip().to_canonical().is_loopback() && self.secret_file.is_none() && self.tls.is_none() {
             let reason = format!(
-                "{listen} can be reached from other machines: cluster.secret_file or peer.tls_* must be set"
+                "{listen} is reachable from other machines: cluster.secret_file or peer.tls_* must be set"
             );
             return Err(("peer.listen", reason));
         }
         if listen.ip().is_unspecified() && self.advertise.is_none() {
-            return Err(("peer.advertise", format!("{listen} is no address where others reach this node")));
+            return Err((
+                "peer.advertise",
+                format!("{listen} is not an address that other nodes can connect to"),
+            ));
         }
         Ok(())
     }

@@ -45,7 +45,7 @@ pub enum ReadError {
     #[error("the node is not available")]
     Unavailable,
     /// The deadline passed first.
-    #[error("the read took too long")]
+    #[error("the read timed out")]
     Timeout,
 }
 
@@ -53,13 +53,13 @@ pub enum ReadError {
 #[derive(Debug, thiserror::Error)]
 pub enum AdminError {
     /// Another one is under way.
-    #[error("a snapshot is being taken already")]
+    #[error("a snapshot is already in progress")]
     Busy,
     /// The disk has no space for it.
     #[error("the disk is full")]
     OutOfDisk,
     /// Writes displaced more old values than the side buffer holds. The caller may try again.
-    #[error("writers changed more than the snapshot's side buffer holds")]
+    #[error("concurrent writes overflowed the snapshot's side buffer")]
     Outrun,
     /// The node is starting, stopping or broken.
     #[error("the node is not available")]
@@ -73,7 +73,7 @@ pub enum AdminError {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ClusterError {
     /// No member has this id.
-    #[error("there is no such member")]
+    #[error("member not found")]
     NoSuchMember,
     /// The present state of the cluster does not allow it.
     #[error("{0}")]
@@ -88,7 +88,7 @@ pub enum ClusterError {
     #[error("the node is not available")]
     Unavailable,
     /// The change was begun, and its result is not known.
-    #[error("what became of it is not known: {0}")]
+    #[error("the outcome is unknown: {0}")]
     Unknown(String),
 }
 
@@ -126,7 +126,7 @@ impl std::fmt::Display for Retired {
         f.write_str(match self {
             Retired::Left => "it has left",
             Retired::Removed => "it was removed",
-            Retired::Replaced => "a new member has taken its place",
+            Retired::Replaced => "a new member replaced it",
         })
     }
 }
@@ -138,7 +138,7 @@ pub enum OpenError {
     #[error("the data directory {0} is in use by another process")]
     Locked(PathBuf),
     /// A file is damaged.
-    #[error("{file} is damaged at byte {offset}: {what}")]
+    #[error("{file} is corrupt at byte {offset}: {what}")]
     Damaged {
         /// The file.
         file: PathBuf,
@@ -148,7 +148,7 @@ pub enum OpenError {
         what: String,
     },
     /// Parts of the directory belong to different nodes or clusters, or some are missing.
-    #[error("the data directory {directory} is not whole: {what}")]
+    #[error("the data directory {directory} is inconsistent: {what}")]
     Foreign {
         /// The directory.
         directory: PathBuf,
@@ -156,17 +156,17 @@ pub enum OpenError {
         what: String,
     },
     /// A backup is to be restored into a directory that is not empty.
-    #[error("{0} is not empty: a backup is restored into an empty directory only")]
+    #[error("{0} is not empty: a restore needs an empty directory")]
     NotEmpty(PathBuf),
     /// A newer version wrote the data.
     #[error("{0}; start a newer version")]
     LevelTooHigh(String),
     /// Power was lost in a durability mode that does not survive it.
     #[error(
-        "the machine restarted without a clean shutdown while wal.durability was \"interval\": the last {0} \
-         ms of acknowledged writes before it may be missing. {1} is untouched. No other members are known \
-         that could admit this node anew (cluster.seeds names none): `kvorum recover --data-dir {directory}` makes a \
-         new cluster of what is there",
+        "the machine restarted without a clean shutdown while wal.durability was \"interval\": the last \
+         {0} ms of acknowledged writes before it may be missing. {1} is untouched. cluster.seeds names no \
+         other member that could readmit this node: `kvorum recover --data-dir {directory}` creates a new \
+         cluster from the remaining data",
         directory = shell_word(.1)
     )]
     UncleanBoot(u64, PathBuf),
@@ -192,14 +192,14 @@ pub enum OpenError {
     Tls(String),
     /// The node in the directory is no longer a member.
     #[error(
-        "{0} is of a node that is no member of its cluster any more: {1}. To have it join as a new member, move the \
-         directory away or empty it; its data stays readable with `kvorum snapshot verify FILE` and \
-         `kvorum wal inspect {directory}`",
+        "{0} belongs to a node that is no longer a member of its cluster: {1}. To join as a new member, \
+         move the directory away or empty it; its data stays readable with `kvorum snapshot verify FILE` \
+         and `kvorum wal inspect {directory}`",
         directory = shell_word(.0)
     )]
     Retired(PathBuf, Retired),
     /// The listener for peers cannot be bound.
-    #[error("cannot listen to peers on {address}: {source}")]
+    #[error("cannot listen for peers on {address}: {source}")]
     Listen {
         /// The address.
         address: SocketAddr,
@@ -223,13 +223,13 @@ pub enum Failure {
     #[error("the raft core stopped: {0}")]
     Core(String),
     /// A task of the node ended before its time; the log names it.
-    #[error("a task of the node ended before its time")]
+    #[error("a task of the node exited unexpectedly")]
     Task,
     /// The log holds an entry that only a newer version supports.
     #[error("{0}; start a newer version")]
     LevelTooHigh(String),
     /// The node is no longer a member of the cluster.
-    #[error("this node is no member of the cluster any more: {0}")]
+    #[error("this node is no longer a member of the cluster: {0}")]
     Retired(Retired),
     /// A write to the log failed. The content of the disk behind it is not known.
     #[error("the log failed: {0}")]

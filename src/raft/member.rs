@@ -35,10 +35,10 @@ pub(crate) fn hex(id: u128) -> String {
 /// The fault of `text`, as the end of a sentence that begins with it.
 pub fn check_address(text: &str) -> Result<(), &'static str> {
     if text.contains("://") {
-        return Err("is a URL; a host and a port are wanted, such as kvorum-0:7000");
+        return Err("is a URL; expected host:port, such as kvorum-0:7000");
     }
     let Some((host, port)) = text.rsplit_once(':') else {
-        return Err("has no port; a host and a port are wanted, such as kvorum-0:7000");
+        return Err("has no port; expected host:port, such as kvorum-0:7000");
     };
     let digits = !port.is_empty() && port.bytes().all(|byte| byte.is_ascii_digit());
     if !digits || !port.parse::<u16>().is_ok_and(|port| port > 0) {
@@ -48,9 +48,9 @@ pub fn check_address(text: &str) -> Result<(), &'static str> {
         return inner.parse::<Ipv6Addr>().map(|_| ()).map_err(|_| "has no IPv6 address in its brackets");
     }
     if host.contains(':') {
-        return Err("has more than one colon; an IPv6 address stands in brackets, as in [::1]:7000");
+        return Err("has more than one colon; put an IPv6 address in brackets, as in [::1]:7000");
     }
-    if is_host(host) { Ok(()) } else { Err("does not begin with the name or the IP address of a host") }
+    if is_host(host) { Ok(()) } else { Err("does not begin with a host name or an IP address") }
 }
 
 /// Whether this is an IPv4 address or a host name. A name whose last part is a number must be an address.

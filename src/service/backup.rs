@@ -55,7 +55,7 @@ impl Backup {
         }
         let Some(piece) = self.pieces.recv().await else {
             self.left = 0;
-            return Some(Err(io::Error::other("the backup broke off")));
+            return Some(Err(io::Error::other("the backup was interrupted")));
         };
         self.left -= piece.len() as u64;
         Some(Ok(piece))
@@ -71,7 +71,7 @@ async fn hand_out(mut backup: raft::Backup, sender: mpsc::Sender<Bytes>) {
                 backup = back;
                 Bytes::from(piece)
             }
-            Ok(Err(error)) => return tracing::error!(%error, "a backup could not be read to its end"),
+            Ok(Err(error)) => return tracing::error!(%error, "a backup could not be read completely"),
             // The runtime is ending.
             Err(_) => return,
         };
@@ -82,7 +82,7 @@ async fn hand_out(mut backup: raft::Backup, sender: mpsc::Sender<Bytes>) {
             Ok(()) => {}
             Err(mpsc::error::SendTimeoutError::Closed(_)) => return,
             Err(mpsc::error::SendTimeoutError::Timeout(_)) => {
-                return tracing::warn!("a backup was given up: its reader took nothing for {STALLED:?}");
+                return tracing::warn!("a backup was aborted: its client read nothing for {STALLED:?}");
             }
         }
     }

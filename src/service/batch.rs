@@ -123,7 +123,7 @@ impl Planned {
     /// Checks the limits and sorts the steps.
     pub(super) fn new(principal: &Principal, steps: Vec<Step>, guesses: &Guesses) -> Result<Planned, Error> {
         if steps.len() > MAX_TRANSACTION_COMMANDS {
-            let text = format!("a batch has at most {MAX_TRANSACTION_COMMANDS} steps");
+            let text = format!("a batch must have at most {MAX_TRANSACTION_COMMANDS} steps");
             return Err(Error::InvalidArgument(text));
         }
         let (checks, commands) = (Vec::new(), Vec::with_capacity(steps.len()));
@@ -250,10 +250,10 @@ fn failure(outcome: &Outcome, max_value_bytes: u64) -> Option<Error> {
 }
 
 /// The value is not a number.
-pub(super) const NOT_AN_INTEGER: Error = Error::NotAnInteger("the value is no decimal integer of 64 bits");
+pub(super) const NOT_AN_INTEGER: Error = Error::NotAnInteger("the value is not a 64-bit decimal integer");
 
 /// The sum is too large.
-pub(super) const OVERFLOW: Error = Error::NotAnInteger("the sum does not fit 64 bits");
+pub(super) const OVERFLOW: Error = Error::NotAnInteger("the sum would overflow a 64-bit integer");
 
 fn read(answer: Answer, now: Timestamp) -> Option<StepDone> {
     match answer {

@@ -129,17 +129,18 @@ impl Kv {
     fn check(&self, change: &SettingsChange) -> Result<(), Error> {
         let invalid = |what: String| Err(Error::InvalidArgument(what));
         if change.max_value_bytes.is_some_and(|bytes| bytes == 0 || bytes > MAX_VALUE_BYTES) {
-            return invalid(format!("max_value_bytes is 1 to {MAX_VALUE_BYTES}"));
+            return invalid(format!("max_value_bytes must be from 1 to {MAX_VALUE_BYTES}"));
         }
         if let Some(voters) = change.voters {
             if voters > MAX_VOTERS || voters > 0 && voters.is_multiple_of(2) {
                 return invalid(format!(
-                    "voters is an odd number up to {MAX_VOTERS}, or 0 for as many as there are"
+                    "voters must be an odd number up to {MAX_VOTERS}, or 0 for automatic"
                 ));
             }
             // At a lower level the log has no place for it.
             if self.node.status().level < Level::VOTERS {
-                let what = "the setting voters needs level 2: raise the level of the cluster first";
+                let what =
+                    "the `voters` setting needs feature level 2: run `kvorum cluster level raise` first";
                 return Err(Error::Conflict(what.into()));
             }
         }

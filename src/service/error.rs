@@ -14,25 +14,25 @@ pub enum Error {
     #[error("{0}")]
     InvalidArgument(String),
     /// The key is too long.
-    #[error("a key has at most {MAX_KEY_BYTES} bytes, this one has {0}")]
+    #[error("the key has {0} bytes; the maximum is {MAX_KEY_BYTES}")]
     KeyTooLarge(usize),
     /// The value is longer than the setting `max_value_bytes`.
-    #[error("a value has at most {limit_bytes} bytes here (max_value_bytes)")]
+    #[error("the value exceeds the maximum of {limit_bytes} bytes (max_value_bytes)")]
     ValueTooLarge {
         /// The setting.
         limit_bytes: u64,
     },
     /// The body is too long for this operation.
-    #[error("a body, or what stands in it, has at most {limit_bytes} bytes here")]
+    #[error("the request body or batch exceeds the maximum of {limit_bytes} bytes")]
     BodyTooLarge {
         /// The limit.
         limit_bytes: u64,
     },
     /// There is no such key.
-    #[error("there is no such key")]
+    #[error("key not found")]
     NotFound(Option<Removal>),
     /// The request's condition does not hold.
-    #[error("the condition of the request does not hold")]
+    #[error("precondition failed")]
     PreconditionFailed {
         /// The key's version; [`Version::ABSENT`] if there is none.
         version: Version,
@@ -50,22 +50,22 @@ pub enum Error {
         error: Box<Error>,
     },
     /// The user, session or token is unknown.
-    #[error("there is no such user, session or token")]
+    #[error("user, session or token not found")]
     NoSuchAccount,
     /// Something else is under way that excludes this request.
     #[error("{0}")]
     Conflict(Cow<'static, str>),
     /// No member of the cluster has this id.
-    #[error("there is no such member")]
+    #[error("member not found")]
     NoSuchMember,
     /// The request needs a login and has no valid one.
-    #[error("log in first: the request has no session or token that is known, or it has ended")]
+    #[error("log in first: the session or token is missing, unknown or expired")]
     Unauthenticated,
     /// The name or the password is wrong; nobody learns which.
-    #[error("the name or the password is wrong")]
+    #[error("invalid name or password")]
     WrongPassword,
     /// The permissions forbid this.
-    #[error("this account, session or token may not do that")]
+    #[error("permission denied for this account, session or token")]
     Forbidden,
     /// A token may not manage its user's account.
     #[error(
@@ -79,19 +79,19 @@ pub enum Error {
         retry_after_s: u32,
     },
     /// The store is full and its eviction policy makes no room.
-    #[error("the store is full and its eviction policy makes no room for this write")]
+    #[error("the store is full and its eviction policy cannot free enough memory for this write")]
     OutOfMemory,
     /// The log cannot grow: the disk is full.
-    #[error("the disk is full: writes are refused until there is space")]
+    #[error("the disk is full: writes are rejected until there is free space")]
     OutOfDisk,
     /// No leader is known.
-    #[error("the cluster has no leader at the moment")]
+    #[error("the cluster has no leader")]
     NoLeader,
     /// Too many requests wait.
     #[error("too many requests are waiting")]
     Overloaded,
     /// The write was proposed, and its outcome is unknown.
-    #[error("no answer in time: the write may have been applied, or may still be")]
+    #[error("timed out: the write may have been applied, or may still be")]
     UnknownOutcome,
     /// The node cannot serve this now: it starts, stops, or could not answer before the deadline.
     #[error("{0}")]
@@ -100,7 +100,7 @@ pub enum Error {
     #[error("{0}")]
     Unreachable(String),
     /// A defect. The log says more.
-    #[error("an internal error: the log of the node says more")]
+    #[error("internal error: see the node's log")]
     Internal,
 }
 
@@ -151,7 +151,7 @@ impl Error {
 
     /// The node gave an answer of the wrong kind: a defect.
     pub(super) fn unexpected(what: &'static str) -> Error {
-        tracing::error!(what, "the node answered something else than what was asked");
+        tracing::error!(what, "unexpected response type from the node");
         Error::Internal
     }
 
@@ -200,9 +200,7 @@ impl From<raft::WriteError> for Error {
             raft::WriteError::Overloaded => Error::Overloaded,
             raft::WriteError::OutOfDisk => Error::OutOfDisk,
             raft::WriteError::TooLarge => Error::InvalidArgument(error.to_string()),
-            raft::WriteError::Unavailable => {
-                Error::Unavailable("the node does not take writes at the moment")
-            }
+            raft::WriteError::Unavailable => Error::Unavailable("the node is not accepting writes"),
             raft::WriteError::UnknownOutcome => Error::UnknownOutcome,
         }
     }
@@ -213,8 +211,8 @@ impl From<raft::ReadError> for Error {
         match error {
             raft::ReadError::NoLeader => Error::NoLeader,
             raft::ReadError::Overloaded => Error::Overloaded,
-            raft::ReadError::Unavailable => Error::Unavailable("the node does not serve reads at the moment"),
-            raft::ReadError::Timeout => Error::Unavailable("the read could not be answered in time"),
+            raft::ReadError::Unavailable => Error::Unavailable("the node is not serving reads"),
+            raft::ReadError::Timeout => Error::Unavailable("the read timed out"),
         }
     }
 }
@@ -226,9 +224,9 @@ impl From<raft::ClusterError> for Error {
             raft::ClusterError::Refused(reason) => Error::Conflict(reason.into()),
             raft::ClusterError::Unreachable(reason) => Error::Unreachable(reason),
             raft::ClusterError::NoLeader => Error::NoLeader,
-            raft::ClusterError::Unavailable => Error::Unavailable("the node is not available at the moment"),
+            raft::ClusterError::Unavailable => Error::Unavailable("the node is not available"),
             raft::ClusterError::Unknown(reason) => {
-                tracing::warn!(reason, "the outcome of a task on the cluster is not known");
+                tracing::warn!(reason, "the outcome of a cluster operation is unknown");
                 Error::UnknownOutcome
             }
         }
@@ -354,31 +352,31 @@ impl Code {
     /// A one-line explanation, for titles and tables.
     pub fn summary(self) -> &'static str {
         match self {
-            Code::InvalidArgument => "The request makes no sense",
-            Code::NotFound => "There is no such thing",
-            Code::MethodNotAllowed => "This path does not know the method",
-            Code::NotAcceptable => "Nothing that the client accepts can be sent",
-            Code::UnsupportedMediaType => "The coding of the body is not understood",
-            Code::RequestTimeout => "The request did not arrive in time",
-            Code::HeadTooLarge => "The head of the request is too long",
-            Code::Unauthenticated => "Log in first",
-            Code::Forbidden => "This account, or a page of another site, may not do this",
-            Code::Misdirected => "This server does not go by the name that the request gives it",
-            Code::NotImplemented => "The transfer coding of the body is not understood",
-            Code::PreconditionFailed => "The condition of the request does not hold",
-            Code::Conflict => "Something else is under way",
-            Code::KeyTooLarge => "The key is too long",
-            Code::ValueTooLarge => "The value is too long",
-            Code::BodyTooLarge => "The body is too long",
-            Code::NotAnInteger => "The value is no integer of 64 bits, or would be none",
+            Code::InvalidArgument => "Invalid argument",
+            Code::NotFound => "Not found",
+            Code::MethodNotAllowed => "Method not allowed",
+            Code::NotAcceptable => "No acceptable response format",
+            Code::UnsupportedMediaType => "Unsupported media type or content encoding",
+            Code::RequestTimeout => "Request timeout",
+            Code::HeadTooLarge => "Request headers too large",
+            Code::Unauthenticated => "Authentication required",
+            Code::Forbidden => "Permission denied, or cross-site request",
+            Code::Misdirected => "Host name not allowed",
+            Code::NotImplemented => "Unsupported transfer encoding",
+            Code::PreconditionFailed => "Precondition failed",
+            Code::Conflict => "Conflict with the current state",
+            Code::KeyTooLarge => "Key too large",
+            Code::ValueTooLarge => "Value too large",
+            Code::BodyTooLarge => "Request body too large",
+            Code::NotAnInteger => "Not a 64-bit integer, or overflow",
             Code::OutOfMemory => "The store is full",
             Code::OutOfDisk => "The disk is full",
-            Code::NoLeader => "The cluster has no leader at the moment",
-            Code::RateLimited => "Too many failed attempts to log in",
+            Code::NoLeader => "The cluster has no leader",
+            Code::RateLimited => "Too many failed logins",
             Code::Overloaded => "Too many requests are waiting",
-            Code::UnknownOutcome => "The outcome of the write is not known",
-            Code::Unavailable => "The node cannot serve this now",
-            Code::Internal => "An internal error",
+            Code::UnknownOutcome => "The outcome of the write is unknown",
+            Code::Unavailable => "Service unavailable",
+            Code::Internal => "Internal error",
         }
     }
 }

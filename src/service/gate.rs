@@ -47,7 +47,7 @@ impl Default for Gate {
 impl Gate {
     /// A gate that is closed: the node starts.
     pub fn new() -> Gate {
-        Gate::closed("the node is starting and recovers its data")
+        Gate::closed("the node is starting and recovering its data")
     }
 
     /// A gate that is closed for another reason.

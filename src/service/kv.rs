@@ -292,9 +292,7 @@ impl Kv {
         let backup = async {
             match self.node.backup().await {
                 Ok(backup) => Ok(Backup::begin(backup)),
-                Err(AdminError::Busy) => {
-                    Err(Error::Conflict("as many backups as may be are being read already".into()))
-                }
+                Err(AdminError::Busy) => Err(Error::Conflict("too many backups are in progress".into())),
                 Err(error) => Err(administration("backup", error)),
             }
         };
@@ -454,12 +452,12 @@ fn only(mut outcomes: Vec<Outcome>) -> Result<Outcome, Error> {
 /// Maps the error of an admin task.
 fn administration(task: &'static str, error: AdminError) -> Error {
     match error {
-        AdminError::Busy => Error::Conflict("a compaction or snapshot is under way already".into()),
+        AdminError::Busy => Error::Conflict("a compaction or snapshot is already in progress".into()),
         AdminError::OutOfDisk => Error::OutOfDisk,
         AdminError::Outrun => {
-            Error::Unavailable("writers changed more than snapshot.side_buffer_bytes holds: try again")
+            Error::Unavailable("concurrent writes overflowed snapshot.side_buffer_bytes: try again")
         }
-        AdminError::Unavailable => Error::Unavailable("the node cannot do this at the moment"),
+        AdminError::Unavailable => Error::Unavailable("the node is not available"),
         AdminError::Failed(reason) => {
             tracing::error!(task, reason, "an administrative task failed");
             Error::Internal

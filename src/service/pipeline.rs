@@ -110,7 +110,7 @@ impl Kv {
         let mut lost = 0;
         while Instant::now() < deadline {
             if Some(lost) == attempts {
-                return Err(Error::Conflict("others keep changing these keys".into()));
+                return Err(Error::Conflict("the keys keep changing concurrently: try again".into()));
             }
             let bytes = self.limit_read(principal, keys.len(), keys.iter())?;
             Share::grow(Part::Values, bytes, deadline).await?;

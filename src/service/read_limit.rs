@@ -19,7 +19,7 @@ const UNCHECKED_QUERIES: usize = (MAX_READ_BYTES >> 14) as usize;
 
 /// The error of such a request.
 pub(super) fn exceeded() -> Error {
-    Error::InvalidArgument(format!("a request reads or computes at most {MAX_READ_BYTES} bytes of values"))
+    Error::InvalidArgument(format!("a request may read or compute at most {MAX_READ_BYTES} bytes of values"))
 }
 
 impl Kv {

@@ -18,7 +18,7 @@ const LOGIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often it checks the node.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
-const LOADING: Error = Error::Unavailable("the node is starting and waits for the data of its cluster");
+const LOADING: Error = Error::Unavailable("the node is starting and waiting for data from its cluster");
 
 impl Gate {
     /// The service, or [`Error::Unavailable`] until the node has a state.

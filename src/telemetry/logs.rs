@@ -44,7 +44,7 @@ impl FromStr for Format {
         match name {
             "text" => Ok(Format::Text),
             "json" => Ok(Format::Json),
-            _ => Err("text or json is wanted".to_owned()),
+            _ => Err("expected text or json".to_owned()),
         }
     }
 }
@@ -73,7 +73,7 @@ fn filter_of(level: &str) -> Result<EnvFilter, String> {
         "off".to_owned()
     } else {
         let level = tracing::Level::from_str(level).map_err(|_| {
-                "error, warn, info, debug, trace or off is wanted, or directives such as info,kvorum::raft=debug"
+                "expected error, warn, info, debug, trace or off, or directives such as info,kvorum::raft=debug"
             })?;
         let of_libraries = level.min(tracing::Level::WARN);
         format!("{of_libraries},h2=error,openraft=error,openraft::raft=off,kvorum={level}")
@@ -114,7 +114,7 @@ pub fn start(config: &Config) -> Result<(), String> {
 /// A description of the fault in `level`, or that this process does not log.
 pub fn set_level(level: &str) -> Result<String, String> {
     let filter = filter_of(level)?;
-    let started = STARTED.get().ok_or("this process does not log")?;
+    let started = STARTED.get().ok_or("logging is not enabled in this process")?;
     let mut current = started.level.lock();
     started.filter.reload(filter).map_err(|error| error.to_string())?;
     Ok(std::mem::replace(&mut current, level.to_owned()))

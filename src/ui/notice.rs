@@ -73,12 +73,9 @@ mod tests {
     fn no_message_says_the_same_twice() {
         let shown = |error: Error| (Notice::of(&error).title, Notice::of_write(&error).text);
         let (title, text) = shown(Error::NoLeader);
-        assert_eq!(
-            (title.as_str(), text.as_str()),
-            ("The cluster has no leader at the moment", "Nothing was changed.")
-        );
+        assert_eq!((title.as_str(), text.as_str()), ("The cluster has no leader", "Nothing was changed."));
         let (title, text) = shown(Error::OutOfDisk);
         assert_eq!(title, "The disk is full");
-        assert_eq!(text, "Writes are refused until there is space. Nothing was changed.");
+        assert_eq!(text, "Writes are rejected until there is free space. Nothing was changed.");
     }
 }

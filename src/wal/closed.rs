@@ -73,7 +73,7 @@ impl Closed {
         match found {
             Some((_, end)) if *end >= self.end => Ok(()),
             Some((_, end)) => {
-                let what = format!("the log ends here, and reached to byte {} when it was closed", self.end);
+                let what = format!("the log ends here, but reached byte {} when it was closed", self.end);
                 Err(Error::corrupt(&path, (*end).into(), what))
             }
             None => Err(Error::corrupt(&path, 0, "the segment in which the log was closed is missing")),
@@ -92,7 +92,7 @@ impl Closed {
     }
 
     fn decode(path: &Path, bytes: &[u8]) -> Result<Closed, Error> {
-        let damaged = || Error::corrupt(path, 0, "the mark of the closed log does not verify");
+        let damaged = || Error::corrupt(path, 0, "the marker of the closed log is invalid");
         let (summed, sum) = bytes.split_at_checked(SUMMED).ok_or_else(damaged)?;
         if sum != crc32c::crc32c(summed).to_le_bytes() || !summed.starts_with(&MAGIC) {
             return Err(damaged());

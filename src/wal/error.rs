@@ -27,7 +27,7 @@ pub enum Error {
         file: String,
     },
     /// A file is damaged or missing: an operator has to look.
-    #[error("{file}: damaged at offset {offset}: {what}")]
+    #[error("{file}: corrupt at offset {offset}: {what}")]
     Corrupt {
         /// The file.
         file: String,
@@ -37,7 +37,7 @@ pub enum Error {
         what: String,
     },
     /// The log belongs to another cluster, node or incarnation.
-    #[error("{file} belongs to another {what}: it says {found}, this is {expected}")]
+    #[error("{file} belongs to another {what}: found {found}, expected {expected}")]
     Identity {
         /// The file.
         file: String,
@@ -49,7 +49,7 @@ pub enum Error {
         found: String,
     },
     /// The log was written in a format that this version does not know.
-    #[error("{file} has format {found}, this version knows formats up to {known}")]
+    #[error("{file} has format {found}, but this version supports formats up to {known}")]
     Format {
         /// The file.
         file: String,
@@ -66,7 +66,7 @@ pub enum Error {
         cause: Arc<Error>,
     },
     /// The operation breaks a rule of the log. Nothing was changed.
-    #[error("refused: {what}")]
+    #[error("rejected: {what}")]
     Invalid {
         /// The broken rule.
         what: &'static str,

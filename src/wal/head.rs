@@ -66,16 +66,17 @@ impl Head {
     /// [`Error::Corrupt`] or [`Error::Format`].
     pub(super) fn decode(path: &Path, bytes: &[u8]) -> Result<Head, Error> {
         let damaged = |what: &str| Error::corrupt(path, 0, what);
-        let (summed, rest) = bytes.split_at_checked(SUMMED).ok_or_else(|| damaged("the head is cut off"))?;
+        let (summed, rest) =
+            bytes.split_at_checked(SUMMED).ok_or_else(|| damaged("the segment header is truncated"))?;
         let mut tail = Numbers(rest);
         if tail.u32() != Some(crc32c::crc32c(summed)) || !summed.starts_with(&MAGIC) {
-            return Err(damaged("the head does not verify"));
+            return Err(damaged("the segment header does not verify"));
         }
         if rest.len() != HEAD as usize - SUMMED || !is_zero(tail.0) {
-            return Err(damaged("the head is not followed by zeros"));
+            return Err(damaged("the segment header is not followed by zeros"));
         }
         let mut numbers = Numbers(summed);
-        Head::fields(path, &mut numbers)?.ok_or_else(|| damaged("the head holds impossible values"))
+        Head::fields(path, &mut numbers)?.ok_or_else(|| damaged("the segment header has invalid values"))
     }
 
     fn fields(path: &Path, numbers: &mut Numbers<'_>) -> Result<Option<Head>, Error> {

@@ -122,9 +122,7 @@ pub fn verify(disk: &dyn Disk, dir: &Path) -> Result<(Vec<SegmentReport>, Vec<Fi
         let walked = inspect_segment(disk, &path, &mut |offset, kind| match kind {
             Kind::Head { length, .. } => report.length = length,
             Kind::Damage(what) => wrong = Some((offset, what, true)),
-            Kind::TornEnd => {
-                wrong = Some((offset, "the torn end of a write nobody was told of".into(), false))
-            }
+            Kind::TornEnd => wrong = Some((offset, "a torn write that was never acknowledged".into(), false)),
             _ => report.bytes = offset,
         });
         match (walked, wrong) {

@@ -95,7 +95,7 @@ impl Wal {
         }
         let (segment, end) = last.expect("recovery ends with a segment to write to");
         if torn {
-            tracing::warn!(file = %segment.path.display(), offset = end, "a torn end was cut off");
+            tracing::warn!(file = %segment.path.display(), offset = end, "removed a torn write from the end of the log");
         }
         let place = (Arc::clone(&disk), dir.to_path_buf());
         let usual = shared.config.segment_bytes;
@@ -200,7 +200,7 @@ impl Wal {
         self.submit(false, done, |inner| {
             let kept = inner.groups.entry(group).or_default();
             if !kept.state.admits_truncation(to) {
-                return Err(Error::invalid("the truncation reaches below what was purged"));
+                return Err(Error::invalid("the truncation reaches into purged entries"));
             }
             let index = to.map(|id| id.index);
             if kept.state.last.map(|id| id.index) <= index {
@@ -412,7 +412,7 @@ impl Handle {
         let Some((head, end)) = last else { return };
         let mark = Closed { sequence: head.sequence, id: head.id, end };
         if let Err(error) = mark.write(self.disk.as_ref(), &self.dir) {
-            tracing::warn!(%error, "the log cannot write the mark of its end");
+            tracing::warn!(%error, "cannot write the end marker of the log");
         }
     }
 }
@@ -429,7 +429,7 @@ struct PoisonOnPanic(Arc<Shared>);
 impl Drop for PoisonOnPanic {
     fn drop(&mut self) {
         if thread::panicking() {
-            self.0.poison(&Error::invalid("the writer met a broken invariant"));
+            self.0.poison(&Error::invalid("the log writer panicked"));
         }
     }
 }

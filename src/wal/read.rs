@@ -72,7 +72,8 @@ impl Reading {
             Some(Step::Fetch(piece)) if piece.admits(place, end) => piece.entries.push(entry),
             _ => {
                 let segment = segment(place.segment);
-                let segment = segment.ok_or(Error::invalid("the entry's segment was removed meanwhile"))?;
+                let segment =
+                    segment.ok_or(Error::invalid("the entry's segment was removed concurrently"))?;
                 self.steps.push(Step::Fetch(Piece { segment, entries: vec![entry] }));
             }
         }

@@ -167,8 +167,7 @@ pub(super) fn frame_of(bytes: &[u8], segment_id: u64, offset: u32) -> Result<Fra
     if closing.first() != Some(&CLOSING) || !is_zero(closing.get(1..).unwrap_or_default()) {
         return Err(flaw("the record is not closed"));
     }
-    let record =
-        header.record(segment_id, offset, stored).ok_or(flaw("the record says something impossible"))?;
+    let record = header.record(segment_id, offset, stored).ok_or(flaw("the record has invalid values"))?;
     Ok(Frame { offset, record, len: header.len, synced: header.synced, end })
 }
 

@@ -91,7 +91,7 @@ impl Replay {
             Record::Truncate { group, to } => {
                 let kept = self.groups.entry(group).or_default();
                 if !kept.state.admits_truncation(to) {
-                    return Err("the truncation reaches below what was purged");
+                    return Err("the truncation reaches into purged entries");
                 }
                 kept.truncate_after(to);
                 let purged = kept.state.purged_index();

@@ -79,7 +79,7 @@ impl Scan {
     /// [`Error::Io`].
     pub(super) fn next(&mut self) -> Result<Step, Error> {
         if self.sealed {
-            return Ok(Step::End(End::Damaged("something follows the end of the segment")));
+            return Ok(Step::End(End::Damaged("unexpected data after the end of the segment")));
         }
         match self.frame()? {
             Ok(frame) => self.accept(frame),
@@ -103,15 +103,15 @@ impl Scan {
 
     fn accept(&mut self, frame: Frame) -> Result<Step, Error> {
         if frame.synced > frame.offset {
-            return Ok(Step::End(End::Damaged("the record claims that more was synced than there was")));
+            return Ok(Step::End(End::Damaged("the record's synced position is out of range")));
         }
         if let Record::SegmentEnd { length, next_id } = frame.record {
             if length != u64::from(frame.offset) {
-                return Ok(Step::End(End::Damaged("the end of the segment is at the wrong place")));
+                return Ok(Step::End(End::Damaged("the end of the segment is at the wrong offset")));
             }
             self.at = frame.end;
             if !self.window.is_zero_from(frame.end)? {
-                return Ok(Step::End(End::Damaged("something follows the end of the segment")));
+                return Ok(Step::End(End::Damaged("unexpected data after the end of the segment")));
             }
             self.sealed = true;
             return Ok(Step::End(End::Sealed { next_id }));

@@ -136,7 +136,7 @@ fn random_id(path: &Path) -> Result<u64, Error> {
     loop {
         let mut bytes = [0; 8];
         getrandom::fill(&mut bytes)
-            .map_err(|error| Error::io("draw an id for", path, io::Error::other(error.to_string())))?;
+            .map_err(|error| Error::io("generate an id for", path, io::Error::other(error.to_string())))?;
         let id = u64::from_le_bytes(bytes);
         if id != 0 {
             return Ok(id);

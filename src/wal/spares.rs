@@ -244,7 +244,7 @@ impl Spares {
         if is_full && self.lack().is_none() {
             self.lack.set(Some(Lack::Space));
             MutexGuard::unlocked(state, || {
-                tracing::warn!("the disk is full; the log continues in its present segments")
+                tracing::warn!("the disk is full; the log continues in its existing segments")
             });
         }
     }
@@ -270,7 +270,7 @@ impl Spares {
                 state.lacks += u64::from(began);
                 self.changed.notify_all();
                 if began {
-                    let told = || tracing::warn!(%error, "the log has no room for its next segment");
+                    let told = || tracing::warn!(%error, "the log has no free space for its next segment");
                     MutexGuard::unlocked(state, told);
                 }
                 self.changed.wait_for(state, CREATE_RETRY_DELAY);
@@ -310,7 +310,7 @@ impl Spares {
         // Another segment may have been requested meanwhile.
         if has_room && state.shortage.is_none() && state.wanted.is_none() {
             self.lack.set(None);
-            let told = || tracing::info!("the log has room for its next segment again");
+            let told = || tracing::info!("the log has free space for its next segment again");
             MutexGuard::unlocked(state, told);
         }
         self.lack().is_none() || state.wanted.is_some() || !state.removals.is_empty() || state.ending

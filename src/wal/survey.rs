@@ -92,11 +92,11 @@ pub(super) fn survey(disk: &dyn Disk, dir: &Path, identity: Option<&Identity>) -
     // the log.
     let end = survey.segments.last().map(|(head, end)| (path_of(dir, head.sequence), *end));
     let or = end.map_or(String::new(), |(path, end)| {
-        format!(", unless {} is damaged at offset {end}, where it ends now", path.display())
+        format!(", unless {} is corrupt at offset {end}, where it ends now", path.display())
     });
     let missing = |what| Err(Error::corrupt(&path_of(dir, first - 1), 0, format!("{what}{or}")));
     if !survey.open && replay.is_based() {
-        return missing("the segment is missing and nothing after it says what it held".to_string());
+        return missing("the segment is missing and no later segment records its content".to_string());
     }
     match replay.finish() {
         Ok(groups) => survey.groups = groups,
@@ -151,7 +151,7 @@ fn heads(disk: &dyn Disk, dir: &Path, run: &[u32], identity: Option<&Identity>) 
             return Err(Error::corrupt(
                 &path,
                 0,
-                format!("the head is that of segment {:016x}", head.sequence),
+                format!("the header belongs to segment {:016x}", head.sequence),
             ));
         }
         if heads.last().is_some_and(|before| before.id != head.previous_id) {
@@ -174,7 +174,7 @@ pub(super) fn read_head(disk: &dyn Disk, path: &Path) -> Result<Head, Error> {
     let head = Head::decode(path, bytes.get(..read).unwrap_or_default())?;
     let length = file.len().map_err(failed)?;
     if length != u64::from(head.length) {
-        let what = format!("the file has {length} bytes, its head says {}", head.length);
+        let what = format!("the file has {length} bytes, but its header records {}", head.length);
         return Err(Error::corrupt(path, length.min(u64::from(head.length)), what));
     }
     Ok(head)
@@ -245,7 +245,11 @@ fn spare(
         return Err(Error::corrupt(last, position.into(), "the segment has no end although others follow"));
     }
     if let Some(at) = Window::open(disk, &path, head)?.first_content(HEAD)? {
-        return Err(Error::corrupt(&path, at.into(), "the segment has content before its turn"));
+        return Err(Error::corrupt(
+            &path,
+            at.into(),
+            "the segment has content although the previous one is not sealed",
+        ));
     }
     survey.spare = Some(*head);
     Ok(())

@@ -36,7 +36,7 @@ impl Window {
         let mut window =
             Window { file, path: path.to_owned(), length: head.length, start: 0, bytes: Vec::new() };
         if Head::decode(path, window.get(0, HEAD)?)? != *head {
-            return Err(Error::corrupt(path, 0, "the file changes while it is read"));
+            return Err(Error::corrupt(path, 0, "the file changed while it was read"));
         }
         Ok(window)
     }

@@ -129,7 +129,7 @@ impl Writer {
 
     /// Stops the log after a failure, and calls all callbacks with it.
     fn fail(&mut self, error: &Error, batch: VecDeque<Op>) {
-        tracing::error!(%error, "the log has failed and accepts nothing more");
+        tracing::error!(%error, "the log has failed and accepts no more writes");
         // Set the flag first. A caller that gets the failure must find the log refusing operations.
         self.shared.inner.lock().poisoned.get_or_insert_with(|| error.poisoning());
         let answers = std::mem::take(&mut self.answers).into_iter().chain(self.current.take());

@@ -101,7 +101,7 @@ fn only_a_clear_answer_takes_a_node_away() {
     assert!(surplus(3).is_err_and(|reason| reason.contains("not found")));
     assert!(surplus(3).is_err_and(|reason| reason.contains("not allowed")));
     assert!(surplus(3).is_err());
-    assert!(surplus(3).is_err_and(|reason| reason.contains("no answer of the API server")), "it is gone");
+    assert!(surplus(3).is_err_and(|reason| reason.contains("no response from the API server")), "it is gone");
 }
 
 /// Goal: a server that another authority signed gets no token.

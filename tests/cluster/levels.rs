@@ -104,7 +104,7 @@ fn the_level_is_not_raised_on_what_a_member_said_before() {
     let refused = raise(&nodes[leader]);
     nodes[(leader + 1) % 3].signal(Signal::CONT);
     assert_eq!(refused.status.code(), Some(5), "{refused:?}");
-    assert!(String::from_utf8_lossy(&refused.stderr).contains("does not answer"), "{refused:?}");
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("does not respond"), "{refused:?}");
     eventually("it is raised once all answer", || {
         raise(&nodes[leader_of(&nodes)]).status.success().then_some(())
     });

@@ -30,7 +30,7 @@ fn leadership_goes_where_it_is_sent() {
         let to = (leader + 1) % 3;
         eventually("it is handed over", || {
             let done = nodes[asked].client(&["cluster", "transfer", &ids[to].to_string()]);
-            let was_slow = String::from_utf8_lossy(&done.stderr).contains("was faster");
+            let was_slow = String::from_utf8_lossy(&done.stderr).contains("won the election instead");
             assert!(done.status.success() || was_slow, "{done:?}");
             done.status.success().then_some(())
         });
@@ -49,7 +49,7 @@ fn what_would_take_the_quorum_away_is_refused() {
     let leader = leader_of(&nodes);
     let follower = (leader + 1) % 3;
     let ids = ids(&nodes);
-    refused(&nodes[0], &["cluster", "promote", &ids[1].to_string()], "voter already");
+    refused(&nodes[0], &["cluster", "promote", &ids[1].to_string()], "already a voter");
     let unknown = nodes[0].client(&["cluster", "remove", "999"]);
     assert_eq!(unknown.status.code(), Some(1), "{unknown:?}");
     // One voter is away. Without another one the rest would have no quorum.
@@ -60,11 +60,11 @@ fn what_would_take_the_quorum_away_is_refused() {
     eventually("its silence is noted", || {
         members(&nodes[0]).iter().any(|(_, _, state)| state == "silent").then_some(())
     });
-    refused(&nodes[0], &["cluster", "remove", &other.to_string()], "can be reached");
+    refused(&nodes[0], &["cluster", "remove", &other.to_string()], "are reachable");
     // A node that does not answer is a temporary failure, not a conflict.
     for node in &nodes {
         let silent = ids[follower].to_string();
-        refused_with(node, &["cluster", "transfer", &silent], "cannot be reached", "[unavailable]");
+        refused_with(node, &["cluster", "transfer", &silent], "is unreachable", "[unavailable]");
         refused_with(node, &["cluster", "add", "127.0.0.1:1"], "not reachable", "[unavailable]");
     }
     // The silent one may go.

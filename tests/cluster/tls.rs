@@ -11,7 +11,7 @@ use crate::harness::cluster::{Cluster, members, serves, settled};
 use crate::harness::{Ended, Node, eventually};
 
 /// A node logs this message when it has reloaded its files.
-const EXCHANGED: &str = "the certificates for peers were exchanged";
+const EXCHANGED: &str = "the certificates for peers were rotated";
 
 /// Where the files of node `n` are.
 fn files(places: &Cluster, n: usize) -> [PathBuf; 3] {

@@ -1,10 +1,10 @@
-//! The upkeep that src/docs/operations.md describes: upgrades, more nodes and fewer, new secrets and certificates.
+//! The upkeep that the manual describes: upgrades, more nodes and fewer, new secrets and certificates.
 
 use serde_json::Value;
 
 use crate::cluster::{Cluster, NODES, docker, eventually};
 use crate::image;
-use crate::manual::{OPERATIONS, block};
+use crate::manual::{UPGRADE, block};
 
 /// Goal: the upgrade node by node, with `up -d --no-deps --wait`, keeps data and secret. Clients that try once more notice
 /// nothing. And a node that is stopped ends by itself and in time.
@@ -17,7 +17,7 @@ fn nodes_are_replaced_one_by_one() {
     let before = containers();
     let written = cluster.loaded(|| {
         // The image is the same, so Compose would keep the containers.
-        let upgrade = block(OPERATIONS, "compose build").replace("--wait", "--wait --force-recreate");
+        let upgrade = block(UPGRADE, "compose build").replace("--wait", "--wait --force-recreate");
         cluster.shell(&upgrade).expect("the nodes are replaced");
     });
     assert!(containers().iter().zip(&before).all(|(new, old)| new != old), "all containers are others");
@@ -96,7 +96,7 @@ fn secrets_and_certificates_are_exchanged_under_load() {
     assert_eq!(report["errors"], serde_json::json!({}), "{report}");
     for node in NODES {
         let log = cluster.compose(&["logs", "--no-color", node]).expect("a log");
-        assert!(log.contains("the certificates for peers were exchanged"), "{log}");
+        assert!(log.contains("the certificates for peers were rotated"), "{log}");
     }
     cluster.compose(&["restart", NODES[1]]).expect("it is stopped and started");
     cluster.compose(&["up", "-d", "--no-deps", "--wait", NODES[1]]).expect("the others let it in");

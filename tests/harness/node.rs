@@ -69,7 +69,7 @@ impl Node {
         let anywhere = [("ops.listen", "127.0.0.1:0")];
         let (child, mut log) = spawn(command, what, directory, &anywhere);
         let address = log.wait_for("ops listens").map(|line| line["address"].as_str().map(str::parse));
-        let there = log.wait_for("under maintenance; no node runs here");
+        let there = log.wait_for("under maintenance; the node is not running");
         assert!(there.is_some(), "it did not start:\n{}", log.said);
         let address = address.flatten().expect("the log says where").expect("an address");
         Node { child, log, address, directory: directory.to_owned() }

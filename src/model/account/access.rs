@@ -20,7 +20,7 @@ pub enum Role {
 
 /// No role has this name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("unknown role {0:?}: reader, editor or admin")]
+#[error("unknown role {0:?}: expected reader, editor or admin")]
 pub struct UnknownRole(pub String);
 
 impl Role {
@@ -89,7 +89,7 @@ pub enum PermissionError {
     #[error("at most {MAX_GRANTS} key prefixes can be granted")]
     TooMany,
     /// More than [`MAX_PREFIX_BYTES`].
-    #[error("a granted key prefix has at most {MAX_PREFIX_BYTES} bytes")]
+    #[error("a granted key prefix must have at most {MAX_PREFIX_BYTES} bytes")]
     TooLong,
     /// An admin has all keys.
     #[error("an admin has access to all keys: key prefixes are for readers and editors")]

@@ -23,7 +23,7 @@ pub struct UserName(Box<str>);
 /// Why a text is no name of a user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "the name of a user has 1 to {MAX_NAME_BYTES} letters a-z, digits and . _ - + @, and begins with a letter or digit"
+    "a user name must have 1 to {MAX_NAME_BYTES} characters from a-z, 0-9 and . _ - + @, and begin with a letter or digit"
 )]
 pub struct NameError;
 

@@ -150,10 +150,10 @@ impl Snapshots {
             Ok(damaged) => damaged.iter().for_each(|error| {
                 tracing::error!(
                     %error,
-                    "an older snapshot is damaged: the newest one has nothing to fall back on"
+                    "an older snapshot is corrupt: the newest one has no fallback"
                 );
             }),
-            Err(error) => tracing::warn!(%error, "the node cannot read the list of older snapshots"),
+            Err(error) => tracing::warn!(%error, "cannot list the older snapshots"),
         }));
     }
 
@@ -175,7 +175,7 @@ impl Snapshots {
             if let Err(error) = snapshots.0.folder.verify_again(&found)
                 && snapshots.index() == Some(last.index)
             {
-                tracing::error!(%error, "the newest snapshot is damaged: the node takes a new one");
+                tracing::error!(%error, "the newest snapshot is corrupt: the node takes a new one");
                 *snapshots.0.health.lock() = Health::Damaged;
             }
         }));
@@ -372,7 +372,7 @@ impl Snapshots {
         file: SnapshotFile,
     ) -> io::Result<()> {
         let _turn = self.0.permit.acquire().await.map_err(io::Error::other)?;
-        let last = meta.last_log_id.ok_or_else(|| io::Error::other("a snapshot of nothing"))?;
+        let last = meta.last_log_id.ok_or_else(|| io::Error::other("the snapshot covers no log entry"))?;
         let found = Found { path: file.path.clone(), last_log: to_wal(&last), bytes: file.bytes };
         let folder = self.0.folder.clone();
         let cluster = self.0.cluster;
@@ -402,10 +402,10 @@ impl Snapshots {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum TakeError {
     /// Another snapshot is being taken.
-    #[error("a snapshot is being taken already")]
+    #[error("a snapshot is already in progress")]
     Busy,
     /// The node stops.
-    #[error("the node stops")]
+    #[error("the node is stopping")]
     Stopping,
     /// The attempt failed. The store and the older snapshots are unchanged.
     #[error(transparent)]

@@ -24,7 +24,7 @@ impl Members {
         });
         match taken {
             Some((id, _)) => Err(ClusterError::Refused(format!(
-                "its address {address} is that of member {id}, which answers there: set peer.advertise to one of its own"
+                "its address {address} is in use by member {id}: set peer.advertise to a unique address"
             ))),
             None => Ok(()),
         }
@@ -82,7 +82,7 @@ impl Members {
                     if reason != ClusterError::NoLeader.to_string()
                         && std::mem::replace(&mut *self.address_refusal.lock(), reason.clone()) != reason =>
                 {
-                    tracing::warn!(reason, "the members refuse this node's new address");
+                    tracing::warn!(reason, "the members reject this node's new address");
                 }
                 _ => {}
             }

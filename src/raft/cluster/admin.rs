@@ -55,7 +55,7 @@ impl Members {
                     let ask = AdminRequest { task: Some(task.clone()), left_ms: left.as_millis() as u64 };
                     match handle.call(PeerRequest::AdminRequest(ask), left + ANSWER_GRACE).await {
                         Ok(PeerResponse::AdminReply(answer)) => outcome(answer),
-                        Ok(_) => Err(ClusterError::Unknown("the leader answered another question".into())),
+                        Ok(_) => Err(ClusterError::Unknown("unexpected response from the leader".into())),
                         Err(CallError::Unsent(_) | CallError::Refused(_)) => Err(ClusterError::NoLeader),
                         Err(CallError::Lost(why)) => Err(ClusterError::Unknown(why)),
                     }
@@ -76,7 +76,7 @@ impl Members {
         let done = match asked.task {
             Some(task) if self.leader.batcher.term().is_some() => self.execute(task, deadline).await,
             Some(_) => Err(ClusterError::NoLeader),
-            None => Err(ClusterError::Refused("a task of a newer version".into())),
+            None => Err(ClusterError::Refused("unknown request from a newer version".into())),
         };
         answer(done)
     }
@@ -100,20 +100,20 @@ impl Members {
     async fn add(&self, address: &str) -> Result<u64, ClusterError> {
         let refused = |what: String| ClusterError::Refused(what);
         if self.config.advertise.is_empty() {
-            return Err(refused("this node listens to no peers: set peer.listen first".into()));
+            return Err(refused("this node has no peer listener: set peer.listen first".into()));
         }
         let roster = &self.leader.roster;
         let link = roster.link_to(address).map_err(|error| refused(error.to_string()))?;
         let envelope = roster.me().to(0, 0, self.replica.level().0);
         let hello = match link.call(&envelope, self.hello(), HELLO_TIMEOUT).await {
             Ok(PeerResponse::HelloReply(hello)) => hello,
-            Ok(_) => return Err(refused(format!("{address} answered another question"))),
+            Ok(_) => return Err(refused(format!("unexpected response from {address}"))),
             Err(error @ CallError::Refused(_)) => return Err(refused(format!("{address}: {error}"))),
             Err(error) => return Err(ClusterError::Unreachable(format!("{address}: {error}"))),
         };
         match hello.cluster.map(u128::from) {
             Some(cluster) if cluster != roster.me().cluster => {
-                return Err(refused(format!("{address} is a member of another cluster already")));
+                return Err(refused(format!("{address} is already a member of another cluster")));
             }
             _ => {}
         }
@@ -169,7 +169,7 @@ impl Members {
             return Ok(());
         }
         if voters.is_empty() {
-            return Err(ClusterError::Refused("it is the last voter: without it there is no cluster".into()));
+            return Err(ClusterError::Refused("the last voter cannot be removed".into()));
         }
         let present = || voters.iter().filter(|voter| self.is_present(**voter)).count();
         let left = voters.len();
@@ -179,7 +179,7 @@ impl Members {
         let present = present();
         if present < quorum {
             return Err(ClusterError::Refused(format!(
-                "of the {left} voters that would be left {present} can be reached, and {quorum} are needed"
+                "of the {left} remaining voters {present} are reachable, and a quorum needs {quorum}"
             )));
         }
         Ok(())
@@ -191,16 +191,16 @@ impl Members {
         let Some(member) = effective.get_node(&node) else { return Err(ClusterError::NoSuchMember) };
         let refused = |what: &str| Err(ClusterError::Refused(what.into()));
         if effective.voter_ids().any(|voter| voter == node) {
-            return refused("it is a voter already");
+            return refused("it is already a voter");
         }
         if member.learner {
-            return refused("it says of itself that it is never to vote (cluster.role)");
+            return refused("it is configured as a learner (cluster.role)");
         }
         let can_vote = || self.is_present(node) && has_caught_up(&self.raft.metrics().borrow_watched(), node);
         self.wait_for_answers(deadline, can_vote).await;
         self.check_leads()?;
         if !self.is_present(node) {
-            return Err(ClusterError::Unreachable("it cannot be reached".into()));
+            return Err(ClusterError::Unreachable("it is unreachable".into()));
         }
         if !can_vote() {
             return refused("it has not caught up yet");
@@ -208,7 +208,7 @@ impl Members {
         let votes = self.replica.store.read().settings().voters;
         let voters = effective.voter_ids().count() as u64;
         if votes > 0 && voters >= votes {
-            return refused("there are as many voters as the setting voters wants");
+            return refused("the cluster already has as many voters as the `voters` setting allows");
         }
         self.change(ChangeMembers::AddVoterIds(BTreeSet::from([node])), true).await?;
         tracing::info!(node, "a member became a voter");
@@ -243,7 +243,7 @@ impl Members {
         drop(transferring);
         match to {
             Some(to) if to != leader => {
-                Err(ClusterError::Refused(format!("member {leader} was faster, and leads now")))
+                Err(ClusterError::Refused(format!("member {leader} won the election instead")))
             }
             _ => Ok(leader),
         }
@@ -257,12 +257,12 @@ impl Members {
         let refused = |what: &str| ClusterError::Refused(what.into());
         let unreachable = |what: &str| ClusterError::Unreachable(what.into());
         match to {
-            Some(to) if !voters().any(|voter| voter == to) => refused("it is no voter"),
-            Some(to) if !self.is_present(to) => unreachable("it cannot be reached"),
+            Some(to) if !voters().any(|voter| voter == to) => refused("it is not a voter"),
+            Some(to) if !self.is_present(to) => unreachable("it is unreachable"),
             Some(_) => refused("it has not caught up yet"),
             None if voters().next().is_none() => refused("there is no other voter"),
             None if !voters().any(|voter| self.is_present(voter)) => {
-                unreachable("no other voter can be reached")
+                unreachable("no other voter is reachable")
             }
             None => refused("no other voter has caught up yet"),
         }
@@ -298,7 +298,7 @@ impl Members {
         };
         let waited = self.raft.wait(Some(TRANSFER_TIMEOUT)).metrics(taken, "another node leads").await;
         let leader = waited.ok().and_then(|metrics| metrics.current_leader);
-        leader.ok_or_else(|| ClusterError::Unknown("nobody has taken over yet".into()))
+        leader.ok_or_else(|| ClusterError::Unknown("no node has taken over yet".into()))
     }
 
     /// Raises the level if every member supports it. Call this with the change lock, which admissions hold
@@ -315,12 +315,14 @@ impl Members {
         for ((node, member), max_level) in effective.nodes().zip(known) {
             let refused = |what: &str| {
                 let who = format!("member {node} ({})", member.advertise);
-                format!("{who} {what}: every member must be there and know level {level}")
+                format!("{who} {what}: every member must be reachable and support feature level {level}")
             };
             match max_level {
-                None => return Err(ClusterError::Unreachable(refused("does not answer"))),
+                None => return Err(ClusterError::Unreachable(refused("does not respond"))),
                 Some(known) if known < level => {
-                    return Err(ClusterError::Refused(refused(&format!("knows levels up to {known}"))));
+                    return Err(ClusterError::Refused(refused(&format!(
+                        "supports feature levels up to {known}"
+                    ))));
                 }
                 Some(_) => {}
             }
@@ -328,12 +330,10 @@ impl Members {
         let raised = Transaction { principal: Principal::Node, ..Transaction::single(Command::Raise(level)) };
         match self.leader.batcher.write(Arc::new(raised), Vec::new(), deadline).await {
             Ok(_) => {
-                tracing::info!(from = %current, to = %level, "the level was raised");
+                tracing::info!(from = %current, to = %level, "the feature level was raised");
                 Ok(())
             }
-            Err(crate::raft::WriteError::UnknownOutcome) => {
-                Err(ClusterError::Unknown("no answer in time".into()))
-            }
+            Err(crate::raft::WriteError::UnknownOutcome) => Err(ClusterError::Unknown("timed out".into())),
             Err(crate::raft::WriteError::NoLeader) => Err(ClusterError::NoLeader),
             Err(_) => Err(ClusterError::Unavailable),
         }

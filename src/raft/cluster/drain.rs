@@ -59,14 +59,16 @@ impl Members {
             return Ok(node);
         }
         if let Some(other) = absent.keys().next() {
-            return Err(ClusterError::Refused(format!("member {other} was let go and is not back yet")));
+            return Err(ClusterError::Refused(format!(
+                "member {other} was allowed to stop and is not back yet"
+            )));
         }
         let stays = |id: u64| id == own || self.is_present(id) && has_caught_up(&metrics, id);
         let left = voters.iter().filter(|id| **id != node && stays(**id)).count();
         let quorum = voters.len() / 2 + 1;
         if voters.contains(&node) && left < quorum {
             return Err(ClusterError::Refused(format!(
-                "of {} voters {left} would be left that can be reached and have caught up, and {quorum} are needed",
+                "of {} voters {left} would remain reachable and caught up, and a quorum needs {quorum}",
                 voters.len()
             )));
         }
@@ -84,7 +86,7 @@ impl Members {
     fn check_all_answered(&self, voters: &BTreeSet<u64>) -> Result<(), ClusterError> {
         let unheard = voters.iter().find(|id| **id != self.leader.node && self.may_answer(**id));
         match unheard {
-            Some(id) => Err(ClusterError::Refused(format!("member {id} was not heard yet"))),
+            Some(id) => Err(ClusterError::Refused(format!("member {id} has not responded yet"))),
             None => Ok(()),
         }
     }

@@ -74,9 +74,9 @@ impl Notices {
         let Some(leader) = members.leader.live_leader() else {
             if self.leaderless.get_or_insert_with(Trouble::begin).is_due(ELECTION_GRACE) {
                 let what = if members.since().is_some() {
-                    "too few voters answer this leader: it acknowledges no write"
+                    "too few voters respond to this leader: it acknowledges no writes"
                 } else {
-                    "this node hears no leader: writes and linearizable reads wait"
+                    "this node has no contact with a leader: writes and linearizable reads wait"
                 };
                 let reasons: Vec<_> = members.vote_troubles().into_iter().collect();
                 let reasons = (!reasons.is_empty()).then(|| reasons.join("; "));
@@ -119,7 +119,8 @@ impl Notices {
             let answers = members.unanswered_for(*id) < PRESENCE_TIMEOUT;
             let delay = if answers { STREAM_TROUBLE_DELAY } else { Duration::ZERO };
             if self.members.entry(*id).or_insert_with(Trouble::begin).is_due(delay) {
-                let what = if answers { "a member takes no entries" } else { "a member does not answer" };
+                let what =
+                    if answers { "a member does not accept entries" } else { "a member does not respond" };
                 tracing::warn!(member = id, address = member.advertise, reason, "{what}");
             }
         }

@@ -137,8 +137,7 @@ impl Members {
     pub(super) fn trouble(&self, id: u64) -> Option<String> {
         let roster = &self.leader.roster;
         let is_present = self.is_present(id);
-        let unheard =
-            || roster.trouble(id, Purpose::Heartbeats).unwrap_or_else(|| "no answer in time".into());
+        let unheard = || roster.trouble(id, Purpose::Heartbeats).unwrap_or_else(|| "timed out".into());
         if self.may_answer(id) {
             return None;
         }
@@ -236,7 +235,7 @@ impl Members {
         if wrong.contains(&own) {
             // A member with the right state must lead. From now on this node answers no reads.
             if let Err(error) = self.transfer_leader(None, Instant::now()).await {
-                tracing::warn!(%error, "no voter took over leadership from the leader with a wrong state");
+                tracing::warn!(%error, "no voter took over leadership from the leader with a diverged state");
             }
             self.has_diverged(&Diverged { index, rolled_back: false });
         }
@@ -257,8 +256,8 @@ impl Members {
         }
         self.raft.runtime_config().elect(false);
         let reason = match what.rolled_back {
-            true => "the data directory was rolled back: entries are missing that this node had acknowledged",
-            false => "the state of this node is not that of the majority",
+            true => "the data directory was rolled back: acknowledged entries are missing",
+            false => "the state of this node differs from the majority",
         };
         tracing::error!(
             index = what.index,
@@ -287,7 +286,7 @@ impl Members {
         if since.elapsed() >= after {
             let _turn = self.change_lock.lock().await;
             if let Err(error) = self.raise(level, Instant::now() + OVERVIEW_TIMEOUT).await {
-                tracing::warn!(%error, %level, "the leader cannot raise the level");
+                tracing::warn!(%error, %level, "the leader cannot raise the feature level");
             }
         }
     }

@@ -168,7 +168,7 @@ impl Directory {
         self.disk.create_dir_all(&self.root).map_err(|error| OpenError::io(&self.root, error))?;
         if self.disk.is_open_to_others(&self.root).unwrap_or(false) {
             let directory = self.root.display();
-            tracing::warn!(%directory, "every user of this machine may look into the data directory; chmod 700 closes it");
+            tracing::warn!(%directory, "the data directory is accessible to every user of this machine; restrict it with chmod 700");
         }
         let path = self.root.join("lock");
         self.disk.lock(&path).map_err(|error| match error {
@@ -210,7 +210,7 @@ impl Directory {
             };
             if !self.names(&self.wal())?.iter().any(|name| name.ends_with(".seg")) {
                 return Err(
-                    self.foreign("node.json is there but its log (wal/) is not: restore both together")
+                    self.foreign("node.json exists but its log (wal/) is missing: restore both together")
                 );
             }
             return Ok(Some(identity));
@@ -447,8 +447,10 @@ impl Directory {
         };
         let Format { format } = serde_json::from_slice(&bytes).map_err(damaged)?;
         if format > FORMAT {
-            let what =
-                format!("{} has format {format}, this version knows formats up to {FORMAT}", path.display());
+            let what = format!(
+                "{} has format {format}, but this version supports formats up to {FORMAT}",
+                path.display()
+            );
             return Err(OpenError::LevelTooHigh(what));
         }
         serde_json::from_slice(&bytes).map_err(damaged).map(Some)

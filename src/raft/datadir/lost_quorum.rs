@@ -62,7 +62,7 @@ pub fn recover(
         Some(unfinished_run) => unfinished_run,
         None => {
             let identity =
-                directory.known()?.ok_or_else(|| directory.foreign("there is no node in it to recover"))?;
+                directory.known()?.ok_or_else(|| directory.foreign("it contains no node to recover"))?;
             let file = snapshot_everything(&directory, identity, wal)?;
             directory.mark_restore()?;
             (file, format!("{}{}", aside_prefix(identity.cluster), identity.node))
@@ -142,7 +142,7 @@ fn snapshot_everything(
         }
     }
     wal.close()?;
-    let last_log = last.ok_or_else(|| directory.foreign("the node in it holds nothing"))?;
+    let last_log = last.ok_or_else(|| directory.foreign("the node in it has no data"))?;
     let meta = snapshot::Meta {
         cluster: identity.cluster,
         last_log,
@@ -151,7 +151,7 @@ fn snapshot_everything(
     };
     let folder = Folder::open(Arc::clone(disk), &directory.root().join(RECOVERY))?;
     let globals =
-        store.begin_cut(SIDE_BUFFER_BYTES).map_err(|_| directory.foreign("a snapshot is under way"))?;
+        store.begin_cut(SIDE_BUFFER_BYTES).map_err(|_| directory.foreign("a snapshot is in progress"))?;
     let built = snapshot::build(&RwLock::new(store), globals, meta, &folder, &Progress::default())?;
     Ok(built.path)
 }

@@ -67,7 +67,7 @@ pub(crate) fn claim(options: &Options) -> Result<Claimed, OpenError> {
     }
     if known.is_some() && options.restore_from.is_some() {
         tracing::info!(
-            "cluster.restore_from is ignored: it is for a new cluster, and this node has one already"
+            "cluster.restore_from is ignored: it is for a new cluster, and this node already has one"
         );
     }
     if known.is_none() && !again && !directory.log_is_blank()? {
@@ -93,7 +93,7 @@ pub(crate) fn recover_node(
     let (loaded, damaged) = load_snapshot(&folder, identity.cluster, &log)?;
     let stand_in = if loaded.is_some() { "an older one" } else { "the log" };
     for error in &damaged {
-        tracing::error!(%error, "a snapshot is damaged; {stand_in} stands in");
+        tracing::error!(%error, "a snapshot is corrupt; falling back to {stand_in}");
     }
     let snapshot = loaded.as_ref().map(|loaded| loaded.meta.last_log);
     if let Some(what) = missing_entries(&log, snapshot) {
@@ -105,7 +105,7 @@ pub(crate) fn recover_node(
     let max_level = options.max_level;
     if level > max_level {
         return Err(OpenError::LevelTooHigh(format!(
-            "{} is at level {level}, and this node understands levels up to {max_level} only",
+            "{} is at feature level {level}, but this node supports only up to {max_level}",
             directory.root().display()
         )));
     }
@@ -163,8 +163,8 @@ fn unusable(error: snapshot::Error) -> OpenError {
     match OpenError::from(error) {
         OpenError::Damaged { file, offset, what } => {
             let what = format!(
-                "{what}. Nothing stands in for it. Move the data directory away: in a cluster the node then joins as a new \
-                 member; a lone node is restored from a backup"
+                "{what}. There is no fallback. Move the data directory away: a cluster node then joins as \
+                 a new member; restore a single node from a backup"
             );
             OpenError::Damaged { file, offset, what }
         }
@@ -177,8 +177,9 @@ fn missing_entries(log: &wal::GroupState, snapshot: Option<wal::LogId>) -> Optio
     let purged = log.purged.filter(|purged| snapshot.map(|id| id.index) < Some(purged.index))?;
     let end = snapshot.map_or("nowhere".to_owned(), |id| format!("at entry {}", id.index));
     Some(format!(
-        "the log begins after entry {} and the newest usable snapshot ends {end}: what is between is lost. Move the data \
-         directory away: in a cluster the node then joins as a new member; a lone node is restored from a backup",
+        "the log begins after entry {} and the newest usable snapshot ends {end}: the entries between are \
+         lost. Move the data directory away: a cluster node then joins as a new member; restore a single \
+         node from a backup",
         purged.index
     ))
 }

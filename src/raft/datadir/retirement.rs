@@ -78,7 +78,7 @@ impl Directory {
         let reason = Retired::named(&mark.reason).ok_or_else(|| OpenError::Damaged {
             file: self.root().join(RETIRED),
             offset: 0,
-            what: "it gives no reason that is known".into(),
+            what: "unknown retirement reason".into(),
         })?;
         if reason != Retired::Left && !(rejoin && reason == Retired::Removed) {
             return Err(OpenError::Retired(self.root().to_owned(), reason));

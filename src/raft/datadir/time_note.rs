@@ -107,7 +107,7 @@ impl TimeNote {
         match written {
             Ok(()) => state.noted = now,
             Err(error) if !had_failed => {
-                tracing::warn!(%error, "the node cannot write its note of cluster time")
+                tracing::warn!(%error, "cannot write the cluster time file (time.json)")
             }
             Err(_) => {}
         }
@@ -120,12 +120,12 @@ pub(crate) fn noted(directory: &Directory, cluster: u128) -> Timestamp {
         Ok(Some(file)) => file,
         Ok(None) => return Timestamp(0),
         Err(error) => {
-            tracing::warn!(%error, "the node ignores its note of cluster time, which it cannot read");
+            tracing::warn!(%error, "ignoring the cluster time file (time.json): it is unreadable");
             return Timestamp(0);
         }
     };
     if file.sum != sum(&file.cluster, file.at_ms) {
-        tracing::warn!("the node ignores its note of cluster time (time.json): the checksum is wrong");
+        tracing::warn!("ignoring the cluster time file (time.json): checksum mismatch");
         return Timestamp(0);
     }
     if file.cluster == hex(cluster) { Timestamp(file.at_ms) } else { Timestamp(0) }

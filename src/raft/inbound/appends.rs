@@ -63,7 +63,7 @@ impl MemberHandles {
                     let grant = reserve_space(&wal, &append).await;
                     let is_refused = grant.is_none();
                     if is_refused && !was_refused.swap(true, Ordering::Relaxed) {
-                        tracing::warn!("this node refuses entries of the leader: its disk is full");
+                        tracing::warn!("this node rejects entries from the leader: its disk is full");
                     }
                     let grant = grant?;
                     if grant.is_some() {

@@ -92,7 +92,7 @@ impl Listener {
         tokio::select! {
             served = serving => {
                 if let Err(error) = served {
-                    tracing::error!(%error, "the listener for peers ended");
+                    tracing::error!(%error, "the peer listener stopped");
                 }
             }
             () = stopped => {}
@@ -140,7 +140,7 @@ impl Peer {
             return Err(self.refuse(Rejection::Secret));
         }
         if proof.is_some_and(|proof| !proof.prove()) {
-            return Err(Status::resource_exhausted("too many connections of peers"));
+            return Err(Status::resource_exhausted("too many peer connections"));
         }
         let envelope = metadata.get_bin(ENVELOPE_HEADER).and_then(|envelope| envelope.to_bytes().ok());
         let envelope = envelope.and_then(|bytes| Envelope::decode(bytes).ok());
@@ -176,7 +176,7 @@ impl UnaryService<message::Request> for Calls {
         let envelope = self.0.envelope;
         Box::pin(async move {
             let Some(ask) = request.into_inner().body else {
-                return Err(Status::unimplemented("a request of a newer version"));
+                return Err(Status::unimplemented("unknown request from a newer version"));
             };
             let said = peer.dispatcher.answer(&envelope, ask).await;
             peer.done(said.map(|body| message::Response { body: Some(body) }))

@@ -36,7 +36,7 @@ impl Group {
                 && self.snapshot_is_due()
                 && let Err(error) = self.snapshot_and_purge().await
             {
-                tracing::warn!(%error, "the snapshot failed; the next attempt follows in {RETRY_SNAPSHOT:?}");
+                tracing::warn!(%error, "the snapshot failed; retrying in {RETRY_SNAPSHOT:?}");
                 retry_at = Instant::now() + RETRY_SNAPSHOT;
             }
         }
@@ -182,7 +182,9 @@ impl Group {
             self.batcher.tick();
             let caught_up = self.replica.wait_until(|replica| replica.now() >= now);
             if timeout_at(Instant::now() + SECOND, caught_up).await.is_err() {
-                tracing::info!("the backup has the time of the last entry: a new entry did not come in time");
+                tracing::info!(
+                    "the backup has the timestamp of the last entry: a new entry was not committed in time"
+                );
             }
         }
     }
@@ -229,7 +231,7 @@ impl Group {
         let mut purged = self.purged.clone();
         let wait = self.raft.wait(None);
         let reached = purged.wait_for(|at| at.is_none_or(|at| at >= index));
-        let dead = wait.metrics(|metrics| metrics.running_state.is_err(), "the core is dead");
+        let dead = wait.metrics(|metrics| metrics.running_state.is_err(), "the raft core stopped");
         tokio::select! {
             reached = timeout_at(Instant::now() + FOLLOW_UP, reached) => match reached {
                 Ok(Ok(at)) if at.is_some() => Ok(()),

@@ -155,7 +155,7 @@ impl Group {
         let is_short = self.host.wal.room() == Room::Reserve && self.host.wal.lacks() == lacks;
         if is_short && !self.batcher.is_out_of_disk() {
             tracing::warn!(
-                "the disk is full and this node can free too little of its own space: it refuses writes until there is space"
+                "the disk is full and this node cannot free enough space: it rejects writes until there is free space"
             );
         }
         self.batcher.set_disk_exhausted(is_short);
@@ -238,9 +238,9 @@ impl Group {
             let is_full = full.is_some();
             self.batcher.set_quorum_full(is_full);
             if let Some(full) = full.filter(|_| !was_full) {
-                tracing::warn!(members = ?full, "no quorum has space on its disks: the leader refuses writes until there is space");
+                tracing::warn!(members = ?full, "no quorum has free disk space: the leader rejects writes until there is");
             } else if was_full && !is_full {
-                tracing::info!("a quorum has space on its disks again");
+                tracing::info!("a quorum has free disk space again");
             }
             was_full = is_full;
         }

@@ -359,9 +359,9 @@ impl Node {
         match timeout_at(deadline, self.group.members.transfer_leader(None, deadline)).await {
             Ok(Ok(_)) => {}
             Ok(Err(error)) => {
-                tracing::info!(%error, "this node has not handed over leadership before its stop")
+                tracing::info!(%error, "this node did not transfer leadership before stopping")
             }
-            Err(_) => tracing::info!("this node has not handed over leadership in time before its stop"),
+            Err(_) => tracing::info!("this node did not transfer leadership in time before stopping"),
         }
     }
 

@@ -85,7 +85,7 @@ impl Health {
 pub(super) async fn core_failure(raft: &Raft, replica: &Replica) -> Failure {
     let wait = raft.wait(None);
     // A core that panicked closes its metrics. That is an error here and means the same.
-    let core = wait.metrics(|metrics| metrics.running_state.is_err(), "the core is dead");
+    let core = wait.metrics(|metrics| metrics.running_state.is_err(), "the raft core stopped");
     tokio::pin!(core);
     let core = tokio::select! {
         core = &mut core => Some(core),
@@ -95,7 +95,7 @@ pub(super) async fn core_failure(raft: &Raft, replica: &Replica) -> Failure {
     };
     let failure = match core.map(|core| core.map(|metrics| metrics.running_state)) {
         Some(Ok(Err(fatal))) => fatal.to_string(),
-        Some(_) => "it is gone".into(),
+        Some(_) => "it exited".into(),
         None => "the state machine is gone".into(),
     };
     replica.refusal.get().cloned().unwrap_or(Failure::Core(failure))

@@ -103,7 +103,7 @@ impl Host {
         if let Some(error) = failure.as_ref().filter(|_| failure != *logged) {
             tracing::warn!(
                 error,
-                "the node cannot use the files of secrets or certificates, and keeps the former ones"
+                "cannot reload the secret or certificate files; the previous ones stay in use"
             );
         }
         *logged = failure;
@@ -128,7 +128,7 @@ impl Host {
         if closed.is_ok()
             && let Err(error) = self.directory.mark_stopped()
         {
-            tracing::warn!(%error, "the node cannot remove running.json, the mark of a running node");
+            tracing::warn!(%error, "cannot remove running.json, the marker of a running node");
         }
         self.unlock();
         closed.map_err(Failure::Log)

@@ -78,7 +78,7 @@ impl Group {
             if offset_is_large && !was_large {
                 tracing::warn!(
                     offset_ms,
-                    "the wall clock is far from cluster time (ahead of it if the offset is positive), which follows it at 500 ppm"
+                    "the wall clock is far from cluster time (ahead if the offset is positive); cluster time converges at 500 ppm"
                 );
             }
             self.gather_touches();

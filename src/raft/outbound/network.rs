@@ -122,8 +122,8 @@ impl RollbackDetector {
                     tracing::error!(
                         member = self.id,
                         acknowledged,
-                        "a member has lost entries that it had acknowledged: its data directory was rolled back. It is \
-                         refused: empty its directory, then it joins as a new member"
+                        "a member has lost entries that it had acknowledged: its data directory was rolled \
+                         back. It is rejected: empty its directory, then it joins as a new member"
                     );
                 }
                 Err(CallError::Refused(Rejection::RolledBack))
@@ -153,7 +153,7 @@ impl PeerNetwork {
     async fn heartbeat(&self, ask: PeerRequest, patience: Duration) -> Result<PeerResponse, CallError> {
         let backoff = self.backoff();
         if !backoff.is_ready() {
-            return Err(CallError::Unsent("it could not be reached a moment ago".into()));
+            return Err(CallError::Unsent("it was unreachable a moment ago".into()));
         }
         let mut heartbeat = HeartbeatAttempt { backoff, is_answered: false };
         let answer = self.ask(ask, patience).await;
@@ -246,7 +246,7 @@ impl PeerNetwork {
         });
         let end = stream::poll_fn(move |_| {
             if !progress.is_complete() {
-                ended.failed(&CallError::Lost("the member ended the stream of entries".into()));
+                ended.failed(&CallError::Lost("the member closed the replication stream".into()));
             }
             Poll::Ready(None)
         });
@@ -407,7 +407,7 @@ struct HeartbeatAttempt {
 impl Drop for HeartbeatAttempt {
     fn drop(&mut self) {
         if !self.is_answered {
-            self.backoff.unanswered(&CallError::Lost("too late".into()));
+            self.backoff.unanswered(&CallError::Lost("timed out".into()));
         }
     }
 }
@@ -443,5 +443,5 @@ fn failed(error: CallError) -> RPCError<TypeConfig> {
 }
 
 fn unexpected_answer() -> RPCError<TypeConfig> {
-    failed(CallError::Lost("the answer is to another question".into()))
+    failed(CallError::Lost("unexpected response".into()))
 }

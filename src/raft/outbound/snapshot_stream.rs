@@ -63,7 +63,7 @@ impl PeerNetwork {
         let installing =
             handle.link().install(&handle.envelope, pieces.filter_map(|piece| async { piece.ok() }));
         let installed = tokio::time::timeout(patience, installing).await;
-        installed.unwrap_or_else(|_| Err(CallError::Lost("too late".into())))
+        installed.unwrap_or_else(|_| Err(CallError::Lost("timed out".into())))
     }
 
     /// The pieces of a snapshot. Each is read when it is needed.

@@ -15,10 +15,10 @@ pub(crate) enum CallError {
     #[error("not reachable: {0}")]
     Unsent(String),
     /// The other side refused the message unread.
-    #[error("refused: {0}")]
+    #[error("rejected: {0}")]
     Refused(Rejection),
     /// The message was sent, and its result is not known.
-    #[error("no answer: {0}")]
+    #[error("no response: {0}")]
     Lost(String),
 }
 

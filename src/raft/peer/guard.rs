@@ -45,29 +45,29 @@ impl LocalIdentity {
 /// The reason why a message is refused unread. The names are values of the metric label `reason`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Rejection {
-    #[error("wrong or no secret")]
+    #[error("wrong or missing secret")]
     Secret,
     #[error("the message has no envelope")]
     Malformed,
-    #[error("the sender is of another cluster")]
+    #[error("the sender belongs to another cluster")]
     Cluster,
-    #[error("there is no such group")]
+    #[error("unknown raft group")]
     Group,
     #[error("the message was meant for another node")]
     Receiver,
-    #[error("the sender is known with another data directory")]
+    #[error("the sender is registered with another data directory")]
     Sender,
-    #[error("the sender is no member any more")]
+    #[error("the sender is no longer a member")]
     Removed,
-    #[error("another process with the same data directory was heard just now")]
+    #[error("another process with the same data directory is active")]
     Copy,
-    #[error("the sender speaks a newer level")]
+    #[error("the sender uses a newer feature level")]
     Level,
     #[error("the node is not a member of a cluster yet")]
     Forming,
     #[error("the node is starting")]
     Starting,
-    #[error("the member has lost what it had acknowledged")]
+    #[error("the member has lost acknowledged entries")]
     RolledBack,
 }
 

@@ -132,10 +132,10 @@ impl Link {
                 return Err(CallError::Refused(refusal));
             }
             let body = answer.response.and_then(|response| response.body);
-            body.ok_or_else(|| CallError::Lost("an answer of a newer version".into()))
+            body.ok_or_else(|| CallError::Lost("unknown response from a newer version".into()))
         };
         let said = tokio::time::timeout(patience, answering).await;
-        said.unwrap_or_else(|_| Err(CallError::Lost("too late".into())))
+        said.unwrap_or_else(|_| Err(CallError::Lost("timed out".into())))
     }
 
     /// Forwards transactions to the leader.
@@ -175,9 +175,9 @@ impl Link {
             grpc.unary(request, PathAndQuery::from_static(CALL_PATH), codec).await
         };
         let answer = tokio::time::timeout(patience, answering).await;
-        let answer = answer.map_err(|_| CallError::Lost("too late".into()))?;
+        let answer = answer.map_err(|_| CallError::Lost("timed out".into()))?;
         let response = answer.map_err(|status| CallError::of(&status))?.into_inner();
-        response.body.ok_or_else(|| CallError::Lost("an answer of a newer version".into()))
+        response.body.ok_or_else(|| CallError::Lost("unknown response from a newer version".into()))
     }
 
     /// Opens a stream of entries. Its answers come in order.

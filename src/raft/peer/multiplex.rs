@@ -67,7 +67,7 @@ impl MultiplexedStream {
         let stream = self.stream(envelope, open).await?;
         let number = stream.next.fetch_add(1, Ordering::Relaxed);
         let (sender, parts) = mpsc::unbounded_channel();
-        let ended = || CallError::Unsent("the connection has ended".into());
+        let ended = || CallError::Unsent("the connection is closed".into());
         stream.pending.lock().as_mut().ok_or_else(ended)?.insert(number, sender);
         let answers = Answers { number, parts, pending: Arc::clone(&stream.pending) };
         let sent = stream.requests.send(StreamedRequest { number, ..request }).await;

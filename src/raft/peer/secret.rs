@@ -106,7 +106,7 @@ impl Lines {
         let is_alone = lines(&normalized).count() == 1;
         let (comments, secrets): (Vec<_>, Vec<_>) =
             lines(&normalized).map(<[u8]>::to_vec).partition(|line| is_comment(line, is_alone));
-        let first = secrets.first().ok_or("holds no secret, only empty lines or # comments")?;
+        let first = secrets.first().ok_or("contains no secret, only empty lines or # comments")?;
         if secrets.iter().any(|secret| secret.len() < MIN_SECRET_BYTES) {
             return Err(format!("is invalid: a secret is shorter than {MIN_SECRET_BYTES} bytes"));
         }

@@ -119,7 +119,7 @@ impl Tls {
         let Certificate { names, until, .. } = new.own.clone();
         *self.loaded.write() = new;
         *self.warned.lock() = None;
-        tracing::info!(names, until = date(until), "the certificates for peers were exchanged");
+        tracing::info!(names, until = date(until), "the certificates for peers were rotated");
         self.warn();
         Ok(())
     }
@@ -140,7 +140,7 @@ impl Tls {
         let Certificate { names, until, .. } = &loaded.own;
         if let Some(fault) = loaded.fault(now) {
             let file = self.files.cert.display();
-            tracing::error!(%file, names, fault, "other members refuse the certificate of this node");
+            tracing::error!(%file, names, fault, "other members reject the certificate of this node");
         } else if now.0 + EXPIRY_NOTICE.as_millis() as u64 >= until.0 {
             let days = until.millis_since(now) / DAY.as_millis() as u64;
             let file = self.files.cert.display();
@@ -157,7 +157,7 @@ impl Tls {
         let mut refused = self.refused.lock();
         if refused.is_none_or(|at| boot >= at + REFUSED_LOG_INTERVAL) {
             *refused = Some(boot);
-            tracing::warn!(%from, %error, "a connection to peer.listen was refused; more in the next minute are not logged");
+            tracing::warn!(%from, %error, "a connection to peer.listen was rejected; further ones are not logged for a minute");
         }
     }
 }
@@ -356,7 +356,7 @@ mod tests {
         ours.give(&disk, 11, 30);
         refused("is not valid before 2030-06-11T00:00:00Z");
         Authority::new().give(&disk, 1, 30);
-        refused("comes from no authority of peer.tls_ca_file");
+        refused("is not signed by a CA in peer.tls_ca_file");
         let other = KeyPair::generate().unwrap();
         ours.give(&disk, 1, 30);
         write(&disk, "key", &other.serialize_pem());

@@ -37,14 +37,14 @@ pub(super) fn unpack(count: u32, content: &[u8]) -> Result<Vec<AccountRecord>, &
     let mut records = Vec::new();
     while !cursor.is_empty() {
         let length = cursor.varint().and_then(|length| usize::try_from(length).ok());
-        let record = length.and_then(|length| cursor.take(length)).ok_or("an account is cut short")?;
+        let record = length.and_then(|length| cursor.take(length)).ok_or("an account is truncated")?;
         let record = decode_account(&Bytes::copy_from_slice(record));
         records.push(record.map_err(|_| "an account of the block does not decode")?);
     }
     if records.len() == count as usize {
         Ok(records)
     } else {
-        Err("the block has another number of accounts")
+        Err("the block has the wrong number of accounts")
     }
 }
 

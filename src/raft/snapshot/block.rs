@@ -93,9 +93,9 @@ impl Head {
         let seed = seed(header, offset);
         let (fields, checksum) = bytes.split_at(HEAD_BYTES - 4);
         if crc32c::crc32c_append(seed, fields).to_le_bytes() != checksum {
-            return Err("the head of the block does not match its checksum");
+            return Err("the block header does not match its checksum");
         }
-        Head::fields(fields, seed).ok_or("the head of the block is invalid")
+        Head::fields(fields, seed).ok_or("the block header is invalid")
     }
 
     fn fields(bytes: &[u8], seed: u32) -> Option<Head> {

@@ -20,7 +20,7 @@ pub enum Error {
         source: io::Error,
     },
     /// The file is damaged. Use an older one.
-    #[error("{} is damaged at byte {offset}: {what}", file.display())]
+    #[error("{} is corrupt at byte {offset}: {what}", file.display())]
     Corrupt {
         /// The damaged file.
         file: PathBuf,
@@ -33,7 +33,7 @@ pub enum Error {
     #[error("no snapshot can be used: {}", Listed(.0))]
     NoneValid(Vec<Error>),
     /// The disk has too little space, so nothing was written. Free some and try again.
-    #[error("a snapshot needs {needed_bytes} bytes free, but {free_bytes} are")]
+    #[error("a snapshot needs {needed_bytes} bytes of free space, but only {free_bytes} are available")]
     NoSpace {
         /// 1.2 times the estimated size.
         needed_bytes: u64,
@@ -42,7 +42,7 @@ pub enum Error {
     },
     /// Writes displaced more records than the side buffer holds, or the store was replaced. Try again.
     #[error(
-        "the snapshot was abandoned: writers changed more than its side buffer holds, or the store was replaced"
+        "the snapshot was abandoned: concurrent writes overflowed its side buffer, or the store was replaced"
     )]
     Abandoned,
     /// The caller cancelled the snapshot.
@@ -59,7 +59,7 @@ pub enum Error {
         wanted: u128,
     },
     /// The snapshot was written at a level that this binary does not know. Use a newer binary.
-    #[error("{} has level {found}, this binary knows levels up to {}", file.display(), Level::LATEST)]
+    #[error("{} has feature level {found}, but this binary supports only up to {}", file.display(), Level::LATEST)]
     LevelTooHigh {
         /// The snapshot.
         file: PathBuf,

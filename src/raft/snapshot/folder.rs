@@ -193,7 +193,7 @@ impl Folder {
     pub fn use_ballast(&self) -> Result<(), Error> {
         let ballast = Ballast::new(Arc::clone(&self.disk), self.dir.parent().unwrap_or(&self.dir));
         let used = ballast.bytes().and_then(|kept| ballast.give(kept.saturating_sub(Ballast::MARKS_BYTES)));
-        used.map(drop).map_err(Error::io("using the space kept in", &self.dir))
+        used.map(drop).map_err(Error::io("using the reserved space in", &self.dir))
     }
 
     /// Verifies a received snapshot and adds it to the folder.
@@ -207,8 +207,7 @@ impl Folder {
 
     /// Checks that the disk has space for a snapshot of about `bytes`: 1.2 times that must be free.
     pub(super) fn reserve(&self, bytes: u64) -> Result<(), Error> {
-        let space =
-            self.disk.space(&self.dir).map_err(Error::io("asking for the free space of", &self.dir))?;
+        let space = self.disk.space(&self.dir).map_err(Error::io("reading the free space of", &self.dir))?;
         let needed_bytes = bytes.saturating_add(bytes / 5);
         let free_bytes = space.free_bytes;
         if free_bytes < needed_bytes { Err(Error::NoSpace { needed_bytes, free_bytes }) } else { Ok(()) }
@@ -272,7 +271,7 @@ fn named(found: &Found, last_log: LogId) -> Result<(), Error> {
     Err(Error::corrupt(
         &found.path,
         0,
-        format!("it bears the name of another: its own is {}", snapshot_name(last_log)),
+        format!("the file name does not match its content: expected {}", snapshot_name(last_log)),
     ))
 }
 

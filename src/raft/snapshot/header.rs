@@ -170,7 +170,7 @@ impl Prefix {
     pub(super) fn decode(bytes: &[u8; PREFIX_BYTES], file: &Path) -> Result<Prefix, Error> {
         let corrupt = |what: &str| Error::corrupt(file, 0, what);
         if !bytes.starts_with(&MAGIC) {
-            return Err(corrupt("it does not begin like a snapshot"));
+            return Err(corrupt("it is not a snapshot file"));
         }
         let (fields, checksum) = bytes.split_at(PREFIX_BYTES - CHECKSUM_BYTES);
         if crc32c::crc32c(fields).to_le_bytes() != checksum {
@@ -185,7 +185,7 @@ impl Prefix {
         }
         let (body_bytes, fixed) = (length as usize, body_bytes(Level(level)));
         if format != FORMAT {
-            return Err(corrupt("its format is not known"));
+            return Err(corrupt("unknown snapshot format"));
         }
         if !(fixed..=fixed + Meta::MAX_MEMBERSHIP_BYTES).contains(&body_bytes) {
             return Err(corrupt("the length of the header is out of bounds"));

@@ -108,12 +108,12 @@ impl Reader {
 
     fn end(&mut self, content: &[u8], offset: u64) -> Result<(), Error> {
         let wrong = match Totals::decode(content) {
-            None => Some("the end does not decode"),
+            None => Some("the trailer does not decode"),
             Some((totals, _)) if totals != self.totals => {
-                Some("the totals in the end are not those of the blocks")
+                Some("the totals in the trailer do not match the blocks")
             }
             Some((_, checksum)) if checksum != self.hash.digest128() => {
-                Some("the file does not match the checksum in its end")
+                Some("the file does not match the checksum in its trailer")
             }
             Some(_) => None,
         };
@@ -124,10 +124,10 @@ impl Reader {
         let mut found = [0; MARK.len()];
         self.source.read(&mut found, mark)?;
         if found != MARK {
-            return Err(self.corrupt(mark, "the closing mark is wrong"));
+            return Err(self.corrupt(mark, "the end marker is invalid"));
         }
         if self.source.at != self.source.length {
-            return Err(self.corrupt(self.source.at, "something follows the end"));
+            return Err(self.corrupt(self.source.at, "unexpected data after the trailer"));
         }
         Ok(())
     }
@@ -156,7 +156,7 @@ impl Source {
     /// `part`.
     fn holds(&self, length: usize, part: u64) -> Result<(), Error> {
         if length as u64 > self.length - self.at {
-            return Err(self.corrupt(part, "the file ends too early"));
+            return Err(self.corrupt(part, "the file is truncated"));
         }
         Ok(())
     }

@@ -127,7 +127,7 @@ impl Rewrite {
             Ok(())
         })?;
         if was.total() != old {
-            return Err(reader.corrupt(0, "its records do not add up to what its header says"));
+            return Err(reader.corrupt(0, "its records do not match the totals in its header"));
         }
         rewrite.globals = becomes.total();
         Ok(rewrite)

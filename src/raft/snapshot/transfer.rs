@@ -96,7 +96,7 @@ impl Receiving {
         let file = self.temporary.file();
         let path = self.temporary.path();
         if piece.len() as u64 > self.wanted - self.at {
-            return Err(Error::corrupt(path, self.wanted, "more arrived than was announced"));
+            return Err(Error::corrupt(path, self.wanted, "received more bytes than announced"));
         }
         file.write_at(self.at, piece).map_err(Error::io("writing", path))?;
         self.at += piece.len() as u64;
@@ -112,7 +112,7 @@ impl Receiving {
         let file = self.temporary.file();
         let path = self.temporary.path();
         if self.at != self.wanted {
-            return Err(Error::corrupt(path, self.at, "less arrived than was announced"));
+            return Err(Error::corrupt(path, self.at, "received fewer bytes than announced"));
         }
         file.sync_all().map_err(Error::io("syncing", path))?;
         Ok(self.temporary)

@@ -67,10 +67,10 @@ pub(super) fn verify_at(disk: &dyn Disk, path: &Path, pace: &mut Pace) -> Result
     let totals = reader.totals();
     let bytes = reader.length();
     if totals.records() != globals.keys {
-        return Err(reader.corrupt(0, "the number of records is not that of the header"));
+        return Err(reader.corrupt(0, "the number of records does not match the header"));
     }
     if accounts != globals.accounts.users + globals.accounts.credentials {
-        return Err(reader.corrupt(0, "the number of accounts is not that of the header"));
+        return Err(reader.corrupt(0, "the number of accounts does not match the header"));
     }
     let (blocks, walked, displaced) = (totals.blocks, totals.walked, totals.displaced);
     Ok(Summary { meta, globals, bytes, blocks, walked, displaced, content_bytes: totals.content })

@@ -191,7 +191,7 @@ impl Kv {
         let transaction =
             Transaction { principal: Principal::Node, ..Transaction::single(Command::Account(change)) };
         if let Err(error) = self.node.write(transaction, self.patience()).await {
-            tracing::warn!(%error, "a session whose old secret was shown could not be ended");
+            tracing::warn!(%error, "cannot revoke a session whose old secret was reused");
         }
     }
 }

@@ -236,7 +236,7 @@ impl Kv {
     /// Changes accounts. Returns the id of the changed user or credential.
     pub(super) async fn account(&self, principal: Principal, change: AccountChange) -> Result<u64, Error> {
         if self.node.level() < Level::ACCOUNTS {
-            let what = "accounts need level 3: raise the level of the cluster first";
+            let what = "accounts need feature level 3: run `kvorum cluster level raise` first";
             return Err(Error::Conflict(what.into()));
         }
         let transaction = Transaction { principal, ..Transaction::single(Command::Account(change)) };
@@ -246,10 +246,10 @@ impl Kv {
             [Outcome::Accounted(accounted)] => match accounted {
                 Accounted::Done { id } => Ok(*id),
                 Accounted::NoSuch => Err(Error::NoSuchAccount),
-                Accounted::NameTaken => conflict("somebody has this name already"),
-                Accounted::Changed => conflict("somebody else has changed this a moment ago: look again"),
-                Accounted::LastAdmin => conflict("this is the only admin: make another one first"),
-                Accounted::TooMany => conflict("there are as many as there can be: remove some first"),
+                Accounted::NameTaken => conflict("a user with this name already exists"),
+                Accounted::Changed => conflict("the account was changed concurrently: reload and try again"),
+                Accounted::LastAdmin => conflict("this is the only admin: create another one first"),
+                Accounted::TooMany => conflict("too many users, sessions or tokens: remove some first"),
             },
             [Outcome::Denied(denial)] => Err((*denial).into()),
             _ => Err(Error::unexpected("the outcome of a change of accounts")),

@@ -15,7 +15,7 @@ use crate::raft::{Consistency, Read, ReadError, Reply};
 use crate::service::{Error, Kv, Part, Share};
 
 const STALE: Error = Error::Unavailable(
-    "this node has not heard of a leader for auth.max_stale_ms, so it cannot know whether the session still holds",
+    "this node has had no contact with a leader for auth.max_stale_ms, so it cannot verify the session",
 );
 
 impl Kv {

@@ -63,7 +63,7 @@ impl Kv {
         self.administers(&caller.principal).await?;
         let name = user_name(&new.name)?;
         if new.password.is_none() && !self.node.has_users() {
-            let what = "the first user needs a password: from then on everybody has to log in";
+            let what = "the first user needs a password: once it exists, every client must log in";
             return Err(Error::InvalidArgument(what.to_owned()));
         }
         let password = match new.password {

@@ -48,10 +48,10 @@ impl AccountsConfig {
         match lifetimes.iter().find(|(_, lifetime)| !LIFETIMES.contains(lifetime)) {
             Some((name, _)) => {
                 let (least, most) = (LIFETIMES.start().as_secs(), LIFETIMES.end().as_secs());
-                Err(format!("auth.{name} is {least} to {most}"))
+                Err(format!("auth.{name} must be from {least} to {most}"))
             }
             None if self.registered_role == Role::Admin => {
-                Err("auth.registered_role is reader or editor: an admin makes admins".to_owned())
+                Err("auth.registered_role must be reader or editor: only an admin creates admins".to_owned())
             }
             None => Ok(()),
         }

@@ -48,7 +48,7 @@ pub struct RecordRef<'a> {
 
 /// A cut is being walked already; there is one at a time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("another snapshot is being taken")]
+#[error("another snapshot is in progress")]
 pub struct CutActive;
 
 /// How far a walk came.

@@ -19,31 +19,31 @@ const MAX_PREPARED_KEYS: u64 = 1 << 24;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Invalid {
     /// The state is of a level that this binary does not know.
-    #[error("level {0} is newer than this binary")]
+    #[error("feature level {0} is newer than this binary")]
     Level(Level),
     /// A record with a length, number or deadline that no entry can have.
     #[error("a record is out of bounds")]
     Record,
     /// Two records have the same slot.
-    #[error("a slot is taken twice")]
+    #[error("duplicate slot")]
     Slot,
     /// Two records have the same key.
-    #[error("a key is there twice")]
+    #[error("duplicate key")]
     Key,
     /// Two records have the same place in the LRU order.
-    #[error("two records share a place in the LRU order")]
+    #[error("two records have the same LRU position")]
     Recency,
     /// The number of keys differs from the one recorded.
-    #[error("the number of keys is not the one recorded")]
+    #[error("key count mismatch")]
     Count,
     /// The accounted bytes differ from those recorded.
-    #[error("the accounted bytes are not those recorded")]
+    #[error("accounted bytes mismatch")]
     Bytes,
     /// An account that cannot stand beside the others, or accounts that differ from those recorded.
-    #[error("the accounts are not those recorded")]
+    #[error("accounts mismatch")]
     Accounts,
     /// The state hash differs from the one recorded.
-    #[error("the state hash is not the one recorded")]
+    #[error("state hash mismatch")]
     StateHash,
 }
 

@@ -148,7 +148,7 @@ impl Route {
             let Failure { reason, retry_after } = match self.delivery.send(message).await {
                 Ok(answer) => {
                     if std::mem::take(&mut self.is_failing) {
-                        tracing::info!(signal = self.signal.name(), "the receiver takes telemetry again");
+                        tracing::info!(signal = self.signal.name(), "the receiver accepts telemetry again");
                     }
                     return Some(answer);
                 }
@@ -159,7 +159,7 @@ impl Route {
                 tracing::warn!(
                     signal,
                     reason,
-                    "the receiver does not take telemetry; it is dropped until it does"
+                    "the receiver does not accept telemetry; dropping it until the receiver recovers"
                 );
             }
             self.not_before = Instant::now() + retry_after?;

@@ -50,7 +50,7 @@ impl FromStr for Switch {
             "auto" => Ok(Switch::Auto),
             "on" => Ok(Switch::On),
             "off" => Ok(Switch::Off),
-            _ => Err("auto, on or off is wanted".to_owned()),
+            _ => Err("expected auto, on or off".to_owned()),
         }
     }
 }

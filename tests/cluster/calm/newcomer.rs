@@ -34,7 +34,7 @@ fn a_new_member_gets_time_to_start() {
         is_admitted.then_some(())
     });
     group.freeze(1);
-    eventually("the leader warns", || has_logged(&group, "a member does not answer").then_some(()));
+    eventually("the leader warns", || has_logged(&group, "a member does not respond").then_some(()));
     let waited = before_admission.elapsed();
     assert!(waited > Duration::from_secs(5), "the leader warned {waited:?} after the admission");
 }

@@ -259,10 +259,10 @@ fn what_arrives_damaged_is_not_kept() {
     damaged[whole.len() / 2] ^= 1;
     let cut = whole[..whole.len() - 1].to_vec();
     let cases = [
-        (damaged, whole.len(), 65, "damaged at byte"),
-        (cut.clone(), cut.len(), 65, "damaged at byte"),
+        (damaged, whole.len(), 65, "corrupt at byte"),
+        (cut.clone(), cut.len(), 65, "corrupt at byte"),
         (cut, whole.len(), 4, "no whole answer"),
-        (Vec::new(), 0, 65, "damaged at byte"),
+        (Vec::new(), 0, 65, "corrupt at byte"),
     ];
     for (body, announced, status, words) in cases {
         for target in ["the.snap", "new.snap"] {
@@ -304,7 +304,7 @@ fn refusals_of_a_restore() {
     let middle = damaged.len() / 2;
     damaged[middle] ^= 8;
     with(&damaged);
-    refused(&other, &new, 65, &["damaged at byte", text(&other)]);
+    refused(&other, &new, 65, &["corrupt at byte", text(&other)]);
     let mut newer = bytes.clone();
     newer[10] = 0xFF;
     let checksum = crc32c::crc32c(&newer[..16]);

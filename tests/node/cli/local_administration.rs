@@ -100,7 +100,7 @@ fn a_node_serves_without_a_socket() {
     let home = tempfile::tempdir().expect("a directory");
     std::fs::create_dir(home.path().join(SOCKET)).expect("a directory in its place");
     let mut node = Node::start(home.path());
-    node.wait_for("cannot be administered over a socket, only over the API");
+    node.wait_for("cannot open the admin socket; use the HTTP API to administer this node");
     assert_eq!(node.put("/v1/kv/k", b"v").status, 201);
     let done = node.client(&["lifecycle", "pre-stop", "--wait-s", "20"]);
     assert!(String::from_utf8_lossy(&done.stdout).contains("may stop"), "{done:?}");

@@ -140,14 +140,14 @@ fn data_is_private() {
     open(&backup, &mut found);
     assert_eq!(found, Vec::<PathBuf>::new(), "while it runs");
     let ended = node.terminate();
-    assert!(!ended.said.contains("may look into"), "{}", ended.said);
+    assert!(!ended.said.contains("accessible to every user"), "{}", ended.said);
     open(&data, &mut found);
     assert_eq!(found, Vec::<PathBuf>::new(), "after its end");
 
     std::fs::set_permissions(&data, std::fs::Permissions::from_mode(0o755)).expect("it can be set");
     let said = Node::start(&data).terminate().said;
     assert_eq!(
-        said.matches("every user of this machine may look into the data directory").count(),
+        said.matches("the data directory is accessible to every user of this machine").count(),
         1,
         "{said}"
     );
@@ -225,7 +225,7 @@ fn a_damaged_log_is_refused() {
     flip(Path::new(file), offset + 60);
     let before = content(directory.path());
     let offset = offset.to_string();
-    says(&refused(directory.path()), 65, &["is damaged at byte", file, &offset]);
+    says(&refused(directory.path()), 65, &["is corrupt at byte", file, &offset]);
     unchanged(directory.path(), &before);
     let verified = program(&["wal", "verify", data]).output().expect("it runs");
     assert_eq!(verified.status.code(), Some(65));
@@ -267,7 +267,7 @@ fn a_damaged_snapshot_is_refused() {
     assert_eq!(snapshots.len(), 1, "{snapshots:?}");
     let middle = std::fs::read(&snapshots[0]).expect("a snapshot").len() / 2;
     flip(&snapshots[0], middle);
-    says(&refused(directory.path()), 65, &["damaged at byte", snapshots[0].to_str().expect("UTF-8")]);
+    says(&refused(directory.path()), 65, &["corrupt at byte", snapshots[0].to_str().expect("UTF-8")]);
     flip(&snapshots[0], middle);
     assert_eq!(Node::start(directory.path()).get("/v1/kv/k0").status, 200, "nothing was lost by the refusal");
 }
@@ -309,10 +309,10 @@ fn a_damaged_older_snapshot_is_spoken_of() {
     let middle = std::fs::read(&snapshots[0]).expect("a snapshot").len() / 2;
     flip(&snapshots[0], middle);
     let mut node = Node::start(directory.path());
-    let line = node.wait_for("an older snapshot is damaged: the newest one has nothing to fall back on");
+    let line = node.wait_for("an older snapshot is corrupt: the newest one has no fallback");
     let error = line["error"].as_str().expect("the reason");
     assert!(
-        error.contains("damaged at byte") && error.contains(snapshots[0].to_str().expect("UTF-8")),
+        error.contains("corrupt at byte") && error.contains(snapshots[0].to_str().expect("UTF-8")),
         "{error}"
     );
     assert_eq!(node.get("/v1/kv/k").body, b"2");

@@ -132,7 +132,7 @@ fn a_removed_history_is_begun_anew() {
     let mut node = Node::start_with(directory.path(), &OFTEN);
     points(&node, 1);
     std::fs::remove_dir_all(directory.path().join("history")).expect("removed");
-    node.wait_for("the history was removed and is begun anew");
+    node.wait_for("the history was removed; starting a new one");
     serves(&node);
     points(&node, 1);
     assert!(directory.path().join("history/db").exists());
@@ -147,7 +147,7 @@ fn a_history_without_space_disturbs_nobody() {
     let mut node = Node::start_with(directory.path(), &OFTEN);
     // Each takes its fdatasync, so each is a slow request.
     (0..200).for_each(|_| serves(&node));
-    node.wait_for("the history is closed until there is space");
+    node.wait_for("the history is closed until there is free space");
     node.get("/v1/stats/history").problem(503, "unavailable");
     serves(&node);
     assert_eq!(node.terminate().status, Some(0));

@@ -410,7 +410,7 @@ fn seeds_do_not_change_a_cluster() {
     let node = Node::start_with(directory.path(), &[("store.max_bytes", "20000")]);
     assert_eq!(node.get("/v1/stats").json()["store"]["max_bytes"], 10_000);
     let said = node.terminate().said;
-    assert!(said.contains("store.* only seed a new one"), "{said}");
+    assert!(said.contains("store.* only seeds a new cluster"), "{said}");
 }
 
 /// Goal: on a signal the node turns unready, still serves, then ends with status 0; a restart finds all.
@@ -466,16 +466,16 @@ fn a_hang_up_reads_the_configuration_again() {
     for signal in [Signal::USR1, Signal::USR2, Signal::PIPE, Signal::HUP] {
         node.signal(signal);
     }
-    node.wait_for("SIGHUP: the configuration was read again");
+    node.wait_for("SIGHUP: configuration reloaded");
     assert_eq!(node.put("/v1/kv/k", b"v").status, 201);
     write("[log]\nlevel = \"loud\"\n");
     node.signal(Signal::HUP);
-    let said = node.wait_for("SIGHUP: the configuration is wrong, and nothing of it is used");
+    let said = node.wait_for("SIGHUP: the configuration is invalid and was not applied");
     assert!(said["error"].as_str().is_some_and(|error| error.contains("log.level")), "{said}");
     write("[log]\nlevel = \"debug\"\n[http]\nidle_timeout_ms = 5000\n");
     node.signal(Signal::HUP);
     let said = crate::harness::eventually("the level is taken over", || {
-        let last = node.said().lines().rev().find(|line| line.contains("was read again"))?.to_owned();
+        let last = node.said().lines().rev().find(|line| line.contains("configuration reloaded"))?.to_owned();
         last.contains("debug").then_some(last)
     });
     assert!(said.contains("http.idle_timeout_ms"), "{said}");
@@ -492,5 +492,5 @@ fn a_node_alone_warns_of_nothing() {
     let ended = node.terminate();
     let loud = |line: &&str| line.contains(r#""level":"WARN""#) || line.contains(r#""level":"ERROR""#);
     assert_eq!(ended.said.lines().filter(loud).collect::<Vec<_>>(), Vec::<&str>::new());
-    assert!(!ended.said.contains("handed over"), "there is nobody to hand over to: {}", ended.said);
+    assert!(!ended.said.contains("did not transfer"), "there is nobody to hand over to: {}", ended.said);
 }

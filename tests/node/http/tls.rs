@@ -97,12 +97,12 @@ fn a_new_certificate_needs_no_restart() {
     done(&place.client(&node, &["set", "k", "v"]));
     let next = Authority::new();
     next.give(&place.file("cert"), &place.file("other-key"));
-    let wrong = node.wait_for("the new certificate for clients cannot be used; the former one holds");
-    assert!(wrong["error"].as_str().is_some_and(|error| error.contains("not the key of")), "{wrong}");
+    let wrong = node.wait_for("the new certificate for clients is unusable; the previous one stays in use");
+    assert!(wrong["error"].as_str().is_some_and(|error| error.contains("key does not match")), "{wrong}");
     assert_eq!(done(&place.client(&node, &["get", "k"])), "v", "the former one holds");
 
     fs::rename(place.file("other-key"), place.file("key")).expect("it can be moved");
-    node.wait_for("the certificate for clients was exchanged");
+    node.wait_for("the certificate for clients was rotated");
     fs::write(place.file("ca"), &next.pem).expect("it can be written");
     assert_eq!(done(&place.client(&node, &["get", "k"])), "v");
 }
@@ -202,7 +202,7 @@ fn a_certificate_without_its_key_is_refused_at_the_start() {
     let refused =
         Node::try_start(Command::new(PROGRAM), &place.file("data"), &files).err().expect("it is wrong");
     assert_eq!(refused.status, Some(78), "{}", refused.said);
-    assert!(refused.said.contains(&format!("{key}: this is not the key of {cert}")), "{}", refused.said);
+    assert!(refused.said.contains(&format!("{key}: the key does not match {cert}")), "{}", refused.said);
     let half = [("http.tls_cert_file", &*cert)];
     let refused =
         Node::try_start(Command::new(PROGRAM), &place.file("data"), &half).err().expect("it is wrong");

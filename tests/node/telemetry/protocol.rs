@@ -113,7 +113,7 @@ fn mutual_tls_uses_the_named_files() {
     let server = Node::start_with(data.as_ref(), &settings);
     let failure = |variables: &[(&str, &str)]| {
         let (mut node, _directory) = reporter(&format!("https://{}/otlp", server.address()), variables);
-        node.wait_for("the receiver does not take telemetry; it is dropped until it does")["reason"]
+        node.wait_for("the receiver does not accept telemetry; dropping it until the receiver recovers")["reason"]
             .to_string()
     };
     let files = [

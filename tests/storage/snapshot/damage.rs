@@ -150,7 +150,7 @@ fn a_damaged_newest_snapshot_falls_back_to_the_older_one() {
     let text = error.to_string();
     for index in [10, 20] {
         let path = path_of(index).display().to_string();
-        assert!(text.contains(&format!("{path} is damaged at byte ")), "{text}");
+        assert!(text.contains(&format!("{path} is corrupt at byte ")), "{text}");
     }
 }
 
