@@ -1,9 +1,10 @@
-//! Kvorum: a replicated in-memory key-value store whose keys, times to live, evictions and locks stay true through failover.
+//! Kvorum: a replicated, Redis-compatible in-memory key-value store. Keys, TTLs and evictions are replicated with Raft,
+//! so they survive a failover.
 //!
-//! Start with [`docs::architecture`]. It shows the floors of this crate, and the way of a write and of a read through them.
-//! Each module then begins with its purpose, its invariants and a small picture.
+//! [`docs`] is the manual. To read the code, start with [`docs::architecture`], which shows the layers and the write and
+//! read paths. Each module begins with its purpose and invariants.
 //!
-//! A module imports only from floors below it. `tests/architecture` holds the table.
+//! A module imports only from the layers below it. `tests/architecture` enforces this.
 
 pub mod app;
 pub mod auth;

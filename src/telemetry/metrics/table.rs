@@ -59,109 +59,109 @@ macro_rules! metrics {
 
 metrics! {
     COMMANDS: Counter "kvorum_commands_total" ["protocol" "command" "outcome"] Node
-        "Commands that clients sent to this node. The outcome is ok, or the code of the error.";
+        "Commands received from clients. The outcome is ok or the error code.";
     COMMAND_DURATION: Histogram "kvorum_command_duration_seconds" ["protocol" "command"] Node
-        "Time from a command's arrival to its answer.";
+        "Time from the arrival of a command to its response.";
     FORWARDED: Counter "kvorum_forwarded_total" [] Node
-        "Writes that this node handed to the leader.";
+        "Writes forwarded to the leader.";
     CONNECTIONS: Gauge "kvorum_connections" ["protocol"] Node
-        "Open connections of clients.";
+        "Open client connections.";
     TURNED_AWAY: Counter "kvorum_connections_turned_away_total" ["protocol"] Node
-        "Connections that were refused, or closed while idle, because all places were taken.";
+        "Connections rejected, or closed while idle, because of the connection limit.";
     HITS: Counter "kvorum_hits_total" [] Node
-        "Reads of values that found one.";
+        "Value reads that found the key.";
     MISSES: Counter "kvorum_misses_total" [] Node
-        "Reads of values that found none.";
+        "Value reads that did not find the key.";
     KEYS: Gauge "kvorum_keys" [] Cluster
-        "Keys, including expired ones that are not removed yet.";
+        "Number of keys, including expired keys that are not yet removed.";
     STORE_BYTES: Gauge "kvorum_store_bytes" [] Cluster
         "Accounted bytes of all keys and values.";
     STORE_LIMIT_BYTES: Gauge "kvorum_store_limit_bytes" [] Cluster
-        "Most accounted bytes; 0 means no limit.";
+        "Maximum accounted bytes; 0 means no limit.";
     STORE_LIMIT_KEYS: Gauge "kvorum_store_limit_keys" [] Cluster
-        "Most keys; 0 means no limit.";
+        "Maximum number of keys; 0 means no limit.";
     EVICTIONS: Counter "kvorum_evictions_total" [] Cluster
-        "Keys removed to make room, since the cluster was created.";
+        "Keys evicted since the cluster was created.";
     EXPIRATIONS: Counter "kvorum_expirations_total" [] Cluster
-        "Keys removed because their time to live ended, since the cluster was created.";
+        "Keys expired since the cluster was created.";
     EVICTION_POLICY: Gauge "kvorum_eviction_policy_info" ["policy"] Cluster
-        "1, with the eviction policy as a label.";
+        "Always 1, with the eviction policy as a label.";
     LEVEL: Gauge "kvorum_level" [] Cluster
-        "The level: the version of formats and rules that all members share.";
+        "Feature level: the version of the formats and rules that all members use.";
     WAL_BYTES: Gauge "kvorum_wal_bytes" [] Node
-        "Bytes of records in the log on disk, without preallocated room.";
+        "Bytes of records in the WAL, without preallocated space.";
     WAL_SEGMENTS: Gauge "kvorum_wal_segments" [] Node
-        "Segment files of the log.";
+        "Number of WAL segment files.";
     WAL_APPENDED: Counter "kvorum_wal_appended_bytes_total" [] Node
-        "Bytes of entries that were written to the log.";
+        "Bytes of entries appended to the WAL.";
     WAL_FSYNC_DURATION: Histogram "kvorum_wal_fsync_duration_seconds" [] Node
-        "Time that the disk took to sync the log.";
+        "Latency of WAL syncs.";
     WAL_BATCH_ENTRIES: Histogram "kvorum_wal_batch_entries" [] Node
-        "Entries that were written to the log together.";
+        "Entries per WAL write.";
     WAL_TRUNCATIONS: Counter "kvorum_wal_truncations_total" [] Node
-        "Times that the end of the log was replaced because another leader had other entries.";
+        "WAL truncations caused by conflicting entries from a new leader.";
     WAL_TORN_ENDS: Counter "kvorum_wal_torn_ends_total" [] Node
-        "Unfinished writes that the start found at the end of the log and removed.";
+        "Torn writes removed from the end of the WAL at startup.";
     WAL_POISONED: Gauge "kvorum_wal_poisoned" [] Node
-        "1 if a write to the log failed, so that this node stops.";
+        "1 if a WAL write failed, which stops the node.";
     DISK_FREE: Gauge "kvorum_disk_free_bytes" [] Node
         "Free space on the file system of the data directory.";
     DISK_SIZE: Gauge "kvorum_disk_size_bytes" [] Node
         "Size of the file system of the data directory.";
     SNAPSHOT_DURATION: Histogram "kvorum_snapshot_duration_seconds" [] Node
-        "Time that this node took to write a snapshot.";
+        "Time taken to write a snapshot.";
     BACKUP_LAST_SUCCESS: Gauge "kvorum_backup_last_success_timestamp_seconds" [] Node
-        "When a client last read a whole backup from this node, in Unix time. There is no series before the first backup.";
+        "Unix time of the last complete backup from this node. Absent before the first backup.";
     READY: Gauge "kvorum_ready" [] Node
         "1 if this node is ready to serve clients.";
     RAFT_TERM: Gauge "kvorum_raft_term" [] Node
-        "The term that this node knows.";
+        "Current raft term of this node.";
     RAFT_IS_LEADER: Gauge "kvorum_raft_is_leader" [] Node
-        "1 if this node leads the cluster.";
+        "1 if this node is the leader.";
     RAFT_HAS_LEADER: Gauge "kvorum_raft_has_leader" [] Node
         "1 if this node knows a leader that a majority follows.";
     RAFT_VOTERS: Gauge "kvorum_raft_voters" [] Node
-        "Members that vote, as this node knows them.";
+        "Number of voters, as seen by this node.";
     RAFT_VOTERS_REACHABLE: Gauge "kvorum_raft_voters_reachable" [] Leader
-        "Voters that answer the leader, the leader included.";
+        "Voters that respond to the leader, including the leader.";
     RAFT_PEER_LAG: Gauge "kvorum_raft_peer_lag_entries" ["peer"] Leader
-        "Entries that another member still lacks. The peer is its node id.";
+        "Entries by which a member lags behind the leader. The peer label is its node id.";
     RAFT_COMMIT_INDEX: Gauge "kvorum_raft_commit_index" [] Node
         "Index of the last log entry that this node knows to be committed.";
     RAFT_APPLIED_INDEX: Gauge "kvorum_raft_applied_index" [] Node
-        "Index of the last log entry in this node's store.";
+        "Index of the last log entry applied to this node's store.";
     RAFT_ELECTIONS: Counter "kvorum_raft_elections_total" [] Node
-        "Elections in which this node stood.";
+        "Elections in which this node was a candidate.";
     RAFT_LEADER_CHANGES: Counter "kvorum_raft_leader_changes_total" [] Node
-        "New leaders that this node has seen, including itself.";
+        "Leader changes seen by this node, including its own elections.";
     RAFT_PROPOSALS_PENDING: Gauge "kvorum_raft_proposals_pending" [] Node
-        "Writes that this node has accepted as the leader and not answered yet.";
+        "Writes in flight that this node accepted as the leader.";
     RAFT_MISMATCHES: Counter "kvorum_raft_state_hash_mismatches_total" [] Node
-        "Times that this node, as the leader, found members whose states differ.";
+        "State hash mismatches between members that this node found as the leader.";
     RAFT_BARRIER_ROUNDS: Counter "kvorum_raft_barrier_rounds_total" [] Node
-        "Rounds in which this node confirmed the leader for linearizable reads. Reads that wait at the same time share one.";
+        "Leader confirmations for linearizable reads. Concurrent reads share one.";
     RAFT_REFUSED_PEERS: Counter "kvorum_raft_refused_peers_total" ["reason"] Node
-        "Messages of other nodes that were refused.";
+        "Peer messages rejected by this node.";
     CLOCK_OFFSET: Gauge "kvorum_clock_offset_seconds" [] Node
         "This node's wall clock minus cluster time.";
     CERTIFICATE_EXPIRY: Gauge "kvorum_tls_certificate_expiry_timestamp_seconds" ["listener"] Node
-        "When this node's certificate on a listener (`peer`, `http` or `resp`) expires, in Unix time. There is no series without TLS.";
+        "Unix time at which the certificate of a listener (`peer`, `http` or `resp`) expires. Absent without TLS.";
     LOGINS: Counter "kvorum_logins_total" ["outcome"] Node
-        "Attempts to log in with a password: ok, failed, or throttled, which means refused unseen after failed ones.";
+        "Password logins by outcome: ok, failed, or throttled (rejected unchecked after repeated failures).";
     HISTORY_DROPPED: Counter "kvorum_history_dropped_total" [] Node
-        "Samples and slow requests that are missing in this node's history because too many were waiting.";
+        "Samples and slow requests dropped from the history because its queue was full.";
     TELEMETRY_DROPPED: Counter "kvorum_telemetry_dropped_total" ["signal"] Node
-        "Spans (traces) and reports (metrics) that no OTLP receiver got, because none took them or too many were waiting.";
+        "Spans (traces) and reports (metrics) dropped because the OTLP export failed or its queue was full.";
     CLIENT_MEMORY: Gauge "kvorum_client_memory_bytes" [] Node
-        "Bytes of requests, read-ahead and replies that count in the memory budget for clients.";
+        "Bytes of requests, read-ahead and replies charged to the client memory budget.";
     CLIENT_MEMORY_WAITING: Gauge "kvorum_client_memory_waiting" [] Node
-        "Clients that wait for their share of the memory budget.";
+        "Clients waiting for the client memory budget.";
     UPTIME: Gauge "kvorum_uptime_seconds" [] Node
         "Seconds since the process started.";
     NODE: Gauge "kvorum_node_info" ["name"] Node
-        "1, with the name of the member (its address for peers) as a label.";
+        "Always 1, with the member name (its peer address) as a label.";
     BUILD: Gauge "kvorum_build_info" ["version"] Node
-        "1, with the version of the program as a label.";
+        "Always 1, with the program version as a label.";
 }
 
 #[cfg(test)]

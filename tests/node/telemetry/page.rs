@@ -11,7 +11,7 @@ const PAGE: &str = include_str!("../../../src/docs/metrics.md");
 fn the_page_lists_every_metric() {
     let (_, rest) = PAGE.split_once("<!-- metrics: begin -->\n").expect("the table begins");
     let (listed, _) = rest.split_once("<!-- metrics: end -->").expect("the table ends");
-    let mut table = "| name | type | labels | of | meaning |\n|---|---|---|---|---|\n".to_owned();
+    let mut table = "| name | type | labels | scope | description |\n|---|---|---|---|---|\n".to_owned();
     for Metric { name, kind, labels, scope, help } in METRICS {
         let kind = format!("{kind:?}").to_lowercase();
         let labels: Vec<_> = labels.iter().map(|label| format!("`{label}`")).collect();
