@@ -30,7 +30,9 @@ fn read(text: OsString) -> Result<OsString, String> {
     let Some(base64) = text.as_bytes().strip_prefix(BASE64.as_bytes()) else { return Ok(text) };
     let bytes = STANDARD.decode(base64).map(OsString::from_vec);
     bytes.map_err(|_| {
-        format!("what follows {BASE64} is no base64; a key that begins so is written in base64 too")
+        format!(
+            "invalid base64 after {BASE64} (a key that starts with this prefix must itself be base64-encoded)"
+        )
     })
 }
 

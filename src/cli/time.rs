@@ -29,7 +29,7 @@ pub(crate) fn ttl(text: &str) -> Result<Ttl, String> {
 
 /// Reads a time to live in milliseconds.
 pub(crate) fn ttl_ms(text: &str) -> Result<Ttl, String> {
-    let millis = text.parse().map_err(|_| "this is no whole number of milliseconds".to_owned())?;
+    let millis = text.parse().map_err(|_| "expected a whole number of milliseconds".to_owned())?;
     Ttl::from_millis(millis).map_err(|error| error.to_string())
 }
 

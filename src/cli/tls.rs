@@ -15,13 +15,13 @@ use crate::disk::Real;
 /// Certificates of a client, for URLs that begin with `https://` or `rediss://`.
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct Tls {
-    /// Authorities that sign the server's certificate, as PEM; without this, those of the system
+    /// CA certificates (PEM) to verify the server (default: the system's CAs)
     #[arg(long, env = "KVORUM_CA", value_name = "FILE", value_hint = ValueHint::FilePath)]
     ca: Option<PathBuf>,
-    /// Certificate of this client, as PEM, if the server asks for one
+    /// Client certificate (PEM) for mutual TLS
     #[arg(long, env = "KVORUM_CERT", value_name = "FILE", value_hint = ValueHint::FilePath, requires = "tls_key")]
     cert: Option<PathBuf>,
-    /// Private key of that certificate, as PEM
+    /// Private key (PEM) of the client certificate
     #[arg(id = "tls_key", long = "key", env = "KVORUM_KEY", value_name = "FILE", value_hint = ValueHint::FilePath, requires = "cert")]
     key: Option<PathBuf>,
 }

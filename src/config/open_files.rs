@@ -18,7 +18,7 @@ pub fn raise() -> Option<u64> {
     let raised =
         set(limit.maximum).or_else(|error| if is_low { set(Some(FALLBACK_FILES)) } else { Err(error) });
     if let Err(error) = raised {
-        tracing::warn!(%error, files = limit.current, "the limit of open files could not be raised");
+        tracing::warn!(%error, files = limit.current, "cannot raise the open file limit");
     }
     getrlimit(Resource::Nofile).current
 }
@@ -38,7 +38,7 @@ pub fn fit(mut config: Config, files: Option<u64>) -> Config {
             max_connections = spare,
             wanted = config.http.max_connections,
             files,
-            "the limit of open files allows fewer connections than http.max_connections"
+            "the open file limit allows fewer connections than http.max_connections"
         );
         config.http.max_connections = spare;
     }

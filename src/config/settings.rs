@@ -168,7 +168,7 @@ impl Config {
         self.resp.validate()?;
         if !REQUEST_TIMEOUT_MS.contains(&self.service.request_timeout.as_millis()) {
             let (least, most) = (REQUEST_TIMEOUT_MS.start(), REQUEST_TIMEOUT_MS.end());
-            return Err(invalid("http.request_timeout_ms", format!("{least} to {most} are possible")));
+            return Err(invalid("http.request_timeout_ms", format!("must be between {least} and {most}")));
         }
         self.service.accounts.validate()?;
         self.wal.validate().map_err(|error| error.to_string())?;
@@ -178,10 +178,10 @@ impl Config {
         self.shutdown.validate()?;
         if self.lifecycle_wait > MAX_LIFECYCLE_WAIT {
             let most = MAX_LIFECYCLE_WAIT.as_secs();
-            return Err(invalid("lifecycle.wait_s", format!("0 to {most} seconds are possible")));
+            return Err(invalid("lifecycle.wait_s", format!("must be between 0 and {most} seconds")));
         }
         if self.state_hash_every == 0 {
-            return Err(invalid("cluster.state_hash_every", "it must be at least 1"));
+            return Err(invalid("cluster.state_hash_every", "must be at least 1"));
         }
         self.telemetry.validate().map_err(|reason| invalid("log.level", reason))?;
         self.check_reach("http.listen", Some(self.http.listen))?;
@@ -198,8 +198,8 @@ impl Config {
             return Ok(());
         }
         let reason = format!(
-            "{address} can be reached from other machines, and nobody has to log in; listen on 127.0.0.1, or say \
-             auth.enabled = true, or auth.allow_anonymous = true if that is what you want"
+            "{address} is reachable from other machines and authentication is disabled; listen on 127.0.0.1, set \
+             auth.enabled = true, or set auth.allow_anonymous = true to allow anonymous access"
         );
         Err(invalid(key, reason))
     }
@@ -217,7 +217,7 @@ fn accounts_of(raw: &super::raw::Auth) -> Result<service::AccountsConfig, Invali
     let open_registration = match raw.registration.as_str() {
         "open" => true,
         "closed" => false,
-        _ => return Err(invalid("auth.registration", "open or closed is wanted")),
+        _ => return Err(invalid("auth.registration", "expected open or closed")),
     };
     Ok(service::AccountsConfig {
         required: raw.enabled,
@@ -225,7 +225,7 @@ fn accounts_of(raw: &super::raw::Auth) -> Result<service::AccountsConfig, Invali
         registered_role: raw
             .registered_role
             .parse()
-            .map_err(|_| invalid("auth.registered_role", "reader or editor is wanted"))?,
+            .map_err(|_| invalid("auth.registered_role", "expected reader or editor"))?,
         session: Duration::from_secs(raw.session_s),
         idle: Duration::from_secs(raw.idle_s),
         remember: Duration::from_secs(raw.remember_s),
@@ -253,20 +253,19 @@ fn export_of(
 }
 
 fn address_of(key: &'static str, text: &str) -> Result<SocketAddr, Invalid> {
-    SocketAddr::from_str(text).map_err(|_| {
-        invalid(key, "an IP address and a port are wanted, such as 127.0.0.1:8080 or [::1]:8080")
-    })
+    SocketAddr::from_str(text)
+        .map_err(|_| invalid(key, "expected an IP address and a port, such as 127.0.0.1:8080 or [::1]:8080"))
 }
 
 fn http_of(raw: &super::raw::Http, ops: &super::raw::Ops, advertise: &str) -> Result<http::Config, Invalid> {
     let listen = address_of("http.listen", &raw.listen)?;
     let ops_listen = if ops.listen.is_empty() { None } else { Some(address_of("ops.listen", &ops.listen)?) };
     let default_consistency = Consistencies::named(&raw.default_consistency)
-        .ok_or_else(|| invalid("http.default_consistency", "linearizable, lease or stale is wanted"))?;
+        .ok_or_else(|| invalid("http.default_consistency", "expected linearizable, lease or stale"))?;
     let mut hosts = http::Hosts::parse(&raw.allowed_hosts).map_err(|entry| {
         invalid(
             "http.allowed_hosts",
-            format!("{entry:?} is no name, such as kv.example.com or *.example.com"),
+            format!("{entry:?} is not a host name, such as kv.example.com or *.example.com"),
         )
     })?;
     // The name by which other members know this one; an address needs no place in the list.
@@ -301,7 +300,7 @@ fn resp_of(raw: &super::raw::Resp) -> Result<resp::Config, Invalid> {
         address => (Some(address_of("resp.listen", address)?), false),
     };
     let default_consistency = Consistencies::named(&raw.default_consistency)
-        .ok_or_else(|| invalid("resp.default_consistency", "linearizable, lease or stale is wanted"))?;
+        .ok_or_else(|| invalid("resp.default_consistency", "expected linearizable, lease or stale"))?;
     let advertise = Some(raw.advertise.clone()).filter(|address| !address.is_empty());
     if let Some(address) = &advertise {
         raft::check_address(address)
@@ -330,13 +329,13 @@ fn listener_tls_of(cert: &'static str, files: [&String; 3]) -> Result<Option<Tls
     match files {
         [Some(cert), Some(key), client_ca] => Ok(Some(TlsFiles { cert, key, client_ca })),
         [None, None, None] => Ok(None),
-        _ => Err(invalid(cert, "a certificate and its key are needed for TLS")),
+        _ => Err(invalid(cert, "TLS requires both a certificate and its key")),
     }
 }
 
 fn data_dir_of(raw: &Raw) -> Result<PathBuf, Invalid> {
     if raw.data.dir.is_empty() {
-        return Err(invalid("data.dir", "a directory is wanted"));
+        return Err(invalid("data.dir", "expected a directory"));
     }
     Ok(PathBuf::from(&raw.data.dir))
 }
@@ -344,7 +343,10 @@ fn data_dir_of(raw: &Raw) -> Result<PathBuf, Invalid> {
 fn seed_of(raw: &super::raw::Store) -> Result<Settings, Invalid> {
     let Size(max_value_bytes) = raw.max_value_bytes;
     if max_value_bytes == 0 || max_value_bytes > MAX_VALUE_BYTES {
-        return Err(invalid("store.max_value_bytes", format!("1 to {MAX_VALUE_BYTES} bytes are possible")));
+        return Err(invalid(
+            "store.max_value_bytes",
+            format!("must be between 1 and {MAX_VALUE_BYTES} bytes"),
+        ));
     }
     Ok(Settings {
         max_bytes: raw.max_bytes.0,
@@ -361,7 +363,7 @@ fn peer_of(peer: &super::raw::Peer, cluster: &super::raw::Cluster) -> Result<raf
     let learner = match cluster.role.as_str() {
         "voter" => false,
         "learner" => true,
-        _ => return Err(invalid("cluster.role", "voter or learner is wanted")),
+        _ => return Err(invalid("cluster.role", "expected voter or learner")),
     };
     let secret_file = Some(PathBuf::from(&cluster.secret_file)).filter(|file| !file.as_os_str().is_empty());
     let config = raft::PeerConfig {
@@ -392,7 +394,7 @@ fn tls_of(peer: &super::raw::Peer) -> Result<Option<raft::TlsFiles>, Invalid> {
         [false, false, false] => Ok(None),
         _ => Err(invalid(
             "peer.tls_cert_file",
-            "certificate, key and authorities (peer.tls_*) belong together",
+            "peer.tls_cert_file, peer.tls_key_file and peer.tls_ca_file must be set together",
         )),
     }
 }
@@ -402,15 +404,16 @@ fn max_level_of(level: u64) -> Result<Level, Invalid> {
     match known {
         Some(Level(0)) => Ok(Level::LATEST),
         Some(level) => Ok(level),
-        None => {
-            Err(invalid("cluster.max_level", format!("this version knows levels up to {}", Level::LATEST)))
-        }
+        None => Err(invalid(
+            "cluster.max_level",
+            format!("this version supports feature levels up to {}", Level::LATEST),
+        )),
     }
 }
 
 fn restore_from_of(raw: super::raw::Cluster) -> Result<Option<raft::Restore>, Invalid> {
     let lifetimes = raft::Lifetimes::named(&raw.restore_ttl)
-        .ok_or_else(|| invalid("cluster.restore_ttl", "deadline or remaining is wanted"))?;
+        .ok_or_else(|| invalid("cluster.restore_ttl", "expected deadline or remaining"))?;
     let file = PathBuf::from(raw.restore_from);
     Ok((!file.as_os_str().is_empty()).then_some(raft::Restore { file, lifetimes }))
 }
@@ -419,7 +422,7 @@ fn wal_of(raw: &super::raw::Wal) -> Result<wal::Config, Invalid> {
     let durability = match raw.durability.as_str() {
         "always" => wal::Durability::Always,
         "interval" => wal::Durability::Interval,
-        _ => return Err(invalid("wal.durability", "always or interval is wanted")),
+        _ => return Err(invalid("wal.durability", "expected always or interval")),
     };
     Ok(wal::Config {
         segment_bytes: raw.segment_bytes.0,

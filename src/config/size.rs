@@ -26,7 +26,8 @@ impl<'de> Deserialize<'de> for Size {
 
 struct SizeVisitor;
 
-const WANTED: &str = "a size is a number of bytes, or a number with KiB, MiB, GiB, TiB, KB, MB, GB or TB";
+const WANTED: &str =
+    "expected a size: a number of bytes, or a number with KiB, MiB, GiB, TiB, KB, MB, GB or TB";
 
 impl Visitor<'_> for SizeVisitor {
     type Value = Size;

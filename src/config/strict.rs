@@ -3,8 +3,8 @@
 
 use serde::de::{Deserializer, Error, SeqAccess, Visitor};
 
-const WHOLE: &str = "a whole number that is not negative";
-const SWITCH: &str = "a boolean, true or false";
+const WHOLE: &str = "a non-negative whole number";
+const SWITCH: &str = "a boolean (true or false)";
 
 /// A whole number, or its digits: the environment and flags have only text.
 pub(super) fn whole<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64, D::Error> {
@@ -27,7 +27,7 @@ impl<'de> Visitor<'de> for List {
     type Value = String;
 
     fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("a list of strings, or a string with items separated by commas")
+        f.write_str("a list of strings or a comma-separated string")
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<String, E> {

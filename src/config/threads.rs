@@ -35,7 +35,7 @@ impl Threads {
 pub(super) fn parse(threads: u64) -> Result<Option<NonZeroUsize>, String> {
     match usize::try_from(threads) {
         Ok(threads) if threads <= MAX_THREADS => Ok(NonZeroUsize::new(threads)),
-        _ => Err(format!("at most {MAX_THREADS} threads are possible")),
+        _ => Err(format!("must be at most {MAX_THREADS} threads")),
     }
 }
 

@@ -43,10 +43,10 @@ pub(crate) fn password(bytes: &[u8]) -> Result<String, String> {
     let text = decode(bytes)?;
     let mut lines = text.lines();
     let password = lines.next().filter(|line| !line.is_empty());
-    let password = password.ok_or("there is no password in its first line")?;
+    let password = password.ok_or("the first line contains no password")?;
     if lines.any(|line| !trim(line).is_empty()) {
         tracing::warn!(
-            "a password file has several lines: the first is the password, even if it begins with #"
+            "the password file has several lines: only the first is used, even if it begins with #"
         );
     }
     Ok(password.to_owned())
@@ -57,8 +57,10 @@ pub(crate) fn token(bytes: &[u8]) -> Result<String, String> {
     let text = decode(bytes)?;
     match text.lines().map(trim).enumerate().find(|(_, line)| !line.is_empty() && !line.starts_with('#')) {
         Some((_, line)) if line.bytes().all(|byte| matches!(byte, b' '..=b'~')) => Ok(line.to_owned()),
-        Some((at, _)) => Err(format!("line {}: a token has only printable ASCII characters", at + 1)),
-        None => Err("there is no token in it".to_owned()),
+        Some((at, _)) => {
+            Err(format!("line {}: a token must contain only printable ASCII characters", at + 1))
+        }
+        None => Err("the file contains no token".to_owned()),
     }
 }
 

@@ -65,7 +65,7 @@ fn rows(source: &Source) -> impl Iterator<Item = (String, usize)> {
     source.texts().filter(|(at, t)| is_key(&t.text) && !source.is_test(*at)).filter_map(move |(at, key)| {
         let (default, meaning) = (text(at + 2)?, text(at + 4)?);
         let seeds = at > 1 && source.tokens[at - 2].is("seed");
-        let note = if seeds { "; seeds a new cluster only" } else { "" };
+        let note = if seeds { "; applies only to a new cluster" } else { "" };
         let default = if default.is_empty() { "none".to_owned() } else { format!("`{default}`") };
         Some((format!("| `{}` | {default} | {meaning}{note} |", key.text), key.line))
     })
@@ -166,7 +166,7 @@ mod tests {
                         seed(\"store.max_keys\", \"0\", \"Most keys\")]; const X: &str = \"No.key\";\n\
                         #[cfg(test)] mod tests { const Y: &str = (\"a.b\", \"c\", \"d\"); }";
     const LISTEN: &str = "| `http.listen` | `1:80` | Address |";
-    const MAX_KEYS: &str = "| `store.max_keys` | `0` | Most keys; seeds a new cluster only |";
+    const MAX_KEYS: &str = "| `store.max_keys` | `0` | Most keys; applies only to a new cluster |";
 
     #[test]
     fn keys_of_code_and_page_are_the_same() {
@@ -188,7 +188,8 @@ mod tests {
             assert_eq!(keys(CODE, &table).len(), 2, "{to}");
         }
         assert_eq!(
-            keys(CODE, &format!("{LISTEN}\n{}", MAX_KEYS.replace("; seeds a new cluster only", ""))).len(),
+            keys(CODE, &format!("{LISTEN}\n{}", MAX_KEYS.replace("; applies only to a new cluster", "")))
+                .len(),
             2
         );
     }

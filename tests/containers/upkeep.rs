@@ -24,7 +24,7 @@ fn nodes_are_replaced_one_by_one() {
     assert_eq!(written.failed, Vec::<String>::new());
     NODES.iter().for_each(|node| cluster.assert_keeps(node, &written));
     let said = cluster.compose(&["run", "--rm", "secret"]).expect("the secret is asked for again");
-    assert!(said.contains("stays as it is"), "{said}");
+    assert!(said.contains("left unchanged"), "{said}");
 
     cluster.compose(&["stop", NODES[0]]).expect("it is stopped");
     let state = cluster.inspect(NODES[0])["State"].clone();
@@ -86,7 +86,7 @@ fn secrets_and_certificates_are_exchanged_under_load() {
         let bench = [&["bench", "--key-prefix", "load:", "--json"], &size[..]].concat();
         let load = scope.spawn(move || once("load", &bench));
         let exchanged = once("secret", &["generate", "secret", "/secrets/cluster", "--exchange"]);
-        assert!(exchanged.as_ref().is_ok_and(|said| said.contains("was exchanged")), "{exchanged:?}");
+        assert!(exchanged.as_ref().is_ok_and(|said| said.contains("rotated the secret")), "{exchanged:?}");
         let hosts = format!("--host=localhost,127.0.0.1,kvorum,{}", NODES.join(","));
         let renew = ["generate", "certificates", "/secrets", "--renew", &hosts];
         once("certificates", &renew).expect("new certificates");

@@ -10,11 +10,11 @@ use crate::model::Ttl;
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub(crate) enum Role {
-    /// Reads keys, and looks at figures
+    /// Read keys and statistics
     Reader,
-    /// Writes keys as well
+    /// Read and write keys, and read statistics
     Editor,
-    /// Does everything
+    /// Full access
     Admin,
 }
 
@@ -31,10 +31,10 @@ impl Role {
 /// Key prefixes.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Grants {
-    /// Only keys that begin with this can be read; may be repeated
+    /// Restrict to this key prefix, read-only (repeatable)
     #[arg(long, value_name = "PREFIX")]
     pub(crate) read: Vec<String>,
-    /// Only keys that begin with this can be read and written; may be repeated
+    /// Restrict to this key prefix, read and write (repeatable)
     #[arg(long, value_name = "PREFIX")]
     pub(crate) write: Vec<String>,
 }
@@ -42,18 +42,18 @@ pub(crate) struct Grants {
 /// Where a password comes from.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct PasswordSource {
-    /// File with the password in its first line, or - for standard input; by default ask on the terminal
+    /// Read the password from the first line of this file, or - for standard input (default: prompt)
     #[arg(long, value_name = "FILE")]
     pub(crate) password_file: Option<PathBuf>,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum User {
-    /// Print the users
+    /// List users
     List(Server),
-    /// Add a user. The first one is an admin, and from then on everybody has to log in
+    /// Add a user. The first user is always an admin and enables authentication
     Add {
-        /// An e-mail address or a plain name
+        /// User name or email address
         name: String,
         /// Role of the user
         #[arg(long, value_enum, default_value = "reader")]
@@ -62,39 +62,39 @@ pub(crate) enum User {
         grants: Grants,
         #[command(flatten)]
         password: PasswordSource,
-        /// Set no password: the user can only use tokens
+        /// Create the user without a password, for tokens only
         #[arg(long, conflicts_with = "password_file")]
         no_password: bool,
         #[command(flatten)]
         server: Server,
     },
-    /// Change a user's password, and end their sessions; without a name, change your own
+    /// Change a user's password and revoke their sessions; without a name, change your own
     Passwd {
-        /// The user
+        /// User name
         name: Option<String>,
         #[command(flatten)]
         password: PasswordSource,
         #[command(flatten)]
         server: Server,
     },
-    /// Change what a user may do
+    /// Change a user's role and key prefixes
     Role {
-        /// The user
+        /// User name
         name: String,
         /// New role of the user
         #[arg(value_enum)]
         role: Role,
         #[command(flatten)]
         grants: Grants,
-        /// Remove the limit to key prefixes
+        /// Remove all key prefix restrictions
         #[arg(long, conflicts_with_all = ["read", "write"])]
         all_keys: bool,
         #[command(flatten)]
         server: Server,
     },
-    /// Remove a user with all sessions and tokens
+    /// Remove a user and revoke their sessions and tokens
     Rm {
-        /// The user
+        /// User name
         name: String,
         #[command(flatten)]
         server: Server,
@@ -104,7 +104,7 @@ pub(crate) enum User {
 /// The server of a `token` command, and a login for this one command.
 #[derive(Args, Debug)]
 pub(crate) struct TokenOwner {
-    /// Log in as this user for the command; only an admin's token can manage tokens
+    /// Log in as this user for this command; otherwise managing tokens requires an admin's token
     #[arg(long, value_name = "NAME", conflicts_with = "data_dir")]
     pub(crate) login: Option<String>,
     #[command(flatten)]
@@ -115,38 +115,38 @@ pub(crate) struct TokenOwner {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Token {
-    /// Print tokens
+    /// List tokens
     List {
-        /// Tokens of this user
+        /// List this user's tokens
         #[arg(long, value_name = "NAME")]
         user: Option<String>,
         #[command(flatten)]
         owner: TokenOwner,
     },
-    /// Make a token for a program, and print it: it cannot be seen again
+    /// Create an API token; it is shown only once
     Create {
-        /// Name of the token
+        /// Token label
         label: String,
-        /// User that the token is for
+        /// Create the token for this user
         #[arg(long, value_name = "NAME")]
         user: Option<String>,
-        /// Highest role of the token; by default it may do all that its user may
+        /// Maximum role of the token (default: the user's role)
         #[arg(long, value_enum)]
         role: Option<Role>,
         #[command(flatten)]
         grants: Grants,
-        /// Time after which the token ends, as in 12h or 90d; by default never
+        /// Token lifetime, as in 12h or 90d (default: no expiry)
         #[arg(long, value_name = "TIME", value_parser = time::ttl)]
         ttl: Option<Ttl>,
-        /// Write the token to this file, for its owner alone, instead of printing it; an existing file stays
+        /// Write the token to this file (readable only by the owner) instead of printing it; never overwrites
         #[arg(long, value_name = "FILE")]
         output: Option<PathBuf>,
         #[command(flatten)]
         owner: TokenOwner,
     },
-    /// End a token
+    /// Revoke a token
     Rm {
-        /// Id of the token
+        /// Token ID
         id: u64,
         #[command(flatten)]
         owner: TokenOwner,
@@ -155,17 +155,17 @@ pub(crate) enum Token {
 
 #[derive(Args, Debug)]
 pub(crate) struct Login {
-    /// Name of the user; by default ask on the terminal
+    /// User name (default: prompt)
     #[arg(long)]
     pub(crate) name: Option<String>,
     #[command(flatten)]
     pub(crate) password: PasswordSource,
-    /// Highest role of the token; by default it may do all that its user may
+    /// Maximum role of the token (default: the user's role)
     #[arg(long, value_enum)]
     pub(crate) role: Option<Role>,
     #[command(flatten)]
     pub(crate) grants: Grants,
-    /// How long to stay logged in
+    /// Lifetime of the saved token
     #[arg(long, value_name = "TIME", value_parser = time::ttl, default_value = "30d")]
     pub(crate) ttl: Ttl,
     #[command(flatten)]
@@ -174,7 +174,7 @@ pub(crate) struct Login {
 
 #[derive(Args, Debug)]
 pub(crate) struct Audit {
-    /// Print at most this many entries
+    /// Maximum number of entries
     #[arg(long, value_name = "N", default_value_t = 50)]
     pub(crate) limit: u64,
     #[command(flatten)]

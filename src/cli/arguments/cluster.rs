@@ -10,33 +10,33 @@ use crate::model::Eviction;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Cluster {
-    /// Print the leader, the state of the cluster and its members
+    /// Show the cluster's health, leader and members
     Status(Server),
-    /// List the members
+    /// List members
     Members(Server),
-    /// Admit a node that waits for a cluster
+    /// Add a node that is waiting to join a cluster
     Add {
-        /// Host and port at which the node listens for peers
+        /// Peer address of the node, as HOST:PORT
         address: String,
         #[command(flatten)]
         server: Server,
     },
-    /// Remove a member for good
+    /// Remove a member permanently
     Remove(OfMember),
-    /// Make a learner a voter
+    /// Promote a learner to voter
     Promote(OfMember),
     /// Transfer leadership
     Transfer {
-        /// Id of the new leader; by default the voter that has most of the log
+        /// ID of the new leader (default: the most up-to-date voter)
         to: Option<u64>,
         #[command(flatten)]
         server: Server,
     },
-    /// Make the asked node leave the cluster for good; its process ends
+    /// Remove the target node from the cluster permanently and shut it down
     Leave(Server),
-    /// Print the settings that all members share, or change some
+    /// Show or change the cluster-wide settings
     Settings(ClusterSettings),
-    /// Print the level, or raise it
+    /// Show or raise the feature level
     Level {
         #[command(subcommand)]
         action: LevelAction,
@@ -45,7 +45,7 @@ pub(crate) enum Cluster {
 
 #[derive(Args, Debug)]
 pub(crate) struct OfMember {
-    /// The id of the member
+    /// Member ID
     pub(crate) id: u64,
     #[command(flatten)]
     pub(crate) server: Server,
@@ -53,19 +53,19 @@ pub(crate) struct OfMember {
 
 #[derive(Args, Debug)]
 pub(crate) struct ClusterSettings {
-    /// Most accounted bytes, as in 1GiB; 0: no limit
+    /// Maximum accounted bytes, as in 1GiB; 0 for no limit
     #[arg(long, value_name = "SIZE")]
     pub(crate) max_bytes: Option<Size>,
-    /// Most keys; 0: no limit
+    /// Maximum number of keys; 0 for no limit
     #[arg(long, value_name = "N")]
     pub(crate) max_keys: Option<u64>,
-    /// Policy that makes room at the limits
+    /// Eviction policy when a limit is reached
     #[arg(long, value_name = "POLICY", value_parser = PossibleValuesParser::new(Eviction::ALL.map(Eviction::name)))]
     pub(crate) eviction: Option<String>,
-    /// Longest value, as in 8MiB
+    /// Maximum value size, as in 8MiB
     #[arg(long, value_name = "SIZE")]
     pub(crate) max_value_bytes: Option<Size>,
-    /// How many members are to vote, an odd number; 0: as many as there are
+    /// Target number of voters (odd); 0 for the largest odd number of eligible members
     #[arg(long, value_name = "N")]
     pub(crate) voters: Option<u64>,
     #[command(flatten)]
@@ -74,11 +74,11 @@ pub(crate) struct ClusterSettings {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum LevelAction {
-    /// Print the level in force
+    /// Show the current feature level
     Show(Server),
-    /// Raise the level; there is no way back
+    /// Raise the feature level (irreversible)
     Raise {
-        /// The new level; by default the highest that the asked node understands
+        /// New feature level (default: the highest that the target node supports)
         level: Option<u16>,
         #[command(flatten)]
         server: Server,
@@ -87,19 +87,19 @@ pub(crate) enum LevelAction {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Lifecycle {
-    /// Wait until the node may stop without the others losing their quorum; for orchestrators, before they stop it.
+    /// Wait until the node can stop without the cluster losing quorum
     ///
-    /// It asks the node over the socket in its data directory, without URL and credentials.
+    /// Orchestrators run this before they stop a node. It uses the socket in the data directory and needs no URL or login.
     PreStop {
-        /// Go on without permission after this many seconds (lifecycle.wait_s)
+        /// Stop waiting after this many seconds (lifecycle.wait_s)
         #[arg(long, value_name = "S")]
         wait_s: Option<u64>,
-        /// Ask the API of a node, instead of the socket in the data directory
+        /// Use this URL instead of the socket in the data directory
         #[arg(long, env = "KVORUM_URL", value_name = "URL")]
         url: Option<String>,
         #[command(flatten)]
         home: Home,
-        /// Print JSON
+        /// Print output as JSON
         #[arg(long)]
         json: bool,
     },

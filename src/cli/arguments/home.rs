@@ -14,13 +14,13 @@ pub(crate) struct Settings {
     /// Configuration file (TOML)
     #[arg(short, long, value_name = "FILE", env = "KVORUM_CONFIG")]
     pub(crate) config: Option<PathBuf>,
-    /// Directory of log and snapshots (data.dir)
+    /// Data directory for the WAL and snapshots (data.dir)
     #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
     pub(crate) data_dir: Option<String>,
-    /// Address and port of the HTTP API (http.listen)
+    /// Listen address of the HTTP API (http.listen)
     #[arg(long, value_name = "ADDRESS")]
     pub(crate) listen: Option<String>,
-    /// Any setting, as in --set wal.durability=always; may be repeated
+    /// Override a setting, as in --set wal.durability=always (repeatable)
     #[arg(long, value_name = "KEY=VALUE", value_parser = Setting, hide_possible_values = true)]
     pub(crate) set: Vec<String>,
 }
@@ -31,10 +31,10 @@ pub(crate) struct Home {
     /// Configuration file (TOML)
     #[arg(short, long, value_name = "FILE", env = "KVORUM_CONFIG")]
     config: Option<PathBuf>,
-    /// Directory of log and snapshots (data.dir)
+    /// Data directory for the WAL and snapshots (data.dir)
     #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
     data_dir: Option<String>,
-    /// Any setting, as in --set wal.segment_bytes=16MiB; may be repeated
+    /// Override a setting, as in --set wal.segment_bytes=16MiB (repeatable)
     #[arg(long, value_name = "KEY=VALUE", value_parser = Setting, hide_possible_values = true)]
     set: Vec<String>,
 }

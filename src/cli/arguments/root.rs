@@ -16,13 +16,13 @@ use crate::cli::time::{self, TimeToLive};
 use crate::model::Ttl as Lifetime;
 use crate::raft::Lifetimes;
 
-/// A replicated in-memory key-value store. Without a command it serves.
+/// A replicated, Redis-compatible in-memory key-value store. Runs a node if no command is given.
 #[derive(Debug, Parser)]
 #[command(name = "kvorum", version, args_conflicts_with_subcommands = true, after_help = EXAMPLES)]
 pub(crate) struct Arguments {
     #[command(subcommand)]
     pub(crate) command: Option<Command>,
-    /// When to use colours; `auto`: on a terminal, unless NO_COLOR is set
+    /// When to color the output
     #[arg(long, global = true, value_enum, default_value_t, value_name = "WHEN")]
     pub(crate) color: Colour,
     #[command(flatten)]
@@ -31,19 +31,20 @@ pub(crate) struct Arguments {
 
 const EXAMPLES: &str = "\
 Examples:
-  kvorum                                  run a node with its data in ./data
+  kvorum                                  # run a node with its data in ./data
   kvorum set greeting hello --ttl 60s
   kvorum get greeting
   kvorum keys --prefix user: --long
   kvorum batch steps.json
   kvorum backup store.backup
 
-Client commands ask the server of --url or KVORUM_URL. Once there are users they need `kvorum login`, or --data-dir on the node's machine. Exit statuses are in the manual: kvorum man";
+Client commands connect to --url or KVORUM_URL. `kvorum man` lists the exit codes.
+If authentication is enabled, run `kvorum login`, or use --data-dir on the node's machine.";
 
 /// When to use colours.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Colour {
-    /// On a terminal, unless NO_COLOR is set
+    /// Only on a terminal, unless NO_COLOR is set
     #[default]
     Auto,
     /// Always
@@ -54,102 +55,105 @@ pub(crate) enum Colour {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Run a node (the default)
+    /// Run a node (default)
     Serve(Settings),
-    /// Print the value of a key, byte for byte
+    /// Get the value of a key
     Get(Get),
-    /// Write a key
+    /// Set the value of a key
     #[command(visible_alias = "put")]
     Set(Set),
-    /// Remove keys
+    /// Delete one or more keys
     #[command(visible_alias = "delete")]
     Del(Del),
-    /// Add to a number
+    /// Increment the integer value of a key
     Incr(Incr),
-    /// Print how long a key has left (in milliseconds, unless on a terminal), or "none"; or change it
+    /// Get or change a key's time to live; prints milliseconds when piped, or "none"
     Ttl(Ttl),
     /// List keys
     #[command(visible_alias = "list")]
     Keys(Keys),
-    /// Remove every key
+    /// Delete all keys
     Clear(Clear),
-    /// Do several steps, or none of them
+    /// Run operations atomically
     Batch(Batch),
-    /// Log in, and keep a token for the commands that follow
+    /// Log in and save a token for later commands
     Login(Login),
-    /// End the token that `login` kept
+    /// Revoke the token saved by `login`
     Logout(Server),
-    /// Look at users, and change them
+    /// Manage users
     #[command(subcommand)]
     User(User),
-    /// Make tokens for programs, and end them
+    /// Create and revoke API tokens
     #[command(subcommand)]
     Token(Token),
-    /// Print the actions on accounts, members and settings through the node
+    /// Show a node's audit log of account, membership and settings changes
     Audit(Audit),
-    /// Print figures of the node
+    /// Show node statistics
     Stats(Server),
-    /// Look at the cluster, and change it
+    /// Manage the cluster
     #[command(subcommand)]
     Cluster(Cluster),
-    /// Commands for orchestrators
+    /// Run lifecycle hooks for orchestrators
     #[command(subcommand)]
     Lifecycle(Lifecycle),
-    /// Take a snapshot and drop the log behind it
+    /// Take a snapshot and truncate the WAL
     Compact(Server),
-    /// Put load on servers and measure what they do
+    /// Run a benchmark against one or more servers (10 seconds by default)
     Bench(Bench),
-    /// Stream a backup of the store into a file, and check it
+    /// Save a backup to a file and verify it
     Backup(Backup),
-    /// Create a new cluster from a backup, in an empty data directory
+    /// Create a new cluster from a backup
     Restore(Restore),
-    /// Last resort when most voters are lost for good: make this node a cluster of its own
+    /// Force a new single-node cluster after a permanent loss of quorum
+    ///
+    /// A last resort. Keeps exactly this stopped node's data, which may include unacknowledged writes and lack acknowledged
+    /// ones. Wipe the other nodes before they rejoin. Old files move to a subdirectory of the data directory; none is deleted.
     Recover(Recover),
-    /// Run no node, but keep its container alive while somebody works in its data directory
+    /// Keep a container alive without a node, for work on its data directory
     Maintenance(Settings),
-    /// Ask whether the node is ready; for container health checks
+    /// Check whether a node is ready
     #[command(visible_alias = "ping")]
     Healthcheck(Healthcheck),
-    /// Check or show the configuration
+    /// Validate or show the configuration
     Config(Config),
     /// Print the OpenAPI document of the HTTP API
     Openapi,
-    /// Look at the log of a stopped node
+    /// Inspect or verify the write-ahead log (WAL) of a stopped node
     Wal(Wal),
-    /// Take a snapshot on a node, or check a snapshot file
+    /// Take or verify a snapshot
     Snapshot(Snapshot),
-    /// Create the secret or the certificates that a new cluster needs
+    /// Generate a cluster secret or TLS certificates
     Generate(Generate),
-    /// Print the script that completes this command line in a shell
+    /// Print a shell completion script
     Completions(Completions),
-    /// Print the manual page, or write one for each command
+    /// Print the man page, or write one per command
     Man(Man),
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub(crate) enum Consistency {
-    /// The answer has every write that was acknowledged before
+    /// See every write acknowledged before the read
     Linearizable,
-    /// The leader trusts its lease
+    /// Rely on the leader's lease instead of a quorum check
     Lease,
-    /// The state of the asked node, which may be behind
+    /// Read the node's local state, which may lag
     Stale,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Protocol {
-    /// The HTTP API
+    /// HTTP API
     Http,
-    /// RESP, the protocol of Redis
+    /// Redis protocol (RESP)
     Resp,
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct Get {
-    /// The key, as `kvorum keys` prints it
+    /// Key; write a binary key as base64:DATA
     #[arg(value_parser = key::parser())]
     pub(crate) key: OsString,
-    /// How fresh the answer must be
+    /// Read consistency
     #[arg(long)]
     pub(crate) consistency: Option<Consistency>,
     #[command(flatten)]
@@ -158,10 +162,10 @@ pub(crate) struct Get {
 
 #[derive(Args, Debug)]
 pub(crate) struct Set {
-    /// The key, as `kvorum keys` prints it
+    /// Key; write a binary key as base64:DATA
     #[arg(value_parser = key::parser())]
     pub(crate) key: OsString,
-    /// The value, or - to read it from standard input
+    /// Value, or - to read it from standard input
     #[arg(allow_hyphen_values = true, required_unless_present = "file")]
     pub(crate) value: Option<OsString>,
     /// Read the value from this file
@@ -169,13 +173,13 @@ pub(crate) struct Set {
     pub(crate) file: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) ttl: TimeToLive,
-    /// Keep the deadline that the key has
+    /// Keep the key's current TTL
     #[arg(long, conflicts_with_all = ["time", "ttl_ms"])]
     pub(crate) keep_ttl: bool,
-    /// Write only if the key has this version
+    /// Set only if the key has this version
     #[arg(long, value_name = "VERSION", conflicts_with = "if_absent")]
     pub(crate) if_version: Option<u64>,
-    /// Write only if the key is absent
+    /// Set only if the key does not exist
     #[arg(long)]
     pub(crate) if_absent: bool,
     #[command(flatten)]
@@ -184,10 +188,10 @@ pub(crate) struct Set {
 
 #[derive(Args, Debug)]
 pub(crate) struct Del {
-    /// The keys, each removed on its own
+    /// Keys to delete, one at a time (not atomically)
     #[arg(required = true, value_name = "KEY", value_parser = key::parser())]
     pub(crate) keys: Vec<OsString>,
-    /// Remove only if the key has this version
+    /// Delete only if the key has this version
     #[arg(long, value_name = "VERSION")]
     pub(crate) if_version: Option<u64>,
     #[command(flatten)]
@@ -196,10 +200,10 @@ pub(crate) struct Del {
 
 #[derive(Args, Debug)]
 pub(crate) struct Incr {
-    /// The key, as `kvorum keys` prints it
+    /// Key; write a binary key as base64:DATA
     #[arg(value_parser = key::parser())]
     pub(crate) key: OsString,
-    /// The number to add
+    /// Increment; may be negative
     #[arg(long, value_name = "N", default_value_t = 1, allow_negative_numbers = true)]
     pub(crate) by: i64,
     #[command(flatten)]
@@ -210,19 +214,19 @@ pub(crate) struct Incr {
 
 #[derive(Args, Debug)]
 pub(crate) struct Keys {
-    /// Only keys that begin with this
+    /// List only keys with this prefix
     #[arg(long, value_name = "PREFIX", default_value = "")]
     pub(crate) prefix: OsString,
-    /// Stop after this many keys
+    /// Maximum number of keys
     #[arg(long, value_name = "N")]
     pub(crate) limit: Option<u64>,
-    /// Show size, version and time to live too
+    /// Also show size, version and TTL
     #[arg(short, long)]
     pub(crate) long: bool,
-    /// Print the values too (with --json only)
+    /// Include values (requires --json)
     #[arg(long, requires = "json")]
     pub(crate) values: bool,
-    /// How fresh the answers must be
+    /// Read consistency
     #[arg(long)]
     pub(crate) consistency: Option<Consistency>,
     #[command(flatten)]
@@ -231,7 +235,7 @@ pub(crate) struct Keys {
 
 #[derive(Args, Debug)]
 pub(crate) struct Clear {
-    /// Do not ask for confirmation
+    /// Skip the confirmation prompt
     #[arg(long)]
     pub(crate) yes: bool,
     #[command(flatten)]
@@ -240,7 +244,7 @@ pub(crate) struct Clear {
 
 #[derive(Args, Debug)]
 pub(crate) struct Batch {
-    /// The steps as JSON: a document {"steps": [...]}, a list, or a step a line; - for standard input
+    /// JSON file with {"steps": [...]}, an array, or one step per line; - for standard input
     pub(crate) file: PathBuf,
     #[command(flatten)]
     pub(crate) server: Server,
@@ -248,93 +252,92 @@ pub(crate) struct Batch {
 
 #[derive(Args, Debug)]
 pub(crate) struct Completions {
-    /// The shell
+    /// Target shell
     pub(crate) shell: clap_complete::Shell,
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct Man {
-    /// Write a page for each command into this directory
+    /// Write one page per command to this directory
     #[arg(long, value_name = "DIR")]
     pub(crate) dir: Option<PathBuf>,
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct Ttl {
-    /// The key, as `kvorum keys` prints it
+    /// Key; write a binary key as base64:DATA
     #[arg(value_parser = key::parser())]
     pub(crate) key: OsString,
-    /// Let the key expire after this time, as in 500ms, 60s, 5m, 12h or 7d
+    /// Set the TTL, as in 500ms, 60s, 5m, 12h or 7d
     #[arg(long, value_name = "TIME", value_parser = time::ttl, conflicts_with_all = ["persist", "consistency"])]
     pub(crate) set: Option<Lifetime>,
-    /// Let the key expire after this many milliseconds
+    /// Set the TTL in milliseconds
     #[arg(long, value_name = "MS", value_parser = time::ttl_ms, hide = true)]
     #[arg(conflicts_with_all = ["set", "persist", "consistency"])]
     pub(crate) set_ms: Option<Lifetime>,
-    /// Remove the deadline, so that the key stays
+    /// Remove the TTL
     #[arg(long, conflicts_with = "consistency")]
     pub(crate) persist: bool,
-    /// How fresh the answer must be
+    /// Read consistency
     #[arg(long)]
     pub(crate) consistency: Option<Consistency>,
     #[command(flatten)]
     pub(crate) server: Server,
 }
 
-/// Without --requests and --duration it runs for ten seconds. Several servers are given as a list with commas.
 #[derive(Args, Debug)]
 pub(crate) struct Bench {
-    /// Connections, each with one request at a time, or as many as --pipeline says
+    /// Number of parallel connections
     #[arg(short, long, value_name = "N", default_value_t = 50)]
     pub(crate) connections: usize,
-    /// Protocol; for resp, --url is redis://HOST:PORT, and an http:// URL gives only the host
+    /// Protocol; with resp, --url is redis://HOST:PORT, and an http:// URL supplies only the host
     #[arg(long, value_enum, default_value_t = Protocol::Http)]
     pub(crate) protocol: Protocol,
-    /// Send this many requests at a time on each connection; only with --protocol resp
+    /// Requests in flight per connection (requires --protocol resp)
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub(crate) pipeline: usize,
-    /// End after this many requests
+    /// Total number of requests
     #[arg(short = 'n', long, value_name = "N", conflicts_with = "duration")]
     pub(crate) requests: Option<u64>,
-    /// End after this time, as in 30s
+    /// Duration of the run, as in 30s
     #[arg(short, long, value_name = "TIME")]
     pub(crate) duration: Option<Time>,
-    /// Send this many requests a second, whatever the server does, and measure from when each was due
+    /// Fixed rate in requests per second; latency counts from each request's scheduled time
     #[arg(short, long, value_name = "N")]
     pub(crate) rate: Option<u64>,
-    /// Operations with their weights: get, set, del, incr and ttl
+    /// Weights of the operations get, set, del, incr and ttl
     #[arg(short, long, value_name = "MIX", default_value = "get=80,set=20")]
     pub(crate) mix: Mix,
-    /// Bytes of a value, or a range of them, as in 64-1024
+    /// Value size in bytes, or a range such as 64-1024
     #[arg(long, value_name = "BYTES", default_value = "64")]
     pub(crate) value_size: Lengths,
-    /// How many keys there are
+    /// Number of distinct keys
     #[arg(short, long, value_name = "N", default_value_t = 100_000)]
     pub(crate) keys: u64,
-    /// Prefix of all keys
+    /// Key prefix
     #[arg(long, value_name = "TEXT", default_value = "bench:")]
     pub(crate) key_prefix: String,
-    /// Choose keys by Zipf's law with this theta, between 0 and 1, instead of all equally often
+    /// Use a Zipf key distribution with this exponent, between 0 and 1 (default: uniform)
     #[arg(long, value_name = "THETA")]
     pub(crate) zipf: Option<f64>,
     #[command(flatten)]
     pub(crate) ttl: TimeToLive,
-    /// How fresh answers must be
+    /// Read consistency
     #[arg(long)]
     pub(crate) consistency: Option<Consistency>,
-    /// Runs with the same seed send the same requests
+    /// Random seed; the same seed sends the same requests
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub(crate) seed: u64,
     /// Write every key once before the run
     #[arg(long)]
     pub(crate) preload: bool,
-    /// Run this long before counting
+    /// Warm-up time, excluded from the results
     #[arg(long, value_name = "TIME")]
     pub(crate) warmup: Option<Time>,
-    /// Give up if no server could be reached for this long
+    /// Abort if no server is reachable for this long
     #[arg(long, value_name = "TIME", default_value = "30s")]
     pub(crate) max_outage: Time,
-    /// Threads; by default half as many as there are cores
+    /// Number of threads (default: half the CPU cores)
     #[arg(long, value_name = "N")]
     pub(crate) threads: Option<usize>,
     #[command(flatten)]
@@ -343,12 +346,12 @@ pub(crate) struct Bench {
 
 #[derive(Args, Debug)]
 pub(crate) struct Backup {
-    /// The file, or - for standard output (which checks nothing but the length of the backup)
+    /// Output file, or - for standard output (only the length is verified)
     pub(crate) file: PathBuf,
-    /// Replace the file if it exists
+    /// Overwrite the file if it exists
     #[arg(long)]
     pub(crate) force: bool,
-    /// FILE is a directory: name the backup after its time, and keep only the newest N there
+    /// Treat FILE as a directory: write a timestamped backup and keep only the newest N
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..), conflicts_with = "force")]
     pub(crate) keep: Option<u16>,
     #[command(flatten)]
@@ -357,39 +360,36 @@ pub(crate) struct Backup {
 
 #[derive(Args, Debug)]
 pub(crate) struct Restore {
-    /// The backup; DIR/latest is the newest one in DIR. The data directory must be empty, or not exist yet
+    /// Backup file, or DIR/latest for the newest one in DIR. The data directory must be empty or absent
     pub(crate) file: PathBuf,
     #[command(flatten)]
     pub(crate) home: Home,
-    /// When the keys of the backup expire
+    /// How to restore TTLs
     #[arg(long, value_enum, default_value_t)]
     pub(crate) ttl: RestoredTtl,
-    /// Print JSON
+    /// Print output as JSON
     #[arg(long)]
     pub(crate) json: bool,
 }
 
-/// The new cluster has exactly the data on the disk of this stopped node. It may have writes that were never
-/// acknowledged, and lacks acknowledged ones that only the lost nodes had. The other nodes must be emptied before they
-/// join again. The old files move into a directory below the data directory; nothing is deleted.
 #[derive(Args, Debug)]
 pub(crate) struct Recover {
     #[command(flatten)]
     pub(crate) home: Home,
-    /// Do not ask for confirmation
+    /// Skip the confirmation prompt
     #[arg(long)]
     pub(crate) yes: bool,
-    /// Print JSON
+    /// Print output as JSON
     #[arg(long)]
     pub(crate) json: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default, ValueEnum)]
 pub(crate) enum RestoredTtl {
-    /// At their old deadlines: keys whose time ran out since the backup are gone
+    /// Keep the original expiry times; keys that expired since the backup are dropped
     #[default]
     Deadline,
-    /// Each key has as long left as when the backup was taken
+    /// Give each key the TTL it had when the backup was taken
     Remaining,
 }
 
@@ -404,7 +404,7 @@ impl From<RestoredTtl> for Lifetimes {
 
 #[derive(Args, Debug)]
 pub(crate) struct Healthcheck {
-    /// Ask only whether the process lives
+    /// Check liveness instead of readiness
     #[arg(long)]
     pub(crate) live: bool,
     #[command(flatten)]
@@ -419,9 +419,9 @@ pub(crate) struct Config {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ConfigAction {
-    /// Check the configuration, and the files that it names
+    /// Validate the configuration and the files it refers to
     Check(Settings),
-    /// Print every setting with its value and its source
+    /// Show every setting with its value and source
     Show(Settings),
 }
 
@@ -433,31 +433,31 @@ pub(crate) struct Generate {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum GenerateAction {
-    /// Write a random secret to each file that does not exist, as for cluster.secret_file
+    /// Write a random secret to each file that does not exist, for example cluster.secret_file
     Secret(SecretFiles),
-    /// Write an authority and a certificate for all nodes, unless there is one that holds for two more months
+    /// Create a CA and one certificate for all nodes; keeps a certificate with over 60 days left
     Certificates(Certificates),
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct Certificates {
-    /// The directory for ca.pem, ca-key.pem, cert.pem and key.pem; only the owner can read them
+    /// Directory for ca.pem, ca-key.pem, cert.pem and key.pem (readable only by the owner)
     #[arg(value_hint = clap::ValueHint::DirPath)]
     pub(crate) dir: PathBuf,
-    /// Names and addresses by which clients and members reach the nodes, separated by commas
+    /// Comma-separated host names and IP addresses of the nodes, as clients and members reach them
     #[arg(long, value_name = "HOST", value_delimiter = ',', default_value = "localhost,127.0.0.1")]
     pub(crate) host: Vec<String>,
-    /// Make a new certificate even if the old one holds, for example because there are new names
+    /// Replace the certificate even if it is still valid, for example to add hosts
     #[arg(long)]
     pub(crate) renew: bool,
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct SecretFiles {
-    /// The files; only their owner can read them
+    /// Secret files (readable only by the owner)
     #[arg(required = true)]
     pub(crate) files: Vec<PathBuf>,
-    /// Replace the secret while the nodes run. It takes ten seconds, and all nodes must read this one file
+    /// Rotate the secret while the nodes run. Takes 10 seconds; all nodes must read this same file
     #[arg(long)]
     pub(crate) exchange: bool,
 }
@@ -470,9 +470,9 @@ pub(crate) struct Wal {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum WalAction {
-    /// Print segments and records
+    /// List segments and records
     Inspect(Files),
-    /// Check every record
+    /// Verify every record
     Verify(Files),
 }
 
@@ -484,17 +484,17 @@ pub(crate) struct Snapshot {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SnapshotAction {
-    /// Have a node take a snapshot into its data directory, without touching the log
+    /// Take a snapshot in the node's data directory without truncating the WAL
     Take(Server),
-    /// Check a whole snapshot file, or a backup
+    /// Verify a snapshot or backup file
     Verify(Files),
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct Files {
-    /// The file or directory
+    /// Snapshot or backup file (snapshot verify), or WAL or data directory (wal)
     pub(crate) path: PathBuf,
-    /// Print JSON
+    /// Print output as JSON
     #[arg(long)]
     pub(crate) json: bool,
 }

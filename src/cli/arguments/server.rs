@@ -12,18 +12,18 @@ use crate::text::{redact, trim};
 /// The servers that a command asks.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Server {
-    /// URL of the server, with a path if a proxy needs one; of several, separated by commas, the first that can serve
+    /// Server URL, with a base path if behind a proxy; a comma-separated list is tried in order
     #[arg(long, env = "KVORUM_URL", default_value = "http://127.0.0.1:8080", value_name = "URL")]
     pub(crate) url: String,
-    /// File with the token; by default the token of KVORUM_TOKEN, or of `kvorum login`
+    /// Read the token from this file (default: KVORUM_TOKEN, then the token saved by `kvorum login`)
     #[arg(long, env = "KVORUM_TOKEN_FILE", value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) token_file: Option<PathBuf>,
-    /// Print JSON, errors too
+    /// Print output and errors as JSON
     #[arg(long)]
     pub(crate) json: bool,
     #[command(flatten)]
     pub(crate) tls: Tls,
-    /// Ask the node that runs in this data directory, over its socket instead of --url: no login is needed
+    /// Connect through the admin socket in this data directory instead of --url; needs no login
     #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
     pub(crate) data_dir: Option<PathBuf>,
 }
@@ -54,7 +54,7 @@ impl Server {
     /// Refuses a list of servers, for commands that change the very node that they ask.
     pub(crate) fn expect_one(&self) -> Result<(), Failure> {
         match self.data_dir.is_none() && self.url.contains(',') {
-            true => Err(Failure::new(Exit::Usage, "--url: this is about one node, so name only that one")),
+            true => Err(Failure::new(Exit::Usage, "--url: this command takes exactly one node")),
             false => Ok(()),
         }
     }
@@ -62,7 +62,7 @@ impl Server {
     /// Rejects `--data-dir`, for commands that work on the caller's own login.
     pub(crate) fn expect_url(&self, advice: &str) -> Result<(), Failure> {
         match self.data_dir {
-            Some(_) => Err(Failure::new(Exit::Usage, format!("--data-dir needs no login: {advice}"))),
+            Some(_) => Err(Failure::new(Exit::Usage, format!("--data-dir bypasses login: {advice}"))),
             None => Ok(()),
         }
     }
@@ -71,20 +71,21 @@ impl Server {
 /// The base URL of a server: scheme, host, port, and the path under which a proxy serves it.
 fn base(url: &str) -> Result<String, &'static str> {
     let with_scheme = if url.contains("://") { url.to_owned() } else { format!("http://{url}") };
-    let parsed: Uri = with_scheme.parse().map_err(|_| "this is no URL, such as http://127.0.0.1:8080")?;
+    let parsed: Uri =
+        with_scheme.parse().map_err(|_| "invalid URL; expected one like http://127.0.0.1:8080")?;
     let scheme = parsed.scheme_str().filter(|scheme| matches!(*scheme, "http" | "https"));
-    let scheme = scheme.ok_or("the scheme is http or https")?;
-    let authority = parsed.authority().ok_or("it names no host")?;
+    let scheme = scheme.ok_or("scheme must be http or https")?;
+    let authority = parsed.authority().ok_or("missing host")?;
     let has_port = authority.as_str().rsplit([']', '@']).next().is_some_and(|rest| rest.contains(':'));
     if has_port && authority.port_u16().is_none_or(|port| port == 0) {
-        return Err("a port is 1 to 65535");
+        return Err("port must be between 1 and 65535");
     }
     if parsed.query().is_some() {
         return Err("a query is not allowed");
     }
     let path = parsed.path().trim_end_matches('/');
     if path.split('/').nth(1) == Some("v1") {
-        return Err("leave out /v1: the command adds the paths of the API");
+        return Err("omit /v1: the command appends the API path");
     }
     Ok(format!("{scheme}://{authority}{path}"))
 }

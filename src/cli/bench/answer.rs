@@ -35,16 +35,16 @@ pub(super) struct Answer {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Malformed {
     /// They are not HTTP/1.1.
-    #[error("the answer is not HTTP/1.1")]
+    #[error("the response is not HTTP/1.1")]
     Syntax,
     /// The head, a chunk's line or a trailer is too long.
-    #[error("a line or head of the answer is longer than {MAX_HEAD_BYTES} bytes")]
+    #[error("a response line or header exceeds {MAX_HEAD_BYTES} bytes")]
     TooLong,
     /// The answer does not state its length in a known way.
-    #[error("the answer does not say how long it is")]
+    #[error("the response has no valid length")]
     NoLength,
     /// The server sent bytes without a request.
-    #[error("the server sent more than the answer")]
+    #[error("the server sent unexpected data")]
     Unasked,
 }
 

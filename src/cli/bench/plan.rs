@@ -77,23 +77,26 @@ impl Plan {
         let usage = |reason: String| Err(Failure::new(Exit::Usage, reason));
         let targets = targets(bench)?;
         if bench.zipf.is_some_and(|theta| !(theta > 0.0 && theta < 1.0)) {
-            return usage("--zipf: THETA lies between 0 and 1; YCSB takes 0.99".to_owned());
+            return usage("--zipf: THETA must be between 0 and 1, exclusive; YCSB uses 0.99".to_owned());
         }
         if !(1..=MAX_CONNECTIONS).contains(&bench.connections) {
-            return usage(format!("--connections: 1 to {MAX_CONNECTIONS}"));
+            return usage(format!("--connections: must be 1 to {MAX_CONNECTIONS}"));
         }
         let is_resp = bench.protocol == Protocol::Resp;
         if !(1..=MAX_PIPELINE).contains(&bench.pipeline) || bench.pipeline > 1 && !is_resp {
-            return usage(format!("--pipeline: 1 to {MAX_PIPELINE}, and only with --protocol resp"));
+            return usage(format!("--pipeline: must be 1 to {MAX_PIPELINE}, and requires --protocol resp"));
         }
         if is_resp && bench.consistency.is_some() {
-            return usage("--consistency: with --protocol resp the node's setting counts".to_owned());
+            return usage(
+                "--consistency: not supported with --protocol resp; set resp.default_consistency on the node"
+                    .to_owned(),
+            );
         }
         if bench.rate.is_some_and(|rate| !(1..=MAX_RATE).contains(&rate)) {
-            return usage(format!("--rate: 1 to {MAX_RATE} requests a second"));
+            return usage(format!("--rate: must be 1 to {MAX_RATE} requests per second"));
         }
         if bench.requests == Some(0) || bench.keys == 0 {
-            return usage("--requests and --keys are at least 1".to_owned());
+            return usage("--requests and --keys must be at least 1".to_owned());
         }
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let end = match (bench.requests, bench.duration) {
@@ -131,7 +134,8 @@ fn targets(bench: &Bench) -> Result<Arc<[Target]>, Failure> {
     let server = &bench.server;
     if let Some(directory) = &server.data_dir {
         if bench.protocol != Protocol::Http || bench.connections > MAX_SOCKET_CONNECTIONS {
-            let limits = format!("--data-dir: only HTTP, and at most {MAX_SOCKET_CONNECTIONS} connections");
+            let limits =
+                format!("--data-dir: supports only HTTP and at most {MAX_SOCKET_CONNECTIONS} connections");
             return Err(Failure::new(Exit::Usage, limits));
         }
         return Ok([Target::local(directory)].into());

@@ -88,7 +88,7 @@ pub(in crate::cli) fn run(bench: &Bench) -> Result<Exit, Failure> {
 fn exit(measured: &Measured) -> Result<Exit, Failure> {
     let tally = &measured.tally;
     if measured.cut_short == Some(NO_SERVER) {
-        return Err(Failure::new(Exit::Unreachable, "the server went away and did not come back in time"));
+        return Err(Failure::new(Exit::Unreachable, "no server was reachable within --max-outage"));
     }
     let most = tally.errors.iter().max_by_key(|(_, count)| **count);
     match most {
@@ -96,7 +96,7 @@ fn exit(measured: &Measured) -> Result<Exit, Failure> {
             Err(Failure::new(Exit::Refused, format!("all requests failed, most with {code}")))
         }
         None if tally.requests() == 0 && measured.cut_short.is_none() => {
-            Err(Failure::new(Exit::Refused, "no request was answered in that time"))
+            Err(Failure::new(Exit::Refused, "no request received a response during the run"))
         }
         _ => Ok(Exit::Done),
     }
@@ -210,7 +210,7 @@ async fn open(phase: &Arc<Phase>, connections: usize) -> Result<Vec<Worker>, Fai
                 let urls = urls(&*phase.targets).join(" or ");
                 let open = workers.len();
                 let reason = format!(
-                    "cannot reach {urls}: is the server running there? ({error}; {open} of {connections} connections are open)"
+                    "cannot reach {urls}: is the server running? ({error}; {open} of {connections} connections are open)"
                 );
                 return Err(Failure::new(Exit::Unreachable, reason));
             }

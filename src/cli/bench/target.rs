@@ -50,20 +50,20 @@ pub(super) struct Target {
 impl Target {
     /// The server at `url`. It counts as up until a connection fails.
     pub(super) fn new(url: &str, protocol: Protocol) -> Result<Target, &'static str> {
-        let uri: Uri = url.parse().map_err(|_| "this is no URL")?;
+        let uri: Uri = url.parse().map_err(|_| "invalid URL")?;
         let scheme = uri.scheme_str().unwrap_or_default();
         let is_redis = matches!(scheme, "redis" | "rediss");
         let is_encrypted = matches!(scheme, "https" | "rediss");
         match protocol {
             Protocol::Http if !matches!(scheme, "http" | "https") => {
-                return Err("this is http://HOST:PORT or https://HOST:PORT");
+                return Err("expected http://HOST:PORT or https://HOST:PORT");
             }
             Protocol::Resp if !is_redis && scheme != "http" => {
-                return Err("with --protocol resp this is redis://HOST:PORT or rediss://HOST:PORT");
+                return Err("--protocol resp expects redis://HOST:PORT or rediss://HOST:PORT");
             }
             Protocol::Http | Protocol::Resp => {}
         }
-        let authority = uri.authority().ok_or("this names no host")?;
+        let authority = uri.authority().ok_or("missing host")?;
         let port = match protocol {
             Protocol::Http => authority.port_u16().unwrap_or(if is_encrypted { 443 } else { 80 }),
             // The port of an `http://` URL is that of the HTTP API.
@@ -112,7 +112,7 @@ impl Target {
             let request = format!("*2\r\n$4\r\nAUTH\r\n${}\r\n{}\r\n", token.0.len(), token.0);
             let (answers, _) = link.exchange(request.as_bytes(), 1).await.map_err(io::Error::other)?;
             if answers.iter().any(|answer| answer.status != 200) {
-                return Err(io::Error::new(io::ErrorKind::PermissionDenied, "the token is refused"));
+                return Err(io::Error::new(io::ErrorKind::PermissionDenied, "the server rejected the token"));
             }
         }
         Ok(link)

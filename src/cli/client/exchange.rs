@@ -7,7 +7,13 @@ use crate::cli::time;
 
 /// How servers of all versions begin to report a wrong path. It has the code of a missing key, but a script must not
 /// take a wrong `--url` for one.
-const WRONG_PATH: [&str; 3] = ["there is no such path", "this listener knows", "this socket is for"];
+const WRONG_PATH: [&str; 5] = [
+    "path not found",
+    "this listener serves",
+    "there is no such path",
+    "this listener knows",
+    "this socket is for",
+];
 
 const LOGIN_ADVICE: &str = " (use `kvorum login`, or add --data-dir DIR on the node's machine)";
 
@@ -43,7 +49,7 @@ impl Answer {
     /// The body as JSON.
     pub(crate) fn json(&self) -> Result<Value, Failure> {
         serde_json::from_slice(&self.body)
-            .map_err(|_| Failure::new(Exit::Refused, "the answer is no JSON: is this a Kvorum server?"))
+            .map_err(|_| Failure::new(Exit::Refused, "the response is not JSON: is this a Kvorum server?"))
     }
 
     /// The answer if it is a success; else a failure with the text of the problem document.
@@ -53,19 +59,19 @@ impl Answer {
         }
         let problem: Value = serde_json::from_slice(&self.body).unwrap_or_default();
         if !problem["type"].as_str().is_some_and(|kind| kind.starts_with("urn:kvorum:error:")) {
-            let text = "answered as no Kvorum server does: is the URL right?";
+            let text = "not a Kvorum response: check the URL";
             return Err(Failure::new(Exit::Refused, format!("status {}, {text}", self.status)));
         }
         let text = |field: &str| problem[field].as_str().map(str::to_owned);
         let code = text("code").unwrap_or_else(|| format!("status {}", self.status));
-        let detail = text("detail").unwrap_or_else(|| "the server refused".to_owned());
+        let detail = text("detail").unwrap_or_else(|| "the server rejected the request".to_owned());
         let exit = match (code.as_str(), problem["applied"].as_str()) {
             ("not-found", _) if !WRONG_PATH.iter().any(|start| detail.starts_with(start)) => Exit::Negative,
             ("precondition-failed", _) => Exit::Precondition,
             (_, Some("unknown")) => Exit::UnknownOutcome,
             _ => Exit::Refused,
         };
-        let version = problem["version"].as_u64().map(|version| format!(" (its version is {version})"));
+        let version = problem["version"].as_u64().map(|version| format!(" (current version: {version})"));
         let login = detail.starts_with("log in first").then(|| LOGIN_ADVICE.to_owned());
         let more = version.or(login).or_else(|| gone(&problem["gone"])).unwrap_or_default();
         let message = format!("{detail}{more} [{code}]");

@@ -55,10 +55,10 @@ pub(crate) fn stream<'a>(server: &'a Server, call: &'a Call<'a>) -> Result<Strea
     let (url, response) = send(server, call)?;
     if !response.status().is_success() {
         answer(&url, call, response)?.success()?;
-        return Err(Failure::new(Exit::Refused, "the answer has no content"));
+        return Err(Failure::new(Exit::Refused, "the response has no body"));
     }
     let length = local::length(&response).ok_or_else(|| {
-        Failure::new(Exit::Refused, "the answer does not say how long it is: is this a Kvorum server?")
+        Failure::new(Exit::Refused, "the response has no Content-Length: is this a Kvorum server?")
     })?;
     Ok(Stream { url, call, length, left: length, body: response.into_body().into_reader() })
 }
@@ -110,11 +110,11 @@ fn send(server: &Server, call: &Call<'_>) -> Result<(String, Response<Body>), Fa
         }
     }
     refused.ok_or_else(|| {
-        let failure = unreachable.unwrap_or_else(|| Failure::new(Exit::Usage, "--url names no server"));
+        let failure = unreachable.unwrap_or_else(|| Failure::new(Exit::Usage, "--url is empty"));
         match servers.len() {
             1 => failure,
             count => {
-                Failure::new(failure.exit, format!("none of {count} servers answers; {}", failure.message))
+                Failure::new(failure.exit, format!("none of {count} servers responded; {}", failure.message))
             }
         }
     })
@@ -182,17 +182,17 @@ fn unreachable(url: &str, call: &Call<'_>, error: ureq::Error) -> Failure {
             not_there(url, &error)
         }
         error if matches!(call.method, "GET" | "HEAD") => {
-            Failure::new(Exit::Unreachable, format!("no whole answer from {url}: {error}"))
+            Failure::new(Exit::Unreachable, format!("incomplete response from {url}: {error}"))
         }
         error => Failure::new(
             Exit::UnknownOutcome,
-            format!("no whole answer from {url}, so it is not known whether this was done: {error}"),
+            format!("incomplete response from {url}; the outcome is unknown: {error}"),
         ),
     }
 }
 
 fn not_there(url: &str, error: &ureq::Error) -> Failure {
-    Failure::new(Exit::Unreachable, format!("cannot reach {url}: is the server running there? ({error})"))
+    Failure::new(Exit::Unreachable, format!("cannot reach {url}: is the server running? ({error})"))
 }
 
 /// The path of a key.

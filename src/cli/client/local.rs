@@ -32,7 +32,7 @@ pub(super) fn connect(directory: &Path) -> Result<(String, UnixStream), Failure>
     let name = directory.join(ADMIN_SOCKET).display().to_string();
     match connect_at(directory, ADMIN_SOCKET) {
         Ok(stream) => Ok((name, stream)),
-        Err(error) => Err(Failure::new(Exit::Unreachable, format!("no node answers at {name}: {error}"))),
+        Err(error) => Err(Failure::new(Exit::Unreachable, format!("cannot connect to {name}: {error}"))),
     }
 }
 

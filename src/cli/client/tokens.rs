@@ -53,7 +53,7 @@ pub(crate) fn keep(server: &Server, token: Option<&str>) -> Result<PathBuf, Fail
         };
     }
     let directory = directory().ok_or_else(|| {
-        Failure::new(Exit::Io, "there is no home directory to keep a token in: use KVORUM_TOKEN_FILE")
+        Failure::new(Exit::Io, "no home directory to save the token in: use KVORUM_TOKEN_FILE")
     })?;
     let text = format!("{:#}\n", Value::Object(tokens));
     let file = directory.join(FILE);
@@ -71,7 +71,7 @@ fn kept() -> Result<Map<String, Value>, Failure> {
     if !Real.exists(&file).unwrap_or(false) {
         return Ok(Map::new());
     }
-    let wrong = || Failure::new(Exit::Io, format!("{}: this is no list of tokens", file.display()));
+    let wrong = || Failure::new(Exit::Io, format!("{}: invalid token list", file.display()));
     serde_json::from_slice(&text::normalize(&input::file(&file)?)).map_err(|_| wrong())
 }
 

@@ -27,16 +27,16 @@ pub(crate) fn user(command: &User) -> Result<Exit, Failure> {
                 user["password"] = password.chosen()?.into();
             }
             let added = ask(server, "POST", "/v1/users", Some(&user))?;
-            report(server, &added, &format!("{} was added: {}", text(&added["name"]), text(&added["role"])))
+            report(
+                server,
+                &added,
+                &format!("added user {} with role {}", text(&added["name"]), text(&added["role"])),
+            )
         }
         User::Passwd { name: Some(name), password, server } => {
             let change = json!({ "password": password.chosen()? });
             let changed = ask(server, "PUT", &of_user(name), Some(&change))?;
-            report(
-                server,
-                &changed,
-                &format!("{name} has another password, and all their sessions have ended"),
-            )
+            report(server, &changed, &format!("changed the password of {name} and revoked their sessions"))
         }
         User::Passwd { name: None, password, server } => own_password(server, password),
         User::Role { name, role, grants, all_keys, server } => {
@@ -50,7 +50,7 @@ pub(crate) fn user(command: &User) -> Result<Exit, Failure> {
         }
         User::Rm { name, server } => {
             ask(server, "DELETE", &of_user(name), None)?;
-            output::line(&format!("{name} was removed"))
+            output::line(&format!("removed user {name}"))
         }
     }
 }
@@ -84,7 +84,7 @@ fn manage_tokens(command: &Token, server: &Server, cookie: Option<&str>) -> Resu
         }
         Token::Rm { id, .. } => {
             send("DELETE", &format!("/v1/auth/tokens/{id}"), None)?;
-            output::line(&format!("token {id} was ended"))
+            output::line(&format!("revoked token {id}"))
         }
     }
 }
@@ -100,7 +100,7 @@ fn new_token(label: &str, role: Option<Role>, grants: &Grants) -> Value {
 
 /// Logs in, and keeps a token.
 pub(crate) fn login(login: &Login) -> Result<Exit, Failure> {
-    login.server.expect_url("add it to the command that you want to run")?;
+    login.server.expect_url("pass it to the command you want to run")?;
     let name =
         login.name.clone().map_or_else(|| password::line("Name: ", "use --name and --password-file"), Ok)?;
     let password = login.password.known("Password: ")?;
@@ -112,12 +112,12 @@ pub(crate) fn login(login: &Login) -> Result<Exit, Failure> {
         created.success()?.json()
     })?;
     let file = tokens::keep(&login.server, created["token"].as_str())?;
-    output::line(&format!("logged in as {name}; the token is in {}", file.display()))
+    output::line(&format!("logged in as {name}; token saved in {}", file.display()))
 }
 
 /// Ends the token that `login` kept.
 pub(crate) fn logout(server: &Server) -> Result<Exit, Failure> {
-    server.expect_url("there is nothing to log out of")?;
+    server.expect_url("there is no token to revoke")?;
     let ended = request(server, "POST", "/v1/auth/logout", None, None).and_then(Answer::success);
     // This machine forgets the token even if the server refuses.
     tokens::keep(server, None)?;
@@ -177,10 +177,10 @@ fn write_token(file: &Path, create: impl FnOnce() -> Result<Value, Failure>) -> 
     let shown = file.display();
     let failed = |error: std::io::Error| Failure::new(Exit::Io, format!("{shown}: {error}"));
     let Some(name) = file.file_name().and_then(OsStr::to_str) else {
-        return Err(Failure::new(Exit::Usage, format!("{shown} is not the name of a file")));
+        return Err(Failure::new(Exit::Usage, format!("{shown} is not a file name")));
     };
     if Real.exists(file).map_err(failed)? {
-        return output::line(&format!("{shown} is there already and stays as it is"));
+        return output::line(&format!("{shown} already exists; left unchanged"));
     }
     let created = create()?;
     let parent = file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
@@ -191,15 +191,15 @@ fn write_token(file: &Path, create: impl FnOnce() -> Result<Value, Failure>) -> 
 
 /// Changes the caller's own password, for which the old one is needed.
 fn own_password(server: &Server, source: &PasswordSource) -> Result<Exit, Failure> {
-    server.expect_url("name the user whose password changes")?;
+    server.expect_url("specify the user: kvorum user passwd NAME")?;
     let name = password::line("Name: ", "an admin can run `kvorum user passwd NAME --password-file FILE`")?;
     let none = PasswordSource { password_file: None };
-    let old = none.known("Password until now: ")?;
+    let old = none.known("Current password: ")?;
     let change = json!({ "old": old.text, "new": source.chosen()? });
     within_session(server, (&name, &old), |server, cookie| {
         request(server, "PUT", "/v1/auth/password", Some(&change), cookie)?.success()
     })?;
-    output::line("your password was changed, and all your sessions have ended")
+    output::line("changed your password and revoked your sessions")
 }
 
 /// Logs in, does `work`, and logs out.

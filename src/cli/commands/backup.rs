@@ -47,7 +47,10 @@ pub(crate) fn backup(backup: &Backup) -> Result<Exit, Failure> {
     };
     if backup.file.as_os_str() == "-" {
         if io::stdout().is_terminal() {
-            return Err(Failure::new(Exit::Usage, "a backup is no text: redirect it, or name a file"));
+            return Err(Failure::new(
+                Exit::Usage,
+                "cannot write a binary backup to a terminal: redirect the output or specify a file",
+            ));
         }
         return copy(&mut stream(&backup.server, &request)?, &mut |piece| {
             io::stdout().write_all(piece).map_err(|error| failed(Path::new("standard output"), &error))
@@ -56,7 +59,7 @@ pub(crate) fn backup(backup: &Backup) -> Result<Exit, Failure> {
     let dated = backup.keep.map(|_| rotation::path(&backup.file, SystemClock.wall()));
     let path = dated.as_ref().unwrap_or(&backup.file);
     if !backup.force && Real.exists(path).map_err(|error| failed(path, &error))? {
-        let there = format!("{} is there already; --force replaces it", path.display());
+        let there = format!("{} already exists; use --force to overwrite it", path.display());
         return Err(Failure::new(Exit::Refused, there));
     }
     let mut arriving = Arriving::create(path)?;
@@ -97,9 +100,10 @@ struct Arriving {
 
 impl Arriving {
     fn create(beside: &Path) -> Result<Arriving, Failure> {
-        let mut name = beside.file_name().map(OsString::from).ok_or_else(|| {
-            Failure::new(Exit::Usage, format!("{} is not the name of a file", beside.display()))
-        })?;
+        let mut name = beside
+            .file_name()
+            .map(OsString::from)
+            .ok_or_else(|| Failure::new(Exit::Usage, format!("{} is not a file name", beside.display())))?;
         name.push(format!(".{}{TEMPORARY}", std::process::id()));
         let path = beside.with_file_name(name);
         let file = Real.create(&path).map_err(|error| failed(&path, &error))?;
@@ -171,8 +175,8 @@ fn find(file: &Path) -> Result<PathBuf, Failure> {
     }
     let listed: Vec<_> = names.iter().take(MAX_LISTED).map(|name| name.escape_debug().to_string()).collect();
     let found = match listed.is_empty() {
-        true => format!("there is no backup in {}", directory.display()),
-        false => format!("the newest backups in {}: {}", directory.display(), listed.join(", ")),
+        true => format!("no backups in {}", directory.display()),
+        false => format!("newest backups in {}: {}", directory.display(), listed.join(", ")),
     };
     Err(Failure::new(Exit::Io, format!("{}: no such file; {found}", file.display())))
 }
@@ -183,10 +187,10 @@ pub(crate) fn recover(recover: &Recover) -> Result<Exit, Failure> {
     let config = loaded(&home.settings())?.config;
     let directory = config.data_dir.display();
     let question = format!(
-        "Make {directory} a new cluster of this node alone. Acknowledged writes that only other nodes have are lost, and they \
-         must be emptied before they join again."
+        "This turns {directory} into a new single-node cluster. Acknowledged writes that only other nodes \
+             hold will be lost. Those nodes must be wiped before they rejoin."
     );
-    if !*yes && !input::confirmed(&question, "to recover without being asked say --yes")? {
+    if !*yes && !input::confirmed(&question, "cannot confirm without a terminal: use --yes to recover")? {
         return Ok(Exit::Negative);
     }
     let mut progress = Progress::new("recover");
@@ -219,7 +223,7 @@ fn tell(
         );
     }
     output::line(&format!(
-        "{directory}: a new cluster {cluster}; {} keys, revision {}. Start it: kvorum serve --data-dir {}",
+        "{directory}: created cluster {cluster}; {} keys, revision {}. Start it: kvorum serve --data-dir {}",
         restored.keys,
         restored.revision,
         shell_word(data_dir),

@@ -84,7 +84,7 @@ fn inspect(files: &Files) -> Result<Exit, Failure> {
     let shown = wal::inspect(&Real, &directory(&files.path)?, &mut |line| {
         let wal::Line { file, offset, kind } = &line;
         if let wal::Kind::Damage(what) = kind {
-            damaged = Some(format!("{file} is damaged at byte {offset}: {what}"));
+            damaged = Some(format!("{file} is corrupt at byte {offset}: {what}"));
         }
         lines += &match files.json {
             true => format!("{}\n", json!({ "file": file, "offset": offset, "what": format!("{kind:?}") })),
@@ -131,7 +131,7 @@ fn verify(files: &Files) -> Result<Exit, Failure> {
 }
 
 fn no_log(path: &Path) -> Failure {
-    Failure::new(Exit::Negative, format!("{}: there is no log here", path.display()))
+    Failure::new(Exit::Negative, format!("{}: no WAL found", path.display()))
 }
 
 /// The directory of the log: `path` itself, or the `wal` below it if `path` is a data directory.

@@ -61,7 +61,7 @@ pub(crate) fn set(set: &Set) -> Result<Exit, Failure> {
 /// Removes keys. The answer is negative if none of them existed.
 pub(crate) fn del(del: &Del) -> Result<Exit, Failure> {
     if del.if_version.is_some() && del.keys.len() > 1 {
-        return Err(Failure::new(Exit::Usage, "--if-version goes with one key"));
+        return Err(Failure::new(Exit::Usage, "--if-version requires exactly one key"));
     }
     let mut deleted = 0;
     for key in &del.keys {

@@ -63,8 +63,10 @@ fn show(keys: &Keys, items: &[Value], table: &mut Table<4>) -> Result<Exit, Fail
 
 /// Removes every key.
 pub(crate) fn clear(clear: &Clear) -> Result<Exit, Failure> {
-    let question = format!("Remove every key of {}?", clear.server.name());
-    if !clear.yes && !input::confirmed(&question, "to remove every key without being asked say --yes")? {
+    let question = format!("Delete all keys of {}?", clear.server.name());
+    if !clear.yes
+        && !input::confirmed(&question, "cannot confirm without a terminal: use --yes to delete all keys")?
+    {
         return Ok(Exit::Negative);
     }
     let query = vec![("confirm", "all".to_owned())];

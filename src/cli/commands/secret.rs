@@ -36,17 +36,17 @@ fn secret(file: &Path, exchange: bool) -> Result<Exit, Failure> {
         Failure::new(exit, format!("{shown}: {error}"))
     };
     let Some(name) = file.file_name().and_then(|name| name.to_str()) else {
-        return Err(Failure::new(Exit::Usage, format!("{shown} is not the name of a file")));
+        return Err(Failure::new(Exit::Usage, format!("{shown} is not a file name")));
     };
     let parent = file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let write = |lines: &[&[u8]]| disk::replace(&Real, parent, name, &lines.concat()).map_err(failed);
     let new = random().into_bytes();
     if !Real.exists(file).map_err(failed)? {
         write(&[&new])?;
-        return output::line(&format!("{shown}: a new secret"));
+        return output::line(&format!("{shown}: created a secret"));
     }
     if !exchange {
-        return output::line(&format!("{shown} is there already and stays as it is"));
+        return output::line(&format!("{shown} already exists; left unchanged"));
     }
     let old = [text::read(&Real, file).map_err(failed)?.trim_ascii_end(), b"\n"].concat();
     // Nodes send the first line and accept all. No node may send a secret that another one does not know yet.
@@ -55,7 +55,7 @@ fn secret(file: &Path, exchange: bool) -> Result<Exit, Failure> {
     write(&[&new, &old])?;
     wait(SPREAD);
     write(&[&new])?;
-    output::line(&format!("{shown}: the secret was exchanged"))
+    output::line(&format!("{shown}: rotated the secret"))
 }
 
 /// A line with a random secret.

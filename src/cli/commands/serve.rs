@@ -10,12 +10,12 @@ use crate::{app, telemetry};
 pub(crate) fn serve(settings: &Settings) -> Result<Exit, Failure> {
     let again = settings.clone();
     let reread: app::Reread = Box::new(move || loaded(&again).map_err(|failure| failure.message));
-    run(settings, "the node ends", |loaded| app::serve(loaded, reread))
+    run(settings, "the node is exiting", |loaded| app::serve(loaded, reread))
 }
 
 /// Keeps the process alive without a node, so that others can work in the data directory.
 pub(crate) fn maintenance(settings: &Settings) -> Result<Exit, Failure> {
-    run(settings, "the maintenance ends", |loaded| app::maintain(&loaded.config))
+    run(settings, "maintenance mode is exiting", |loaded| app::maintain(&loaded.config))
 }
 
 fn run(

@@ -18,7 +18,7 @@ pub(crate) fn run(config: &Config) -> Result<Exit, Failure> {
             output::show_warnings();
             let checked = app::check(&config);
             checked.map_err(|(key, what)| Failure::new(Exit::Configuration, format!("`{key}`: {what}")))?;
-            output::line("the configuration can be used")
+            output::line("the configuration is valid")
         }
         ConfigAction::Show(settings) => show(&loaded(settings)?),
     }
@@ -34,7 +34,7 @@ pub(crate) fn loaded(settings: &Settings) -> Result<Loaded, Failure> {
     flag("--listen", "http.listen", &settings.listen);
     for pair in &settings.set {
         let Some((key, value)) = pair.split_once('=') else {
-            return Err(Failure::new(Exit::Usage, format!("--set {}: KEY=VALUE is wanted", redact(pair))));
+            return Err(Failure::new(Exit::Usage, format!("--set {}: expected KEY=VALUE", redact(pair))));
         };
         flags.push(("--set".to_owned(), key.trim().to_owned(), value.trim().to_owned()));
     }
@@ -53,7 +53,7 @@ fn show(loaded: &Loaded) -> Result<Exit, Failure> {
             text += &format!("{}[{of}]\n", if section.is_empty() { "" } else { "\n" });
             section = of;
         }
-        let seeds = if setting.key.seeds { " Seeds a new cluster only." } else { "" };
+        let seeds = if setting.key.seeds { " Applies only to a new cluster." } else { "" };
         text += &format!("# {}.{seeds}\n", setting.key.doc);
         let value = TomlStringBuilder::new(&setting.value).as_basic().to_toml_value();
         let origin = setting.origin.to_string().replace(char::is_control, " ");

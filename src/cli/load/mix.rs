@@ -75,21 +75,21 @@ impl FromStr for Mix {
         for part in text.split(',') {
             let (name, weight) = part
                 .split_once('=')
-                .ok_or_else(|| format!("{part:?} is no OPERATION=WEIGHT, as in get=80,set=20"))?;
+                .ok_or_else(|| format!("{part:?} is not OPERATION=WEIGHT, as in get=80,set=20"))?;
             let operation = Operation::ALL.into_iter().find(|operation| operation.name() == name.trim());
             let operation = operation
-                .ok_or_else(|| format!("{name:?} is no operation: there are get, set, del, incr and ttl"))?;
+                .ok_or_else(|| format!("unknown operation {name:?}: expected get, set, del, incr or ttl"))?;
             if weights.iter().any(|(known, _)| *known == operation) {
-                return Err(format!("{name} stands there twice"));
+                return Err(format!("{name} is listed twice"));
             }
             let weight = weight.trim().parse().ok().filter(|weight| *weight <= MAX_WEIGHT);
-            let weight =
-                weight.ok_or_else(|| format!("the weight of {name} is a whole number up to {MAX_WEIGHT}"))?;
+            let weight = weight
+                .ok_or_else(|| format!("the weight of {name} must be a whole number up to {MAX_WEIGHT}"))?;
             weights.push((operation, weight));
         }
         let total = weights.iter().map(|(_, weight)| weight).sum();
         if total == 0 {
-            return Err("at least one weight is more than 0".to_owned());
+            return Err("at least one weight must be more than 0".to_owned());
         }
         weights.retain(|(_, weight)| *weight > 0);
         Ok(Mix { weights, total })
@@ -129,9 +129,9 @@ mod tests {
     #[test]
     fn refusals() {
         for (text, reason) in [
-            ("", "is no OPERATION=WEIGHT"),
-            ("get", "is no OPERATION=WEIGHT"),
-            ("read=1", "there are get, set, del, incr and ttl"),
+            ("", "is not OPERATION=WEIGHT"),
+            ("get", "is not OPERATION=WEIGHT"),
+            ("read=1", "expected get, set, del, incr or ttl"),
             ("get=1,get=2", "twice"),
             ("get=-1", "whole number"),
             ("get=1000001", "whole number"),

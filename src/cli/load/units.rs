@@ -23,7 +23,7 @@ impl FromStr for Time {
     fn from_str(text: &str) -> Result<Time, String> {
         let time = Duration::from_millis(time::millis(text)?);
         if time.is_zero() || time > MAX_DURATION {
-            return Err("a time is 1ms to 30 days".to_owned());
+            return Err("duration must be between 1ms and 30d".to_owned());
         }
         Ok(Time(time))
     }
@@ -41,10 +41,10 @@ impl FromStr for Lengths {
         let length = |text: &str| parse_size(text.strip_prefix('+').unwrap_or(text));
         let parsed = (length(shortest), length(longest));
         let (Some(shortest), Some(longest)) = parsed else {
-            return Err("a length is a number of bytes, or a range of them, as in 64 or 64-1024".to_owned());
+            return Err("expected a size in bytes or a range, as in 64 or 64-1024".to_owned());
         };
         if shortest > longest || longest > MAX_VALUE_BYTES {
-            return Err(format!("a range goes from short to long, up to {MAX_VALUE_BYTES} bytes"));
+            return Err(format!("expected MIN-MAX with MIN <= MAX <= {MAX_VALUE_BYTES} bytes"));
         }
         Ok(Lengths(shortest..longest + 1))
     }

@@ -20,17 +20,17 @@ const SECTIONS: [(&str, &[Row]); 4] = [
             ("uptime", "/uptime_seconds", Unit::Seconds),
             ("cluster", "/cluster", Unit::None),
             ("level", "/raft/level", Unit::None),
-            ("clock ahead of cluster", "/raft/clock_offset_ms", Unit::Offset),
+            ("clock offset", "/raft/clock_offset_ms", Unit::Offset),
         ],
     ),
     (
         "Store",
         &[
             ("keys", "/store/keys", Unit::Count),
-            ("most keys", "/store/max_keys", Unit::CountLimit),
+            ("max keys", "/store/max_keys", Unit::CountLimit),
             ("memory", "/store/bytes", Unit::Bytes),
-            ("most memory", "/store/max_bytes", Unit::BytesLimit),
-            ("longest value", "/store/max_value_bytes", Unit::Bytes),
+            ("max memory", "/store/max_bytes", Unit::BytesLimit),
+            ("max value size", "/store/max_value_bytes", Unit::Bytes),
             ("eviction", "/store/eviction", Unit::None),
             ("evicted", "/evictions", Unit::Count),
             ("expired", "/expirations", Unit::Count),
@@ -38,7 +38,7 @@ const SECTIONS: [(&str, &[Row]); 4] = [
         ],
     ),
     (
-        "Operations since the start",
+        "Operations since start",
         &[
             ("all", "/ops/total", Unit::Count),
             ("get", "/ops/get", Unit::Count),
@@ -50,7 +50,7 @@ const SECTIONS: [(&str, &[Row]); 4] = [
             ("scan", "/ops/scan", Unit::Count),
             ("batch", "/ops/batch", Unit::Count),
             ("clear", "/ops/clear", Unit::Count),
-            ("reads that found a value", "/hit_ratio", Unit::Share),
+            ("hit ratio", "/hit_ratio", Unit::Share),
         ],
     ),
     (

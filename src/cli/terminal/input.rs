@@ -47,7 +47,7 @@ pub(crate) fn expect_regular(path: &Path) -> Result<(), Failure> {
 }
 
 fn too_long(what: &str) -> Failure {
-    Failure::new(Exit::Refused, format!("{what} has more than {MAX_BYTES} bytes"))
+    Failure::new(Exit::Refused, format!("{what} exceeds {MAX_BYTES} bytes"))
 }
 
 /// Asks for confirmation on a terminal. Without a terminal it fails, and `otherwise` says what to do.
@@ -56,7 +56,7 @@ pub(crate) fn confirmed(question: &str, otherwise: &str) -> Result<bool, Failure
     if !io::stdin().is_terminal() {
         return Err(Failure::new(Exit::Usage, otherwise));
     }
-    eprint!("{question} Type yes: ");
+    eprint!("{question} Type yes to continue: ");
     let _ = io::stderr().flush();
     let mut answer = String::new();
     let read = io::stdin().lock().read_line(&mut answer);

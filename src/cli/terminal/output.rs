@@ -32,7 +32,7 @@ pub(crate) fn value(value: &[u8]) -> Result<Exit, Failure> {
     if let Some(quoted) = quoted(value) {
         line(&quoted)?;
         eprintln!(
-            "kvorum: this is no plain text and therefore quoted; a file or a pipe gets it byte for byte"
+            "kvorum: the value is not plain text and is shown quoted; redirect the output to get the raw bytes"
         );
         return Ok(Exit::Done);
     }

@@ -40,7 +40,7 @@ impl PasswordSource {
     pub(crate) fn chosen(&self) -> Result<String, Failure> {
         let password = self.known("New password: ")?.text;
         if self.password_file.is_none() && hidden("Retype new password: ", USE_FILE)? != password {
-            return Err(Failure::new(Exit::Usage, "the two passwords differ"));
+            return Err(Failure::new(Exit::Usage, "passwords do not match"));
         }
         Ok(password)
     }

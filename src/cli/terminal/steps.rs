@@ -21,7 +21,7 @@ impl Steps {
             Ok(Value::Array(steps)) => (steps, 1),
             Ok(Value::Object(mut document)) => match document.remove("steps") {
                 Some(Value::Array(steps)) if document.is_empty() => (steps, 2),
-                Some(_) => return Err("a batch has the list `steps` and nothing else".to_owned()),
+                Some(_) => return Err("a batch document must contain only the list `steps`".to_owned()),
                 None => (vec![Value::Object(document)], 0),
             },
             Err(error) if !is_json_lines(&text) => return Err(invalid(error.line(), &error)),

@@ -261,7 +261,7 @@ fn what_arrives_damaged_is_not_kept() {
     let cases = [
         (damaged, whole.len(), 65, "corrupt at byte"),
         (cut.clone(), cut.len(), 65, "corrupt at byte"),
-        (cut, whole.len(), 4, "no whole answer"),
+        (cut, whole.len(), 4, "incomplete response"),
         (Vec::new(), 0, 65, "corrupt at byte"),
     ];
     for (body, announced, status, words) in cases {

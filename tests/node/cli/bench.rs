@@ -146,7 +146,7 @@ fn the_server_goes_away() {
     node.kill();
     let output = run.wait_with_output().expect("it ends");
     assert_eq!(output.status.code(), Some(4), "{}", complaint(&output));
-    assert!(complaint(&output).contains("went away"), "{}", complaint(&output));
+    assert!(complaint(&output).contains("no server was reachable"), "{}", complaint(&output));
     let report: Value =
         serde_json::from_slice(&output.stdout).expect("what was measured is printed all the same");
     // The last few were written, and their answers lost.
@@ -200,14 +200,14 @@ fn all_requests_fail() {
 #[test]
 fn refusals() {
     for (arguments, hint) in [
-        (&["--mix", "read=1"][..], "there are get, set, del, incr and ttl"),
+        (&["--mix", "read=1"][..], "expected get, set, del, incr or ttl"),
         (&["--requests", "5", "--duration", "5s"], "cannot be used with"),
         (&["--requests", "0"], "at least 1"),
         (&["--duration", "5"], "as in 30s"),
         (&["--zipf", "1.5"], "between 0 and 1"),
-        (&["--rate", "0"], "requests a second"),
+        (&["--rate", "0"], "requests per second"),
         (&["--connections", "0"], "1 to 10000"),
-        (&["--value-size", "9-3"], "from short to long"),
+        (&["--value-size", "9-3"], "MIN <= MAX"),
         (&["--consistency", "weak"], "linearizable"),
     ] {
         let output = program(&[&["bench"], arguments].concat()).output().expect("it runs");
@@ -216,7 +216,7 @@ fn refusals() {
     }
     let output = program(&["bench", "--url", "http://127.0.0.1:1"]).output().expect("it runs");
     assert_eq!(output.status.code(), Some(4), "{}", complaint(&output));
-    assert!(complaint(&output).contains("is the server running there?"), "{}", complaint(&output));
+    assert!(complaint(&output).contains("is the server running?"), "{}", complaint(&output));
 }
 
 /// Goal: with a rate, too, a server that dies costs each of its connections one request, and not one after the other.

@@ -44,7 +44,7 @@ fn get_set_del_ttl() {
 
     let unmet = node.client(&["set", "k", "z", "--if-version", "1"]);
     assert_eq!(said(&unmet), (String::new(), 3));
-    assert!(complaint(&unmet).contains("its version is 4"), "{}", complaint(&unmet));
+    assert!(complaint(&unmet).contains("current version: 4"), "{}", complaint(&unmet));
     assert_eq!(said(&node.client(&["set", "k", "z", "--if-absent"])).1, 3);
     assert_eq!(said(&node.client(&["set", "k", "z", "--if-version", "4"])).1, 0);
     assert_eq!(said(&node.client(&["del", "k", "--if-version", "4"])).1, 3);
@@ -391,7 +391,7 @@ fn wal_and_snapshot_tools() {
     for action in ["verify", "inspect"] {
         let nothing = program(&["wal", action]).arg(empty.path()).output().expect("it runs");
         assert_eq!(nothing.status.code(), Some(1), "{action} of an empty directory is a negative answer");
-        assert!(String::from_utf8_lossy(&nothing.stderr).contains("there is no log here"), "{nothing:?}");
+        assert!(String::from_utf8_lossy(&nothing.stderr).contains("no WAL found"), "{nothing:?}");
     }
 }
 
@@ -403,19 +403,19 @@ fn a_secret_is_generated_once() {
     let file = directory.path().join("secret");
     let generate = || program(&["generate", "secret"]).arg(&file).output().expect("it runs");
     let made = generate();
-    assert!(said(&made).1 == 0 && said(&made).0.ends_with("secret: a new secret\n"), "{made:?}");
+    assert!(said(&made).1 == 0 && said(&made).0.ends_with("secret: created a secret\n"), "{made:?}");
     let secret = std::fs::read_to_string(&file).expect("it is there");
     assert!(secret.len() == 65 && secret.trim_end().bytes().all(|byte| byte.is_ascii_hexdigit()));
     assert!(!said(&made).0.contains(secret.trim_end()), "it is not shown");
     let mode = std::fs::metadata(&file).expect("it is there").permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
     let again = generate();
-    assert!(said(&again).1 == 0 && said(&again).0.contains("stays as it is"), "{again:?}");
+    assert!(said(&again).1 == 0 && said(&again).0.contains("left unchanged"), "{again:?}");
     assert_eq!(std::fs::read_to_string(&file).expect("it is there"), secret);
     assert_eq!(std::fs::read_dir(directory.path()).expect("a directory").count(), 1, "nothing is left over");
 
     let exchanged = program(&["generate", "secret", "--exchange"]).arg(&file).output().expect("it runs");
-    assert!(said(&exchanged).1 == 0 && said(&exchanged).0.contains("was exchanged"), "{exchanged:?}");
+    assert!(said(&exchanged).1 == 0 && said(&exchanged).0.contains("rotated the secret"), "{exchanged:?}");
     let (former, secret) = (secret, std::fs::read_to_string(&file).expect("it is there"));
     assert!(secret.len() == 65 && secret != former, "only the new one is left");
 

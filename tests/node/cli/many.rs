@@ -141,13 +141,13 @@ fn batches() {
 fn wrong_servers_are_explained() {
     let (_directory, node) = node();
     let get = |url: &str| said(&program(&["get", "k", "--url", url]).output().expect("it runs"));
-    for (url, words) in [("http://127.0.0.1:99999", "a port is"), ("http://h/v1", "paths")] {
+    for (url, words) in [("http://127.0.0.1:99999", "port must be"), ("http://h/v1", "omit /v1")] {
         let (_, error, status) = get(url);
         assert!(status == 2 && error.contains(words), "{url}: {error}");
     }
     assert_eq!(get(&node.address().to_string()).2, 1, "the scheme may be left out");
     let (_, error, status) = get("127.0.0.1:1");
-    assert!(status == 4 && error.contains("is the server running there?"), "{error}");
+    assert!(status == 4 && error.contains("is the server running?"), "{error}");
     let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
     let address = listener.local_addr().expect("an address").to_string();
     let other = std::thread::spawn(move || {
@@ -156,7 +156,7 @@ fn wrong_servers_are_explained() {
         stream.write_all(b"HTTP/1.1 404 Not Found\r\nContent-Length: 2\r\n\r\nno").expect("written");
     });
     let (_, error, status) = get(&address);
-    assert!(status == 5 && error.contains("as no Kvorum server does"), "{error}");
+    assert!(status == 5 && error.contains("not a Kvorum response"), "{error}");
     other.join().expect("it served");
 }
 
@@ -227,7 +227,7 @@ fn terminals_get_tables_and_colours() {
     assert_eq!(terminal("keys --long", &[("TERM", "dumb")]), plain);
     assert_eq!(terminal("keys --long --color never", &[]), plain);
     let stats = terminal("stats --color never", &[]);
-    assert!(stats.contains("\nStore\n") && stats.contains("\n  most memory    no limit\n"), "{stats}");
+    assert!(stats.contains("\nStore\n") && stats.contains("\n  max memory      no limit\n"), "{stats}");
     let status = terminal("cluster status --color never", &[]);
     assert!(status.starts_with("healthy: 1 of 1 voters, none may fail\n"), "{status}");
     node.put("/v1/kv/brief?ttl_ms=7100000", b"\x1b[31mred");

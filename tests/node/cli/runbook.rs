@@ -39,7 +39,7 @@ fn the_data_directory_replaces_the_login() {
         ("clear --yes", 0, "1 keys removed"),
         ("healthcheck --json", 0, "status"),
         ("bench -n 100", 0, "admin.sock"),
-        ("login", 2, "needs no login"),
+        ("login", 2, "bypasses login"),
     ] {
         let printed = home.run(&format!("{line} --data-dir data"), status);
         assert!(printed.contains(expected), "{line}: {printed:.900}");

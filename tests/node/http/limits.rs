@@ -427,7 +427,7 @@ fn connections_leave_the_log_its_files() {
     let mut command = Command::new("sh");
     command.args(["-c", "ulimit -n 100 && exec \"$0\" \"$@\"", PROGRAM]);
     let mut node = Node::try_start(command, directory.path(), &[]).expect("100 are enough to start");
-    let warning = node.wait_for("the limit of open files allows fewer connections than http.max_connections");
+    let warning = node.wait_for("the open file limit allows fewer connections than http.max_connections");
     assert_eq!(warning["max_connections"], 50);
     let many: Vec<TcpStream> = (0..200).filter_map(|_| TcpStream::connect(node.address()).ok()).collect();
     assert_eq!(node.put("/v1/kv/k", b"v").status, 201, "room is made");
