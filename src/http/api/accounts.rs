@@ -34,8 +34,8 @@ impl Accounts {
 impl Accounts {
     /// Log in
     ///
-    /// Begins a session, which holds on every node. A browser keeps it as a cookie; programs use tokens instead. Wrong
-    /// passwords delay the next attempt.
+    /// Creates a session that is valid on all nodes, and sets the session cookie. Programs should use tokens
+    /// instead. Repeated failures are rate-limited with 429.
     ///
     /// ```sh
     /// curl -s -c cookies -X POST -H 'Content-Type: application/json' -d '{"name": "ada", "password": "correct horse"}' \
@@ -54,10 +54,10 @@ impl Accounts {
         Ok(LoggedIn(change, Encoded(coding, MeBody::from(me))))
     }
 
-    /// Make an account
+    /// Register a user
     ///
-    /// Creates a user and logs them in. The first user becomes an admin, and from then on everybody has to log in.
-    /// Later users can register only if `auth.registration` is `open`.
+    /// Creates a user and logs it in. The first user becomes an admin and turns on authentication for the
+    /// whole cluster. Further users can register only if `auth.registration` is `open`.
     ///
     /// ```sh
     /// curl -s -c cookies -X POST -H 'Content-Type: application/json' -d '{"name": "ada", "password": "correct horse"}' \
@@ -78,7 +78,7 @@ impl Accounts {
 
     /// Log out
     ///
-    /// Ends the session or token of the request, on every node.
+    /// Revokes the session or token used for this request, on all nodes.
     ///
     /// ```sh
     /// curl -s -b cookies -X POST http://127.0.0.1:8080/v1/auth/logout
@@ -88,7 +88,7 @@ impl Accounts {
         Ok(Done(Some(self.0.kv()?.logout(&caller).await?)))
     }
 
-    /// Ask who you are
+    /// Get the current user
     ///
     /// ```sh
     /// curl -s -b cookies http://127.0.0.1:8080/v1/auth/me
@@ -100,7 +100,7 @@ impl Accounts {
 
     /// Change your password
     ///
-    /// All your sessions end, and a new one begins. Tokens stay.
+    /// Revokes all your sessions and creates a new one. Tokens remain valid.
     ///
     /// ```sh
     /// curl -s -b cookies -c cookies -X PUT -H 'Content-Type: application/json' \
@@ -124,7 +124,7 @@ impl Accounts {
         Ok(self.logged_in(change, coding).await?)
     }
 
-    /// List your sessions
+    /// List sessions
     ///
     /// ```sh
     /// curl -s -b cookies http://127.0.0.1:8080/v1/auth/sessions
@@ -133,7 +133,7 @@ impl Accounts {
     async fn get_sessions(
         &self,
         caller: Caller,
-        /// List the sessions of this user. For admins; default: your own.
+        /// User whose sessions to list. Defaults to the caller; other users require the admin role.
         user: Param<Option<UserName>>,
         coding: Coding,
     ) -> Result<Encoded<CredentialsBody>, Failure<GetSessions>> {
@@ -141,9 +141,9 @@ impl Accounts {
         Ok(Encoded(coding, CredentialsBody::new(all, CredentialKind::is_session)))
     }
 
-    /// End your other sessions
+    /// Revoke other sessions
     ///
-    /// Ends all your sessions but the one of this request, on every node.
+    /// Revokes all your sessions except the current one, on all nodes.
     ///
     /// ```sh
     /// curl -s -b cookies -X DELETE http://127.0.0.1:8080/v1/auth/sessions
@@ -159,9 +159,9 @@ impl Accounts {
         Ok(Done(None))
     }
 
-    /// End a session
+    /// Revoke a session
     ///
-    /// Ends one of your sessions, on every node. Admins can end anybody's.
+    /// Revokes one of your sessions on all nodes. Admins can revoke any session.
     ///
     /// ```sh
     /// curl -s -b cookies -X DELETE http://127.0.0.1:8080/v1/auth/sessions/7
@@ -175,14 +175,14 @@ impl Accounts {
     async fn delete_session(
         &self,
         caller: Caller,
-        /// The id of the session.
+        /// Session ID.
         id: Param<CredentialId>,
     ) -> Result<Done, Failure<DeleteSession>> {
         self.0.kv()?.revoke(&caller, id.0).await?;
         Ok(Done(None))
     }
 
-    /// List your tokens
+    /// List tokens
     ///
     /// ```sh
     /// curl -s -b cookies http://127.0.0.1:8080/v1/auth/tokens
@@ -191,7 +191,7 @@ impl Accounts {
     async fn get_tokens(
         &self,
         caller: Caller,
-        /// List the tokens of this user. For admins; default: your own.
+        /// User whose tokens to list. Defaults to the caller; other users require the admin role.
         user: Param<Option<UserName>>,
         coding: Coding,
     ) -> Result<Encoded<CredentialsBody>, Failure<GetTokens>> {
@@ -199,9 +199,9 @@ impl Accounts {
         Ok(Encoded(coding, CredentialsBody::new(all, |kind| !kind.is_session())))
     }
 
-    /// Make a token
+    /// Create a token
     ///
-    /// A token is for a program. Only this answer shows it. `role` and `grants` can limit it to what the program needs.
+    /// Creates an API token. The secret is returned only once. Use `role` and `grants` to restrict the token.
     ///
     /// ```sh
     /// curl -s -b cookies -X POST -H 'Content-Type: application/json' \
@@ -212,7 +212,7 @@ impl Accounts {
     async fn create_token(
         &self,
         caller: Caller,
-        /// Make the token for this user. For admins; default: yourself.
+        /// Owner of the token. Defaults to the caller; other users require the admin role.
         user: Param<Option<UserName>>,
         token: Document<NewTokenBody, GRANTS_BYTES>,
         coding: Coding,
@@ -222,9 +222,9 @@ impl Accounts {
         Ok(Encoded(coding, kv.create_token(&caller, user.0.as_ref(), token).await?.into()))
     }
 
-    /// End a token
+    /// Revoke a token
     ///
-    /// Ends one of your tokens, on every node. Admins can end anybody's.
+    /// Revokes one of your tokens on all nodes. Admins can revoke any token.
     ///
     /// ```sh
     /// curl -s -b cookies -X DELETE http://127.0.0.1:8080/v1/auth/tokens/8
@@ -238,7 +238,7 @@ impl Accounts {
     async fn delete_token(
         &self,
         caller: Caller,
-        /// The id of the token.
+        /// Token ID.
         id: Param<CredentialId>,
     ) -> Result<Done, Failure<DeleteToken>> {
         self.0.kv()?.revoke(&caller, id.0).await?;

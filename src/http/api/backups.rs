@@ -15,12 +15,14 @@ pub(crate) struct Backups(pub(super) Arc<ApiContext>);
 
 #[OpenApi]
 impl Backups {
-    /// Back up the store
+    /// Download a backup
     ///
-    /// A consistent snapshot of the whole store at one entry of the log, taken while writes go on. It has every write
-    /// that was answered before this call. `kvorum restore` makes a new cluster from it, and `kvorum snapshot verify`
-    /// checks it; both find a damaged or incomplete copy. There is no deadline for the answer. The node sends at most
-    /// two backups at a time, and gives up if a client reads nothing for a minute.
+    /// Streams a consistent snapshot of the whole store without blocking writes. It includes every write
+    /// acknowledged before the request. `kvorum restore` creates a new cluster from it and `kvorum snapshot
+    /// verify` checks it; both detect a corrupt or truncated file.
+    ///
+    /// The request has no timeout. A node streams at most two backups at a time, and aborts one if the client
+    /// reads nothing for a minute.
     ///
     /// ```sh
     /// curl -s -OJ http://127.0.0.1:8080/v1/admin/backup
@@ -32,8 +34,8 @@ impl Backups {
 
     /// Take a snapshot
     ///
-    /// Writes a snapshot into the data directory and leaves the log as it is. The answer comes when the snapshot is on
-    /// disk and verified. Nothing is written if nothing has changed since the newest one.
+    /// Writes a snapshot to the data directory without compacting the log. Responds after the snapshot is on
+    /// disk and verified. Writes nothing if the state has not changed since the last snapshot.
     ///
     /// ```sh
     /// curl -s -X POST http://127.0.0.1:8080/v1/admin/snapshot

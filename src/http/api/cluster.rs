@@ -22,9 +22,9 @@ pub(crate) struct Cluster(pub(super) Arc<ApiContext>);
 
 #[OpenApi]
 impl Cluster {
-    /// Read the state of the cluster
+    /// Get cluster status
     ///
-    /// Answers with the members as the leader sees them, and with the state of the node that was asked.
+    /// Returns the leader's view of the members and the status of the responding node.
     ///
     /// ```sh
     /// curl -s http://127.0.0.1:8080/v1/cluster
@@ -40,9 +40,8 @@ impl Cluster {
 
     /// Add a member
     ///
-    /// The node at this address must be running and waiting for a cluster, because its seeds reach none. It begins as a
-    /// learner. When it has caught up, it becomes a voter if the cluster wants one more. Nodes whose seeds reach the
-    /// cluster join by themselves.
+    /// Adds a running node that is waiting for a cluster. It joins as a learner, and is promoted once it has
+    /// caught up if the cluster needs another voter. Nodes whose seeds reach the cluster join automatically.
     ///
     /// ```sh
     /// curl -s -X POST -H 'Content-Type: application/json' -d '{"address": "10.0.0.4:7000"}' \
@@ -62,8 +61,8 @@ impl Cluster {
 
     /// Remove a member
     ///
-    /// The member leaves for good: its node marks its data directory and ends. Refused if the remaining voters would
-    /// have no quorum. A leader transfers leadership first.
+    /// Removes the member permanently: its node marks its data directory and exits. Returns 409 if the
+    /// remaining voters would have no quorum. A leader transfers leadership first.
     ///
     /// ```sh
     /// curl -s -X DELETE http://127.0.0.1:8080/v1/cluster/members/3
@@ -77,7 +76,7 @@ impl Cluster {
     async fn remove_member(
         &self,
         caller: Caller,
-        /// The member's id.
+        /// Member ID.
         id: Param<NodeId>,
         coding: Coding,
     ) -> Result<Encoded<MemberIdBody>, Failure<RemoveMember>> {
@@ -85,9 +84,10 @@ impl Cluster {
         Ok(Encoded(coding, id.0.into()))
     }
 
-    /// Make a learner a voter
+    /// Promote a learner
     ///
-    /// The learner must have caught up. Learners become voters by themselves as long as the cluster wants more.
+    /// Promotes a caught-up learner to voter. Learners are promoted automatically while the cluster needs
+    /// more voters.
     ///
     /// ```sh
     /// curl -s -X POST http://127.0.0.1:8080/v1/cluster/members/4/promote
@@ -101,16 +101,16 @@ impl Cluster {
     async fn promote_member(
         &self,
         caller: Caller,
-        /// The member's id.
+        /// Member ID.
         id: Param<NodeId>,
         coding: Coding,
     ) -> Result<Encoded<MemberIdBody>, Failure<PromoteMember>> {
         Ok(Encoded(coding, self.0.kv()?.promote_member(&caller, id.0).await?.into()))
     }
 
-    /// Hand over leadership
+    /// Transfer leadership
     ///
-    /// Answers with the new leader.
+    /// Returns the ID of the new leader.
     ///
     /// ```sh
     /// curl -s -X POST -H 'Content-Type: application/json' -d '{"to": 2}' http://127.0.0.1:8080/v1/cluster/transfer
@@ -129,9 +129,9 @@ impl Cluster {
 
     /// Leave the cluster
     ///
-    /// The node that is asked leaves for good and ends. Before that it is not ready and still serves for
-    /// `shutdown.drain_ms`, so that clients go elsewhere. When it starts again, it sets its old data aside and joins as a
-    /// new member.
+    /// Removes the responding node permanently, and the node exits. It first reports not ready and keeps
+    /// serving for `shutdown.drain_ms`, so that clients can move. If restarted, it moves its old data aside
+    /// and joins as a new member.
     ///
     /// ```sh
     /// curl -s -X POST http://127.0.0.1:8080/v1/cluster/leave
@@ -141,10 +141,10 @@ impl Cluster {
         Ok(Encoded(coding, self.0.gate.leave(caller).await?.into()))
     }
 
-    /// Ask whether this node may stop
+    /// Request permission to stop
     ///
-    /// Success means that this node may stop: the others keep a quorum without it, and no other node with this
-    /// permission is still away. A leader transfers leadership first. 409 means not yet: ask again.
+    /// Returns 200 if this node can stop safely: the others keep a quorum, and no other node that got this
+    /// permission is still down. A leader transfers leadership first. Retry on 409.
     ///
     /// ```sh
     /// curl -s -X POST http://127.0.0.1:8080/v1/cluster/stop
@@ -154,9 +154,9 @@ impl Cluster {
         Ok(Encoded(coding, self.0.kv()?.ask_to_stop(&caller).await?.into()))
     }
 
-    /// Read the settings of the cluster
+    /// Get cluster settings
     ///
-    /// Answers with the settings that all members share: limits, eviction and the number of voters.
+    /// Returns the replicated settings: limits, eviction policy and number of voters.
     ///
     /// ```sh
     /// curl -s http://127.0.0.1:8080/v1/cluster/settings
@@ -175,9 +175,9 @@ impl Cluster {
         Ok(Encoded(coding, self.0.kv()?.settings(&caller.principal).await?.into()))
     }
 
-    /// Change settings of the cluster
+    /// Update cluster settings
     ///
-    /// The change takes effect on all members at the same log entry. Answers with all settings after the change.
+    /// Applies the change on all members at the same log index, and returns all settings.
     ///
     /// ```sh
     /// curl -s -X PUT -H 'Content-Type: application/json' -d '{"max_bytes": 1073741824}' \
@@ -200,7 +200,7 @@ impl Cluster {
         Ok(Encoded(coding, kv.configure(&caller, change).await?.into()))
     }
 
-    /// Read the level
+    /// Get the feature level
     ///
     /// ```sh
     /// curl -s http://127.0.0.1:8080/v1/cluster/level
@@ -215,10 +215,10 @@ impl Cluster {
         Ok(Encoded(coding, LevelBody { level: level.0, max_level: max_level.0 }))
     }
 
-    /// Raise the level
+    /// Raise the feature level
     ///
-    /// Every member must answer and understand the new level. There is no way back: members of older versions can no
-    /// longer take part. A level that is already in force changes nothing.
+    /// Every member must be reachable and support the new level. This cannot be undone: versions that do not
+    /// support the level can no longer be members. Requesting the current level has no effect.
     ///
     /// ```sh
     /// curl -s -X POST -H 'Content-Type: application/json' -d '{"level": 2}' http://127.0.0.1:8080/v1/cluster/level

@@ -11,17 +11,17 @@ use crate::service::{Caller, Consistency, Error, Gate, Kv};
 /// Groups of operations in the document.
 #[derive(Tags)]
 pub(super) enum Group {
-    /// Keys and their values.
+    /// Read, write and expire keys.
     Keys,
-    /// The cluster and its members.
+    /// Membership, leadership, settings and feature level.
     Cluster,
-    /// Logging in, sessions and tokens.
+    /// Login, sessions and API tokens.
     Accounts,
-    /// Users, and the audit trail.
+    /// User management and audit log.
     Users,
-    /// The node itself.
+    /// Stats, maintenance and backups.
     Node,
-    /// Probes of orchestrators.
+    /// Liveness and readiness checks.
     Probes,
 }
 

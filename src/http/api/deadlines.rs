@@ -42,7 +42,7 @@ fn tagged(countdown: Countdown, coding: Coding) -> Tagged<CountdownBody> {
 
 #[OpenApi]
 impl Deadlines {
-    /// Read how long a key has left
+    /// Get the TTL of a key
     ///
     /// ```sh
     /// curl -s http://127.0.0.1:8080/v1/kv/greeting/ttl
@@ -51,14 +51,15 @@ impl Deadlines {
     async fn get_key_ttl(
         &self,
         caller: Caller,
-        /// The key, percent-encoded: 1 to 4,096 bytes; a slash is `%2F`.
+        /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
         key: Param<Key>,
-        /// How fresh the answer must be.
+        /// Read consistency: `linearizable`, `lease` (relies on the leader lease) or `stale` (local state of
+        /// this node). Defaults to `http.default_consistency`.
         consistency: Param<Option<Consistency>>,
-        /// Answer only if one of these tags has the key's version; else 412.
+        /// Returns 412 unless one of these ETags has the key's current version.
         #[oai(name = "If-Match")]
         if_match: Param<IfMatch>,
-        /// Answer with 304 if the answer would have one of these tags.
+        /// Returns 304 without a body if one of these ETags matches the response.
         #[oai(name = "If-None-Match")]
         if_none_match: Param<Known>,
         coding: Coding,
@@ -76,10 +77,10 @@ impl Deadlines {
         })
     }
 
-    /// Set how long a key has left
+    /// Set the TTL of a key
     ///
-    /// Send exactly one of `ttl_ms` and `expires_at`. The value stays; the version grows. A deadline that has passed
-    /// removes the key (reason: expired).
+    /// Requires exactly one of `ttl_ms` and `expires_at`. Keeps the value and assigns a new version. An
+    /// expiration time in the past removes the key with reason `expired`.
     ///
     /// ```sh
     /// curl -s -X PUT -H 'Content-Type: application/json' -d '{"ttl_ms": 60000}' http://127.0.0.1:8080/v1/kv/greeting/ttl
@@ -88,9 +89,10 @@ impl Deadlines {
     async fn put_key_ttl(
         &self,
         caller: Caller,
-        /// The key, percent-encoded: 1 to 4,096 bytes; a slash is `%2F`.
+        /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
         key: Param<Key>,
-        /// Set only if one of these tags has the key's version; `*`: only if the key is present.
+        /// Sets the TTL only if one of these ETags has the key's current version. `*` matches any existing
+        /// key.
         #[oai(name = "If-Match")]
         if_match: Param<IfMatch>,
         deadline: Document<DeadlineBody, SMALL_BYTES>,
@@ -101,9 +103,9 @@ impl Deadlines {
         Ok(tagged(self.expire(&caller.principal, key.0, expiry, if_match.0).await?, coding))
     }
 
-    /// Let a key stay
+    /// Remove the TTL of a key
     ///
-    /// Removes the key's deadline. The value stays; the version grows.
+    /// Makes the key persistent. Keeps the value and assigns a new version.
     ///
     /// ```sh
     /// curl -s -X DELETE http://127.0.0.1:8080/v1/kv/greeting/ttl
@@ -112,9 +114,10 @@ impl Deadlines {
     async fn delete_key_ttl(
         &self,
         caller: Caller,
-        /// The key, percent-encoded: 1 to 4,096 bytes; a slash is `%2F`.
+        /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
         key: Param<Key>,
-        /// Remove the deadline only if one of these tags has the key's version; `*`: only if the key is present.
+        /// Removes the TTL only if one of these ETags has the key's current version. `*` matches any existing
+        /// key.
         #[oai(name = "If-Match")]
         if_match: Param<IfMatch>,
         coding: Coding,

@@ -66,10 +66,10 @@ pub(crate) struct Keys(pub(super) Arc<ApiContext>);
 
 #[OpenApi]
 impl Keys {
-    /// Read a key
+    /// Get a key
     ///
-    /// Answers with the bytes of the value, or with a JSON envelope if `Accept` asks for it. By default the read is
-    /// linearizable: the answer has every write that was acknowledged before the request was sent.
+    /// Returns the raw value, or a JSON or MessagePack envelope if `Accept` requests one. Reads are
+    /// linearizable by default: they see every write acknowledged before the request.
     ///
     /// ```sh
     /// curl -i http://127.0.0.1:8080/v1/kv/greeting
@@ -78,15 +78,15 @@ impl Keys {
     async fn get_key(
         &self,
         caller: Caller,
-        /// The key, percent-encoded: 1 to 4,096 bytes; a slash is `%2F`.
+        /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
         key: Param<Key>,
-        /// How fresh the answer must be: `linearizable`, `lease` (the leader trusts its lease) or `stale` (this node's
-        /// own state). Default: `http.default_consistency`.
+        /// Read consistency: `linearizable`, `lease` (relies on the leader lease) or `stale` (local state of
+        /// this node). Defaults to `http.default_consistency`.
         consistency: Param<Option<Consistency>>,
-        /// Answer only if one of these tags has the key's version; else 412.
+        /// Returns 412 unless one of these ETags has the key's current version.
         #[oai(name = "If-Match")]
         if_match: Param<IfMatch>,
-        /// Answer with 304 and without the value if the answer would have one of these tags.
+        /// Returns 304 without a body if one of these ETags matches the response.
         #[oai(name = "If-None-Match")]
         if_none_match: Param<Known>,
         form: Form,
@@ -96,9 +96,9 @@ impl Keys {
         Ok(looked(found, &if_match.0, &if_none_match.0)?)
     }
 
-    /// Read the headers of a key
+    /// Get the headers of a key
     ///
-    /// As GET, without the value.
+    /// Same as GET, without the body.
     ///
     /// ```sh
     /// curl -I http://127.0.0.1:8080/v1/kv/greeting
@@ -107,14 +107,15 @@ impl Keys {
     async fn head_key(
         &self,
         caller: Caller,
-        /// The key, percent-encoded: 1 to 4,096 bytes; a slash is `%2F`.
+        /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
         key: Param<Key>,
-        /// How fresh the answer must be.
+        /// Read consistency: `linearizable`, `lease` (relies on the leader lease) or `stale` (local state of
+        /// this node). Defaults to `http.default_consistency`.
         consistency: Param<Option<Consistency>>,
-        /// As for GET.
+        /// Same as for GET.
         #[oai(name = "If-Match")]
         if_match: Param<IfMatch>,
-        /// As for GET.
+        /// Same as for GET.
         #[oai(name = "If-None-Match")]
         if_none_match: Param<Known>,
         form: Form,
@@ -125,14 +126,16 @@ impl Keys {
         Ok(looked(found, &if_match.0, &if_none_match.0)?)
     }
 
-    /// Write a key
+    /// Set a key
     ///
-    /// The body is the value, whatever its `Content-Type`. The answer comes when the write is applied, and on disk on a
-    /// majority of the voters. `If-None-Match: *` writes only if the key is absent, `If-Match: *` only if it is
-    /// present, and `If-Match: "<version>"` only if it still has this version (`"0"`: absent). `If-Match` may be a
-    /// list. It also takes the ETag of an envelope: only the version at the beginning of a tag counts.
+    /// Stores the request body as the value, regardless of `Content-Type`. Responds after the write is
+    /// applied and on disk on a majority of voters.
     ///
-    /// A write without `ttl_ms` and `keep_ttl` removes the key's deadline.
+    /// `If-None-Match: *` writes only if the key does not exist, `If-Match: *` only if it exists, and
+    /// `If-Match: "<version>"` only if it has that version (`"0"` matches a missing key). `If-Match` accepts
+    /// a list, and the ETag of any representation: only the version is compared.
+    ///
+    /// A write without `ttl_ms` or `keep_ttl` removes the key's TTL.
     ///
     /// ```sh
     /// curl -i -X PUT --data-binary hello 'http://127.0.0.1:8080/v1/kv/greeting?ttl_ms=60000'
@@ -142,25 +145,27 @@ impl Keys {
     async fn put_key(
         &self,
         caller: Caller,
-        /// The key, percent-encoded: 1 to 4,096 bytes; a slash is `%2F`.
+        /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
         key: Param<Key>,
-        /// Time to live in milliseconds. Excludes `keep_ttl`.
+        /// TTL in milliseconds. Mutually exclusive with `keep_ttl`.
         ttl_ms: Param<Option<Ttl>>,
-        /// Whether the key keeps its deadline. Excludes `ttl_ms`.
+        /// Keeps the key's current TTL. Mutually exclusive with `ttl_ms`.
         keep_ttl: Param<bool>,
-        /// Write only if one of these tags has the key's version; `*`: only if the key is present.
+        /// Writes only if one of these ETags has the key's current version. `*` matches any existing key.
         #[oai(name = "If-Match")]
         if_match: Param<IfMatch>,
-        /// Write only if the key is absent. Excludes `If-Match`.
+        /// `*` writes only if the key does not exist. Mutually exclusive with `If-Match`.
         #[oai(name = "If-None-Match")]
         if_none_match: Param<IfAbsent>,
-        /// The value: 0 bytes to the setting `max_value_bytes`.
+        /// Value, from 0 bytes to `max_value_bytes`.
         value: ValueBody,
         coding: Coding,
     ) -> Result<Stored, Failure<PutKey>> {
         let condition = precondition(if_match.0, if_none_match.0)?;
         let expiry = match (ttl_ms.0, keep_ttl.0) {
-            (Some(_), true) => return Err(Refusal::invalid("ttl_ms and keep_ttl exclude each other").into()),
+            (Some(_), true) => {
+                return Err(Refusal::invalid("ttl_ms and keep_ttl are mutually exclusive").into());
+            }
             (Some(ttl), false) => Expiry::After(ttl),
             (None, true) => Expiry::Keep,
             (None, false) => Expiry::Never,
@@ -169,7 +174,7 @@ impl Keys {
         Ok(write(&self.0.gate, &caller.principal, (value.0, &self.0.bodies), put, coding).await?)
     }
 
-    /// Remove a key
+    /// Delete a key
     ///
     /// ```sh
     /// curl -i -X DELETE http://127.0.0.1:8080/v1/kv/greeting
@@ -178,9 +183,9 @@ impl Keys {
     async fn delete_key(
         &self,
         caller: Caller,
-        /// The key, percent-encoded: 1 to 4,096 bytes; a slash is `%2F`.
+        /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
         key: Param<Key>,
-        /// Remove only if one of these tags has the key's version; `*`: only if the key is present.
+        /// Deletes only if one of these ETags has the key's current version. `*` matches any existing key.
         #[oai(name = "If-Match")]
         if_match: Param<IfMatch>,
     ) -> Result<Removed, Failure<DeleteKey>> {
@@ -189,9 +194,10 @@ impl Keys {
         Ok(Removed)
     }
 
-    /// Add to a number
+    /// Increment a counter
     ///
-    /// The value is a decimal integer of 64 bits; an absent key counts as 0. Deadlines stay. Without a body it adds 1.
+    /// Adds `by` to the value, which must be a signed 64-bit decimal integer. A missing key counts as 0, and
+    /// an existing key keeps its TTL. A request without a body adds 1.
     ///
     /// ```sh
     /// curl -s -X POST http://127.0.0.1:8080/v1/kv/visits/incr
@@ -202,12 +208,12 @@ impl Keys {
     async fn incr_key(
         &self,
         caller: Caller,
-        /// The key, percent-encoded: 1 to 4,096 bytes; a slash is `%2F`.
+        /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
         key: Param<Key>,
-        /// Add only if one of these tags has the key's version; `*`: only if the key is present.
+        /// Increments only if one of these ETags has the key's current version. `*` matches any existing key.
         #[oai(name = "If-Match")]
         if_match: Param<IfMatch>,
-        /// Add only if the key is absent. Excludes `If-Match`.
+        /// `*` increments only if the key does not exist. Mutually exclusive with `If-Match`.
         #[oai(name = "If-None-Match")]
         if_none_match: Param<IfAbsent>,
         addition: OptionalDocument<AdditionBody, SMALL_BYTES>,
@@ -222,14 +228,14 @@ impl Keys {
     }
 }
 
-/// An addition to a number.
+/// Increment request.
 #[derive(Debug, Object)]
 #[oai(rename = "Addition", deny_unknown_fields)]
 struct AdditionBody {
-    /// The number to add; 1 if absent.
+    /// Amount to add; may be negative. Defaults to 1.
     #[oai(default = "one")]
     by: i64,
-    /// Time to live in milliseconds of a new key. An existing key keeps its deadline.
+    /// TTL in milliseconds if the key is created. An existing key keeps its TTL.
     #[oai(validator(minimum(value = "1"), maximum(value = "9007199254740991")))]
     ttl_ms: Option<u64>,
 }

@@ -20,11 +20,12 @@ pub(crate) struct Many(pub(super) Arc<ApiContext>);
 impl Many {
     /// List keys
     ///
-    /// Answers with a page of keys, in no particular order. Follow `cursor` until it is null: then every key that was
-    /// there from the first page to the last was returned exactly once, whatever was written meanwhile and whichever
-    /// node answered. A page holds about 1 MiB at most (or one key). A page may be short or empty while there are more
-    /// keys, because the search in a mostly empty store ends after about 10 ms. Each key is as it was at some moment
-    /// after the request was made, not all at the same one. `DELETE /v1/kv` makes older cursors worthless.
+    /// Returns one page of keys, unordered. Follow `cursor` until it is null. A full scan returns every key
+    /// that exists throughout the scan exactly once, even with concurrent writes or across nodes.
+    ///
+    /// A page holds at most about 1 MiB, or a single key. It may be short or empty before the end, because
+    /// the search of a sparse store stops after about 10 ms. A page is not a snapshot: each key is read at
+    /// some point after the request arrives. `DELETE /v1/kv` invalidates earlier cursors.
     ///
     /// ```sh
     /// curl -s 'http://127.0.0.1:8080/v1/kv?prefix=user:&limit=100'
@@ -34,15 +35,16 @@ impl Many {
     async fn scan_keys(
         &self,
         caller: Caller,
-        /// Only keys that begin with this, percent-encoded.
+        /// Returns only keys with this prefix, percent-encoded.
         prefix: Param<Prefix>,
-        /// Most keys in the page.
+        /// Maximum number of keys to return.
         limit: Param<Limit<MAX_SCAN_ITEMS>>,
-        /// The `cursor` of the previous page. Without it the scan begins.
+        /// The `cursor` value of the previous page. Omit it to start a scan.
         cursor: Param<Cursor>,
-        /// Whether to return the values too.
+        /// Includes the values in the response.
         values: Param<bool>,
-        /// How fresh the answer must be.
+        /// Read consistency: `linearizable`, `lease` (relies on the leader lease) or `stale` (local state of
+        /// this node). Defaults to `http.default_consistency`.
         consistency: Param<Option<Consistency>>,
         coding: Coding,
     ) -> Result<Encoded<PageBody>, Failure<ScanKeys>> {
@@ -56,9 +58,9 @@ impl Many {
         Ok(Encoded(coding, self.0.kv()?.scan(&caller.principal, scan).await?.into()))
     }
 
-    /// Remove every key
+    /// Delete all keys
     ///
-    /// Takes as long for ten million keys as for one.
+    /// Runs in constant time, regardless of the number of keys.
     ///
     /// ```sh
     /// curl -s -X DELETE 'http://127.0.0.1:8080/v1/kv?confirm=all'
@@ -67,7 +69,7 @@ impl Many {
     async fn clear_keys(
         &self,
         caller: Caller,
-        /// The word `all`, as a confirmation.
+        /// Confirmation. Must be `all`.
         confirm: Param<ConfirmAll>,
         coding: Coding,
     ) -> Result<Encoded<Cleared>, Failure<ClearKeys>> {
@@ -76,10 +78,10 @@ impl Many {
         Ok(Encoded(coding, Cleared { keys }))
     }
 
-    /// Do several steps, or none
+    /// Run operations atomically
     ///
-    /// The steps are applied in one log entry, with no other write between them. If a `check` or a condition does not
-    /// hold, a value is no integer, or there is no room, nothing is done and the error names the step.
+    /// Applies all steps in one log entry, with no other write in between. If a `check` or condition fails, a
+    /// value is not an integer or the store is full, no step is applied and the error identifies the step.
     ///
     /// ```sh
     /// curl -s -H 'Content-Type: application/json' http://127.0.0.1:8080/v1/batch -d '{"steps": [

@@ -14,12 +14,12 @@ use crate::service::Caller;
 /// Operations on the node.
 pub(crate) struct Node(pub(super) Arc<ApiContext>);
 
-/// A log level.
+/// Log filter.
 #[derive(Debug, Object)]
 #[oai(rename = "LogLevel", deny_unknown_fields)]
 struct LogLevelBody {
-    /// A level for everything (`off`, `error`, `warn`, `info`, `debug`, `trace`), levels for modules
-    /// (`kvorum::raft=debug`), or both, separated by commas.
+    /// Comma-separated list of a default level (`off`, `error`, `warn`, `info`, `debug`, `trace`), per-module
+    /// levels (`kvorum::raft=debug`), or both.
     #[oai(validator(
         max_length = 500,
         pattern = "^([a-z0-9_:]+=)?(off|error|warn|info|debug|trace)(,([a-z0-9_:]+=)?(off|error|warn|info|debug|trace))*$"
@@ -27,18 +27,18 @@ struct LogLevelBody {
     level: String,
 }
 
-/// The log level of a node, before and after a change.
+/// Result of a log level change.
 #[derive(Debug, Object)]
 struct LogLevelChange {
-    /// The level now.
+    /// New log filter.
     level: String,
-    /// The level before.
+    /// Previous log filter.
     before: String,
 }
 
 #[OpenApi]
 impl Node {
-    /// Read figures of the node
+    /// Get node stats
     ///
     /// ```sh
     /// curl -s http://127.0.0.1:8080/v1/stats
@@ -50,7 +50,8 @@ impl Node {
 
     /// Compact the log
     ///
-    /// Takes a snapshot, verifies it and drops the log behind it. The answer comes when that is done.
+    /// Takes a snapshot, verifies it and purges the log entries that it covers. Responds when compaction is
+    /// complete.
     ///
     /// ```sh
     /// curl -s -X POST http://127.0.0.1:8080/v1/admin/compact
@@ -60,11 +61,11 @@ impl Node {
         Ok(Json(self.0.kv()?.compact(&caller).await?.into()))
     }
 
-    /// Read the node's history
+    /// Get stats history
     ///
-    /// Figures of this node over time: amounts as they were at the end of each step, counts as their growth per second.
-    /// The node takes a sample every `history.sample_s` seconds and keeps it for 7 days; after a day it keeps only the
-    /// last one of each five minutes. There may be gaps.
+    /// Returns a time series for this node: gauges as of the end of each step, counters as rates per second.
+    /// The node samples every `history.sample_s` seconds and keeps samples for 7 days, reduced to one per
+    /// five minutes after a day. The series may have gaps.
     ///
     /// ```sh
     /// curl -s 'http://127.0.0.1:8080/v1/stats/history?step=60'
@@ -73,10 +74,10 @@ impl Node {
     async fn get_history(
         &self,
         caller: Caller,
-        /// Start of the history, in milliseconds since the Unix epoch by the node's clock. Default: an hour ago.
+        /// Start time in Unix milliseconds, by the node's clock. Defaults to one hour ago.
         since: Param<Since>,
-        /// Seconds from one point to the next; longer, if there would be more than 2,000 points. Default: a step that
-        /// gives about 360 points. The answer names the step.
+        /// Seconds between points, increased if the series would exceed 2,000 points. The default gives about
+        /// 360 points. The response reports the step used.
         step: Param<Step>,
         coding: Coding,
     ) -> Result<Encoded<HistoryBody>, Failure<GetHistory>> {
@@ -84,9 +85,9 @@ impl Node {
         Ok(Encoded(coding, series.into()))
     }
 
-    /// Read the slow log
+    /// Get the slow log
     ///
-    /// Requests that took `history.slow_ms` or longer, the newest first, without their keys and values.
+    /// Returns requests that took at least `history.slow_ms`, newest first. Keys and values are not recorded.
     ///
     /// ```sh
     /// curl -s 'http://127.0.0.1:8080/v1/stats/slow?limit=10'
@@ -95,7 +96,7 @@ impl Node {
     async fn get_slow(
         &self,
         caller: Caller,
-        /// Most entries.
+        /// Maximum number of entries to return.
         limit: Param<Limit<1_000>>,
         coding: Coding,
     ) -> Result<Encoded<SlowBody>, Failure<GetSlow>> {
@@ -103,9 +104,9 @@ impl Node {
         Ok(Encoded(coding, slow.into()))
     }
 
-    /// Change the log level
+    /// Set the log level
     ///
-    /// The level holds for this node, until it ends.
+    /// Applies to this node until it restarts.
     ///
     /// ```sh
     /// curl -s -X PUT -H 'Content-Type: application/json' -d '{"level": "info,kvorum::raft=debug"}' \

@@ -246,7 +246,7 @@ impl<O: Operation> ApiResponse for Failure<O> {
 fn response(status: u16) -> MetaResponse {
     let retry_after = MetaHeader {
         name: "Retry-After".to_owned(),
-        description: Some("Seconds after which to try again.".to_owned()),
+        description: Some("Seconds to wait before retrying.".to_owned()),
         required: true,
         deprecated: false,
         schema: MetaSchemaRef::Inline(Box::new(MetaSchema::new("integer"))),

@@ -8,21 +8,22 @@ use poem_openapi::{Object, OpenApi};
 use super::context::{ApiContext, Group};
 use super::operations::{Failure, GetHealth, GetReadiness};
 
-/// The answer to a liveness probe.
+/// Liveness status.
 #[derive(Debug, Object)]
 #[oai(rename = "Health")]
 struct Health {
-    /// `ok`.
+    /// Always `ok`.
     status: String,
 }
 
-/// The answer to a readiness probe.
+/// Readiness status.
 #[derive(Debug, Object)]
 #[oai(rename = "Readiness")]
 struct Readiness {
-    /// `ready`.
+    /// Always `ready`.
     status: String,
-    /// `ok`, or `full`: then the node serves reads, but writes that need this node fail with `out-of-disk`.
+    /// `ok` or `full`. With a full disk the node serves reads, and writes that need this node fail with
+    /// `out-of-disk`.
     disk: String,
 }
 
@@ -31,9 +32,9 @@ pub(crate) struct Probes(pub(super) Arc<ApiContext>);
 
 #[OpenApi]
 impl Probes {
-    /// Ask whether the process lives
+    /// Check liveness
     ///
-    /// Answers from the start, also while the node recovers. Says nothing about peers or the disk.
+    /// Returns 200 while the process runs, including during recovery. Does not check peers or the disk.
     ///
     /// ```sh
     /// curl -s http://127.0.0.1:8080/healthz
@@ -43,9 +44,10 @@ impl Probes {
         Ok(Json(Health { status: "ok".to_owned() }))
     }
 
-    /// Ask whether the node should get requests
+    /// Check readiness
     ///
-    /// A ready node has recovered, has its role, has applied nearly all committed entries, and is not stopping.
+    /// Returns 200 if the node has recovered, has its Raft role, has applied nearly all committed entries and
+    /// is not shutting down.
     ///
     /// ```sh
     /// curl -i http://127.0.0.1:8080/readyz

@@ -21,7 +21,7 @@ pub(crate) struct Users(pub(super) Arc<ApiContext>);
 impl Users {
     /// List users
     ///
-    /// Lists users in the order of their names. For admins.
+    /// Returns users sorted by name. Requires the admin role.
     ///
     /// ```sh
     /// curl -s -H "Authorization: Bearer $KVORUM_TOKEN" http://127.0.0.1:8080/v1/users
@@ -30,9 +30,9 @@ impl Users {
     async fn get_users(
         &self,
         caller: Caller,
-        /// Only names after this one: the `after` of the previous page.
+        /// Returns users after this name. Pass the `after` value of the previous page.
         after: Param<Option<UserName>>,
-        /// Most users in the page.
+        /// Maximum number of users to return.
         limit: Param<Limit<1_000>>,
         coding: Coding,
     ) -> Result<Encoded<UsersBody>, Failure<GetUsers>> {
@@ -40,9 +40,9 @@ impl Users {
         Ok(Encoded(coding, UsersBody::new(users, limit.0.0)))
     }
 
-    /// Add a user
+    /// Create a user
     ///
-    /// The first user is an admin, and from then on everybody has to log in.
+    /// The first user is always an admin. Creating it turns on authentication for the whole cluster.
     ///
     /// ```sh
     /// curl -s -H "Authorization: Bearer $KVORUM_TOKEN" -X POST -H 'Content-Type: application/json' \
@@ -60,7 +60,7 @@ impl Users {
         Ok(Encoded(coding, kv.add_user(&caller, user).await?.into()))
     }
 
-    /// Read a user
+    /// Get a user
     ///
     /// ```sh
     /// curl -s -H "Authorization: Bearer $KVORUM_TOKEN" http://127.0.0.1:8080/v1/users/bob
@@ -69,16 +69,17 @@ impl Users {
     async fn get_user(
         &self,
         caller: Caller,
-        /// The name of the user.
+        /// User name.
         name: Param<UserName>,
         coding: Coding,
     ) -> Result<Encoded<UserBody>, Failure<GetUser>> {
         Ok(Encoded(coding, self.0.kv()?.user(&caller.principal, &name.0).await?.into()))
     }
 
-    /// Change a user
+    /// Update a user
     ///
-    /// Changes role, key prefixes or password. The change holds on every node at once, also for sessions and tokens.
+    /// Updates the role, grants or password. The change applies immediately on all nodes, including to
+    /// existing sessions and tokens.
     ///
     /// ```sh
     /// curl -s -H "Authorization: Bearer $KVORUM_TOKEN" -X PUT -H 'Content-Type: application/json' \
@@ -88,7 +89,7 @@ impl Users {
     async fn change_user(
         &self,
         caller: Caller,
-        /// The name of the user.
+        /// User name.
         name: Param<UserName>,
         change: Document<UserChangeBody, GRANTS_BYTES>,
         coding: Coding,
@@ -98,9 +99,9 @@ impl Users {
         Ok(Encoded(coding, kv.change_user(&caller, &name.0, change).await?.into()))
     }
 
-    /// Remove a user
+    /// Delete a user
     ///
-    /// Removes the user with all sessions and tokens, on every node at once.
+    /// Deletes the user and revokes its sessions and tokens on all nodes.
     ///
     /// ```sh
     /// curl -s -H "Authorization: Bearer $KVORUM_TOKEN" -X DELETE http://127.0.0.1:8080/v1/users/bob
@@ -109,17 +110,17 @@ impl Users {
     async fn delete_user(
         &self,
         caller: Caller,
-        /// The name of the user.
+        /// User name.
         name: Param<UserName>,
     ) -> Result<Done, Failure<DeleteUser>> {
         self.0.kv()?.remove_user(&caller, &name.0).await?;
         Ok(Done(None))
     }
 
-    /// Read the audit trail
+    /// Get the audit log
     ///
-    /// Lists actions on accounts, members and settings through this node, the newest first. Each node has its own
-    /// trail. For admins.
+    /// Returns account, membership and settings actions made through this node, newest first. Each node keeps
+    /// its own audit log. Requires the admin role.
     ///
     /// ```sh
     /// curl -s -H "Authorization: Bearer $KVORUM_TOKEN" 'http://127.0.0.1:8080/v1/audit?limit=10'
@@ -128,9 +129,9 @@ impl Users {
     async fn get_audit(
         &self,
         caller: Caller,
-        /// Only entries older than this: the `at` of the last entry of the previous page.
+        /// Returns entries older than this time. Pass the `at` value of the last entry of the previous page.
         before: Param<Since>,
-        /// Most entries.
+        /// Maximum number of entries to return.
         limit: Param<Limit<1_000>>,
         coding: Coding,
     ) -> Result<Encoded<AuditTrail>, Failure<GetAudit>> {

@@ -52,9 +52,9 @@ impl<'a> FromRequest<'a> for Coding {
     }
 }
 
-const A_VALUE: &str = "this can be sent as application/octet-stream, application/json or application/msgpack";
-const SOME_BYTES: &str = "this can be sent as application/octet-stream";
-const A_DOCUMENT: &str = "this can be sent as application/json or application/msgpack";
+const A_VALUE: &str = "Accept must allow application/octet-stream, application/json or application/msgpack";
+const SOME_BYTES: &str = "Accept must allow application/octet-stream";
+const A_DOCUMENT: &str = "Accept must allow application/json or application/msgpack";
 
 /// The forms of a value. The first one wins if a client wants several equally.
 const VALUES: [(&str, Form); 5] = [

@@ -32,7 +32,7 @@ impl<'a> ApiExtractor<'a> for Caller {
             token,
             MetaSecurityScheme {
                 description: Some(
-                    "A token: `kvorum token create`, or `POST /v1/auth/tokens`. Needed once there are users.",
+                    "API token from `kvorum token create` or `POST /v1/auth/tokens`. Required once users exist.",
                 ),
                 scheme: Some("bearer"),
                 ..blank()
@@ -42,7 +42,7 @@ impl<'a> ApiExtractor<'a> for Caller {
             session,
             MetaSecurityScheme {
                 ty: "apiKey",
-                description: Some("The session of a browser: `POST /v1/auth/login` begins it."),
+                description: Some("Browser session cookie, set by `POST /v1/auth/login`."),
                 name: Some(SESSION),
                 key_in: Some("cookie"),
                 ..blank()

@@ -23,7 +23,7 @@ pub(super) const MESSAGE_PACK: &str = "application/msgpack";
 const MAX_DEPTH: usize = 127;
 
 /// The error for an object that has a name twice. Other readers of the document may take the other value.
-const REPEATED: &str = "an object of the body has a name twice";
+const REPEATED: &str = "the body has an object with a duplicate key";
 
 /// The suffix of JSON fields that hold bytes.
 const BASE64: &str = "_base64";
@@ -41,11 +41,8 @@ impl Coding {
     /// The coding of a request's body. A body without a type is JSON, unless a browser may have sent it: any web page
     /// can make a browser do that.
     pub(crate) fn of_body(headers: &HeaderMap) -> Result<Coding, Refusal> {
-        let wanted = || {
-            Refusal::UnsupportedMediaType(
-                "the body is application/json or application/msgpack, and Content-Type says which",
-            )
-        };
+        let wanted =
+            || Refusal::UnsupportedMediaType("Content-Type must be application/json or application/msgpack");
         let Some(value) = headers.get(header::CONTENT_TYPE) else {
             let is_browser =
                 ["origin", "sec-fetch-site", "cookie"].iter().any(|name| headers.contains_key(*name));
@@ -82,8 +79,8 @@ impl Coding {
             Coding::Json => json(bytes).map_err(|error| {
                 let what = match str::from_utf8(bytes) {
                     _ if error.is_data() => REPEATED,
-                    Ok(_) => "the body is not well-formed JSON",
-                    Err(_) => "the body is not UTF-8",
+                    Ok(_) => "the body is not valid JSON",
+                    Err(_) => "the body is not valid UTF-8",
                 };
                 // A syntax error has a fixed text with line and column, and quotes nothing.
                 Refusal::invalid(format!("{what}: {error}"))
@@ -96,7 +93,7 @@ impl Coding {
                     Refusal::invalid(match malformed {
                         Malformed::Repeated => REPEATED,
                         Malformed::NoDocument => {
-                            "the body is not one well-formed MessagePack document of maps with text keys"
+                            "the body must be one valid MessagePack document with string map keys"
                         }
                     })
                 })

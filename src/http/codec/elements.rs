@@ -16,7 +16,9 @@ pub(super) fn parsed_bytes(coding: Coding, body: &[u8]) -> Result<usize, Refusal
         Coding::MessagePack => packed_elements(body),
     };
     if elements > MAX_ELEMENTS {
-        return Err(Refusal::invalid(format!("a document has at most {MAX_ELEMENTS} names and values")));
+        return Err(Refusal::invalid(format!(
+            "the body exceeds the maximum of {MAX_ELEMENTS} names and values"
+        )));
     }
     Ok(body.len() + elements * ELEMENT_BYTES)
 }

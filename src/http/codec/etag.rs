@@ -8,7 +8,7 @@ use crate::model::Version;
 const VERSION: HeaderName = HeaderName::from_static("kvorum-version");
 
 /// The document's description of status 304.
-pub(crate) const NOT_MODIFIED: &str = "The client has this representation already (`If-None-Match`).";
+pub(crate) const NOT_MODIFIED: &str = "Not modified: `If-None-Match` matches the current ETag.";
 
 /// The strong tag of a representation (RFC 9110, 8.8.3): two with the same tag are the same bytes.
 ///
@@ -62,10 +62,10 @@ pub(crate) fn version_headers() -> Vec<MetaHeader> {
     vec![
         described(
             "ETag",
-            "Names this representation: the version in double quotes, which of a document a dash and more follow. `If-Match` of a write takes the tag of any representation.",
+            "Quoted version of the key, with a suffix for JSON and MessagePack. `If-Match` accepts the ETag of any representation.",
             true,
         ),
-        described("Kvorum-Version", "The version: the store's revision at the key's last change.", true),
+        described("Kvorum-Version", "Version of the key: the store revision of its last change.", true),
     ]
 }
 

@@ -77,7 +77,7 @@ pub(crate) fn field_name(name: &str) -> &str {
 
 fn null(value: &Value) -> Option<Mismatch> {
     match value {
-        Value::Null => Some(Mismatch::new("is null: leave it out instead")),
+        Value::Null => Some(Mismatch::new("is null: omit it instead")),
         Value::Array(items) => items.iter().enumerate().find_map(|(at, item)| Some(null(item)?.in_item(at))),
         Value::Object(fields) => fields.iter().find_map(|(name, field)| Some(null(field)?.in_field(name))),
         _ => None,

@@ -71,7 +71,7 @@ impl Parameter for Key {
 /// The key that a segment of a path stands for.
 pub(crate) fn key(segment: &str) -> Result<Key, Refusal> {
     let bytes = percent::decode(segment).ok_or_else(|| {
-        Refusal::invalid("the key is not well percent-encoded: % is followed by two hexadecimal digits")
+        Refusal::invalid("invalid percent-encoding in the key: % must be followed by two hex digits")
     })?;
     Ok(Key::new(bytes).map_err(crate::service::Error::from)?)
 }
@@ -91,7 +91,7 @@ impl Parameter for Option<Ttl> {
     fn parse(request: &Request, name: &str) -> Result<Option<Ttl>, Refusal> {
         let Some(text) = query(request, name)? else { return Ok(None) };
         let wanted = || {
-            Refusal::invalid(format!("{name} is a whole number of milliseconds from 1 to {MAX_DEADLINE_MS}"))
+            Refusal::invalid(format!("{name} must be an integer from 1 to {MAX_DEADLINE_MS} (milliseconds)"))
         };
         let millis = number(&text).ok_or_else(wanted)?;
         Ttl::from_millis(millis).map(Some).map_err(|_| wanted())
@@ -110,7 +110,7 @@ impl Parameter for bool {
         match query(request, name)?.as_deref() {
             None | Some("false") => Ok(false),
             Some("true") => Ok(true),
-            Some(_) => Err(Refusal::invalid(format!("{name} is true or false"))),
+            Some(_) => Err(Refusal::invalid(format!("{name} must be true or false"))),
         }
     }
 }
@@ -130,7 +130,7 @@ impl Parameter for Option<Consistency> {
         let Some(text) = query(request, name)? else { return Ok(None) };
         Consistencies::named(&text)
             .map(Some)
-            .ok_or_else(|| Refusal::invalid(format!("{name} is linearizable, lease or stale")))
+            .ok_or_else(|| Refusal::invalid(format!("{name} must be linearizable, lease or stale")))
     }
 }
 
@@ -142,7 +142,7 @@ pub(crate) fn pairs(query: &str) -> impl Iterator<Item = (&str, &str)> {
 /// The value of a query parameter. An earlier check has refused names that come twice.
 pub(crate) fn query(request: &Request, name: &str) -> Result<Option<String>, Refusal> {
     let text = query_bytes(request, name)?.map(String::from_utf8).transpose();
-    text.map_err(|_| Refusal::invalid(format!("{name} is not UTF-8")))
+    text.map_err(|_| Refusal::invalid(format!("{name} is not valid UTF-8")))
 }
 
 /// [`query`], for bytes that need not be text.
@@ -152,7 +152,7 @@ pub(crate) fn query_bytes(request: &Request, name: &str) -> Result<Option<Vec<u8
     let found = pairs(request.uri().query().unwrap_or_default()).find(|(given, _)| is_meant(given));
     let Some((_, value)) = found else { return Ok(None) };
     let bytes = percent::decode(value);
-    bytes.map(Some).ok_or_else(|| Refusal::invalid(format!("{name} is not well percent-encoded")))
+    bytes.map(Some).ok_or_else(|| Refusal::invalid(format!("invalid percent-encoding in {name}")))
 }
 
 /// A whole number in decimal digits and nothing else.

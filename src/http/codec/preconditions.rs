@@ -111,9 +111,7 @@ impl Parameter for IfAbsent {
         match tags(request.headers(), &header::IF_NONE_MATCH)? {
             None => Ok(IfAbsent(false)),
             Some(Tags::Any) => Ok(IfAbsent(true)),
-            Some(Tags::These(_)) => {
-                Err(Refusal::invalid("If-None-Match of a write is *: only if the key is absent"))
-            }
+            Some(Tags::These(_)) => Err(Refusal::invalid("If-None-Match must be * on a write")),
         }
     }
 }
@@ -121,7 +119,7 @@ impl Parameter for IfAbsent {
 /// The precondition of a write.
 pub(crate) fn precondition(if_match: IfMatch, if_absent: IfAbsent) -> Result<Precondition, Refusal> {
     match (if_match.0, if_absent.0) {
-        (Some(_), true) => Err(Refusal::invalid("If-Match and If-None-Match exclude each other")),
+        (Some(_), true) => Err(Refusal::invalid("If-Match and If-None-Match are mutually exclusive")),
         (Some(Named::Any), false) => Ok(Precondition::Is(Condition::Present)),
         (Some(Named::These(versions)), false) => Ok(Precondition::AnyOf(versions)),
         (None, true) => Ok(Precondition::Is(Condition::Absent)),
@@ -158,12 +156,8 @@ fn tags(headers: &HeaderMap, name: &HeaderName) -> Result<Option<Tags>, Refusal>
     if !headers.contains_key(name) {
         return Ok(None);
     }
-    let malformed = || {
-        Refusal::invalid(format!(
-            "{} is * or a list of entity tags, each in double quotes as ETag has it",
-            title(name)
-        ))
-    };
+    let malformed =
+        || Refusal::invalid(format!("{} must be * or a list of double-quoted ETags", title(name)));
     let (mut tags, mut star) = (Vec::new(), false);
     for value in headers.get_all(name) {
         let mut rest = value.as_bytes().trim_ascii();

@@ -22,11 +22,11 @@ pub(crate) enum Refusal {
     /// The service refuses.
     #[error(transparent)]
     Service(#[from] Error),
-    /// No operation has this path.
+    /// No operation has this path. Released CLIs match the first words of the text (`WRONG_PATH`): keep them.
     #[error("{0}")]
     NoSuchPath(&'static str),
     /// The path has operations, but not with this method.
-    #[error("this path knows {allow}")]
+    #[error("allowed methods: {allow}")]
     MethodNotAllowed {
         /// The methods of the path, as in the header `Allow`.
         allow: String,
@@ -35,67 +35,66 @@ pub(crate) enum Refusal {
     #[error("{0}")]
     NotAcceptable(&'static str),
     /// A part of the request was sent too slowly.
-    #[error("{0} did not arrive in time")]
+    #[error("timed out reading {0}")]
     TooSlow(&'static str),
     /// The head of the request is too long.
-    #[error("the head of a request has at most 64 KiB and 100 headers")]
+    #[error("request headers exceed the maximum of 64 KiB or 100 headers")]
     HeadTooLarge,
     /// The type or the coding of the body is not supported.
     #[error("{0}")]
     UnsupportedMediaType(&'static str),
     /// A page of another site sends the request.
-    #[error("a page of another site asks for this: only pages of this server may")]
+    #[error("cross-origin browser requests are not allowed")]
     ForeignSite,
     /// The request names another server.
-    #[error(
-        "this server does not go by that name: http.allowed_hosts lists the names that clients may call it by"
-    )]
+    #[error("host name not allowed: add it to http.allowed_hosts")]
     ForeignName,
     /// The body has a transfer coding other than `chunked`.
-    #[error("a body is sent with Content-Length or in chunks: no other Transfer-Encoding is understood")]
+    #[error("unsupported Transfer-Encoding: use chunked or Content-Length")]
     UnknownTransferCoding,
 }
 
-/// A problem document (RFC 9457).
+/// Error response (RFC 9457 problem details).
 #[derive(Debug, Object)]
 pub(crate) struct Problem {
-    /// The URN of the kind of problem; `code` is its last part.
+    /// URN of the error type, ending in `code`.
     #[oai(rename = "type")]
     kind: String,
-    /// The kind of problem, for humans.
+    /// Human-readable summary of the error type.
     title: String,
-    /// The HTTP status.
+    /// HTTP status code.
     #[oai(validator(minimum(value = "400"), maximum(value = "599")))]
     status: u16,
-    /// The problem in this case, for humans.
+    /// Human-readable description of this error.
     detail: String,
-    /// The stable name of the problem, for programs.
+    /// Stable, machine-readable error code.
     code: String,
-    /// For writes only: `no` if the write certainly did not and will not happen, `unknown` if it may have or still may.
+    /// Set for writes. `no`: the write was not and will not be applied. `unknown`: it may have been applied,
+    /// or may still be.
     #[oai(skip_serializing_if_is_none)]
     applied: Option<String>,
-    /// For `precondition-failed` only: the key's version, 0 if there is no such key.
+    /// Set for `precondition-failed`: the key's current version, or 0 if it does not exist.
     #[oai(skip_serializing_if_is_none)]
     version: Option<u64>,
-    /// For batches only: the number of the step that is wrong or failed, from 0.
+    /// Set for batches: zero-based index of the invalid or failed step.
     #[oai(skip_serializing_if_is_none)]
     step: Option<u64>,
-    /// For `not-found` only: why the key is gone, if this node remembers.
+    /// Set for `not-found` if this node has a record of the key's removal.
     #[oai(skip_serializing_if_is_none)]
     gone: Option<GoneBody>,
 }
 
-/// Why and when a key was removed.
+/// Reason and time of a key's removal.
 #[derive(Debug, Object)]
 #[oai(rename = "Gone")]
 pub(super) struct GoneBody {
     /// `deleted`, `expired`, `evicted` or `cleared`.
     reason: String,
-    /// Cluster time of the removal, in milliseconds since the Unix epoch.
+    /// Cluster time of the removal, in Unix milliseconds.
     at: u64,
-    /// Milliseconds since then.
+    /// Milliseconds since the removal.
     ago_ms: u64,
-    /// Index of the log entry that removed it.
+    /// Index of the log entry that removed the key.
     index: u64,
 }
 

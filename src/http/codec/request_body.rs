@@ -70,7 +70,7 @@ impl Incoming {
     pub(crate) fn new(request: &Request, body: &mut RequestBody) -> Result<Incoming, Refusal> {
         let length = check(request.headers())?;
         let watch = request.extensions().get::<Arc<Watch>>().cloned();
-        let body = body.take().map_err(|_| Refusal::invalid("the body was read already"))?;
+        let body = body.take().map_err(|_| Refusal::invalid("the request body was already read"))?;
         Ok(Incoming { body, length, may_wait: request.version() != Version::HTTP_2, watch })
     }
 
@@ -98,10 +98,10 @@ impl Incoming {
 /// Checks the headers of a body. Returns its length, if they announce it.
 fn check(headers: &HeaderMap) -> Result<Option<u64>, Refusal> {
     if headers.get_all(header::CONTENT_ENCODING).iter().any(|coding| coding != "identity") {
-        return Err(Refusal::UnsupportedMediaType("a body is taken as it is: no Content-Encoding"));
+        return Err(Refusal::UnsupportedMediaType("Content-Encoding is not supported"));
     }
     if headers.contains_key(header::CONTENT_RANGE) {
-        return Err(Refusal::invalid("a body is taken as a whole: no Content-Range"));
+        return Err(Refusal::invalid("Content-Range is not supported"));
     }
     Ok(headers.get(header::CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse().ok()))
 }
@@ -144,7 +144,7 @@ impl Bodies {
                 None => self.wait(stream.next(), started, received as u64).await?,
             };
             let Some(chunk) = chunk else { break };
-            let chunk = chunk.map_err(|_| Refusal::invalid("the body ended before it was complete"))?;
+            let chunk = chunk.map_err(|_| Refusal::invalid("the request body is incomplete"))?;
             received += chunk.len();
             if received as u64 > limit_bytes {
                 return Err(too_large.into());
@@ -206,7 +206,7 @@ impl Bodies {
         };
         tokio::select! {
             next = next => Ok(next),
-            () = too_slow => Err(Refusal::TooSlow("the body of the request")),
+            () = too_slow => Err(Refusal::TooSlow("the request body")),
             () = stopping => Err(Error::Unavailable("the node is stopping").into()),
         }
     }

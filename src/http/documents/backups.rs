@@ -17,27 +17,27 @@ const TERM: HeaderName = HeaderName::from_static("kvorum-term");
 const CLUSTER: HeaderName = HeaderName::from_static("kvorum-cluster");
 const STATE_HASH: HeaderName = HeaderName::from_static("kvorum-state-hash");
 
-/// A snapshot that was taken.
+/// Snapshot metadata.
 #[derive(Debug, Object)]
 #[oai(rename = "Snapshot")]
 pub(crate) struct SnapshotBody {
-    /// Index of the last log entry that the snapshot includes.
+    /// Index of the last log entry in the snapshot.
     index: u64,
-    /// The term of that entry.
+    /// Raft term of the last entry.
     term: u64,
-    /// The cluster's id, in hexadecimal.
+    /// Cluster ID in hexadecimal.
     cluster: String,
-    /// Hash of the replicated state at that entry.
+    /// Hash of the replicated state in the snapshot.
     state_hash: String,
-    /// The store's revision at that entry.
+    /// Store revision of the snapshot.
     revision: u64,
-    /// Keys at that entry.
+    /// Number of keys in the snapshot.
     keys: u64,
-    /// Cluster time of that entry, in milliseconds since the Unix epoch.
+    /// Cluster time of the last entry, in Unix milliseconds.
     at: u64,
-    /// Length of the file in bytes.
+    /// File size in bytes.
     bytes: u64,
-    /// How long it took, in milliseconds; about 0 if nothing had changed since the previous snapshot.
+    /// Duration in milliseconds. Near 0 if nothing changed since the previous snapshot.
     duration_ms: u64,
 }
 
@@ -93,16 +93,16 @@ impl ApiResponse for Streamed {
         };
         MetaResponses {
             responses: vec![MetaResponse {
-                description: "The snapshot, whose length is announced: one that ends before is worth nothing.",
+                description: "The snapshot file. A body shorter than `Content-Length` is unusable.",
                 status: Some(200),
                 status_range: None,
                 content: vec![MetaMediaType { content_type: OCTETS, schema: octets }],
                 headers: vec![
-                    integer("Kvorum-Index", "The last log entry whose effect is in it."),
-                    integer("Kvorum-Term", "The term of that entry."),
-                    text("Kvorum-Cluster", "The cluster."),
-                    text("Kvorum-State-Hash", "Hash of the replicated state at that entry."),
-                    text("Content-Disposition", "A name for the file."),
+                    integer("Kvorum-Index", "Index of the last log entry in the snapshot."),
+                    integer("Kvorum-Term", "Raft term of the last entry."),
+                    text("Kvorum-Cluster", "Cluster ID in hexadecimal."),
+                    text("Kvorum-State-Hash", "Hash of the replicated state in the snapshot."),
+                    text("Content-Disposition", "Suggested file name."),
                 ],
             }],
         }

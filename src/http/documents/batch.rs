@@ -15,17 +15,17 @@ use crate::service::{Step, StepDone};
 /// Longest batch as it is sent: base64 and the words around keys and values take room too.
 pub(crate) const MAX_BATCH_BYTES: u64 = 2 * MAX_TRANSACTION_BYTES as u64;
 
-/// Steps that are done together or not at all.
+/// Operations to apply atomically.
 #[derive(Debug, Object)]
 #[oai(rename = "Batch", deny_unknown_fields)]
 pub(crate) struct BatchBody {
-    /// The steps, in order, at most 10,000 with 16 MiB of keys and values. Each step sees the effects of those before
-    /// it, but every `check` is made before the first step.
+    /// Steps in execution order: at most 10,000, with at most 16 MiB of keys and values. All `check` steps
+    /// are evaluated first. Every other step sees the effects of earlier steps.
     #[oai(validator(max_items = 10_000))]
     steps: Vec<StepBody>,
 }
 
-/// A step of a batch.
+/// One operation of a batch.
 #[derive(Debug, Union)]
 #[oai(rename = "Step", discriminator_name = "op", one_of)]
 enum StepBody {
@@ -45,123 +45,123 @@ enum StepBody {
     Check(CheckStep),
 }
 
-/// Writes a value.
+/// Sets a key.
 #[derive(Debug, Object)]
 struct SetStep {
-    /// The key, as text.
+    /// Key as a string.
     #[oai(validator(min_length = 1))]
     key: Option<Text>,
-    /// The key, as bytes.
+    /// Base64-encoded key.
     key_base64: Option<Base64<Vec<u8>>>,
-    /// The value, as text.
+    /// Value as a string.
     value: Option<Text>,
-    /// The value, as bytes.
+    /// Base64-encoded value.
     value_base64: Option<Base64<Vec<u8>>>,
-    /// Time to live in milliseconds.
+    /// TTL in milliseconds.
     #[oai(validator(minimum(value = "1"), maximum(value = "9007199254740991")))]
     ttl_ms: Option<u64>,
-    /// The deadline in cluster time, in milliseconds since the Unix epoch.
+    /// Expiration time in Unix milliseconds, by cluster time.
     #[oai(validator(minimum(value = "0"), maximum(value = "9007199254740991")))]
     expires_at: Option<u64>,
-    /// Whether the key keeps the deadline that it has.
+    /// Keeps the key's current TTL.
     keep_ttl: Option<bool>,
-    /// Write only if the key has this version; 0: only if it is absent.
+    /// Writes only if the key has this version; 0 matches a missing key.
     #[oai(validator(minimum(value = "0"), maximum(value = "9007199254740991")))]
     if_version: Option<u64>,
 }
 
-/// Reads a value.
+/// Gets a key.
 #[derive(Debug, Object)]
 struct GetStep {
-    /// The key, as text.
+    /// Key as a string.
     #[oai(validator(min_length = 1))]
     key: Option<Text>,
-    /// The key, as bytes.
+    /// Base64-encoded key.
     key_base64: Option<Base64<Vec<u8>>>,
 }
 
-/// Removes a key. Removing an absent key is a success too.
+/// Deletes a key. Succeeds if the key does not exist.
 #[derive(Debug, Object)]
 struct DeleteStep {
-    /// The key, as text.
+    /// Key as a string.
     #[oai(validator(min_length = 1))]
     key: Option<Text>,
-    /// The key, as bytes.
+    /// Base64-encoded key.
     key_base64: Option<Base64<Vec<u8>>>,
-    /// Remove only if the key has this version.
+    /// Deletes only if the key has this version.
     #[oai(validator(minimum(value = "0"), maximum(value = "9007199254740991")))]
     if_version: Option<u64>,
 }
 
-/// Adds to a number.
+/// Increments a counter.
 #[derive(Debug, Object)]
 struct IncrStep {
-    /// The key, as text.
+    /// Key as a string.
     #[oai(validator(min_length = 1))]
     key: Option<Text>,
-    /// The key, as bytes.
+    /// Base64-encoded key.
     key_base64: Option<Base64<Vec<u8>>>,
-    /// The number to add; 1 if absent.
+    /// Amount to add; may be negative. Defaults to 1.
     by: Option<i64>,
-    /// Time to live in milliseconds of a new key. An existing key keeps its deadline.
+    /// TTL in milliseconds if the key is created. An existing key keeps its TTL.
     #[oai(validator(minimum(value = "1"), maximum(value = "9007199254740991")))]
     ttl_ms: Option<u64>,
 }
 
-/// Sets the deadline of a key. An absent key is no error.
+/// Sets the TTL of a key. Succeeds if the key does not exist.
 #[derive(Debug, Object)]
 struct ExpireStep {
-    /// The key, as text.
+    /// Key as a string.
     #[oai(validator(min_length = 1))]
     key: Option<Text>,
-    /// The key, as bytes.
+    /// Base64-encoded key.
     key_base64: Option<Base64<Vec<u8>>>,
-    /// Time to live in milliseconds.
+    /// TTL in milliseconds.
     #[oai(validator(minimum(value = "1"), maximum(value = "9007199254740991")))]
     ttl_ms: Option<u64>,
-    /// The deadline in cluster time, in milliseconds since the Unix epoch; one that has passed removes the key.
+    /// Expiration time in Unix milliseconds, by cluster time. A time in the past removes the key.
     #[oai(validator(minimum(value = "0"), maximum(value = "9007199254740991")))]
     expires_at: Option<u64>,
 }
 
-/// Removes the deadline of a key.
+/// Removes the TTL of a key.
 #[derive(Debug, Object)]
 struct PersistStep {
-    /// The key, as text.
+    /// Key as a string.
     #[oai(validator(min_length = 1))]
     key: Option<Text>,
-    /// The key, as bytes.
+    /// Base64-encoded key.
     key_base64: Option<Base64<Vec<u8>>>,
 }
 
-/// A condition for the whole batch: if it does not hold, nothing is done.
+/// Precondition of the whole batch. If it fails, no step is applied.
 #[derive(Debug, Object)]
 struct CheckStep {
-    /// The key, as text.
+    /// Key as a string.
     #[oai(validator(min_length = 1))]
     key: Option<Text>,
-    /// The key, as bytes.
+    /// Base64-encoded key.
     key_base64: Option<Base64<Vec<u8>>>,
-    /// The version that the key must have; 0: it must be absent.
+    /// Required version; 0 requires that the key does not exist.
     #[oai(validator(minimum(value = "0"), maximum(value = "9007199254740991")))]
     version: Option<u64>,
-    /// Whether the key must be present or absent.
+    /// Requires that the key exists (true) or does not exist (false).
     present: Option<bool>,
 }
 
 /// The steps in a document. An error names the step.
 pub(crate) fn steps(document: Value) -> Result<Vec<Step>, Refusal> {
     let Value::Object(mut fields) = document else {
-        return Err(Refusal::invalid("a batch is an object with the list `steps`"));
+        return Err(Refusal::invalid("a batch must be an object with a `steps` list"));
     };
     let Some(Value::Array(list)) = fields.remove("steps") else {
-        return Err(Refusal::invalid("a batch has the list `steps`"));
+        return Err(Refusal::invalid("field `steps` is missing or not a list"));
     };
     if !fields.is_empty() {
-        return Err(Refusal::invalid("a batch has the list `steps` and nothing else"));
+        return Err(Refusal::invalid("unknown field; a batch allows only `steps`"));
     }
     if list.len() > MAX_TRANSACTION_COMMANDS {
-        return Err(Refusal::invalid(format!("a batch has at most {MAX_TRANSACTION_COMMANDS} steps")));
+        return Err(Refusal::invalid(format!("a batch must have at most {MAX_TRANSACTION_COMMANDS} steps")));
     }
     let steps = list.into_iter().enumerate();
     steps.map(|(at, step)| self::step(step).map_err(|wrong| wrong.of_step(at))).collect()
@@ -185,13 +185,13 @@ fn step(document: Value) -> Result<Step, Refusal> {
     let op = document.get("op").and_then(Value::as_str).unwrap_or_default();
     let Some((_, known)) = FIELDS.iter().find(|(name, _)| *name == op) else {
         let names: Vec<_> = FIELDS.iter().map(|(name, _)| *name).collect();
-        return Err(Refusal::invalid(format!("`op` is one of {}", names.join(", "))));
+        return Err(Refusal::invalid(format!("`op` must be one of {}", names.join(", "))));
     };
     for name in document.as_object().into_iter().flat_map(|fields| fields.keys()) {
         if !COMMON.contains(&name.as_str()) && !known.contains(&name.as_str()) {
             let names: Vec<_> = COMMON.iter().chain(*known).copied().collect();
             return Err(Refusal::invalid(format!(
-                "an unknown field `{}`; {op} knows {}",
+                "unknown field `{}`; {op} allows {}",
                 field_name(name),
                 names.join(", ")
             )));
@@ -210,7 +210,7 @@ impl StepBody {
                     (ttl_ms, expires_at, None) => expiry(ttl_ms, expires_at)?.unwrap_or(Expiry::Never),
                     (None, None, Some(true)) => Expiry::Keep,
                     (None, None, Some(false)) => Expiry::Never,
-                    _ => return Err(Refusal::invalid("ttl_ms, expires_at and keep_ttl exclude each other")),
+                    _ => return Err(Refusal::invalid("set only one of ttl_ms, expires_at and keep_ttl")),
                 },
                 condition: condition(set.if_version),
             },
@@ -227,7 +227,7 @@ impl StepBody {
             StepBody::Expire(expire) => Step::Expire {
                 key: key(expire.key, expire.key_base64)?,
                 expiry: expiry(expire.ttl_ms, expire.expires_at)?
-                    .ok_or_else(|| Refusal::invalid("expire has ttl_ms or expires_at"))?,
+                    .ok_or_else(|| Refusal::invalid("expire requires ttl_ms or expires_at"))?,
             },
             StepBody::Persist(persist) => {
                 Step::Expire { key: key(persist.key, persist.key_base64)?, expiry: Expiry::Never }
@@ -238,7 +238,7 @@ impl StepBody {
                     (Some(version), None) => Condition::Version(Version(version)),
                     (None, Some(true)) => Condition::Present,
                     (None, Some(false)) => Condition::Absent,
-                    _ => return Err(Refusal::invalid("check has version or present, and not both")),
+                    _ => return Err(Refusal::invalid("check requires exactly one of version and present")),
                 },
             }),
         })
@@ -257,38 +257,38 @@ fn one_of(name: &str, text: Option<Text>, bytes: Option<Base64<Vec<u8>>>) -> Res
     match (text, bytes) {
         (Some(text), None) => Ok(text.0.into()),
         (None, Some(Base64(bytes))) => Ok(bytes.into()),
-        _ => Err(Refusal::invalid(format!("a step has {name} or {name}_base64, and not both"))),
+        _ => Err(Refusal::invalid(format!("exactly one of {name} and {name}_base64 is required"))),
     }
 }
 
-/// The results of a batch.
+/// Results of a batch.
 #[derive(Debug, Object)]
 pub(super) struct BatchDone {
-    /// A result for each step, in order.
+    /// One result per step, in order.
     results: Vec<StepResult>,
 }
 
-/// The result of a step. Its fields depend on the `op` of the step.
+/// Result of one step. The fields depend on its `op`.
 #[derive(Debug, Default, Object)]
 #[oai(skip_serializing_if_is_none)]
 pub(super) struct StepResult {
-    /// set, incr, expire, persist: the new version; get: the version that was read.
+    /// For `set`, `incr`, `expire` and `persist`: the new version. For `get`: the version read.
     version: Option<u64>,
-    /// set: whether the key was absent before.
+    /// For `set`: true if the step created the key.
     created: Option<bool>,
-    /// get, expire, persist: whether the key exists.
+    /// For `get`, `expire` and `persist`: true if the key exists.
     found: Option<bool>,
-    /// delete: whether the key existed.
+    /// For `delete`: true if the key existed.
     deleted: Option<bool>,
-    /// get: the value, if it is UTF-8.
+    /// For `get`: the value, if it is valid UTF-8.
     value: Option<String>,
-    /// get: the value, if it is not UTF-8.
+    /// For `get`: the base64-encoded value, if it is not valid UTF-8.
     value_base64: Option<Base64<Vec<u8>>>,
-    /// incr: the number now.
+    /// For `incr`: the value after the increment.
     number: Option<i64>,
-    /// get, expire: milliseconds left; absent if the key has no deadline.
+    /// For `get` and `expire`: the remaining TTL in milliseconds. Omitted if the key has no TTL.
     ttl_ms: Option<u64>,
-    /// expire: the deadline in cluster time, in milliseconds since the Unix epoch.
+    /// For `expire`: the expiration time in Unix milliseconds, by cluster time.
     expires_at: Option<u64>,
 }
 

@@ -12,79 +12,79 @@ use crate::service::{ClusterView, MAX_VOTERS, MemberState, MemberStatus};
 /// Where the paths of single members begin.
 const MEMBERS: &str = "/v1/cluster/members/";
 
-/// The cluster as its leader sees it, and the state of the node that was asked.
+/// The leader's view of the cluster, and the status of the responding node.
 #[derive(Debug, Object)]
 #[oai(rename = "Cluster")]
 pub(crate) struct ClusterBody {
-    /// The cluster's id, in hexadecimal.
+    /// Cluster ID in hexadecimal.
     cluster: String,
-    /// Id of the node that was asked.
+    /// ID of the responding node.
     node: u64,
-    /// The role of that node: `leader`, `follower`, `candidate` or `learner`.
+    /// Raft role of the responding node: `leader`, `follower`, `candidate` or `learner`.
     role: String,
-    /// The term of that node.
+    /// Raft term of the responding node.
     term: u64,
-    /// The leader's id; null if none is known.
+    /// Leader ID, or null if no leader is known.
     leader: Option<u64>,
-    /// Whether the leader has sent its view of the cluster; else the node that was asked shows what it knows by itself.
+    /// True if the view comes from the leader, false if it is the responding node's local view.
     told_by_leader: bool,
-    /// The level in force: the version of formats and rules that all members share.
+    /// Feature level of the cluster: the version of the formats and rules that all members use.
     level: u16,
-    /// The highest level that the node that was asked understands.
+    /// Highest feature level that the responding node supports.
     max_level: u16,
-    /// Wanted number of voters; 0: the largest odd number that is possible.
+    /// Target number of voters; 0 means the largest possible odd number.
     wanted_voters: u64,
-    /// Index of the last entry.
+    /// Index of the last log entry.
     last_log_index: u64,
-    /// Index up to which entries are committed.
+    /// Index of the last committed entry.
     commit_index: u64,
-    /// Index up to which the node that was asked has applied entries.
+    /// Index of the last entry applied by the responding node.
     applied_index: u64,
-    /// The newest state hash of the node that was asked; null before the first one.
+    /// Latest state hash of the responding node, or null before the first one.
     state_hash: Option<StateHash>,
-    /// How often the node that was asked, as leader, has found members whose states differ.
+    /// Number of state hash mismatches that the responding node detected as leader.
     state_hash_mismatches: u64,
-    /// All members.
+    /// Cluster members.
     members: Vec<Member>,
 }
 
-/// The hash of a state.
+/// Hash of the replicated state at a log index.
 #[derive(Debug, Object)]
 struct StateHash {
-    /// Index of the log entry after which the hash was taken.
+    /// Log index at which the hash was computed.
     index: u64,
-    /// The hash, in hexadecimal.
+    /// Hash in hexadecimal.
     hash: String,
 }
 
-/// A member, as the leader sees it. Fields that the leader does not know are null.
+/// The leader's view of a member. Unknown fields are null.
 #[derive(Debug, Object)]
 struct Member {
-    /// The id. No other member ever gets it.
+    /// Member ID. IDs are never reused.
     node: u64,
-    /// Host and port at which other members reach it; empty if it has no such listener.
+    /// Peer address as `host:port`. Empty if the member has no peer listener.
     name: String,
     /// `leader`, `voter` or `learner`.
     role: String,
-    /// `ok`; `silent` if it has not answered for two seconds; `full` if its disk is full, so that it takes no more
-    /// writes; `stuck` if it answers but takes no entries; `behind` if it lags by more than 1,000 entries; `diverged`
-    /// if its state differs from that of the majority, so that it is out of service; `unknown`.
+    /// `ok`, `silent` (no response for two seconds), `full` (disk full, accepts no writes), `stuck` (responds
+    /// but accepts no entries), `behind` (lags by more than 1,000 entries), `diverged` (state differs from
+    /// the majority, out of service) or `unknown`.
     state: String,
-    /// Why it is `silent`, `stuck`, `full` or `diverged`.
+    /// Cause of the state `silent`, `stuck`, `full` or `diverged`.
     reason: Option<String>,
-    /// Milliseconds since it last answered, or since the leader began to lead if that was later.
+    /// Milliseconds since the member's last response, or since the leader's election if that is later.
     silent_ms: Option<u64>,
-    /// Index of the last log entry that it has.
+    /// Index of the last entry replicated to the member.
     matched_index: Option<u64>,
-    /// Index of the last log entry that it has applied.
+    /// Index of the last entry applied by the member.
     applied_index: Option<u64>,
-    /// Log entries that it still lacks.
+    /// Replication lag in log entries.
     lag_entries: Option<u64>,
-    /// The highest level that it understands.
+    /// Highest feature level that the member supports.
     max_level: Option<u16>,
-    /// Index of the last log entry after which the hash of its state was found right.
+    /// Last log index at which the member's state hash was verified.
     agreed_index: Option<u64>,
-    /// Free bytes of the disk with its data.
+    /// Free space on the member's data disk, in bytes.
     free_disk_bytes: Option<u64>,
 }
 
@@ -143,11 +143,11 @@ fn shown(member: MemberStatus, leader: Option<u64>, last: u64) -> Member {
     }
 }
 
-/// The member that the operation was about.
+/// Member affected by the operation.
 #[derive(Debug, Object)]
 #[oai(rename = "MemberId")]
 pub(crate) struct MemberIdBody {
-    /// Its id.
+    /// Member ID.
     pub(super) node: u64,
 }
 
@@ -157,56 +157,56 @@ impl From<NodeId> for MemberIdBody {
     }
 }
 
-/// A node that is to become a member.
+/// Node to add to the cluster.
 #[derive(Debug, Object)]
 #[oai(rename = "NewMember", deny_unknown_fields)]
 pub(crate) struct NewMember {
-    /// Host and port at which it listens for peers.
+    /// Peer address of the node as `host:port`.
     #[oai(validator(max_length = 300, pattern = "^[A-Za-z0-9._\\-\\[\\]:]+:[0-9]{1,5}$"))]
     pub(crate) address: String,
 }
 
-/// A transfer of leadership.
+/// Leadership transfer request.
 #[derive(Debug, Default, Object)]
 #[oai(rename = "Transfer", deny_unknown_fields)]
 pub(crate) struct TransferBody {
-    /// Id of the new leader; without it the voter that has most of the log.
+    /// ID of the new leader. Defaults to the most up-to-date voter.
     #[oai(validator(minimum(value = "1")))]
     pub(crate) to: Option<u64>,
 }
 
-/// The level of the cluster, and that of the node.
+/// Current and highest supported feature level.
 #[derive(Debug, Object)]
 #[oai(rename = "Level")]
 pub(crate) struct LevelBody {
-    /// The level in force.
+    /// Feature level of the cluster.
     pub(crate) level: u16,
-    /// The highest level that the node that was asked understands.
+    /// Highest feature level that the responding node supports.
     pub(crate) max_level: u16,
 }
 
-/// The level that is wanted.
+/// Request to raise the feature level.
 #[derive(Debug, Object)]
 #[oai(rename = "WantedLevel", deny_unknown_fields)]
 pub(crate) struct WantedLevel {
-    /// The level.
+    /// Target feature level.
     #[oai(validator(minimum(value = "1"), maximum(value = "65535")))]
     pub(crate) level: u16,
 }
 
-/// The settings that all members share.
+/// Replicated cluster settings.
 #[derive(Debug, Object)]
 #[oai(rename = "Settings")]
 pub(crate) struct SettingsBody {
-    /// Most accounted bytes; 0 means no limit.
+    /// Maximum accounted bytes; 0 means unlimited.
     max_bytes: u64,
-    /// Most keys; 0 means no limit.
+    /// Maximum number of keys; 0 means unlimited.
     max_keys: u64,
-    /// Policy that makes room at the limits: `lru`, `volatile-lru`, `volatile-ttl` or `noeviction`.
+    /// Eviction policy: `lru`, `volatile-lru`, `volatile-ttl` or `noeviction`.
     eviction: String,
-    /// Longest value in bytes.
+    /// Maximum value size in bytes.
     max_value_bytes: u64,
-    /// Wanted number of voters; 0: the largest odd number that is possible.
+    /// Target number of voters; 0 means the largest possible odd number.
     voters: u64,
 }
 
@@ -222,19 +222,19 @@ impl From<Settings> for SettingsBody {
     }
 }
 
-/// New values of settings. Settings that are left out stay.
+/// Settings to update. Omitted settings are unchanged.
 #[derive(Debug, Object)]
 #[oai(rename = "SettingsChange", deny_unknown_fields)]
 pub(crate) struct SettingsChangeBody {
-    /// Most accounted bytes; 0 means no limit. A lowered limit is reached in steps.
+    /// Maximum accounted bytes; 0 means unlimited. The store shrinks to a lower limit gradually.
     max_bytes: Option<u64>,
-    /// Most keys; 0 means no limit. A lowered limit is reached in steps.
+    /// Maximum number of keys; 0 means unlimited. The store shrinks to a lower limit gradually.
     max_keys: Option<u64>,
-    /// Policy that makes room at the limits: `lru`, `volatile-lru`, `volatile-ttl` or `noeviction`.
+    /// Eviction policy: `lru`, `volatile-lru`, `volatile-ttl` or `noeviction`.
     eviction: Option<String>,
-    /// Longest value in bytes.
+    /// Maximum value size in bytes.
     max_value_bytes: Option<u64>,
-    /// Wanted number of voters, an odd number; 0: the largest odd number that is possible.
+    /// Target number of voters. Must be odd, or 0 for the largest possible odd number.
     voters: Option<u64>,
 }
 
@@ -244,7 +244,7 @@ impl SettingsChangeBody {
         let eviction = self.eviction.map(|name| name.parse::<Eviction>()).transpose();
         let unknown = |_| {
             let names = Eviction::ALL.map(Eviction::name).join(", ");
-            Refusal::invalid(format!("eviction is one of {names}"))
+            Refusal::invalid(format!("eviction must be one of {names}"))
         };
         let change = SettingsChange {
             max_bytes: self.max_bytes,
@@ -255,7 +255,7 @@ impl SettingsChangeBody {
         };
         let numbers = [change.max_bytes, change.max_keys, change.max_value_bytes, change.voters];
         if numbers.into_iter().flatten().any(|number| number > MAX_DEADLINE_MS) {
-            return Err(Refusal::invalid("a number is beyond 2^53 - 1"));
+            return Err(Refusal::invalid("numeric settings must be at most 2^53 - 1"));
         }
         Ok(change)
     }
@@ -286,6 +286,6 @@ impl Parameter for NodeId {
         let rest = request.uri().path().strip_prefix(MEMBERS).unwrap_or_default();
         let id = number(rest.split('/').next().unwrap_or_default());
         let id = id.filter(|id| (1..=MAX_DEADLINE_MS).contains(id)).map(NodeId);
-        id.ok_or_else(|| Refusal::invalid(format!("{name} is a whole number: the id of a member")))
+        id.ok_or_else(|| Refusal::invalid(format!("{name} must be a member ID (a positive integer)")))
     }
 }

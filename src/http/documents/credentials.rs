@@ -12,17 +12,17 @@ use crate::model::limits::MAX_DEADLINE_MS;
 use crate::model::{CredentialId, CredentialKind, Permissions, Ttl};
 use crate::service::{CredentialView, Credentials, Me, NewToken, SessionChange};
 
-/// Name and password of a user.
+/// Login credentials.
 #[derive(Debug, Object)]
 #[oai(rename = "Login", deny_unknown_fields)]
 pub(crate) struct LoginBody {
-    /// The name.
+    /// User name.
     #[oai(validator(max_length = 128))]
     name: Text,
-    /// The password.
+    /// Password.
     #[oai(validator(max_length = 1024))]
     password: Text,
-    /// Whether the session goes on after the browser was closed.
+    /// Keeps the session after the browser closes.
     #[oai(default)]
     remember: bool,
 }
@@ -33,25 +33,25 @@ impl From<LoginBody> for Credentials {
     }
 }
 
-/// A change of your password.
+/// Password change request.
 #[derive(Debug, Object)]
 #[oai(rename = "PasswordChange", deny_unknown_fields)]
 pub(crate) struct PasswordBody {
-    /// The old password.
+    /// Current password.
     #[oai(validator(max_length = 1024))]
     pub(crate) old: Text,
-    /// The new password.
+    /// New password.
     #[oai(validator(min_length = 8, max_length = 1024))]
     pub(crate) new: Text,
 }
 
-/// The caller: their user, and their session or token.
+/// Current user and credential.
 #[derive(Debug, Object)]
 #[oai(rename = "Me")]
 pub(crate) struct MeBody {
-    /// The user; null if the caller did not have to log in.
+    /// Authenticated user, or null if the request needed no authentication.
     user: Option<UserBody>,
-    /// The session or token of the request; null if it has none.
+    /// Session or token used for the request, or null if there is none.
     credential: Option<CredentialBody>,
 }
 
@@ -61,27 +61,27 @@ impl From<Me> for MeBody {
     }
 }
 
-/// A session or a token.
+/// Session or API token.
 #[derive(Debug, Object)]
 #[oai(rename = "Credential")]
 pub(crate) struct CredentialBody {
-    /// The id.
+    /// Session or token ID.
     id: u64,
     /// `session`, `remembered` or `token`.
     kind: String,
-    /// The name that the user gave to a token, or the browser to a session.
+    /// Name of the token, or the browser of the session.
     label: String,
-    /// The highest role that it can use: `reader`, `editor` or `admin`. It never allows more than its user may do.
+    /// Maximum role: `reader`, `editor` or `admin`. A credential never has more permissions than its user.
     role: String,
-    /// The keys that it is limited to; empty: all.
+    /// Key prefixes that the credential is restricted to. Empty means no restriction beyond the user's.
     grants: Vec<GrantBody>,
-    /// When it was made, in cluster time: milliseconds since the Unix epoch.
+    /// Creation time in Unix milliseconds, by cluster time.
     created_at: u64,
-    /// When its use was last noted. The use of a token is noted once a day.
+    /// Time of the last recorded use. Token use is recorded once a day.
     used_at: u64,
-    /// When it ends if it is not used any more; null: never.
+    /// Expiration time if the credential is not used again, or null if it never expires.
     ends_at: Option<u64>,
-    /// Whether this request uses it.
+    /// True if the current request uses this credential.
     is_current: bool,
 }
 
@@ -106,11 +106,11 @@ impl From<CredentialView> for CredentialBody {
     }
 }
 
-/// Sessions, or tokens.
+/// List of sessions or tokens.
 #[derive(Debug, Object)]
 #[oai(rename = "CredentialList")]
 pub(crate) struct CredentialsBody {
-    /// The newest first.
+    /// Credentials, newest first.
     items: Vec<CredentialBody>,
 }
 
@@ -122,20 +122,21 @@ impl CredentialsBody {
     }
 }
 
-/// A new token.
+/// Token to create.
 #[derive(Debug, Object)]
 #[oai(rename = "NewToken", deny_unknown_fields)]
 pub(crate) struct NewTokenBody {
-    /// A name for the token.
+    /// Name of the token.
     #[oai(validator(min_length = 1, max_length = 200))]
     label: Text,
-    /// The highest role of the token: `reader`, `editor` or `admin`. By default it may do all that its user may.
+    /// Maximum role: `reader`, `editor` or `admin`. Defaults to the user's role, or to at most `editor` if
+    /// `grants` is set.
     #[oai(validator(pattern = "^(reader|editor|admin)$"))]
     role: Option<Text>,
-    /// The keys that the token is limited to; without any it has those of its user.
+    /// Key prefixes that the token is restricted to. Defaults to the user's keys.
     #[oai(default, validator(max_items = 32))]
     grants: Vec<GrantBody>,
-    /// Time after which the token ends, in milliseconds; without it never.
+    /// Lifetime in milliseconds. By default the token never expires.
     #[oai(validator(minimum(value = "1"), maximum(value = "9007199254740991")))]
     ttl_ms: Option<u64>,
 }
@@ -154,13 +155,13 @@ impl NewTokenBody {
     }
 }
 
-/// A token that was made.
+/// Created token.
 #[derive(Debug, Object)]
 #[oai(rename = "TokenCreated")]
 pub(crate) struct TokenBody {
-    /// The token, to be sent as `Authorization: Bearer`. Only this answer shows it.
+    /// Secret to send as `Authorization: Bearer`. It is returned only once.
     token: Text,
-    /// The other properties of the token.
+    /// Token metadata.
     credential: CredentialBody,
 }
 
@@ -207,7 +208,7 @@ impl IntoResponse for Done {
 impl ApiResponse for Done {
     fn meta() -> MetaResponses {
         let done = MetaResponse {
-            description: "Done.",
+            description: "Success.",
             status: Some(204),
             status_range: None,
             content: Vec::new(),
@@ -235,7 +236,9 @@ impl Parameter for CredentialId {
     fn parse(request: &Request, name: &str) -> Result<CredentialId, Refusal> {
         let id = request.uri().path().rsplit('/').next().and_then(number);
         let id = id.filter(|id| (1..=MAX_DEADLINE_MS).contains(id)).map(CredentialId);
-        id.ok_or_else(|| Refusal::invalid(format!("{name} is a whole number: the id of a session or token")))
+        id.ok_or_else(|| {
+            Refusal::invalid(format!("{name} must be a session or token ID (a positive integer)"))
+        })
     }
 }
 

@@ -6,14 +6,14 @@ use crate::http::codec::Refusal;
 use crate::model::limits::MAX_DEADLINE_MS;
 use crate::model::{Expiry, Timestamp, Ttl};
 
-/// A deadline: exactly one of the two.
+/// New TTL of a key. Exactly one field is required.
 #[derive(Debug, Object)]
 #[oai(rename = "Deadline", deny_unknown_fields)]
 pub(crate) struct DeadlineBody {
-    /// Time to live in milliseconds.
+    /// TTL in milliseconds.
     #[oai(validator(minimum(value = "1"), maximum(value = "9007199254740991")))]
     ttl_ms: Option<u64>,
-    /// The deadline in cluster time, in milliseconds since the Unix epoch; one that has passed removes the key.
+    /// Expiration time in Unix milliseconds, by cluster time. A time in the past removes the key.
     #[oai(validator(minimum(value = "0"), maximum(value = "9007199254740991")))]
     expires_at: Option<u64>,
 }
@@ -21,7 +21,7 @@ pub(crate) struct DeadlineBody {
 impl DeadlineBody {
     pub(crate) fn expiry(self) -> Result<Expiry, Refusal> {
         let expiry = expiry(self.ttl_ms, self.expires_at)?;
-        expiry.ok_or_else(|| Refusal::invalid("a deadline has ttl_ms or expires_at"))
+        expiry.ok_or_else(|| Refusal::invalid("ttl_ms or expires_at is required"))
     }
 }
 
@@ -36,7 +36,7 @@ pub(super) fn expiry(ttl_ms: Option<u64>, expires_at: Option<u64>) -> Result<Opt
         (None, None) => Ok(None),
         (Some(_), None) => Ok(ttl(ttl_ms)?.map(Expiry::After)),
         (None, Some(at)) if at <= MAX_DEADLINE_MS => Ok(Some(Expiry::At(Timestamp(at)))),
-        (None, Some(_)) => Err(Refusal::invalid(format!("expires_at is at most {MAX_DEADLINE_MS}"))),
-        (Some(_), Some(_)) => Err(Refusal::invalid("ttl_ms and expires_at exclude each other")),
+        (None, Some(_)) => Err(Refusal::invalid(format!("expires_at must be at most {MAX_DEADLINE_MS}"))),
+        (Some(_), Some(_)) => Err(Refusal::invalid("ttl_ms and expires_at are mutually exclusive")),
     }
 }

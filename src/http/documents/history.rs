@@ -12,73 +12,73 @@ use crate::service::{Percentiles, Point, Series, Slow};
 /// Longest step of a series, in seconds: 7 days.
 const MAX_STEP_S: u64 = 7 * 24 * 3_600;
 
-/// Figures of a node over time.
+/// Time series of a node's stats.
 #[derive(Debug, Object)]
 #[oai(rename = "History")]
 pub(crate) struct HistoryBody {
-    /// Start of the history, in milliseconds since the Unix epoch.
+    /// Start time in Unix milliseconds.
     since: u64,
-    /// Seconds from one point to the next.
+    /// Seconds between points.
     step_s: u64,
-    /// The steps that have samples, oldest first.
+    /// Data points, oldest first. Steps without samples are omitted.
     points: Vec<PointBody>,
 }
 
-/// The figures of one step.
+/// Stats for one step of a time series.
 #[derive(Debug, Object)]
 #[oai(rename = "Point")]
 struct PointBody {
-    /// When the last sample of the step was taken, in milliseconds since the Unix epoch.
+    /// Time of the last sample in the step, in Unix milliseconds.
     at: u64,
-    /// Keys in the store.
+    /// Number of keys.
     keys: u64,
     /// Accounted bytes in the store.
     bytes: u64,
-    /// Reads of values a second.
+    /// Reads per second.
     gets_per_s: f64,
-    /// Writes of values a second.
+    /// Writes per second.
     sets_per_s: f64,
-    /// Removals a second.
+    /// Deletes per second.
     deletes_per_s: f64,
-    /// Other operations a second.
+    /// Other operations per second.
     others_per_s: f64,
-    /// Reads a second that found a value.
+    /// Hits per second.
     hits_per_s: f64,
-    /// Reads a second that found none.
+    /// Misses per second.
     misses_per_s: f64,
-    /// Keys evicted a second.
+    /// Evictions per second.
     evictions_per_s: f64,
-    /// Keys expired a second.
+    /// Expirations per second.
     expirations_per_s: f64,
-    /// Bytes of records in the log.
+    /// WAL size in bytes.
     wal_bytes: u64,
-    /// Segments of the log.
+    /// Number of WAL segments.
     wal_segments: u64,
-    /// Entries of the log applied a second.
+    /// Log entries applied per second.
     applied_per_s: f64,
-    /// The term.
+    /// Current Raft term.
     term: u64,
-    /// Whether the node led.
+    /// True if the node was the leader.
     leads: bool,
-    /// Id of the leader; null if the node knew of none.
+    /// Leader ID, or null if no leader was known.
     leader: Option<u64>,
-    /// Limit of accounted bytes; 0 means no limit.
+    /// Maximum accounted bytes; 0 means unlimited.
     max_bytes: u64,
-    /// How long requests took; null if there were none.
+    /// Request latency, or null if there were no requests.
     requests: Option<PercentilesBody>,
-    /// How long syncs of the log to disk took; null if there were none.
+    /// WAL sync latency, or null if there were no syncs.
     syncs: Option<PercentilesBody>,
 }
 
-/// Percentiles of durations. They are estimates, because durations are counted in buckets.
+/// Latency percentiles, estimated from histogram buckets.
 #[derive(Debug, Object)]
 #[oai(rename = "Percentiles")]
 struct PercentilesBody {
-    /// Half of them took at most this many milliseconds.
+    /// Median in milliseconds.
     p50_ms: f64,
-    /// 95 of 100 took at most this many milliseconds.
+    /// 95th percentile in milliseconds.
     p95_ms: f64,
-    /// 99 of 100 took at most this many milliseconds.
+    /// 99th percentile in milliseconds.
     p99_ms: f64,
 }
 
@@ -128,25 +128,25 @@ impl From<Point> for PointBody {
     }
 }
 
-/// Requests that took long.
+/// Slow log of a node.
 #[derive(Debug, Object)]
 #[oai(rename = "SlowLog")]
 pub(crate) struct SlowBody {
-    /// The requests, newest first.
+    /// Slow requests, newest first.
     items: Vec<SlowItem>,
 }
 
-/// A request that took long.
+/// Slow log entry.
 #[derive(Debug, Object)]
 #[oai(rename = "SlowRequest")]
 struct SlowItem {
-    /// When it ended, in milliseconds since the Unix epoch by the node's clock.
+    /// Completion time in Unix milliseconds, by the node's clock.
     at: u64,
-    /// The operation: `get`, `set`, `delete`, `ttl`, `incr`, `expire`, `scan`, `clear` or `batch`.
+    /// Operation type: `get`, `set`, `delete`, `ttl`, `incr`, `expire`, `scan`, `clear` or `batch`.
     operation: String,
-    /// How long it took in the node, in milliseconds.
+    /// Server-side duration in milliseconds.
     duration_ms: f64,
-    /// Bytes of the value that was read or written; 0 where there is none.
+    /// Size in bytes of the value read or written; 0 if there is none.
     bytes: u64,
 }
 
@@ -208,6 +208,6 @@ fn bounded(
     let Some(text) = query(request, name)? else { return Ok(None) };
     let found = number(&text).filter(|number| range.contains(number));
     found.map(Some).ok_or_else(|| {
-        Refusal::invalid(format!("{name} is a whole number from {} to {}", range.start(), range.end()))
+        Refusal::invalid(format!("{name} must be an integer from {} to {}", range.start(), range.end()))
     })
 }

@@ -26,25 +26,25 @@ pub(crate) struct Found {
     pub(crate) envelope: Option<(Key, Coding)>,
 }
 
-/// A value with its key: text as text, other bytes in base64.
+/// Key and value. Bytes that are not valid UTF-8 are base64-encoded.
 #[derive(Debug, Object)]
 #[oai(rename = "Entry")]
 struct Envelope {
-    /// The key, if it is UTF-8.
+    /// Key, if it is valid UTF-8.
     #[oai(skip_serializing_if_is_none)]
     key: Option<String>,
-    /// The key, if it is not UTF-8.
+    /// Base64-encoded key, if it is not valid UTF-8.
     #[oai(skip_serializing_if_is_none)]
     key_base64: Option<Base64<Vec<u8>>>,
-    /// The value, if it is UTF-8.
+    /// Value, if it is valid UTF-8.
     #[oai(skip_serializing_if_is_none)]
     value: Option<String>,
-    /// The value, if it is not UTF-8.
+    /// Base64-encoded value, if it is not valid UTF-8.
     #[oai(skip_serializing_if_is_none)]
     value_base64: Option<Base64<Vec<u8>>>,
-    /// The version, with which the ETag begins.
+    /// Version of the key. The ETag starts with it.
     version: u64,
-    /// Milliseconds left; absent if the key has no deadline.
+    /// Remaining TTL in milliseconds. Omitted if the key has no TTL.
     #[oai(skip_serializing_if_is_none)]
     ttl_ms: Option<u64>,
 }
@@ -117,7 +117,7 @@ impl ApiResponse for GetResult {
         };
         MetaResponses {
             responses: vec![
-                response(200, "The value: its bytes, or an envelope if `Accept` asks for one.", content),
+                response(200, "The raw value, or an envelope if `Accept` requests one.", content),
                 response(304, NOT_MODIFIED, Vec::new()),
             ],
         }
@@ -128,19 +128,19 @@ impl ApiResponse for GetResult {
     }
 }
 
-/// The result of a write.
+/// Result of a write.
 #[derive(Debug, Object)]
 #[oai(rename = "Written")]
 struct WrittenBody {
-    /// The key, if it is UTF-8.
+    /// Key, if it is valid UTF-8.
     #[oai(skip_serializing_if_is_none)]
     key: Option<String>,
-    /// The key, if it is not UTF-8.
+    /// Base64-encoded key, if it is not valid UTF-8.
     #[oai(skip_serializing_if_is_none)]
     key_base64: Option<Base64<Vec<u8>>>,
-    /// The key's new version, with which the ETag begins.
+    /// New version of the key. The ETag starts with it.
     version: u64,
-    /// Whether the key was absent before.
+    /// True if the write created the key.
     created: bool,
 }
 
@@ -196,8 +196,8 @@ impl ApiResponse for Stored {
         };
         MetaResponses {
             responses: vec![
-                response(200, "The value of a key that was present is replaced."),
-                response(201, "The key was absent and is created."),
+                response(200, "The existing key was updated."),
+                response(201, "The key was created."),
             ],
         }
     }
@@ -220,7 +220,7 @@ impl ApiResponse for Removed {
     fn meta() -> MetaResponses {
         MetaResponses {
             responses: vec![MetaResponse {
-                description: "The key is removed.",
+                description: "The key was deleted.",
                 status: Some(204),
                 status_range: None,
                 content: Vec::new(),
@@ -232,15 +232,15 @@ impl ApiResponse for Removed {
     fn register(_registry: &mut Registry) {}
 }
 
-/// How long a key has left.
+/// TTL of a key.
 #[derive(Debug, Object)]
 #[oai(rename = "Countdown")]
 pub(crate) struct CountdownBody {
-    /// Milliseconds left; null if the key has no deadline.
+    /// Remaining TTL in milliseconds, or null if the key has no TTL.
     ttl_ms: Option<u64>,
-    /// The deadline in cluster time, in milliseconds since the Unix epoch; null if the key has none.
+    /// Expiration time in Unix milliseconds, by cluster time, or null if the key has no TTL.
     expires_at: Option<u64>,
-    /// The version now, with which the ETag begins. A new deadline gives the key a new version.
+    /// Current version of the key. The ETag starts with it. Changing the TTL assigns a new version.
     version: u64,
 }
 
@@ -254,13 +254,13 @@ impl From<Countdown> for CountdownBody {
     }
 }
 
-/// The result of an addition.
+/// Result of an increment.
 #[derive(Debug, Object)]
 #[oai(rename = "Sum")]
 pub(crate) struct SumBody {
-    /// The value now.
+    /// Value after the increment.
     value: i64,
-    /// The version now, with which the ETag begins.
+    /// New version of the key. The ETag starts with it.
     version: u64,
 }
 
@@ -270,10 +270,10 @@ impl From<Sum> for SumBody {
     }
 }
 
-/// Every key was removed.
+/// Result of deleting all keys.
 #[derive(Debug, Object)]
 pub(crate) struct Cleared {
-    /// How many keys were removed, including expired ones that were not swept yet.
+    /// Number of keys deleted, including expired keys that were not yet reclaimed.
     pub(crate) keys: u64,
 }
 
@@ -300,7 +300,7 @@ pub(super) fn text_or_base64(bytes: &[u8]) -> (Option<String>, Option<Base64<Vec
 
 fn entry_headers() -> Vec<MetaHeader> {
     let mut headers = version_headers();
-    headers.push(described("Kvorum-Ttl-Ms", "Milliseconds left; absent if the key has no deadline.", false));
+    headers.push(described("Kvorum-Ttl-Ms", "Remaining TTL in milliseconds, if the key has one.", false));
     headers
 }
 

@@ -14,37 +14,37 @@ use crate::service::{self, Page};
 /// Items of a page unless the request says otherwise.
 const DEFAULT_ITEMS: usize = 100;
 
-/// A page of keys. It may be short or empty while there are more keys: only a null cursor means that all were seen.
+/// One page of keys. It may be short or empty before the end: only a null `cursor` ends the scan.
 #[derive(Debug, Object)]
 #[oai(rename = "Page")]
 pub(crate) struct PageBody {
-    /// The keys found.
+    /// Keys in this page, unordered.
     items: Vec<ItemBody>,
-    /// The `cursor` for the next page; null if this is the last.
+    /// The `cursor` parameter for the next page, or null on the last page.
     cursor: Option<String>,
 }
 
-/// A key.
+/// Key and its metadata.
 #[derive(Debug, Object)]
 #[oai(rename = "Item")]
 struct ItemBody {
-    /// The key, if it is UTF-8.
+    /// Key, if it is valid UTF-8.
     #[oai(skip_serializing_if_is_none)]
     key: Option<String>,
-    /// The key, if it is not UTF-8.
+    /// Base64-encoded key, if it is not valid UTF-8.
     #[oai(skip_serializing_if_is_none)]
     key_base64: Option<Base64<Vec<u8>>>,
-    /// Length of the value in bytes.
+    /// Value size in bytes.
     size: u64,
-    /// The version, as in the ETag.
+    /// Version of the key, as in the ETag.
     version: u64,
-    /// Milliseconds left; absent if the key has no deadline.
+    /// Remaining TTL in milliseconds. Omitted if the key has no TTL.
     #[oai(skip_serializing_if_is_none)]
     ttl_ms: Option<u64>,
-    /// The value, if it was requested and is UTF-8.
+    /// Value, if requested and valid UTF-8.
     #[oai(skip_serializing_if_is_none)]
     value: Option<String>,
-    /// The value, if it was requested and is not UTF-8.
+    /// Base64-encoded value, if requested and not valid UTF-8.
     #[oai(skip_serializing_if_is_none)]
     value_base64: Option<Base64<Vec<u8>>>,
 }
@@ -80,7 +80,7 @@ impl Parameter for Prefix {
     fn parse(request: &Request, name: &str) -> Result<Prefix, Refusal> {
         let prefix = query_bytes(request, name)?.unwrap_or_default();
         if prefix.len() > MAX_KEY_BYTES {
-            return Err(Refusal::invalid(format!("{name} has at most {MAX_KEY_BYTES} bytes, as a key has")));
+            return Err(Refusal::invalid(format!("{name} must be at most {MAX_KEY_BYTES} bytes")));
         }
         Ok(Prefix(prefix))
     }
@@ -100,7 +100,7 @@ impl Parameter for Cursor {
     fn parse(request: &Request, name: &str) -> Result<Cursor, Refusal> {
         let Some(text) = query(request, name)? else { return Ok(Cursor(0)) };
         let cursor = if text.len() <= 10 { number(&text) } else { None };
-        cursor.map(Cursor).ok_or_else(|| Refusal::invalid(format!("{name} is what a page before gave")))
+        cursor.map(Cursor).ok_or_else(|| Refusal::invalid(format!("{name} must come from a previous page")))
     }
 }
 
@@ -125,7 +125,7 @@ impl<const MOST: usize> Parameter for Limit<MOST> {
         limit
             .filter(|limit| (1..=MOST).contains(limit))
             .map(Limit)
-            .ok_or_else(|| Refusal::invalid(format!("{name} is a whole number from 1 to {MOST}")))
+            .ok_or_else(|| Refusal::invalid(format!("{name} must be an integer from 1 to {MOST}")))
     }
 }
 
@@ -145,7 +145,7 @@ impl Parameter for ConfirmAll {
     fn parse(request: &Request, name: &str) -> Result<ConfirmAll, Refusal> {
         match query(request, name)?.as_deref() {
             Some("all") => Ok(ConfirmAll),
-            _ => Err(Refusal::invalid(format!("to remove every key say {name}=all"))),
+            _ => Err(Refusal::invalid(format!("deleting all keys requires {name}=all"))),
         }
     }
 }

@@ -54,7 +54,7 @@ impl ApiResponse for Results {
     fn meta() -> MetaResponses {
         MetaResponses {
             responses: vec![MetaResponse {
-                description: "Everything is done.",
+                description: "All steps were applied.",
                 status: Some(200),
                 status_range: None,
                 content: media_types(BatchDone::schema_ref()),

@@ -4,137 +4,137 @@ use poem_openapi::Object;
 
 use crate::service;
 
-/// Figures of one node. `store` is the same on all nodes at the same log index; the rest is the node's own.
+/// Stats of one node. `store` is identical on all nodes at the same log index; the other fields are local.
 #[derive(Debug, Object)]
 pub(crate) struct Stats {
-    /// The node's id.
+    /// Node ID.
     node: u64,
-    /// The cluster's id, in hexadecimal.
+    /// Cluster ID in hexadecimal.
     cluster: String,
-    /// The node's role: `leader`, `follower`, `candidate` or `learner`.
+    /// Raft role: `leader`, `follower`, `candidate` or `learner`.
     role: String,
-    /// The version of the program.
+    /// Kvorum version.
     version: String,
-    /// Seconds since the node began to serve.
+    /// Seconds since the node started serving.
     uptime_seconds: u64,
-    /// The store.
+    /// Size and limits of the store.
     store: Store,
-    /// Operations that clients asked of this node since it started, including failed ones.
+    /// Client operations received by this node since it started, including failed ones.
     ops: Operations,
-    /// Reads of values that found one.
+    /// Reads that found the key.
     hits: u64,
-    /// Reads of values that found none.
+    /// Reads that did not find the key.
     misses: u64,
-    /// Share of the reads that found a value; 0 if there were none.
+    /// Hits divided by reads; 0 if there were no reads.
     hit_ratio: f64,
-    /// Keys that were evicted.
+    /// Number of evicted keys.
     evictions: u64,
-    /// Keys that expired.
+    /// Number of expired keys.
     expirations: u64,
-    /// The log on disk.
+    /// Write-ahead log (WAL) stats.
     wal: Wal,
-    /// The state of consensus.
+    /// Raft status.
     raft: Raft,
 }
 
-/// The store.
+/// Size and limits of the store.
 #[derive(Debug, Object)]
 struct Store {
-    /// Keys, including expired ones that are not swept yet.
+    /// Number of keys, including expired keys that are not yet reclaimed.
     keys: u64,
-    /// Accounted bytes.
+    /// Accounted bytes: keys, values and a fixed overhead per entry.
     bytes: u64,
-    /// Most accounted bytes; 0 means no limit.
+    /// Maximum accounted bytes; 0 means unlimited.
     max_bytes: u64,
-    /// Most keys; 0 means no limit.
+    /// Maximum number of keys; 0 means unlimited.
     max_keys: u64,
-    /// Policy that makes room at the limits: `lru`, `volatile-lru`, `volatile-ttl` or `noeviction`.
+    /// Eviction policy: `lru`, `volatile-lru`, `volatile-ttl` or `noeviction`.
     eviction: String,
-    /// Longest value in bytes.
+    /// Maximum value size in bytes.
     max_value_bytes: u64,
-    /// The store's revision. It grows with every change of a key.
+    /// Store revision. Increases with every change to a key.
     revision: u64,
 }
 
-/// Operations by kind.
+/// Operation counts by type.
 #[derive(Debug, Object)]
 struct Operations {
-    /// All together.
+    /// All operations.
     total: u64,
-    /// Reads of values.
+    /// Reads.
     get: u64,
-    /// Writes of values.
+    /// Writes.
     set: u64,
-    /// Removals.
+    /// Deletes.
     delete: u64,
-    /// Reads of deadlines.
+    /// TTL reads.
     ttl: u64,
-    /// Additions to numbers.
+    /// Increments.
     incr: u64,
-    /// Changes of deadlines.
+    /// TTL updates.
     expire: u64,
-    /// Pages of scans.
+    /// Scan pages.
     scan: u64,
-    /// Removals of everything.
+    /// Deletes of all keys.
     clear: u64,
-    /// Batches. Their steps are not counted again.
+    /// Batches. Their steps are not counted separately.
     batch: u64,
 }
 
-/// The log on disk.
+/// Write-ahead log (WAL) stats.
 #[derive(Debug, Object)]
 struct Wal {
-    /// Bytes of records; preallocated room does not count.
+    /// Size of the records in bytes, excluding preallocated space.
     bytes: u64,
-    /// Segments.
+    /// Number of segment files.
     segments: u64,
-    /// Index of the first entry; null if there is none.
+    /// Index of the first entry, or null if the log is empty.
     first_index: Option<u64>,
-    /// Index of the last entry; null if there is none.
+    /// Index of the last entry, or null if the log is empty.
     last_index: Option<u64>,
-    /// Syncs to disk since the node started.
+    /// Number of disk syncs since the node started.
     syncs: u64,
-    /// `always`: acknowledged means synced; `interval`: synced every `wal.interval_ms`.
+    /// `always` syncs before each acknowledgement; `interval` syncs every `wal.interval_ms`.
     durability: String,
 }
 
-/// The state of consensus.
+/// Raft status.
 #[derive(Debug, Object)]
 struct Raft {
-    /// The term.
+    /// Current Raft term.
     term: u64,
-    /// The leader's id; null if none is known.
+    /// Leader ID, or null if no leader is known.
     leader: Option<u64>,
-    /// Index of the last entry.
+    /// Index of the last log entry.
     last_log_index: u64,
-    /// Index up to which entries are committed.
+    /// Index of the last committed entry.
     commit_index: u64,
-    /// Index up to which entries are applied.
+    /// Index of the last applied entry.
     applied_index: u64,
-    /// Index of the newest snapshot; 0 if there is none.
+    /// Index of the latest snapshot; 0 if there is none.
     snapshot_index: u64,
-    /// Index up to which the log is dropped; 0 if none of it is.
+    /// Index of the last purged entry; 0 if there is none.
     purged_index: u64,
-    /// The level: the version of formats and rules that all members share.
+    /// Feature level of the cluster: the version of the formats and rules that all members use.
     level: u16,
-    /// This node's wall clock minus cluster time, in milliseconds: positive while the wall clock is ahead.
+    /// Wall clock of this node minus cluster time, in milliseconds. Positive if the wall clock is ahead.
     clock_offset_ms: i64,
-    /// Whether the node is ready to serve.
+    /// True if the node is ready to serve requests.
     ready: bool,
 }
 
-/// The result of a compaction.
+/// Result of a log compaction.
 #[derive(Debug, Object)]
 pub(crate) struct Compaction {
-    /// Bytes of records in the log before.
+    /// WAL size in bytes before compaction.
     bytes_before: u64,
-    /// Bytes of records in the log after.
+    /// WAL size in bytes after compaction.
     bytes_after: u64,
-    /// Index that the snapshot covers.
+    /// Index of the last entry in the snapshot.
     index: u64,
     /// Size of the snapshot in bytes.
     snapshot_bytes: u64,
-    /// How long it took, in milliseconds.
+    /// Duration in milliseconds.
     duration_ms: u64,
 }
 

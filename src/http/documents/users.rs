@@ -14,19 +14,19 @@ use crate::service::{Audit, Error, NewUser, UserChange, UserView};
 /// Where the paths of single users begin.
 const USERS: &str = "/v1/users/";
 
-/// A user.
+/// User account.
 #[derive(Debug, Object)]
 #[oai(rename = "User")]
 pub(crate) struct UserBody {
-    /// The name.
+    /// User name.
     name: String,
     /// `reader`, `editor` or `admin`.
     role: String,
-    /// The keys that the user is limited to; empty: all.
+    /// Key prefixes that the user can access. Empty means all keys.
     grants: Vec<GrantBody>,
-    /// Whether the user can log in with a password; else only tokens work.
+    /// True if the user can log in with a password. Otherwise it can only use tokens.
     has_password: bool,
-    /// When the user was added, in cluster time: milliseconds since the Unix epoch.
+    /// Creation time in Unix milliseconds, by cluster time.
     created_at: u64,
 }
 
@@ -42,17 +42,17 @@ impl From<UserView> for UserBody {
     }
 }
 
-/// Access to the keys that begin with a prefix.
+/// Permission for all keys with a prefix.
 #[derive(Debug, Object)]
 #[oai(rename = "Grant", deny_unknown_fields)]
 pub(crate) struct GrantBody {
-    /// The prefix, as text.
+    /// Key prefix as a string.
     #[oai(skip_serializing_if_is_none, validator(max_length = 512))]
     prefix: Option<Text>,
-    /// The prefix, as bytes.
+    /// Base64-encoded key prefix.
     #[oai(skip_serializing_if_is_none)]
     prefix_base64: Option<Base64<Vec<u8>>>,
-    /// `read`, or `write`, which includes `read`.
+    /// `read` or `write`. `write` includes `read`.
     #[oai(validator(pattern = "^(read|write)$"))]
     access: Text,
 }
@@ -73,7 +73,7 @@ pub(super) fn permissions(role: &str, grants: Vec<GrantBody>) -> Result<Permissi
 }
 
 fn parsed(role: &str) -> Result<Role, Refusal> {
-    role.parse().map_err(|_| Refusal::invalid("role is reader, editor or admin"))
+    role.parse().map_err(|_| Refusal::invalid("role must be reader, editor or admin"))
 }
 
 fn granted(grants: Vec<GrantBody>) -> Result<Vec<Grant>, Refusal> {
@@ -81,7 +81,7 @@ fn granted(grants: Vec<GrantBody>) -> Result<Vec<Grant>, Refusal> {
         let prefix = match (grant.prefix, grant.prefix_base64) {
             (Some(text), None) => text.0.into_bytes(),
             (None, Some(Base64(bytes))) => bytes,
-            _ => return Err(Refusal::invalid("a grant has either prefix or prefix_base64")),
+            _ => return Err(Refusal::invalid("a grant requires exactly one of prefix and prefix_base64")),
         };
         let access = if grant.access.0 == "write" { Access::Write } else { Access::Read };
         Ok(Grant { prefix: prefix.into(), access })
@@ -89,13 +89,13 @@ fn granted(grants: Vec<GrantBody>) -> Result<Vec<Grant>, Refusal> {
     grants.into_iter().map(grant).collect()
 }
 
-/// A page of users, in the order of their names.
+/// One page of users, sorted by name.
 #[derive(Debug, Object)]
 #[oai(rename = "Users")]
 pub(crate) struct UsersBody {
-    /// The users.
+    /// Users in this page.
     items: Vec<UserBody>,
-    /// The `after` for the next page; null if this is the last.
+    /// The `after` parameter for the next page, or null on the last page.
     after: Option<String>,
 }
 
@@ -107,20 +107,20 @@ impl UsersBody {
     }
 }
 
-/// A new user.
+/// User to create.
 #[derive(Debug, Object)]
 #[oai(rename = "NewUser", deny_unknown_fields)]
 pub(crate) struct NewUserBody {
-    /// An e-mail address or a plain name; case does not count.
+    /// User name or email address, case-insensitive.
     #[oai(validator(min_length = 1, max_length = 128, pattern = "^[A-Za-z0-9][A-Za-z0-9._+@-]*$"))]
     name: Text,
-    /// The password; without one the user can only use tokens.
+    /// Password. A user without one can only use tokens.
     #[oai(validator(min_length = 8, max_length = 1024))]
     password: Option<Text>,
-    /// `reader`, `editor` or `admin`. The first user is an admin in any case.
+    /// `reader`, `editor` or `admin`. The first user is always an admin.
     #[oai(default = "reader", validator(pattern = "^(reader|editor|admin)$"))]
     role: Text,
-    /// The keys that the user is limited to; without any the user has all.
+    /// Key prefixes that the user can access. Defaults to all keys.
     #[oai(default, validator(max_items = 32))]
     grants: Vec<GrantBody>,
 }
@@ -141,17 +141,17 @@ impl NewUserBody {
     }
 }
 
-/// New values for a user. Fields that are left out stay.
+/// User fields to update. Omitted fields are unchanged.
 #[derive(Debug, Object)]
 #[oai(rename = "UserChange", deny_unknown_fields)]
 pub(crate) struct UserChangeBody {
-    /// `reader`, `editor` or `admin`. Without `grants` the keys stay as they were.
+    /// New role: `reader`, `editor` or `admin`. Does not change the grants.
     #[oai(validator(pattern = "^(reader|editor|admin)$"))]
     role: Option<Text>,
-    /// The keys that the user is limited to, in place of the old ones. Without `role` the role stays as it was.
+    /// Key prefixes that replace the current grants. Does not change the role.
     #[oai(validator(max_items = 32))]
     grants: Option<Vec<GrantBody>>,
-    /// A new password. All sessions of the user end.
+    /// New password. Revokes all sessions of the user.
     #[oai(validator(min_length = 8, max_length = 1024))]
     password: Option<Text>,
 }
@@ -167,27 +167,27 @@ impl UserChangeBody {
     }
 }
 
-/// Actions on accounts, members and settings through one node.
+/// Audit log of one node: account, membership and settings actions.
 #[derive(Debug, Object)]
 #[oai(rename = "AuditTrail")]
 pub(crate) struct AuditTrail {
-    /// The actions, the newest first.
+    /// Entries, newest first.
     items: Vec<AuditBody>,
 }
 
-/// An action, or an attempt.
+/// Audit log entry for an action or a failed attempt.
 #[derive(Debug, Object)]
 #[oai(rename = "AuditEntry")]
 struct AuditBody {
-    /// When, by the node's clock: milliseconds since the Unix epoch.
+    /// Time in Unix milliseconds, by the node's clock.
     at: u64,
-    /// The action, such as `login`, `login-failed`, `user-add` or `settings`.
+    /// Action, such as `login`, `login-failed`, `user-add` or `settings`.
     action: String,
-    /// The name of the user; empty if the user is unknown.
+    /// Name of the acting user. Empty if unknown.
     user: String,
-    /// The account, member, setting or other object of the action.
+    /// Target of the action, such as an account, member or setting.
     about: String,
-    /// The address of the client, where it is known.
+    /// Client address, if known.
     address: String,
 }
 

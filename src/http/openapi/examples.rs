@@ -8,7 +8,7 @@ pub(super) fn examples() -> [(&'static str, Value); 25] {
         ("Entry", json!({ "key": "greeting", "value": "hello", "version": 7, "ttl_ms": 59_874 })),
         ("Written", json!({ "key": "greeting", "version": 7, "created": true })),
         ("Countdown", json!({ "ttl_ms": 59_874, "expires_at": 1_795_475_336_791_u64, "version": 8 })),
-        ("Health", json!({ "status": "ready" })),
+        ("Health", json!({ "status": "ok" })),
         ("Compaction", compaction()),
         ("Snapshot", snapshot()),
         ("Stats", stats()),

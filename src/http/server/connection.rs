@@ -71,7 +71,7 @@ fn answer_to(status_line: &[u8]) -> Vec<u8> {
     let refusal = match status {
         "431" => Refusal::HeadTooLarge,
         "414" => Refusal::Service(Error::InvalidArgument("the request target is too long".to_owned())),
-        _ => Refusal::Service(Error::InvalidArgument("the head of the request is malformed".to_owned())),
+        _ => Refusal::Service(Error::InvalidArgument("malformed request line or headers".to_owned())),
     };
     refusal.farewell()
 }
@@ -144,7 +144,7 @@ impl<S: Stream> Drop for Connection<S> {
     fn drop(&mut self) {
         if self.watch.was_slow() {
             // If the socket does not take the answer at once, the client only sees that the connection ends.
-            let _ = self.stream.try_send(&Refusal::TooSlow("the head of the request").farewell());
+            let _ = self.stream.try_send(&Refusal::TooSlow("the request headers").farewell());
         }
     }
 }

@@ -101,7 +101,7 @@ impl Config {
     /// Checks the settings. The error names the wrong one.
     pub fn validate(&self) -> Result<(), String> {
         if !(1..=1_000_000).contains(&self.max_connections) {
-            return Err("http.max_connections is 1 to 1000000".to_owned());
+            return Err("http.max_connections must be from 1 to 1000000".to_owned());
         }
         let timeouts = [
             ("header_timeout_ms", self.header_timeout),
@@ -110,7 +110,7 @@ impl Config {
         ];
         let range = Duration::from_millis(10)..=Duration::from_secs(3_600);
         match timeouts.iter().find(|(_, timeout)| !range.contains(timeout)) {
-            Some((name, _)) => Err(format!("http.{name} is 10 to 3600000")),
+            Some((name, _)) => Err(format!("http.{name} must be from 10 to 3600000")),
             None => Ok(()),
         }
     }
@@ -253,7 +253,7 @@ async fn turn_away<S: Stream>(mut stream: S) -> io::Result<()> {
     // A socket that is closed with unread bytes in it is reset, and the answer is lost.
     let _ = stream.read(&mut [0; 4 << 10]).await?;
     let refusal = Refusal::Service(Error::Unavailable(
-        "the clock of this machine stands before 1970 or after 9999: set it",
+        "the system clock is before 1970 or after 9999: set the correct time",
     ));
     stream.write_all(&refusal.farewell()).await?;
     stream.shutdown().await

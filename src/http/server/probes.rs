@@ -32,7 +32,7 @@ impl Ops {
         self.admission.check(request, true)?;
         let path = request.uri().path();
         if ![HEALTH, READINESS, METRICS].contains(&path) {
-            return Err(Refusal::NoSuchPath("this listener knows /healthz, /readyz and /metrics"));
+            return Err(Refusal::NoSuchPath("this listener knows only /healthz, /readyz and /metrics"));
         }
         if !matches!(*request.method(), Method::GET | Method::HEAD) {
             return Err(Refusal::MethodNotAllowed { allow: "GET, HEAD".to_owned() });

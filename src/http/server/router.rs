@@ -238,7 +238,7 @@ impl Router {
             return Some(Err(Refusal::MethodNotAllowed { allow: READS.to_owned() }));
         }
         if request.uri().query().is_some_and(|query| !query.is_empty()) {
-            return Some(Err(Refusal::invalid("unknown query parameter; this path knows none")));
+            return Some(Err(Refusal::invalid("unknown query parameter; allowed parameters: none")));
         }
         if path == ROOT {
             let to_page = Response::builder().status(StatusCode::TEMPORARY_REDIRECT);
@@ -345,8 +345,8 @@ fn is_plain(request: &Request) -> bool {
 
 fn no_such_path(path: &str) -> Refusal {
     match path.strip_prefix(KEYS) {
-        Some("") => Refusal::invalid("a key has at least 1 byte"),
-        Some(_) => Refusal::NoSuchPath("there is no such path; a slash inside a key is written %2F"),
-        None => Refusal::NoSuchPath("there is no such path; GET /openapi.json lists them"),
+        Some("") => Refusal::invalid("the key must not be empty"),
+        Some(_) => Refusal::NoSuchPath("there is no such path; encode a slash in a key as %2F"),
+        None => Refusal::NoSuchPath("there is no such path; see /openapi.json for all paths"),
     }
 }

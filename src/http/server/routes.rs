@@ -132,7 +132,7 @@ impl Operation {
         let names = [header::IF_MATCH, header::IF_NONE_MATCH];
         match names.iter().find(|name| headers.contains_key(*name) && !is_heeded(name)) {
             Some(name) => {
-                Err(Refusal::invalid(format!("this operation has no use for {}: leave it out", title(name))))
+                Err(Refusal::invalid(format!("this operation does not support the {} header", title(name))))
             }
             None => Ok(()),
         }
@@ -154,16 +154,16 @@ impl Operation {
         let mut seen = Vec::new();
         for (name, _) in pairs(query) {
             let Some(name) = percent::decode_text(name) else {
-                return Err(Refusal::invalid("a query parameter is not well percent-encoded UTF-8"));
+                return Err(Refusal::invalid("a query parameter is not valid percent-encoded UTF-8"));
             };
             if !known.contains(&name) {
                 let known = if known.is_empty() { "none".to_owned() } else { known.join(", ") };
                 return Err(Refusal::invalid(format!(
-                    "unknown query parameter; this operation knows {known}"
+                    "unknown query parameter; allowed parameters: {known}"
                 )));
             }
             if seen.contains(&name) {
-                return Err(Refusal::invalid(format!("{name} is given twice")));
+                return Err(Refusal::invalid(format!("duplicate query parameter {name}")));
             }
             seen.push(name);
         }

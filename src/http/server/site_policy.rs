@@ -112,17 +112,21 @@ impl<'a> RequestOrigin<'a> {
                 }
             }
         }
-        if chunked > 1 { Err(Refusal::invalid("a body is chunked once")) } else { Ok(()) }
+        if chunked > 1 {
+            Err(Refusal::invalid("Transfer-Encoding lists chunked more than once"))
+        } else {
+            Ok(())
+        }
     }
 
     /// The name by which the client calls this server; `None` where HTTP/1.0 lets it say none.
     fn called(&self, request: &'a Request) -> Result<Option<Authority<'a>>, Refusal> {
         let parse = |text: &'a str| {
-            let malformed = || Refusal::invalid("the host that the request names is malformed");
+            let malformed = || Refusal::invalid("malformed host in the request");
             Authority::parse(text).ok_or_else(malformed)
         };
         if self.hosts > 1 {
-            return Err(Refusal::invalid("a request has one Host"));
+            return Err(Refusal::invalid("duplicate Host header"));
         }
         let host = match self.host {
             Some(value) => Some(parse(value.to_str().unwrap_or_default())?),
@@ -135,10 +139,10 @@ impl<'a> RequestOrigin<'a> {
         let port = if *request.scheme() == Scheme::HTTPS { 443 } else { 80 };
         match (request.version(), target, host) {
             (Version::HTTP_2, Some(target), Some(host)) if !target.equals(host, port) => {
-                Err(Refusal::invalid("Host and :authority name different hosts"))
+                Err(Refusal::invalid("Host and :authority do not match"))
             }
-            (Version::HTTP_2, None, None) => Err(Refusal::invalid("a request has an :authority")),
-            (Version::HTTP_11, _, None) => Err(Refusal::invalid("a request has a Host")),
+            (Version::HTTP_2, None, None) => Err(Refusal::invalid("missing :authority header")),
+            (Version::HTTP_11, _, None) => Err(Refusal::invalid("missing Host header")),
             // A target that names a host goes before the header (RFC 9112, 3.2.2).
             (_, target, host) => Ok(target.or(host)),
         }

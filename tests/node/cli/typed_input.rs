@@ -146,7 +146,7 @@ fn json_errors_name_line_and_field() {
     for (path, body, expected) in [
         ("/v1/auth/login", "\u{feff}{\"name\": \"ada\"}", "field `password` is missing"),
         ("/v1/auth/login", r#"{"name": "ada", "password": 12345678}"#, "field `password` must be a string"),
-        ("/v1/batch", r#"{"steps": [{"key": null}]}"#, "field `steps[0].key` is null: leave it out instead"),
+        ("/v1/batch", r#"{"steps": [{"key": null}]}"#, "field `steps[0].key` is null: omit it instead"),
     ] {
         assert_eq!(
             node.send("POST", path, &JSON, body.as_bytes()).problem(400, "invalid-argument")["detail"],
