@@ -1,7 +1,8 @@
 """Opens /docs in headless Chromium with the network cut, and uses it.
 
 Fails if the page loads anything from elsewhere, writes an error to the console, breaks its own policy, leaves an operation
-of the document out, or if "Try it out" does not write and read a key.
+of the document out, hides Authorize or a key operation below the first screen, or if "Try it out" does not write and
+read a key.
 """
 
 import itertools
@@ -17,6 +18,7 @@ import websocket
 
 PATIENCE_S = 60
 BROWSERS = ["chromium", "chromium-browser", "google-chrome"]
+WIDTH, HEIGHT = 1280, 800
 
 
 class Page:
@@ -148,6 +150,17 @@ def check_operations(page, url):
     return len(ids)
 
 
+def check_first_screen(page):
+    """Authorize and the operations on a key are visible without scrolling."""
+    elements = {name: operation(name) for name in ("getKey", "putKey", "deleteKey")}
+    elements["Authorize"] = "document.querySelector('.auth-wrapper .authorize')"
+    for name, element in elements.items():
+        page.wait(element, name)
+        box = page.run(f"{element}.getBoundingClientRect().toJSON()")
+        if not (0 <= box["top"] < box["bottom"] <= HEIGHT and 0 <= box["left"] < box["right"] <= WIDTH):
+            sys.exit(f"docs: {name} is not on the first screen at {WIDTH}x{HEIGHT}: {box}")
+
+
 def check_trying(page):
     key = "written-in-the-browser"
     block = execute(page, "deleteKey", key)
@@ -193,9 +206,11 @@ def main():
                 page.call(f"{domain}.enable")
             # A page that nobody looks at has no focus to lose.
             page.call("Emulation.setFocusEmulationEnabled", enabled=True)
+            page.call("Emulation.setDeviceMetricsOverride", width=WIDTH, height=HEIGHT, deviceScaleFactor=1, mobile=False)
             page.call("Page.navigate", url=f"{url}/docs")
             page.wait("document.querySelector('.swagger-ui .opblock')", "the page")
             count = check_operations(page, url)
+            check_first_screen(page)
             check_trying(page)
             # All earlier events of the page arrive before this answer.
             page.run("1")

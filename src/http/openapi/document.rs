@@ -19,8 +19,15 @@ use crate::http::documents::MAX_BATCH_BYTES;
 use crate::model::{Reason, Timestamp, Version};
 use crate::service::{Code, Consistency, Error, Gone, Removal};
 
-/// The description at the head of the document. The table of errors follows it.
+/// The description at the head of the document. It is short, so that the first screen of the page shows operations.
 const DESCRIPTION: &str = include_str!("description.md");
+
+/// Tightens the header of the page. The id outranks the rules of Swagger UI, which follow these.
+const STYLE: &str = "\
+    #ui .info { margin: 16px 0 0 }\
+    #ui .info .title { font-size: 28px }\
+    #ui .info .description p { margin: 8px 0 }\
+    #ui .scheme-container { margin: 0; padding: 0; box-shadow: none }";
 
 /// The call that starts Swagger UI in poem-openapi's page.
 const START: &str = "    SwaggerUIBundle({";
@@ -32,12 +39,8 @@ const FIND_SERVER: &str = r#"    const base = location.pathname.slice(0, -"/docs
 
 /// The service that poem-openapi routes and documents.
 pub(crate) fn service(api: Api) -> OpenApiService<Api, ()> {
-    let mut description = DESCRIPTION.to_owned();
-    for code in Code::ALL {
-        description += &format!("| `{}` | {} | {} |\n", code.name(), status(code).as_u16(), code.summary());
-    }
     OpenApiService::new(api, "Kvorum", env!("CARGO_PKG_VERSION"))
-        .description(description)
+        .description(DESCRIPTION)
         .license(LicenseObject::new("Apache-2.0").url("https://www.apache.org/licenses/LICENSE-2.0"))
 }
 
@@ -64,8 +67,10 @@ pub(crate) fn page() -> String {
     // An empty icon, so that browsers do not ask for one. Without the viewport a phone shrinks the page.
     html.replacen(
         "<title>Swagger UI</title>",
-        "<title>Kvorum API</title><link rel=\"icon\" href=\"data:,\">\
-         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">",
+        &format!(
+            "<title>Kvorum API</title><link rel=\"icon\" href=\"data:,\">\
+             <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\"><style>{STYLE}</style>"
+        ),
         1,
     )
 }
@@ -78,6 +83,7 @@ fn documented() -> OpenApiService<Api, ()> {
 fn completed(bare: &str) -> String {
     let mut document: Value = serde_json::from_str(bare).expect("poem-openapi writes JSON");
     schemas::complete(&mut document["components"]["schemas"]);
+    list_codes(&mut document["components"]["schemas"]["Problem"]["properties"]["code"]);
     for (schema, example) in examples() {
         document["components"]["schemas"][schema]["example"] = example;
     }
@@ -94,6 +100,17 @@ fn completed(bare: &str) -> String {
     let mut text = serde_json::to_string_pretty(&Ordered(&document)).expect("a JSON value can be written");
     text.push('\n');
     text
+}
+
+/// Appends the table of error codes to the description of `code`. An `enum` would make generated clients fail on a code
+/// that a later version adds.
+fn list_codes(field: &mut Value) {
+    let mut text = field["description"].as_str().unwrap_or_default().to_owned();
+    text += "\n\n| code | status | meaning |\n|---|---|---|\n";
+    for code in Code::ALL {
+        text += &format!("| `{}` | {} | {} |\n", code.name(), status(code).as_u16(), code.summary());
+    }
+    field["description"] = text.into();
 }
 
 /// Sets the example for a key that is replaced. The example of the schema is a key that is created.
@@ -145,7 +162,7 @@ fn example(code: Code, writes: bool) -> Value {
 /// An error of this code, if the service has it.
 fn sample(code: Code) -> Option<Error> {
     Some(match code {
-        Code::InvalidArgument => Error::InvalidArgument("keep_ttl is true or false".to_owned()),
+        Code::InvalidArgument => Error::InvalidArgument("keep_ttl must be true or false".to_owned()),
         Code::KeyTooLarge => Error::KeyTooLarge(5_000),
         Code::ValueTooLarge => {
             Error::ValueTooLarge { limit_bytes: crate::model::limits::DEFAULT_MAX_VALUE_BYTES }
@@ -155,9 +172,9 @@ fn sample(code: Code) -> Option<Error> {
             ago_ms: 12_345,
         })),
         Code::BodyTooLarge => Error::BodyTooLarge { limit_bytes: MAX_BATCH_BYTES },
-        Code::NotAnInteger => Error::NotAnInteger("the value is no decimal integer of 64 bits"),
+        Code::NotAnInteger => Error::NotAnInteger("the value is not a 64-bit decimal integer"),
         Code::PreconditionFailed => Error::PreconditionFailed { version: Version(7) },
-        Code::Conflict => Error::Conflict("a compaction or snapshot is under way already".into()),
+        Code::Conflict => Error::Conflict("a compaction or snapshot is already in progress".into()),
         Code::Unauthenticated => Error::Unauthenticated,
         Code::Forbidden => Error::Forbidden,
         Code::RateLimited => Error::RateLimited { retry_after_s: 4 },
@@ -166,7 +183,7 @@ fn sample(code: Code) -> Option<Error> {
         Code::NoLeader => Error::NoLeader,
         Code::Overloaded => Error::Overloaded,
         Code::UnknownOutcome => Error::UnknownOutcome,
-        Code::Unavailable => Error::Unavailable("the node is starting and recovers its data"),
+        Code::Unavailable => Error::Unavailable("the node is starting and recovering its data"),
         Code::Internal => Error::Internal,
         Code::MethodNotAllowed
         | Code::NotAcceptable

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::manual::run_scripts;
 use crate::harness::http::Response;
 use crate::harness::{Node, eventually};
 use serde_json::{Value, json};
@@ -86,20 +87,11 @@ fn counters_are_created_with_a_deadline() {
     assert_eq!(node.get("/v1/kv/fresh").status, 404, "nothing is done if a step fails");
 }
 
-/// Goal: the recipes at the head of the document work exactly as written.
+/// Goal: the recipes in the manual work exactly as written.
 #[test]
 fn the_recipes_work() {
     let (_directory, node) = node();
-    let document: Value = serde_json::from_str(&kvorum::http::document()).expect("JSON");
-    let text = document["info"]["description"].as_str().expect("a description");
-    let recipes: Vec<_> = text.split("```sh\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
-    assert_eq!(recipes.len(), 4);
-    for recipe in recipes {
-        let script = recipe.replace("127.0.0.1:8080", &node.address().to_string());
-        let output = std::process::Command::new("bash").args(["-eo", "pipefail", "-c", &script]).output();
-        let output = output.expect("bash runs");
-        assert!(output.status.success(), "{recipe}\n{output:?}");
-    }
+    assert_eq!(run_scripts("Recipes", &node), 4);
     assert_eq!(node.get("/v1/kv/user:7").body, b"from the source");
     assert_eq!(node.get("/v1/kv/color").body, b"blue");
     assert_eq!(node.get("/v1/kv/lock").problem(404, "not-found")["gone"]["reason"], "deleted");

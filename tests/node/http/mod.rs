@@ -3,6 +3,7 @@
 mod api;
 mod http2;
 mod limits;
+mod manual;
 mod many;
 mod openapi;
 mod pages;

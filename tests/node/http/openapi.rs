@@ -56,13 +56,18 @@ fn every_operation_is_described() {
     assert!(count >= 9, "only {count} operations");
 }
 
-/// Goal: every code of an operation stands in the table at the head of the document.
+/// Goal: the schema of `code` and the manual list every error code.
 #[test]
 fn the_table_of_errors_is_complete() {
     let document: Value = serde_json::from_str(&kvorum::http::document()).expect("JSON");
-    let table = document["info"]["description"].as_str().expect("a description");
+    let field = &document["components"]["schemas"]["Problem"]["properties"]["code"];
+    let table = field["description"].as_str().expect("a description");
+    let manual = include_str!("../../../src/docs/http.md");
     for code in kvorum::service::Code::ALL {
-        assert!(table.contains(&format!("| `{}` |", code.name())), "{}", code.name());
+        let cell = format!("| `{}` |", code.name());
+        let row = table.lines().find(|row| row.starts_with(&cell)).unwrap_or_else(|| panic!("no {cell}"));
+        let status = row.split('|').nth(2).expect("a status");
+        assert!(manual.contains(&format!("{cell}{status}|")), "src/docs/http.md lacks {row}");
     }
 }
 
