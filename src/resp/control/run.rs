@@ -129,6 +129,6 @@ async fn on_node(
         Control::MemoryDoctor => server::memory_doctor(session, output),
         Control::MemoryStats => server::memory_stats(session, output),
         // Commands of transactions run elsewhere. A container never runs.
-        _ => Err(Failure::of("ERR this command is not possible here")),
+        _ => Err(Failure::of("ERR command not allowed in this context")),
     }
 }

@@ -69,7 +69,7 @@ pub(super) fn slow_log_reset(session: &Session, output: &mut Output) -> Result<(
 }
 
 pub(super) fn latency_doctor(output: &mut Output) -> Result<(), Failure> {
-    output.text("Slow requests are in SLOWLOG GET, and how long each command takes in LATENCY HISTOGRAM.");
+    output.text("Use SLOWLOG GET for slow requests and LATENCY HISTOGRAM for per-command latency.");
     Ok(())
 }
 
@@ -120,8 +120,8 @@ pub(super) fn latency_histogram(
 pub(super) fn memory_doctor(session: &Session, output: &mut Output) -> Result<(), Failure> {
     let store = session.shared.gate.kv()?.stats(&session.principal())?.store;
     let text = match store.max_bytes {
-        0 => "The store has no limit.".to_owned(),
-        limit => format!("The store holds {} of {limit} bytes.", store.bytes),
+        0 => "The store has no memory limit.".to_owned(),
+        limit => format!("The store uses {} of {limit} bytes.", store.bytes),
     };
     output.text(&text);
     Ok(())

@@ -5,7 +5,7 @@ use super::spec::Spec;
 
 /// A row for each command and subcommand, by group. `tests/node/resp` compares the page with it.
 pub fn command_table() -> String {
-    let mut table = String::from("| command | arguments | what it does |\n|---|---|---|\n");
+    let mut table = String::from("| command | arguments | description |\n|---|---|---|\n");
     for spec in all().iter().filter(|spec| !spec.is_container()) {
         table += &row(spec);
     }

@@ -20,7 +20,7 @@ pub(super) const ROWS: &[Spec] = &[
             .and(Flags::ALLOW_BUSY)
             .and(Flags::TRANSACTION),
         keys: &[],
-        summary: "Forgets the commands of a transaction",
+        summary: "Discards a transaction",
         run: Run::Control(Control::Discard),
         number: 0,
     },
@@ -36,7 +36,7 @@ pub(super) const ROWS: &[Spec] = &[
             .and(Flags::SKIP_SLOWLOG)
             .and(Flags::TRANSACTION),
         keys: &[],
-        summary: "Carries the commands of a transaction out, all at once",
+        summary: "Executes a transaction atomically",
         run: Run::Control(Control::Exec),
         number: 0,
     },
@@ -53,7 +53,7 @@ pub(super) const ROWS: &[Spec] = &[
             .and(Flags::ALLOW_BUSY)
             .and(Flags::TRANSACTION),
         keys: &[],
-        summary: "Begins a transaction",
+        summary: "Starts a transaction",
         run: Run::Control(Control::Multi),
         number: 0,
     },
@@ -70,7 +70,7 @@ pub(super) const ROWS: &[Spec] = &[
             .and(Flags::ALLOW_BUSY)
             .and(Flags::TRANSACTION),
         keys: &[],
-        summary: "Forgets the watched keys",
+        summary: "Stops watching all keys",
         run: Run::Control(Control::Unwatch),
         number: 0,
     },
@@ -87,7 +87,7 @@ pub(super) const ROWS: &[Spec] = &[
             .and(Flags::ALLOW_BUSY)
             .and(Flags::TRANSACTION),
         keys: &[Keys { first: 1, last: -1, step: 1, access: "RO" }],
-        summary: "Has the next transaction fail if one of these keys changes before",
+        summary: "Aborts the next transaction if any of these keys changes",
         run: Run::Control(Control::Watch),
         number: 0,
     },
