@@ -7,13 +7,7 @@ use crate::cli::time;
 
 /// How servers of all versions begin to report a wrong path. It has the code of a missing key, but a script must not
 /// take a wrong `--url` for one.
-const WRONG_PATH: [&str; 5] = [
-    "path not found",
-    "this listener serves",
-    "there is no such path",
-    "this listener knows",
-    "this socket is for",
-];
+const WRONG_PATH: [&str; 3] = ["there is no such path", "this listener knows", "this socket is for"];
 
 const LOGIN_ADVICE: &str = " (use `kvorum login`, or add --data-dir DIR on the node's machine)";
 
