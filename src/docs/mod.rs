@@ -11,8 +11,16 @@
 pub mod architecture {}
 
 #[doc = include_str!("links.txt")]
+#[doc = include_str!("backup.md")]
+pub mod backup {}
+
+#[doc = include_str!("links.txt")]
 #[doc = include_str!("benchmarks.md")]
 pub mod benchmarks {}
+
+#[doc = include_str!("links.txt")]
+#[doc = include_str!("cluster.md")]
+pub mod cluster {}
 
 #[doc = include_str!("links.txt")]
 #[doc = include_str!("command_line.md")]
@@ -21,6 +29,14 @@ pub mod command_line {}
 #[doc = include_str!("links.txt")]
 #[doc = include_str!("configuration.md")]
 pub mod configuration {}
+
+#[doc = include_str!("links.txt")]
+#[doc = include_str!("dashboard.md")]
+pub mod dashboard {}
+
+#[doc = include_str!("links.txt")]
+#[doc = include_str!("docker.md")]
+pub mod docker {}
 
 #[doc = include_str!("links.txt")]
 #[doc = include_str!("guarantees.md")]
@@ -35,6 +51,10 @@ pub mod http {}
 pub mod kubernetes {}
 
 #[doc = include_str!("links.txt")]
+#[doc = include_str!("memory.md")]
+pub mod memory {}
+
+#[doc = include_str!("links.txt")]
 #[doc = include_str!("metrics.md")]
 pub mod metrics {}
 
@@ -47,5 +67,17 @@ pub mod operations {}
 pub mod redis {}
 
 #[doc = include_str!("links.txt")]
+#[doc = include_str!("runbooks.md")]
+pub mod runbooks {}
+
+#[doc = include_str!("links.txt")]
+#[doc = include_str!("security.md")]
+pub mod security {}
+
+#[doc = include_str!("links.txt")]
 #[doc = include_str!("testing.md")]
 pub mod testing {}
+
+#[doc = include_str!("links.txt")]
+#[doc = include_str!("upgrade.md")]
+pub mod upgrade {}

@@ -1,10 +1,16 @@
-//! The Compose commands of the README and of the page on operations work as written, with accounts on.
+//! The Compose commands of the README and of the manual work as written, with accounts on.
 
 use crate::cluster::{Cluster, NODES, root};
 use crate::image;
 
-pub(crate) const OPERATIONS: &str = "src/docs/operations.md";
+pub(crate) const UPGRADE: &str = "src/docs/upgrade.md";
+const CLUSTER: &str = "src/docs/cluster.md";
+const DOCKER: &str = "src/docs/docker.md";
 const README: &str = "README.md";
+
+/// The pages whose inline admin commands must run in a container.
+const OPERATOR_PAGES: [&str; 8] =
+    ["backup", "cluster", "docker", "memory", "operations", "runbooks", "security", "upgrade"];
 
 /// The first block of commands in a page that contains these words. The image under test is built already.
 pub(crate) fn block(page: &str, words: &str) -> String {
@@ -13,14 +19,14 @@ pub(crate) fn block(page: &str, words: &str) -> String {
     blocks.find(|block| block.contains(words)).expect("such a block").replace("docker compose build\n", "")
 }
 
-/// Goal: a reader of the README writes and reads a key, and the load outlives the killed node.
+/// Goal: a reader of the README writes and reads a key, and the load of the Docker page outlives the killed node.
 #[test]
 #[ignore = "needs Docker: tests/containers/run"]
 fn the_readme_works() {
     let cluster = Cluster::up(&image(), "readme");
-    let output = cluster.shell(&block(README, "redis-cli")).expect("a token, a write and a read");
+    let output = cluster.shell(&block(README, "REDISCLI_AUTH")).expect("a token, a write and a read");
     assert!(output.ends_with("hello"), "{output}");
-    cluster.shell(&(block(README, "compose kill") + "wait $!")).expect("the load runs to its end");
+    cluster.shell(&(block(DOCKER, "compose kill") + "wait $!")).expect("the load runs to its end");
     cluster.settled(NODES[0], &NODES);
 
     cluster.compose(&["up", "-d", "--wait", "load"]).expect("the load starts");
@@ -33,17 +39,18 @@ fn the_readme_works() {
 #[ignore = "needs Docker: tests/containers/run"]
 fn the_runbooks_work() {
     let cluster = Cluster::up(&image(), "runbooks");
-    let page = std::fs::read_to_string(root().join(OPERATIONS)).expect("the page exists").replace('\n', " ");
+    let read = |name| std::fs::read_to_string(root().join(format!("src/docs/{name}.md")));
+    let manual = OPERATOR_PAGES.map(|name| read(name).expect("the page exists")).concat().replace('\n', " ");
     for start in ["cluster status", "cluster level", "cluster settings", "audit", "compact", "backup FILE"] {
         let start = format!("kvorum {start}");
-        let commands: Vec<_> = page.split('`').filter(|code| code.starts_with(&start)).collect();
-        assert!(!commands.is_empty(), "the page lacks {start}");
+        let commands: Vec<_> = manual.split('`').filter(|code| code.starts_with(&start)).collect();
+        assert!(!commands.is_empty(), "the manual lacks {start}");
         for (n, command) in commands.iter().enumerate() {
             let command = command.replace("DIR", "/data").replace("FILE", &format!("/tmp/{n}"));
             cluster.shell(&format!("docker compose exec kvorum-1 {command}")).expect(&command);
         }
     }
-    let maintenance = block(OPERATIONS, "kvorum-2 maintenance").replace("mending", &cluster.project);
+    let maintenance = block(CLUSTER, "kvorum-2 maintenance").replace("kvorum-repair", &cluster.project);
     cluster.shell(&maintenance).expect("the log is verified");
     cluster.settled(NODES[0], &NODES);
 }
@@ -57,15 +64,15 @@ fn the_upgrade_to_accounts_locks_nobody_out() {
     let mut cluster = Cluster::without_token(&image(), "level", &older);
     let others = |cluster: &Cluster| [NODES[1], NODES[2]].map(|node| cluster.inspect(node)["Id"].clone());
     let before = others(&cluster);
-    cluster.shell(&block(OPERATIONS, "compose build")).expect("the loop ends");
+    cluster.shell(&block(UPGRADE, "compose build")).expect("the loop ends");
     assert_eq!(others(&cluster), before);
     cluster.put(NODES[1], "k", "v");
 
     let written = cluster.loaded(|| {
-        cluster.shell(&block(OPERATIONS, "docker/anonymous.yaml")).expect("the nodes are replaced");
+        cluster.shell(&block(UPGRADE, "docker/anonymous.yaml")).expect("the nodes are replaced");
     });
     assert_eq!(written.failed, Vec::<String>::new());
-    cluster.shell(&block(OPERATIONS, "level raise")).expect("accounts are turned on");
+    cluster.shell(&block(UPGRADE, "kvorum-1 kvorum cluster level raise")).expect("accounts are turned on");
     cluster.assert_needs_the_admin_password();
     cluster.create_token();
     cluster.assert_keeps(NODES[2], &written);

@@ -17,8 +17,8 @@ tests:
           - exp_labels: {severity: critical, kvorum_cluster: a}
             exp_annotations:
               summary: Cluster a has no leader
-              description: No node knows a leader. The cluster takes no writes and answers no linearizable reads.
-              runbook: src/docs/operations.md#kvorumnoleader
+              description: No node has a leader. The cluster accepts no writes and serves no linearizable reads.
+              runbook: src/docs/runbooks.md#kvorumnoleader
 
   - name: 'KvorumNoLeader is silent: one node is cut off, the others have a leader'
     interval: 1m
@@ -58,9 +58,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, kvorum_cluster: a}
             exp_annotations:
-              summary: '1 voters of cluster a do not answer'
-              description: The leader does not reach them. Reads and writes go on while a majority answers.
-              runbook: src/docs/operations.md#kvorummemberdown
+              summary: '1 voters of cluster a are unreachable'
+              description: The leader cannot reach them. Reads and writes continue while a majority responds.
+              runbook: src/docs/runbooks.md#kvorummemberdown
 
   - name: 'KvorumMemberDown is silent: all answer; what followers reach does not count'
     interval: 1m
@@ -112,9 +112,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, kvorum_cluster: a}
             exp_annotations:
-              summary: Cluster a survives no further failure
-              description: If one more voter fails, the cluster takes no writes.
-              runbook: src/docs/operations.md#kvorumnofailuretolerated
+              summary: Cluster a cannot tolerate another failure
+              description: Writes stop if one more voter fails.
+              runbook: src/docs/runbooks.md#kvorumnofailuretolerated
 
   - name: 'KvorumNoFailureTolerated is silent: four of five are left'
     interval: 1m
@@ -157,9 +157,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, kvorum_cluster: a}
             exp_annotations:
-              summary: Nodes of cluster a deliver no metrics
-              description: Prometheus receives metrics of fewer nodes than the cluster has voters.
-              runbook: src/docs/operations.md#kvorummetricsmissing
+              summary: Nodes of cluster a are not being scraped
+              description: Prometheus scrapes fewer nodes than the cluster has voters.
+              runbook: src/docs/runbooks.md#kvorummetricsmissing
 
   - name: 'KvorumMetricsMissing fires: the whole cluster has vanished'
     interval: 1m
@@ -176,9 +176,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, kvorum_cluster: a}
             exp_annotations:
-              summary: Nodes of cluster a deliver no metrics
-              description: Prometheus receives metrics of fewer nodes than the cluster has voters.
-              runbook: src/docs/operations.md#kvorummetricsmissing
+              summary: Nodes of cluster a are not being scraped
+              description: Prometheus scrapes fewer nodes than the cluster has voters.
+              runbook: src/docs/runbooks.md#kvorummetricsmissing
 
   - name: 'KvorumMetricsMissing is silent: all deliver, and a learner too'
     interval: 1m
@@ -207,9 +207,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, kvorum_cluster: a}
             exp_annotations:
-              summary: Cluster a changes its leader often
-              description: '8 changes in 15 minutes. Writes wait during each.'
-              runbook: src/docs/operations.md#kvorumfrequentelections
+              summary: Cluster a has frequent leader changes
+              description: '8 changes in 15 minutes. Writes wait during each election.'
+              runbook: src/docs/runbooks.md#kvorumfrequentelections
 
   - name: 'KvorumFrequentElections is silent: an upgrade of three nodes'
     interval: 1m
@@ -242,8 +242,8 @@ tests:
           - exp_labels: {severity: warning, kvorum_cluster: a, peer: "2"}
             exp_annotations:
               summary: Member 2 of cluster a lags behind
-              description: It lacks 50000 log entries and does not catch up.
-              runbook: src/docs/operations.md#kvorumfollowerlags
+              description: It is missing 50000 log entries and is not catching up.
+              runbook: src/docs/runbooks.md#kvorumfollowerlags
 
   - name: 'KvorumFollowerLags is silent: it catches up'
     interval: 1m
@@ -291,9 +291,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, kvorum_cluster: a, node: "1"}
             exp_annotations:
-              summary: Node 1 of cluster a found members with unequal content
-              description: Members differ at the same position of the log. Members that differ from the majority serve nothing.
-              runbook: src/docs/operations.md#kvorumstatemismatch
+              summary: Node 1 of cluster a detected a state mismatch
+              description: Members differ at the same log index. Members that differ from the majority stop serving.
+              runbook: src/docs/runbooks.md#kvorumstatemismatch
 
   - name: 'KvorumStateMismatch is silent'
     interval: 1m
@@ -318,8 +318,8 @@ tests:
           - exp_labels: {severity: critical, kvorum_cluster: a}
             exp_annotations:
               summary: '5% of the commands fail in cluster a'
-              description: The cause is on the side of the cluster. Wrong requests and missing keys do not count.
-              runbook: src/docs/operations.md#kvorumerrors
+              description: These are server-side errors. Invalid requests and missing keys do not count.
+              runbook: src/docs/runbooks.md#kvorumerrors
 
   - name: 'KvorumErrors is silent: keys that are not there are no errors'
     interval: 1m
@@ -354,8 +354,8 @@ tests:
           - exp_labels: {severity: warning, kvorum_cluster: a, node: "1"}
             exp_annotations:
               summary: The disk of node 1 is slow
-              description: One in 100 syncs of the log takes longer than 185ms.
-              runbook: src/docs/operations.md#kvorumslowdisk
+              description: The p99 WAL fsync latency is 185ms.
+              runbook: src/docs/runbooks.md#kvorumslowdisk
 
   - name: 'KvorumSlowDisk is silent: one in 1000 does'
     interval: 1m
@@ -379,8 +379,8 @@ tests:
           - exp_labels: {severity: warning, kvorum_cluster: a, node: "1"}
             exp_annotations:
               summary: The disk of node 1 is nearly full
-              description: '5% of the disk is free. Without space the node refuses writes.'
-              runbook: src/docs/operations.md#kvorumdisknearlyfull
+              description: '5% of the disk is free. A node with a full disk rejects writes.'
+              runbook: src/docs/runbooks.md#kvorumdisknearlyfull
 
   - name: 'KvorumDiskNearlyFull is silent'
     interval: 1m
@@ -410,8 +410,8 @@ tests:
           - exp_labels: {severity: warning, kvorum_cluster: a}
             exp_annotations:
               summary: The store of cluster a is nearly full
-              description: '95% of the limit is in use. A full store refuses writes.'
-              runbook: src/docs/operations.md#kvorummemorynearlyfull
+              description: '95% of the limit is in use. A full store rejects writes.'
+              runbook: src/docs/runbooks.md#kvorummemorynearlyfull
 
   - name: 'KvorumMemoryNearlyFull is silent: a full cache evicts'
     interval: 1m
@@ -459,7 +459,7 @@ tests:
             exp_annotations:
               summary: The clock of node 1 is wrong
               description: It differs from cluster time by 2.5s.
-              runbook: src/docs/operations.md#kvorumclockoffset
+              runbook: src/docs/runbooks.md#kvorumclockoffset
 
   - name: 'KvorumClockOffset is silent'
     interval: 1m
@@ -482,9 +482,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, kvorum_cluster: a}
             exp_annotations:
-              summary: Many attempts to log in to cluster a fail
-              description: 100 in 10 minutes. Somebody may be guessing passwords.
-              runbook: src/docs/operations.md#kvorumfailedlogins
+              summary: Many logins to cluster a fail
+              description: 100 in 10 minutes. Someone may be guessing passwords.
+              runbook: src/docs/runbooks.md#kvorumfailedlogins
 
   - name: 'KvorumFailedLogins is silent: people mistype, and many log in'
     interval: 1m
@@ -505,9 +505,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, kvorum_cluster: a}
             exp_annotations:
-              summary: Cluster a slows somebody down who keeps trying to log in
-              description: 10 attempts in 10 minutes were refused unseen.
-              runbook: src/docs/operations.md#kvorumloginsthrottled
+              summary: Cluster a is throttling logins
+              description: 10 attempts in 10 minutes were rejected without a password check.
+              runbook: src/docs/runbooks.md#kvorumloginsthrottled
 
   - name: 'KvorumLoginsThrottled is silent: somebody gave up long ago'
     interval: 1m
@@ -528,8 +528,8 @@ tests:
           - exp_labels: {severity: warning, kvorum_cluster: a, node: "1"}
             exp_annotations:
               summary: A certificate of node 1 expires soon
-              description: It is valid for another 9d 23h 0m 0s.
-              runbook: src/docs/operations.md#kvorumcertificateexpires
+              description: It expires in 9d 23h 0m 0s.
+              runbook: src/docs/runbooks.md#kvorumcertificateexpires
 
   - name: 'KvorumCertificateExpires is silent: thirty days from the start'
     interval: 1m
@@ -554,4 +554,4 @@ tests:
             exp_annotations:
               summary: The clock of node 255 (kvorum-3) is wrong
               description: It differs from cluster time by 3s.
-              runbook: src/docs/operations.md#kvorumclockoffset
+              runbook: src/docs/runbooks.md#kvorumclockoffset

@@ -15,8 +15,8 @@ tests:
           - exp_labels: {severity: warning, kvorum_cluster: a}
             exp_annotations:
               summary: The last backup of cluster a is old
-              description: It was made 2d 11h 0m 0s ago.
-              runbook: src/docs/operations.md#kvorumbackuptooold
+              description: It was taken 2d 11h 0m 0s ago.
+              runbook: src/docs/runbooks.md#kvorumbackuptooold
 
   - name: 'KvorumBackupTooOld is silent: one every day'
     interval: 1h

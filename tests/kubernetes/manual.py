@@ -1,4 +1,4 @@
-"""Runs the commands of src/docs/kubernetes.md and of the chart's notes in a shell, as a reader would."""
+"""Runs the Kubernetes commands of the manual and of the chart's notes in a shell, as a reader would."""
 
 import os
 import re
@@ -7,7 +7,7 @@ import subprocess
 
 from cluster import CHART, kubectl
 
-PAGE = CHART.parent.parent / "src/docs/kubernetes.md"
+PAGES = CHART.parent.parent / "src/docs"
 TIMEOUT_S = 600
 
 
@@ -16,7 +16,8 @@ class Manual:
 
     def __init__(self, directory, namespace):
         self.directory = directory
-        self.blocks = re.findall(r"```sh\n(.*?)```", PAGE.read_text(), re.DOTALL)
+        self.blocks = blocks_of("kubernetes.md")
+        self.blocks += [block for block in blocks_of("upgrade.md") if block.startswith(("helm ", "kubectl "))]
         self.unused = set(self.blocks)
         about = shutil.copytree(CHART, directory / "helm/kvorum") / "Chart.yaml"
         about.write_text(re.sub(r"(?m)^appVersion: .*", "appVersion: test", about.read_text()))
@@ -46,6 +47,10 @@ class Manual:
         if done.returncode != 0:
             raise RuntimeError(f"{script}\nstatus {done.returncode}\n{done.stdout}{done.stderr}")
         return done.stdout
+
+
+def blocks_of(page):
+    return re.findall(r"```sh\n(.*?)```", (PAGES / page).read_text(), re.DOTALL)
 
 
 def commands_of(notes):

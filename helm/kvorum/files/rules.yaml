@@ -1,8 +1,8 @@
-# Prometheus rules: figures of a cluster, and alerts. compose.yaml and the Helm chart load this file as it is.
+# Prometheus rules: recording rules and alerts. compose.yaml and the Helm chart load this file as it is.
 #
 # The rules use no label but `kvorum_cluster`, `node` and those of the metric, so they work with every way of scraping.
 # They keep `namespace` where Prometheus adds it.
-# Each alert has a section of its name in src/docs/operations.md. tests/deployment/rules_test.yaml holds a case for each
+# Each alert has a section of its name in src/docs/runbooks.md. tests/deployment/rules_test.yaml holds a case for each
 # that fires and one that does not.
 
 groups:
@@ -61,17 +61,17 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Cluster {{ $labels.kvorum_cluster }} has no leader
-          description: No node knows a leader. The cluster takes no writes and answers no linearizable reads.
-          runbook: src/docs/operations.md#kvorumnoleader
+          description: No node has a leader. The cluster accepts no writes and serves no linearizable reads.
+          runbook: src/docs/runbooks.md#kvorumnoleader
 
       - alert: KvorumMemberDown
         expr: kvorum_cluster:kvorum_raft_voters_unreachable:max > 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $value }} voters of cluster {{ $labels.kvorum_cluster }} do not answer'
-          description: The leader does not reach them. Reads and writes go on while a majority answers.
-          runbook: src/docs/operations.md#kvorummemberdown
+          summary: '{{ $value }} voters of cluster {{ $labels.kvorum_cluster }} are unreachable'
+          description: The leader cannot reach them. Reads and writes continue while a majority responds.
+          runbook: src/docs/runbooks.md#kvorummemberdown
 
       - alert: KvorumNoFailureTolerated
         expr: >-
@@ -80,9 +80,9 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: Cluster {{ $labels.kvorum_cluster }} survives no further failure
-          description: If one more voter fails, the cluster takes no writes.
-          runbook: src/docs/operations.md#kvorumnofailuretolerated
+          summary: Cluster {{ $labels.kvorum_cluster }} cannot tolerate another failure
+          description: Writes stop if one more voter fails.
+          runbook: src/docs/runbooks.md#kvorumnofailuretolerated
 
       # The second half finds a cluster of which no node delivers metrics any more, for an hour.
       - alert: KvorumMetricsMissing
@@ -94,17 +94,17 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Nodes of cluster {{ $labels.kvorum_cluster }} deliver no metrics
-          description: Prometheus receives metrics of fewer nodes than the cluster has voters.
-          runbook: src/docs/operations.md#kvorummetricsmissing
+          summary: Nodes of cluster {{ $labels.kvorum_cluster }} are not being scraped
+          description: Prometheus scrapes fewer nodes than the cluster has voters.
+          runbook: src/docs/runbooks.md#kvorummetricsmissing
 
       - alert: KvorumFrequentElections
         expr: max by (namespace, kvorum_cluster) (increase(kvorum_raft_leader_changes_total[15m])) > 3
         labels: {severity: warning}
         annotations:
-          summary: Cluster {{ $labels.kvorum_cluster }} changes its leader often
-          description: '{{ printf "%.0f" $value }} changes in 15 minutes. Writes wait during each.'
-          runbook: src/docs/operations.md#kvorumfrequentelections
+          summary: Cluster {{ $labels.kvorum_cluster }} has frequent leader changes
+          description: '{{ printf "%.0f" $value }} changes in 15 minutes. Writes wait during each election.'
+          runbook: src/docs/runbooks.md#kvorumfrequentelections
 
       # The lag of a member that is down has an alert already.
       - alert: KvorumFollowerLags
@@ -119,8 +119,8 @@ groups:
             {{- range printf "kvorum_cluster_node:name:info{kvorum_cluster=%q,node=%q}"
             $labels.kvorum_cluster $labels.peer | query }} ({{ .Labels.name }}){{ end }}
             of cluster {{ $labels.kvorum_cluster }} lags behind
-          description: It lacks {{ printf "%.0f" $value }} log entries and does not catch up.
-          runbook: src/docs/operations.md#kvorumfollowerlags
+          description: It is missing {{ printf "%.0f" $value }} log entries and is not catching up.
+          runbook: src/docs/runbooks.md#kvorumfollowerlags
 
       - alert: KvorumStateMismatch
         expr: max by (namespace, kvorum_cluster, node) (kvorum_raft_state_hash_mismatches_total) > 0
@@ -130,9 +130,9 @@ groups:
             Node {{ $labels.node }}
             {{- range printf "kvorum_cluster_node:name:info{kvorum_cluster=%q,node=%q}"
             $labels.kvorum_cluster $labels.node | query }} ({{ .Labels.name }}){{ end }}
-            of cluster {{ $labels.kvorum_cluster }} found members with unequal content
-          description: Members differ at the same position of the log. Members that differ from the majority serve nothing.
-          runbook: src/docs/operations.md#kvorumstatemismatch
+            of cluster {{ $labels.kvorum_cluster }} detected a state mismatch
+          description: Members differ at the same log index. Members that differ from the majority stop serving.
+          runbook: src/docs/runbooks.md#kvorumstatemismatch
 
       - alert: KvorumErrors
         expr: kvorum_cluster:kvorum_commands_failed:rate5m / kvorum_cluster:kvorum_commands:rate5m > 0.01
@@ -140,8 +140,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: '{{ $value | humanizePercentage }} of the commands fail in cluster {{ $labels.kvorum_cluster }}'
-          description: The cause is on the side of the cluster. Wrong requests and missing keys do not count.
-          runbook: src/docs/operations.md#kvorumerrors
+          description: These are server-side errors. Invalid requests and missing keys do not count.
+          runbook: src/docs/runbooks.md#kvorumerrors
 
   - name: kvorum-node
     rules:
@@ -155,8 +155,8 @@ groups:
             {{- range printf "kvorum_cluster_node:name:info{kvorum_cluster=%q,node=%q}"
             $labels.kvorum_cluster $labels.node | query }} ({{ .Labels.name }}){{ end }}
             is slow
-          description: One in 100 syncs of the log takes longer than {{ $value | humanizeDuration }}.
-          runbook: src/docs/operations.md#kvorumslowdisk
+          description: The p99 WAL fsync latency is {{ $value | humanizeDuration }}.
+          runbook: src/docs/runbooks.md#kvorumslowdisk
 
       - alert: KvorumDiskNearlyFull
         expr: min by (namespace, kvorum_cluster, node) (kvorum_disk_free_bytes / kvorum_disk_size_bytes) < 0.1
@@ -168,8 +168,8 @@ groups:
             {{- range printf "kvorum_cluster_node:name:info{kvorum_cluster=%q,node=%q}"
             $labels.kvorum_cluster $labels.node | query }} ({{ .Labels.name }}){{ end }}
             is nearly full
-          description: '{{ $value | humanizePercentage }} of the disk is free. Without space the node refuses writes.'
-          runbook: src/docs/operations.md#kvorumdisknearlyfull
+          description: '{{ $value | humanizePercentage }} of the disk is free. A node with a full disk rejects writes.'
+          runbook: src/docs/runbooks.md#kvorumdisknearlyfull
 
       # Where keys are evicted, a full store is the normal state.
       - alert: KvorumMemoryNearlyFull
@@ -180,8 +180,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The store of cluster {{ $labels.kvorum_cluster }} is nearly full
-          description: '{{ $value | humanizePercentage }} of the limit is in use. A full store refuses writes.'
-          runbook: src/docs/operations.md#kvorummemorynearlyfull
+          description: '{{ $value | humanizePercentage }} of the limit is in use. A full store rejects writes.'
+          runbook: src/docs/runbooks.md#kvorummemorynearlyfull
 
       - alert: KvorumClockOffset
         expr: max by (namespace, kvorum_cluster, node) (abs(kvorum_clock_offset_seconds)) > 1
@@ -194,25 +194,25 @@ groups:
             $labels.kvorum_cluster $labels.node | query }} ({{ .Labels.name }}){{ end }}
             is wrong
           description: It differs from cluster time by {{ $value | humanizeDuration }}.
-          runbook: src/docs/operations.md#kvorumclockoffset
+          runbook: src/docs/runbooks.md#kvorumclockoffset
 
       - alert: KvorumFailedLogins
         expr: sum by (namespace, kvorum_cluster) (increase(kvorum_logins_total{outcome="failed"}[10m])) > 30
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Many attempts to log in to cluster {{ $labels.kvorum_cluster }} fail
-          description: '{{ $value | humanize }} in 10 minutes. Somebody may be guessing passwords.'
-          runbook: src/docs/operations.md#kvorumfailedlogins
+          summary: Many logins to cluster {{ $labels.kvorum_cluster }} fail
+          description: '{{ $value | humanize }} in 10 minutes. Someone may be guessing passwords.'
+          runbook: src/docs/runbooks.md#kvorumfailedlogins
 
       - alert: KvorumLoginsThrottled
         expr: sum by (namespace, kvorum_cluster) (increase(kvorum_logins_total{outcome="throttled"}[10m])) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: Cluster {{ $labels.kvorum_cluster }} slows somebody down who keeps trying to log in
-          description: '{{ $value | humanize }} attempts in 10 minutes were refused unseen.'
-          runbook: src/docs/operations.md#kvorumloginsthrottled
+          summary: Cluster {{ $labels.kvorum_cluster }} is throttling logins
+          description: '{{ $value | humanize }} attempts in 10 minutes were rejected without a password check.'
+          runbook: src/docs/runbooks.md#kvorumloginsthrottled
 
   - name: kvorum-upkeep
     interval: 5m
@@ -228,8 +228,8 @@ groups:
             {{- range printf "kvorum_cluster_node:name:info{kvorum_cluster=%q,node=%q}"
             $labels.kvorum_cluster $labels.node | query }} ({{ .Labels.name }}){{ end }}
             expires soon
-          description: It is valid for another {{ $value | humanizeDuration }}.
-          runbook: src/docs/operations.md#kvorumcertificateexpires
+          description: It expires in {{ $value | humanizeDuration }}.
+          runbook: src/docs/runbooks.md#kvorumcertificateexpires
 
       # A node forgets its last backup when it restarts, so the last week counts. A cluster without a backup is left alone.
       - alert: KvorumBackupTooOld
@@ -240,5 +240,5 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The last backup of cluster {{ $labels.kvorum_cluster }} is old
-          description: It was made {{ $value | humanizeDuration }} ago.
-          runbook: src/docs/operations.md#kvorumbackuptooold
+          description: It was taken {{ $value | humanizeDuration }} ago.
+          runbook: src/docs/runbooks.md#kvorumbackuptooold
