@@ -1,41 +1,39 @@
-# A cluster of three nodes on one machine, with dashboards: `docker compose up -d --wait`. See "Containers" in
-# src/docs/operations.md.
+# A three-node cluster on one machine, with monitoring: `docker compose up -d --wait`. See src/docs/docker.md.
 #
-# COMPOSE_PROFILES selects the services beside the nodes; .env has its default. KVORUM_IMAGE names an existing image (else
-# one is built). KVORUM_PORT_1 to _5, KVORUM_REDIS_PORT_1 to _5, KVORUM_GRAFANA_PORT and KVORUM_PROMETHEUS_PORT choose ports
-# of this machine; an empty one takes a free port. KVORUM_GRAFANA_DIGEST and the like pin an image further, as in
-# `@sha256:...`.
+# COMPOSE_PROFILES selects the services beside the nodes; .env sets its default. KVORUM_IMAGE overrides the image
+# name. KVORUM_PORT_1 to _5, KVORUM_REDIS_PORT_1 to _5, KVORUM_GRAFANA_PORT and KVORUM_PROMETHEUS_PORT set the host
+# ports; an empty value picks a free port. KVORUM_GRAFANA_DIGEST and the like pin an image by digest: `@sha256:...`.
 #
-# The monitoring services run as users of their own, so the files that they mount must be readable by all.
+# The monitoring services run as their own users, so their mounted files must be world-readable.
 
 name: kvorum
 
 x-node: &node
   image: ${KVORUM_IMAGE:-kvorum}
-  # The image is built or exists locally: nobody publishes one by this name.
+  # The image is local: none is published under this name.
   pull_policy: never
   read_only: true
   tmpfs: [/tmp]
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  # Keys and values get half of this memory: KVORUM_STORE__MAX_BYTES.
+  # KVORUM_STORE__MAX_BYTES gives the store half of this.
   mem_limit: 1g
-  # More than `shutdown.deadline_ms`.
+  # Longer than `shutdown.deadline_ms`.
   stop_grace_period: 30s
   restart: unless-stopped
-  # A node depends only on the secret. Nodes start in any order: a node that waited for another could not start while the
-  # other is away.
+  # A node depends only on the secret. A dependency on another node would block its start while that
+  # node is down.
   depends_on:
     secret:
       condition: service_completed_successfully
-  # The image has the same check, but not every engine keeps it there.
+  # The image has the same check, but not every engine preserves it.
   healthcheck:
     test: [CMD, /usr/local/bin/kvorum, healthcheck, --url, "http://127.0.0.1:9100"]
     interval: 2s
     timeout: 3s
     start_period: 60s
     retries: 5
-  # Clients that know no list call all nodes by one name. Each call reaches one that runs, and any node serves any request.
+  # One DNS name for all running nodes. Any node serves any request.
   networks:
     default:
       aliases: [kvorum]
@@ -43,7 +41,7 @@ x-node: &node
     driver: json-file
     options: {max-size: 10m, max-file: "3"}
 
-# Settings of the services that run once and end.
+# Shared by the one-shot services.
 x-once: &once
   image: ${KVORUM_IMAGE:-kvorum}
   pull_policy: never
@@ -55,7 +53,7 @@ x-once: &once
   healthcheck:
     disable: true
 
-# Settings of the services that run beside the nodes. The nodes need none of them.
+# Shared by the optional services. The nodes depend on none of them.
 x-beside: &beside
   restart: unless-stopped
   cap_drop: [ALL]
@@ -63,19 +61,19 @@ x-beside: &beside
   logging: *logging
 
 x-settings: &settings
-  # The programs of this machine reach the nodes, because the ports are published on its loopback. So does every container on
-  # this network. All of them have to log in. A new cluster has one user, called admin.
+  # The nodes are reachable from the host's loopback and from every container on this network. All clients must log in.
+  # A new cluster has one user, admin.
   KVORUM_HTTP__LISTEN: 0.0.0.0:8080
   KVORUM_RESP__LISTEN: 0.0.0.0:6379
   KVORUM_AUTH__ENABLED: "true"
   KVORUM_AUTH__ADMIN_PASSWORD_FILE: /secrets/admin
-  # The names that clients may call any of the nodes by, beside addresses and `localhost`. A node checks them until it has
-  # started and knows its accounts.
+  # Names allowed in the Host header, besides IP addresses and `localhost`. A node checks them until it has loaded its
+  # accounts.
   KVORUM_HTTP__ALLOWED_HOSTS: kvorum,kvorum-1,kvorum-2,kvorum-3,kvorum-4,kvorum-5
-  # Health and metrics, for Prometheus. No port of the host leads here.
+  # Health checks and Prometheus metrics. This port is not published.
   KVORUM_OPS__LISTEN: 0.0.0.0:9100
-  # One in 100 requests leaves a trace. An empty address sends nothing. Compose can only test whether any profile is on: with
-  # profiles that lack `monitoring`, set KVORUM_OTLP_ENDPOINT to nothing or to a collector of your own.
+  # Traces 1 % of requests. An empty endpoint turns export off. Compose can only test whether any profile is on: with
+  # profiles that lack `monitoring`, set KVORUM_OTLP_ENDPOINT to an empty value or to your own collector.
   OTEL_EXPORTER_OTLP_ENDPOINT: ${KVORUM_OTLP_ENDPOINT-${COMPOSE_PROFILES:+http://collector:4317}}
   OTEL_TRACES_SAMPLER: parentbased_traceidratio
   OTEL_TRACES_SAMPLER_ARG: "0.01"
@@ -87,7 +85,7 @@ x-settings: &settings
   KVORUM_STORE__MAX_BYTES: 512MiB
 
 services:
-  # Makes the secret by which nodes know one another, and the password of the admin. Both stay as long as their volume.
+  # Generates the cluster secret and the admin password. Both persist in the volume.
   secret:
     <<: *once
     build:
@@ -125,7 +123,7 @@ services:
     ports: ["127.0.0.1:${KVORUM_PORT_3-8083}:8080", "127.0.0.1:${KVORUM_REDIS_PORT_3-6383}:6379"]
     volumes: ["data-3:/data", "secrets:/secrets:ro"]
 
-  # They join the three, whose settings stay as they are.
+  # Nodes 4 and 5 join the first three, whose settings do not change.
   kvorum-4:
     <<: *node
     profiles: [five]
@@ -146,8 +144,8 @@ services:
     ports: ["127.0.0.1:${KVORUM_PORT_5-8085}:8080", "127.0.0.1:${KVORUM_REDIS_PORT_5-6385}:6379"]
     volumes: ["data-5:/data", "secrets:/secrets:ro"]
 
-  # Makes the token of the load, which may read and write the keys that begin with `load:`, and do nothing else. It asks the
-  # first node over the socket in its data directory, where no login is needed.
+  # Creates the load generator's token, limited to keys that start with `load:`. It uses the first node's admin socket,
+  # which needs no login.
   load-token:
     <<: *once
     profiles: [load]
@@ -158,7 +156,7 @@ services:
         condition: service_healthy
     volumes: ["data-1:/node:ro", "load:/data"]
 
-  # A little of everything, so that the dashboards have something to show. Its keys begin with `load:` and expire.
+  # A light mixed workload that fills the dashboards. Its keys start with `load:` and expire.
   load:
     <<: *beside
     image: ${KVORUM_IMAGE:-kvorum}
@@ -176,7 +174,7 @@ services:
       load-token:
         condition: service_completed_successfully
     volumes: ["load:/data:ro"]
-    # It has no port that could be asked, and `up --wait` wants a check.
+    # It has no port to probe, but `up --wait` needs a health check.
     healthcheck:
       test: [CMD, /usr/local/bin/kvorum, --version]
       interval: 5s
@@ -235,8 +233,8 @@ services:
     profiles: [monitoring]
     mem_limit: 1g
     environment:
-      # Nobody logs in, and there is no administrator. Only programs of this machine reach the port. An editor may follow
-      # the links from a panel to its traces.
+      # Anonymous access with no admin user. The port is published on loopback only. The Editor role is needed to follow
+      # a panel's links to traces.
       GF_AUTH_ANONYMOUS_ENABLED: "true"
       GF_AUTH_ANONYMOUS_ORG_ROLE: Editor
       GF_AUTH_BASIC_ENABLED: "false"

@@ -1,5 +1,5 @@
-# Serves clients without a login while the cluster has no users. It goes on top of compose.yaml during the upgrade of a
-# cluster below feature level 3. See "Containers" in src/docs/operations.md.
+# Serves clients without a login while the cluster has no users. Apply it over compose.yaml to upgrade a
+# cluster below feature level 3. See src/docs/upgrade.md.
 
 x-anonymous: &anonymous
   environment:

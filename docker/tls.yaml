@@ -1,12 +1,11 @@
-# Encrypts everything between clients and nodes, and between the nodes. It goes on top of compose.yaml:
+# Turns on TLS for clients and between nodes. Apply it over compose.yaml:
 #
 #   docker compose -f compose.yaml -f docker/tls.yaml up -d --wait
 #   docker compose cp kvorum-1:/certificates/ca.pem .
 #   curl --cacert ca.pem https://localhost:8081/readyz
 #
-# The first start makes an authority and a certificate in a volume of their own. Each later start makes a new certificate if
-# the old one ends in less than two months; running nodes take it over. See "Secrets and certificates" in
-# src/docs/operations.md.
+# The first start generates a CA and a certificate in a separate volume. A later start renews the certificate if it
+# expires within two months, and running nodes reload it. See src/docs/security.md.
 
 x-tls: &tls
   depends_on:

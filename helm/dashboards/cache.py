@@ -8,10 +8,10 @@ MISSES = "sum(rate(kvorum_misses_total{cluster}[$rate]))"
 
 def dashboard():
     state = [
-        tile("Keys", "Keys in the store. Expired ones count until they are removed.", "max(kvorum_keys{cluster})", "short"),
+        tile("Keys", "Keys in the store. Expired keys count until they are removed.", "max(kvorum_keys{cluster})", "short"),
         tile(
             "Memory in use",
-            "Accounted bytes of keys and values, as a share of the limit.",
+            "Accounted bytes of keys and values, as a fraction of the limit.",
             "max(kvorum_store_bytes{cluster} / (kvorum_store_limit_bytes{cluster} > 0))",
             "percentunit",
             (PLAIN,),
@@ -19,15 +19,15 @@ def dashboard():
         ),
         name_tile(
             "Eviction",
-            "What happens when the store is full. noeviction: writes that need room are refused.",
+            "Eviction policy. With noeviction, a full store rejects writes that need more memory.",
             "max by (policy) (kvorum_eviction_policy_info{cluster})",
             "{{policy}}",
             "unknown",
         ),
-        tile("Hit ratio", "Share of the reads that found a value.", f"{HITS} / ({HITS} + {MISSES})", "percentunit", none="no reads"),
+        tile("Hit ratio", "Fraction of reads that found a value.", f"{HITS} / ({HITS} + {MISSES})", "percentunit", none="no reads"),
         tile(
             "Full in",
-            "When the store reaches its limit, if it goes on growing as in the last 15 minutes.",
+            "Time until the store reaches its limit, at the growth rate of the last 15 minutes.",
             "max(kvorum_store_limit_bytes{cluster} - kvorum_store_bytes{cluster} > 0)"
             " / max(deriv(kvorum_store_bytes{cluster}[15m]) > 1)",
             "s",
@@ -36,8 +36,8 @@ def dashboard():
             line=False,
         ),
         tile(
-            "Eviction replaces all keys in",
-            "How long a key that nobody reads stays, at the present rate of eviction. Too short for your use: give the store"
+            "Eviction turnover",
+            "How long an unread key survives at the current eviction rate. If that is too short, give the store"
             " more memory.",
             "max(kvorum_keys{cluster}) / max(rate(kvorum_evictions_total{cluster}[15m]) > 0)",
             "s",
@@ -48,7 +48,7 @@ def dashboard():
     reads = [
         graph(
             "Reads",
-            "Reads of values a second. Hit: the key was there.",
+            "Reads per second. A hit is a read of an existing key.",
             {"hits": HITS, "misses": MISSES},
             "ops",
             width=12,
@@ -56,7 +56,7 @@ def dashboard():
         ),
         graph(
             "Hit ratio",
-            "Share of the reads that found a value. A fall together with evictions means that the store is too small.",
+            "Fraction of reads that found a value. A drop during evictions means that the store is too small.",
             {"hit ratio": f"{HITS} / ({HITS} + {MISSES})"},
             "percentunit",
             width=12,
@@ -64,8 +64,8 @@ def dashboard():
     ]
     memory = [
         graph(
-            "Memory of the store",
-            "Accounted bytes: keys, values and a constant for each key.",
+            "Store memory",
+            "Accounted bytes: keys, values and a constant per key.",
             {"in use": "max(kvorum_store_bytes{cluster})", "limit": "max(kvorum_store_limit_bytes{cluster}) > 0"},
             "bytes",
         ),
@@ -76,23 +76,23 @@ def dashboard():
             "short",
         ),
         graph(
-            "Mean size",
-            "Accounted bytes for each key.",
-            {"bytes a key": "max(kvorum_store_bytes{cluster}) / (max(kvorum_keys{cluster}) > 0)"},
+            "Mean key size",
+            "Accounted bytes per key.",
+            {"bytes per key": "max(kvorum_store_bytes{cluster}) / (max(kvorum_keys{cluster}) > 0)"},
             "bytes",
         ),
     ]
     removals = [
         graph(
             "Expired",
-            "Keys a second whose time to live ended.",
+            "Keys expired per second.",
             {"expired": "max(rate(kvorum_expirations_total{cluster}[$rate]))"},
             "ops",
             width=12,
         ),
         graph(
             "Evicted",
-            "Keys a second that made room for others, least recently used first.",
+            "Keys evicted per second to stay within the limit.",
             {"evicted": "max(rate(kvorum_evictions_total{cluster}[$rate]))"},
             "ops",
             width=12,
@@ -101,7 +101,7 @@ def dashboard():
     commands = [
         graph(
             "Commands",
-            "Commands a second, all nodes together.",
+            "Commands per second, across all nodes.",
             {"{{command}}": "sum by (command) (rate(kvorum_commands_total{cluster}[$rate])) > 0"},
             "ops",
             width=12,
@@ -110,7 +110,7 @@ def dashboard():
         ),
         graph(
             "Latency by command",
-            "99 in 100 commands are answered faster.",
+            "p99 latency of each command.",
             {
                 "{{command}}": "histogram_quantile(0.99, sum by (command, le)"
                 " (rate(kvorum_command_duration_seconds_bucket{cluster}[$rate]))) > 0"
@@ -125,7 +125,7 @@ def dashboard():
         (None, state),
         ("Reads", reads),
         ("Memory", memory),
-        ("Keys removed by themselves", removals),
+        ("Expiry and eviction", removals),
         ("Commands", commands),
     ]
     return board("kvorum-cache", "Cache and keys", "Hits, memory, expiry and eviction.", sections, nodes=False)

@@ -8,7 +8,7 @@ NODE = "node {{node}}"
 def dashboard():
     state = [
         tile(
-            "Up for",
+            "Uptime",
             "Time since the process started.",
             "kvorum_uptime_seconds{nodes}",
             "s",
@@ -17,8 +17,8 @@ def dashboard():
             line=False,
         ),
         tile(
-            "Processor",
-            "Cores that the process uses.",
+            "CPU",
+            "CPU cores used by the process.",
             "rate(process_cpu_seconds_total{nodes}[$rate])",
             "none",
             legend=NODE,
@@ -27,7 +27,7 @@ def dashboard():
         tile("Memory", "Resident memory of the process.", "process_resident_memory_bytes{nodes}", "bytes", legend=NODE),
         tile(
             "Disk free",
-            "Free share of the file system that holds the data directory. Below a tenth an alert fires.",
+            "Free fraction of the data directory's file system. An alert fires below 10 %.",
             "kvorum_disk_free_bytes{nodes} / kvorum_disk_size_bytes{nodes}",
             "percentunit",
             (BAD, (0.1, NOTICE), (0.2, GOOD)),
@@ -35,7 +35,7 @@ def dashboard():
         ),
         tile(
             "Open files",
-            "Open files and connections, as a share of what the system allows the process.",
+            "Open files and connections, as a fraction of the open-file limit.",
             "process_open_fds{nodes} / process_max_fds{nodes}",
             "percentunit",
             (GOOD, (0.7, NOTICE), (0.9, BAD)),
@@ -43,7 +43,7 @@ def dashboard():
         ),
         tile(
             "Last backup",
-            "Time since a client last read a whole backup from a node.",
+            "Time since the last complete backup.",
             "time() - max(max_over_time(kvorum_backup_last_success_timestamp_seconds{cluster}[7d]))",
             "s",
             (GOOD, (2 * 86400, WARNING)),
@@ -53,39 +53,39 @@ def dashboard():
     ]
     process = [
         graph(
-            "Processor",
-            "Cores that the process uses.",
+            "CPU",
+            "CPU cores used by the process.",
             {NODE: "rate(process_cpu_seconds_total{nodes}[$rate])"},
             "none",
         ),
         graph(
             "Memory",
-            "Resident memory of the process. It is larger than the store: log, snapshots and connections need memory too.",
+            "Resident memory of the process. It exceeds the store size: the log, snapshots and connections also use memory.",
             {NODE: "process_resident_memory_bytes{nodes}", "store": "max(kvorum_store_bytes{cluster})"},
             "bytes",
         ),
         graph(
             "Connections",
-            "Open connections of clients. Turned away: connections of the last minute that were refused, or closed while idle,"
-            " because all places were taken.",
+            "Open client connections. Rejected: connections in the last minute that were rejected, or closed while idle,"
+            " at the connection limit.",
             {
                 NODE + ", {{protocol}}": "kvorum_connections{nodes}",
-                "turned away": "sum(increase(kvorum_connections_turned_away_total{nodes}[1m]))",
+                "rejected": "sum(increase(kvorum_connections_turned_away_total{nodes}[1m]))",
             },
             "short",
         ),
     ]
     log = [
         distribution(
-            "Time of a sync",
-            "How long the disk takes to make the log durable. Every write waits for one sync on a majority of the nodes.",
+            "WAL fsync latency",
+            "Time to sync the WAL to disk. Every write waits for one fsync on a majority of the nodes.",
             "kvorum_wal_fsync_duration_seconds_bucket{nodes}",
             "s",
         ),
         graph(
-            "Slowest syncs",
-            "99 in 100 syncs are faster. A leader above 100 ms hands its role to a member with a faster disk; the dashed line"
-            " is that threshold, and the alert's.",
+            "WAL fsync p99",
+            "A leader that stays above 100 ms transfers leadership to a member with a faster disk; the dashed line"
+            " marks that threshold, which is also the alert's.",
             {
                 NODE: "histogram_quantile(0.99,"
                 " sum by (node, le) (rate(kvorum_wal_fsync_duration_seconds_bucket{nodes}[$rate])))"
@@ -95,8 +95,8 @@ def dashboard():
             limit=0.1,
         ),
         graph(
-            "Entries for each sync",
-            "Log entries that reach the disk together. More under load, so that one sync serves many writes.",
+            "Entries per fsync",
+            "Log entries per fsync. Batches grow under load, so one fsync serves many writes.",
             {
                 NODE: "rate(kvorum_wal_batch_entries_sum{nodes}[$rate])"
                 " / (rate(kvorum_wal_batch_entries_count{nodes}[$rate]) > 0)"
@@ -104,14 +104,14 @@ def dashboard():
             "short",
         ),
         graph(
-            "Bytes written to the log",
-            "Bytes of entries a second.",
+            "WAL write rate",
+            "Bytes appended to the WAL per second.",
             {NODE: "rate(kvorum_wal_appended_bytes_total{nodes}[$rate])"},
             "Bps",
         ),
         graph(
-            "Size of the log",
-            "Bytes of records on disk. A snapshot lets the node drop the log behind it.",
+            "WAL size",
+            "Bytes of WAL records on disk. The node compacts the log after a snapshot.",
             {NODE: "kvorum_wal_bytes{nodes}"},
             "bytes",
         ),
@@ -119,14 +119,14 @@ def dashboard():
     disk = [
         graph(
             "Free space",
-            "Free space on the file system of the data directory. A node without space refuses writes and goes on reading.",
+            "Free space on the file system of the data directory. With a full disk, a node rejects writes and serves reads.",
             {NODE: "kvorum_disk_free_bytes{nodes}"},
             "bytes",
             width=6,
         ),
         graph(
             "Snapshots",
-            "Mean time that a snapshot took. Writes go on meanwhile.",
+            "Mean snapshot duration. Writes continue during a snapshot.",
             {
                 NODE: "increase(kvorum_snapshot_duration_seconds_sum{nodes}[$rate])"
                 " / (increase(kvorum_snapshot_duration_seconds_count{nodes}[$rate]) > 0)"
@@ -136,19 +136,19 @@ def dashboard():
             bars=True,
         ),
         graph(
-            "Certificate valid for",
-            "Time until the node's certificate expires. Below 14 days an alert fires. Empty without TLS.",
+            "Certificate expires in",
+            "Time until the node's certificate expires. An alert fires below 14 days. Empty without TLS.",
             {NODE: "kvorum_tls_certificate_expiry_timestamp_seconds{nodes} - time()"},
             "s",
             width=6,
         ),
         graph(
-            "Lost telemetry",
-            "Spans and reports a second that no collector took. It costs requests nothing, but traces are missing.",
+            "Dropped telemetry",
+            "Spans and metric exports dropped per second. Requests are unaffected, but traces are incomplete.",
             {NODE + ", {{signal}}": "rate(kvorum_telemetry_dropped_total{nodes}[$rate])"},
             "ops",
             width=6,
         ),
     ]
-    sections = [(None, state), ("Process", process), ("Log on disk", log), ("Disk and upkeep", disk)]
-    return board("kvorum-node", "Node, log and process", "The process, the log and the disk of each node.", sections)
+    sections = [(None, state), ("Process", process), ("WAL", log), ("Disk and maintenance", disk)]
+    return board("kvorum-node", "Node, log and process", "Process, WAL and disk metrics of each node.", sections)

@@ -151,7 +151,7 @@ def timeline(title, description, expression, legend, mappings, width=12, height=
 def roles(width=12, height=8):
     return timeline(
         "Roles",
-        "Which node leads. A change costs the writes of less than a second. Red: the node knows no leader.",
+        "Raft role of each node. Writes wait during a leader change. Red: the node has no leader.",
         "kvorum_raft_is_leader{cluster} + kvorum_raft_has_leader{cluster}",
         "node {{node}}",
         ROLES,
@@ -206,7 +206,7 @@ def rows(title, description, columns, width=12, height=8):
             properties = [model.DynamicConfigValue("unit", unit)]
         panel.override_by_name(name, properties)
     to_node = {
-        "title": "Figures of node ${__value.raw}",
+        "title": "Metrics of node ${__value.raw}",
         "url": "/d/kvorum-node?${datasource:queryparam}&${cluster:queryparam}&var-node=${__value.raw}&${__url_time_range}",
     }
     return panel.override_by_name("Node", [model.DynamicConfigValue("links", [to_node])]).cell_height(options.TableCellHeight.SM)

@@ -6,16 +6,16 @@ from panels import BAD, GOOD, NOTICE, WARNING, board, graph, roles, tile
 def dashboard():
     state = [
         tile(
-            "Voters that answer",
-            "Voters that answer the leader, the leader included.",
+            "Reachable voters",
+            "Voters that respond to the leader, including the leader.",
             "max(kvorum_raft_voters_reachable{cluster} and kvorum_raft_is_leader{cluster} == 1)",
             "none",
             none="no leader",
         ),
-        tile("Voters", "Members that vote. A majority of them confirms each write.", "max(kvorum_raft_voters{cluster})", "none"),
+        tile("Voters", "Members that vote. A majority commits each write.", "max(kvorum_raft_voters{cluster})", "none"),
         tile(
             "Leader changes",
-            "New leaders in the time range above. A restart of the leader costs one.",
+            "Leader changes in the selected time range. Restarting the leader causes one.",
             "max(increase(kvorum_raft_leader_changes_total{cluster}[$__range]))",
             "none",
             (GOOD, (3, NOTICE), (10, WARNING)),
@@ -23,28 +23,28 @@ def dashboard():
             line=False,
         ),
         tile(
-            "Largest lag",
-            "Log entries that the slowest member still lacks.",
+            "Maximum lag",
+            "Log entries by which the slowest member trails the leader.",
             "max(kvorum_raft_peer_lag_entries{cluster})",
             "short",
             (GOOD, (1000, NOTICE), (10000, WARNING)),
             none="no other members",
         ),
         tile(
-            "Unequal members",
-            "Times that the leader found members with unequal content at the same log entry. It must stay 0.",
+            "State mismatches",
+            "Times that the leader found members with different state at the same log index. Must be 0.",
             "sum(kvorum_raft_state_hash_mismatches_total{cluster})",
             "none",
             (GOOD, (1, BAD)),
         ),
-        tile("Term", "Number of the present term. Each election begins a new one.", "max(kvorum_raft_term{cluster})", "none"),
+        tile("Term", "Current Raft term. Each election starts a new one.", "max(kvorum_raft_term{cluster})", "none"),
     ]
     leadership = [
         roles(),
         graph(
             "Elections",
-            "Elections in which a node stood. Many without a new leader: nodes do not reach each other, or their disks or"
-            " processors are too slow.",
+            "Elections started by each node. Many without a new leader mean that nodes cannot reach each other, or that disks or"
+            " CPUs are too slow.",
             {"node {{node}}": "sum by (node) (increase(kvorum_raft_elections_total{cluster}[$rate]))"},
             "none",
             width=12,
@@ -55,40 +55,40 @@ def dashboard():
     replication = [
         graph(
             "Log entries",
-            "Entries a second that a majority has on disk. One entry holds the writes that waited together.",
+            "Entries committed per second. One entry holds a batch of writes.",
             {"committed": "max(deriv(kvorum_raft_commit_index{cluster}[$rate]))"},
             "ops",
         ),
         graph(
-            "Entries that members lack",
-            "How far each member is behind the leader. The dashed line is the threshold of the alert.",
+            "Replication lag",
+            "Log entries by which each member trails the leader. The dashed line is the alert threshold.",
             {"node {{peer}}": "max by (peer) (kvorum_raft_peer_lag_entries{cluster})"},
             "short",
             limit=10000,
         ),
         graph(
-            "Entries to apply",
-            "Entries that a node knows to be committed and has not applied yet. Reads on that node wait for them.",
+            "Apply lag",
+            "Committed entries that a node has not applied yet. Reads on that node wait for them.",
             {"node {{node}}": "kvorum_raft_commit_index{nodes} - kvorum_raft_applied_index{nodes}"},
             "short",
         ),
     ]
     work = [
         graph(
-            "Writes under way",
-            "Writes that the leader has accepted and not answered yet.",
+            "Writes in flight",
+            "Writes that the leader has accepted and not yet acknowledged.",
             {"node {{node}}": "kvorum_raft_proposals_pending{nodes}"},
             "short",
         ),
         graph(
-            "Writes passed to the leader",
-            "Writes a second that arrived at another node. Each costs one more hop.",
+            "Forwarded writes",
+            "Writes per second forwarded to the leader. Each costs an extra hop.",
             {"node {{node}}": "rate(kvorum_forwarded_total{nodes}[$rate])"},
             "ops",
         ),
         graph(
-            "Confirmations for reads",
-            "How often a second a majority confirmed the leader. Reads that wait at the same moment share one.",
+            "Read index rounds",
+            "Rounds per second in which a majority confirmed the leader. Concurrent reads share a round.",
             {"node {{node}}": "rate(kvorum_raft_barrier_rounds_total{nodes}[$rate])"},
             "ops",
         ),
@@ -96,27 +96,27 @@ def dashboard():
     trust = [
         graph(
             "Clock offset",
-            "Wall clock of each node minus cluster time, which decides when keys expire. The dashed line is the threshold of"
-            " the alert; a clock that is slow counts alike.",
+            "Wall clock of each node minus cluster time, which decides when keys expire. The dashed line is the alert"
+            " threshold, which applies in both directions.",
             {"node {{node}}": "kvorum_clock_offset_seconds{nodes}"},
             "s",
             least=None,
             limit=1,
         ),
         graph(
-            "Refused messages",
-            "Messages of other nodes a second that a node refused, by reason. The page on operations explains refused members.",
+            "Rejected peer messages",
+            "Peer messages rejected per second, by reason. See Rejected members in src/docs/runbooks.md.",
             {"node {{node}}: {{reason}}": "rate(kvorum_raft_refused_peers_total{nodes}[$rate])"},
             "ops",
         ),
         graph(
-            "Replaced log ends",
-            "Times that the end of a node's log was replaced, because another leader had other entries. Normal after an"
-            " election, and never an acknowledged write.",
+            "Log truncations",
+            "Truncations of a node's log because it conflicted with a new leader's. This is normal after an"
+            " election, and never loses an acknowledged write.",
             {"node {{node}}": "increase(kvorum_wal_truncations_total{nodes}[$rate])"},
             "none",
             bars=True,
         ),
     ]
-    sections = [(None, state), ("Leadership", leadership), ("Replication", replication), ("Work", work), ("Trust", trust)]
-    return board("kvorum-raft", "Raft and peers", "How the nodes agree, and how far each one is.", sections)
+    sections = [(None, state), ("Leadership", leadership), ("Replication", replication), ("Requests", work), ("Safety", trust)]
+    return board("kvorum-raft", "Raft and peers", "Leadership and replication lag.", sections)

@@ -1,32 +1,32 @@
-# Values of the chart. README.md lists them in a table, and values.schema.json describes them: both are made out of this
-# file by `tests/deployment/run write`. The comment above a key is its text there. A line `# @schema` adds to the schema.
+# Chart values. `tests/deployment/run write` generates the table in README.md and values.schema.json from this file.
+# The comment above a key is its description. A `# @schema` line adds to its schema.
 
-# Number of nodes that vote: an odd number. 0 stops all nodes and keeps their volumes
+# Number of voting nodes; must be odd. 0 stops all nodes and keeps their volumes
 replicaCount: 3
 
 image:
-  # Registry of the image; empty: the one that the nodes of Kubernetes use by themselves
+  # Image registry; empty: the container runtime's default
   registry: ""
-  # Name of the image
+  # Image repository
   repository: kvorum
-  # Tag; empty: the `appVersion` of the chart
+  # Image tag; empty: the chart's `appVersion`
   tag: ""
-  # Digest, as in `sha256:...`; it goes before the tag
+  # Image digest, such as `sha256:...`; overrides the tag
   # @schema {"pattern": "^(|sha256:[0-9a-f]{64})$"}
   digest: ""
-  # When Kubernetes pulls the image
+  # Image pull policy
   # @schema {"enum": ["Always", "IfNotPresent", "Never"]}
   pullPolicy: IfNotPresent
 
-# Names of secrets with the credentials of the registry
+# Secrets with registry credentials
 # @schema {"items": {"type": ["string", "object"]}}
 imagePullSecrets: []
 
-# Replaces the chart's name in the names of all objects
+# Overrides the chart name in object names
 nameOverride: ""
-# Replaces the whole beginning of these names
+# Overrides the whole prefix of object names
 fullnameOverride: ""
-# Domain of the cluster's DNS
+# DNS domain of the Kubernetes cluster
 # @schema {"minLength": 1}
 clusterDomain: cluster.local
 # Labels for every object
@@ -35,165 +35,164 @@ commonLabels: {}
 commonAnnotations: {}
 
 store:
-  # Limit on the accounted bytes of keys and values, as in `512MiB`; every node holds all of them. 0: no limit
+  # Maximum accounted bytes of keys and values, such as `512MiB`; every node holds all keys. 0: no limit
   # @schema {"type": ["string", "integer"]}
   maxBytes: 512MiB
-  # Limit on the number of keys; 0: no limit
+  # Maximum number of keys; 0: no limit
   # @schema {"minimum": 0}
   maxKeys: 0
-  # What makes room at the limit
+  # Eviction policy at the limit
   # @schema {"enum": ["lru", "volatile-lru", "volatile-ttl", "noeviction"]}
   eviction: lru
-  # Length of the longest value, at most `8MiB`
+  # Maximum value size, at most `8MiB`
   # @schema {"type": ["string", "integer"]}
   maxValueBytes: 8MiB
 
-# Further settings of the nodes by section and key, as in `{wal: {segment_bytes: 128MiB}}`
+# Extra node settings by section and key, such as `{wal: {segment_bytes: 128MiB}}`
 # @schema {"additionalProperties": {"type": "object"}}
 config: {}
 
 clusterSecret:
-  # Secret with the key `secret`: the secrets that the nodes share, one a line. Empty: the chart generates one
+  # Secret whose key `secret` holds the cluster secrets, one per line. Empty: the chart generates one
   existingSecret: ""
-  # Whether the chart generates the secret; null: if there is no `existingSecret`
+  # Generate the cluster secret; null: only without `existingSecret`
   # @schema {"type": ["boolean", "null"]}
   generate: null
 
 tls:
-  # Issuer of cert-manager that signs the certificates without an `existingSecret`: `{name, kind, group}`
+  # cert-manager issuer for certificates without an `existingSecret`: `{name, kind, group}`
   issuerRef: {}
-  # How long the certificates of cert-manager are valid
+  # Lifetime of cert-manager certificates
   duration: 2160h
-  # How long before their end they are renewed
+  # How long before expiry cert-manager renews them
   renewBefore: 720h
   peer:
-    # Whether the nodes speak TLS with one another
+    # Enable TLS between nodes
     enabled: false
-    # Secret with `tls.crt`, `tls.key` and `ca.crt`. The certificate is valid for
+    # Secret with `tls.crt`, `tls.key` and `ca.crt`. The certificate must be valid for
     # `*.<name>-headless.<namespace>.svc.<clusterDomain>`
     existingSecret: ""
-    # Secret with other authorities under `ca.crt`; while an authority is exchanged, with the old and the new one
+    # Secret with a separate CA bundle in `ca.crt`; during a CA rotation, the old and the new CA
     authoritiesSecret: ""
   clients:
-    # Whether clients speak TLS with the nodes: HTTPS, and `rediss://`
+    # Enable TLS for clients: HTTPS and `rediss://`
     enabled: false
-    # Secret with `tls.crt`, `tls.key` and `ca.crt`. The certificate is valid for the names of the services
+    # Secret with `tls.crt`, `tls.key` and `ca.crt`. The certificate must be valid for the Service names
     existingSecret: ""
 
 resp:
-  # Whether the nodes serve Redis clients
+  # Serve Redis clients
   enabled: true
-  # Address that Redis cluster clients are given for a node, as in `$(POD_NAME).kv.example.com:6379`; empty: the DNS name of
-  # its pod
+  # Node address advertised to Redis cluster clients, such as `$(POD_NAME).kv.example.com:6379`; empty: the pod's DNS name
   # @schema {"pattern": "^(|.+:.+)$"}
   advertise: ""
 
 http:
-  # Further names that clients may send as `Host`. Those of the services, the ingress and the route are allowed already
+  # Extra names allowed in the `Host` header. The Service, Ingress and HTTPRoute names are always allowed
   # @schema {"items": {"type": "string"}}
   allowedHosts: []
-  # Path prefix of the dashboard and the API, as in `/kv`. The ingress and the route take it as their path
+  # Path prefix of the dashboard and the API, such as `/kv`; also the path of the Ingress and the HTTPRoute
   # @schema {"pattern": "^(/[A-Za-z0-9._~-]+)*/?$"}
   basePath: ""
-  # Addresses or CIDR ranges of the proxies whose forwarded client addresses the nodes trust
+  # Addresses or CIDR ranges of proxies whose forwarded headers the nodes trust
   # @schema {"items": {"type": "string"}}
   trustedProxies: []
 
-# Address that the nodes listen on inside of their pods; `::` for IPv6
+# Listen address inside the pods; `::` for IPv6
 listenAddress: 0.0.0.0
 
 auth:
-  # Whether everybody has to log in. The chart then begins a new cluster with an admin
+  # Require all clients to log in. The chart creates an admin in a new cluster
   enabled: true
-  # Name of that admin. It counts only for a new cluster
+  # Name of the admin; applies only to a new cluster
   # @schema {"minLength": 1}
   adminName: admin
-  # Secret with the key `password`: the password of that admin, with which the jobs of the chart log in too. Empty: the chart
-  # generates one
+  # Secret whose key `password` holds the admin's password, which the chart's jobs also use. Empty: the chart generates
+  # one
   existingSecret: ""
-  # `open`: whoever reaches the nodes may make an account; `closed`: admins add users
+  # `open`: anyone who reaches the nodes can register; `closed`: admins add users
   # @schema {"enum": ["open", "closed"]}
   registration: closed
-  # Secret with tokens for the jobs, which then need no password: the keys `settings`, `backup` and `test`
+  # Secret with tokens that the jobs use instead of the password, in the keys `settings`, `backup` and `test`
   tokensSecret: ""
-  # Without accounts: whether everybody who reaches the nodes may do everything, though no network policy limits who that is
+  # Allow running with neither accounts nor a network policy, which gives every client full access
   allowAnonymous: false
 
 service:
-  # Type of the service for clients
+  # Type of the client Service
   # @schema {"enum": ["ClusterIP", "NodePort", "LoadBalancer"]}
   type: ClusterIP
-  # Annotations of the services for clients
+  # Annotations for the client Services
   annotations: {}
   ports:
-    # Port of the HTTP API
+    # HTTP port
     http: 8080
-    # Port for Redis clients
+    # Redis port
     resp: 6379
   nodePorts:
-    # Port of each machine for the HTTP API, with the type `NodePort` or `LoadBalancer`; 0: Kubernetes chooses
+    # HTTP node port, for the types `NodePort` and `LoadBalancer`; 0: Kubernetes picks one
     http: 0
-    # The same for Redis clients
+    # Redis node port; 0: Kubernetes picks one
     resp: 0
-  # Prefers nodes near to the client; Kubernetes 1.31 and newer. Empty: no preference
+  # Traffic distribution, to prefer nodes near the client; needs Kubernetes 1.31. Empty: no preference
   trafficDistribution: PreferClose
   # `SingleStack`, `PreferDualStack` or `RequireDualStack`
   # @schema {"enum": ["", "SingleStack", "PreferDualStack", "RequireDualStack"]}
   ipFamilyPolicy: ""
-  # Further fields of the specification, as in `{loadBalancerClass: ...}`
+  # Extra fields of the Service spec, such as `{loadBalancerClass: ...}`
   spec: {}
   leader:
-    # Whether a service `<name>-leader` leads to the leader alone. The nodes then may change the labels of their pods
+    # Create the Service `<name>-leader`, which selects only the leader. Allows the nodes to label their pods
     enabled: false
   read:
-    # Whether a service `<name>-read` leads to the read replicas, or to all nodes while there are none
+    # Create the Service `<name>-read`, which selects the read replicas, or all nodes if there are none
     enabled: false
 
 readReplicas:
-  # Whether there is a pool of nodes that hold all keys and never vote
+  # Run read replicas: nodes that hold all keys and never vote
   enabled: false
-  # Number of them
+  # Number of read replicas
   # @schema {"minimum": 0}
   replicaCount: 1
   autoscaling:
-    # Whether Kubernetes chooses the number
+    # Autoscale the read replicas
     enabled: false
-    # Fewest read replicas
+    # Minimum number of read replicas
     # @schema {"minimum": 1}
     minReplicas: 1
-    # Most read replicas
+    # Maximum number of read replicas
     # @schema {"minimum": 1}
     maxReplicas: 5
-    # Share of the requested processor time that it aims at, in percent
+    # Target CPU utilization, in percent of the CPU request
     # @schema {"minimum": 1}
     targetCPUUtilizationPercentage: 70
-  # Resources of a read replica; empty: those of the other nodes
+  # Resources of a read replica; empty: the same as `resources`
   resources: {}
 
 persistence:
-  # Whether a node keeps its data in a volume. Without, a pod that goes takes its data along
+  # Store data in persistent volumes. Otherwise a deleted pod loses its data
   enabled: true
-  # Size of a volume. Log and snapshots take about three times the size of the store, and at least 1 GiB
+  # Volume size. The WAL and snapshots take about three times the store size, and at least 1 GiB
   size: 8Gi
-  # Class of the volumes; empty: the default of the cluster
+  # Storage class; empty: the cluster's default
   storageClass: ""
   # @schema {"items": {"type": "string"}, "minItems": 1}
   # Access modes of the volumes
   accessModes: [ReadWriteOnce]
-  # Annotations of the claims
+  # Annotations for the volume claims
   annotations: {}
-  # Further claims of each node, as a StatefulSet has them. Mount them with `extraVolumeMounts`
+  # Extra volume claim templates. Mount them with `extraVolumeMounts`
   # @schema {"items": {"type": "object"}}
   extraClaims: []
   retentionPolicy:
-    # What becomes of the volumes when the release is uninstalled
+    # Volume retention when the release is uninstalled
     # @schema {"enum": ["Retain", "Delete"]}
     whenDeleted: Retain
-    # What becomes of the volumes of nodes that scaling takes away
+    # Volume retention on scale-down
     # @schema {"enum": ["Retain", "Delete"]}
     whenScaled: Retain
 
-# Processor time and memory of a node. The memory must hold `store.maxBytes` and about 450 MiB
+# CPU and memory of a node. Memory must cover `store.maxBytes` plus about 450 MiB
 resources:
   requests:
     cpu: 250m
@@ -202,37 +201,36 @@ resources:
     memory: 1Gi
 
 scaling:
-  # Whether a node that scaling takes away leaves the cluster by itself. It asks the API server for the number of
-  # replicas
+  # Nodes leave the cluster automatically on scale-down. They read the replica count from the API server
   leave: true
 
 lifecycle:
-  # Longest wait of a node for the permission to stop, in seconds
+  # Maximum time that a node waits until it is safe to stop, in seconds
   # @schema {"minimum": 0}
   waitSeconds: 30
-  # Time in which a stopping node still takes new requests, in seconds
+  # Time that a stopping node keeps accepting requests, in seconds
   # @schema {"minimum": 0}
   drainSeconds: 5
-  # Longest time from the signal to the end of a node, in seconds
+  # Maximum time from SIGTERM to exit, in seconds
   # @schema {"minimum": 1}
   deadlineSeconds: 25
-# Time that Kubernetes gives a pod to stop; it must hold the times above
+# Termination grace period; at least `lifecycle.waitSeconds` plus `lifecycle.deadlineSeconds`
 # @schema {"minimum": 1}
 terminationGracePeriodSeconds: 60
 
 probes:
-  # The first answer of the process. It comes at once, also when the node has a long log to read
+  # Startup probe. A node responds at once, even while it replays a long log
   # @schema {"additionalProperties": true}
   startup:
     periodSeconds: 2
     failureThreshold: 60
-  # Whether the process lives
+  # Liveness probe
   # @schema {"additionalProperties": true}
   liveness:
     periodSeconds: 10
     timeoutSeconds: 5
     failureThreshold: 6
-  # Whether the node serves requests
+  # Readiness probe
   # @schema {"additionalProperties": true}
   readiness:
     periodSeconds: 3
@@ -240,57 +238,56 @@ probes:
     failureThreshold: 3
 
 podDisruptionBudget:
-  # Whether Kubernetes may take away only as many nodes at a time as the others can do without
+  # Create a PodDisruptionBudget that preserves the quorum
   enabled: true
-  # Most nodes that may be away; null: what a quorum allows
+  # Maximum unavailable nodes; null: as many as the quorum allows
   # @schema {"type": ["integer", "string", "null"]}
   maxUnavailable: null
 
 networkPolicy:
-  # Whether only chosen pods reach the nodes. The network of the cluster must enforce it
+  # Create a NetworkPolicy. The cluster's network plugin must enforce it
   enabled: true
-  # Whether all pods of the release's namespace reach the ports for clients
+  # Allow all pods in the release's namespace to reach the client ports
   allowNamespace: true
-  # Further clients, as `from` of a NetworkPolicy
+  # Extra clients, as `from` entries of a NetworkPolicy
   # @schema {"items": {"type": "object"}}
   clients: []
-  # Who reaches the port of the metrics; empty: every pod of the cluster
+  # Sources allowed to reach the metrics port; empty: every pod in the cluster
   # @schema {"items": {"type": "object"}}
   monitoring: []
-  # Rules for what the nodes may reach, as `egress` of a NetworkPolicy. Empty: everything. They need DNS, one
-  # another, and the API server
+  # Egress rules; empty: allow all. The nodes need DNS, each other and the API server
   # @schema {"items": {"type": "object"}}
   egress: []
 
-# Whether the nodes spread over machines: `soft`, `hard` (a pod without a free machine waits) or empty
+# Spread pods across machines: `soft`, `hard` (a pod stays pending without a free machine) or empty
 # @schema {"enum": ["", "soft", "hard"]}
 podAntiAffinity: soft
-# Further affinity of the pods
+# Extra pod affinity
 affinity: {}
-# Whether the nodes spread over zones: `soft`, `hard` or empty
+# Spread pods across zones: `soft`, `hard` or empty
 # @schema {"enum": ["", "soft", "hard"]}
 zoneSpread: soft
-# Further constraints on how the pods spread
+# Extra topology spread constraints
 # @schema {"items": {"type": "object"}}
 topologySpreadConstraints: []
-# Labels that a machine must have
+# Node selector of the pods
 nodeSelector: {}
-# Taints that the pods bear
+# Tolerations of the pods
 # @schema {"items": {"type": "object"}}
 tolerations: []
-# Class of the pods' priority
+# Priority class of the pods
 priorityClassName: ""
-# Class of the container runtime
+# Runtime class of the pods
 runtimeClassName: ""
 # Scheduler of the pods
 schedulerName: ""
 
 serviceAccount:
-  # Whether the chart makes a service account for the nodes
+  # Create a ServiceAccount for the nodes
   create: true
-  # Its name; empty: that of the other objects
+  # ServiceAccount name; empty: the same as the other objects
   name: ""
-  # Its annotations
+  # Annotations for the ServiceAccount
   annotations: {}
 
 # Labels of the pods
@@ -313,121 +310,121 @@ securityContext:
     drop: [ALL]
   readOnlyRootFilesystem: true
 
-# Further environment variables of the nodes
+# Extra environment variables for the nodes
 # @schema {"items": {"type": "object"}}
 extraEnv: []
-# Sources of further environment variables
+# Extra environment variable sources
 # @schema {"items": {"type": "object"}}
 extraEnvFrom: []
-# Further volumes of the pods
+# Extra pod volumes
 # @schema {"items": {"type": "object"}}
 extraVolumes: []
-# Further mounts of the nodes
+# Extra volume mounts for the node container
 # @schema {"items": {"type": "object"}}
 extraVolumeMounts: []
-# Containers that run before a node
+# Init containers
 # @schema {"items": {"type": "object"}}
 initContainers: []
-# Containers that run beside a node
+# Sidecar containers
 # @schema {"items": {"type": "object"}}
 extraContainers: []
-# Further objects of the release, as objects or as text; templates in them are filled in
+# Extra objects for the release, as objects or strings; rendered as templates
 # @schema {"items": {"type": ["object", "string"]}}
 extraObjects: []
-# Fields that go into objects of the chart over what it sets, by template: `{statefulSet: {spec: {minReadySeconds: 5}}}`
+# Fields merged over the chart's objects, by template: `{statefulSet: {spec: {minReadySeconds: 5}}}`
 # @schema {"additionalProperties": {"type": "object"}}
 overrides: {}
 
 settingsJob:
-  # Whether a job sets `store.*` in a running cluster after each installation and upgrade
+  # Run a job that applies `store.*` to the running cluster after each install and upgrade
   enabled: true
 
 maintenance:
-  # Names of pods that run no node from their next start on, and keep their volumes mounted for work on the data
+  # Pods that enter maintenance mode at their next start: they mount their volumes and run no node
   # @schema {"items": {"type": "string"}}
   pods: []
 
 metrics:
-  # Kind of object by which the operator of Prometheus finds the nodes
+  # Kind of Prometheus Operator monitor
   # @schema {"enum": ["PodMonitor", "ServiceMonitor"]}
   kind: PodMonitor
-  # Whether there is one: `auto`, `true` or `false`; `auto`: if the cluster knows the kind
+  # Create the monitor: `auto`, `true` or `false`; `auto`: if its CRD is installed
   # @schema {"enum": ["auto", true, false]}
   enabled: auto
-  # Its labels, by which a Prometheus selects it
+  # Labels by which Prometheus selects the monitor
   labels: {}
-  # Time between two scrapes
+  # Scrape interval
   interval: 15s
-  # Further fields of its endpoint, as in `{relabelings: [...]}`
+  # Extra endpoint fields, such as `{relabelings: [...]}`
   endpoint: {}
 
 alerts:
-  # Whether there is a PrometheusRule: `auto`, `true` or `false`
+  # Create a PrometheusRule: `auto`, `true` or `false`
   # @schema {"enum": ["auto", true, false]}
   enabled: auto
-  # Its labels
+  # Labels for the PrometheusRule
   labels: {}
-  # Names of alerts to leave out
+  # Names of alerts to disable
   # @schema {"items": {"type": "string"}}
   disabled: []
-  # Further groups of rules
+  # Extra rule groups
   # @schema {"items": {"type": "object"}}
   groups: []
 
 dashboards:
-  # Whether there are ConfigMaps with dashboards for Grafana
+  # Create ConfigMaps with the Grafana dashboards
   enabled: false
-  # Labels by which Grafana's sidecar finds them
+  # Labels by which the Grafana sidecar finds the ConfigMaps
   labels:
     grafana_dashboard: "1"
-  # Annotations, as in `{grafana_folder: Kvorum}`
+  # Annotations for the ConfigMaps, such as `{grafana_folder: Kvorum}`
   annotations: {}
   grafanaOperator:
-    # Whether there are objects `GrafanaDashboard` for the operator of Grafana
+    # Create GrafanaDashboard objects for the Grafana Operator
     enabled: false
-    # Labels of the Grafana that shows them
+    # Selector of the Grafana instance
     instanceSelector:
       matchLabels:
         dashboards: grafana
 
 telemetry:
-  # Receiver of traces over OTLP, as in `http://collector:4317`; empty: none
+  # OTLP endpoint for traces, such as `http://collector:4317`; empty: no export
   endpoint: ""
   # `grpc` or `http/protobuf`
   # @schema {"enum": ["grpc", "http/protobuf"]}
   protocol: grpc
-  # Share of the requests that leave a trace
+  # Fraction of requests to trace
   # @schema {"type": "number", "minimum": 0, "maximum": 1}
   sampleRatio: 0.01
-  # Whether metrics go to the same receiver
+  # Also export metrics to the endpoint
   metrics: false
 
 backup:
-  # Whether there are regular backups
+  # Take scheduled backups
   enabled: false
-  # When, as cron writes it
+  # Cron schedule
   schedule: "17 3 * * *"
-  # Time zone of the schedule; empty: that of the cluster
+  # Time zone of the schedule; empty: the cluster's
   timeZone: ""
   # Number of backups to keep
   # @schema {"minimum": 1}
   keep: 7
-  # Claim of the volume for the backups; empty: the chart makes one
+  # Volume claim for the backups; empty: the chart creates one
   existingClaim: ""
-  # Size of the volume that the chart makes
+  # Size of the backup volume that the chart creates
   size: 8Gi
-  # Its class; empty: the default of the cluster
+  # Storage class of the backup volume; empty: the cluster's default
   storageClass: ""
-  # Its access modes
+  # Access modes of the backup volume
   # @schema {"items": {"type": "string"}, "minItems": 1}
   accessModes: [ReadWriteOnce]
-  # Containers that run after a backup, with the volume at `/backup`: to copy it elsewhere
+  # Containers that run after each backup with the volume at `/backup`, for example to upload it
   # @schema {"items": {"type": "object"}}
   extraContainers: []
-  # Further volumes for them
+  # Extra volumes for those containers
   # @schema {"items": {"type": "object"}}
   extraVolumes: []
-  # Resources of the container that makes the backup
+  # Resources of the backup container
   resources:
     requests:
       cpu: 50m
@@ -436,27 +433,27 @@ backup:
       memory: 256Mi
 
 restore:
-  # Whether a new cluster begins with a backup. All of `restore` counts only at the installation
+  # Start a new cluster from a backup. All `restore` values apply only at install time
   enabled: false
-  # Name of the backup in its volume; `latest`: the newest one
+  # File name of the backup; `latest`: the newest
   file: ""
-  # Volume with the backup, as a pod has it: `{persistentVolumeClaim: {claimName: ...}}`
+  # Pod volume that holds the backup: `{persistentVolumeClaim: {claimName: ...}}`
   volume: {}
-  # When keys expire: `deadline`: at their old deadlines; `remaining`: they have as long left as at the backup
+  # `deadline`: keys keep their expiry times; `remaining`: keys get the TTL that they had at the backup
   # @schema {"enum": ["deadline", "remaining"]}
   ttl: deadline
-  # Containers that run before, with the volume at `/backup`: to fetch the backup
+  # Containers that run first with the volume at `/backup`, for example to download the backup
   # @schema {"items": {"type": "object"}}
   initContainers: []
 
 ingress:
-  # Whether there is an Ingress for the HTTP API
+  # Create an Ingress for the HTTP API
   enabled: false
-  # Its class
+  # Ingress class
   className: ""
-  # Its annotations
+  # Annotations for the Ingress
   annotations: {}
-  # Names and paths: `[{host: kv.example.com, path: /}]`. The default path is `http.basePath`
+  # Hosts and paths: `[{host: kv.example.com, path: /}]`. The default path is `http.basePath`
   # @schema {"items": {"type": "object", "required": ["host"]}}
   hosts: []
   # Certificates: `[{secretName: ..., hosts: [...]}]`
@@ -464,22 +461,21 @@ ingress:
   tls: []
 
 httpRoute:
-  # Whether there is an HTTPRoute of the Gateway API
+  # Create a Gateway API HTTPRoute
   enabled: false
-  # Its annotations
+  # Annotations for the HTTPRoute
   annotations: {}
   # Gateways: `[{name: ..., namespace: ...}]`
   # @schema {"items": {"type": "object"}}
   parentRefs: []
-  # Names
+  # Host names
   # @schema {"items": {"type": "string"}}
   hostnames: []
-  # With `tls.clients.enabled`, the CA in the BackendTLSPolicy: `[{group: "", kind: ConfigMap, name: ...}]`.
-  # Empty: the Secret of the certificate, if the cluster knows that kind of policy
+  # With `tls.clients.enabled`, the CA of the BackendTLSPolicy: `[{group: "", kind: ConfigMap, name: ...}]`. Empty: the
+  # certificate's Secret, if the policy's CRD is installed
   # @schema {"items": {"type": "object"}}
   caCertificateRefs: []
 
 serviceBinding:
-  # Whether a secret `<name>-binding` tells applications the address for Redis clients, as servicebinding.io describes. It
-  # holds no credentials
+  # Create the Secret `<name>-binding` with the Redis address, in the format of servicebinding.io. It holds no credentials
   enabled: false

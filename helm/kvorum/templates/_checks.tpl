@@ -7,7 +7,7 @@
 {{- $number := regexFind "^[0-9.]+" $text -}}
 {{- $unit := trimPrefix $number $text | trim | trimSuffix "B" | lower -}}
 {{- $units := dict "" 1 "k" 1000 "m" 1000000 "g" 1000000000 "t" 1000000000000 "ki" 1024 "mi" 1048576 "gi" 1073741824 "ti" 1099511627776 -}}
-{{- if or (not $number) (not (hasKey $units $unit)) }}{{ fail (printf "%s is no size, such as 512MiB" $text) }}{{ end -}}
+{{- if or (not $number) (not (hasKey $units $unit)) }}{{ fail (printf "%s is not a valid size: use a value such as 512MiB" $text) }}{{ end -}}
 {{- mulf (float64 $number) (get $units $unit) | int64 -}}
 {{- end -}}
 
@@ -15,7 +15,7 @@
 {{- $values := .Values -}}
 {{- $replicas := int $values.replicaCount -}}
 {{- if or (lt $replicas 0) (gt $replicas 31) (and (gt $replicas 0) (eq (mod $replicas 2) 0)) -}}
-{{- fail (printf "replicaCount is %d: set an odd number up to 31, or 0. Of an even number no more nodes may fail than with one fewer" $replicas) -}}
+{{- fail (printf "replicaCount is %d: set an odd number up to 31, or 0. An even number tolerates no more failures than one node fewer" $replicas) -}}
 {{- end -}}
 {{- if and (eq $replicas 0) (eq $values.persistence.retentionPolicy.whenScaled "Delete") -}}
 {{- fail "replicaCount is 0: set persistence.retentionPolicy.whenScaled=Retain first, or the volumes of all nodes are deleted" -}}
@@ -33,26 +33,26 @@
 {{- fail "tls.clients.enabled: set tls.clients.existingSecret, or tls.issuerRef.name for cert-manager" -}}
 {{- end -}}
 {{- if not (or $values.auth.enabled $values.networkPolicy.enabled $values.auth.allowAnonymous) -}}
-{{- fail "everybody in the cluster could read and change all keys: set auth.enabled=true or networkPolicy.enabled=true, or auth.allowAnonymous=true if that is what you want" -}}
+{{- fail "any pod could read and write all keys: set auth.enabled=true or networkPolicy.enabled=true, or auth.allowAnonymous=true to allow it" -}}
 {{- end -}}
 {{- if and $values.serviceBinding.enabled (not $values.resp.enabled) -}}
-{{- fail "serviceBinding.enabled: set resp.enabled=true, because it tells applications the address for Redis clients" -}}
+{{- fail "serviceBinding.enabled: set resp.enabled=true, because the binding holds the Redis address" -}}
 {{- end -}}
 {{- $lasts := add $values.lifecycle.waitSeconds $values.lifecycle.deadlineSeconds | int -}}
 {{- if lt (int $values.terminationGracePeriodSeconds) $lasts -}}
 {{- fail (printf "terminationGracePeriodSeconds: set at least %d, the sum of lifecycle.waitSeconds and lifecycle.deadlineSeconds" $lasts) -}}
 {{- end -}}
 {{- if gt (int $values.lifecycle.drainSeconds) (int $values.lifecycle.deadlineSeconds) -}}
-{{- fail "lifecycle.drainSeconds: set less than lifecycle.deadlineSeconds, which holds it" -}}
+{{- fail "lifecycle.drainSeconds: set less than lifecycle.deadlineSeconds, which includes it" -}}
 {{- end -}}
 {{- if and $values.restore.enabled (not (and $values.restore.file (or $values.restore.volume $values.restore.initContainers))) -}}
 {{- fail "restore.enabled: set restore.file, and restore.volume or restore.initContainers" -}}
 {{- end -}}
 {{- if and $values.restore.enabled (not $values.persistence.enabled) -}}
-{{- fail "restore.enabled: set persistence.enabled=true, because the backup goes into the volume of the first node" -}}
+{{- fail "restore.enabled: set persistence.enabled=true, because the backup is restored into the first node's volume" -}}
 {{- end -}}
 {{- if and $values.restore.enabled $values.auth.enabled (not $values.auth.existingSecret) -}}
-{{- fail "restore.enabled: set auth.existingSecret to the secret with the admin's password at the time of the backup, because a backup holds the users" -}}
+{{- fail "restore.enabled: set auth.existingSecret to the Secret with the admin's password at the time of the backup, because a backup contains the users" -}}
 {{- end -}}
 {{- if and $values.ingress.enabled (not $values.ingress.hosts) }}{{ fail "ingress.enabled: set ingress.hosts" }}{{ end -}}
 {{- if and $values.httpRoute.enabled (not $values.httpRoute.parentRefs) }}{{ fail "httpRoute.enabled: set httpRoute.parentRefs" }}{{ end -}}
@@ -74,7 +74,7 @@ and the process itself.
 {{- $beside := add (include "kvorum.bytes" $sideBuffer | int64) (include "kvorum.bytes" $cache | int64) (mul 176 1048576) -}}
 {{- $needed := add (include "kvorum.bytes" .Values.store.maxBytes | int64) $beside -}}
 {{- if gt $needed (include "kvorum.bytes" $limit | int64) -}}
-{{- fail (printf "resources.limits.memory: set at least %dMi, which is store.maxBytes and %dMi for the rest, or set a smaller store.maxBytes" (div (add $needed 1048575) 1048576) (div $beside 1048576)) -}}
+{{- fail (printf "resources.limits.memory: set at least %dMi, which is store.maxBytes plus %dMi of overhead, or set a smaller store.maxBytes" (div (add $needed 1048575) 1048576) (div $beside 1048576)) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
@@ -83,7 +83,7 @@ and the process itself.
 {{- define "kvorum.checkOverrides" -}}
 {{- $names := list "account" "adminSecret" "alerts" "autoscaler" "backendTLSPolicy" "backup" "backupClaim" "bindingSecret" "clientCertificate" "clusterSecret" "configMap" "headlessService" "httpRoute" "ingress" "leaderService" "monitor" "networkPolicy" "peerCertificate" "podDisruptionBudget" "readReplicas" "readService" "restore" "restoreClaim" "role" "roleBinding" "service" "settingsJob" "statefulSet" "test" -}}
 {{- range $name, $_ := .Values.overrides -}}
-{{- if not (has $name $names) }}{{ fail (printf "overrides.%s: there is no such object; set one of %s" $name (join ", " $names)) }}{{ end -}}
+{{- if not (has $name $names) }}{{ fail (printf "overrides.%s: unknown object; set one of %s" $name (join ", " $names)) }}{{ end -}}
 {{- end -}}
 {{- end -}}
 
@@ -93,7 +93,7 @@ and the process itself.
 {{- range $section, $keys := .Values.config -}}
 {{- range $key, $_ := $keys -}}
 {{- if hasKey (get $taken $section | default dict) $key -}}
-{{- fail (printf "config.%s.%s: the chart sets this itself; look for a value of its own" $section $key) -}}
+{{- fail (printf "config.%s.%s: the chart sets this itself; use the corresponding chart value" $section $key) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

@@ -14,7 +14,7 @@ each sync as an installation, and would remove the volume of a running node when
 {{- if and .Values.restore.enabled .Release.IsInstall }}
 {{- $claim := printf "data-%s-0" (include "kvorum.fullname" .) }}
 {{- if lookup "v1" "PersistentVolumeClaim" .Release.Namespace $claim }}
-{{- fail (printf "restore.enabled: the volume claim %s is there already; remove it first if nobody needs its data" $claim) }}
+{{- fail (printf "restore.enabled: the volume claim %s already exists; delete it first if you do not need its data" $claim) }}
 {{- end }}
 {{- $annotations := dict "argocd.argoproj.io/hook" "Skip" "helm.sh/hook" "pre-install" "helm.sh/hook-weight" "-10" "helm.sh/hook-delete-policy" "hook-failed" }}
 {{- $values := merge (dict "annotations" (merge $annotations .Values.persistence.annotations)) .Values.persistence }}
@@ -79,6 +79,6 @@ spec:
 {{- if and $job (not (dig "status" "succeeded" 0 $job)) (not (lookup "apps/v1" "StatefulSet" $namespace $full)) }}
 {{- $delete := printf "kubectl delete job/%s-restore pvc/data-%s-0 --namespace %s" $full $full $namespace }}
 {{- if .Release.IsUpgrade }}{{ $delete = printf "helm uninstall %s --namespace %s && %s" .Release.Name $namespace $delete }}{{ end }}
-{{- fail (printf "restore.enabled: an earlier restore did not finish; if nobody needs its volume, run `%s` and install again" $delete) }}
+{{- fail (printf "restore.enabled: an earlier restore did not finish; if you do not need its volume, run `%s` and install again" $delete) }}
 {{- end }}
 {{- end }}

@@ -19,7 +19,7 @@ one another. So it is refused. Takes the root, the name, the key, and the value 
 {{- define "kvorum.generated" }}
 {{- if not (lookup "v1" "Secret" .root.Release.Namespace .name) }}
 {{- if not (include "kvorum.hasCluster" .root) }}
-{{- fail (printf "no cluster can be asked for the secret %s, and each rendering would generate another one: make a secret with the key %s, and set %s to its name" .name .key .instead) }}
+{{- fail (printf "cannot look up the Secret %s without cluster access, so each render would generate a new one: create a Secret with the key %s, and set %s to its name" .name .key .instead) }}
 {{- end }}
 apiVersion: v1
 kind: Secret

@@ -4,7 +4,7 @@
 - {values: {replicaCount: -1}, says: "replicaCount is -1: set an odd number"}
 - {values: {resources: {limits: {memory: 512Mi}}}, says: "resources.limits.memory: set at least 960Mi"}
 - {values: {store: {maxBytes: 2GiB}}, says: "set a smaller store.maxBytes"}
-- {values: {store: {maxBytes: much}}, says: "much is no size, such as 512MiB"}
+- {values: {store: {maxBytes: much}}, says: "much is not a valid size: use a value such as 512MiB"}
 - {values: {clusterSecret: {generate: true}}, says: "set either existingSecret or generate, not both"}
 - {values: {clusterSecret: {existingSecret: "", generate: false}}, says: "set clusterSecret.existingSecret"}
 - {values: {clusterSecret: {existingSecret: ""}}, says: "set clusterSecret.existingSecret to its name"}
@@ -20,7 +20,7 @@
 - {values: {lifecycle: {drainSeconds: 30}}, says: "lifecycle.drainSeconds: set less than"}
 - {values: {config: {http: {listen: "127.0.0.1:80"}}}, says: "config.http.listen: the chart sets this itself"}
 - {values: {config: {cluster: {seeds: a}}}, says: "config.cluster.seeds: the chart sets this itself"}
-- {values: {overrides: {statefulset: {spec: {}}}}, says: "overrides.statefulset: there is no such object"}
+- {values: {overrides: {statefulset: {spec: {}}}}, says: "overrides.statefulset: unknown object"}
 - {values: {restore: {enabled: true}}, says: "restore.enabled: set restore.file"}
 - {values: {ingress: {enabled: true}}, says: "ingress.enabled: set ingress.hosts"}
 - {values: {httpRoute: {enabled: true}}, says: "httpRoute.enabled: set httpRoute.parentRefs"}
