@@ -98,7 +98,7 @@ fn nodes_may_stop_one_after_the_other() {
     assert_ne!(leader_of(&nodes), first);
     // So long as the configuration says, in any of its forms.
     let waits = nodes[second].client(&["lifecycle", "pre-stop", "--set", "lifecycle.wait_s=1"]);
-    assert!(String::from_utf8_lossy(&waits.stdout).contains("no permission to stop after 1 s"), "{waits:?}");
+    assert!(String::from_utf8_lossy(&waits.stdout).contains("no permission after 1 s"), "{waits:?}");
     let stopped = nodes.remove(first);
     stopped.terminate();
     nodes.insert(first, places.start(first));

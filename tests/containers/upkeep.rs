@@ -86,7 +86,10 @@ fn secrets_and_certificates_are_exchanged_under_load() {
         let bench = [&["bench", "--key-prefix", "load:", "--json"], &size[..]].concat();
         let load = scope.spawn(move || once("load", &bench));
         let exchanged = once("secret", &["generate", "secret", "/secrets/cluster", "--exchange"]);
-        assert!(exchanged.as_ref().is_ok_and(|said| said.contains("rotated the secret")), "{exchanged:?}");
+        assert!(
+            exchanged.as_ref().is_ok_and(|said| said.contains("the secret was exchanged")),
+            "{exchanged:?}"
+        );
         let hosts = format!("--host=localhost,127.0.0.1,kvorum,{}", NODES.join(","));
         let renew = ["generate", "certificates", "/secrets", "--renew", &hosts];
         once("certificates", &renew).expect("new certificates");

@@ -27,16 +27,16 @@ pub(crate) fn user(command: &User) -> Result<Exit, Failure> {
                 user["password"] = password.chosen()?.into();
             }
             let added = ask(server, "POST", "/v1/users", Some(&user))?;
-            report(
-                server,
-                &added,
-                &format!("added user {} with role {}", text(&added["name"]), text(&added["role"])),
-            )
+            report(server, &added, &format!("{} was added: {}", text(&added["name"]), text(&added["role"])))
         }
         User::Passwd { name: Some(name), password, server } => {
             let change = json!({ "password": password.chosen()? });
             let changed = ask(server, "PUT", &of_user(name), Some(&change))?;
-            report(server, &changed, &format!("changed the password of {name} and revoked their sessions"))
+            report(
+                server,
+                &changed,
+                &format!("{name} has another password, and all their sessions have ended"),
+            )
         }
         User::Passwd { name: None, password, server } => own_password(server, password),
         User::Role { name, role, grants, all_keys, server } => {
@@ -50,7 +50,7 @@ pub(crate) fn user(command: &User) -> Result<Exit, Failure> {
         }
         User::Rm { name, server } => {
             ask(server, "DELETE", &of_user(name), None)?;
-            output::line(&format!("removed user {name}"))
+            output::line(&format!("{name} was removed"))
         }
     }
 }
@@ -84,7 +84,7 @@ fn manage_tokens(command: &Token, server: &Server, cookie: Option<&str>) -> Resu
         }
         Token::Rm { id, .. } => {
             send("DELETE", &format!("/v1/auth/tokens/{id}"), None)?;
-            output::line(&format!("revoked token {id}"))
+            output::line(&format!("token {id} was ended"))
         }
     }
 }
@@ -112,7 +112,7 @@ pub(crate) fn login(login: &Login) -> Result<Exit, Failure> {
         created.success()?.json()
     })?;
     let file = tokens::keep(&login.server, created["token"].as_str())?;
-    output::line(&format!("logged in as {name}; token saved in {}", file.display()))
+    output::line(&format!("logged in as {name}; the token is in {}", file.display()))
 }
 
 /// Ends the token that `login` kept.
@@ -180,7 +180,7 @@ fn write_token(file: &Path, create: impl FnOnce() -> Result<Value, Failure>) -> 
         return Err(Failure::new(Exit::Usage, format!("{shown} is not a file name")));
     };
     if Real.exists(file).map_err(failed)? {
-        return output::line(&format!("{shown} already exists; left unchanged"));
+        return output::line(&format!("{shown} is there already and stays as it is"));
     }
     let created = create()?;
     let parent = file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
@@ -199,7 +199,7 @@ fn own_password(server: &Server, source: &PasswordSource) -> Result<Exit, Failur
     within_session(server, (&name, &old), |server, cookie| {
         request(server, "PUT", "/v1/auth/password", Some(&change), cookie)?.success()
     })?;
-    output::line("changed your password and revoked your sessions")
+    output::line("your password was changed, and all your sessions have ended")
 }
 
 /// Logs in, does `work`, and logs out.

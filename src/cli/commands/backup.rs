@@ -223,7 +223,7 @@ fn tell(
         );
     }
     output::line(&format!(
-        "{directory}: created cluster {cluster}; {} keys, revision {}. Start it: kvorum serve --data-dir {}",
+        "{directory}: a new cluster {cluster}; {} keys, revision {}. Start it: kvorum serve --data-dir {}",
         restored.keys,
         restored.revision,
         shell_word(data_dir),

@@ -38,8 +38,10 @@ pub(crate) fn generate(certificates: &Certificates) -> Result<Exit, Failure> {
     let failed =
         |error: &dyn std::fmt::Display| Failure::new(Exit::Io, format!("{}: {error}", dir.display()));
     if let Some(until) = holds(dir).filter(|_| !certificates.renew) {
-        let text =
-            format!("{}: the certificate is valid until {until}; use --renew to replace it", dir.display());
+        let text = format!(
+            "{}: the certificate holds until {until} and stays; --renew makes another",
+            dir.display()
+        );
         return output::line(&text);
     }
     Real.create_dir_all(dir).map_err(|error| failed(&error))?;
@@ -67,7 +69,7 @@ pub(crate) fn generate(certificates: &Certificates) -> Result<Exit, Failure> {
     // A node that reads between these writes finds that the files do not fit, and keeps the old pair until they do.
     write(KEY, &key.serialize_pem()).map_err(|error| failed(&error))?;
     write(CERTIFICATE, &own.pem()).map_err(|error| failed(&error))?;
-    output::line(&format!("{}: created a certificate for {}", dir.display(), certificates.host.join(", ")))
+    output::line(&format!("{}: a new certificate for {}", dir.display(), certificates.host.join(", ")))
 }
 
 /// The end of the existing certificate, if that is far enough away.

@@ -16,25 +16,25 @@ pub(crate) fn run(command: &Cluster) -> Result<Exit, Failure> {
         Cluster::Members(server) => members(server),
         Cluster::Add { address, server } => {
             let done = ask(server, "POST", "/members", Some(&json!({ "address": address })))?;
-            told(server, &done, &format!("added member {}", done["node"]))
+            told(server, &done, &format!("member {} was admitted", done["node"]))
         }
         Cluster::Remove(OfMember { id, server }) => {
             let done = ask(server, "DELETE", &format!("/members/{id}"), None)?;
-            told(server, &done, &format!("removed member {id}"))
+            told(server, &done, &format!("member {id} was removed"))
         }
         Cluster::Promote(OfMember { id, server }) => {
             let done = ask(server, "POST", &format!("/members/{id}/promote"), None)?;
-            told(server, &done, &format!("promoted member {id} to voter"))
+            told(server, &done, &format!("member {id} is a voter"))
         }
         Cluster::Transfer { to, server } => {
             let body = to.map_or_else(|| json!({}), |to| json!({ "to": to }));
             let done = ask(server, "POST", "/transfer", Some(&body))?;
-            told(server, &done, &format!("member {} is the leader", done["node"]))
+            told(server, &done, &format!("member {} leads", done["node"]))
         }
         Cluster::Leave(server) => {
             server.expect_one()?;
             let done = ask(server, "POST", "/leave", None)?;
-            told(server, &done, &format!("member {} has left the cluster and is shutting down", done["node"]))
+            told(server, &done, &format!("member {} has left and ends", done["node"]))
         }
         Cluster::Settings(settings) => change(settings),
         Cluster::Level { action: LevelAction::Show(server) } => {
@@ -53,7 +53,7 @@ pub(crate) fn run(command: &Cluster) -> Result<Exit, Failure> {
 }
 
 fn level_text(level: &Value) -> String {
-    format!("level {}; this node supports feature levels up to {}", level["level"], level["max_level"])
+    format!("level {}; this node understands levels up to {}", level["level"], level["max_level"])
 }
 
 fn ask(server: &Server, method: &'static str, below: &str, body: Option<&Value>) -> Result<Value, Failure> {
@@ -100,7 +100,7 @@ fn status(server: &Server) -> Result<Exit, Failure> {
     ];
     output::table(&rows.map(|(name, value)| (name.to_owned(), value)))?;
     if cluster["told_by_leader"] != true {
-        output::line("No leader responded: this is the node's local view.")?;
+        output::line("No leader answers: what follows is what the asked node knows by itself.")?;
     }
     output::line("")?;
     rows_of(&cluster)
@@ -115,10 +115,10 @@ fn health(cluster: &Value) -> String {
     let quorum = voters.len() / 2 + 1;
     let of = format!("{well} of {} voters", voters.len());
     if cluster["leader"].is_null() || cluster["told_by_leader"] != true {
-        return "unavailable: no leader responded, so writes are blocked".to_owned();
+        return "unavailable: no leader answers, so writes wait".to_owned();
     }
     let Some(spare) = well.checked_sub(quorum) else {
-        return format!("in danger: {of} are healthy, and a write needs {quorum}");
+        return format!("in danger: {of} are well, and {quorum} are needed for a write");
     };
     let spare = match spare {
         0 => "none may fail".to_owned(),
@@ -209,7 +209,7 @@ mod tests {
         assert_eq!(of(&[leader, voter, ("voter", "silent")]), "degraded: 2 of 3 voters, none may fail");
         assert_eq!(of(&[leader, ("learner", "silent")]), "degraded: 1 of 1 voters, none may fail");
         let lost = of(&[leader, ("voter", "silent"), ("voter", "full")]);
-        assert_eq!(lost, "in danger: 1 of 3 voters are healthy, and a write needs 2");
+        assert_eq!(lost, "in danger: 1 of 3 voters are well, and 2 are needed for a write");
         assert!(health(&json!({ "leader": null, "members": [] })).starts_with("unavailable"));
     }
 }

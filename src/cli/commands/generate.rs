@@ -34,7 +34,7 @@ pub(crate) fn man(man: &Man) -> Result<Exit, Failure> {
         written += 1;
         disk::publish(dir, &format!("{name}.1"), page).map_err(failed)
     })?;
-    output::line(&format!("wrote {written} pages to {}", dir.display()))
+    output::line(&format!("{written} pages in {}", dir.display()))
 }
 
 type Write<'a> = dyn FnMut(&str, &[u8]) -> Result<(), Failure> + 'a;

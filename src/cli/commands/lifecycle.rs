@@ -46,7 +46,7 @@ impl Wish {
     fn granted(self) -> &'static str {
         match self {
             Wish::Stop => "the node may stop",
-            Wish::Leave => "the node has left the cluster because its StatefulSet was scaled down",
+            Wish::Leave => "the node has left its cluster, because its StatefulSet wants fewer nodes",
         }
     }
 }
@@ -75,7 +75,7 @@ pub(crate) fn pre_stop(command: &Lifecycle) -> Result<Exit, Failure> {
     // The setting counts from the next start on, so a node may still run.
     if config.as_ref().is_some_and(|config| config.is_under_maintenance && !local::is_there(&config.data_dir))
     {
-        return output::line("no node is running");
+        return output::line("no node runs here");
     }
     let configured = config.as_ref().map(|config| config.lifecycle_wait).unwrap_or_default();
     let wait = wait_s.map_or(configured, Duration::from_secs);
@@ -110,7 +110,7 @@ pub(crate) fn pre_stop(command: &Lifecycle) -> Result<Exit, Failure> {
         };
         if begun.elapsed() >= wait {
             let waited_s = wait.as_secs();
-            output::line(&format!("no permission to stop after {waited_s} s, stopping anyway: {reason}"))?;
+            output::line(&format!("no permission after {waited_s} s, going on without: {reason}"))?;
             return Ok(Exit::Done);
         }
         if ticks.recv_timeout(AGAIN) != Err(RecvTimeoutError::Timeout) {

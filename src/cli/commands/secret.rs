@@ -43,10 +43,10 @@ fn secret(file: &Path, exchange: bool) -> Result<Exit, Failure> {
     let new = random().into_bytes();
     if !Real.exists(file).map_err(failed)? {
         write(&[&new])?;
-        return output::line(&format!("{shown}: created a secret"));
+        return output::line(&format!("{shown}: a new secret"));
     }
     if !exchange {
-        return output::line(&format!("{shown} already exists; left unchanged"));
+        return output::line(&format!("{shown} is there already and stays as it is"));
     }
     let old = [text::read(&Real, file).map_err(failed)?.trim_ascii_end(), b"\n"].concat();
     // Nodes send the first line and accept all. No node may send a secret that another one does not know yet.
@@ -55,7 +55,7 @@ fn secret(file: &Path, exchange: bool) -> Result<Exit, Failure> {
     write(&[&new, &old])?;
     wait(SPREAD);
     write(&[&new])?;
-    output::line(&format!("{shown}: rotated the secret"))
+    output::line(&format!("{shown}: the secret was exchanged"))
 }
 
 /// A line with a random secret.

@@ -18,7 +18,7 @@ pub(crate) fn run(config: &Config) -> Result<Exit, Failure> {
             output::show_warnings();
             let checked = app::check(&config);
             checked.map_err(|(key, what)| Failure::new(Exit::Configuration, format!("`{key}`: {what}")))?;
-            output::line("the configuration is valid")
+            output::line("the configuration can be used")
         }
         ConfigAction::Show(settings) => show(&loaded(settings)?),
     }

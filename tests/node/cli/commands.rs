@@ -403,7 +403,7 @@ fn a_secret_is_generated_once() {
     let file = directory.path().join("secret");
     let generate = || program(&["generate", "secret"]).arg(&file).output().expect("it runs");
     let made = generate();
-    assert!(said(&made).1 == 0 && said(&made).0.ends_with("secret: created a secret\n"), "{made:?}");
+    assert!(said(&made).1 == 0 && said(&made).0.ends_with("secret: a new secret\n"), "{made:?}");
     let secret = std::fs::read_to_string(&file).expect("it is there");
     assert!(secret.len() == 65 && secret.trim_end().bytes().all(|byte| byte.is_ascii_hexdigit()));
     assert!(!said(&made).0.contains(secret.trim_end()), "it is not shown");
@@ -415,7 +415,10 @@ fn a_secret_is_generated_once() {
     assert_eq!(std::fs::read_dir(directory.path()).expect("a directory").count(), 1, "nothing is left over");
 
     let exchanged = program(&["generate", "secret", "--exchange"]).arg(&file).output().expect("it runs");
-    assert!(said(&exchanged).1 == 0 && said(&exchanged).0.contains("rotated the secret"), "{exchanged:?}");
+    assert!(
+        said(&exchanged).1 == 0 && said(&exchanged).0.contains("the secret was exchanged"),
+        "{exchanged:?}"
+    );
     let (former, secret) = (secret, std::fs::read_to_string(&file).expect("it is there"));
     assert!(secret.len() == 65 && secret != former, "only the new one is left");
 

@@ -63,7 +63,7 @@ fn a_socket_that_was_left_behind_is_in_nobodys_way() {
     Node::start(directory).kill();
     assert!(has_socket(directory), "kill -9 leaves it");
     let told = pre_stop(directory, 1);
-    assert!(told.contains("no permission to stop after 1 s") && told.contains(SOCKET), "{told}");
+    assert!(told.contains("no permission after 1 s") && told.contains(SOCKET), "{told}");
     let path = directory.display().to_string();
     let recovered = program(&["recover", "--yes", "--data-dir", &path]).output().expect("it runs");
     assert!(recovered.status.success(), "{recovered:?}");
@@ -123,5 +123,5 @@ fn maintenance_counts_from_the_next_start_on() {
     let node = Node::start(home.path());
     assert!(pre_stop().contains("may stop"));
     assert_eq!(node.terminate().status, Some(0));
-    assert!(pre_stop().contains("no node is running"));
+    assert!(pre_stop().contains("no node runs here"));
 }

@@ -173,7 +173,7 @@ fn certificates_that_the_program_makes_can_be_used() {
     let place = Place::new();
     let tls = place.name("tls");
     let make = || done(&program(&["generate", "certificates", &tls]).output().expect("the program runs"));
-    assert!(make().contains("created a certificate for localhost, 127.0.0.1"));
+    assert!(make().contains("a new certificate for localhost, 127.0.0.1"));
     let of = |name: &str| fs::read(place.file("tls").join(name)).expect("it is there");
     let first = (of("ca.pem"), of("cert.pem"));
     assert!(make().contains("is valid until"));
