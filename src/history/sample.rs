@@ -82,7 +82,12 @@ pub struct Sample {
 }
 
 impl Sample {
-    pub(super) fn encode(&self) -> Vec<u8> {
+    /// The value of this name, one of [`FIGURES`].
+    pub(crate) fn figure(&self, name: &str) -> u64 {
+        FIGURES.iter().zip(self.figures).find(|(figure, _)| figure.name == name).map_or(0, |(_, value)| value)
+    }
+
+    pub(crate) fn encode(&self) -> Vec<u8> {
         let mut bytes = vec![VERSION, FIGURES.len() as u8];
         let words = self.figures.iter().chain(&self.requests).chain(&self.syncs);
         words.for_each(|word| put(&mut bytes, *word));
@@ -90,7 +95,7 @@ impl Sample {
     }
 
     /// `None` if no version up to this one has written the bytes.
-    pub(super) fn decode(at: Timestamp, bytes: &[u8]) -> Option<Sample> {
+    pub(crate) fn decode(at: Timestamp, bytes: &[u8]) -> Option<Sample> {
         let (version, mut rest) = bytes.split_first()?;
         let mut sample = Sample {
             at,

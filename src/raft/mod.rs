@@ -57,6 +57,7 @@ pub use member::check_address;
 pub use node::{Backup, Consistency, Node, Read};
 pub(crate) use options::run_long;
 pub use options::{Cooperative, Lifetimes, Options, Pause, Restore, YieldPolicy};
+pub(crate) use peer::message::{StatsReply, StatsRequest, StatsSample};
 pub use peer::transport::{Connection, Incoming, Transport};
 pub use proposal::Reply;
 pub use status::{Compaction, Figures, LeaderFigures, Status, StoreStatus, Taken};

@@ -78,9 +78,19 @@ impl StatsHistory {
         let smallest_s = span_ms.div_ceil(MAX_POINTS * 1_000).max(1);
         let asked_s = step_s.unwrap_or_else(|| span_ms.div_ceil(POINTS * 1_000).max(10));
         let step_s = asked_s.max(smallest_s);
-        let samples = self.history.samples(since).await.map_err(|_| NO_HISTORY)?;
+        let samples = self.samples(since).await?;
         let points = points(&samples, since, now, step_s.saturating_mul(1_000));
         Ok(Series { since, step_s, points })
+    }
+
+    /// The stored samples from `since` on and the last one before, oldest first.
+    pub(super) async fn samples(&self, since: Timestamp) -> Result<Vec<Sample>, Error> {
+        self.history.samples(since).await.map_err(|_| NO_HISTORY)
+    }
+
+    /// The time by the clock of the samples.
+    pub(super) fn now(&self) -> Timestamp {
+        self.clock.wall()
     }
 
     /// The latest slow requests, newest first.
@@ -90,7 +100,7 @@ impl StatsHistory {
 }
 
 /// There is no database, or it does not answer.
-pub(super) const NO_HISTORY: Error = Error::Unavailable("the node's history cannot be read at the moment");
+pub(super) const NO_HISTORY: Error = Error::Unavailable("the node's history is temporarily unavailable");
 
 /// Figures over time.
 #[derive(Clone, Debug, PartialEq)]
@@ -149,7 +159,7 @@ impl Point {
 }
 
 /// A counter's growth. One that fell began anew with the process.
-fn growth(old: u64, new: u64) -> u64 {
+pub(super) fn growth(old: u64, new: u64) -> u64 {
     new.checked_sub(old).unwrap_or(new)
 }
 

@@ -127,7 +127,7 @@ pub(super) fn page(template: &impl Template) -> Response {
     let html = match template.render() {
         Ok(html) => html,
         Err(error) => {
-            tracing::error!(%error, "a page could not be written");
+            tracing::error!(%error, "failed to render a page");
             return Response::builder().status(StatusCode::INTERNAL_SERVER_ERROR).finish();
         }
     };
@@ -167,7 +167,7 @@ pub(super) async fn trouble(context: &Context, visit: &Visit, error: Error, has_
 /// Responds that there is no such page.
 pub(super) async fn nowhere(context: &Context, visit: &Visit) -> Response {
     let frame = Frame::new(context, visit, Section::Elsewhere).await;
-    let notice = Notice::new(Tone::Bad, "There is no such page", "The links above lead to all pages.");
+    let notice = Notice::new(Tone::Bad, "Page not found", "Use the navigation above.");
     page_with(Some(Error::NotFound(None)), &Trouble { frame, notice, retry: Retry::Never })
 }
 

@@ -47,7 +47,7 @@ pub(super) struct Health {
 impl Health {
     /// The line of a node that still starts.
     pub(super) fn starting() -> Health {
-        let (headline, detail) = ("Starting".to_owned(), "this node recovers its data".to_owned());
+        let (headline, detail) = ("Starting".to_owned(), "this node is recovering its data".to_owned());
         Health { tone: Tone::Warning, headline, detail }
     }
 
@@ -56,14 +56,16 @@ impl Health {
         let (own, leader) = (view.node.node, view.node.leader);
         let serves = names.of_node(own);
         let detail = match leader {
-            Some(leader) if leader == own => format!("{serves} serves and leads"),
-            Some(leader) => format!("{serves} serves · {}", names.leads(leader)),
-            None => format!("{serves} serves · nobody leads"),
+            Some(leader) if leader == own => format!("This node: {serves} (leader)"),
+            Some(leader) => format!("This node: {serves} · Leader: {}", names.of_node(leader)),
+            None => format!("This node: {serves}"),
         };
         let (tone, headline) = match (leader, Quorum::of(&view.cluster)) {
-            (None, _) => (Tone::Bad, "No leader: writes wait".to_owned()),
-            (Some(_), None) => (Tone::Warning, "The leader does not answer".to_owned()),
-            (Some(_), Some(Quorum { voters: 1, able: 1 })) => (Tone::Good, "One node, no copies".to_owned()),
+            (None, _) => (Tone::Bad, "No leader: writes are blocked".to_owned()),
+            (Some(_), None) => (Tone::Warning, "The leader does not respond".to_owned()),
+            (Some(_), Some(Quorum { voters: 1, able: 1 })) => {
+                (Tone::Good, "Single node, no replicas".to_owned())
+            }
             (Some(_), Some(quorum)) => {
                 let nodes = format!("{} of {} nodes", quorum.able, quorum.voters);
                 match quorum.spare() {
@@ -76,7 +78,7 @@ impl Health {
     }
 }
 
-/// Short names of the members: the first part of the host's name where it is unique, else the node's number.
+/// Short names of the members: the first label of the host name where it is unique, else the peer address.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Names(BTreeMap<NodeId, String>);
 
@@ -87,22 +89,29 @@ impl Names {
             let first = host.split('.').next().unwrap_or_default().to_owned();
             (host.parse::<IpAddr>().is_err() && !first.is_empty() && first != "localhost").then_some(first)
         };
-        let hosts: Vec<_> = cluster.members.iter().map(|member| (member.node, host(&member.name))).collect();
+        let hosts: Vec<_> = cluster.members.iter().map(|member| host(&member.name)).collect();
         let is_unique =
-            |name: &String| hosts.iter().filter(|(_, other)| other.as_ref() == Some(name)).count() == 1;
-        Names(
-            hosts.iter().filter_map(|(node, host)| Some((*node, host.clone().filter(is_unique)?))).collect(),
-        )
+            |name: &String| hosts.iter().filter(|other| other.as_ref() == Some(name)).count() == 1;
+        let names = cluster.members.iter().zip(&hosts).map(|(member, host)| {
+            let address = Some(member.name.clone()).filter(|address| !address.is_empty());
+            (member.node, host.clone().filter(is_unique).or(address).unwrap_or_else(|| numbered(member.node)))
+        });
+        Names(names.collect())
     }
 
-    /// Says that a node leads.
-    pub(super) fn leads(&self, node: NodeId) -> String {
-        format!("{} leads", self.of_node(node))
+    /// All members, by id.
+    pub(super) fn iter(&self) -> impl Iterator<Item = (NodeId, &str)> {
+        self.0.iter().map(|(node, name)| (*node, name.as_str()))
     }
 
     pub(super) fn of_node(&self, node: NodeId) -> String {
-        self.0.get(&node).cloned().unwrap_or_else(|| format!("node {}", node.0))
+        self.0.get(&node).cloned().unwrap_or_else(|| numbered(node))
     }
+}
+
+/// The name of a node without a peer address.
+fn numbered(node: NodeId) -> String {
+    format!("node {}", node.0)
 }
 
 /// The last state of the cluster that a page has read.
@@ -144,8 +153,8 @@ impl Pulse {
             _ => {
                 let names = last.as_ref().map(|seen| seen.names.clone()).unwrap_or_default();
                 let own = kv.stats(&Principal::Node).map(|stats| names.of_node(stats.node.node));
-                let detail = own.map_or_else(|_| String::new(), |own| format!("{own} serves"));
-                let headline = "The leader does not answer".to_owned();
+                let detail = own.map_or_else(|_| String::new(), |own| format!("This node: {own}"));
+                let headline = "The leader does not respond".to_owned();
                 (Health { tone: Tone::Warning, headline, detail }, names)
             }
         };

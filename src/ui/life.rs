@@ -70,7 +70,7 @@ impl Life {
         }
         let amount: f64 = self.amount.replace(',', ".").parse().unwrap_or(f64::NAN);
         if !amount.is_finite() || amount < 0.0 {
-            return Err("A time is a number, such as 30. Leave it empty for no end.".to_owned());
+            return Err("The time must be a number, such as 30, or empty for no expiry.".to_owned());
         }
         let ttl = Ttl::from_millis((amount * self.unit.millis()).round() as u64);
         ttl.map(Some).map_err(|error| sentence(&error.to_string()))

@@ -13,10 +13,10 @@ use tokio::time::{Interval, MissedTickBehavior, interval};
 use super::context::Context;
 use super::health::Health;
 use super::slots::{Slot, Viewer};
-use super::stats::{Latest, leader, values};
+use super::stats::{Latest, View, leader, values};
 use super::visit::Visit;
 use crate::model::Principal;
-use crate::service::{Error, Point, Sample};
+use crate::service::{ClusterStats, Error};
 
 /// Time between two events.
 const BEAT: Duration = Duration::from_secs(1);
@@ -32,8 +32,9 @@ struct Listener {
     context: Arc<Context>,
     principal: Principal,
     beats: Interval,
-    wants_figures: bool,
-    before: Option<Sample>,
+    /// The selection of a Stats page; `None` on other pages.
+    view: Option<View>,
+    before: Option<ClusterStats>,
     is_first: bool,
     is_over: bool,
     _slot: Slot,
@@ -54,7 +55,7 @@ pub(super) fn events(context: &Arc<Context>, visit: &Visit) -> Result<Response, 
         context: Arc::clone(context),
         principal: visit.principal,
         beats,
-        wants_figures: visit.query.bytes("figures").is_some(),
+        view: visit.query.bytes("figures").map(|_| View::new(visit)),
         before: None,
         is_first: true,
         is_over: false,
@@ -91,24 +92,33 @@ impl Listener {
             self.is_over = true;
             return Some(LOGGED_OUT.to_owned());
         }
-        let mut news = json!({ "health": told(&self.context.pulse.health(kv).await) });
-        if self.wants_figures {
-            news["figures"] = self.figures().await.unwrap_or(Value::Null);
-        }
+        let figures = match self.view {
+            Some(view) => self.figures(view).await,
+            None => None,
+        };
+        let health = self.context.pulse.health(self.context.kv().ok()?).await;
+        let news = json!({ "health": told(&health), "figures": figures });
         let retry =
             if std::mem::take(&mut self.is_first) { format!("retry: {RETRY_MS}\n") } else { String::new() };
         Some(format!("{retry}data: {news}\n\n"))
     }
 
     /// The figures since the last event.
-    async fn figures(&mut self) -> Option<Value> {
-        let now = self.context.gate.measure().ok()?;
-        let before = self.before.replace(now)?;
-        let point = Point::between(&before, &now);
+    async fn figures(&mut self, view: View) -> Option<Value> {
+        let stats = self.context.gate.cluster_stats(&self.principal, view.node, 0, 0).await.ok()?;
         let kv = self.context.kv().ok()?;
-        let leader = leader(&point, &self.context.pulse.names(kv).await);
-        let latest = Latest::of(&point, &kv.stats(&self.principal).ok()?).told();
-        Some(json!({ "at": point.at.0, "values": values(&point), "leader": leader, "latest": latest }))
+        let names = self.context.pulse.names(kv).await;
+        let point = self.before.as_ref().and_then(|before| stats.since(before));
+        let latest =
+            Latest::new(&stats, point.as_ref(), kv.stats(&self.principal).ok()?.store.expiring, &names);
+        let figures = json!({
+            "at": stats.now.0,
+            "values": point.as_ref().map(values),
+            "leader": stats.totals().and_then(|totals| leader(&totals, &names)),
+            "latest": latest.to_json(),
+        });
+        // The first reading has no rates yet.
+        self.before.replace(stats).map(|_| figures)
     }
 }
 

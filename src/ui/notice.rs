@@ -52,7 +52,7 @@ impl Notice {
         let notice = Notice::of(error);
         let outcome = match error.applied() {
             Applied::No => "Nothing was changed.",
-            Applied::Unknown => "Load the page again to see what came of it.",
+            Applied::Unknown => "The outcome is unknown: reload the page to check.",
         };
         Notice { text: format!("{} {outcome}", notice.text).trim_start().to_owned(), ..notice }
     }

@@ -138,7 +138,7 @@ impl Pages {
         }
         let coding = request.headers().get(header::CONTENT_TYPE).and_then(|coding| coding.to_str().ok());
         if coding.is_none_or(|coding| !coding.starts_with(FORM)) {
-            return Err(Error::InvalidArgument(format!("this page takes a form: {FORM}")));
+            return Err(Error::InvalidArgument(format!("expected a form: {FORM}")));
         }
         let _room = visit.read_form(request, &self.context.gate).await?;
         self.write(&path, visit).await

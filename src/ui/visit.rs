@@ -119,7 +119,7 @@ impl Visit {
         if let Some(watch) = &watch {
             watch.reads_body();
         }
-        let late = |_| Err(Error::InvalidArgument("the form did not arrive in time".to_owned()));
+        let late = |_| Err(Error::InvalidArgument("timed out reading the form".to_owned()));
         let body =
             timeout(FORM_TIMEOUT, read(request.take_body(), limit_bytes, memory)).await.unwrap_or_else(late);
         if let Some(watch) = &watch {
@@ -141,8 +141,7 @@ async fn read(
     let mut reservation = Reservation::default();
     let mut form = Vec::new();
     while let Some(chunk) = chunks.next().await {
-        let chunk =
-            chunk.map_err(|_| Error::InvalidArgument("the form ended before it was complete".to_owned()))?;
+        let chunk = chunk.map_err(|_| Error::InvalidArgument("the form is incomplete".to_owned()))?;
         if (form.len() + chunk.len()) as u64 > limit_bytes {
             return Err(Error::BodyTooLarge { limit_bytes });
         }

@@ -2,6 +2,7 @@
 
 import os
 import re
+import signal
 import subprocess
 import time
 from pathlib import Path
@@ -47,7 +48,7 @@ def _wait(condition):
 
 def _leads(name):
     """Matches a health line that names this leader. The line differs on the leader's own pages."""
-    return re.compile(f"{name} (serves and )?leads")
+    return re.compile(f"Leader: {re.escape(name)}$|{re.escape(name)} \\(leader\\)")
 
 
 def _sessions(cluster):
@@ -64,7 +65,7 @@ def a_key_runs_out(pages, cluster):
     expect(left).to_have_text(re.compile(r"[34] s"))
     expect(left).to_have_text(re.compile(r"[12] s"))
     expect(page.locator(".gone .what")).to_contain_text("This key expired")
-    expect(page.locator(".gone")).to_contain_text("Its time to live had run out.")
+    expect(page.locator(".gone")).to_contain_text("Its TTL ran out.")
     assert cluster.ask(1, "GET", "/v1/kv/visit")[0] == 404
     # A search for the name shows the reason too, on another node.
     page = pages.open("/keys", node=2)
@@ -88,11 +89,11 @@ def an_edit_meets_another(pages, cluster):
     value.fill('{"a": 10, "b": 2}')
     cluster.put("config", '{"a":1,"b":20}')
     _press(page, "Save", 412)
-    expect(page.get_by_role("alert")).to_contain_text("Somebody else has changed this key")
+    expect(page.get_by_role("alert")).to_contain_text("Another client has changed this key")
     expect(page.get_by_label("Your value")).to_have_value('{"a": 10, "b": 2}')
-    expect(page.get_by_role("region", name="Their value")).to_contain_text('{"a": 1, "b": 20}')
+    expect(page.get_by_role("region", name="Current value")).to_contain_text('{"a": 1, "b": 20}')
     assert cluster.ask(0, "GET", "/v1/kv/config")[1] == b'{"a":1,"b":20}', "nothing was overwritten"
-    _press(page, "Save mine over theirs", 303)
+    _press(page, "Overwrite", 303)
     _done(page, "Saved")
     assert cluster.ask(0, "GET", "/v1/kv/config")[1] == b'{"a":10,"b":2}', "it is stored without spaces, as it was"
 
@@ -138,11 +139,11 @@ def what_is_typed_stays(pages, cluster):
     _press(page, "Save", 503, 504)
     expect(page.get_by_role("alert")).to_be_visible()
     expect(value).to_have_value("new")
-    expect(page.get_by_label("keep what is left")).to_be_checked()
-    _press(undo, "Put it back", 503, 504)
+    expect(page.get_by_label("Keep the current TTL")).to_be_checked()
+    _press(undo, "Restore", 503, 504)
     expect(undo.get_by_role("alert")).to_be_visible()
     expect(undo.get_by_label("Value", exact=True)).to_have_value("old")
-    expect(undo.get_by_label("end when it would have ended")).to_be_checked()
+    expect(undo.get_by_label("Keep the original expiry")).to_be_checked()
     for node in (1, 2):
         cluster.start(node)
     for node in (0, 1, 2):
@@ -150,8 +151,8 @@ def what_is_typed_stays(pages, cluster):
     for form, key in ((page, "draft"), (undo, "undone")):
         # The refused attempt may have been stored after all, once there was a quorum again.
         if _press(form, "Save", 303, 412) == 412:
-            expect(form.get_by_role("alert")).to_contain_text("The key has this value already")
-            _press(form, "Save mine over theirs", 303)
+            expect(form.get_by_role("alert")).to_contain_text("The key already has this value")
+            _press(form, "Overwrite", 303)
         _done(form, "Saved")
         expect(form.locator(".facts .left")).to_contain_text("min")
     assert cluster.ask(1, "GET", "/v1/kv/draft")[1] == b"new"
@@ -165,10 +166,10 @@ def deleting_can_be_taken_back(pages, cluster):
     _press(page, "Delete", 200)
     expect(page.locator(".gone .what")).to_contain_text("was deleted")
     assert cluster.ask(1, "GET", "/v1/kv/session:3")[0] == 404
-    _press(page, "Put it back", 303)
+    _press(page, "Restore", 303)
     _done(page, "Saved")
     expect(page.locator(".facts .left")).to_contain_text("min")
-    page.get_by_role("link", name="Delete all of them").click()
+    page.get_by_role("link", name="Delete all matches").click()
     page.get_by_role("button", name="Delete 8 keys").click()
     _done(page, "8 keys deleted")
     assert cluster.ask(2, "GET", "/v1/kv?prefix=session:")[1].startswith(b'{"cursor":null,"items":[]')
@@ -201,6 +202,7 @@ def pages_follow_one_another(pages, cluster):
         shown = names.all_inner_texts()
         assert len(shown) == 50 and seen.isdisjoint(shown), shown
         seen.update(shown)
+        expect(page.locator(".partial")).to_contain_text("Partial list")
         page.get_by_role("link", name="Next").click()
         expect(names.first).not_to_have_text(shown[0])
     seen.update(names.all_inner_texts())
@@ -210,6 +212,7 @@ def pages_follow_one_another(pages, cluster):
     expect(page.get_by_role("link", name="Next")).to_be_visible()
     assert names.all_inner_texts() == shown, "the way back leads to the same page"
     page = pages.open("/keys?prefix=%3C")
+    expect(page.locator(".partial")).to_have_count(0)
     page.get_by_role("link", name="<img src=x onerror=alert(1)>").click()
     expect(page.get_by_label("Value", exact=True)).to_have_value("</textarea><script>alert(1)</script>")
 
@@ -221,7 +224,7 @@ def without_scripts(pages, cluster):
     page.get_by_label("Value", exact=True).fill("two\nlines")
     page.get_by_role("button", name="Save", exact=True).click()
     assert cluster.ask(1, "GET", "/v1/kv/plain")[1] == b"two\nlines"
-    page.get_by_role("button", name="Dark colours").click()
+    page.get_by_role("button", name="Dark theme").click()
     assert page.locator("html").get_attribute("data-theme") == "dark"
     page.get_by_role("button", name="Delete", exact=True).click()
     expect(page.locator(".gone .what")).to_contain_text("was deleted")
@@ -236,8 +239,8 @@ def colours_are_remembered(pages, _cluster):
     light = pages.open("/keys")
     dark = pages.open("/keys", color_scheme="dark")
     assert light.evaluate(background) != dark.evaluate(background)
-    light.get_by_role("button", name="Dark colours").click()
-    expect(light.get_by_role("button", name="Light colours")).to_be_focused()
+    light.get_by_role("button", name="Dark theme").click()
+    expect(light.get_by_role("button", name="Light theme")).to_be_focused()
     assert light.evaluate(background) == dark.evaluate(background)
     _wait(lambda: any(cookie["name"] == "kvorum_theme" for cookie in light.context.cookies()))
     again = pages.tab(light.context, "/stats")
@@ -253,11 +256,44 @@ def a_leader_dies(pages, cluster):
     cluster.kill(leader)
     health = page.locator(".health")
     expect(health).to_contain_text("2 of 3 nodes · none can fail")
-    expect(health).to_contain_text("leads")
+    expect(health).to_contain_text(re.compile("Leader: |\\(leader\\)"))
     expect(health).not_to_contain_text(_leads(name))
     expect(page.locator(".plot .mark").first).to_be_attached()
     line = page.locator(".plot .line").first
     expect(line).not_to_have_attribute("d", line.get_attribute("d"))
+
+
+def stats_cover_the_cluster(pages, cluster):
+    """Stats counts the requests of all nodes, shows one node on request, and names a node that does not respond."""
+    cluster.put("brief", "v", ttl_ms=1)
+    cluster.put("k", "v")
+    for node, reads in ((1, 30), (2, 8)):
+        for _ in range(reads):
+            assert cluster.ask(node, "GET", "/v1/kv/k")[0] == 200
+    page = pages.open("/stats")
+
+    def tile(title):
+        return page.locator(".tile", has=page.get_by_role("heading", name=title, exact=True))
+
+    for title, value in (("Operations", "40"), ("Hits", "38"), ("Expirations", "1"), ("Evictions", "0"), ("Keys", "1")):
+        expect(tile(title).locator(".figure")).to_have_text(value)
+    for title in ("Operations", "Hits", "Evictions", "Expirations", "WAL size", "Uptime"):
+        expect(tile(title)).to_be_in_viewport(ratio=1)
+    expect(page.locator("#unresponsive")).to_be_hidden()
+    names = [f"127.0.0.1:{port}" for port in cluster.peers]
+    page.get_by_role("link", name=names[2]).click()
+    expect(tile("Hits").locator(".figure")).to_have_text("8")
+    cluster.ask(1, "GET", "/v1/kv/k")
+    cluster.ask(2, "GET", "/v1/kv/k")
+    expect(tile("Hits").locator(".figure")).to_have_text("9")
+    page.get_by_role("link", name="All nodes").click()
+    expect(tile("Hits").locator(".figure")).to_have_text("40")
+    cluster.processes[1].send_signal(signal.SIGSTOP)
+    expect(page.locator("#unresponsive")).to_contain_text(f"{names[1]} does not respond")
+    expect(tile("Hits").locator(".figure")).to_have_text("9")
+    expect(pages.open("/stats", java_script_enabled=False).locator("#unresponsive")).to_contain_text(names[1])
+    cluster.processes[1].send_signal(signal.SIGCONT)
+    expect(page.locator("#unresponsive")).to_be_hidden()
 
 
 def an_early_leader_change_is_marked(pages, cluster):
@@ -279,28 +315,28 @@ def the_cluster_is_changed(pages, cluster):
     leader, name = cluster.leader()
     page = pages.open("/cluster", node=leader)
     page.get_by_role("button", name="the leader").first.click()
-    expect(page.locator(".notice.good")).to_contain_text("leads now")
+    expect(page.locator(".notice.good")).to_contain_text("is now the leader")
     expect(page.locator(".health")).not_to_contain_text(_leads(name))
-    memory = page.get_by_label("Memory for keys and values")
+    memory = page.get_by_label("Maximum memory")
     memory.fill("a lot")
     _press(page, "Save", 400)
-    expect(page.get_by_role("alert")).to_contain_text("no amount of memory")
+    expect(page.get_by_role("alert")).to_contain_text("not a valid size")
     expect(memory).to_have_value("a lot")
     memory.fill("64 MiB")
     _press(page, "Save", 200)
     expect(page.locator(".notice.good")).to_contain_text("Saved")
     assert b'"max_bytes":67108864' in cluster.ask(1, "GET", "/v1/cluster/settings")[1]
-    page.get_by_role("link", name="Remove node").last.click()
+    page.get_by_role("link", name="Remove 127.0.0.1").last.click()
     expect(page.get_by_text("2 voters are left: none of them can fail then.")).to_be_visible()
-    page.get_by_role("button", name="Remove node").click()
-    expect(page.locator(".notice.good")).to_contain_text("no member any more")
+    page.get_by_role("button", name="Remove 127.0.0.1").click()
+    expect(page.locator(".notice.good")).to_contain_text("was removed")
     expect(page.locator("#nodes tbody tr")).to_have_count(2)
 
 
 def _register(page, name="ada", remember=False):
     page.get_by_label("Name or e-mail").fill(name)
     page.get_by_label("Password").fill(PASSWORD)
-    page.get_by_label("remember me").set_checked(remember)
+    page.get_by_label("Remember me").set_checked(remember)
     page.locator("main button.primary").click()
 
 
@@ -328,7 +364,7 @@ def accounts_hold_everywhere(pages, cluster):
     expect(stranger.get_by_role("heading", name="Log in")).to_be_visible()
     expect(stranger.locator(".health")).to_have_count(0)
     _register(stranger)
-    expect(stranger.get_by_role("heading", name="Stats of this node")).to_be_visible()
+    expect(stranger.get_by_role("heading", name="Stats", exact=True)).to_be_visible()
     stranger.get_by_role("link", name="ada").click()
     stranger.get_by_role("button", name="Log out everywhere else").click()
     _done(stranger, "Logged out everywhere else")
@@ -337,7 +373,7 @@ def accounts_hold_everywhere(pages, cluster):
     # A form that nobody has sent yet waits for another login.
     expect(page.locator(".health")).to_contain_text("You are logged out")
     _press(page, "Save", 401)
-    expect(page.get_by_role("alert")).to_contain_text("What you typed is still here")
+    expect(page.get_by_role("alert")).to_contain_text("Your input is still here")
     _register(pages.tab(page.context, "/login"))
     expect(page.get_by_label("Value", exact=True)).to_have_value("typed before")
     _wait(lambda: _press(page, "Save", 303, 401) == 303)

@@ -87,4 +87,4 @@ class Cluster:
         _, body = self.ask(0, "GET", "/v1/cluster")
         members = json.loads(body)["members"]
         leader = next(member for member in members if member["role"] == "leader")
-        return self.peers.index(int(leader["name"].rsplit(":")[-1])), f"node {leader['node']}"
+        return self.peers.index(int(leader["name"].rsplit(":")[-1])), leader["name"]

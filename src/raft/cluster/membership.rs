@@ -7,8 +7,8 @@
 //! changes that operators ask for, [`addresses`](super::addresses) those of members that move.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use openraft::async_runtime::WatchReceiver;
 use openraft::error::{ClientWriteError, RaftError};
@@ -16,6 +16,7 @@ use openraft::{ChangeMembers, RaftMetrics};
 use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, timeout};
 
+use super::stats::StatsSource;
 use super::stop_grants::{StopGrants, StopRequest};
 use super::sync_latency::SyncLatency;
 use crate::model::Level;
@@ -91,6 +92,7 @@ pub(crate) struct Members {
     pub(crate) free_disk_bytes: Mutex<Option<u64>>,
     /// The address for Redis clients that each member has announced, this node included.
     pub(super) redis_addresses: Mutex<BTreeMap<u64, String>>,
+    pub(crate) stats_source: OnceLock<StatsSource>,
 }
 
 impl Members {
@@ -117,6 +119,7 @@ impl Members {
             sync_latency: SyncLatency::default(),
             free_disk_bytes: Mutex::default(),
             redis_addresses: Mutex::default(),
+            stats_source: OnceLock::new(),
         }
     }
 
@@ -158,7 +161,7 @@ impl Members {
                 let relayed = Join { relayed: true, ..join };
                 match handle.call(PeerRequest::Join(relayed), JOIN_RELAY_TIMEOUT).await {
                     Ok(PeerResponse::Joined(joined)) => Ok(joined),
-                    Ok(_) => Err(ClusterError::Unknown("the leader answered another question".into())),
+                    Ok(_) => Err(ClusterError::Unknown("unexpected response from the leader".into())),
                     Err(error) => Err(ClusterError::Unknown(format!("the leader: {error}"))),
                 }
             }
@@ -177,19 +180,21 @@ impl Members {
         let incarnation = u128::from(join.incarnation);
         let level = self.replica.level();
         if join.max_level < u32::from(level.0) {
-            let what =
-                format!("it understands levels up to {}, the cluster is at level {level}", join.max_level);
+            let what = format!(
+                "it supports feature levels up to {}, but the cluster is at level {level}",
+                join.max_level
+            );
             return Err(ClusterError::Refused(what));
         }
         let member = Member { incarnation, advertise: join.name, learner: join.learner };
         if member.advertise.is_empty() {
-            return Err(ClusterError::Refused("it says no address".into()));
+            return Err(ClusterError::Refused("it advertises no address".into()));
         }
         let effective = self.effective().await?;
         if let Some((node, known)) = member_of(&effective, incarnation) {
             if known.advertise != member.advertise {
                 if self.unanswered_for(node) < PRESENCE_TIMEOUT {
-                    let what = "another process with the same data directory answers at its known address";
+                    let what = "another process with the same data directory responds at its known address";
                     return Err(ClusterError::Refused(what.into()));
                 }
                 self.check_address(&effective, Some(node), &member.advertise)?;
@@ -233,12 +238,12 @@ impl Members {
             Ok(Err(RaftError::APIError(ClientWriteError::ChangeMembershipError(error)))) => {
                 Err(ClusterError::Refused(error.to_string()))
             }
-            Ok(Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_)))) => {
-                Err(ClusterError::Unknown("this node leads no more, or too few voters answer".into()))
-            }
+            Ok(Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_)))) => Err(ClusterError::Unknown(
+                "this node is no longer the leader, or too few voters respond".into(),
+            )),
             // A change has two steps. The first one may be done.
             Ok(Err(error)) => Err(ClusterError::Unknown(error.to_string())),
-            Err(_) => Err(ClusterError::Unknown("it takes long: not enough voters answer".into())),
+            Err(_) => Err(ClusterError::Unknown("timed out: too few voters respond".into())),
         }
     }
 
@@ -285,7 +290,7 @@ impl Members {
         }
         let Ok(_turn) = self.change_lock.try_lock() else { return };
         if let Err(error) = self.maintain_locked().await {
-            tracing::warn!(%error, "the leader cannot change the membership; it tries again");
+            tracing::warn!(%error, "the leader cannot change the membership; retrying");
         }
     }
 
@@ -348,7 +353,12 @@ impl Members {
             if let Some(old) = replaced {
                 let voters = voters.iter().copied().filter(|id| *id != old).chain([*node]).collect();
                 self.change(ChangeMembers::ReplaceAllVoters(voters), false).await?;
-                tracing::info!(old, new = node, name = member.advertise, "a silent member was replaced");
+                tracing::info!(
+                    old,
+                    new = node,
+                    name = member.advertise,
+                    "an unresponsive member was replaced"
+                );
                 return Ok(());
             }
         }
@@ -370,7 +380,11 @@ impl Members {
             let others = voters.iter().copied().filter(|id| *id != self.leader.node);
             let Some(demoted) = others.max_by_key(|id| (!self.is_present(*id), *id)) else { return Ok(()) };
             self.change(ChangeMembers::RemoveVoters(BTreeSet::from([demoted])), true).await?;
-            tracing::info!(demoted, voters = setting, "a member votes no more: fewer voters are wanted");
+            tracing::info!(
+                demoted,
+                voters = setting,
+                "a voter became a learner: there are more voters than the `voters` setting allows"
+            );
             return Ok(());
         }
         let wanted = if setting > 0 { setting.min(largest_odd.max(voters.len())) } else { largest_odd };

@@ -11,6 +11,7 @@ mod membership;
 mod notices;
 pub(crate) mod overview;
 mod redis_addresses;
+mod stats;
 mod stop_grants;
 mod sync_latency;
 
@@ -19,3 +20,4 @@ pub(crate) use disks::full_disks;
 pub(crate) use membership::{Members, MembersConfig};
 pub(crate) use notices::Notices;
 pub use overview::{Cluster, MemberStatus};
+pub(crate) use stats::StatsSource;

@@ -236,6 +236,9 @@ impl MemberHandles {
             PeerRequest::OverviewRequest(_) => {
                 PeerResponse::OverviewReply(self.members.local_overview().await)
             }
+            PeerRequest::StatsRequest(request) => {
+                PeerResponse::StatsReply(self.members.local_stats(request).await)
+            }
             PeerRequest::Diverged(diverged) => {
                 self.members.has_diverged(&diverged);
                 PeerResponse::Received(message::Received {})
@@ -263,7 +266,7 @@ impl MemberHandles {
             && !ballot.transfer
             && let Some(promised) = self.barrier.hard_state.promised()
         {
-            tracing::info!(candidate = from, "this node gives no vote so soon after its restart");
+            tracing::info!(candidate = from, "this node does not vote so soon after its restart");
             return Ok(convert::vote_reply(&VoteResponse::new(promised, None, false), clocks, out_of_disk));
         }
         let request = convert::vote_request(ballot);
@@ -297,8 +300,12 @@ impl MemberHandles {
         &self,
         mut pieces: Streaming<message::SnapshotChunk>,
     ) -> Result<message::Installed, String> {
-        let first = pieces.next().await.ok_or("nothing came")?.map_err(|status| status.to_string())?;
-        let vote = convert::from_vote(first.vote.ok_or("the first piece has no vote")?);
+        let first = pieces
+            .next()
+            .await
+            .ok_or("the snapshot stream is empty")?
+            .map_err(|status| status.to_string())?;
+        let vote = convert::from_vote(first.vote.ok_or("the first chunk has no vote")?);
         if let Some(promised) = self.barrier.hard_state.promised().filter(|promised| *promised > vote) {
             return Ok(message::Installed { vote: convert::vote(&promised) });
         }

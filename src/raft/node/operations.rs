@@ -9,9 +9,9 @@ use tokio::time::Instant;
 use super::handle::Node;
 use super::removal_watch::retire;
 use crate::model::{Level, NodeId};
-use crate::raft::cluster::{Cluster, Members};
+use crate::raft::cluster::{Cluster, Members, StatsSource};
 use crate::raft::datadir::Directory;
-use crate::raft::peer::message::AdminTask;
+use crate::raft::peer::message::{AdminTask, StatsReply, StatsRequest};
 use crate::raft::{ClusterError, OpenError, Retired};
 
 impl Node {
@@ -32,6 +32,20 @@ impl Node {
     /// The address of a member for Redis clients. Empty if it serves none, `None` if it has announced nothing.
     pub(crate) fn redis_address(&self, node: NodeId) -> Option<String> {
         self.group.members.redis_address(node.0)
+    }
+
+    /// Sets the source of this node's stats. Only the first call counts.
+    pub(crate) fn set_stats_source(&self, source: StatsSource) {
+        let _ = self.group.members.stats_source.set(source);
+    }
+
+    /// The stats of all members, or of `only`. The reply of a member that does not respond is empty.
+    pub(crate) async fn member_stats(
+        &self,
+        request: StatsRequest,
+        only: Option<NodeId>,
+    ) -> Vec<(NodeId, StatsReply)> {
+        self.group.members.stats(request, only).await
     }
 
     /// Adds the node that listens to peers at `address` and waits for a cluster. Returns its id.
@@ -102,7 +116,7 @@ impl Node {
             if members.leader.batcher.term().is_some()
                 && let Err(error) = members.transfer_leader(None, deadline).await
             {
-                tracing::info!(%error, "this node has not handed over leadership before its stop");
+                tracing::info!(%error, "this node did not transfer leadership before stopping");
             }
             Ok(())
         })
@@ -137,7 +151,7 @@ async fn on_disk(
     let done = tokio::task::spawn_blocking(move || work(&directory)).await;
     let done = done.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()));
     done.map_err(|error| {
-        tracing::error!(%error, "the node cannot write its mark into the data directory");
+        tracing::error!(%error, "cannot write the node's marker file to the data directory");
         ClusterError::Unavailable
     })
 }

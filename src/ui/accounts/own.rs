@@ -55,7 +55,7 @@ pub(in crate::ui) async fn show(context: &Context, visit: &Visit) -> Result<Resp
 pub(in crate::ui) async fn revoke(context: &Context, visit: &Visit) -> Result<Response, Error> {
     let Some(id) = visit.form.number("id").map(CredentialId) else { return Ok(see_other("/account")) };
     let done = context.kv()?.revoke(&visit.caller, id).await;
-    tell(context, visit, done, "Ended", "It is refused on all nodes from now on.").await
+    tell(context, visit, done, "Revoked", "All nodes reject it from now on.").await
 }
 
 /// Ends all sessions but this one.
@@ -66,7 +66,7 @@ pub(in crate::ui) async fn revoke_others(context: &Context, visit: &Visit) -> Re
 
 /// Makes a token.
 pub(in crate::ui) async fn create_token(context: &Context, visit: &Visit) -> Result<Response, Error> {
-    let wrong = |text: String| Notice::wrong("No token was made", text);
+    let wrong = |text: String| Notice::wrong("Token not created", text);
     let (permissions, lifetime) = match (permissions(&visit.form), Life::of_form(&visit.form).ttl()) {
         (Ok(permissions), Ok(lifetime)) => (permissions, lifetime),
         (Err(what), _) | (_, Err(what)) => return render(context, visit, Some(wrong(what)), None).await,
@@ -120,7 +120,7 @@ async fn render(
     let shown = |held: Vec<CredentialView>| held.into_iter().map(|held| Held::of(held, now)).collect();
     let done = visit.query.text("done") == Some("password");
     let changed =
-        done.then(|| Notice::new(Tone::Good, "The password was changed", "All other sessions have ended."));
+        done.then(|| Notice::new(Tone::Good, "Password changed", "Your other sessions are logged out."));
     let new = visit.typed("/account/token", notice.as_ref());
     Ok(page_with(
         Notice::error(notice.as_ref()),

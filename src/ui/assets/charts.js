@@ -114,9 +114,9 @@ function draw({ section, plot, unit, first, count, names }) {
   for (const [at, text] of known.marks.filter(([at]) => at >= to - span)) {
     picture.append(element("line", { class: "mark", x1: x(at), x2: x(at), y1: TOP - 6, y2: HEIGHT - BOTTOM }));
     if (x(at) < free) continue;
-    const isLate = x(at) > width - 110;
+    const isLate = x(at) > width - 140;
     picture.append(element("text", { class: "tick", x: x(at) + (isLate ? -4 : 4), y: 11, "text-anchor": isLate ? "end" : "start" }, text));
-    free = x(at) + 110;
+    free = x(at) + 140;
   }
   lines.forEach((line, at) => picture.append(element("path", { class: `line l${at}`, d: path(points, line, x, y) })));
   const point = cursor && nearest(cursor);
@@ -206,14 +206,18 @@ function markLeader(at, [id, label]) {
 
 // Adds the figures of a second. Where the lines would get too dense, a point is the mean of several seconds.
 function add({ at, values, leader, latest }) {
-  latest.forEach(({ value, note, bad, share }, place) => {
+  const warning = document.querySelector("#unresponsive");
+  warning.hidden = !latest.warning;
+  // Screen readers read out only a change.
+  if (warning.textContent !== latest.warning) warning.textContent = latest.warning;
+  latest.tiles.forEach(({ value, note, bad, share }, place) => {
     const tile = document.querySelectorAll(".tile")[place];
     tile.querySelector(".figure").textContent = value;
     tile.querySelector(".note").textContent = note;
     tile.querySelector(".note").classList.toggle("bad", bad);
     tile.querySelector("rect")?.setAttribute("width", `${share}%`);
   });
-  if (!known) return;
+  if (!known || !values) return;
   if (leader) markLeader(at, leader);
   const place = Math.floor(at / (known.span / PLACES));
   const last = known.points.at(-1);

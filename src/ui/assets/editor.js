@@ -3,7 +3,7 @@ const edited = "form[data-guard][data-edited]";
 
 export const isEdited = () => Boolean(document.querySelector(edited));
 
-export const mayLeave = () => !isEdited() || confirm("Leave without saving what you have typed?");
+export const mayLeave = () => !isEdited() || confirm("Leave without saving your changes?");
 
 export const markEdited = () => document.querySelector("form[data-guard]")?.setAttribute("data-edited", "");
 

@@ -36,14 +36,15 @@ function open() {
     if (figures) document.dispatchEvent(new CustomEvent("figures", { detail: figures }));
   };
   source.onerror = ({ target }) => {
-    show({ tone: "bad", headline: "This node does not answer", detail: "trying again" });
+    show({ tone: "bad", headline: "This node does not respond", detail: "retrying" });
     // The browser reconnects by itself, unless the response was no stream of events.
     if (target.readyState === EventSource.CLOSED) setTimeout(() => target === source && open(), 5000);
   };
 }
 
 export function refresh() {
-  const figures = document.querySelector("[data-series]") ? "?figures=1" : "";
+  const stats = document.querySelector("[data-series]")?.dataset;
+  const figures = stats ? `?figures=1${stats.node ? `&node=${stats.node}` : ""}` : "";
   const wanted = document.hidden || !document.querySelector(".health") ? null : `${BASE}/live${figures}`;
   if (wanted === address) return;
   source?.close();

@@ -64,7 +64,7 @@ async function go(address, { form, keeps = false, scroll = 0 } = {}) {
     response = await fetch(address, { method: form ? "POST" : "GET", body: form, headers: { Accept: "text/html" } });
     page = new DOMParser().parseFromString(await response.text(), "text/html");
   } catch {
-    if (turn === latest) complain("This node does not answer. Try again in a moment: nothing you typed is lost.");
+    if (turn === latest) complain("This node does not respond. Try again in a moment: your input is not lost.");
     return;
   } finally {
     if (form) sending -= 1;
@@ -73,8 +73,8 @@ async function go(address, { form, keeps = false, scroll = 0 } = {}) {
   const main = page.querySelector("main");
   // A page without the form must not replace the one that holds what was typed.
   if (form && (!main || "trouble" in main.dataset)) {
-    const reasons = main?.querySelectorAll("h1, p:not(.muted)") ?? [`The answer is an error (${response.status}).`];
-    return complain(...reasons, "What you typed is still here.");
+    const reasons = main?.querySelectorAll("h1, p:not(.muted)") ?? [`The request failed (${response.status}).`];
+    return complain(...reasons, "Your input is still here.");
   }
   if (!main) return location.assign(address);
   const isMoved = !form || response.redirected;

@@ -47,7 +47,7 @@ function end(left) {
   left.classList.replace("soon", "over");
   delete left.dataset.left;
   if (!("reload" in left.dataset)) return;
-  if (isEdited()) say("This key has expired. Saving stores it anew.");
+  if (isEdited()) say("This key has expired. Saving creates it again.");
   else setTimeout(reload, 50);
 }
 

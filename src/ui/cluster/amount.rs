@@ -22,7 +22,7 @@ pub(super) fn parse(text: &str) -> Result<u64, String> {
     }
     // The form takes a bare number as bytes, also with a decimal point.
     let amount = parse_size(text).or_else(|| parse_size(&format!("{text} B")));
-    amount.ok_or_else(|| format!("“{text}” is no amount of memory. Write it like 512 MiB."))
+    amount.ok_or_else(|| format!("“{text}” is not a valid size. Example: 512 MiB."))
 }
 
 #[cfg(test)]

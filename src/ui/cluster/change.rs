@@ -29,14 +29,14 @@ struct RemovePage {
 /// Hands leadership to a member.
 pub(in crate::ui) async fn transfer(context: &Context, visit: &Visit) -> Result<Response, Error> {
     let done = context.kv()?.transfer_leadership(&visit.caller, node(visit)).await;
-    tell(context, visit, done, |name| (format!("{name} leads now"), String::new())).await
+    tell(context, visit, done, |name| (format!("{name} is now the leader"), String::new())).await
 }
 
 /// Admits a node.
 pub(in crate::ui) async fn add(context: &Context, visit: &Visit) -> Result<Response, Error> {
     let address = visit.form.text("address").unwrap_or_default().trim().to_owned();
     let done = context.kv()?.add_member(&visit.caller, address).await;
-    let text = "It copies the log now, and votes as soon as it has caught up and one more voter is wanted.";
+    let text = "It replicates the log now. It becomes a voter once it has caught up and the cluster needs another voter.";
     tell(context, visit, done, |name| (format!("{name} joins"), text.to_owned())).await
 }
 
@@ -44,7 +44,7 @@ pub(in crate::ui) async fn add(context: &Context, visit: &Visit) -> Result<Respo
 pub(in crate::ui) async fn promote(context: &Context, visit: &Visit) -> Result<Response, Error> {
     let Some(node) = node(visit) else { return Ok(see_other("/cluster")) };
     let done = context.kv()?.promote_member(&visit.caller, node).await;
-    tell(context, visit, done, |name| (format!("{name} votes now"), String::new())).await
+    tell(context, visit, done, |name| (format!("{name} is now a voter"), String::new())).await
 }
 
 /// Asks before a member is removed.
@@ -69,7 +69,7 @@ pub(in crate::ui) async fn remove(context: &Context, visit: &Visit) -> Result<Re
     let Some(node) = node(visit) else { return Ok(see_other("/cluster")) };
     let name = Names::of(&context.kv()?.cluster(&visit.principal).await?.cluster).of_node(node);
     let done = context.kv()?.remove_member(&visit.caller, node).await.map(|()| node);
-    tell(context, visit, done, |_| (format!("{name} is no member any more"), String::new())).await
+    tell(context, visit, done, |_| (format!("{name} was removed"), String::new())).await
 }
 
 /// Changes settings.
@@ -88,7 +88,8 @@ pub(in crate::ui) async fn configure(context: &Context, visit: &Visit) -> Result
     }
     match kv.configure(&visit.caller, change).await {
         Ok(_) => {
-            let text = "The settings are in force on all members. A lowered limit is reached in steps.";
+            let text =
+                "The settings apply to all members. After a limit is lowered, keys are evicted in steps.";
             render(context, visit, Some(Notice::new(Tone::Good, "Saved", text)), None).await
         }
         Err(error) => render(context, visit, Some(Notice::of_write(&error)), Some((typed, seen))).await,

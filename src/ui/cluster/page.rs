@@ -46,15 +46,15 @@ pub(super) async fn render(
     let node = &view.node;
     let hash = view.cluster.checkpoint.as_ref();
     let facts = vec![
-        ("Cluster", format!("{:032x}", node.cluster)),
+        ("Cluster ID", format!("{:032x}", node.cluster)),
         ("Term", number(node.term)),
-        ("Last entry of the log", number(view.cluster.last_log_index)),
-        ("Applied by this node", number(node.applied_index)),
+        ("Last log index", number(view.cluster.last_log_index)),
+        ("Applied index", number(node.applied_index)),
         (
-            "State of this node",
-            hash.map_or("–".to_owned(), |(index, hash)| format!("{hash} after entry {}", number(*index))),
+            "State hash",
+            hash.map_or("–".to_owned(), |(index, hash)| format!("{hash} at index {}", number(*index))),
         ),
-        ("Level", format!("{} of {}", node.level.0, node.max_level.0)),
+        ("Feature level", format!("{} of {}", node.level.0, node.max_level.0)),
     ];
     let known = SettingsForm::of(&kv.known_settings(&visit.principal)?);
     let (settings, seen) = typed.unwrap_or_else(|| (known.clone(), known));

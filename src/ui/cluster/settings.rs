@@ -60,7 +60,7 @@ impl SettingsForm {
         });
         Ok(SettingsChange {
             max_bytes: edited(&self.max_bytes, &seen.max_bytes, parse)?,
-            max_keys: edited(&self.max_keys, &seen.max_keys, |text| whole(text, "The most keys"))?,
+            max_keys: edited(&self.max_keys, &seen.max_keys, |text| whole(text, "Maximum keys"))?,
             eviction: eviction?,
             max_value_bytes: edited(&self.max_value_bytes, &seen.max_value_bytes, parse)?,
             voters: edited(&self.voters, &seen.voters, |text| whole(text, "The number of voters"))?,
@@ -82,10 +82,10 @@ impl SettingsForm {
         Eviction::ALL.map(|eviction| Policy {
             name: eviction.name(),
             title: match eviction {
-                Eviction::Lru => "the key that was used least recently",
-                Eviction::VolatileLru => "of the keys with a time to live, the one used least recently",
-                Eviction::VolatileTtl => "of the keys with a time to live, the one that expires next",
-                Eviction::NoEviction => "nothing: writes are refused",
+                Eviction::Lru => "least recently used key",
+                Eviction::VolatileLru => "least recently used key with a TTL",
+                Eviction::VolatileTtl => "key with the shortest TTL",
+                Eviction::NoEviction => "reject writes",
             },
             is_chosen: eviction.name() == self.eviction,
         })
@@ -101,7 +101,7 @@ fn whole(text: &str, what: &str) -> Result<u64, String> {
     let digits = text.replace([',', ' '], "");
     match digits.as_str() {
         "" => Ok(0),
-        digits => digits.parse().map_err(|_| format!("{what} is a whole number, or empty for no limit.")),
+        digits => digits.parse().map_err(|_| format!("{what} must be an integer, or empty for no limit.")),
     }
 }
 

@@ -55,11 +55,11 @@ pub(in crate::ui) async fn clear(context: &Context, visit: &Visit) -> Result<Res
             Notice::new(Tone::Good, format!("{} deleted", counted(keys, "key")), "")
         }
         Ok(Tally { keys, .. }) => {
-            let text = "There were too many for one request. Go on until none is left.";
+            let text = "There are too many keys for one request. Repeat until none is left.";
             Notice::new(Tone::Warning, format!("{} deleted so far", counted(keys, "key")), text)
         }
         Err(error) => {
-            let text = format!("{} Some of the keys may be gone.", Notice::of(&error).text);
+            let text = format!("{} Some keys may have been deleted.", Notice::of(&error).text);
             Notice { text, ..Notice::of(&error) }
         }
     };

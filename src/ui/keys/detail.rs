@@ -96,10 +96,10 @@ impl Gone {
 impl Cause {
     fn of(Removal { gone, ago_ms }: Removal) -> Cause {
         let (verb, why) = match gone.reason {
-            Reason::Deleted => ("was deleted", "A client asked for it."),
-            Reason::Expired => ("expired", "Its time to live had run out."),
-            Reason::Evicted => ("was evicted", "The store was full and made room for other keys."),
-            Reason::Cleared => ("was cleared", "Somebody removed all keys at once."),
+            Reason::Deleted => ("was deleted", "A client deleted it."),
+            Reason::Expired => ("expired", "Its TTL ran out."),
+            Reason::Evicted => ("was evicted", "The store reached its limit and evicted it."),
+            Reason::Cleared => ("was cleared", "A client deleted all keys."),
         };
         let now = crate::model::Timestamp(gone.at.0.saturating_add(ago_ms));
         Cause { verb, why, at: Moment::new(gone.at, now), index: number(gone.index) }

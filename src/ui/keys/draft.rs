@@ -80,11 +80,13 @@ impl Draft {
         if view == View::Hex {
             return Ok(Draft::hex(value));
         }
-        let text = str::from_utf8(value).map_err(|_| "The value is no text: it is not UTF-8.".to_owned())?;
+        let text = str::from_utf8(value).map_err(|_| "The value is not valid UTF-8.".to_owned())?;
         let has_crlf = text.contains("\r\n");
         let rest = text.replace("\r\n", "");
         if text.contains('\0') || rest.contains('\r') || has_crlf && rest.contains('\n') {
-            return Err("The value holds characters that a text field changes. Edit it as Hex.".to_owned());
+            return Err(
+                "The value contains characters that a text field would change. Edit it as Hex.".to_owned()
+            );
         }
         let mut draft = Draft { view, text: text.replace("\r\n", "\n"), is_dense: false, has_crlf };
         if view == View::Json {
@@ -141,7 +143,7 @@ impl Draft {
 
 fn check_json(text: &str) -> Result<(), String> {
     let checked: Result<IgnoredAny, _> = serde_json::from_str(text);
-    checked.map(|_| ()).map_err(|error| format!("This is not JSON: {error}."))
+    checked.map(|_| ()).map_err(|error| format!("Invalid JSON: {error}."))
 }
 
 fn parse_hex(text: &str) -> Result<Vec<u8>, String> {
@@ -150,16 +152,13 @@ fn parse_hex(text: &str) -> Result<Vec<u8>, String> {
         for letter in content.chars().filter(|letter| !letter.is_whitespace()) {
             let digit = letter.to_digit(16).and_then(|digit| u8::try_from(digit).ok());
             digits.push(digit.ok_or_else(|| {
-                format!(
-                    "This is not hexadecimal: “{letter}” in line {}. Digits are 0 to 9 and a to f.",
-                    line + 1
-                )
+                format!("Invalid hex digit: “{letter}” in line {}. Digits are 0 to 9 and a to f.", line + 1)
             })?);
         }
     }
     let (pairs, rest) = digits.as_chunks::<2>();
     if !rest.is_empty() {
-        return Err("A byte has two hexadecimal digits, and the last one has only one.".to_owned());
+        return Err("Odd number of hex digits: each byte needs two.".to_owned());
     }
     Ok(pairs.iter().map(|[high, low]| high << 4 | low).collect())
 }

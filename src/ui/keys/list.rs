@@ -51,6 +51,8 @@ pub(super) struct List {
     pub(super) rows: Vec<Row>,
     /// The number of keys on the page.
     pub(super) summary: String,
+    /// Whether other pages have more keys.
+    pub(super) is_partial: bool,
     pub(super) read: Moment,
     pub(super) previous: Option<String>,
     pub(super) next: Option<String>,
@@ -83,6 +85,7 @@ impl List {
         let has_others = next.is_some() || place.from > 0;
         Ok(List {
             summary: count(items.len() as u64, "key") + if has_others { " on this page" } else { "" },
+            is_partial: has_others,
             rows: items.into_iter().map(|item| row(item, now, place, open)).collect(),
             read: Moment::new(now, now),
             previous: place.previous().map(|place| place.list()),

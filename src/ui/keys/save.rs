@@ -21,7 +21,8 @@ use crate::ui::visit::Visit;
 const UNDO_BYTES: usize = 16 << 10;
 
 /// Advice after a conflict.
-const COMPARE: &str = "Nothing was saved. Compare both values, then save yours over theirs or take theirs.";
+const COMPARE: &str =
+    "Nothing was saved. Compare both values, then overwrite the current one or discard your changes.";
 
 /// A form that was sent.
 struct Sent<'a> {
@@ -89,7 +90,7 @@ pub(in crate::ui) async fn delete(context: &Context, visit: &Visit) -> Result<Re
     let before = match read(context, visit, &key).await {
         Ok(entry) if entry.version == sent.version => entry,
         Ok(entry) => {
-            let text = "Somebody else has changed the key since you opened it. This is its value now.";
+            let text = "Another client has changed the key since you opened it. This is its current value.";
             let notice = Notice::new(Tone::Warning, "Not deleted", text).about(&changed(&entry));
             return sent.shown_anew(&key, &entry, notice).await;
         }
@@ -102,7 +103,7 @@ pub(in crate::ui) async fn delete(context: &Context, visit: &Visit) -> Result<Re
     let is_short = before.value.len() <= UNDO_BYTES;
     if !is_short && visit.form.bytes("sure").is_none() {
         let text =
-            "The value is too long to be put back afterwards. Press Delete again to delete the key for good.";
+            "The value is too large to restore afterwards. Press Delete again to delete the key permanently.";
         return sent.ask(&key, &before, Notice::new(Tone::Warning, "Are you sure?", text)).await;
     }
     let undo = if is_short { Undo::of(context, visit, &key, &before).await } else { None };
@@ -198,11 +199,11 @@ impl<'a> Sent<'a> {
                 let (title, text) = match self.draft.value() {
                     // An earlier attempt whose outcome was unknown may have saved it.
                     Ok(value) if value == entry.value => (
-                        "The key has this value already",
-                        "Nothing was saved now. Save again if the time to live is not yet as you want it.",
+                        "The key already has this value",
+                        "Nothing was saved. Overwrite it to change its TTL.",
                     ),
-                    _ if self.version == Version::ABSENT => ("There is such a key already", COMPARE),
-                    _ => ("Somebody else has changed this key", COMPARE),
+                    _ if self.version == Version::ABSENT => ("This key already exists", COMPARE),
+                    _ => ("Another client has changed this key", COMPARE),
                 };
                 let notice = Notice::new(Tone::Warning, title, text).about(&changed(&entry));
                 self.show(Some(notice), Some((entry, Conflict { theirs }))).await
@@ -210,11 +211,11 @@ impl<'a> Sent<'a> {
             Err(Error::NotFound(removal)) => {
                 let why = removal.map_or("is gone", |removal| match removal.gone.reason {
                     crate::model::Reason::Expired => "has expired",
-                    crate::model::Reason::Evicted => "was evicted to make room",
+                    crate::model::Reason::Evicted => "was evicted",
                     _ => "was deleted",
                 });
                 (self.version, self.life.keeps) = (Version::ABSENT, false);
-                let text = "Nothing was saved. Save again to store the key anew.";
+                let text = "Nothing was saved. Save again to create the key.";
                 let notice = Notice::new(Tone::Warning, format!("This key {why} meanwhile"), text);
                 self.again(notice.about(&Error::PreconditionFailed { version: Version::ABSENT })).await
             }

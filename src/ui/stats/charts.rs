@@ -57,7 +57,7 @@ pub(super) struct Chart {
 /// All charts in the order of the page.
 pub(super) const CHARTS: [Chart; 8] = [
     Chart {
-        title: "Operations a second",
+        title: "Operations per second",
         unit: Unit::PerSecond,
         lines: &[
             Line { name: "get", of: |point| Some(point.figure("gets")) },
@@ -70,9 +70,9 @@ pub(super) const CHARTS: [Chart; 8] = [
         title: "Latency",
         unit: Unit::Millis,
         lines: &[
-            Line { name: "median", of: |point| point.requests.map(|Percentiles { p50_ms, .. }| p50_ms) },
-            Line { name: "95 %", of: |point| point.requests.map(|Percentiles { p95_ms, .. }| p95_ms) },
-            Line { name: "99 %", of: |point| point.requests.map(|Percentiles { p99_ms, .. }| p99_ms) },
+            Line { name: "p50", of: |point| point.requests.map(|Percentiles { p50_ms, .. }| p50_ms) },
+            Line { name: "p95", of: |point| point.requests.map(|Percentiles { p95_ms, .. }| p95_ms) },
+            Line { name: "p99", of: |point| point.requests.map(|Percentiles { p99_ms, .. }| p99_ms) },
         ],
     },
     Chart { title: "Hit ratio", unit: Unit::Percent, lines: &[Line { name: "hits", of: hit_percent }] },
@@ -98,16 +98,16 @@ pub(super) const CHARTS: [Chart; 8] = [
         ],
     },
     Chart {
-        title: "Log size",
+        title: "WAL size",
         unit: Unit::Bytes,
         lines: &[Line { name: "size", of: |point| Some(point.figure("wal_bytes")) }],
     },
     Chart {
-        title: "Disk sync time",
+        title: "WAL fsync latency",
         unit: Unit::Millis,
         lines: &[
-            Line { name: "median", of: |point| point.syncs.map(|Percentiles { p50_ms, .. }| p50_ms) },
-            Line { name: "99 %", of: |point| point.syncs.map(|Percentiles { p99_ms, .. }| p99_ms) },
+            Line { name: "p50", of: |point| point.syncs.map(|Percentiles { p50_ms, .. }| p50_ms) },
+            Line { name: "p99", of: |point| point.syncs.map(|Percentiles { p99_ms, .. }| p99_ms) },
         ],
     },
 ];

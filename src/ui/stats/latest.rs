@@ -1,12 +1,13 @@
-//! The latest figures, as tiles.
+//! The tiles: totals and current values, with the latest rates below them.
 
 use serde_json::{Value, json};
 
 use super::charts::{Unit, hit_percent};
-use crate::service::{Point, Stats};
+use crate::service::{ClusterStats, Point};
+use crate::ui::health::Names;
 use crate::ui::words::{count, number, size, span};
 
-/// A figure with an explanation.
+/// A value with an explanation.
 pub(in crate::ui) struct Tile {
     pub(super) title: &'static str,
     pub(super) value: String,
@@ -17,55 +18,78 @@ pub(in crate::ui) struct Tile {
 }
 
 /// The tiles of one moment.
-pub(in crate::ui) struct Latest(pub(super) [Tile; 5]);
+pub(in crate::ui) struct Latest {
+    pub(super) tiles: [Tile; 8],
+    /// Names the nodes that do not respond; empty if all do.
+    pub(super) warning: String,
+}
 
 impl Latest {
-    pub(in crate::ui) fn of(point: &Point, stats: &Stats) -> Latest {
-        let figure = |name| point.figure(name);
-        let store = &stats.store;
-        let rate = |name| Unit::PerSecond.written(figure(name));
-        let all = figure("gets") + figure("sets") + figure("deletes") + figure("others");
-        let tile = |title, value, note| Tile { title, value, note, is_bad: false, share: None };
-        let reads = Unit::PerSecond.written(figure("hits") + figure("misses"));
-        let (evictions, is_limited) = (figure("evictions"), store.max_bytes > 0);
-        let syncs =
-            point.syncs.map(|times| format!("99 % of syncs in {}", Unit::Millis.written(times.p99_ms)));
-        Latest([
+    /// `rates` is the latest interval, if there is one. `expiring` is the number of keys with a TTL.
+    pub(in crate::ui) fn new(
+        stats: &ClusterStats,
+        rates: Option<&Point>,
+        expiring: u64,
+        names: &Names,
+    ) -> Latest {
+        let totals = stats.totals();
+        let total = |name: &str| totals.map_or(0, |totals| totals.figure(name) as u64);
+        let rate = |name: &str| rates.map_or(0.0, |rates| rates.figure(name));
+        let per_second = |rate| format!("{} now", Unit::PerSecond.written(rate));
+        let tile = |title, value, note| match totals {
+            Some(_) => Tile { title, value, note, is_bad: false, share: None },
+            None => Tile { title, value: "–".to_owned(), note: String::new(), is_bad: false, share: None },
+        };
+        let operations = ["gets", "sets", "deletes", "others"];
+        let hit_ratio = totals.as_ref().and_then(hit_percent).map_or("no reads yet".to_owned(), |percent| {
+            format!(
+                "{} of {}",
+                Unit::Percent.written(percent),
+                count(total("hits") + total("misses"), "read")
+            )
+        });
+        let (bytes, max_bytes) = (total("bytes"), total("max_bytes"));
+        let limit = if max_bytes > 0 { format!("of {}", size(max_bytes)) } else { "no limit".to_owned() };
+        let uptimes_s: Vec<u64> = stats.current().map(|sample| sample.figure("uptime_seconds")).collect();
+        let (wal_note, uptime_note) = match uptimes_s.iter().min().filter(|_| uptimes_s.len() > 1) {
+            Some(shortest_s) => ("largest of the nodes", format!("shortest: {}", span(shortest_s * 1_000))),
+            None => ("on disk", "since the last start".to_owned()),
+        };
+        let tiles = [
             tile(
                 "Operations",
-                Unit::PerSecond.written(all),
-                format!("{} get · {} set", rate("gets"), rate("sets")),
+                number(operations.map(total).iter().sum()),
+                per_second(operations.map(rate).iter().sum()),
             ),
-            tile(
-                "Hit ratio",
-                hit_percent(point).map_or("–".to_owned(), |percent| Unit::Percent.written(percent)),
-                format!("of {reads} reads"),
-            ),
-            tile("Keys", number(store.keys), format!("{} with a time to live", number(store.expiring))),
+            tile("Hits", number(total("hits")), hit_ratio),
             Tile {
-                title: "Memory",
-                value: size(store.bytes),
-                note: match (is_limited, evictions > 0.0) {
-                    (_, true) => format!("full: {} evicted", Unit::PerSecond.written(evictions)),
-                    (true, false) => format!("of {}", size(store.max_bytes)),
-                    (false, false) => "no limit".to_owned(),
-                },
-                is_bad: evictions > 0.0,
-                share: is_limited.then(|| (store.bytes * 100 / store.max_bytes.max(1)).min(100)),
+                is_bad: rate("evictions") > 0.0,
+                ..tile("Evictions", number(total("evictions")), per_second(rate("evictions")))
             },
-            tile(
-                "Log",
-                size(stats.log.bytes),
-                syncs.unwrap_or_else(|| {
-                    count(stats.log.segments, "file") + " · up " + &span(stats.uptime.as_millis() as u64)
-                }),
-            ),
-        ])
+            tile("Expirations", number(total("expirations")), per_second(rate("expirations"))),
+            tile("Keys", number(total("keys")), format!("{} with a TTL", number(expiring))),
+            Tile {
+                share: (bytes * 100).checked_div(max_bytes).map(|share| share.min(100)),
+                ..tile("Memory", size(bytes), limit)
+            },
+            tile("WAL size", size(total("wal_bytes")), wal_note.to_owned()),
+            tile("Uptime", span(total("uptime_seconds") * 1_000), uptime_note),
+        ];
+        Latest { tiles, warning: warning(stats, names) }
     }
 
-    /// The tiles for `assets/charts.js`.
-    pub(in crate::ui) fn told(&self) -> Value {
-        let tiles = self.0.iter();
-        tiles.map(|tile| json!({ "value": tile.value, "note": tile.note, "bad": tile.is_bad, "share": tile.share })).collect()
+    /// The tiles and the warning for `assets/charts.js`.
+    pub(in crate::ui) fn to_json(&self) -> Value {
+        let tile = |tile: &Tile| json!({ "value": tile.value, "note": tile.note, "bad": tile.is_bad, "share": tile.share });
+        json!({ "tiles": self.tiles.iter().map(tile).collect::<Vec<_>>(), "warning": self.warning })
+    }
+}
+
+fn warning(stats: &ClusterStats, names: &Names) -> String {
+    let nodes: Vec<String> = stats.unresponsive.iter().map(|node| names.of_node(*node)).collect();
+    match nodes.as_slice() {
+        [] => String::new(),
+        [node] => format!("{node} does not respond. Its requests are not counted."),
+        nodes => format!("{} do not respond. Their requests are not counted.", nodes.join(", ")),
     }
 }

@@ -1,7 +1,8 @@
-//! The statistics page: the latest figures in tiles, and charts of them over time.
+//! The Stats page: totals in tiles and charts over time, of the cluster or of one node.
 //!
 //! ```text
-//! CHARTS   all lines, and how to compute each from a point of the node's history
+//! view     the selected range and node
+//! CHARTS   all lines, and how to compute each from a point
 //! page     tiles, and a place for each chart; tables for browsers without scripts
 //! series   the values of all lines for `assets/charts.js`; `live` adds those of each second
 //! ```
@@ -10,8 +11,10 @@ mod charts;
 mod latest;
 mod page;
 mod series;
+mod view;
 
 pub(super) use charts::values;
 pub(super) use latest::Latest;
 pub(super) use page::show;
 pub(super) use series::{leader, series};
+pub(super) use view::View;

@@ -4,8 +4,8 @@ use askama::Template;
 use poem::Response;
 
 use super::charts::{CHARTS, Chart};
-use super::latest::{Latest, Tile};
-use super::series::{RANGES, Range};
+use super::latest::Latest;
+use super::view::{RANGES, View};
 use crate::model::Timestamp;
 use crate::service::{Error, Point};
 use crate::ui::context::Context;
@@ -21,8 +21,11 @@ const ROWS: u64 = 12;
 #[template(path = "stats.html", config = "src/ui/templates/askama.toml")]
 struct StatsPage {
     frame: Frame,
-    tiles: [Tile; 5],
-    range: Range,
+    view: View,
+    /// The cluster, and each of its nodes.
+    scopes: Vec<Choice>,
+    ranges: [Choice; 4],
+    latest: Latest,
     charts: Vec<Plot>,
 }
 
@@ -34,33 +37,33 @@ struct Plot {
     rows: Vec<(Moment, Vec<String>)>,
 }
 
-impl StatsPage {
-    fn ranges(&self) -> [(Range, bool); 4] {
-        RANGES.map(|range| (range, range == self.range))
-    }
+/// A link to another view.
+struct Choice {
+    title: String,
+    view: View,
 }
 
-/// Shows the figures of this node.
+/// Shows the stats of the cluster or of one node.
 pub(in crate::ui) async fn show(context: &Context, visit: &Visit) -> Result<Response, Error> {
-    let range = Range::of(visit);
-    let (now, series) = range.read(context, visit, Some(range.span_s / ROWS)).await?;
-    let stats = context.kv()?.stats(&visit.principal)?;
-    let latest = match series.points.last() {
-        Some(point) => Latest::of(point, &stats),
-        None => {
-            let first = context.gate.measure()?;
-            Latest::of(&Point::between(&first, &first), &stats)
-        }
-    };
+    let view = View::new(visit);
+    let stats = view.read(context, visit, view.range.span_s / ROWS).await?;
+    let (kv, points) = (context.kv()?, stats.points());
+    let names = context.pulse.names(kv).await;
+    let latest = Latest::new(&stats, points.last(), kv.stats(&visit.principal)?.store.expiring, &names);
+    let nodes = names.iter().map(|(node, name)| (Some(node), name));
+    let scopes = [(None, "All nodes")].into_iter().chain(nodes);
+    let scopes =
+        scopes.map(|(node, title)| Choice { title: title.to_owned(), view: View { node, ..view } }).collect();
+    let ranges = RANGES.map(|range| Choice { title: range.title.to_owned(), view: View { range, ..view } });
     let mut first_line = 0;
     let charts = CHARTS.iter().map(|chart| {
-        let plot = Plot { chart, first_line, rows: rows(chart, &series.points, now) };
+        let plot = Plot { chart, first_line, rows: rows(chart, &points, stats.now) };
         first_line += chart.lines.len();
         plot
     });
     let charts = charts.collect();
     let frame = Frame::new(context, visit, Section::Stats).await;
-    Ok(page(&StatsPage { frame, tiles: latest.0, range, charts }))
+    Ok(page(&StatsPage { frame, view, scopes, ranges, latest, charts }))
 }
 
 /// The rows of a table, newest first.

@@ -18,8 +18,10 @@ mod envelope;
 mod forward;
 mod membership;
 mod replication;
+mod stats;
 
 pub(crate) use envelope::*;
 pub(crate) use forward::*;
 pub(crate) use membership::*;
 pub(crate) use replication::*;
+pub(crate) use stats::*;

@@ -9,6 +9,7 @@ use super::membership::{
     AdminReply, AdminRequest, Diverged, Hello, HelloReply, Invite, Join, Joined, MembershipQuery,
     MembershipReply, OverviewReply, OverviewRequest, Promise, Promised,
 };
+use super::stats::{StatsReply, StatsRequest};
 
 /// A position in the log.
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
@@ -252,7 +253,7 @@ pub(crate) struct Received {}
 /// The message of a call.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct Request {
-    #[prost(oneof = "PeerRequest", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15")]
+    #[prost(oneof = "PeerRequest", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16")]
     pub(crate) body: Option<PeerRequest>,
 }
 
@@ -289,12 +290,14 @@ pub(crate) enum PeerRequest {
     OverviewRequest(OverviewRequest),
     #[prost(message, tag = "15")]
     Diverged(Diverged),
+    #[prost(message, tag = "16")]
+    StatsRequest(StatsRequest),
 }
 
 /// The answer to a call.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct Response {
-    #[prost(oneof = "PeerResponse", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12")]
+    #[prost(oneof = "PeerResponse", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13")]
     pub(crate) body: Option<PeerResponse>,
 }
 
@@ -325,6 +328,8 @@ pub(crate) enum PeerResponse {
     AdminReply(AdminReply),
     #[prost(message, tag = "12")]
     OverviewReply(OverviewReply),
+    #[prost(message, tag = "13")]
+    StatsReply(StatsReply),
 }
 
 /// A request on a stream of many. It has either `request` or `forward`.

@@ -1,0 +1,59 @@
+//! The selection of the Stats page: a time range, and the cluster or one node.
+
+use crate::model::NodeId;
+use crate::service::{ClusterStats, Error};
+use crate::ui::context::Context;
+use crate::ui::visit::Visit;
+
+/// The time that the charts cover.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Range {
+    /// Its name in a URL.
+    pub(super) name: &'static str,
+    pub(super) title: &'static str,
+    pub(super) span_s: u64,
+    /// Seconds from one point to the next.
+    pub(super) step_s: u64,
+}
+
+/// The ranges to choose from.
+pub(super) const RANGES: [Range; 4] = [
+    Range { name: "15m", title: "15 min", span_s: 900, step_s: 10 },
+    Range { name: "1h", title: "1 h", span_s: 3_600, step_s: 10 },
+    Range { name: "24h", title: "24 h", span_s: 86_400, step_s: 300 },
+    Range { name: "7d", title: "7 d", span_s: 604_800, step_s: 1_800 },
+];
+
+/// The selected range and node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::ui) struct View {
+    pub(super) range: Range,
+    /// `None` for the whole cluster.
+    pub(in crate::ui) node: Option<NodeId>,
+}
+
+impl View {
+    /// The view that a URL names. The default is the cluster in the shortest range.
+    pub(in crate::ui) fn new(visit: &Visit) -> View {
+        let name = visit.query.text("range");
+        let [shortest, ..] = RANGES;
+        let range = RANGES.into_iter().find(|range| name == Some(range.name)).unwrap_or(shortest);
+        View { range, node: visit.query.number("node").map(NodeId) }
+    }
+
+    /// The query string that names this view.
+    pub(super) fn query(self) -> String {
+        let node = self.node.map(|node| format!("&node={}", node.0)).unwrap_or_default();
+        format!("range={}{node}", self.range.name)
+    }
+
+    /// Reads the stats of this view.
+    pub(super) async fn read(
+        self,
+        context: &Context,
+        visit: &Visit,
+        step_s: u64,
+    ) -> Result<ClusterStats, Error> {
+        context.gate.cluster_stats(&visit.principal, self.node, self.range.span_s, step_s).await
+    }
+}
