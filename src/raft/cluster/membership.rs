@@ -16,7 +16,6 @@ use openraft::{ChangeMembers, RaftMetrics};
 use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, timeout};
 
-use super::stats::StatsSource;
 use super::stop_grants::{StopGrants, StopRequest};
 use super::sync_latency::SyncLatency;
 use crate::model::Level;
@@ -25,7 +24,7 @@ use crate::raft::apply::{HashComparison, Raft, Replica};
 use crate::raft::config::FOUNDERS_MAX;
 use crate::raft::log::HardState;
 use crate::raft::member::Member;
-use crate::raft::peer::message::{Join, Joined, PeerRequest, PeerResponse};
+use crate::raft::peer::message::{Join, Joined, PeerRequest, PeerResponse, StatsSource};
 use crate::raft::read::{LeaderTracker, Route};
 use crate::raft::types::{StoredMembership, TypeConfig};
 

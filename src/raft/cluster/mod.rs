@@ -20,4 +20,3 @@ pub(crate) use disks::full_disks;
 pub(crate) use membership::{Members, MembersConfig};
 pub(crate) use notices::Notices;
 pub use overview::{Cluster, MemberStatus};
-pub(crate) use stats::StatsSource;

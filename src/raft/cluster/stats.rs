@@ -3,7 +3,7 @@
 //! Raft only carries the samples: the service layer produces and decodes them. No leader is needed. A member of an
 //! older version rejects the request, and counts as not responding.
 
-use futures_util::future::{BoxFuture, join_all};
+use futures_util::future::join_all;
 use tokio::time::Duration;
 
 use super::membership::Members;
@@ -12,9 +12,6 @@ use crate::raft::peer::message::{PeerRequest, PeerResponse, StatsReply, StatsReq
 
 /// Timeout of a request for stats. A page waits this long for a member that hangs.
 const STATS_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// Produces the stats of this node.
-pub(crate) type StatsSource = Box<dyn Fn(StatsRequest) -> BoxFuture<'static, StatsReply> + Send + Sync>;
 
 impl Members {
     /// The stats of this node. Empty until a source is set.

@@ -9,9 +9,9 @@ use tokio::time::Instant;
 use super::handle::Node;
 use super::removal_watch::retire;
 use crate::model::{Level, NodeId};
-use crate::raft::cluster::{Cluster, Members, StatsSource};
+use crate::raft::cluster::{Cluster, Members};
 use crate::raft::datadir::Directory;
-use crate::raft::peer::message::{AdminTask, StatsReply, StatsRequest};
+use crate::raft::peer::message::{AdminTask, StatsReply, StatsRequest, StatsSource};
 use crate::raft::{ClusterError, OpenError, Retired};
 
 impl Node {

@@ -2,6 +2,11 @@
 //!
 //! Times are ages, so that the members' wall clocks need not agree.
 
+use futures_util::future::BoxFuture;
+
+/// Produces this node's response to a [`StatsRequest`].
+pub(crate) type StatsSource = Box<dyn Fn(StatsRequest) -> BoxFuture<'static, StatsReply> + Send + Sync>;
+
 /// Asks for the current sample, and for one stored sample per step.
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
 pub(crate) struct StatsRequest {
