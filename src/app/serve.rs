@@ -157,8 +157,9 @@ async fn run((loaded, reread): (Loaded, Reread), config: Config, raft: Handle) -
     node.announce_redis_address(redis);
     let history = History::start(Arc::clone(&disk), Arc::new(SystemClock), config.data_dir.join("history"))?;
     let past = StatsHistory::new(history.clone(), Arc::new(SystemClock), config.history.slow);
-    let kv =
-        Kv::new(node.clone(), config.service, Some(past)).with_quorum_timeout(config.resp.quorum_timeout);
+    let kv = Kv::new(node.clone(), config.service, Some(past))
+        .with_quorum_timeout(config.resp.quorum_timeout)
+        .with_watch(config.watch);
     let admin = config.first_admin.clone().filter(|_| !node.has_users());
     if admin.is_some() {
         kv.await_admin();

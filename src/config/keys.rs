@@ -262,6 +262,8 @@ pub const KEYS: &[Key] = &[
         "100",
         "Record requests that take at least this long in the slow log; 0 disables it",
     ),
+    key("watch.buffer_bytes", "16MiB", "Memory for recent events, from which watchers resume or catch up"),
+    key("watch.max_watchers", "8000", "Maximum number of watches on this node"),
     key(
         "lifecycle.wait_s",
         "30",

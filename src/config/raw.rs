@@ -20,6 +20,7 @@ pub(super) struct Raw {
     pub(super) snapshot: Snapshot,
     pub(super) raft: Raft,
     pub(super) history: History,
+    pub(super) watch: Watch,
     pub(super) runtime: Runtime,
     pub(super) lifecycle: Lifecycle,
     pub(super) shutdown: Shutdown,
@@ -179,6 +180,14 @@ pub(super) struct History {
     pub(super) sample_s: u64,
     #[serde(deserialize_with = "whole")]
     pub(super) slow_ms: u64,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Watch {
+    pub(super) buffer_bytes: Size,
+    #[serde(deserialize_with = "whole")]
+    pub(super) max_watchers: u64,
 }
 
 #[derive(Debug, Deserialize)]

@@ -54,6 +54,8 @@ pub struct Config {
     pub raft: raft::Config,
     /// How the node's own history is kept.
     pub history: history::Config,
+    /// The limits of watches.
+    pub watch: service::WatchConfig,
     /// How many threads the process has.
     pub threads: Threads,
     /// How long to wait for the permission to stop.
@@ -134,6 +136,10 @@ impl Config {
                 sample: Duration::from_secs(raw.history.sample_s),
                 slow: Duration::from_millis(raw.history.slow_ms),
             },
+            watch: service::WatchConfig {
+                buffer_bytes: raw.watch.buffer_bytes.0,
+                max_watchers: usize::try_from(raw.watch.max_watchers).unwrap_or(usize::MAX),
+            },
             threads: Threads {
                 front: threads::parse(raw.runtime.front_threads)
                     .map_err(|reason| invalid("runtime.front_threads", reason))?,
@@ -175,6 +181,7 @@ impl Config {
         self.snapshot.validate()?;
         self.raft.validate()?;
         self.history.validate()?;
+        self.watch.validate()?;
         self.shutdown.validate()?;
         if self.lifecycle_wait > MAX_LIFECYCLE_WAIT {
             let most = MAX_LIFECYCLE_WAIT.as_secs();

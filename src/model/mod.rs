@@ -12,6 +12,7 @@ mod account;
 pub mod codec;
 mod command;
 mod entry;
+mod event;
 mod ids;
 mod key;
 pub mod limits;
@@ -28,6 +29,7 @@ pub use account::{
 pub use codec::AccountRecord;
 pub use command::{Check, Command, Condition, Expiry, Mode, Transaction, TransactionTooLarge};
 pub use entry::{LogEntry, Touch};
+pub(crate) use event::{Cause, InvalidPosition, Position};
 pub use ids::{Level, NodeId, Recency, Slot, Version};
 pub use key::{Key, KeyError};
 pub use outcome::{FailedCheck, Outcome, Reason};

@@ -47,6 +47,7 @@ mod status;
 mod time;
 mod types;
 
+pub(crate) use apply::{Compacted, DEFAULT_FEED_BYTES, FeedReader};
 pub use apply::{Gone, Noted, Removals};
 pub use cluster::{Cluster, MemberStatus};
 pub use config::{Config, PeerConfig, SnapshotConfig, TlsFiles};

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use super::request::Removal;
 use crate::model::limits::MAX_KEY_BYTES;
-use crate::model::{Denial, KeyError, PermissionError, Version};
+use crate::model::{Denial, InvalidPosition, KeyError, PermissionError, Version};
 use crate::raft;
 
 /// Why a request was not served.
@@ -102,6 +102,11 @@ pub enum Error {
     /// A defect. The log says more.
     #[error("internal error: see the node's log")]
     Internal,
+    /// The node does not have the events after a position.
+    #[error(
+        "the position is too old or belongs to another cluster: scan again, and watch from the scan's position"
+    )]
+    Compacted,
 }
 
 /// Whether a write that failed may have happened.
@@ -146,6 +151,7 @@ impl Error {
             Error::UnknownOutcome => Code::UnknownOutcome,
             Error::Unavailable(_) | Error::Unreachable(_) => Code::Unavailable,
             Error::Internal => Code::Internal,
+            Error::Compacted => Code::Compacted,
         }
     }
 
@@ -181,6 +187,18 @@ impl From<PermissionError> for Error {
             PermissionError::OfAdmin => Error::Conflict(error.to_string().into()),
             PermissionError::TooMany | PermissionError::TooLong => Error::InvalidArgument(error.to_string()),
         }
+    }
+}
+
+impl From<InvalidPosition> for Error {
+    fn from(error: InvalidPosition) -> Error {
+        Error::InvalidArgument(error.to_string())
+    }
+}
+
+impl From<raft::Compacted> for Error {
+    fn from(_: raft::Compacted) -> Error {
+        Error::Compacted
     }
 }
 
@@ -286,11 +304,13 @@ pub enum Code {
     Unavailable,
     /// A defect.
     Internal,
+    /// The events after a position are gone.
+    Compacted,
 }
 
 impl Code {
     /// Every code.
-    pub const ALL: [Code; 25] = [
+    pub const ALL: [Code; 26] = [
         Code::InvalidArgument,
         Code::NotFound,
         Code::MethodNotAllowed,
@@ -316,6 +336,7 @@ impl Code {
         Code::UnknownOutcome,
         Code::Unavailable,
         Code::Internal,
+        Code::Compacted,
     ];
 
     /// The name that clients see. Never changes.
@@ -346,6 +367,7 @@ impl Code {
             Code::UnknownOutcome => "timeout-unknown-outcome",
             Code::Unavailable => "unavailable",
             Code::Internal => "internal",
+            Code::Compacted => "compacted",
         }
     }
 
@@ -363,6 +385,7 @@ impl Code {
             Code::Forbidden => "Permission denied, or cross-site request",
             Code::Misdirected => "Host name not allowed",
             Code::NotImplemented => "Unsupported transfer encoding",
+            Code::Compacted => "Position compacted",
             Code::PreconditionFailed => "Precondition failed",
             Code::Conflict => "Conflict with the current state",
             Code::KeyTooLarge => "Key too large",

@@ -13,7 +13,7 @@ use crate::telemetry::metrics::{
     RAFT_LEADER_CHANGES, RAFT_MISMATCHES, RAFT_PEER_LAG, RAFT_PROPOSALS_PENDING, RAFT_REFUSED_PEERS,
     RAFT_TERM, RAFT_VOTERS, RAFT_VOTERS_REACHABLE, READY, SNAPSHOT_DURATION, STORE_BYTES, STORE_LIMIT_BYTES,
     STORE_LIMIT_KEYS, Sheet, WAL_APPENDED, WAL_BATCH_ENTRIES, WAL_BYTES, WAL_FSYNC_DURATION, WAL_POISONED,
-    WAL_SEGMENTS, WAL_TORN_ENDS, WAL_TRUNCATIONS,
+    WAL_SEGMENTS, WAL_TORN_ENDS, WAL_TRUNCATIONS, WATCH_BUFFER, WATCHERS,
 };
 
 /// Microseconds and milliseconds in a second.
@@ -28,6 +28,8 @@ impl Kv {
         sheet.count(&NODE, &[self.node.name()], 1);
         self.write_reads(sheet);
         self.write_logins(sheet);
+        sheet.count(&WATCHERS, &[], self.watchers.count());
+        sheet.count(&WATCH_BUFFER, &[], self.node.feed_bytes());
         write_store(sheet, &self.node.store_status(), &status);
         write_log(sheet, &status);
         write_place(sheet, &status);

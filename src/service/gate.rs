@@ -128,6 +128,10 @@ impl Gate {
         self.draining.cancel();
     }
 
+    pub(super) fn is_draining(&self) -> bool {
+        self.draining.is_cancelled()
+    }
+
     /// Waits until the node drains.
     pub async fn drained(&self) {
         self.draining.cancelled().await;

@@ -20,6 +20,7 @@ use super::request::{
     Written, remaining,
 };
 use super::stats::{Log, Stats};
+use super::watchers::{WatchConfig, Watchers};
 use crate::history::{Durations, Sample, Slow};
 use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{
@@ -58,6 +59,7 @@ pub struct Kv {
     pub(super) edits: EditLocks,
     pub(super) logins: Arc<Logins>,
     pub(super) quorum_timeout: Duration,
+    pub(super) watchers: Watchers,
     past: Option<StatsHistory>,
     started: Instant,
 }
@@ -73,9 +75,16 @@ impl Kv {
             edits,
             logins,
             quorum_timeout: Duration::MAX,
+            watchers: Watchers::new(WatchConfig::default()),
             past,
             started: Instant::now(),
         }
+    }
+
+    /// Applies the settings of watches.
+    pub(crate) fn with_watch(self, config: WatchConfig) -> Kv {
+        self.node.resize_feed(config.buffer_bytes);
+        Kv { watchers: Watchers::new(config), ..self }
     }
 
     /// Reads a value. [`Error::NotFound`] if there is none.

@@ -41,6 +41,8 @@ mod request;
 mod startup;
 mod stats;
 mod traffic;
+mod watch;
+mod watchers;
 
 pub use accounts::{
     CredentialView, Credentials, Door, Identity, Me, NewToken, NewUser, UserChange, UserView,
@@ -70,6 +72,8 @@ pub use request::{
 };
 pub use stats::{Log, Stats};
 pub use traffic::{Connected, Traffic, failure};
+pub(crate) use watch::{Event, EventStream, Update, Watch, WatchKeys, Watcher};
+pub use watchers::WatchConfig;
 
 pub use crate::history::{Audit, FIGURES, Kind, Sample, Slow};
 pub use crate::raft::{

@@ -4,6 +4,7 @@ use bytes::Bytes;
 
 use crate::model::{Answer, FailedCheck, Outcome, Reason, Version};
 use crate::store::Side;
+use crate::store::events::EventBuffer;
 use crate::store::keyspace::Keyspace;
 
 /// Values of at least this many bytes are handed out as garbage instead of being freed under the lock.
@@ -101,6 +102,8 @@ pub struct Effects {
     position: u64,
     removals: Vec<Entry>,
     arena: Vec<u8>,
+    /// `None` until somebody asks for events.
+    events: Option<EventBuffer>,
 }
 
 impl Effects {
@@ -120,7 +123,12 @@ impl Effects {
         self.position
     }
 
-    /// Forgets everything but the position and keeps the memory. Remaining garbage is dropped here.
+    /// The events that were not taken yet. Events are recorded from the first call on.
+    pub(crate) fn events(&mut self) -> &mut EventBuffer {
+        self.events.get_or_insert_default()
+    }
+
+    /// Forgets everything but the position and the events, and keeps the memory. Remaining garbage is dropped here.
     pub fn clear(&mut self) {
         self.outcomes.clear();
         self.answers.clear();
@@ -154,12 +162,24 @@ impl Effects {
         }
     }
 
+    /// Notes that the value or the deadline of a key was written.
+    pub(super) fn push_put(&mut self, keyspace: &Keyspace, hash: u64, key: &[u8]) {
+        self.changes.written += 1;
+        if let Some(events) = &mut self.events {
+            events
+                .push_put(&keyspace.records.at(keyspace.find(hash, key).expect("the key was just written")));
+        }
+    }
+
     pub(super) fn push_removal(&mut self, key: &[u8], version: Version, reason: Reason) {
         match reason {
             Reason::Deleted => self.changes.deleted += 1,
             Reason::Expired => self.changes.expired += 1,
             Reason::Evicted => self.changes.evicted += 1,
             Reason::Cleared => {}
+        }
+        if let Some(events) = &mut self.events {
+            events.push_removal(reason.into(), key, version);
         }
         self.arena.extend_from_slice(key);
         let key_end = self.arena.len();

@@ -152,7 +152,7 @@ impl Store {
                 self.displace(address, effects);
                 let stamp = self.next_stamp(deadline);
                 self.keyspace.restamp(address, hash, stamp);
-                effects.changes.written += 1;
+                effects.push_put(&self.keyspace, hash, key);
                 Outcome::Written { version: Version(stamp.version), created: false, deadline }
             }
             Decision::Vanish(deadline) => self.vanish(found, key, deadline, effects),
@@ -196,7 +196,7 @@ impl Store {
                 effects.discard_value(given_up);
             }
         }
-        effects.changes.written += 1;
+        effects.push_put(&self.keyspace, hash, key);
         let version = Version(stamp.version);
         match value {
             Value::Bytes(_) => Outcome::Written { version, created: found.is_none(), deadline },

@@ -24,6 +24,7 @@
 mod accounts;
 mod copy;
 mod effects;
+mod events;
 mod eviction;
 mod execute;
 mod globals;
@@ -39,6 +40,7 @@ mod verdict;
 pub use accounts::{AccountTotals, Accounts, Rights};
 pub use copy::{CutActive, Invalid, Loader, RecordRef, Side, Tally, Walk};
 pub use effects::{Changes, Effects, Garbage, Removal};
+pub(crate) use events::Events;
 pub use globals::Globals;
 pub use hash::StateHash;
 pub use level::cost;

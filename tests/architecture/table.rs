@@ -66,7 +66,7 @@ pub(crate) const FLOORS: &[Layer] = &[
     ("resp", "wire data table session control execute server"),
     (
         "store",
-        "level hash accounts globals keyspace limits transaction copy effects state read eviction verdict execute",
+        "level hash accounts globals keyspace limits transaction copy events effects state read eviction verdict execute",
     ),
 ];
 

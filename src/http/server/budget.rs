@@ -2,7 +2,7 @@
 
 use std::io;
 use std::pin::{Pin, pin};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
@@ -14,7 +14,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::response_body::{Content, size_with};
 use crate::net::Watch;
-use crate::service::{FREE_BYTES, FREE_STREAM_BYTES, MemoryBudget, Part, Share};
+use crate::service::{EventStream, FREE_BYTES, FREE_STREAM_BYTES, MemoryBudget, Part, Share};
 
 /// A counted response leaves in pieces of this size, which show the progress of its client.
 const PIECE_BYTES: usize = 256 << 10;
@@ -33,6 +33,10 @@ impl<E: Endpoint<Output = Response>> Endpoint for Budgeted<E> {
         let share = Share::new(&self.1);
         let is_multiplexed = request.version() == Version::HTTP_2;
         let mut response = Arc::clone(&share).scope(pin!(self.0.call(request))).await?;
+        if response.extensions_mut().remove::<EventStream>().is_some() {
+            response.extensions_mut().insert(self.1.clone());
+            return Ok(response);
+        }
         let content = Content::from(response.take_body());
         let length = content.size_hint().exact();
         response.set_body(content);
@@ -55,16 +59,65 @@ impl<E: Endpoint<Output = Response>> Endpoint for Budgeted<E> {
 
 /// Keeps a large response counted until it is sent, and closes the connection if its client stalls.
 pub(super) fn keep_counted(response: &mut hyper::Response<Content>, watch: &Arc<Watch>) {
+    if let Some(budget) = response.extensions_mut().remove::<MemoryBudget>() {
+        let (content, watch) = (std::mem::take(response.body_mut()), Arc::clone(watch));
+        *response.body_mut() =
+            Frames { content, budget, watch, rest: Bytes::new(), share: Weak::new() }.boxed();
+        return;
+    }
     let Some(Large(share)) = response.extensions_mut().remove() else { return };
     let Some(share) = share else { return watch.close() };
-    // hyper does not poll the body of a stalled client, so this needs a task.
-    let (watched, watch) = (Arc::clone(&share), Arc::clone(watch));
-    let watcher = Arc::new(AbortOnDropHandle::new(tokio::spawn(async move {
-        watched.stalled().await;
-        watch.close();
-    })));
+    let watcher = close_on_stall(Arc::clone(&share), Arc::clone(watch));
     let content = std::mem::take(response.body_mut());
     *response.body_mut() = Counted { content, rest: Bytes::new(), share, watcher }.boxed();
+}
+
+/// Closes the connection if its client stalls. The task keeps `share` counted until its handle is dropped.
+fn close_on_stall(share: Arc<Share>, watch: Arc<Watch>) -> Arc<AbortOnDropHandle<()>> {
+    // hyper does not poll the body of a stalled client, so this needs a task.
+    Arc::new(AbortOnDropHandle::new(tokio::spawn(async move {
+        share.stalled().await;
+        watch.close();
+    })))
+}
+
+/// The body of an [`EventStream`]. Each frame has a share of its own, so an idle stream holds no memory.
+struct Frames {
+    content: Content,
+    budget: MemoryBudget,
+    watch: Arc<Watch>,
+    rest: Bytes,
+    /// The share of `rest`.
+    share: Weak<Share>,
+}
+
+impl Body for Frames {
+    type Data = Bytes;
+    type Error = io::Error;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<io::Result<Frame<Bytes>>>> {
+        if self.rest.is_empty() {
+            let data = match ready!(Pin::new(&mut self.content).poll_frame(context)?).map(Frame::into_data) {
+                Some(Ok(data)) if data.len() > FREE_STREAM_BYTES => data,
+                other => {
+                    return Poll::Ready(other.map(|frame| Ok(frame.map_or_else(|other| other, Frame::data))));
+                }
+            };
+            let share = Share::new(&self.budget);
+            share.record(&[(Part::Reply, data.len()), (Part::Session, FREE_BYTES - FREE_STREAM_BYTES)])?;
+            self.share = Arc::downgrade(&share);
+            self.rest = Bytes::from_owner(Buffered {
+                data,
+                _watcher: close_on_stall(share, Arc::clone(&self.watch)),
+            });
+        }
+        let length = self.rest.len().min(PIECE_BYTES);
+        self.share.upgrade().inspect(|share| share.progress(length));
+        Poll::Ready(Some(Ok(Frame::data(self.rest.split_to(length)))))
+    }
 }
 
 /// The body of a large response.

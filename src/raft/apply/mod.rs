@@ -8,6 +8,7 @@
 //! ```
 
 mod applied_index;
+mod feed;
 mod lru_sample;
 mod memory_limit;
 mod removals;
@@ -16,6 +17,7 @@ mod snapshots;
 mod state_hash;
 mod state_machine;
 
+pub(crate) use feed::{Compacted, DEFAULT_FEED_BYTES, FeedReader};
 pub(crate) use lru_sample::{LruSample, SAMPLE_SIZE};
 pub(crate) use memory_limit::MemoryLimit;
 pub use removals::{Gone, Noted, Removals};

@@ -26,6 +26,7 @@ use tokio::sync::{Notify, OwnedMutexGuard};
 use tokio_util::sync::CancellationToken;
 
 use super::applied_index::AppliedIndex;
+use super::feed::Feed;
 use super::removals::{Noted, Removals};
 use super::state_hash::Checkpoints;
 use crate::model::codec::{self, DecodeError};
@@ -75,6 +76,7 @@ pub(crate) struct Replica {
     pub(crate) applied: Mutex<Applied>,
     pub(crate) pending: Arc<Pending>,
     pub(crate) removals: Arc<Removals>,
+    pub(crate) feed: Arc<Feed>,
     /// The reason why this node can apply nothing more, if there is one.
     pub(crate) refusal: OnceLock<Failure>,
     /// Cancelled once openraft has dropped the state machine. Nothing is applied after that.
@@ -137,6 +139,7 @@ impl Replica {
             applied,
             pending,
             removals: Arc::default(),
+            feed: Arc::new(Feed::new(last_index)),
             refusal,
             state_machine_gone,
             log,
@@ -258,6 +261,7 @@ impl Replica {
         let _between = self.entry_lock.lock().await;
         self.begin(id);
         effects.begin(id.index, batch.is_some());
+        effects.events();
         let mut progress = Progress::default();
         let is_long = entry.transactions.iter().any(|one| one.commands.len() > LONG_TRANSACTION);
         loop {
@@ -271,6 +275,7 @@ impl Replica {
             pause.await;
         }
         self.applied.lock().last = Some(*id);
+        self.feed.push(id.index, effects.events().take());
         self.publish(id);
         if let Some(batch) = batch {
             answer(batch, progress.replies);
@@ -310,6 +315,7 @@ impl Replica {
         let mut store = self.store.write();
         if !std::mem::replace(&mut progress.is_open, true) {
             store.open_entry(entry.at, &entry.touches, effects);
+            effects.events().end_transaction();
         }
         while let Some(transaction) = entry.transactions.get(progress.done) {
             if progress.done >= progress.prefetched {
@@ -317,6 +323,7 @@ impl Replica {
             }
             let caller = batch.and_then(|batch| batch.callers.get(progress.done));
             store.transact(transaction, caller.map_or(&[][..], |caller| &caller.reads), effects);
+            effects.events().end_transaction();
             if batch.is_some() {
                 progress.replies.push(Reply {
                     outcomes: take(&mut effects.outcomes),
@@ -349,6 +356,7 @@ impl Replica {
         if let Some(membership) = membership {
             applied.membership = membership;
         }
+        self.feed.push(id.index, None);
         self.publish(id);
     }
 
@@ -396,6 +404,7 @@ impl Replica {
         drop(current);
         *applied = Applied { last, membership };
         if let Some(last) = last {
+            self.feed.reset(last.index);
             self.publish(&last);
         }
         old

@@ -14,6 +14,7 @@ mod backup;
 mod compaction;
 mod core;
 mod disk_relief;
+mod feed;
 mod group;
 mod handle;
 mod health;

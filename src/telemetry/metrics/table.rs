@@ -152,6 +152,10 @@ metrics! {
         "Samples and slow requests dropped from the history because its queue was full.";
     TELEMETRY_DROPPED: Counter "kvorum_telemetry_dropped_total" ["signal"] Node
         "Spans (traces) and reports (metrics) dropped because the OTLP export failed or its queue was full.";
+    WATCHERS: Gauge "kvorum_watchers" [] Node
+        "Open watches.";
+    WATCH_BUFFER: Gauge "kvorum_watch_buffer_bytes" [] Node
+        "Bytes of recent events that the node keeps for watchers.";
     CLIENT_MEMORY: Gauge "kvorum_client_memory_bytes" [] Node
         "Bytes of requests, read-ahead and replies charged to the client memory budget.";
     CLIENT_MEMORY_WAITING: Gauge "kvorum_client_memory_waiting" [] Node

@@ -15,6 +15,7 @@ pub(super) const SETTINGS: &[(&str, &str)] = &[
     ("http.body_timeout_ms", "3600000"),
     ("http.request_timeout_ms", "60000"),
     ("wal.cache_bytes", "1MiB"),
+    ("watch.buffer_bytes", "1MiB"),
 ];
 
 pub(super) fn start() -> (TempDir, Node, Link) {

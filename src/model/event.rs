@@ -1,0 +1,110 @@
+//! The causes of events, and positions in the event feed.
+
+use std::fmt;
+use std::str::FromStr;
+
+use super::outcome::Reason;
+
+/// Why a key changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Cause {
+    /// Its value or its deadline was written.
+    Put,
+    Delete,
+    Expire,
+    Evict,
+    /// All keys were removed. The event has no key.
+    Clear,
+}
+
+impl Cause {
+    /// The name that clients see.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Cause::Put => "put",
+            Cause::Delete => "delete",
+            Cause::Expire => "expire",
+            Cause::Evict => "evict",
+            Cause::Clear => "clear",
+        }
+    }
+}
+
+impl From<Reason> for Cause {
+    fn from(reason: Reason) -> Cause {
+        match reason {
+            Reason::Deleted => Cause::Delete,
+            Reason::Expired => Cause::Expire,
+            Reason::Evicted => Cause::Evict,
+            Reason::Cleared => Cause::Clear,
+        }
+    }
+}
+
+/// A place between two events, the same on every node of a cluster.
+///
+/// Clients get it as an opaque token, `<cluster in hex>-<index>-<ordinal>`, which later versions must go on accepting.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Position {
+    pub(crate) cluster: u128,
+    /// All events of earlier log entries lie before the position.
+    pub(crate) index: u64,
+    /// So do this many events of the entry at `index`.
+    pub(crate) ordinal: usize,
+}
+
+/// A text is not the token of a position.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("invalid position: use the position of an event, a progress mark or a scan unchanged")]
+pub(crate) struct InvalidPosition;
+
+impl Position {
+    /// The position before the first event of the entry at `index`.
+    pub(crate) fn before(cluster: u128, index: u64) -> Position {
+        Position { cluster, index, ordinal: 0 }
+    }
+
+    /// The position after the first `count` of the `total` events of this position's entry.
+    pub(crate) fn after(self, count: usize, total: usize) -> Position {
+        if count < total {
+            Position { ordinal: count, ..self }
+        } else {
+            Position::before(self.cluster, self.index + 1)
+        }
+    }
+}
+
+impl fmt::Display for Position {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:032x}-{}-{}", self.cluster, self.index, self.ordinal)
+    }
+}
+
+impl FromStr for Position {
+    type Err = InvalidPosition;
+
+    fn from_str(token: &str) -> Result<Position, InvalidPosition> {
+        let parse = || {
+            let (cluster, rest) = token.split_once('-')?;
+            let (index, ordinal) = rest.split_once('-')?;
+            let cluster = u128::from_str_radix(cluster, 16).ok()?;
+            Some(Position { cluster, index: index.parse().ok()?, ordinal: ordinal.parse().ok()? })
+        };
+        parse().filter(|position| position.to_string() == token).ok_or(InvalidPosition)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Goal: the token never changes, and only its exact spelling is accepted.
+    #[test]
+    fn tokens_have_one_spelling() {
+        let token = "000000000000000000000000000000ab-17-2";
+        assert_eq!(token.parse(), Ok(Position { cluster: 0xab, index: 17, ordinal: 2 }));
+        for wrong in ["", "17", "ab-17-2", &token.replace("17", "+17"), &token[..35], &format!("{token}-1")] {
+            assert_eq!(wrong.parse::<Position>(), Err(InvalidPosition), "{wrong}");
+        }
+    }
+}

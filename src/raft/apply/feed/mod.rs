@@ -1,0 +1,27 @@
+//! The event feed: the changes of recent log entries, for readers that follow them.
+//!
+//! ```text
+//! apply --push--> ring  [entry 41][entry 42][entry 45]     oldest entries are dropped at the limit
+//!           |            ^ floor             ^ reader      a reader is only a position
+//!           '--wake--> parked readers, by key prefix
+//! ```
+//!
+//! Invariants:
+//!
+//! * The ring has the events of every applied entry from `floor` on. A reader before `floor` gets [`Compacted`].
+//! * An entry is pushed whole, before its index counts as applied. So the feed has everything that a read barrier
+//!   has waited for.
+//! * A reader that has caught up is parked. The first entry with a key of its prefix wakes it and becomes its position.
+//!   So writes to other keys cost it nothing, and never push it out of the ring.
+//! * Apply never waits for a reader.
+//!
+//! The feed is in no snapshot. A start fills it from the log that it replays.
+
+mod parked;
+mod reader;
+mod ring;
+#[cfg(test)]
+mod tests;
+
+pub(crate) use reader::{Compacted, FeedReader};
+pub(crate) use ring::{DEFAULT_FEED_BYTES, Feed};

@@ -1,0 +1,83 @@
+//! A position that moves through the feed.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use tokio::sync::oneshot::{self, Receiver};
+
+use super::ring::Feed;
+use crate::model::Position;
+use crate::store::Events;
+
+/// The feed does not have the events after a position.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Compacted;
+
+/// Reads the feed in order. It may skip entries that have no key with its prefix.
+pub(crate) struct FeedReader {
+    feed: Arc<Feed>,
+    prefix: Bytes,
+    position: Position,
+    /// The ticket and the wake-up of a parked reader.
+    parked: Option<(u64, Receiver<u64>)>,
+}
+
+impl FeedReader {
+    pub(crate) fn new(feed: Arc<Feed>, prefix: Bytes, position: Position) -> FeedReader {
+        FeedReader { feed, prefix, position, parked: None }
+    }
+
+    /// The position of the next event.
+    pub(crate) fn position(&self) -> Position {
+        self.position
+    }
+
+    /// Moves the position to the next entry with events, and returns all events of that entry. Parks the reader if there
+    /// is none.
+    pub(crate) fn peek(&mut self) -> Result<Option<Arc<Events>>, Compacted> {
+        let cluster = self.position.cluster;
+        let mut ring = self.feed.0.lock();
+        if let Some((_, wakeup)) = &mut self.parked {
+            // Apply wakes readers under the lock, so no entry up to the end concerns one that still waits.
+            let Ok(index) = wakeup.try_recv() else {
+                self.position = Position::before(cluster, ring.end);
+                return Ok(None);
+            };
+            (self.position, self.parked) = (Position::before(cluster, index), None);
+        }
+        if !(ring.floor..=ring.end).contains(&self.position.index) {
+            return Err(Compacted);
+        }
+        let next = ring.entries.partition_point(|(index, _)| *index < self.position.index);
+        if let Some((index, events)) = ring.entries.get(next) {
+            if *index > self.position.index {
+                self.position = Position::before(cluster, *index);
+            }
+            return Ok(Some(Arc::clone(events)));
+        }
+        let (sender, wakeup) = oneshot::channel();
+        self.parked = Some((ring.parked.insert(self.prefix.clone(), sender), wakeup));
+        self.position = Position::before(cluster, ring.end);
+        Ok(None)
+    }
+
+    /// Moves the position past the first `count` of the `events` that [`FeedReader::peek`] returned.
+    pub(crate) fn advance(&mut self, events: &Events, count: usize) {
+        self.position = self.position.after(count, events.headers().len());
+    }
+
+    /// Waits until [`FeedReader::peek`] may have events. Cancel safe.
+    pub(crate) async fn readable(&mut self) {
+        let Some((_, wakeup)) = &mut self.parked else { return tokio::task::yield_now().await };
+        let index = wakeup.await.expect("the feed outlives its readers, and wakes each that it forgets");
+        (self.position, self.parked) = (Position::before(self.position.cluster, index), None);
+    }
+}
+
+impl Drop for FeedReader {
+    fn drop(&mut self) {
+        if let Some((ticket, _)) = self.parked {
+            self.feed.0.lock().parked.remove(&self.prefix, ticket);
+        }
+    }
+}

@@ -1,0 +1,95 @@
+//! The ring of recent events, and the side of apply.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+
+use super::parked::Parked;
+use crate::model::Cause;
+use crate::store::Events;
+
+/// The size of the ring unless it is configured.
+pub(crate) const DEFAULT_FEED_BYTES: u64 = 16 << 20;
+
+/// Memory of an entry beside its events: the place in the ring, and the headers of its allocations.
+const ENTRY_OVERHEAD_BYTES: usize = 128;
+
+/// The event feed of a replica.
+pub(crate) struct Feed(pub(super) Mutex<Ring>);
+
+pub(super) struct Ring {
+    /// The entries that have events, by log index.
+    pub(super) entries: VecDeque<(u64, Arc<Events>)>,
+    /// The first index from which no event is missing.
+    pub(super) floor: u64,
+    /// The index after the last applied entry.
+    pub(super) end: u64,
+    pub(super) parked: Parked,
+    bytes: u64,
+    max_bytes: u64,
+}
+
+impl Feed {
+    /// The feed of a store that has applied the entry at `index`.
+    pub(crate) fn new(index: u64) -> Feed {
+        let (entries, parked) = Default::default();
+        let (floor, end) = (index + 1, index + 1);
+        Feed(Mutex::new(Ring { entries, floor, end, parked, bytes: 0, max_bytes: DEFAULT_FEED_BYTES }))
+    }
+
+    /// Sets the size of the ring, from the next event on.
+    pub(crate) fn resize(&self, max_bytes: u64) {
+        self.0.lock().max_bytes = max_bytes;
+    }
+
+    /// The memory of the events in the ring.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.0.lock().bytes
+    }
+
+    /// The index after the last applied entry.
+    pub(crate) fn end(&self) -> u64 {
+        self.0.lock().end
+    }
+
+    /// Adds an applied entry. The newest events stay, even if they are larger than the ring.
+    pub(crate) fn push(&self, index: u64, events: Option<Events>) {
+        // Declared first, so that large values are freed after the lock is released.
+        let mut dropped = Vec::new();
+        let mut ring = self.0.lock();
+        ring.end = index + 1;
+        let Some(events) = events else { return };
+        for header in events.headers() {
+            match header.cause {
+                _ if ring.parked.is_empty() => break,
+                Cause::Clear => ring.parked.wake_all(index),
+                _ => ring.parked.wake(events.key(header), index),
+            }
+        }
+        ring.bytes += cost(&events);
+        while ring.bytes > ring.max_bytes
+            && let Some((oldest, events)) = ring.entries.pop_front()
+        {
+            ring.bytes -= cost(&events);
+            ring.floor = oldest + 1;
+            dropped.push(events);
+        }
+        ring.entries.push_back((index, Arc::new(events)));
+    }
+
+    /// Starts anew after the snapshot at `index` has replaced the store. All readers have missed events.
+    pub(crate) fn reset(&self, index: u64) {
+        let mut ring = self.0.lock();
+        let missed = ring.end;
+        ring.parked.wake_all(missed);
+        let dropped = std::mem::take(&mut ring.entries);
+        (ring.floor, ring.end, ring.bytes) = (index + 1, index + 1, 0);
+        drop(ring);
+        drop(dropped);
+    }
+}
+
+fn cost(events: &Events) -> u64 {
+    (events.bytes() + ENTRY_OVERHEAD_BYTES) as u64
+}

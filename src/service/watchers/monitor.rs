@@ -1,0 +1,97 @@
+//! Counts the watchers of a node, and checks for all of them that the node is current.
+//!
+//! Heartbeats are no proof: a follower may hear its leader and still be unable to apply.
+
+use std::sync::{Arc, Weak};
+
+use parking_lot::Mutex;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tokio::time::{Duration, Instant, sleep};
+
+use super::config::WatchConfig;
+use crate::model::{Principal, Query};
+use crate::raft::{Consistency, Node};
+use crate::service::Error;
+
+/// Longest time between two checks.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Wakes the watchers when accounts change. Its value is true once the node has fallen behind.
+type Signal = watch::Sender<bool>;
+
+/// The watchers of a node.
+pub(crate) struct Watchers {
+    maximum: usize,
+    slots: Arc<Semaphore>,
+    /// The monitor runs for as long as a watcher holds its signal.
+    signal: Mutex<Weak<Signal>>,
+}
+
+/// The slot of one watcher, and its link to the monitor.
+pub(in crate::service) struct Registration {
+    is_behind: watch::Receiver<bool>,
+    _signal: Arc<Signal>,
+    _slot: OwnedSemaphorePermit,
+}
+
+impl Watchers {
+    pub(in crate::service) fn new(config: WatchConfig) -> Watchers {
+        let maximum = config.max_watchers;
+        Watchers { maximum, slots: Arc::new(Semaphore::new(maximum)), signal: Mutex::default() }
+    }
+
+    pub(in crate::service) fn count(&self) -> u64 {
+        (self.maximum - self.slots.available_permits()) as u64
+    }
+
+    /// Registers a watcher that has just passed a barrier.
+    pub(in crate::service) fn register(
+        &self,
+        node: &Node,
+        max_stale: Duration,
+    ) -> Result<Registration, Error> {
+        let full = |_| Error::Unavailable("this node has reached watch.max_watchers");
+        let slot = Arc::clone(&self.slots).try_acquire_owned().map_err(full)?;
+        let mut current = self.signal.lock();
+        let signal = current.upgrade().filter(|signal| !*signal.borrow()).unwrap_or_else(|| {
+            let signal = Arc::new(Signal::new(false));
+            *current = Arc::downgrade(&signal);
+            tokio::spawn(monitor(node.clone(), max_stale, Weak::clone(&current)));
+            signal
+        });
+        Ok(Registration { is_behind: signal.subscribe(), _signal: signal, _slot: slot })
+    }
+}
+
+impl Registration {
+    pub(in crate::service) fn is_behind(&self) -> bool {
+        *self.is_behind.borrow()
+    }
+
+    /// Waits until accounts change or the node falls behind. Cancel safe.
+    pub(in crate::service) async fn changed(&mut self) {
+        self.is_behind.changed().await.expect("the registration holds the sender");
+    }
+}
+
+async fn monitor(node: Node, max_stale: Duration, signal: Weak<Signal>) {
+    let (mut confirmed, mut accounts) = (Instant::now(), None);
+    loop {
+        sleep(CHECK_INTERVAL.min(max_stale / 4)).await;
+        let Some(signal) = signal.upgrade() else { return };
+        let (started, deadline) = (Instant::now(), confirmed + max_stale);
+        match node.peek(&Principal::Node, &Query::Many(Vec::new()), Consistency::Linearizable, deadline).await
+        {
+            Ok(_) => confirmed = started,
+            Err(_) if Instant::now() >= deadline => {
+                signal.send_replace(true);
+                return;
+            }
+            Err(_) => {}
+        }
+        let totals = Some(node.known_accounts(|accounts, _| accounts.totals()));
+        if std::mem::replace(&mut accounts, totals) != totals {
+            signal.send_modify(|_| {});
+        }
+    }
+}

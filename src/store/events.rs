@@ -1,0 +1,145 @@
+//! The events of one log entry: every change of a key, in the order of apply. They are equal on all replicas.
+
+use bytes::Bytes;
+
+use crate::model::{Cause, Timestamp, Version};
+use crate::store::keyspace::Record;
+
+/// Bytes of each buffer that are kept for the next entry.
+const KEPT_BYTES: usize = 1 << 20;
+
+/// Collects the events of the entry that is being applied.
+#[derive(Default)]
+pub(crate) struct EventBuffer {
+    headers: Vec<Header>,
+    /// Each key, followed by its value if that is small.
+    arena: Vec<u8>,
+    /// Large values, which the store shares.
+    shared: Vec<Bytes>,
+}
+
+/// The events of an applied entry.
+pub(crate) struct Events {
+    headers: Box<[Header]>,
+    arena: Bytes,
+    shared: Box<[Bytes]>,
+}
+
+/// An event without its key and value.
+#[derive(Clone, Copy)]
+pub(crate) struct Header {
+    pub(crate) cause: Cause,
+    /// The new version of a written key, the last version of a removed one, or the revision after a clear.
+    pub(crate) version: Version,
+    pub(crate) deadline: Option<Timestamp>,
+    pub(crate) ends_transaction: bool,
+    key_start: usize,
+    key_length: u16,
+    value: Value,
+}
+
+/// The place of an event's value.
+#[derive(Clone, Copy)]
+enum Value {
+    None,
+    /// This many bytes after the key.
+    Inline(u32),
+    /// At this index of the shared values.
+    Shared(u32),
+}
+
+impl EventBuffer {
+    /// Adds the event of a key whose value or deadline was written.
+    pub(super) fn push_put(&mut self, record: &Record<'_>) {
+        let value = match record.shared_value() {
+            Some(_) => Value::Shared(self.shared.len() as u32),
+            None => Value::Inline(record.value().len() as u32),
+        };
+        self.push(Cause::Put, record.key(), Version(record.version()), record.deadline(), value);
+        match record.shared_value() {
+            Some(shared) => self.shared.push(shared.clone()),
+            None => self.arena.extend_from_slice(record.value()),
+        }
+    }
+
+    pub(super) fn push_removal(&mut self, cause: Cause, key: &[u8], version: Version) {
+        self.push(cause, key, version, None, Value::None);
+    }
+
+    fn push(
+        &mut self,
+        cause: Cause,
+        key: &[u8],
+        version: Version,
+        deadline: Option<Timestamp>,
+        value: Value,
+    ) {
+        let (key_start, key_length) = (self.arena.len(), key.len() as u16);
+        self.headers.push(Header {
+            cause,
+            version,
+            deadline,
+            ends_transaction: false,
+            key_start,
+            key_length,
+            value,
+        });
+        self.arena.extend_from_slice(key);
+    }
+
+    /// Marks the events since the last call as one transaction.
+    pub(crate) fn end_transaction(&mut self) {
+        if let Some(last) = self.headers.last_mut() {
+            last.ends_transaction = true;
+        }
+    }
+
+    /// Takes the events, if there are any.
+    pub(crate) fn take(&mut self) -> Option<Events> {
+        if self.headers.is_empty() {
+            return None;
+        }
+        let events = Events {
+            headers: self.headers.as_slice().into(),
+            arena: Bytes::copy_from_slice(&self.arena),
+            shared: self.shared.drain(..).collect(),
+        };
+        self.headers.clear();
+        self.headers.shrink_to(KEPT_BYTES / size_of::<Header>());
+        self.arena.clear();
+        self.arena.shrink_to(KEPT_BYTES);
+        Some(events)
+    }
+}
+
+impl Events {
+    pub(crate) fn headers(&self) -> &[Header] {
+        &self.headers
+    }
+
+    /// The key of an event; empty for a clear.
+    pub(crate) fn key(&self, header: &Header) -> &[u8] {
+        &self.arena[header.key_start..][..usize::from(header.key_length)]
+    }
+
+    /// As [`Events::key`]. The result keeps the keys and small values of all these events in memory.
+    pub(crate) fn shared_key(&self, header: &Header) -> Bytes {
+        self.arena.slice_ref(self.key(header))
+    }
+
+    /// The value of a put.
+    pub(crate) fn value(&self, header: &Header) -> Option<Bytes> {
+        let start = header.key_start + usize::from(header.key_length);
+        match header.value {
+            Value::None => None,
+            Value::Inline(length) => Some(self.arena.slice(start..start + length as usize)),
+            Value::Shared(index) => Some(self.shared[index as usize].clone()),
+        }
+    }
+
+    /// The memory of the events. A shared value counts too, because the store may drop it.
+    pub(crate) fn bytes(&self) -> usize {
+        let shared: usize = self.shared.iter().map(|value| size_of::<Bytes>() + value.len()).sum();
+        size_of::<Events>() + size_of_val(&*self.headers) + self.arena.len() + shared
+    }
+}
