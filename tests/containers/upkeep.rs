@@ -24,7 +24,7 @@ fn nodes_are_replaced_one_by_one() {
     assert_eq!(written.failed, Vec::<String>::new());
     NODES.iter().for_each(|node| cluster.assert_keeps(node, &written));
     let said = cluster.compose(&["run", "--rm", "secret"]).expect("the secret is asked for again");
-    assert!(said.contains("left unchanged"), "{said}");
+    assert!(said.contains("stays as it is"), "{said}");
 
     cluster.compose(&["stop", NODES[0]]).expect("it is stopped");
     let state = cluster.inspect(NODES[0])["State"].clone();

@@ -410,7 +410,7 @@ fn a_secret_is_generated_once() {
     let mode = std::fs::metadata(&file).expect("it is there").permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
     let again = generate();
-    assert!(said(&again).1 == 0 && said(&again).0.contains("left unchanged"), "{again:?}");
+    assert!(said(&again).1 == 0 && said(&again).0.contains("stays as it is"), "{again:?}");
     assert_eq!(std::fs::read_to_string(&file).expect("it is there"), secret);
     assert_eq!(std::fs::read_dir(directory.path()).expect("a directory").count(), 1, "nothing is left over");
 

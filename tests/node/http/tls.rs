@@ -176,7 +176,7 @@ fn certificates_that_the_program_makes_can_be_used() {
     assert!(make().contains("a new certificate for localhost, 127.0.0.1"));
     let of = |name: &str| fs::read(place.file("tls").join(name)).expect("it is there");
     let first = (of("ca.pem"), of("cert.pem"));
-    assert!(make().contains("is valid until"));
+    assert!(make().contains("stays"));
     assert_eq!(first, (of("ca.pem"), of("cert.pem")));
     let renew = ["generate", "certificates", &tls, "--renew", "--host", "localhost,127.0.0.1,kv.example.com"];
     assert!(done(&program(&renew).output().expect("the program runs")).contains("kv.example.com"));

@@ -101,6 +101,9 @@ fn elements_of_a_request_are_limited() {
     let packed = [vec![0xdd, 0, 0x10, 0, 0], vec![0; MIB]].concat();
     for (kind, body) in [("application/json", json), ("application/msgpack", packed)] {
         let response = node.send("POST", "/v1/batch", &[("Content-Type", kind)], &body);
-        assert!(response.problem(400, "invalid-argument").to_string().contains("at most 250000"), "{kind}");
+        assert!(
+            response.problem(400, "invalid-argument").to_string().contains("maximum of 250000"),
+            "{kind}"
+        );
     }
 }
