@@ -26,3 +26,4 @@ mod slow_disk;
 mod slow_sync;
 mod tls;
 mod upgrade;
+mod watch;
