@@ -6,6 +6,9 @@ use std::process::{Child, Stdio};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
+use rand::rngs::SmallRng;
+use rand::{RngExt, SeedableRng};
+
 use super::load::{Load, nothing_is_lost};
 use crate::harness::cluster::{Cluster, leader_of, one_history, settled};
 use crate::harness::shim::{self, SlowDisk};
@@ -27,21 +30,6 @@ const VALUE_BYTES: usize = 64 << 10;
 
 /// Duration of its syncs. It gives every step on the disk a length in which a kill can hit.
 const SYNC_TIME: Duration = Duration::from_millis(15);
-
-/// Numbers that are always the same.
-struct Random(u64);
-
-impl Random {
-    fn next(&mut self) -> u64 {
-        // A linear congruential generator; the upper bits are good enough.
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        self.0 >> 32
-    }
-
-    fn below(&mut self, limit: u64) -> u64 {
-        self.next() % limit.max(1)
-    }
-}
 
 /// When it is killed.
 #[derive(Clone, Copy, Debug)]
@@ -144,11 +132,11 @@ impl Away {
         let places = Cluster::of(3, 3).with("wal.keep_bytes", "0").with("cluster.state_hash_every", "10");
         let mut nodes = places.start_all();
         settled(&nodes[0], 3, 3);
-        let mut random = Random(7);
+        let mut random = SmallRng::seed_from_u64(7);
         let mut connection = nodes[0].connect();
         for n in 0..KEYS {
             let value: Vec<u8> =
-                (0..VALUE_BYTES / 4).flat_map(|_| (random.next() as u32).to_le_bytes()).collect();
+                (0..VALUE_BYTES / 4).flat_map(|_| random.random::<u32>().to_le_bytes()).collect();
             let path = format!("/v1/kv/large-{n}");
             // A busy machine may elect another leader meanwhile.
             let is_written = || (connection.send("PUT", &path, &[], &value).status < 300).then_some(());
@@ -206,7 +194,7 @@ fn a_node_that_is_killed_while_it_takes_in_a_snapshot_catches_up() {
     back.wait_for("this node has installed a snapshot");
     let whole = u64::try_from(begun.elapsed().as_micros()).expect("a short time");
     back.kill();
-    let (mut random, mut struck, mut is_near) = (Random(1), 0, true);
+    let (mut random, mut struck, mut is_near) = (SmallRng::seed_from_u64(1), 0, true);
     for kill in 1..=KILLS {
         load.goes_on(20);
         // If nothing has arrived since, the node still needs a snapshot.
@@ -214,9 +202,9 @@ fn a_node_that_is_killed_while_it_takes_in_a_snapshot_catches_up() {
             bytes = cluster.forget();
         }
         let moment = match kill % 4 {
-            0 | 1 => Moment::After(Duration::from_micros(random.below(whole + whole / 8))),
-            2 => Moment::Arrived(random.below(bytes)),
-            _ => Moment::Named(Duration::from_micros(random.below(whole / 4))),
+            0 | 1 => Moment::After(Duration::from_micros(random.random_range(0..=whole + whole / 8))),
+            2 => Moment::Arrived(random.random_range(0..bytes.max(1))),
+            _ => Moment::Named(Duration::from_micros(random.random_range(0..=whole / 4))),
         };
         let (is_hit, has_new) = cluster.doom().kill_at(moment);
         struck += u64::from(is_hit);

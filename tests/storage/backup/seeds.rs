@@ -31,7 +31,8 @@ fn peers(place: u64) -> Vec<SocketAddr> {
 /// The options of the seed that listens at `peers[n]`.
 fn seed(disk: &Faulty, peers: &[SocketAddr], n: usize) -> Options {
     let mut options = options(disk, &clock());
-    options.raft = Config { heartbeat_ms: 50, election_min_ms: 250, election_max_ms: 500 };
+    // Many nodes share one runtime. On a busy machine the default timeouts end every election before its votes arrive.
+    options.raft = Config { heartbeat_ms: 100, election_min_ms: 600, election_max_ms: 1_200 };
     let seeds = peers.iter().map(SocketAddr::to_string).collect();
     options.peer = PeerConfig { listen: Some(peers[n]), seeds, ..PeerConfig::default() };
     options.restore_from = Some(what(Lifetimes::Deadline));

@@ -367,13 +367,14 @@ fn a_compaction_on_a_full_disk_makes_room() {
         };
         let space = kvorum::disk::Disk::space(&disk, Path::new("/data")).expect("its space");
         disk.set_capacity(Some(space.size_bytes - space.free_bytes + (96 << 10)));
-        // The node itself cannot make room as long as it cannot take a snapshot.
+        // The node itself cannot make room as long as it cannot take a snapshot. The error is not ENOSPC: the node
+        // would give up its reserve for the snapshot, and the log would take that space.
         let no_snapshot = Fault {
             operation: Operation::Create,
             name: "unfinished".to_owned(),
             skip: 0,
             times: u64::MAX,
-            errno: 28,
+            errno: 5,
         };
         disk.inject(no_snapshot);
         let deadline = soon();
