@@ -27,7 +27,7 @@ const WRITTEN = {
 
 const short = (value) => value.toLocaleString("en", { notation: "compact" });
 
-const AXIS = { count: short, "per-second": short, percent: (value) => `${value} %`, millis: (value) => `${plain(value)} ms`, bytes };
+const AXIS = { count: short, "per-second": short, percent: (value) => `${value} %`, millis: (value) => (value < 1000 ? `${plain(value)} ms` : `${plain(value / 1000)} s`), bytes };
 
 // The points of all charts, oldest first, each `[time, values]`.
 let known = null;
