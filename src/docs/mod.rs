@@ -39,6 +39,10 @@ pub mod dashboard {}
 pub mod docker {}
 
 #[doc = include_str!("links.txt")]
+#[doc = include_str!("grpc.md")]
+pub mod grpc {}
+
+#[doc = include_str!("links.txt")]
 #[doc = include_str!("guarantees.md")]
 pub mod guarantees {}
 
@@ -81,3 +85,7 @@ pub mod testing {}
 #[doc = include_str!("links.txt")]
 #[doc = include_str!("upgrade.md")]
 pub mod upgrade {}
+
+#[doc = include_str!("links.txt")]
+#[doc = include_str!("watch.md")]
+pub mod watch {}

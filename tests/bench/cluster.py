@@ -122,8 +122,8 @@ def has_etcd():
     if not shutil.which("etcd"):
         note("etcd is not installed and left out")
         return False
-    if "etcd_load" not in programs:
-        programs["etcd_load"] = built("bench", "etcd_load")
+    if "grpc_load" not in programs:
+        programs["grpc_load"] = built("bench", "grpc_load")
     return True
 
 
@@ -159,7 +159,7 @@ def compare(options, ours, theirs, work, mix, goal):
                 f"leader {ours.leader()}"
             )
         before = theirs.cpu_seconds()
-        command = [str(programs["etcd_load"]), work, str(CLIENTS), str(options.seconds), theirs.urls()]
+        command = [str(programs["grpc_load"]), "etcd", work, str(CLIENTS), str(options.seconds), theirs.urls()]
         told = loaded(command)
         spent = [after - then for after, then in zip(theirs.cpu_seconds(), before)]
         rates[1].append(told["requests"] / told["seconds"])

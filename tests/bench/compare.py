@@ -38,6 +38,7 @@ from rig import (
     value_of,
     wrk,
 )
+from watch import feed, grpc
 
 
 def memory(options):
@@ -379,24 +380,27 @@ COMPARISONS = {
     "mixed": mixed,
     "failover": failover,
     "redis": redis,
+    "grpc": grpc,
+    "feed": feed,
 }
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("what", choices=[*COMPARISONS, "all"])
+    parser.add_argument("what", nargs="+", choices=[*COMPARISONS, "all"])
     parser.add_argument("--keys", type=int, default=MILLION, help="keys to work with (default 1000000)")
     parser.add_argument("--rounds", type=int, default=3, help="repetitions, of which the median counts (default 3)")
     parser.add_argument("--seconds", type=int, default=10, help="length of one wrk run (default 10)")
     parser.add_argument("--kills", type=int, default=20, help="leaders that are killed (default 20)")
     parser.add_argument("--dir", help="where the servers keep their data (default: the system's temporary directory)")
     parser.add_argument("--kvorum", type=pathlib.Path, help="a kvorum binary (default: built from this checkout)")
+    parser.add_argument("--baseline", type=pathlib.Path, help="a kvorum binary without the event feed, for `feed`")
     options = parser.parse_args()
     if options.kvorum:
         programs["kvorum"] = options.kvorum.resolve()
     print("| what | Kvorum | peer | ratio | goal | method |")
     print("|---|---|---|---|---|---|")
-    for name in COMPARISONS if options.what == "all" else [options.what]:
+    for name in COMPARISONS if "all" in options.what else options.what:
         COMPARISONS[name](options)
 
 

@@ -141,7 +141,7 @@ def pipelined(options):
         with kvorums(directory, KvorumForRedisClients) as ours, etcds(directory) as theirs:
             best = 0
             for clients in (64, 256, 1_000):
-                command = [str(programs["etcd_load"]), "put", str(clients), str(options.seconds), theirs.urls()]
+                command = [str(programs["grpc_load"]), "etcd", "put", str(clients), str(options.seconds), theirs.urls()]
                 told = loaded(command)
                 best = max(best, told["requests"] / told["seconds"])
             urls = ",".join(f"redis://127.0.0.1:{server.redis_port}" for server in ours.servers)

@@ -38,13 +38,16 @@ fn compact_without(nodes: &[Node], behind: usize) {
 
 /// Starts a watch, and takes its acknowledgement.
 fn watch(node: &Node, query: &str) -> Events {
-    let mut events = eventually("a watch", || Events::open(node.address(), &format!("/v1/watch?{query}"), &[]).ok());
+    let mut events =
+        eventually("a watch", || Events::open(node.address(), &format!("/v1/watch?{query}"), &[]).ok());
     assert_eq!(events.next().expect("an acknowledgement").name, "progress");
     events
 }
 
 fn next_but_progress(events: &mut Events) -> Event {
-    eventually("an event", || Some(events.next().expect("it goes on")).filter(|event| event.name != "progress"))
+    eventually("an event", || {
+        Some(events.next().expect("it goes on")).filter(|event| event.name != "progress")
+    })
 }
 
 /// Goal: silence means that nothing has changed. So a node that is cut off ends its watches.
@@ -146,7 +149,9 @@ impl Replica {
             _ => {}
         }
         match (cause, event["value"].as_str(), version) {
-            ("put", Some(value), Some(version)) => drop(self.contents.insert(key, (value.to_owned(), version))),
+            ("put", Some(value), Some(version)) => {
+                drop(self.contents.insert(key, (value.to_owned(), version)))
+            }
             ("delete" | "expire" | "evict", None, _) => drop(self.contents.remove(&key)),
             ("clear", None, _) => self.contents.clear(),
             _ => panic!("{event}"),
@@ -160,10 +165,13 @@ fn send(address: SocketAddr, method: &str, path: &str, body: &str) -> Option<Res
 }
 
 fn scan(address: SocketAddr) -> Option<(Contents, String)> {
-    let page = send(address, "GET", "/v1/kv?values=true&limit=1000", "").filter(|page| page.status == 200)?.json();
+    let page =
+        send(address, "GET", "/v1/kv?values=true&limit=1000", "").filter(|page| page.status == 200)?.json();
     assert!(page["cursor"].is_null());
     let text = |value: &Value| value.as_str().expect("a text").to_owned();
-    let item = |item: &Value| (text(&item["key"]), (text(&item["value"]), item["version"].as_u64().expect("a version")));
+    let item = |item: &Value| {
+        (text(&item["key"]), (text(&item["value"]), item["version"].as_u64().expect("a version")))
+    };
     Some((page["items"].as_array()?.iter().map(item).collect(), text(&page["position"])))
 }
 
@@ -171,7 +179,8 @@ fn scan(address: SocketAddr) -> Option<(Contents, String)> {
 fn write(address: SocketAddr, random: &mut SmallRng) -> bool {
     let [key, other] = [(); 2].map(|()| format!("k{}", random.random_range(0..40)));
     let (path, value) = (format!("/v1/kv/{key}"), random.random::<u32>().to_string());
-    let steps = json!({ "steps": [{ "op": "set", "key": key, "value": value }, { "op": "delete", "key": other }] });
+    let steps =
+        json!({ "steps": [{ "op": "set", "key": key, "value": value }, { "op": "delete", "key": other }] });
     let response = match random.random_range(0..100) {
         0 => send(address, "DELETE", "/v1/kv?confirm=all", ""),
         1..10 => send(address, "POST", "/v1/batch", &steps.to_string()),
@@ -226,7 +235,10 @@ fn a_hopping_watcher_rebuilds_the_store() {
             if round % 2 == 0 {
                 nodes.remove(leader).kill();
                 goes_on();
-                nodes.insert(leader, network.begin(&places, leader).join().expect("no panic").expect("it starts"));
+                nodes.insert(
+                    leader,
+                    network.begin(&places, leader).join().expect("no panic").expect("it starts"),
+                );
                 addresses.lock().expect("no panic")[leader] = nodes[leader].address();
             } else {
                 isolate(&network, leader);
