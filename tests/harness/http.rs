@@ -64,6 +64,12 @@ impl Connection {
         headers: &[(&str, &str)],
         body: &[u8],
     ) -> Option<Response> {
+        self.request(method, path, headers, body)?;
+        self.read(method == "HEAD")
+    }
+
+    /// Sends a request without reading the answer.
+    pub fn request(&mut self, method: &str, path: &str, headers: &[(&str, &str)], body: &[u8]) -> Option<()> {
         let is_given = |wanted: &str| headers.iter().any(|(name, _)| name.eq_ignore_ascii_case(wanted));
         let mut head = format!("{method} {path} HTTP/1.1\r\n");
         if !is_given("Host") {
@@ -80,8 +86,7 @@ impl Connection {
         }
         let mut request = (head + "\r\n").into_bytes();
         request.extend_from_slice(body);
-        self.write(&request)?;
-        self.read(method == "HEAD")
+        self.write(&request)
     }
 
     /// Sends bytes as they are.
@@ -96,6 +101,11 @@ impl Connection {
 
     /// Reads one answer and skips those with status 100; `None` if the connection ends first.
     pub fn read(&mut self, bodiless: bool) -> Option<Response> {
+        let head = self.head()?;
+        self.with_body(head, bodiless)
+    }
+
+    pub(super) fn head(&mut self) -> Option<Response> {
         let status = self.line()?.split(' ').nth(1)?.parse().ok()?;
         let mut headers = Vec::new();
         loop {
@@ -107,12 +117,15 @@ impl Connection {
             headers.push((name.to_lowercase(), value.trim().to_owned()));
         }
         if status == 100 {
-            return self.read(bodiless);
+            return self.head();
         }
-        let mut response = Response { status, headers, body: Vec::new() };
+        Some(Response { status, headers, body: Vec::new() })
+    }
+
+    pub(super) fn with_body(&mut self, mut response: Response, bodiless: bool) -> Option<Response> {
         if response.header("transfer-encoding") == Some("chunked") {
             response.body = self.chunks()?;
-        } else if !bodiless && !matches!(status, 204 | 304) {
+        } else if !bodiless && !matches!(response.status, 204 | 304) {
             let length =
                 response.header("content-length").map_or(0, |length| length.parse().expect("a length"));
             response.body = vec![0; length];
@@ -124,15 +137,20 @@ impl Connection {
     fn chunks(&mut self) -> Option<Vec<u8>> {
         let mut body = Vec::new();
         loop {
-            let length = usize::from_str_radix(&self.line()?, 16).expect("a length");
-            let start = body.len();
-            body.resize(start + length, 0);
-            self.stream.read_exact(&mut body[start..]).ok()?;
-            assert_eq!(self.line()?, "", "a chunk ends with its line");
-            if length == 0 {
+            let chunk = self.chunk()?;
+            if chunk.is_empty() {
                 return Some(body);
             }
+            body.extend(chunk);
         }
+    }
+
+    /// Reads one chunk of a body. The last chunk is empty.
+    pub(super) fn chunk(&mut self) -> Option<Vec<u8>> {
+        let mut chunk = vec![0; usize::from_str_radix(&self.line()?, 16).expect("a length")];
+        self.stream.read_exact(&mut chunk).ok()?;
+        assert_eq!(self.line()?, "", "a chunk ends with its line");
+        Some(chunk)
     }
 
     fn line(&mut self) -> Option<String> {
