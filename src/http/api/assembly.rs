@@ -13,10 +13,11 @@ use super::many::Many;
 use super::node::Node;
 use super::probes::Probes;
 use super::users::Users;
+use super::watch::Watches;
 use crate::service::{Consistency, Gate};
 
 /// Every operation of one node.
-pub(crate) type Api = (Keys, Deadlines, Many, Cluster, Accounts, Users, Node, Backups, Probes);
+pub(crate) type Api = (Keys, Deadlines, Many, Watches, Cluster, Accounts, Users, Node, Backups, Probes);
 
 /// The operations on the service behind `gate`.
 pub(crate) fn api(gate: Arc<Gate>, default_consistency: Consistency, body_timeout: Duration) -> Api {
@@ -26,6 +27,7 @@ pub(crate) fn api(gate: Arc<Gate>, default_consistency: Consistency, body_timeou
         Keys(context()),
         Deadlines(context()),
         Many(context()),
+        Watches(context()),
         Cluster(context()),
         Accounts(context()),
         Users(context()),

@@ -27,6 +27,8 @@ impl Many {
     /// the search of a sparse store stops after about 10 ms. A page is not a snapshot: each key is read at
     /// some point after the request arrives. `DELETE /v1/kv` invalidates earlier cursors.
     ///
+    /// To follow later changes without a gap, pass the `position` of the first page to `GET /v1/watch`.
+    ///
     /// ```sh
     /// curl -s 'http://127.0.0.1:8080/v1/kv?prefix=user:&limit=100'
     /// ```
@@ -55,7 +57,7 @@ impl Many {
             values: values.0,
             consistency: self.0.consistency(consistency.0),
         };
-        Ok(Encoded(coding, self.0.kv()?.scan(&caller.principal, scan).await?.into()))
+        Ok(Encoded(coding, self.0.kv()?.scan_with_position(&caller.principal, scan).await?.into()))
     }
 
     /// Delete all keys

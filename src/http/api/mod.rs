@@ -12,6 +12,7 @@ mod node;
 pub(super) mod operations;
 mod probes;
 mod users;
+mod watch;
 
 pub(crate) use assembly::{Api, api};
 pub(crate) use keys::{read, write};

@@ -78,6 +78,9 @@ operations! {
          NotAcceptable, OutOfMemory, OutOfDisk, NoLeader, Overloaded, Unavailable, UnknownOutcome];
     /// Reads a page of keys.
     ScanKeys, "scanKeys", false, [InvalidArgument, Unauthenticated, NotAcceptable, NoLeader, Overloaded, Unavailable];
+    /// Streams changes.
+    WatchChanges, "watch", false,
+        [InvalidArgument, Unauthenticated, KeyTooLarge, NotAcceptable, Compacted, NoLeader, Overloaded, Unavailable];
     /// Removes every key.
     ClearKeys, "clearKeys", true,
         [InvalidArgument, Unauthenticated, NotAcceptable, OutOfDisk, NoLeader, Overloaded, Unavailable, UnknownOutcome];

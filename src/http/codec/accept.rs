@@ -12,6 +12,9 @@ pub(crate) const OCTETS: &str = "application/octet-stream";
 /// Media type of text.
 pub(crate) const TEXT: &str = "text/plain";
 
+/// Media type of server-sent events.
+pub(crate) const EVENTS: &str = "text/event-stream";
+
 /// The form of an answer that carries a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Form {
@@ -42,6 +45,17 @@ impl<'a> FromRequest<'a> for Octets {
     async fn from_request(request: &'a Request, _body: &mut RequestBody) -> poem::Result<Octets> {
         Ok(negotiate(request.headers(), &[(OCTETS, Octets)])
             .map_err(|Unacceptable| Refusal::NotAcceptable(SOME_BYTES))?)
+    }
+}
+
+/// The client accepts server-sent events.
+#[derive(Clone, Copy)]
+pub(crate) struct AcceptsEvents;
+
+impl<'a> FromRequest<'a> for AcceptsEvents {
+    async fn from_request(request: &'a Request, _body: &mut RequestBody) -> poem::Result<AcceptsEvents> {
+        Ok(negotiate(request.headers(), &[(EVENTS, AcceptsEvents)])
+            .map_err(|Unacceptable| Refusal::NotAcceptable("Accept must allow text/event-stream"))?)
     }
 }
 
@@ -108,9 +122,10 @@ struct Preference {
 
 impl Preference {
     fn consider(&mut self, range: &str, media_type: &str, quality: u16) {
+        let (kind, _) = media_type.split_once('/').unwrap_or_default();
         let exactness = match range {
             _ if range.eq_ignore_ascii_case(media_type) => 3,
-            _ if range.eq_ignore_ascii_case("application/*") => 2,
+            _ if range.strip_suffix("/*").is_some_and(|range| range.eq_ignore_ascii_case(kind)) => 2,
             "*/*" => 1,
             _ => return,
         };

@@ -16,7 +16,7 @@ mod problem;
 mod request_body;
 mod text;
 
-pub(crate) use accept::{Form, OCTETS, Octets, TEXT};
+pub(crate) use accept::{AcceptsEvents, EVENTS, Form, OCTETS, Octets, TEXT};
 pub(crate) use coding::{Coding, JSON};
 pub(crate) use cookies::{is_secure, session, set_session};
 pub use distinct::json;

@@ -5,6 +5,7 @@ mod batch;
 mod cluster;
 mod credentials;
 mod deadline;
+mod events;
 mod history;
 mod keys;
 mod pages;
@@ -22,6 +23,7 @@ pub(crate) use credentials::{
     CredentialsBody, Done, LoggedIn, LoginBody, MeBody, NewTokenBody, PasswordBody, TokenBody,
 };
 pub(crate) use deadline::{DeadlineBody, ttl};
+pub(crate) use events::{After, Events, LastEventId, WatchedKey};
 pub(crate) use history::{HistoryBody, Since, SlowBody, Step};
 pub(crate) use keys::{Cleared, CountdownBody, Found, GetResult, Removed, Stored, SumBody};
 pub(crate) use pages::{ConfirmAll, Cursor, Limit, PageBody, Prefix};

@@ -7,8 +7,8 @@ use poem_openapi::types::Base64;
 
 use super::keys::text_or_base64;
 use crate::http::codec::{Parameter, Refusal, number, query, query_bytes};
-use crate::model::Item;
 use crate::model::limits::MAX_KEY_BYTES;
+use crate::model::{Item, Position};
 use crate::service::{self, Page};
 
 /// Items of a page unless the request says otherwise.
@@ -22,6 +22,8 @@ pub(crate) struct PageBody {
     items: Vec<ItemBody>,
     /// The `cursor` parameter for the next page, or null on the last page.
     cursor: Option<String>,
+    /// The `after` parameter of a watch that misses no change of this page or of later pages.
+    position: String,
 }
 
 /// Key and its metadata.
@@ -49,8 +51,8 @@ struct ItemBody {
     value_base64: Option<Base64<Vec<u8>>>,
 }
 
-impl From<Page> for PageBody {
-    fn from(page: Page) -> PageBody {
+impl From<(Page, Position)> for PageBody {
+    fn from((page, position): (Page, Position)) -> PageBody {
         let now = page.now;
         let item = |item: Item| {
             let (key, key_base64) = text_or_base64(item.key.as_bytes());
@@ -63,11 +65,12 @@ impl From<Page> for PageBody {
         PageBody {
             items: page.items.into_iter().map(item).collect(),
             cursor: page.cursor.map(|cursor| cursor.to_string()),
+            position: position.to_string(),
         }
     }
 }
 
-/// `prefix` of a scan.
+/// `prefix` of a scan or a watch.
 pub(crate) struct Prefix(pub(crate) Vec<u8>);
 
 impl Parameter for Prefix {

@@ -14,7 +14,7 @@ use super::examples::examples;
 use super::order::{GROUPS, Ordered};
 use super::{links, schemas};
 use crate::http::api::{Api, api, operations};
-use crate::http::codec::{PROBLEM, problem, status};
+use crate::http::codec::{EVENTS, PROBLEM, problem, status};
 use crate::http::documents::MAX_BATCH_BYTES;
 use crate::model::{Reason, Timestamp, Version};
 use crate::service::{Code, Consistency, Error, Gone, Removal};
@@ -35,6 +35,16 @@ const START: &str = "    SwaggerUIBundle({";
 /// Makes the page send its requests below the path that it was loaded from.
 const FIND_SERVER: &str = r#"    const base = location.pathname.slice(0, -"/docs".length);
     if (base) spec.servers = [{ url: location.origin + base }];
+"#;
+
+/// The example of a watch. That of its schema is the data of one event.
+const STREAM: &str = r#"event: progress
+id: df7f769354385397264cb15fc684211f-4712-0
+data: {}
+
+id: df7f769354385397264cb15fc684211f-4713-0
+data: {"cause":"put","key":"greeting","value":"hello","version":7}
+
 "#;
 
 /// The service that poem-openapi routes and documents.
@@ -97,6 +107,7 @@ fn completed(bare: &str) -> String {
         tags.sort_by_key(|tag| GROUPS.iter().position(|group| tag["name"] == *group));
     }
     replaced_example(&mut document["paths"]["/v1/kv/{key}"]["put"]["responses"]["200"]["content"]);
+    document["paths"]["/v1/watch"]["get"]["responses"]["200"]["content"][EVENTS]["example"] = STREAM.into();
     let mut text = serde_json::to_string_pretty(&Ordered(&document)).expect("a JSON value can be written");
     text.push('\n');
     text

@@ -3,11 +3,12 @@
 use serde_json::{Value, json};
 
 /// An example of each schema that is sent as a whole.
-pub(super) fn examples() -> [(&'static str, Value); 25] {
+pub(super) fn examples() -> [(&'static str, Value); 26] {
     [
         ("Entry", json!({ "key": "greeting", "value": "hello", "version": 7, "ttl_ms": 59_874 })),
         ("Written", json!({ "key": "greeting", "version": 7, "created": true })),
         ("Countdown", json!({ "ttl_ms": 59_874, "expires_at": 1_795_475_336_791_u64, "version": 8 })),
+        ("Event", json!({ "key": "greeting", "cause": "put", "version": 7, "value": "hello" })),
         ("Health", json!({ "status": "ok" })),
         ("Compaction", compaction()),
         ("Snapshot", snapshot()),
@@ -39,6 +40,7 @@ pub(super) fn examples() -> [(&'static str, Value); 25] {
             json!({
                 "items": [{ "key": "greeting", "size": 5, "version": 7, "ttl_ms": 59_874 }],
                 "cursor": "10000",
+                "position": "df7f769354385397264cb15fc684211f-4712-0",
             }),
         ),
         (

@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::http::codec::{OCTETS, TEXT};
 
 /// Names that stand before all others of their object, in this order. The others follow by the alphabet.
-const FIRST: [&str; 28] = [
+const FIRST: [&str; 29] = [
     "openapi",
     "info",
     "servers",
@@ -18,6 +18,7 @@ const FIRST: [&str; 28] = [
     "/v1/batch",
     "/v1/kv/{key}/incr",
     "/v1/kv/{key}/ttl",
+    "/v1/watch",
     "/v1/cluster",
     "/v1/cluster/members",
     "/v1/cluster/members/{id}",

@@ -83,6 +83,7 @@ impl Asked {
             "deleteKeyTtl" => (Method::DELETE, "/v1/kv/k/ttl", None),
             "incrKey" => (Method::POST, "/v1/kv/new/incr", Some("{}")),
             "scanKeys" => (Method::GET, "/v1/kv", None),
+            "watch" => (Method::GET, "/v1/watch", None),
             "clearKeys" => (Method::DELETE, "/v1/kv?confirm=all", None),
             "batch" => {
                 (Method::POST, "/v1/batch", Some(r#"{"steps":[{"op":"set","key":"new","value":"v"}]}"#))
@@ -237,6 +238,12 @@ impl Stage {
             Code::KeyTooLarge if id == "batch" => {
                 let key = "k".repeat(4_097);
                 (&self.serving, asked.body(format!(r#"{{"steps":[{{"op":"get","key":"{key}"}}]}}"#)))
+            }
+            Code::KeyTooLarge if id == "watch" => {
+                (&self.serving, asked.path(format!("/v1/watch?key={}", "k".repeat(4_097))))
+            }
+            Code::Compacted => {
+                (&self.serving, asked.header("last-event-id", &format!("{:x}-1-0", u128::MAX)))
             }
             Code::KeyTooLarge => (&self.serving, asked.key(&"k".repeat(4_097))),
             Code::Unauthenticated if id == "login" => {

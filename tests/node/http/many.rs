@@ -203,7 +203,8 @@ fn keys_are_listed_page_by_page() {
     assert_eq!(packed.header("content-type"), Some("application/msgpack"));
     let needle = b"\xa3key\xc4\x06\xffother";
     assert!(packed.body.windows(needle.len()).any(|window| window == needle), "bytes are bytes");
-    assert_eq!(node.get("/v1/kv?cursor=4294967295").json(), json!({"items": [], "cursor": null}));
+    let beyond = node.get("/v1/kv?cursor=4294967295").json();
+    assert_eq!(beyond, json!({"items": [], "cursor": null, "position": other["position"]}));
     for wrong in [
         "limit=0",
         "limit=10001",

@@ -10,7 +10,7 @@
 //! ```
 //!
 //! Times and places in the log cannot be known in advance: the numbers of `ttl_ms`, `expires_at`, `at` and `index` are
-//! compared as numbers and not by their value. Everything else must be equal.
+//! compared as numbers and not by their value. A `position` is any string. Everything else must be equal.
 
 use std::path::Path;
 use std::process::Command;
@@ -98,6 +98,7 @@ fn is_same(a: &Value, b: &Value) -> bool {
             a.len() == b.len()
                 && a.iter().all(|(name, value)| match b.get(name) {
                     Some(other) if TIMES.contains(&name.as_str()) => value.is_number() && other.is_number(),
+                    Some(other) if name == "position" => value.is_string() && other.is_string(),
                     Some(other) => is_same(value, other),
                     None => false,
                 })
