@@ -24,6 +24,8 @@ pub enum Exit {
     Refused = 5,
     /// The outcome of a write is not known.
     UnknownOutcome = 6,
+    /// No server has the changes after the position of a watch.
+    Compacted = 7,
     /// A data file is damaged.
     Damaged = 65,
     /// The listen address cannot be used.
@@ -56,7 +58,7 @@ pub enum Exit {
 
 impl Exit {
     /// Every status there is.
-    pub const ALL: [Exit; 21] = [
+    pub const ALL: [Exit; 22] = [
         Exit::Done,
         Exit::Negative,
         Exit::Usage,
@@ -64,6 +66,7 @@ impl Exit {
         Exit::Unreachable,
         Exit::Refused,
         Exit::UnknownOutcome,
+        Exit::Compacted,
         Exit::Damaged,
         Exit::Listen,
         Exit::Fatal,

@@ -14,11 +14,16 @@ const BASE64: &str = "base64:";
 
 /// The key of an item that the server lists.
 pub(crate) fn shown(item: &Value) -> String {
-    match (item["key"].as_str(), item["key_base64"].as_str()) {
-        (Some(key), _) if !key.contains(char::is_control) && !key.starts_with(BASE64) => key.to_owned(),
-        (Some(key), _) => format!("{BASE64}{}", STANDARD.encode(key)),
-        (None, base64) => format!("{BASE64}{}", base64.unwrap_or_default()),
-    }
+    field(item, "key").unwrap_or_else(|| BASE64.to_owned())
+}
+
+/// A field that the server sends as text or in base64, written like a key. `None` if the item has neither form.
+pub(crate) fn field(item: &Value, name: &str) -> Option<String> {
+    Some(match item[name].as_str() {
+        Some(text) if !text.contains(char::is_control) && !text.starts_with(BASE64) => text.to_owned(),
+        Some(text) => format!("{BASE64}{}", STANDARD.encode(text)),
+        None => format!("{BASE64}{}", item[format!("{name}_base64")].as_str()?),
+    })
 }
 
 /// Reads a key from the command line.

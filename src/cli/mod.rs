@@ -11,6 +11,7 @@
 //! | 4 | server unreachable |
 //! | 5 | request rejected, or the server or a tool failed |
 //! | 6 | write outcome unknown |
+//! | 7 | watch position compacted: the changes after it are no longer available |
 //! | 65 | corrupt data file; the message names the file and offset |
 //! | 69 | listen address unavailable |
 //! | 70 | fatal Raft or WAL error; acknowledged writes are on disk |

@@ -9,7 +9,7 @@ use clap::{CommandFactory, FromArgMatches};
 use super::arguments::root::{Arguments, Command};
 use super::bench;
 use super::commands::{
-    accounts, backup, cluster, files, generate, keys, lifecycle, many, node, secret, serve, settings,
+    accounts, backup, cluster, files, generate, keys, lifecycle, many, node, secret, serve, settings, watch,
 };
 use super::exit::{Exit, Failure};
 use super::terminal::output;
@@ -73,6 +73,7 @@ fn dispatch(arguments: Arguments) -> Result<Exit, Failure> {
         Some(Command::Incr(incr)) => keys::incr(&incr),
         Some(Command::Ttl(ttl)) => keys::ttl(&ttl),
         Some(Command::Keys(keys)) => many::keys(&keys),
+        Some(Command::Watch(arguments)) => watch::watch(&arguments),
         Some(Command::Clear(clear)) => many::clear(&clear),
         Some(Command::Batch(batch)) => many::batch(&batch),
         Some(Command::Login(login)) => accounts::login(&login),

@@ -2,6 +2,8 @@
 
 pub(super) mod accounts;
 pub(super) mod cluster;
+pub(super) mod generate;
 pub(super) mod home;
 pub(super) mod root;
 pub(super) mod server;
+pub(super) mod watch;

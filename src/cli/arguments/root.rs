@@ -7,9 +7,11 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 
 use super::accounts::{Audit, Login, Token, User};
 use super::cluster::{Cluster, Lifecycle};
+use super::generate::{Completions, Generate, Man};
 use super::home::Home;
 pub(crate) use super::home::Settings;
 pub(crate) use super::server::Server;
+use super::watch::Watch;
 use crate::cli::key;
 use crate::cli::load::{Lengths, Mix, Time};
 use crate::cli::time::{self, TimeToLive};
@@ -72,6 +74,8 @@ pub(crate) enum Command {
     /// List keys
     #[command(visible_alias = "list")]
     Keys(Keys),
+    /// Print changes of keys as they happen
+    Watch(Watch),
     /// Delete all keys
     Clear(Clear),
     /// Run operations atomically
@@ -251,19 +255,6 @@ pub(crate) struct Batch {
 }
 
 #[derive(Args, Debug)]
-pub(crate) struct Completions {
-    /// Target shell
-    pub(crate) shell: clap_complete::Shell,
-}
-
-#[derive(Args, Debug)]
-pub(crate) struct Man {
-    /// Write one page per command to this directory
-    #[arg(long, value_name = "DIR")]
-    pub(crate) dir: Option<PathBuf>,
-}
-
-#[derive(Args, Debug)]
 pub(crate) struct Ttl {
     /// Key; write a binary key as base64:DATA
     #[arg(value_parser = key::parser())]
@@ -423,43 +414,6 @@ pub(crate) enum ConfigAction {
     Check(Settings),
     /// Show every setting with its value and source
     Show(Settings),
-}
-
-#[derive(Args, Debug)]
-pub(crate) struct Generate {
-    #[command(subcommand)]
-    pub(crate) action: GenerateAction,
-}
-
-#[derive(Debug, Subcommand)]
-pub(crate) enum GenerateAction {
-    /// Write a random secret to each file that does not exist, for example cluster.secret_file
-    Secret(SecretFiles),
-    /// Create a CA and one certificate for all nodes; keeps a certificate with over 60 days left
-    Certificates(Certificates),
-}
-
-#[derive(Args, Debug)]
-pub(crate) struct Certificates {
-    /// Directory for ca.pem, ca-key.pem, cert.pem and key.pem (readable only by the owner)
-    #[arg(value_hint = clap::ValueHint::DirPath)]
-    pub(crate) dir: PathBuf,
-    /// Comma-separated host names and IP addresses of the nodes, as clients and members reach them
-    #[arg(long, value_name = "HOST", value_delimiter = ',', default_value = "localhost,127.0.0.1")]
-    pub(crate) host: Vec<String>,
-    /// Replace the certificate even if it is still valid, for example to add hosts
-    #[arg(long)]
-    pub(crate) renew: bool,
-}
-
-#[derive(Args, Debug)]
-pub(crate) struct SecretFiles {
-    /// Secret files (readable only by the owner)
-    #[arg(required = true)]
-    pub(crate) files: Vec<PathBuf>,
-    /// Rotate the secret while the nodes run. Takes 10 seconds; all nodes must read this same file
-    #[arg(long)]
-    pub(crate) exchange: bool,
 }
 
 #[derive(Args, Debug)]

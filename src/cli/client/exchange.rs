@@ -1,5 +1,7 @@
 //! A request to a server and its answer, over HTTP or a socket.
 
+use std::time::Duration;
+
 use serde_json::Value;
 
 use crate::cli::exit::{Exit, Failure};
@@ -21,6 +23,8 @@ pub(crate) struct Call<'a> {
     pub(crate) body: &'a [u8],
     /// Whether to wait for the answer without a limit.
     pub(crate) patient: bool,
+    /// The longest silence of the server, for a response that does not end.
+    pub(crate) read_timeout: Option<Duration>,
 }
 
 impl Call<'_> {
@@ -62,6 +66,7 @@ impl Answer {
         let exit = match (code.as_str(), problem["applied"].as_str()) {
             ("not-found", _) if !WRONG_PATH.iter().any(|start| detail.starts_with(start)) => Exit::Negative,
             ("precondition-failed", _) => Exit::Precondition,
+            ("compacted", _) => Exit::Compacted,
             (_, Some("unknown")) => Exit::UnknownOutcome,
             _ => Exit::Refused,
         };

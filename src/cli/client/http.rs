@@ -38,7 +38,7 @@ pub(crate) fn call_socket(directory: &Path, call: &Call<'_>, timeout: Duration) 
 }
 
 /// Reads an answer to its end.
-fn answer(url: &str, call: &Call<'_>, mut response: Response<Body>) -> Result<Answer, Failure> {
+pub(super) fn answer(url: &str, call: &Call<'_>, mut response: Response<Body>) -> Result<Answer, Failure> {
     let status = response.status().as_u16();
     let cookie = response.headers().get("Set-Cookie").and_then(|cookie| cookie.to_str().ok());
     let cookie = cookie.and_then(|cookie| cookie.split(';').next()).map(str::to_owned);
@@ -93,7 +93,7 @@ impl Stream<'_> {
 /// Asks the servers in their order until one can serve. Returns its URL and the head of its answer.
 ///
 /// It tries the next server only if this one has certainly not done the request.
-fn send(server: &Server, call: &Call<'_>) -> Result<(String, Response<Body>), Failure> {
+pub(super) fn send(server: &Server, call: &Call<'_>) -> Result<(String, Response<Body>), Failure> {
     if let Some(directory) = &server.data_dir {
         return send_to_socket(directory, call, ANSWER);
     }
@@ -151,6 +151,7 @@ fn send_to(
         .max_redirects(0)
         .timeout_connect(Some(CONNECT))
         .timeout_recv_response(if call.patient { None } else { Some(ANSWER) })
+        .timeout_per_read(call.read_timeout)
         .user_agent(concat!("kvorum/", env!("CARGO_PKG_VERSION")));
     if base.starts_with("https://") {
         config = config.tls_config(tls.for_requests()?);

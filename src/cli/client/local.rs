@@ -38,7 +38,7 @@ pub(super) fn connect(directory: &Path) -> Result<(String, UnixStream), Failure>
 
 /// Sends a request and waits for the head of the response. The node may be silent for `timeout`.
 pub(super) fn send(mut stream: UnixStream, call: &Call<'_>, timeout: Duration) -> io::Result<Response<Body>> {
-    stream.set_read_timeout((!call.patient).then_some(timeout))?;
+    stream.set_read_timeout(call.read_timeout.or((!call.patient).then_some(timeout)))?;
     stream.set_write_timeout(Some(timeout))?;
     let headers = call.headers.iter().filter(|(name, _)| *name != "Expect");
     let headers: String = headers.map(|(name, value)| format!("{name}: {value}\r\n")).collect();

@@ -9,7 +9,7 @@ use rcgen::{
 };
 
 use crate::certificate::{Certificate, Pem, date};
-use crate::cli::arguments::root::Certificates;
+use crate::cli::arguments::generate::Certificates;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::output;
 use crate::clock::{Clock, SystemClock};

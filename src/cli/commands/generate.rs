@@ -2,7 +2,8 @@
 
 use clap::{CommandFactory, ValueHint};
 
-use crate::cli::arguments::root::{Arguments, Completions, Man};
+use crate::cli::arguments::generate::{Completions, Man};
+use crate::cli::arguments::root::Arguments;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::output;
 use crate::disk;

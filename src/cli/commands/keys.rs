@@ -49,7 +49,7 @@ pub(crate) fn set(set: &Set) -> Result<Exit, Failure> {
     query.extend(set.ttl.millis().map(|ttl_ms| ("ttl_ms", ttl_ms.to_string())));
     query.extend(set.keep_ttl.then(|| ("keep_ttl", "true".to_owned())));
     let request =
-        Call { method: "PUT", path: path(&set.key, ""), query, headers, body: &value, patient: false };
+        Call { method: "PUT", path: path(&set.key, ""), query, headers, body: &value, ..Call::default() };
     let written = call(&set.server, &request)?.success()?.json()?;
     if set.server.json {
         return output::line(&written.to_string());

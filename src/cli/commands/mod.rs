@@ -14,3 +14,4 @@ pub(super) mod rotation;
 pub(super) mod secret;
 pub(super) mod serve;
 pub(super) mod settings;
+pub(super) mod watch;

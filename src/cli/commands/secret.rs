@@ -5,7 +5,7 @@ use std::thread::park_timeout;
 use std::time::Duration;
 
 use super::certificates;
-use crate::cli::arguments::root::{Generate, GenerateAction, SecretFiles};
+use crate::cli::arguments::generate::{Generate, GenerateAction, SecretFiles};
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::output;
 use crate::clock::Stopwatch;

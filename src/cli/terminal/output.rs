@@ -181,10 +181,15 @@ impl Drop for Count {
 
 /// Writes bytes.
 pub(crate) fn bytes(bytes: &[u8]) -> Result<Exit, Failure> {
+    offer(bytes).map(|_| Exit::Done)
+}
+
+/// Writes and flushes bytes. Returns false if the reader has gone away.
+pub(crate) fn offer(bytes: &[u8]) -> Result<bool, Failure> {
     let mut output = io::stdout().lock();
     match output.write_all(bytes).and_then(|()| output.flush()) {
-        Ok(()) => Ok(Exit::Done),
-        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(Exit::Done),
+        Ok(()) => Ok(true),
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(false),
         Err(error) => Err(Failure::new(Exit::Io, format!("cannot write to standard output: {error}"))),
     }
 }
