@@ -140,6 +140,11 @@ impl Gate {
 }
 
 impl Kv {
+    /// A position from which a watch misses no change that later reads on this node do not see.
+    pub(crate) fn position(&self) -> Position {
+        self.node.feed_end()
+    }
+
     /// As [`Kv::scan`], with a position from which a watch misses no change of the page or of later ones.
     pub(crate) async fn scan_with_position(
         &self,

@@ -13,7 +13,7 @@ pub(super) const ROOT: &str = "/assets/";
 const SCRIPT: &str = "text/javascript; charset=utf-8";
 
 /// Name, media type and content of each file.
-const FILES: [(&str, &str, &str); 12] = [
+const FILES: [(&str, &str, &str); 13] = [
     ("style.css", "text/css; charset=utf-8", include_str!("assets/style.css")),
     ("icon.svg", "image/svg+xml", include_str!("assets/icon.svg")),
     ("main.js", SCRIPT, include_str!("assets/main.js")),
@@ -21,6 +21,7 @@ const FILES: [(&str, &str, &str); 12] = [
     ("charts.js", SCRIPT, include_str!("assets/charts.js")),
     ("copy.js", SCRIPT, include_str!("assets/copy.js")),
     ("editor.js", SCRIPT, include_str!("assets/editor.js")),
+    ("keys.js", SCRIPT, include_str!("assets/keys.js")),
     ("live.js", SCRIPT, include_str!("assets/live.js")),
     ("say.js", SCRIPT, include_str!("assets/say.js")),
     ("swap.js", SCRIPT, include_str!("assets/swap.js")),

@@ -1,4 +1,5 @@
-//! Server-sent events for open pages: the health line, and on the statistics page the figures of each second.
+//! Server-sent events for open pages: the health line, the changed parts of the Keys page, and the figures of the
+//! Stats page, once a second.
 
 use std::io;
 use std::sync::Arc;
@@ -10,6 +11,7 @@ use poem::{Body, Response};
 use serde_json::{Value, json};
 use tokio::time::{Interval, MissedTickBehavior, interval};
 
+use super::changes::Changes;
 use super::context::Context;
 use super::health::Health;
 use super::slots::{Slot, Viewer};
@@ -35,6 +37,7 @@ struct Listener {
     /// The selection of a Stats page; `None` on other pages.
     view: Option<View>,
     before: Option<ClusterStats>,
+    changes: Changes,
     is_first: bool,
     is_over: bool,
     _slot: Slot,
@@ -57,6 +60,7 @@ pub(super) fn events(context: &Arc<Context>, visit: &Visit) -> Result<Response, 
         beats,
         view: visit.query.bytes("figures").map(|_| View::new(visit)),
         before: None,
+        changes: Changes::new(&context.gate, visit)?,
         is_first: true,
         is_over: false,
         _slot: slot,
@@ -97,7 +101,7 @@ impl Listener {
             None => None,
         };
         let health = self.context.pulse.health(self.context.kv().ok()?).await;
-        let news = json!({ "health": told(&health), "figures": figures });
+        let news = json!({ "health": told(&health), "figures": figures, "changes": self.changes.take() });
         let retry =
             if std::mem::take(&mut self.is_first) { format!("retry: {RETRY_MS}\n") } else { String::new() };
         Some(format!("{retry}data: {news}\n\n"))

@@ -23,6 +23,7 @@
 
 mod accounts;
 mod assets;
+mod changes;
 mod cluster;
 mod context;
 mod fields;

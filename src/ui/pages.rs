@@ -159,7 +159,7 @@ impl Endpoint for Pages {
             Method::POST => takes_forms,
             _ => false,
         };
-        let mut visit = Visit::of(&request);
+        let mut visit = Visit::of(&request, &self.context.gate);
         if !is_known {
             return match is_page {
                 true => Err(MethodNotAllowedError.into()),

@@ -11,9 +11,9 @@ use tokio::time::timeout;
 
 use super::fields::Fields;
 use super::notice::Notice;
-use crate::model::Principal;
+use crate::model::{Position, Principal};
 use crate::net::Watch;
-use crate::service::{Caller, Error, Forwarded, Gate, MemoryBudget, Reservation};
+use crate::service::{Caller, Error, Forwarded, Gate, Kv, MemoryBudget, Reservation};
 
 /// Longest form: three times the longest value that a page can edit, and room for the other fields.
 const MAX_FORM_BYTES: u64 = 4 << 20;
@@ -65,11 +65,13 @@ pub(super) struct Visit {
     pub(super) caller: Caller,
     /// The same as [`Caller::principal`].
     pub(super) principal: Principal,
+    /// The position before the request reads anything; `None` while the node starts.
+    pub(super) position: Option<Position>,
 }
 
 impl Visit {
     /// Reads a request, but not its form.
-    pub(super) fn of(request: &Request) -> Visit {
+    pub(super) fn of(request: &Request, gate: &Gate) -> Visit {
         let header = |name| request.headers().get(name).and_then(|value| value.to_str().ok());
         let cookies = header(header::COOKIE).unwrap_or_default().split(';').map(str::trim);
         let mut themes = cookies.filter_map(|cookie| cookie.strip_prefix(THEME_COOKIE)?.strip_prefix('='));
@@ -92,6 +94,7 @@ impl Visit {
             theme: themes.next().and_then(Theme::named),
             principal: caller.principal,
             caller,
+            position: gate.kv().ok().map(Kv::position),
         }
     }
 

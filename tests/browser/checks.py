@@ -98,6 +98,60 @@ def an_edit_meets_another(pages, cluster):
     assert cluster.ask(0, "GET", "/v1/kv/config")[1] == b'{"a":10,"b":2}', "it is stored without spaces, as it was"
 
 
+def keys_update_live(pages, cluster):
+    """The list and the open key follow other clients, and leave focus, selection and edits alone."""
+    pages.expected = ["status of 412"]
+    cluster.put("live:a", "one")
+    page, held = pages.open("/slow"), []
+    page.route("**/live?*after=*", lambda route: held.append(route), times=1)
+    page.goto(cluster.url(0) + "/keys?prefix=live:&key=live:a")
+    value, names = page.get_by_label("Value", exact=True), page.locator(".rows tbody a")
+    version, warning = page.locator(".facts b").last, page.locator("#outdated")
+    # This change falls between the page and its stream.
+    cluster.put("live:a", "two")
+    _wait(lambda: value.input_value() == "one" and held)
+    held[0].continue_()
+    expect(value).to_have_value("two")
+    expect(version).to_have_text("2")
+
+    # A burst of writes costs a request a second, and does not read the open key.
+    names.first.focus()
+    requests, begun = [], time.monotonic()
+    page.on("request", lambda request: requests.append(request.url))
+    for number in range(30):
+        cluster.put(f"live:b{number}", "x")
+    expect(names).to_have_count(31)
+    assert len(requests) <= time.monotonic() - begun + 1, requests
+    assert all("only=list" in url for url in requests), requests
+    expect(names.first).to_be_focused()
+
+    page.locator("#detail-title").select_text()
+    cluster.put("live:a", "three")
+    expect(warning).to_contain_text("has changed")
+    assert page.evaluate("() => getSelection().toString()").strip() == "live:a"
+    page.evaluate("() => getSelection().removeAllRanges()")
+    expect(value).to_have_value("three")
+    page.get_by_role("button", name="Hex").click()
+    expect(value).to_have_value("74 68 72 65 65")
+    cluster.put("live:a", "kv")
+    expect(value).to_have_value("6b 76")
+    cluster.ask(1, "DELETE", "/v1/kv/live:a")
+    expect(page.locator(".gone .what")).to_contain_text("was deleted")
+    expect(names).to_have_count(30)
+    cluster.put("live:a", "four")
+    expect(value).to_have_value("four")
+
+    value.fill("mine")
+    page.get_by_role("searchbox").fill("typing")
+    cluster.put("live:a", "theirs")
+    expect(warning).to_contain_text("has changed")
+    expect(value).to_have_value("mine")
+    expect(page.get_by_role("searchbox")).to_be_focused()
+    expect(page.get_by_role("searchbox")).to_have_value("typing")
+    _press(page, "Save", 412)
+    expect(page.get_by_role("region", name="Current value")).to_contain_text("theirs")
+
+
 def values_have_three_views(pages, cluster):
     """A value is edited as text, JSON and hexadecimal, and what is wrong is said in place."""
     pages.expected = ["status of 400"]
@@ -299,7 +353,7 @@ def stats_cover_the_cluster(pages, cluster):
 def an_early_leader_change_is_marked(pages, cluster):
     """The charts mark a change of leader that falls between the page's load and its first event."""
     page, held = pages.open("/keys"), []
-    page.route("**/live?*", lambda route: held.append(route))
+    page.route("**/live?figures*", lambda route: held.append(route))
     page.goto(cluster.url(0) + "/stats")
     expect(page.locator(".plot svg")).to_have_count(8)
     status, body = cluster.ask(0, "POST", "/v1/cluster/transfer", b"{}", **{"Content-Type": "application/json"})

@@ -5,6 +5,7 @@ import { BASE, isSending, reload, renew } from "./swap.js";
 
 let source = null;
 let address = null;
+let page = null;
 
 function show({ tone, headline, detail }) {
   const health = document.querySelector(".health");
@@ -29,10 +30,11 @@ function leave() {
 function open() {
   source = new EventSource(address);
   source.onmessage = ({ data }) => {
-    const { health, figures, isStranger } = JSON.parse(data);
+    const { health, figures, changes, isStranger } = JSON.parse(data);
     if (isStranger) return leave();
     show(health);
     if (document.querySelector("[data-renew]")) renew();
+    document.dispatchEvent(new CustomEvent("changes", { detail: changes ?? [] }));
     if (figures) document.dispatchEvent(new CustomEvent("figures", { detail: figures }));
   };
   source.onerror = ({ target }) => {
@@ -45,8 +47,12 @@ function open() {
 export function refresh() {
   const stats = document.querySelector("[data-series]")?.dataset;
   const figures = stats ? `?figures=1${stats.node ? `&node=${stats.node}` : ""}` : "";
-  const wanted = document.hidden || !document.querySelector(".health") ? null : `${BASE}/live${figures}`;
-  if (wanted === address) return;
+  const main = document.querySelector("main");
+  const path = main.dataset.live ?? `/live${figures}`;
+  const wanted = document.hidden || !document.querySelector(".health") ? null : `${BASE}${path}`;
+  // A new Keys page needs all changes since its position, also those that the open stream has already reported.
+  if (wanted === address && (main === page || !main.dataset.live)) return;
+  page = main;
   source?.close();
   source = null;
   address = wanted;

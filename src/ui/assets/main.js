@@ -2,16 +2,17 @@
 // loaded and whenever its content has changed.
 import * as copy from "./copy.js";
 import * as editor from "./editor.js";
+import * as keys from "./keys.js";
 import * as live from "./live.js";
 import * as swap from "./swap.js";
 import * as theme from "./theme.js";
 import * as times from "./times.js";
 
 function refresh() {
-  [copy, live, times].forEach((part) => part.refresh());
+  [copy, keys, live, times].forEach((part) => part.refresh());
   if (document.querySelector("[data-series]")) import("./charts.js").then((charts) => charts.start());
 }
 
 [theme, editor, live, times].forEach((part) => part.start());
-swap.start(refresh);
+[keys, swap].forEach((part) => part.start(refresh));
 refresh();

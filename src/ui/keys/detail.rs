@@ -65,6 +65,15 @@ impl Detail {
         }
     }
 
+    /// Identifies the state of the key that the panel shows: its version, or the entry that removed it.
+    pub(super) fn state(&self) -> String {
+        match self {
+            Detail::Editor(Editor { facts: Some(facts), .. }) => format!("version {}", facts.version),
+            Detail::Gone(Gone { cause: Some(cause), .. }) => format!("removed {}", cause.index),
+            _ => "absent".to_owned(),
+        }
+    }
+
     /// The panel for the text of a search, if that is or was a key.
     pub(super) async fn of_search(
         context: &Context,

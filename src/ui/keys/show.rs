@@ -4,12 +4,14 @@ use askama::Template;
 use poem::Response;
 
 use super::detail::Detail;
+use super::draft::{Draft, View};
 use super::editor::Editor;
 use super::list::List;
 use super::place::Place;
 use crate::model::Key;
 use crate::service::{Consistency, Error};
 use crate::ui::context::Context;
+use crate::ui::fields::link;
 use crate::ui::frame::{Frame, Section, page_with};
 use crate::ui::health::Tone;
 use crate::ui::notice::{Notice, sentence};
@@ -37,6 +39,10 @@ struct KeysPage {
     new: String,
     /// The address that deletes all keys with the prefix.
     clear: String,
+    /// The address of the page's events.
+    live: String,
+    /// The address from which a script updates the page. The browser's own may be that of an earlier page.
+    source: String,
 }
 
 /// Shows a page of keys, and the key that the address names.
@@ -45,10 +51,14 @@ pub(in crate::ui) async fn show(context: &Context, visit: &Visit) -> Result<Resp
     let is_new = visit.query.bytes("new").is_some();
     let key = visit.query.bytes("key").filter(|key| !key.is_empty());
     let (detail, open) = match key {
+        // A script updates the list and keeps its panel.
+        key if visit.query.text("only") == Some("list") => {
+            (Detail::Editor(Editor::new(&place)), key.and_then(|key| Key::new(key.to_owned()).ok()))
+        }
         Some(key) => {
             let key = Key::new(key.to_owned())?;
             let detail = Detail::of(context, visit, &place, &key).await?;
-            (saved(detail, visit), Some(key))
+            (in_view(saved(detail, visit), visit), Some(key))
         }
         None if is_new || place.from > 0 => (Detail::Editor(Editor::new(&place)), None),
         None => match Detail::of_search(context, visit, &place).await? {
@@ -68,6 +78,17 @@ fn saved(detail: Detail, visit: &Visit) -> Detail {
         ),
         other => other,
     }
+}
+
+/// Shows the value in the view that the address names, if that view can show it.
+fn in_view(mut detail: Detail, visit: &Visit) -> Detail {
+    if let Detail::Editor(editor) = &mut detail
+        && let Some(view) = visit.query.text("view").and_then(View::named)
+        && let Ok(draft) = editor.draft.value().and_then(|value| Draft::of(&value, view))
+    {
+        editor.draft = draft;
+    }
+    detail
 }
 
 /// The panel beside the list.
@@ -96,6 +117,8 @@ pub(super) async fn render(
         Detail::Editor(editor) => Notice::error(editor.notice.as_ref()),
         Detail::Gone(_) => None,
     };
+    let key = open.as_ref().map_or(&[][..], Key::as_bytes);
+    let after = visit.position.map(|position| position.to_string()).unwrap_or_default();
     Ok(page_with(
         error,
         &KeysPage {
@@ -109,6 +132,8 @@ pub(super) async fn render(
             back: place.list(),
             new: place.link("/keys", &[("new", b"1")]),
             clear: if place.prefix.is_empty() { String::new() } else { place.link("/keys/clear", &[]) },
+            live: link("/live", &[("prefix", &place.prefix), ("key", key), ("after", after.as_bytes())]),
+            source: place.key(key),
         },
     ))
 }
