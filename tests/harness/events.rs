@@ -15,7 +15,7 @@ pub struct Events {
     pub head: Response,
     /// Received bytes of events that have not been returned.
     pending: Vec<u8>,
-    /// How many chunks of the body have been read. The node sends each update as one chunk.
+    /// How many chunks of the body have been read. The node sends an update of up to 256 KiB as one chunk.
     pub chunks: usize,
 }
 
@@ -54,13 +54,15 @@ impl Events {
     /// Waits for the next event; `None` when the stream ends or breaks.
     #[allow(clippy::should_implement_trait, reason = "callers need no iterator")]
     pub fn next(&mut self) -> Option<Event> {
+        let mut searched = 0;
         loop {
-            while let Some(end) = self.pending.windows(2).position(|pair| pair == b"\n\n") {
-                let block: Vec<u8> = self.pending.drain(..end + 2).collect();
+            while let Some(end) = self.pending[searched..].windows(2).position(|pair| pair == b"\n\n") {
+                let block: Vec<u8> = self.pending.drain(..std::mem::take(&mut searched) + end + 2).collect();
                 if let Some(event) = parse(str::from_utf8(&block).expect("events are UTF-8")) {
                     return Some(event);
                 }
             }
+            searched = self.pending.len().saturating_sub(1);
             match self.connection.as_mut()?.chunk() {
                 Some(chunk) if !chunk.is_empty() => self.pending.extend(chunk),
                 _ => self.connection = None,

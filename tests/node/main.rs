@@ -14,3 +14,4 @@ mod http;
 mod memory;
 mod resp;
 mod telemetry;
+mod watch;

@@ -14,3 +14,4 @@ mod leaks;
 mod pools;
 mod proxies;
 mod upgrade;
+mod watch;

@@ -8,4 +8,5 @@ mod maintenance;
 mod many;
 mod runbook;
 mod typed_input;
+mod watch;
 mod workspace;

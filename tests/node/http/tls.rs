@@ -7,6 +7,7 @@ use std::process::{Command, Output};
 
 use crate::harness::authority::Authority;
 use crate::harness::{Node, PROGRAM, eventually, program};
+use crate::watch::support::Running;
 
 /// A directory with a node's data and certificates.
 struct Place {
@@ -73,6 +74,8 @@ fn an_api_with_a_certificate_speaks_https_only() {
     let silent = TcpStream::connect(node.address()).expect("it listens");
     done(&place.client(&node, &["set", "k", "v"]));
     assert_eq!(done(&place.client(&node, &["get", "k"])), "v");
+    let url = format!("https://{}", node.address());
+    Running::start(program(&["watch", "--url", &url, "--ca", &place.name("ca")])).wait_for("watching after");
     let version = ["--write-out", "%{http_version}"];
     assert_eq!(curl(&place, &node, &[&version[..], &["--http2"]].concat()), "v2");
     assert_eq!(curl(&place, &node, &[&version[..], &["--http1.1", "--tls-max", "1.2"]].concat()), "v1.1");

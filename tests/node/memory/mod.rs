@@ -5,3 +5,4 @@ mod http2;
 mod limit;
 mod probe;
 mod release;
+mod watch;

@@ -1,0 +1,8 @@
+//! Watch over HTTP. Grants are in `accounts`, the command in `cli`, and stalled watchers in `memory`.
+
+mod dashboard;
+mod events;
+mod lifetime;
+mod manual;
+mod positions;
+pub(crate) mod support;
