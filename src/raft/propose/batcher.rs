@@ -119,6 +119,17 @@ pub(super) struct QueuedTransaction {
     pub(super) caller: Caller,
 }
 
+/// Withdraws the transaction of a caller that stops waiting. It would otherwise outlive its deadline in the queue.
+struct Withdrawal<'a>(&'a Batcher, Option<Ticket>);
+
+impl Drop for Withdrawal<'_> {
+    fn drop(&mut self) {
+        if let Some(ticket) = self.1 {
+            self.0.withdraw(ticket);
+        }
+    }
+}
+
 impl Batcher {
     pub(crate) fn new(touches: Arc<LruSample>, wal: Wal) -> Batcher {
         let changed = Arc::new(Notify::new());
@@ -209,10 +220,13 @@ impl Batcher {
             Caller { reads, sender: ReplySender::Own(sender), budget, stages: Stages::begin("queue") },
         )?;
         let _pending = Counted::one_of(&self.pending);
+        let mut waiting = Withdrawal(self, Some(ticket));
         if may_go {
             self.wakeup.soon().await;
         }
-        match timeout_at(deadline, &mut receiver).await {
+        let answer = timeout_at(deadline, &mut receiver).await;
+        waiting.1 = None;
+        match answer {
             Ok(answer) => answer.unwrap_or(Err(WriteError::UnknownOutcome)),
             Err(_) => Err(self.withdraw(ticket)),
         }

@@ -189,13 +189,31 @@ mod tests {
     use crate::model::Command;
     use crate::wal::{Config, Identity, Wal};
 
-    /// Goal: each transaction of a message ends at its own deadline, and is not applied if it still waits then.
-    #[tokio::test(start_paused = true)]
-    async fn each_transaction_of_a_message_has_its_own_deadline() {
+    fn batcher() -> Arc<Batcher> {
         let identity = Identity { cluster: 7, node: 1, incarnation: 1 };
         let config = Config { segment_bytes: 64 << 10, ..Config::default() };
         let wal = Wal::open(Arc::new(Faulty::new()), Path::new("wal"), identity, config).expect("a new log");
-        let batcher = Arc::new(Batcher::new(Arc::default(), wal));
+        Arc::new(Batcher::new(Arc::default(), wal))
+    }
+
+    /// Goal: the queue drops the transaction of a cancelled request, so that it is not proposed later.
+    #[tokio::test(start_paused = true)]
+    async fn a_cancelled_write_leaves_the_queue() {
+        let batcher = batcher();
+        batcher.lead(1);
+        let transaction = Arc::new(Transaction::single(Command::Clear));
+        let deadline = Instant::now() + Duration::from_secs(5);
+        let mut write = Box::pin(batcher.write(Arc::clone(&transaction), Vec::new(), deadline));
+        assert!(tokio::time::timeout(Duration::from_secs(1), &mut write).await.is_err());
+        assert_eq!(Arc::strong_count(&transaction), 2, "the queue has it");
+        drop(write);
+        assert_eq!(Arc::strong_count(&transaction), 1);
+    }
+
+    /// Goal: each transaction of a message ends at its own deadline, and is not applied if it still waits then.
+    #[tokio::test(start_paused = true)]
+    async fn each_transaction_of_a_message_has_its_own_deadline() {
+        let batcher = batcher();
         let begun = Instant::now();
         let writes = || {
             let writes = [300, 100, 200].map(|ms| ForwardedWrite {
