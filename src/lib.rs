@@ -14,6 +14,7 @@ pub mod clock;
 pub mod config;
 pub mod disk;
 pub mod docs;
+mod grpc;
 pub mod history;
 pub mod http;
 pub mod kubernetes;

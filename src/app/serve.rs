@@ -18,6 +18,7 @@ use crate::config::{
     Config, FirstAdmin, Loaded, fit_open_files, memory_limit_bytes, raise_open_files, usage,
 };
 use crate::disk::{Disk, Real, SocketName, listen_at};
+use crate::grpc::{self, Grpc};
 use crate::history::History;
 use crate::http::{self, AdminSocket, Server};
 use crate::kubernetes::{ApiServer, Duties, Pod};
@@ -283,6 +284,9 @@ async fn listen(config: &Config, gate: &Arc<Gate>, tasks: &Tasks) -> Result<Opti
     let redis = listen_to_redis_clients(config, gate, tasks).await?;
     let bound = redis.as_ref().map(|redis| redis.address.to_string());
     let server = server.with_pages(ui::Pages::endpoint(Arc::clone(gate), redis));
+    let http::Config { default_consistency, body_timeout, max_connections, .. } = config.http;
+    let grpc = grpc::Config { default_consistency, body_timeout, max_connections };
+    let server = server.with_grpc(Grpc::endpoint(gate, &grpc));
     let (gate, stopped, patience) = (Arc::clone(gate), tasks.stopped(), config.shutdown.deadline);
     tasks.spawn("http", server.serve(gate, stopped, patience));
     Ok(bound.map(|bound| config.resp.advertise.clone().unwrap_or(bound)))

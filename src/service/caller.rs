@@ -3,12 +3,29 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
+use tokio::time::Instant;
+
 use crate::auth::Hidden;
 use crate::model::{CredentialId, Principal};
 
 tokio::task_local! {
     /// The address of the client that the running task serves.
     static CLIENT: Option<IpAddr>;
+    /// The time after which that client no longer waits, if it has sent one.
+    static DEADLINE: Option<Instant>;
+}
+
+/// Runs `work` for a client that waits until `deadline`. Its operations end then, if their own timeout is later.
+pub(crate) fn with_deadline<F: Future>(
+    deadline: Option<Instant>,
+    work: F,
+) -> impl Future<Output = F::Output> {
+    DEADLINE.scope(deadline, work)
+}
+
+/// The earlier of `own` and the deadline of the client.
+pub(super) fn within_deadline(own: Instant) -> Instant {
+    DEADLINE.try_with(|deadline| *deadline).ok().flatten().map_or(own, |deadline| deadline.min(own))
 }
 
 /// A caller and the origin of the request.

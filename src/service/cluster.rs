@@ -2,7 +2,7 @@
 
 use tokio::time::Instant;
 
-use super::caller::Caller;
+use super::caller::{Caller, within_deadline};
 use super::error::Error;
 use super::kv::Kv;
 use crate::model::limits::MAX_VALUE_BYTES;
@@ -148,6 +148,6 @@ impl Kv {
     }
 
     pub(super) fn patience(&self) -> Instant {
-        Instant::now() + self.config.request_timeout
+        within_deadline(Instant::now() + self.config.request_timeout)
     }
 }

@@ -109,6 +109,13 @@ pub enum Error {
     Compacted,
 }
 
+/// An error of a request that did not reach the service. The HTTP listener attaches one to a gRPC call that it rejects.
+#[derive(Clone, Debug)]
+pub(crate) struct Rejection {
+    pub(crate) code: Code,
+    pub(crate) message: String,
+}
+
 /// Whether a write that failed may have happened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Applied {

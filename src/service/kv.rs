@@ -9,7 +9,7 @@ use tokio::time::Instant;
 
 use super::backup::Backup;
 use super::batch::{Guesses, NOT_AN_INTEGER, OVERFLOW, Planned, Step, StepDone};
-use super::caller::Caller;
+use super::caller::{Caller, within_deadline};
 use super::counters::{Counters, Operations};
 use super::edit_locks::EditLocks;
 use super::error::Error;
@@ -431,7 +431,7 @@ impl Kv {
     }
 
     pub(super) fn deadline(&self, timed: &Timed<'_>) -> Instant {
-        timed.started() + self.config.request_timeout
+        within_deadline(timed.started() + self.config.request_timeout)
     }
 }
 

@@ -18,6 +18,7 @@
 mod accounts;
 mod backup;
 mod batch;
+mod bodies;
 mod caller;
 mod cluster;
 mod cluster_stats;
@@ -49,13 +50,15 @@ pub use accounts::{
 };
 pub use backup::Backup;
 pub use batch::{Step, StepDone};
-pub(crate) use caller::Forwarded;
+pub(crate) use bodies::{Bodies, Chunk, TooSlow};
 pub use caller::{Caller, Origin, SessionChange};
+pub(crate) use caller::{Forwarded, with_deadline};
 pub use cluster::{ClusterView, MAX_VOTERS};
 pub(crate) use cluster_stats::ClusterStats;
 pub use condition::{MemberState, Quorum};
 pub use counters::Operations;
 pub use draft::{Draft, Held, integer};
+pub(crate) use error::Rejection;
 pub use error::{Applied, Code, Error};
 pub use gate::{Gate, ReadExpiry};
 pub use history::{MAX_POINTS, Point, Series, StatsHistory};

@@ -28,5 +28,7 @@ pub(crate) use payload::{
 };
 pub(crate) use preconditions::{IfAbsent, IfMatch, Known, precondition, title};
 pub(crate) use problem::{PROBLEM, Problem, Refusal, problem, status};
-pub(crate) use request_body::{Bodies, Incoming, ValueBody};
+pub(crate) use request_body::{Incoming, ValueBody};
 pub(crate) use text::Text;
+
+pub(crate) use crate::service::Bodies;

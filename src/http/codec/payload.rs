@@ -16,9 +16,9 @@ use super::elements::parsed_bytes;
 use super::etag::{EntityTag, NOT_MODIFIED, tag, version_headers};
 use super::fields::{parsed, reject_null};
 use super::problem::Refusal;
-use super::request_body::{Bodies, Incoming};
+use super::request_body::Incoming;
 use crate::model::Version;
-use crate::service::{Error, Part, Reservation};
+use crate::service::{Bodies, Error, Part, Reservation};
 
 /// Longest document about a single key, as it is sent.
 pub(crate) const SMALL_BYTES: u64 = 4 << 10;

@@ -28,12 +28,14 @@ use tokio::sync::Notify;
 
 use super::budget::{Budgeted, keep_counted};
 use super::connection::Connection;
+use super::dispatch::Dispatch;
 use super::hosts::Hosts;
 use super::http2_body::Intake;
 use super::probes::Ops;
 use super::proxy::Proxies;
 use super::response_body::{Content, Outgoing};
 use super::router::Router;
+use super::site_policy::SitePolicy;
 use crate::clock::{Clock, SystemClock};
 use crate::http::codec::Refusal;
 use crate::net::{
@@ -131,23 +133,30 @@ pub struct Server {
     port: Port,
     config: Config,
     pages: Option<BoxEndpoint<'static>>,
+    grpc: Option<BoxEndpoint<'static>>,
 }
 
 impl Server {
     /// Binds the listener of the API; with `tls`, it speaks HTTPS only. Fails if the address is in use or not this machine's.
     pub async fn bind(config: Config, tls: Option<Arc<ServerTls>>) -> io::Result<Server> {
-        Ok(Server { port: Port::bind(config.listen, tls)?, config, pages: None })
+        Ok(Server { port: Port::bind(config.listen, tls)?, config, pages: None, grpc: None })
     }
 
     /// Binds the listener of the probes at `address`.
     pub async fn bind_probes(address: SocketAddr, config: Config) -> io::Result<Server> {
         let config = Config { max_connections: PROBE_CONNECTIONS, ..config };
-        Ok(Server { port: Port::bind(address, None)?, config, pages: None })
+        Ok(Server { port: Port::bind(address, None)?, config, pages: None, grpc: None })
     }
 
     /// Lets `pages` answer the paths that the API does not have.
     pub fn with_pages(self, pages: BoxEndpoint<'static>) -> Server {
         Server { pages: Some(pages), ..self }
+    }
+
+    /// Lets `grpc` answer gRPC calls. A call that fails the listener's checks carries a
+    /// [`Rejection`](crate::service::Rejection).
+    pub(crate) fn with_grpc(self, grpc: BoxEndpoint<'static>) -> Server {
+        Server { grpc: Some(grpc), ..self }
     }
 
     /// The address of the listener, with the real port if the configuration says 0.
@@ -161,10 +170,18 @@ impl Server {
         let Config { default_consistency, body_timeout, .. } = self.config;
         let dismissal = gate.dismissal();
         let memory = gate.memory().clone();
-        let router = Router::new(gate, self.config.hosts.clone(), default_consistency, body_timeout);
+        let router =
+            Router::new(Arc::clone(&gate), self.config.hosts.clone(), default_consistency, body_timeout);
         let router = router.with_pages(self.pages.take()).behind(self.config.proxies.clone());
         let traffic = router.traffic();
-        self.run(Budgeted(router, memory), Some(traffic), dismissal, stop, patience).await;
+        let dispatch = Dispatch {
+            router: Budgeted(router, memory.clone()),
+            grpc: self.grpc.take().map(|grpc| Budgeted(grpc, memory)),
+            gate,
+            policy: SitePolicy::of_api(self.config.hosts.clone()),
+            proxies: self.config.proxies.clone(),
+        };
+        self.run(dispatch, Some(traffic), dismissal, stop, patience).await;
     }
 
     /// As [`Server::serve`], but answers probes only.

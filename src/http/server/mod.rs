@@ -1,14 +1,15 @@
 //! HTTP connections: hyper on the shared listener, the checks that every request passes, and the endpoints.
 //!
 //! ```text
-//! net::serve - connection - hyper - router --+- plain GET of a key
-//!                                            +- api (poem-openapi)
+//! net::serve - connection - hyper - dispatch -+- router -+- plain GET of a key
+//!                                             +- gRPC    +- api (poem-openapi)
 //! probes and admin_socket are endpoints of listeners of their own
 //! ```
 
 mod admin_socket;
 mod budget;
 mod connection;
+mod dispatch;
 mod exposition;
 mod hosts;
 mod http2_body;

@@ -1,0 +1,120 @@
+//! Converts the results of the service into response messages.
+
+use super::messages::{self as pb, step_result};
+use crate::model::{Cause, Item, Position};
+use crate::service::{
+    Countdown, Entry, Event, Log, Operations, Page, Stats, Status, StepDone, StoreStatus, Sum, Update,
+    Written, remaining,
+};
+
+pub(super) fn entry(Entry { value, version, ttl_ms }: Entry) -> pb::GetResponse {
+    pb::GetResponse { value, version: version.0, ttl_ms }
+}
+
+pub(super) fn written(Written { version, created }: Written) -> pb::PutResponse {
+    pb::PutResponse { version: version.0, created }
+}
+
+pub(super) fn sum(Sum { value, version }: Sum) -> pb::IncrementResponse {
+    pb::IncrementResponse { value, version: version.0 }
+}
+
+pub(super) fn countdown(Countdown { ttl_ms, expires_at, version }: Countdown) -> pb::ExpireResponse {
+    pb::ExpireResponse { version: version.0, ttl_ms, expires_at: expires_at.map(|at| at.0) }
+}
+
+pub(super) fn step(done: StepDone) -> pb::StepResult {
+    use step_result::Result;
+    let result = match done {
+        StepDone::Check => None,
+        StepDone::Get(found) => Some(Result::Get(found.map(entry).unwrap_or_default())),
+        StepDone::Set(put) => Some(Result::Put(written(put))),
+        StepDone::Delete { deleted } => Some(Result::Delete(pb::DeleteResponse { deleted })),
+        StepDone::Incr(added) => Some(Result::Increment(sum(added))),
+        StepDone::Expire(found) => Some(Result::Expire(found.map(countdown).unwrap_or_default())),
+    };
+    pb::StepResult { result }
+}
+
+pub(super) fn page((Page { items, cursor, now }, position): (Page, Position)) -> pb::ScanResponse {
+    let item = |item: Item| pb::Item {
+        key: item.key.into_bytes(),
+        value: item.value,
+        size: item.size,
+        version: item.version.0,
+        ttl_ms: remaining(item.deadline, now),
+    };
+    let items = items.into_iter().map(item).collect();
+    pb::ScanResponse { items, cursor: cursor.unwrap_or(0), position: position.to_string() }
+}
+
+pub(super) fn update(Update { events, position }: Update) -> pb::WatchResponse {
+    pb::WatchResponse { events: events.into_iter().map(event).collect(), position: position.to_string() }
+}
+
+fn event(event: Event) -> pb::Event {
+    let cause = match event.cause {
+        Cause::Put => pb::Cause::Put,
+        Cause::Delete => pb::Cause::Delete,
+        Cause::Expire => pb::Cause::Expire,
+        Cause::Evict => pb::Cause::Evict,
+        Cause::Clear => pb::Cause::Clear,
+    };
+    pb::Event {
+        key: event.key,
+        cause: cause.into(),
+        version: event.version.0,
+        value: event.value,
+        expires_at: event.deadline.map(|at| at.0),
+        position: event.position.to_string(),
+        more: event.more,
+    }
+}
+
+pub(super) fn stats(Stats { node, log, store, operations, uptime }: Stats) -> pb::StatsResponse {
+    pb::StatsResponse {
+        node: node.node.0,
+        cluster: format!("{:032x}", node.cluster),
+        role: node.role.to_owned(),
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        uptime_seconds: uptime.as_secs(),
+        store: Some(store_stats(&store)),
+        ops: Some(operation_stats(&operations)),
+        hits: operations.hits,
+        misses: operations.misses,
+        evictions: store.evictions,
+        expirations: store.expirations,
+        wal: Some(wal_stats(log)),
+        raft: Some(raft_stats(&node)),
+    }
+}
+
+fn store_stats(store: &StoreStatus) -> pb::StoreStats {
+    let StoreStatus { keys, bytes, max_bytes, max_keys, max_value_bytes, revision, .. } = *store;
+    let eviction = store.eviction.name().to_owned();
+    pb::StoreStats { keys, bytes, max_bytes, max_keys, eviction, max_value_bytes, revision }
+}
+
+fn operation_stats(operations: &Operations) -> pb::OperationStats {
+    let Operations { get, set, delete, ttl, incr, expire, scan, clear, batch, .. } = *operations;
+    pb::OperationStats { total: operations.total(), get, set, delete, ttl, incr, expire, scan, clear, batch }
+}
+
+fn wal_stats(Log { bytes, segments, syncs, first_index, last_index, durability }: Log) -> pb::WalStats {
+    pb::WalStats { bytes, segments, first_index, last_index, syncs, durability }
+}
+
+fn raft_stats(status: &Status) -> pb::RaftStats {
+    pb::RaftStats {
+        term: status.term,
+        leader: status.leader.map(|leader| leader.0),
+        last_log_index: status.last_log_index,
+        commit_index: status.commit_index,
+        applied_index: status.applied_index,
+        snapshot_index: status.snapshot_index,
+        purged_index: status.purged_index,
+        level: status.level.0.into(),
+        clock_offset_ms: status.clock_offset_ms,
+        ready: status.ready,
+    }
+}
