@@ -16,6 +16,9 @@ PATIENCE_S = 60
 class Cluster:
     """Nodes 0 to 2. Their ports stay theirs, so that a page finds a node again after its restart."""
 
+    # The ssl.SSLContext of clients, in a subclass whose nodes use TLS.
+    tls = None
+
     def __init__(self, directory, **settings):
         ports = free_ports(9)
         self.directory, self.settings = directory, settings
@@ -50,14 +53,14 @@ class Cluster:
         deadline = time.monotonic() + PATIENCE_S
         while time.monotonic() < deadline:
             try:
-                with urllib.request.urlopen(f"{self.url(node)}/readyz", timeout=5):
+                with urllib.request.urlopen(f"{self.url(node)}/readyz", timeout=5, context=self.tls):
                     return
             except (urllib.error.URLError, OSError):
                 time.sleep(0.05)
         raise SystemExit(f"node {node} is not ready: see {self.directory}/{node}.log")
 
     def url(self, node):
-        return f"http://127.0.0.1:{self.http[node]}"
+        return f"{'https' if self.tls else 'http'}://127.0.0.1:{self.http[node]}"
 
     def kill(self, node, with_signal=signal.SIGKILL):
         self.processes[node].send_signal(with_signal)
@@ -72,7 +75,7 @@ class Cluster:
         """The status and the body of an answer of the API."""
         request = urllib.request.Request(self.url(node) + path, method=method, data=body, headers=headers)
         try:
-            with urllib.request.urlopen(request, timeout=PATIENCE_S) as answer:
+            with urllib.request.urlopen(request, timeout=PATIENCE_S, context=self.tls) as answer:
                 return answer.status, answer.read()
         except urllib.error.HTTPError as refusal:
             return refusal.code, refusal.read()

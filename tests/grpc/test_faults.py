@@ -1,0 +1,49 @@
+"""Nodes that stop, and a cluster without a quorum."""
+
+import signal
+
+import grpc
+import pytest
+from kvorum.v1 import kv_pb2 as pb
+
+from cluster import PATIENCE_S
+from nodes import eventually, fails
+
+SERVING, NOT_SERVING = b"\x08\x01", b"\x08\x02"
+
+
+def test_a_stopping_node_ends_its_streams(nodes, kv):
+    health = nodes.channel(1, "").unary_stream("/grpc.health.v1.Health/Watch")(b"", timeout=PATIENCE_S)
+    changes = nodes.kv(1).Watch(pb.WatchRequest(), timeout=PATIENCE_S)
+    assert next(health) == SERVING
+    position = next(changes).position
+    nodes.kill(1, signal.SIGTERM)
+    assert next(health) == NOT_SERVING
+    for stream in (health, changes):
+        with fails("UNAVAILABLE", "unavailable", "stopping"):
+            list(stream)
+    nodes.start(1)
+    nodes.wait(1)
+    kv.Put(pb.PutRequest(key=b"meanwhile"))
+    resumed = nodes.kv(2).Watch(pb.WatchRequest(after=position), timeout=PATIENCE_S)
+    assert next(event.key for response in resumed for event in response.events) == b"meanwhile"
+
+
+def test_writes_without_a_quorum(nodes):
+    clients = [nodes.kv(node) for node in range(3)]
+    leader = eventually(lambda: [n for n in range(3) if clients[n].Stats(pb.StatsRequest()).role == "leader"])[0]
+    kv, others = clients[leader], [node for node in range(3) if node != leader]
+    kv.Put(pb.PutRequest(key=b"before"))
+    for node in others:
+        nodes.processes[node].send_signal(signal.SIGSTOP)
+    with fails("UNKNOWN", "timeout-unknown-outcome", applied="unknown"):
+        kv.Put(pb.PutRequest(key=b"unknown"))
+    eventually(lambda: kv.Stats(pb.StatsRequest()).role != "leader")
+    with pytest.raises(grpc.RpcError) as late:
+        kv.Put(pb.PutRequest(key=b"late"), timeout=0.2)
+    assert late.value.code() == grpc.StatusCode.DEADLINE_EXCEEDED
+    for node in others:
+        nodes.processes[node].send_signal(signal.SIGCONT)
+    eventually(lambda: not kv.Put.future(pb.PutRequest(key=b"after")).exception())
+    with fails("NOT_FOUND", "not-found"):
+        kv.Get(pb.GetRequest(key=b"late"))
