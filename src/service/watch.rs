@@ -21,6 +21,7 @@ use bytes::Bytes;
 use futures_util::{Stream, stream};
 use tokio::time::{Duration, Instant, sleep_until};
 
+use super::caller::with_deadline;
 use super::error::Error;
 use super::gate::Gate;
 use super::kv::Kv;
@@ -106,6 +107,7 @@ pub(crate) struct Watcher {
     registration: Registration,
     /// When the next progress mark is due; `None` before the acknowledgement.
     progress_due: Option<Instant>,
+    is_stopped: bool,
 }
 
 impl Gate {
@@ -135,7 +137,15 @@ impl Gate {
         let mut reader = kv.node.feed_reader(Bytes::copy_from_slice(prefix), start);
         reader.peek()?;
         let registration = kv.watchers.register(&kv.node, kv.config.accounts.max_stale)?;
-        Ok(Watcher { gate: Arc::clone(self), principal, request, reader, registration, progress_due: None })
+        Ok(Watcher {
+            gate: Arc::clone(self),
+            principal,
+            request,
+            reader,
+            registration,
+            progress_due: None,
+            is_stopped: false,
+        })
     }
 }
 
@@ -152,12 +162,13 @@ impl Kv {
         request: Scan,
     ) -> Result<(Page, Position), Error> {
         // Without the barrier, a follower's watch would repeat writes that were acknowledged before the scan.
+        let deadline = self.patience();
         if request.cursor == 0 {
             self.admits(principal)?;
-            self.node.barrier(request.consistency, self.patience()).await?;
+            self.node.barrier(request.consistency, deadline).await?;
         }
         let position = self.node.feed_end();
-        Ok((self.scan(principal, request).await?, position))
+        Ok((with_deadline(Some(deadline), self.scan(principal, request)).await?, position))
     }
 }
 
@@ -168,7 +179,7 @@ impl Watcher {
     /// Every error ends the watch. After [`Error::Unavailable`] the client may resume on another node.
     pub(crate) async fn next(&mut self) -> Result<Update, Error> {
         loop {
-            if self.gate.is_draining() {
+            if self.is_stopped {
                 return Err(Error::Unavailable("the node is stopping"));
             }
             if self.registration.is_behind() {
@@ -177,7 +188,9 @@ impl Watcher {
             let Some(progress_due) = self.progress_due else { return Ok(self.update(Vec::new())) };
             let mut events = self.read()?;
             self.authorize(&mut events)?;
-            if !events.is_empty() || Instant::now() >= progress_due {
+            // A last update lets an idle watcher resume elsewhere from a recent position.
+            self.is_stopped = self.gate.is_draining();
+            if !events.is_empty() || self.is_stopped || Instant::now() >= progress_due {
                 return Ok(self.update(events));
             }
             tokio::select! {
@@ -254,7 +267,10 @@ impl Watcher {
         }
         kv.node.known_accounts(|accounts, now| {
             let rights = accounts.rights(&self.principal, now);
-            rights.as_role(Role::Reader)?;
+            match &self.request.keys {
+                WatchKeys::Prefix(_) => rights.as_role(Role::Reader)?,
+                WatchKeys::Key(key) => rights.on_key(Access::Read, key.as_bytes())?,
+            }
             if rights.on_all_keys(Access::Read).is_ok() {
                 return Ok(());
             }

@@ -9,7 +9,7 @@ mod packing;
 mod proposals;
 mod wakeup;
 
-pub(crate) use budget::Budget;
+pub(crate) use budget::{Budget, BudgetShare};
 pub(crate) use packing::{InFlight, InFlightSlot, Packing, ParcelKind, Ticket};
 pub use proposals::Reply;
 pub(crate) use proposals::{Batch, Caller, Pending, Proposal, ReplySender, WriteResult};

@@ -10,14 +10,14 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use futures_util::stream::BoxStream;
-use futures_util::{StreamExt, stream};
+use futures_util::{FutureExt, StreamExt, stream};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout_at};
 
 use super::batcher::{Batcher, QueuedTransaction};
 use crate::model::{Outcome, Query, Timestamp, Transaction};
 use crate::raft::WriteError;
-use crate::raft::proposal::{Caller, Reply, ReplySender, Ticket, WriteResult};
+use crate::raft::proposal::{BudgetShare, Caller, Reply, ReplySender, Ticket, WriteResult};
 use crate::telemetry::trace::{Context, Stages};
 
 /// A transaction that another member has forwarded.
@@ -63,29 +63,47 @@ impl Batcher {
 
     fn write_admitted(self: Arc<Batcher>, writes: Vec<ForwardedWrite>) -> BoxStream<'static, Numbered> {
         let count = writes.len();
-        let results = async move {
-            match self.queue_all(writes).await {
-                Ok(open) => {
-                    stream::unfold(open, |mut open| async move { Some((open.next().await?, open)) }).boxed()
-                }
-                Err(error) => stream::iter((0..count).map(move |place| (place, Err(error)))).boxed(),
-            }
-        };
+        let results = self.queue_all(writes).map(move |queued| {
+            queued.unwrap_or_else(|error| {
+                stream::iter((0..count).map(move |place| (place, Err(error)))).boxed()
+            })
+        });
         stream::once(results).flatten().boxed()
     }
 
-    /// Queues all transactions or none: there must be room for all of them before the earliest deadline.
-    async fn queue_all(self: Arc<Batcher>, writes: Vec<ForwardedWrite>) -> Result<OpenWrites, WriteError> {
+    /// Waits for room for all transactions, and queues those that are not overdue by then. Clients choose deadlines, so
+    /// the wait lasts until the latest one.
+    async fn queue_all(
+        self: Arc<Batcher>,
+        writes: Vec<ForwardedWrite>,
+    ) -> Result<BoxStream<'static, Numbered>, WriteError> {
         if writes.iter().any(|write| write.transaction.validate().is_err()) {
             return Err(WriteError::TooLarge);
         }
-        let deadlines: Vec<Instant> = writes.iter().map(|write| write.deadline).collect();
-        let earliest = deadlines.iter().min().copied().unwrap_or_else(Instant::now);
-        self.wait_for_room(earliest).await?;
+        let latest = writes.iter().map(|write| write.deadline).max().unwrap_or_else(Instant::now);
+        self.wait_for_room(latest).await?;
         let sizes: Vec<usize> = writes.iter().map(|write| write.transaction.size()).collect();
-        let shares = self.budget.admit_all(&sizes, earliest).await?;
+        let shares = self.budget.admit_all(&sizes, latest).await?;
+        let now = Instant::now();
+        let (timely, overdue): (Vec<_>, Vec<_>) =
+            writes.into_iter().zip(shares).enumerate().partition(|(_, (write, _))| write.deadline > now);
+        let overdue: Vec<_> =
+            overdue.into_iter().map(|(place, _)| (place, Err(WriteError::Overloaded))).collect();
+        let (places, timely): (Vec<_>, Vec<_>) = timely.into_iter().unzip();
+        let open = self.enqueue_admitted(timely).await?;
+        let results = stream::unfold(open, |mut open| async move { Some((open.next().await?, open)) });
+        Ok(stream::iter(overdue).chain(results.map(move |(at, result)| (places[at], result))).boxed())
+    }
+
+    async fn enqueue_admitted(
+        self: Arc<Batcher>,
+        writes: Vec<(ForwardedWrite, BudgetShare)>,
+    ) -> Result<OpenWrites, WriteError> {
+        let deadlines: Vec<Instant> = writes.iter().map(|(write, _)| write.deadline).collect();
+        let earliest = deadlines.iter().min().copied().unwrap_or_else(Instant::now);
+        let sizes: Vec<usize> = writes.iter().map(|(write, _)| write.transaction.size()).collect();
         let (sender, results) = mpsc::unbounded_channel();
-        let queued = writes.into_iter().zip(shares).enumerate().map(|(place, (write, budget))| {
+        let queued = writes.into_iter().enumerate().map(|(place, (write, budget))| {
             let ForwardedWrite { transaction, reads, trace, .. } = write;
             let sender = ReplySender::Shared(place, sender.clone());
             let stages = trace.map(|request| Stages::of(request, "queue"));
@@ -208,6 +226,34 @@ mod tests {
         assert_eq!(Arc::strong_count(&transaction), 2, "the queue has it");
         drop(write);
         assert_eq!(Arc::strong_count(&transaction), 1);
+    }
+
+    /// Goal: a short deadline of one client does not fail the transactions that were forwarded with it.
+    #[tokio::test(start_paused = true)]
+    async fn a_short_deadline_fails_only_its_own_transaction() {
+        let batcher = batcher();
+        batcher.lead(1);
+        let begun = Instant::now();
+        let mut held = Vec::new();
+        for bytes in [256 << 10, 0] {
+            while let Ok(share) = batcher.budget.admit(bytes, begun).await {
+                held.push(share);
+            }
+        }
+        let writes = [5, 5_000].map(|ms| ForwardedWrite {
+            transaction: Transaction::single(Command::Clear),
+            reads: Vec::new(),
+            deadline: Instant::now() + Duration::from_millis(ms),
+            trace: None,
+        });
+        let mut results = Arc::clone(&batcher).write_many(writes.into());
+        assert!(
+            tokio::time::timeout(Duration::from_secs(1), results.next()).await.is_err(),
+            "both wait for room"
+        );
+        drop(held);
+        assert_eq!(results.next().await, Some((0, Err(WriteError::Overloaded))));
+        assert_eq!(batcher.pending(), 1, "the other one is queued");
     }
 
     /// Goal: each transaction of a message ends at its own deadline, and is not applied if it still waits then.

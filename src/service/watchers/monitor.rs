@@ -16,6 +16,9 @@ use crate::service::Error;
 /// Longest time between two checks.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
+/// Watches last at least this long without a barrier, even if `auth.max_stale_ms` is lower.
+const MIN_STALE: Duration = Duration::from_secs(1);
+
 /// Wakes the watchers when accounts change. Its value is true once the node has fallen behind.
 type Signal = watch::Sender<bool>;
 
@@ -56,7 +59,7 @@ impl Watchers {
         let signal = current.upgrade().filter(|signal| !*signal.borrow()).unwrap_or_else(|| {
             let signal = Arc::new(Signal::new(false));
             *current = Arc::downgrade(&signal);
-            tokio::spawn(monitor(node.clone(), max_stale, Weak::clone(&current)));
+            tokio::spawn(monitor(node.clone(), max_stale.max(MIN_STALE), Weak::clone(&current)));
             signal
         });
         Ok(Registration { is_behind: signal.subscribe(), _signal: signal, _slot: slot })

@@ -28,10 +28,12 @@ fn a_watch_follows_grants_and_ends_with_its_token() {
     set(&["secret:1", "app:1", "secret:2"]);
     let data = change(&mut events).data;
     assert_eq!((data["key"].as_str(), data.get("more")), (Some("app:1"), None));
+    let mut single = watch(&node, "key=app:2", &login);
     let narrowed = json!({ "role": "reader", "grants": grants("app:public:") });
     assert_eq!(admin.ask(&node, "PUT", "/v1/users/bob", &narrowed).status, 200);
     set(&["app:2", "app:public:1"]);
     assert_eq!(change(&mut events).data["key"], "app:public:1");
+    assert_ends(&mut single, "forbidden");
 
     let mut idle = watch(&node, "prefix=app:public:idle", &login);
     assert_eq!(admin.send(&node, "DELETE", &format!("/v1/auth/tokens/{id}")).status, 204);

@@ -37,8 +37,11 @@ async fn an_idle_watch_outlives_the_idle_timeout() {
 #[test]
 fn a_stopping_node_ends_its_watches() {
     let (_directory, node) = start(&[("shutdown.deadline_ms", "600000")]);
-    let mut events = watch(&node, "", &[]);
+    let mut events = watch(&node, "key=idle", &[]);
+    put(&node, "other", b"v");
+    let position = node.get("/v1/kv").json()["position"].as_str().map(str::to_owned);
     assert_eq!(node.terminate().status, Some(0));
+    assert_eq!(events.next().expect("a last progress mark").id, position);
     assert_ends(&mut events, "unavailable");
 }
 
