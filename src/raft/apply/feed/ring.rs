@@ -60,13 +60,10 @@ impl Feed {
         let mut ring = self.0.lock();
         ring.end = index + 1;
         let Some(events) = events else { return };
-        for header in events.headers() {
-            match header.cause {
-                _ if ring.parked.is_empty() => break,
-                Cause::Clear => ring.parked.wake_all(index),
-                _ => ring.parked.wake(events.key(header), index),
-            }
+        if events.headers().iter().any(|header| header.cause == Cause::Clear) {
+            ring.parked.wake_all(index);
         }
+        ring.parked.wake(events.headers().iter().map(|header| events.key(header)), index);
         ring.bytes += cost(&events);
         while ring.bytes > ring.max_bytes
             && let Some((oldest, events)) = ring.entries.pop_front()

@@ -103,7 +103,10 @@ fn a_snapshot_ends_all_readers() {
 
 proptest! {
     #[test]
-    fn a_key_wakes_exactly_its_prefixes(prefixes in prop::collection::vec("[abc]{0,4}", 0..30), key in "[abc]{1,5}") {
+    fn keys_wake_exactly_their_prefixes(
+        prefixes in prop::collection::vec("[abc]{0,4}", 0..30),
+        keys in prop::collection::vec("[abc]{1,5}", 1..20),
+    ) {
         let mut parked = Parked::default();
         let mut wakeups = Vec::new();
         for prefix in &prefixes {
@@ -111,9 +114,9 @@ proptest! {
             parked.insert(Bytes::from(prefix.clone()), sender);
             wakeups.push(wakeup);
         }
-        parked.wake(key.as_bytes(), 1);
+        parked.wake(keys.iter().map(String::as_bytes), 1);
         for (prefix, mut wakeup) in prefixes.iter().zip(wakeups) {
-            prop_assert_eq!(wakeup.try_recv().is_ok(), key.starts_with(prefix), "{}", prefix);
+            prop_assert_eq!(wakeup.try_recv().is_ok(), keys.iter().any(|key| key.starts_with(prefix)), "{}", prefix);
         }
     }
 }
