@@ -108,7 +108,10 @@ fn a_reply_that_pins_old_values_is_dropped() {
 #[test]
 fn a_snapshot_replaces_a_full_store_in_place() {
     let Some(command) = limited(256 * MIB) else { return };
-    let cluster = Cluster::of(2, 1).with("wal.keep_bytes", "0").with("wal.cache_bytes", "1MiB");
+    let cluster = Cluster::of(2, 1)
+        .with("wal.keep_bytes", "0")
+        .with("wal.cache_bytes", "1MiB")
+        .with("watch.buffer_bytes", "1MiB");
     let leader = cluster.start(0);
     let learner =
         cluster.try_begin_as(command, cluster.path(1), cluster.peers[1], &[("cluster.role", "learner")]);
@@ -130,5 +133,7 @@ fn a_snapshot_replaces_a_full_store_in_place() {
         assert!(matches!(status, 200 | 503), "{status}");
         (status == 200 && byte == Some(b'b')).then_some(())
     });
-    assert!(status(&learner, "VmHWM") < 256 * MIB, "{} MiB", status(&learner, "VmHWM") / MIB);
+    // The pages of the unoptimised binary are large, and a control group reclaims them. Two stores alone take 240 MiB.
+    let peak = status(&learner, "VmHWM") - status(&learner, "RssFile");
+    assert!(peak < 240 * MIB, "{} MiB", peak / MIB);
 }
