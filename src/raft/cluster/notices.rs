@@ -111,7 +111,9 @@ impl Notices {
                 continue;
             }
             let Some(reason) = members.trouble(*id) else {
-                if let Some(away_s) = self.members.remove(id).and_then(|trouble| trouble.lasted_s()) {
+                let away_s = self.members.remove(id).and_then(|trouble| trouble.lasted_s());
+                // A member that was rolled back responds, but it is rejected.
+                if let Some(away_s) = away_s.filter(|_| members.leader.roster.rolled_back(*id).is_none()) {
                     tracing::info!(member = id, address = member.advertise, away_s, "a member follows again");
                 }
                 continue;

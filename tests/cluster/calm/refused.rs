@@ -138,9 +138,15 @@ fn is_rolled_back(group: &mut Group, whole: &Whole) {
     let mark = group.mark();
     group.start(away);
     group.is_mended(away, &mark, 1);
+    let stopped = group.mark();
     group.stop(away);
     group.empty(away);
     copy(&older, &path);
+    // Otherwise the speed of the restart decides whether this line counts below.
+    eventually("the leader warns", || {
+        let warns = |(_, line): &(usize, serde_json::Value)| line.to_string().contains("does not respond");
+        group.lines_since(&stopped).iter().any(warns).then_some(())
+    });
     group.wait_until_quiet();
     let mark = group.mark();
     group.start(away);

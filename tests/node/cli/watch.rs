@@ -41,8 +41,9 @@ fn a_pipe_gets_a_line_for_each_change() {
     let mut event: Value = serde_json::from_str(&Running::start(program(&local)).line()).expect("JSON");
     assert!(event["position"].take().is_string());
     assert_eq!(event, json!({ "key": "a\n", "cause": "put", "version": second, "position": null }));
-    plain.signal(Signal::INT);
-    assert_eq!(wait(&mut plain.child).signal(), Some(Signal::INT.as_raw()));
+    // Not SIGINT: the background jobs of a shell inherit that signal as ignored.
+    plain.signal(Signal::TERM);
+    assert_eq!(wait(&mut plain.child).signal(), Some(Signal::TERM.as_raw()));
 }
 
 /// Goal: the command misses and repeats nothing when its node stops, or is killed, and starts again.
