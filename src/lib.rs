@@ -11,6 +11,7 @@ pub mod auth;
 mod certificate;
 pub mod cli;
 pub mod clock;
+mod commands;
 pub mod config;
 pub mod disk;
 pub mod docs;

@@ -5,7 +5,9 @@ use std::fmt;
 use bytes::Bytes;
 
 use super::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS};
-use super::{AccountChange, Key, Level, Principal, Settings, SettingsChange, Timestamp, Ttl, Version};
+use super::{
+    AccountChange, Database, Key, Level, Principal, Settings, SettingsChange, Timestamp, Ttl, Version,
+};
 
 /// The new deadline of a key that a command writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,6 +37,10 @@ pub enum Condition {
     Persistent,
     /// The key is present and has a deadline.
     Volatile,
+    /// The key holds a string.
+    String,
+    /// The key is absent or holds a string.
+    AbsentOrString,
 }
 
 impl Condition {
@@ -45,6 +51,7 @@ impl Condition {
                 Level::FIRST
             }
             Condition::Persistent | Condition::Volatile => Level::ACCOUNTS,
+            Condition::String | Condition::AbsentOrString => Level::TYPES,
         }
     }
 }
@@ -82,14 +89,14 @@ pub enum Command {
         condition: Condition,
     },
     /// Adds to a decimal integer; an absent key counts as 0; the deadline stays.
-    /// `Outcome::Number`, `NotAnInteger`, `Overflow`, `OutOfMemory`.
+    /// `Outcome::Number`, `NotAnInteger`, `WrongType`, `Overflow`, `OutOfMemory`.
     Add {
         /// The key.
         key: Key,
         /// The amount.
         by: i64,
     },
-    /// Removes every key. `Outcome::Cleared`.
+    /// Removes every key of database 0. `Outcome::Cleared`.
     Clear,
     /// Changes replicated settings. `Outcome::Configured`.
     Configure(SettingsChange),
@@ -213,6 +220,16 @@ impl Transaction {
     pub fn size(&self) -> usize {
         let checks: usize = self.checks.iter().map(|check| check.key.as_bytes().len()).sum();
         checks + self.commands.iter().map(Command::size).sum::<usize>()
+    }
+
+    /// Whether it names a key outside the default database.
+    pub(crate) fn has_other_database(&self) -> bool {
+        let checked = self.checks.iter().map(|check| &check.key);
+        self.commands
+            .iter()
+            .filter_map(Command::key)
+            .chain(checked)
+            .any(|key| key.database() != Database::DEFAULT)
     }
 
     /// Whether the transaction is within the limits.

@@ -36,8 +36,17 @@ impl Level {
     pub const VOTERS: Level = Level(2);
     /// Adds accounts, principals of transactions, and conditions on deadlines.
     pub const ACCOUNTS: Level = Level(3);
+    /// Adds collections, databases, and rounds in which the leader evaluates commands.
+    pub const TYPES: Level = Level(4);
     /// This binary's highest level.
-    pub const LATEST: Level = Level(3);
+    pub const LATEST: Level = Level(4);
+
+    /// The error text for a `subject` that needs this level in a cluster that is below it.
+    pub(crate) fn requirement(self, subject: &str) -> String {
+        format!(
+            "{subject} needs feature level {self}: upgrade all members, then run `kvorum cluster level raise`"
+        )
+    }
 }
 
 impl fmt::Display for Level {

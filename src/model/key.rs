@@ -4,13 +4,17 @@ use std::fmt;
 
 use bytes::Bytes;
 
+use super::Database;
 use super::limits::MAX_KEY_BYTES;
 
 /// A key, checked for its length when it is made.
 ///
 /// Cloning shares the bytes. `Debug` prints the length only: keys never reach logs.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Key(Bytes);
+pub struct Key {
+    database: Database,
+    bytes: Bytes,
+}
 
 /// Why bytes are not a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -29,25 +33,34 @@ impl Key {
         let bytes = bytes.into();
         match bytes.len() {
             0 => Err(KeyError::Empty),
-            1..=MAX_KEY_BYTES => Ok(Key(bytes)),
+            1..=MAX_KEY_BYTES => Ok(Key { database: Database::DEFAULT, bytes }),
             length => Err(KeyError::TooLarge(length)),
         }
     }
 
     /// The bytes of the key.
     pub fn as_bytes(&self) -> &[u8] {
-        &self.0
+        &self.bytes
     }
 
     /// The shared bytes of the key.
     pub fn into_bytes(self) -> Bytes {
-        self.0
+        self.bytes
+    }
+
+    /// The key of the same name in a database. A new key is in the default one.
+    pub(crate) fn in_database(self, database: Database) -> Key {
+        Key { database, ..self }
+    }
+
+    pub(crate) fn database(&self) -> Database {
+        self.database
     }
 }
 
 impl fmt::Debug for Key {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Key({} bytes)", self.0.len())
+        write!(f, "Key({} bytes)", self.bytes.len())
     }
 }
 

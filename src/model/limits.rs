@@ -15,6 +15,13 @@ pub const MAX_TRANSACTION_COMMANDS: usize = 10_000;
 /// Most bytes of keys and values in one transaction: 16 MiB.
 pub const MAX_TRANSACTION_BYTES: usize = 16 << 20;
 
+/// Most commands in a MULTI, from feature level 4 on.
+pub(crate) const MAX_MULTI_COMMANDS: usize = 1 << 17;
+
+/// Most encoded bytes of the mutations of a round, and of the commands that a client sends to one. It leaves a
+/// transaction of the largest size room for its framing, and fits into a peer message.
+pub(crate) const MAX_ROUND_BYTES: usize = MAX_TRANSACTION_BYTES + (512 << 10);
+
 /// Last deadline that can be set, and the longest time to live: 2^53 - 1 ms, exact in every JSON reader.
 pub const MAX_DEADLINE_MS: u64 = (1 << 53) - 1;
 

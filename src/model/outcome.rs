@@ -51,6 +51,8 @@ pub enum Outcome {
     Accounted(Accounted),
     /// Nothing done: denied.
     Denied(Denial),
+    /// Nothing done: the key holds a collection.
+    WrongType,
 }
 
 impl Outcome {
@@ -71,7 +73,8 @@ impl Outcome {
             | Outcome::OutOfMemory
             | Outcome::Aborted
             | Outcome::Accounted(_)
-            | Outcome::Denied(_) => false,
+            | Outcome::Denied(_)
+            | Outcome::WrongType => false,
         }
     }
 }

@@ -4,16 +4,16 @@ use std::fmt;
 
 use bytes::Bytes;
 
-use super::{Denial, Key, Slot, Timestamp, Version};
+use super::{Denial, Key, Kind, Slot, Timestamp, Version};
 
 /// A question to the store. Answering it never changes state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Query {
-    /// The value of a key. `Answer::Value`.
+    /// The value of a key. `Answer::Value`, or `Answer::Collection`.
     Get(Key),
     /// Size, version and deadline of a key. `Answer::Item`.
     Describe(Key),
-    /// A page of keys in slot order. `Answer::Page`.
+    /// A page of the keys of database 0, in slot order. `Answer::Page`.
     Scan {
         /// The start: 0, or the cursor of the page before.
         cursor: u64,
@@ -41,6 +41,8 @@ pub enum Answer {
     Many(Vec<Answer>),
     /// Access denied.
     Denied(Denial),
+    /// The key holds a collection, so the value here is empty.
+    Collection(Found),
 }
 
 /// A value that was found. `Debug` prints its length only: values never reach logs.
@@ -68,13 +70,13 @@ impl fmt::Debug for Found {
 pub struct Item {
     /// The key.
     pub key: Key,
-    /// Length of the value in bytes.
+    /// Length of a string, or the accounted bytes of the elements of a collection.
     pub size: u64,
     /// Its version.
     pub version: Version,
     /// Its deadline, if any.
     pub deadline: Option<Timestamp>,
-    /// The value, if it was asked for: as in [`Found::value`].
+    /// The value, if it is a string and was asked for: as in [`Found::value`].
     pub value: Option<Bytes>,
 }
 
@@ -92,4 +94,27 @@ pub struct Page {
     pub items: Vec<Item>,
     /// The next page; `None` at the end.
     pub cursor: Option<u64>,
+}
+
+/// A page of a scan with the type of each key.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Listing {
+    pub(crate) items: Vec<(Item, Kind)>,
+    /// The next page; `None` at the end.
+    pub(crate) cursor: Option<u64>,
+}
+
+impl Listing {
+    /// The bytes of its keys and values.
+    pub(crate) fn bytes(&self) -> usize {
+        let size =
+            |(item, _): &(Item, Kind)| item.key.as_bytes().len() + item.value.as_ref().map_or(0, Bytes::len);
+        self.items.iter().map(size).sum()
+    }
+}
+
+impl From<Listing> for Page {
+    fn from(Listing { items, cursor }: Listing) -> Page {
+        Page { items: items.into_iter().map(|(item, _)| item).collect(), cursor }
+    }
 }

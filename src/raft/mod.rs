@@ -47,7 +47,7 @@ mod status;
 mod time;
 mod types;
 
-pub(crate) use apply::{Compacted, DEFAULT_FEED_BYTES, FeedReader};
+pub(crate) use apply::{Compacted, DEFAULT_FEED_BYTES, FeedReader, Waiter};
 pub use apply::{Gone, Noted, Removals};
 pub use cluster::{Cluster, MemberStatus};
 pub use config::{Config, PeerConfig, SnapshotConfig, TlsFiles};
@@ -65,6 +65,7 @@ pub use status::{Compaction, Figures, LeaderFigures, Status, StoreStatus, Taken}
 
 /// The accounts in the store, and the rights of a principal.
 pub use crate::store::{Accounts, Rights};
+pub(crate) use crate::store::{Fault, KeyScan, View};
 
 /// Bytes that an entry counts toward `max_bytes`, from the lengths of its key and value.
 pub use crate::store::cost as entry_bytes;

@@ -2,6 +2,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use crate::commands::Counts;
 use crate::model::{Answer, Command, Query};
 
 /// Counters that every request bumps: plain atomics, no lock, no allocation.
@@ -108,7 +109,24 @@ impl Counters {
                 self.hits.fetch_add(count(true), Ordering::Relaxed);
                 self.misses.fetch_add(count(false), Ordering::Relaxed);
             }
-            Answer::Item(_) | Answer::Page(_) | Answer::Denied(_) => {}
+            Answer::Item(_) | Answer::Page(_) | Answer::Denied(_) | Answer::Collection(_) => {}
+        }
+    }
+
+    /// Counts the operations of evaluated commands.
+    pub(super) fn evaluated(&self, counts: &Counts) {
+        let all = [
+            (&self.get, counts.hits + counts.misses),
+            (&self.hits, counts.hits),
+            (&self.misses, counts.misses),
+            (&self.set, counts.sets),
+            (&self.delete, counts.deletes),
+            (&self.expire, counts.expires),
+            (&self.incr, counts.increments),
+            (&self.clear, counts.clears),
+        ];
+        for (counter, count) in all.into_iter().filter(|(_, count)| *count > 0) {
+            counter.fetch_add(count, Ordering::Relaxed);
         }
     }
 

@@ -27,6 +27,7 @@ mod counters;
 mod draft;
 mod edit_locks;
 mod error;
+mod execute;
 mod figures;
 mod gate;
 mod history;
@@ -57,7 +58,7 @@ pub use cluster::{ClusterView, MAX_VOTERS};
 pub(crate) use cluster_stats::ClusterStats;
 pub use condition::{MemberState, Quorum};
 pub use counters::Operations;
-pub use draft::{Draft, Held, integer};
+pub use draft::{Draft, Held};
 pub(crate) use error::Rejection;
 pub use error::{Applied, Code, Error};
 pub use gate::{Gate, ReadExpiry};
@@ -78,8 +79,10 @@ pub use traffic::{Connected, Traffic, failure};
 pub(crate) use watch::{Event, EventStream, Update, Watch, WatchKeys, Watcher};
 pub use watchers::WatchConfig;
 
+pub use crate::commands::integer;
 pub use crate::history::{Audit, FIGURES, Kind, Sample, Slow};
 pub use crate::raft::{
     Cluster, Compaction, Consistency, Gone, MemberStatus, Read, Reply, Status, StoreStatus, Taken,
     entry_bytes,
 };
+pub(crate) use crate::raft::{KeyScan, Waiter};

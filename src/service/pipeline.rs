@@ -9,6 +9,7 @@ use std::pin::pin;
 
 use tokio::time::Instant;
 
+use super::counters::Counters;
 use super::draft::Draft;
 use super::error::Error;
 use super::history::Timed;
@@ -16,9 +17,9 @@ use super::kv::Kv;
 use super::memory::{Part, Share};
 use super::read_limit;
 use crate::model::{
-    Answer, Check, Condition, Found, Key, Mode, Outcome, Principal, Query, Transaction, Version,
+    Check, Condition, Found, Key, Listing, Mode, Outcome, Principal, Query, Timestamp, Transaction,
 };
-use crate::raft::{Consistency, Read, Reply};
+use crate::raft::{Consistency, Fault, KeyScan, Read, Reply};
 
 /// The terms of an edit.
 #[derive(Clone, Copy, Debug)]
@@ -64,6 +65,29 @@ impl Kv {
         Ok(read)
     }
 
+    /// A page of the keys of a database with their types, and the time from which their times to live count.
+    pub(crate) async fn list(
+        &self,
+        principal: &Principal,
+        scan: &KeyScan,
+        consistency: Consistency,
+    ) -> Result<(Listing, Timestamp), Error> {
+        let timed = self.time("scan");
+        Counters::bump(&self.counters.scan);
+        let deadline = self.deadline(&timed);
+        loop {
+            self.check_staleness(consistency)?;
+            let (page, now) = self.node.list(principal, scan, consistency, deadline).await?;
+            let page = page?;
+            let bytes = page.bytes() + size_of_val(page.items.as_slice());
+            if Share::try_grow(Part::Values, bytes) {
+                return Ok((page, now));
+            }
+            drop(page);
+            read_limit::wait_to_repeat(bytes, deadline).await?;
+        }
+    }
+
     /// How often this node read a value in the last second: an estimate from a sample.
     pub fn uses(&self, found: &Found) -> u64 {
         self.node.uses(found)
@@ -101,12 +125,22 @@ impl Kv {
     pub async fn edit<T>(
         &self,
         principal: &Principal,
-        Edit { operation, watched, attempts }: Edit<'_>,
+        edit: Edit<'_>,
+        task: impl FnMut(&mut Draft) -> T + Send,
+    ) -> Result<Edited<T>, Error> {
+        self.edit_keys(principal, edit, Vec::new(), &self.time(edit.operation), task).await
+    }
+
+    /// As [`Kv::edit`], for a task that is known to need `keys`.
+    pub(super) async fn edit_keys<T>(
+        &self,
+        principal: &Principal,
+        Edit { watched, attempts, .. }: Edit<'_>,
+        mut keys: Vec<Key>,
+        timed: &Timed<'_>,
         mut task: impl FnMut(&mut Draft) -> T + Send,
     ) -> Result<Edited<T>, Error> {
-        let timed = self.time(operation);
-        let deadline = self.deadline(&timed);
-        let mut keys: Vec<Key> = Vec::new();
+        let deadline = self.deadline(timed);
         let mut lost = 0;
         while Instant::now() < deadline {
             if Some(lost) == attempts {
@@ -120,10 +154,8 @@ impl Kv {
                 self.read_with_quorum(timed.started(), Consistency::Linearizable, read).await?
             };
             let result = task(&mut draft);
-            if draft.is_overspent() {
-                return Err(read_limit::exceeded());
-            }
-            let missing = draft.take_missing();
+            self.check_draft(&draft)?;
+            let missing = draft.view.take_missing();
             if !missing.is_empty() {
                 drop((held, draft, result));
                 keys.extend(missing);
@@ -136,17 +168,18 @@ impl Kv {
             if !is_unchanged {
                 return Ok(Edited::Changed);
             }
-            let bytes = draft.held_bytes();
+            let bytes = draft.view.held_bytes() + draft.view.spent_bytes() as usize;
             if !Share::try_grow(Part::Values, bytes) {
                 // The clients that hold the memory may be waiting for these keys.
                 drop((held, draft, result));
                 read_limit::wait_to_repeat(bytes, deadline).await?;
                 continue;
             }
-            if !draft.is_changed() {
+            self.node.note_touches(draft.view.take_touches());
+            if draft.view.mutations().is_empty() {
                 return Ok(Edited::Done(result));
             }
-            match self.propose(principal, watched, draft, &timed).await? {
+            match self.propose(principal, watched, draft, timed).await? {
                 Some(edited) => return Ok(if edited { Edited::Done(result) } else { Edited::Changed }),
                 None => lost += 1,
             }
@@ -162,22 +195,24 @@ impl Kv {
         watched: &[Check],
         deadline: Instant,
     ) -> Result<(Draft, bool), Error> {
-        let values = keys.iter().cloned().map(Query::Get);
-        let versions = watched.iter().map(|check| Query::Describe(check.key.clone()));
-        let query = Query::Many(values.chain(versions).collect());
-        let read = self.look(principal, &query, Consistency::Linearizable, deadline).await?;
-        let Answer::Many(answers) = read.answer else { return Err(Error::unexpected("the answer to many")) };
-        let mut draft = Draft::new(read.now, self.max_value_bytes());
-        let mut answers = answers.into_iter();
-        for (key, answer) in keys.iter().zip(&mut answers) {
-            let Answer::Value(found) = answer else { return Err(Error::unexpected("the answer to a get")) };
-            draft.load(key.clone(), found);
+        let all = || keys.iter().chain(watched.iter().map(|check| &check.key)).cloned();
+        let mut view = self.view(principal, all, Consistency::Linearizable, deadline).await?;
+        let holds = |Check { key, condition }: &Check| match condition {
+            Condition::Version(version) => view.is_at(key, *version) == Ok(true),
+            _ => false,
+        };
+        let is_unchanged = watched.iter().all(holds);
+        Ok((Draft::new(view), is_unchanged))
+    }
+
+    /// Checks that a task has kept to its limits and its rights.
+    fn check_draft(&self, draft: &Draft) -> Result<(), Error> {
+        match draft.view.check() {
+            Err(Fault::Denied(denial)) => Err(denial.into()),
+            _ if draft.is_overspent() => Err(read_limit::exceeded()),
+            _ if draft.has_long_value => Err(Error::ValueTooLarge { limit_bytes: self.max_value_bytes() }),
+            _ => Ok(()),
         }
-        let is_unchanged = watched.iter().zip(answers).all(|(check, answer)| {
-            let Answer::Item(item) = answer else { return false };
-            check.condition == Condition::Version(item.map_or(Version::ABSENT, |item| item.version))
-        });
-        Ok((draft, is_unchanged))
     }
 
     /// Proposes the draft. `false` if a watched key has changed, `None` if somebody else was faster.
@@ -188,7 +223,7 @@ impl Kv {
         draft: Draft,
         timed: &Timed<'_>,
     ) -> Result<Option<bool>, Error> {
-        let (checks, commands) = draft.into_parts();
+        let (checks, commands) = draft.view.into_commands();
         self.counters.wanted(&commands);
         let transaction = Transaction {
             mode: Mode::All,

@@ -122,7 +122,7 @@ fn answer_bytes(answer: &Answer) -> usize {
         Answer::Item(item) => item.as_ref().map_or(0, of_item),
         Answer::Page(page) => page.items.iter().map(|item| size_of::<Item>() + of_item(item)).sum(),
         Answer::Many(answers) => answers.iter().map(answer_bytes).sum(),
-        Answer::Denied(_) => 0,
+        Answer::Denied(_) | Answer::Collection(_) => 0,
     };
     size_of::<Answer>() + content
 }

@@ -28,7 +28,7 @@ use super::kv::Kv;
 use super::request::{Page, Scan};
 use super::watchers::Registration;
 use crate::model::limits::MAX_KEY_BYTES;
-use crate::model::{Access, Cause, Key, Position, Principal, Query, Role, Timestamp, Version};
+use crate::model::{Access, Cause, Database, Key, Position, Principal, Query, Role, Timestamp, Version};
 use crate::raft::{Compacted, Consistency, FeedReader};
 
 /// A watcher without events gets a progress mark after this time.
@@ -229,7 +229,9 @@ impl Watcher {
             let mut count = usize::MAX;
             for (ordinal, header) in events.headers().iter().enumerate().skip(start.ordinal) {
                 seen += 1;
-                if header.cause == Cause::Clear || self.request.keys.contains(events.key(header)) {
+                let is_selected =
+                    header.cause == Cause::Clear || self.request.keys.contains(events.key(header));
+                if is_selected && header.database == Database::DEFAULT {
                     if bytes >= MAX_UPDATE_BYTES {
                         count = ordinal;
                         break;

@@ -1,11 +1,9 @@
 //! The effects of log entries.
 
-use bytes::Bytes;
-
-use crate::model::{Answer, FailedCheck, Outcome, Reason, Version};
+use crate::model::{Answer, Database, FailedCheck, Kind, Outcome, Reason, Version};
 use crate::store::Side;
 use crate::store::events::EventBuffer;
-use crate::store::keyspace::Keyspace;
+use crate::store::keyspace::{Keyspace, Record, Shared};
 
 /// Values of at least this many bytes are handed out as garbage instead of being freed under the lock.
 const GARBAGE_BYTES: usize = 64 << 10;
@@ -47,6 +45,7 @@ pub struct Removal<'a> {
 
 /// A removal whose key lies in the arena and begins where the one before ends.
 struct Entry {
+    database: Database,
     key_end: usize,
     version: Version,
     reason: Reason,
@@ -58,7 +57,7 @@ pub struct Garbage(Held);
 
 enum Held {
     Keyspace(Box<Keyspace>),
-    Value(#[expect(dead_code, reason = "held only to be dropped elsewhere")] Bytes),
+    Value(#[expect(dead_code, reason = "held only to be dropped elsewhere")] Shared),
     Side(#[expect(dead_code, reason = "held only to be dropped elsewhere")] Side),
 }
 
@@ -69,6 +68,11 @@ impl Garbage {
             Held::Keyspace(keyspace) => is_small(keyspace),
             Held::Value(_) | Held::Side(_) => false,
         }
+    }
+
+    /// The database of the keys that a clear removed.
+    pub(crate) fn database(&self) -> Option<Database> {
+        if let Held::Keyspace(keyspace) = &self.0 { Some(keyspace.database) } else { None }
     }
 
     /// Shows keys that a FLUSHALL removed: the `most` recent with a deadline, then the `most` recent without one. The
@@ -156,6 +160,11 @@ impl Effects {
         })
     }
 
+    /// The database of each of [`Effects::removals_after`].
+    pub(crate) fn databases_after(&self, count: usize) -> impl Iterator<Item = Database> {
+        self.removals.iter().skip(count).map(|entry| entry.database)
+    }
+
     pub(super) fn push_outcome(&mut self, outcome: Outcome) {
         if self.wants_outcomes {
             self.outcomes.push(outcome);
@@ -163,15 +172,20 @@ impl Effects {
     }
 
     /// Notes that the value or the deadline of a key was written.
-    pub(super) fn push_put(&mut self, keyspace: &Keyspace, hash: u64, key: &[u8]) {
+    pub(super) fn push_put(&mut self, database: Database, record: &Record<'_>) {
         self.changes.written += 1;
         if let Some(events) = &mut self.events {
-            events
-                .push_put(&keyspace.records.at(keyspace.find(hash, key).expect("the key was just written")));
+            events.push_put(database, record);
         }
     }
 
-    pub(super) fn push_removal(&mut self, key: &[u8], version: Version, reason: Reason) {
+    pub(super) fn push_removal(
+        &mut self,
+        (database, key): (Database, &[u8]),
+        kind: Kind,
+        version: Version,
+        reason: Reason,
+    ) {
         match reason {
             Reason::Deleted => self.changes.deleted += 1,
             Reason::Expired => self.changes.expired += 1,
@@ -179,15 +193,15 @@ impl Effects {
             Reason::Cleared => {}
         }
         if let Some(events) = &mut self.events {
-            events.push_removal(reason.into(), key, version);
+            events.push_removal(reason.into(), (database, key), kind, version);
         }
         self.arena.extend_from_slice(key);
         let key_end = self.arena.len();
-        self.removals.push(Entry { key_end, version, reason, position: self.position });
+        self.removals.push(Entry { database, key_end, version, reason, position: self.position });
     }
 
-    pub(super) fn discard_value(&mut self, value: Option<Bytes>) {
-        let large = value.filter(|value| value.len() >= GARBAGE_BYTES);
+    pub(super) fn discard_value(&mut self, value: Option<Shared>) {
+        let large = value.filter(|value| value.size() >= GARBAGE_BYTES);
         self.garbage.extend(large.map(|value| Garbage(Held::Value(value))));
     }
 

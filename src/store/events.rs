@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use crate::model::{Cause, Timestamp, Version};
+use crate::model::{Cause, Database, Kind, Timestamp, Version};
 use crate::store::keyspace::Record;
 
 /// Bytes of each buffer that are kept for the next entry.
@@ -29,6 +29,9 @@ pub(crate) struct Events {
 #[derive(Clone, Copy)]
 pub(crate) struct Header {
     pub(crate) cause: Cause,
+    pub(crate) database: Database,
+    /// The type of the key. It means nothing for a clear.
+    pub(crate) kind: Kind,
     /// The new version of a written key, the last version of a removed one, or the revision after a clear.
     pub(crate) version: Version,
     pub(crate) deadline: Option<Timestamp>,
@@ -50,41 +53,56 @@ enum Value {
 
 impl EventBuffer {
     /// Adds the event of a key whose value or deadline was written.
-    pub(super) fn push_put(&mut self, record: &Record<'_>) {
+    pub(super) fn push_put(&mut self, database: Database, record: &Record<'_>) {
+        let header =
+            self.push(Cause::Put, (database, record.key()), record.kind(), Version(record.version()));
         let value = match record.shared_value() {
-            Some(_) => Value::Shared(self.shared.len() as u32),
-            None => Value::Inline(record.value().len() as u32),
+            _ if record.kind() != Kind::String => Value::None,
+            Some(shared) => {
+                self.shared.push(shared.clone());
+                Value::Shared(self.shared.len() as u32 - 1)
+            }
+            None => {
+                self.arena.extend_from_slice(record.value());
+                Value::Inline(record.value().len() as u32)
+            }
         };
-        self.push(Cause::Put, record.key(), Version(record.version()), record.deadline(), value);
-        match record.shared_value() {
-            Some(shared) => self.shared.push(shared.clone()),
-            None => self.arena.extend_from_slice(record.value()),
-        }
+        self.headers.push(Header { deadline: record.deadline(), value, ..header });
     }
 
-    pub(super) fn push_removal(&mut self, cause: Cause, key: &[u8], version: Version) {
-        self.push(cause, key, version, None, Value::None);
+    pub(super) fn push_removal(
+        &mut self,
+        cause: Cause,
+        key: (Database, &[u8]),
+        kind: Kind,
+        version: Version,
+    ) {
+        let header = self.push(cause, key, kind, version);
+        self.headers.push(header);
     }
 
+    /// Adds the key of an event, and returns a header without deadline and value.
     fn push(
         &mut self,
         cause: Cause,
-        key: &[u8],
+        (database, key): (Database, &[u8]),
+        kind: Kind,
         version: Version,
-        deadline: Option<Timestamp>,
-        value: Value,
-    ) {
+    ) -> Header {
         let (key_start, key_length) = (self.arena.len(), key.len() as u16);
-        self.headers.push(Header {
+        self.arena.extend_from_slice(key);
+        let (deadline, value) = (None, Value::None);
+        Header {
             cause,
+            database,
+            kind,
             version,
             deadline,
             ends_transaction: false,
             key_start,
             key_length,
             value,
-        });
-        self.arena.extend_from_slice(key);
+        }
     }
 
     /// Marks the events since the last call as one transaction.
@@ -127,7 +145,7 @@ impl Events {
         self.arena.slice_ref(self.key(header))
     }
 
-    /// The value of a put.
+    /// The value of a put of a string.
     pub(crate) fn value(&self, header: &Header) -> Option<Bytes> {
         let start = header.key_start + usize::from(header.key_length);
         match header.value {

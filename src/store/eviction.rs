@@ -1,8 +1,9 @@
-//! Makes room: chooses the entries to evict.
+//! Makes room: chooses the entries to evict, among all databases.
 //!
 //! Order of victims: first expired entries, by (deadline, slot); then by policy: `lru` the entry with the smallest
-//! recency (the older of the two lists' tails), `volatile-lru` the same among those with a deadline, `volatile-ttl` by
-//! (deadline, slot). Keys that the transaction's commands may write are never victims.
+//! recency (the oldest of the lists' tails), `volatile-lru` the same among those with a deadline, `volatile-ttl` by
+//! (deadline, slot). The keys of the running transaction or round are never victims. From level 4 on, a pipeline
+//! protects only the key of its running command.
 //!
 //! The store checks that it can make room before the first eviction (except expired entries under `noeviction`). So a
 //! refused write evicts nothing.
@@ -10,8 +11,8 @@
 use super::effects::Effects;
 use super::limits::Need;
 use super::state::Store;
-use crate::model::{Eviction, Reason, Transaction};
-use crate::store::keyspace::{Address, Keyspace, Record, cost_of};
+use crate::model::{Eviction, Key, Reason};
+use crate::store::keyspace::{Address, Keyspace, Place, Record, cost_of};
 
 impl Store {
     /// Entries considered as victims since the store was made: the work of evictions, for tests.
@@ -19,23 +20,21 @@ impl Store {
         self.guard.considered()
     }
 
-    /// Removes entries until `need` is met. `false`, with nothing evicted, if it cannot be met.
-    pub(super) fn make_room(
+    /// Removes entries other than `protected` until `need` is met. `false`, with nothing evicted, if it cannot be met.
+    pub(super) fn make_room<'a>(
         &mut self,
         need: Need,
-        transaction: &Transaction,
+        protected: impl Iterator<Item = &'a Key> + Clone,
         policy: Eviction,
         effects: &mut Effects,
     ) -> bool {
         if !self.guard.is_armed() {
-            let now = self.now;
-            self.guard.arm(&mut self.keyspace, transaction, |record| record.is_expired(now));
+            self.guard.arm(&mut self.databases, protected, self.now);
         }
-        let open = self.guard.open(policy);
-        if need.bytes > open.bytes || need.keys > open.keys {
+        if !need.is_within(self.guard.open(policy)) {
             return false;
         }
-        let left = self.free_up(need, Some(transaction), policy, usize::MAX, effects);
+        let left = self.free_up(need, policy, usize::MAX, effects);
         assert!(!left.is_some() || policy == Eviction::NoEviction, "what may go was counted before");
         !left.is_some()
     }
@@ -44,7 +43,6 @@ impl Store {
     pub(super) fn free_up(
         &mut self,
         mut need: Need,
-        transaction: Option<&Transaction>,
         policy: Eviction,
         steps: usize,
         effects: &mut Effects,
@@ -56,42 +54,51 @@ impl Store {
             // Expired entries go first: they are absent already, so nobody loses anything.
             let (victim, reason) = match self.first_expired() {
                 Some(expired) => (expired, Reason::Expired),
-                None => match self.victim(transaction, policy) {
+                None => match self.victim(policy) {
                     Some(victim) => (victim, Reason::Evicted),
                     None => break,
                 },
             };
-            need = need.less(cost_of(&self.keyspace.records.at(victim)));
+            need = need.less(cost_of(&self.databases.at(victim)));
             self.release(victim, reason, effects);
         }
         need
     }
 
-    fn victim(&mut self, transaction: Option<&Transaction>, policy: Eviction) -> Option<Address> {
-        let Store { keyspace, guard, .. } = self;
-        let mut is_protected = |record: &Record<'_>| guard.protects(transaction, record);
+    fn victim(&mut self, policy: Eviction) -> Option<Place> {
         match policy {
             Eviction::NoEviction => None,
-            Eviction::VolatileLru => keyspace.oldest_volatile(&mut is_protected),
-            Eviction::Lru => {
-                let lasting = keyspace.oldest_lasting(&mut is_protected);
-                let volatile = keyspace.oldest_volatile(&mut is_protected);
-                keyspace.older(lasting, volatile)
-            }
-            Eviction::VolatileTtl => self.first_to_expire(transaction),
+            Eviction::VolatileLru | Eviction::Lru => self.least_recent(policy),
+            Eviction::VolatileTtl => self.first_to_expire(),
         }
     }
 
-    fn first_to_expire(&mut self, transaction: Option<&Transaction>) -> Option<Address> {
-        let Store { keyspace, guard, .. } = self;
+    fn least_recent(&mut self, policy: Eviction) -> Option<Place> {
+        let Store { databases, guard, .. } = self;
+        let oldest = databases.iter_mut().filter_map(|keyspace| {
+            let database = keyspace.database;
+            let mut is_protected = |record: &Record<'_>| guard.protects(database, record);
+            let lasting =
+                if policy == Eviction::Lru { keyspace.oldest_lasting(&mut is_protected) } else { None };
+            let volatile = keyspace.oldest_volatile(&mut is_protected);
+            let address = keyspace.older(lasting, volatile)?;
+            Some((keyspace.records.at(address).recency(), Place { database, address }))
+        });
+        oldest.min_by_key(|(recency, _)| *recency).map(|(_, place)| place)
+    }
+
+    fn first_to_expire(&mut self) -> Option<Place> {
+        let Store { databases, guard, .. } = self;
         loop {
-            let (_, slot) = keyspace.deadlines.first()?;
-            let address = keyspace.slots.get(slot).expect("a deadline belongs to an entry");
-            if !guard.protects(transaction, &keyspace.records.at(address)) {
-                return Some(address);
+            let place =
+                databases.in_slot(databases.first_deadline()?.1).expect("a deadline belongs to an entry");
+            let record = databases.at(place);
+            if !guard.protects(place.database, &record) {
+                return Some(place);
             }
-            keyspace.deadlines.set(slot, None);
-            guard.set_aside(slot);
+            let slot = record.slot();
+            databases[place.database].deadlines.set(slot, None);
+            guard.set_aside(place.database, slot);
         }
     }
 }

@@ -13,16 +13,19 @@ use super::level::cost;
 use super::limits::{Limits, Need};
 use super::state::Store;
 use super::verdict::Verdict;
-use crate::model::{Command, Key, Outcome, Query, Reason, Settings, Timestamp, Transaction, Version};
-use crate::store::keyspace::{Address, Totals, WINDOW, cost_of};
-use crate::store::transaction::{Current, Decision, Value, decide};
+use super::write::Target;
+use crate::model::{
+    Command, Database, Key, Level, Outcome, Query, Reason, Settings, Timestamp, Transaction, Version,
+};
+use crate::store::keyspace::{Totals, WINDOW, cost_of};
+use crate::store::transaction::{Current, Decision, decide};
 
 impl Store {
     /// Applies a transaction. Outcomes go to `effects` in the order of commands, and answers in the order of `reads`. A
     /// read `(n, query)` sees the effects of the first `n` commands. `reads` are sorted by `n`. Mode `each` ignores
     /// checks.
     pub fn transact(&mut self, transaction: &Transaction, reads: &[(usize, Query)], effects: &mut Effects) {
-        let before = self.keyspace.totals;
+        let before = self.databases.totals();
         let principal = &transaction.principal;
         let is_free = self.accounts.allow_all(transaction, self.now);
         let denied = if is_free { None } else { self.denied(transaction, effects) };
@@ -40,9 +43,12 @@ impl Store {
             let outcome = match (&verdict, denial) {
                 (_, Some(denial)) => Outcome::Denied(denial),
                 (Verdict::Single, None) => {
-                    let before = self.keyspace.totals;
+                    let before = self.databases.totals();
                     let outcome = self.carry_out(command, Some(transaction), effects);
                     self.assert_within_limits(before);
+                    if self.level >= Level::TYPES {
+                        self.guard.disarm(&mut self.databases);
+                    }
                     outcome
                 }
                 (Verdict::Publish, None) => self.carry_out(command, None, effects),
@@ -52,7 +58,7 @@ impl Store {
             effects.push_outcome(outcome);
         }
         effects.answers.extend(reads.map(|(_, query)| self.read_for(principal, self.now, query)));
-        self.guard.disarm(&mut self.keyspace);
+        self.guard.disarm(&mut self.databases);
         if !matches!(verdict, Verdict::Single) {
             self.assert_within_limits(before);
         }
@@ -66,37 +72,44 @@ impl Store {
                 [command] => command.key(),
                 _ => None,
             });
-        let seen = self.keyspace.warm_for_write(singles.map(|key| key.as_bytes()));
-        seen.max(1)
+        self.warm_keys(singles).max(1)
     }
 
     /// Looks ahead at the commands that come next in a transaction.
     pub(super) fn warm_commands(&self, upcoming: &[Command]) {
-        let keys = upcoming.iter().take(WINDOW).filter_map(Command::key);
-        self.keyspace.warm_for_write(keys.map(|key| key.as_bytes()));
+        self.warm_keys(upcoming.iter().take(WINDOW).filter_map(Command::key));
+    }
+
+    /// Guesses that all keys are in the database of the first one. Returns their number.
+    fn warm_keys<'a>(&self, keys: impl Iterator<Item = &'a Key>) -> usize {
+        let mut keys = keys.peekable();
+        let keyspace = keys.peek().and_then(|key| self.databases.get(key.database()));
+        keyspace.map_or(0, |keyspace| keyspace.warm_for_write(keys.map(Key::as_bytes)))
     }
 
     /// Accounted bytes and keys never pass the effective limits where a transaction ends.
     fn assert_within_limits(&self, before: Totals) {
-        let (totals, targets) = (self.keyspace.totals, Limits::targets(&self.settings));
+        let (totals, targets) = (self.databases.totals(), Limits::targets(&self.settings));
         assert!(totals.bytes <= targets.max_bytes.max(before.bytes), "room was judged before the write");
         assert!(totals.keys <= targets.max_keys.max(before.keys), "room was judged before the write");
-        assert!(totals.keys as usize == self.keyspace.index.len(), "every entry is in the index");
-        assert!(
-            totals.bytes >= self.keyspace.volatile_totals.bytes,
-            "entries with a deadline are a part of all"
-        );
+        for keyspace in self.databases.iter() {
+            assert!(keyspace.totals.keys as usize == keyspace.index.len(), "every entry is in the index");
+            assert!(
+                keyspace.totals.bytes >= keyspace.volatile_totals.bytes,
+                "entries with a deadline are a part of all"
+            );
+        }
     }
 
     /// Carries out one command. With its transaction in `judged`, makes room for it or refuses it.
-    fn carry_out(
+    pub(super) fn carry_out(
         &mut self,
         command: &Command,
         judged: Option<&Transaction>,
         effects: &mut Effects,
     ) -> Outcome {
         match command {
-            Command::Clear => Outcome::Cleared { keys: self.clear(effects) },
+            Command::Clear => Outcome::Cleared { keys: self.clear(Database::DEFAULT, effects) },
             Command::Configure(change) => {
                 self.settings = change.applied_to(self.settings);
                 Outcome::Configured
@@ -121,44 +134,29 @@ impl Store {
         judged: Option<&Transaction>,
         effects: &mut Effects,
     ) -> Outcome {
-        let key = key.as_bytes();
-        let hash = self.keyspace.index.hash(key);
-        let mut found = self.keyspace.find(hash, key);
-        if let Some(address) = found
-            && self.keyspace.records.at(address).is_expired(self.now)
-        {
-            // Past its deadline a key is absent to every command, whether or not the sweep has come by.
-            self.release(address, Reason::Expired, effects);
-            found = None;
-        }
-        let record = found.map(|address| self.keyspace.records.at(address));
-        let current =
-            record.map(|r| Current { version: r.version(), value: r.value(), deadline: r.deadline() });
-        let decision = decide(command, current, self.now, self.settings.max_value_bytes);
+        let target = self.open(key, effects);
+        let record = target.found.map(|place| self.databases.at(place));
+        let decision = decide(command, record.map(Current::from), self.now, self.settings.max_value_bytes);
         match decision.expect("the command is about a key") {
             Decision::Leave(outcome) => outcome,
             Decision::Write(value, deadline) => {
                 let old_cost = record.map(|record| cost_of(&record));
-                let new_cost = cost(key.len(), value.as_bytes().len());
+                let new_cost = cost(key.as_bytes().len(), value.as_bytes().len());
                 if let Some(transaction) = judged
-                    && !self.has_room(old_cost, new_cost, transaction, effects)
+                    && !self.has_room((old_cost, new_cost), key, transaction, effects)
                 {
                     return Outcome::OutOfMemory;
                 }
-                self.write(found, hash, key, &value, deadline, effects)
+                let version = self.write(target, value.as_bytes().into(), deadline, effects);
+                value.outcome(version, target.found.is_none(), deadline)
             }
             Decision::Restamp(deadline) => {
-                let address = found.expect("only what is present gets another deadline");
-                self.displace(address, effects);
-                let stamp = self.next_stamp(deadline);
-                self.keyspace.restamp(address, hash, stamp);
-                effects.push_put(&self.keyspace, hash, key);
-                Outcome::Written { version: Version(stamp.version), created: false, deadline }
+                let version = self.restamp(target, deadline, |_| {}, effects);
+                Outcome::Written { version, created: false, deadline }
             }
-            Decision::Vanish(deadline) => self.vanish(found, key, deadline, effects),
+            Decision::Vanish(deadline) => self.vanish(target, deadline, effects),
             Decision::Delete => {
-                self.revision += 1;
-                self.remove(found.expect("only what is present is deleted"), Reason::Deleted, effects);
+                self.delete(target, effects);
                 Outcome::Deleted
             }
         }
@@ -166,59 +164,30 @@ impl Store {
 
     fn has_room(
         &mut self,
-        old_cost: Option<u64>,
-        new_cost: u64,
+        (old_cost, new_cost): (Option<u64>, u64),
+        key: &Key,
         transaction: &Transaction,
         effects: &mut Effects,
     ) -> bool {
-        let mut totals = self.keyspace.totals;
+        let mut totals = self.databases.totals();
         old_cost.into_iter().for_each(|cost| totals.subtract(cost));
         totals.add(new_cost);
         let need = Need::over(totals, self.limits(&self.settings));
-        !need.is_some() || self.make_room(need, transaction, self.settings.eviction, effects)
-    }
-
-    fn write(
-        &mut self,
-        found: Option<Address>,
-        hash: u64,
-        key: &[u8],
-        value: &Value<'_>,
-        deadline: Option<Timestamp>,
-        effects: &mut Effects,
-    ) -> Outcome {
-        let stamp = self.next_stamp(deadline);
-        match found {
-            None => self.keyspace.insert(hash, key, value.as_bytes(), stamp),
-            Some(address) => {
-                self.displace(address, effects);
-                let given_up = self.keyspace.rewrite(address, hash, key, value.as_bytes(), stamp);
-                effects.discard_value(given_up);
-            }
-        }
-        effects.push_put(&self.keyspace, hash, key);
-        let version = Version(stamp.version);
-        match value {
-            Value::Bytes(_) => Outcome::Written { version, created: found.is_none(), deadline },
-            Value::Number(number, _) => Outcome::Number { value: *number, version },
-        }
+        // Below level 4 a pipeline protects all its keys, and so can run out of victims.
+        let others = if self.level < Level::TYPES { &transaction.commands[..] } else { &[] };
+        let protected = others.iter().filter_map(Command::key).chain([key]);
+        !need.is_some() || self.make_room(need, protected, self.settings.eviction, effects)
     }
 
     /// A write whose deadline is past. It takes a revision like every write, and leaves no entry.
-    fn vanish(
-        &mut self,
-        found: Option<Address>,
-        key: &[u8],
-        deadline: Timestamp,
-        effects: &mut Effects,
-    ) -> Outcome {
+    fn vanish(&mut self, target: Target<'_>, deadline: Timestamp, effects: &mut Effects) -> Outcome {
         self.revision += 1;
-        match found {
-            Some(address) => self.remove(address, Reason::Expired, effects),
-            None => self.vanished(key, self.revision, effects),
+        match target.found {
+            Some(place) => self.remove(place, Reason::Expired, effects),
+            None => self.vanished(target.key, self.revision, effects),
         }
         let version = Version(self.revision);
-        Outcome::Written { version, created: found.is_none(), deadline: Some(deadline) }
+        Outcome::Written { version, created: target.found.is_none(), deadline: Some(deadline) }
     }
 
     /// Only the first `Initialize` in a log counts. It sets the seed only while there are no keys, as in every real

@@ -5,9 +5,9 @@
 
 use std::fmt;
 
-use xxhash_rust::xxh3::xxh3_64;
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-use crate::model::{Slot, Timestamp};
+use crate::model::{Database, Kind, Slot, Timestamp};
 
 /// Hash of everything replicated. Equal at equal log indexes on all replicas.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -27,8 +27,8 @@ impl fmt::Display for StateHash {
 }
 
 /// The key's part of [`content_hash`].
-pub(super) fn key_hash(key: &[u8]) -> u64 {
-    xxh3_64(key)
+pub(super) fn key_hash(database: Database, key: &[u8]) -> u64 {
+    xxh3_64_with_seed(key, u64::from(database.number()))
 }
 
 /// H(key, value, version, deadline).
@@ -42,7 +42,12 @@ pub(super) fn value_hash(value: &[u8]) -> u64 {
     xxh3_64(value)
 }
 
-/// H(slot, recency).
+/// The value's part of [`content_hash`] for a collection whose elements have this hash.
+pub(super) fn collection_hash(kind: Kind, elements: u64) -> u64 {
+    words([kind as u64, elements])
+}
+
+/// H(slot, recency), with the store-wide number of the slot.
 pub(super) fn order_hash(slot: Slot, recency: u64) -> u64 {
     words([u64::from(slot.0), recency])
 }

@@ -44,6 +44,10 @@ impl Need {
         self.bytes > 0 || self.keys > 0
     }
 
+    pub(super) fn is_within(self, available: Totals) -> bool {
+        self.bytes <= available.bytes && self.keys <= available.keys
+    }
+
     pub(super) fn less(self, freed: u64) -> Need {
         Need { bytes: self.bytes.saturating_sub(freed), keys: self.keys.saturating_sub(1) }
     }

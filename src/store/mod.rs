@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! entry ── open_entry(at, touches) ── transact(transaction, reads) ... ──> Effects {outcomes, answers, removals}
+//! round ── view: commands read and write copies ──> mutations ── apply_round ──> Effects
 //! query ── read(now, query) ──> Answer                                      (changes nothing)
 //! cut   ── begin_cut ── walk, drain_side ... ── end_cut ──> Globals + records ──> Loader ──> equal store
 //! ```
@@ -9,7 +10,7 @@
 //! # Invariants
 //! 1. Equal entries in equal order make equal stores. Nothing here depends on addresses, iteration order of maps
 //!    or time.
-//! 2. An entry is in exactly one slot, in the index and in one of the two lists. It is in the order of deadlines if and
+//! 2. An entry is in exactly one slot of its database, in the index and in one of the two lists. It is in the order of deadlines if and
 //!    only if it has a deadline (except while a search for victims has set it aside). Only `keyspace` changes these.
 //! 3. Versions, recencies and slots of entries are unique. Revision and recency never fall.
 //! 4. Accounted bytes and keys never exceed the effective limits when a transaction ends (asserted).
@@ -22,6 +23,7 @@
 //! fail: a condition that does not hold is an `Outcome`.
 
 mod accounts;
+mod collection;
 mod copy;
 mod effects;
 mod events;
@@ -33,11 +35,16 @@ mod keyspace;
 mod level;
 mod limits;
 mod read;
+mod round;
 mod state;
 mod transaction;
 mod verdict;
+mod view;
+mod write;
 
 pub use accounts::{AccountTotals, Accounts, Rights};
+pub(crate) use collection::Collection;
+pub(crate) use copy::{Assembler, parts};
 pub use copy::{CutActive, Invalid, Loader, RecordRef, Side, Tally, Walk};
 pub use effects::{Changes, Effects, Garbage, Removal};
 pub(crate) use events::Events;
@@ -45,4 +52,7 @@ pub use globals::Globals;
 pub use hash::StateHash;
 pub use level::cost;
 pub use limits::Limits;
+pub(crate) use read::KeyScan;
+pub(crate) use round::Prebuilt;
 pub use state::{Counters, Store};
+pub(crate) use view::{Entry, Fault, Lookups, Value, View};

@@ -5,8 +5,32 @@ use bytes::Bytes;
 use super::accounts::Rights;
 use super::state::Store;
 use crate::model::limits::{MAX_SCAN_BYTES, MAX_SCAN_ITEMS, MAX_SCAN_SLOTS};
-use crate::model::{Access, Answer, Found, Item, Key, Page, Principal, Query, Slot, Timestamp, Version};
+use crate::model::{
+    Access, Answer, Database, Denial, Found, Item, Key, Kind, Listing, Principal, Query, Role, Slot,
+    Timestamp, Version,
+};
 use crate::store::keyspace::{Record, WINDOW};
+
+/// Asks for a page of the keys of a database.
+#[derive(Clone, Debug)]
+pub(crate) struct KeyScan {
+    pub(crate) database: Database,
+    /// 0, or the cursor of the page before.
+    pub(crate) cursor: u64,
+    pub(crate) limit: usize,
+    pub(crate) prefix: Bytes,
+    /// Whether strings come with their values.
+    pub(crate) values: bool,
+}
+
+impl KeyScan {
+    /// The scan that a query is, if it is one.
+    pub(crate) fn from_query(query: &Query) -> Option<KeyScan> {
+        let Query::Scan { cursor, limit, prefix, values } = query else { return None };
+        let (cursor, limit, values) = (*cursor, *limit, *values);
+        Some(KeyScan { database: Database::DEFAULT, cursor, limit, prefix: prefix.clone(), values })
+    }
+}
 
 impl Store {
     /// Answers a query. A key whose deadline is at or before `now` is absent; callers pass [`Store::now`], or
@@ -14,11 +38,13 @@ impl Store {
     /// most [`MAX_SCAN_SLOTS`] slots.
     pub fn read(&self, now: Timestamp, query: &Query) -> Answer {
         match query {
-            Query::Get(key) => Answer::Value(self.lookup(now, key).map(|record| found(&record))),
-            Query::Describe(key) => Answer::Item(self.lookup(now, key).map(|record| item(&record, false))),
-            Query::Scan { cursor, limit, prefix, values } => {
-                Answer::Page(self.scan(now, (*cursor, *limit), prefix, *values, |_| true))
+            Query::Get(key) => {
+                self.lookup(now, key).map_or(Answer::Value(None), |record| found(key, &record))
             }
+            Query::Describe(key) => {
+                Answer::Item(self.lookup(now, key).map(|record| item(key.clone(), &record, false)))
+            }
+            Query::Scan { .. } => self.page(&Rights::All, now, query),
             Query::Many(queries) => {
                 let mut answers = Vec::new();
                 self.read_all(now, queries, &mut answers);
@@ -43,10 +69,7 @@ impl Store {
                 Ok(()) => self.read(now, query),
                 Err(denial) => Answer::Denied(denial),
             },
-            Query::Scan { cursor, limit, prefix, values } => {
-                let may_see = |key: &[u8]| rights.on_key(Access::Read, key).is_ok();
-                Answer::Page(self.scan(now, (*cursor, *limit), prefix, *values, may_see))
-            }
+            Query::Scan { .. } => self.page(rights, now, query),
             Query::Many(queries) => {
                 Answer::Many(queries.iter().map(|query| self.read_some(rights, now, query)).collect())
             }
@@ -57,8 +80,10 @@ impl Store {
     pub fn read_all(&self, now: Timestamp, queries: &[Query], answers: &mut Vec<Answer>) {
         answers.reserve(queries.len());
         for window in queries.chunks(WINDOW) {
-            if window.len() > 1 {
-                self.keyspace.warm_for_read(window.iter().filter_map(|query| match query {
+            if let [Query::Get(first) | Query::Describe(first), _, ..] = window
+                && let Some(keyspace) = self.databases.get(first.database())
+            {
+                keyspace.warm_for_read(window.iter().filter_map(|query| match query {
                     Query::Get(key) | Query::Describe(key) => Some(key.as_bytes()),
                     Query::Scan { .. } | Query::Many(_) => None,
                 }));
@@ -68,62 +93,77 @@ impl Store {
     }
 
     fn lookup(&self, now: Timestamp, key: &Key) -> Option<Record<'_>> {
-        let key = key.as_bytes();
-        let address = self.keyspace.find(self.keyspace.index.hash(key), key)?;
-        Some(self.keyspace.records.at(address)).filter(|record| !record.is_expired(now))
+        self.databases.record(key).filter(|record| !record.is_expired(now))
+    }
+
+    /// The number of elements of a key, if it holds a collection of this type.
+    pub(crate) fn length(&self, key: &Key, kind: Kind) -> usize {
+        let record = self.lookup(self.now, key).filter(|record| record.kind() == kind);
+        record.and_then(|record| record.collection()).map_or(0, |collection| collection.len())
+    }
+
+    /// A page of the keys that `principal` may read.
+    pub(crate) fn list(
+        &self,
+        principal: &Principal,
+        now: Timestamp,
+        scan: &KeyScan,
+    ) -> Result<Listing, Denial> {
+        let rights = self.accounts.rights(principal, now);
+        rights.as_role(Role::Reader)?;
+        Ok(self.scan(&rights, now, scan))
+    }
+
+    fn page(&self, rights: &Rights<'_>, now: Timestamp, query: &Query) -> Answer {
+        Answer::Page(
+            KeyScan::from_query(query).map(|scan| self.scan(rights, now, &scan)).unwrap_or_default().into(),
+        )
     }
 
     /// A cursor is the next slot. An entry keeps its slot for life, so one that is present during the whole
     /// scan comes out exactly once, whatever is written meanwhile and whichever node answers the pages.
-    fn scan(
-        &self,
-        now: Timestamp,
-        (cursor, limit): (u64, usize),
-        prefix: &[u8],
-        values: bool,
-        may_see: impl Fn(&[u8]) -> bool,
-    ) -> Page {
-        let slots = &self.keyspace.slots;
+    fn scan(&self, rights: &Rights<'_>, now: Timestamp, scan: &KeyScan) -> Listing {
+        let KeyScan { database, cursor, limit, ref prefix, values } = *scan;
+        let Some(keyspace) = self.databases.get(database) else { return Listing::default() };
+        let may_see = |key: &[u8]| rights.on_key(Access::Read, key).is_ok();
+        let slots = &keyspace.slots;
         let end = slots.end();
         let mut at = u32::try_from(cursor).unwrap_or(u32::MAX).min(end);
         let stop = at.saturating_add(MAX_SCAN_SLOTS as u32).min(end);
         let limit = limit.clamp(1, MAX_SCAN_ITEMS);
         let (mut items, mut bytes) = (Vec::new(), 0);
         while at < stop && items.len() < limit && bytes < MAX_SCAN_BYTES {
-            let record = slots.get(Slot(at)).map(|address| self.keyspace.records.at(address));
+            let record = slots.get(Slot(at)).map(|address| keyspace.records.at(address));
             let wanted = record.filter(|record| {
                 record.key().starts_with(prefix) && !record.is_expired(now) && may_see(record.key())
             });
             if let Some(record) = wanted {
-                bytes += record.key().len() + if values { record.value().len() } else { 0 };
-                items.push(item(&record, values));
+                let key = Key::new(Bytes::copy_from_slice(record.key())).expect("stored keys were checked");
+                let item = item(key.in_database(database), &record, values);
+                bytes += record.key().len() + item.value.as_ref().map_or(0, Bytes::len);
+                items.push((item, record.kind()));
             }
             at += 1;
         }
-        Page { items, cursor: (at < end).then_some(u64::from(at)) }
+        Listing { items, cursor: (at < end).then_some(u64::from(at)) }
     }
 }
 
-/// A small value is copied, so that no reader pins a page; a large one is shared, so that no reader copies
-/// megabytes.
-fn value(record: &Record<'_>) -> Bytes {
-    match record.shared_value() {
-        Some(shared) => shared.clone(),
-        None => Bytes::copy_from_slice(record.value()),
+fn found(key: &Key, record: &Record<'_>) -> Answer {
+    let (version, deadline, slot) =
+        (Version(record.version()), record.deadline(), key.database().slot(record.slot()));
+    match record.kind() {
+        Kind::String => Answer::Value(Some(Found { value: record.string(), version, deadline, slot })),
+        _ => Answer::Collection(Found { value: Bytes::new(), version, deadline, slot }),
     }
 }
 
-fn found(record: &Record<'_>) -> Found {
-    let value = value(record);
-    Found { value, version: Version(record.version()), deadline: record.deadline(), slot: record.slot() }
-}
-
-fn item(record: &Record<'_>, with_value: bool) -> Item {
+fn item(key: Key, record: &Record<'_>, with_value: bool) -> Item {
     Item {
-        key: Key::new(Bytes::copy_from_slice(record.key())).expect("stored keys were checked"),
-        size: record.value().len() as u64,
+        key,
+        size: record.size() as u64,
         version: Version(record.version()),
         deadline: record.deadline(),
-        value: with_value.then(|| value(record)),
+        value: (with_value && record.kind() == Kind::String).then(|| record.string()),
     }
 }

@@ -1,4 +1,4 @@
-//! The store: a keyspace and the other replicated state.
+//! The store: the keyspaces and the other replicated state.
 
 use super::accounts::{Accounts, Records};
 use super::copy::{Cut, CutActive, Invalid, Loader, RecordRef, Side, Walk, lend};
@@ -7,8 +7,9 @@ use super::globals::Globals;
 use super::hash::StateHash;
 use super::level::{CREDENTIAL_STEPS, LIMIT_STEPS, SWEEP_STEPS};
 use super::limits::{Limits, Need};
-use crate::model::{Eviction, Level, Reason, Settings, Slot, Timestamp, Touch, Version};
-use crate::store::keyspace::{Address, Keyspace, Stamp, WINDOW};
+use crate::model::{Database, Eviction, Key, Kind, Level, Reason, Settings, Slot, Timestamp, Touch, Version};
+use crate::store::collection::Collection;
+use crate::store::keyspace::{Databases, Keyspace, Place, WINDOW};
 use crate::store::transaction::{Guard, Stage};
 
 /// The replicated state machine. Deterministic: equal entries in equal order make equal stores.
@@ -25,7 +26,7 @@ pub struct Store {
     pub(super) settings: Settings,
     evictions: u64,
     expirations: u64,
-    pub(super) keyspace: Box<Keyspace>,
+    pub(super) databases: Databases,
     pub(super) accounts: Accounts,
     cut: Option<Box<Cut>>,
     /// Scratch memory of transactions; empty between them.
@@ -52,7 +53,7 @@ impl Store {
             settings: Settings::default(),
             evictions: 0,
             expirations: 0,
-            keyspace: Box::new(Keyspace::new(0, 0)),
+            databases: Databases::new(0, 0),
             accounts: Accounts::default(),
             cut: None,
             guard: Guard::default(),
@@ -65,7 +66,7 @@ impl Store {
     /// # Errors
     /// The sums do not match the records, or a record is invalid.
     pub fn load(loader: Loader) -> Result<Store, Invalid> {
-        let (globals, keyspace, accounts) = loader.into_parts()?;
+        let (globals, databases, accounts) = loader.into_parts()?;
         let store = Store {
             now: globals.now,
             revision: globals.revision,
@@ -76,7 +77,7 @@ impl Store {
             settings: globals.settings,
             evictions: globals.evictions,
             expirations: globals.expirations,
-            keyspace: Box::new(keyspace),
+            databases,
             accounts,
             ..Store::new()
         };
@@ -100,13 +101,18 @@ impl Store {
     pub fn open_entry(&mut self, at: Timestamp, touches: &[Touch], effects: &mut Effects) {
         // Time never runs backwards, or a key once seen as expired would come back.
         self.now = self.now.max(at);
+        self.maintain(touches, effects);
+        self.approach_limits(std::iter::empty(), effects);
+    }
+
+    /// Applies touches, and removes some expired entries, sessions and tokens.
+    pub(super) fn maintain(&mut self, touches: &[Touch], effects: &mut Effects) {
         for window in touches.chunks(WINDOW) {
-            self.keyspace.warm_for_touch(window);
+            self.databases[Database::DEFAULT].warm_for_touch(window);
             window.iter().for_each(|&touch| self.touch(touch, effects));
         }
         self.remove_expired(effects);
         self.accounts.sweep(self.now, CREDENTIAL_STEPS);
-        self.approach_limits(effects);
     }
 
     /// Cluster time of the last entry.
@@ -150,12 +156,18 @@ impl Store {
 
     /// Entries, those expired but not yet removed included.
     pub fn len(&self) -> u64 {
-        self.keyspace.totals.keys
+        self.databases.totals().keys
     }
 
     /// Of those, entries with a deadline.
     pub fn expiring(&self) -> u64 {
-        self.keyspace.volatile_totals.keys
+        self.databases.volatile_totals().keys
+    }
+
+    /// Each database that has keys, with their number and the number of those with a deadline.
+    pub(crate) fn databases(&self) -> impl Iterator<Item = (Database, u64, u64)> {
+        let used = self.databases.iter().filter(|keyspace| keyspace.totals.keys > 0);
+        used.map(|keyspace| (keyspace.database, keyspace.totals.keys, keyspace.volatile_totals.keys))
     }
 
     /// Whether there is no entry.
@@ -165,7 +177,7 @@ impl Store {
 
     /// Accounted bytes.
     pub fn bytes(&self) -> u64 {
-        self.keyspace.totals.bytes
+        self.databases.totals().bytes
     }
 
     /// Totals of removals since the cluster was created, equal on all replicas.
@@ -175,7 +187,7 @@ impl Store {
 
     /// The earliest deadline of an entry, a session or a token.
     pub fn next_deadline(&self) -> Option<Timestamp> {
-        let of_entries = self.keyspace.deadlines.first().map(|(deadline, _)| deadline);
+        let of_entries = self.databases.first_deadline().map(|(deadline, _)| deadline);
         of_entries.into_iter().chain(self.accounts.next_end()).min()
     }
 
@@ -201,7 +213,8 @@ impl Store {
             accounts: self.accounts.totals(),
             state_hash: StateHash::default(),
         };
-        let Keyspace { contents, order, .. } = *self.keyspace;
+        let sum = |part: fn(&Keyspace) -> u64| self.databases.iter().map(part).fold(0, u64::wrapping_add);
+        let (contents, order) = (sum(|keyspace| keyspace.contents), sum(|keyspace| keyspace.order));
         globals.state_hash = StateHash { contents, order, globals: globals.hash() };
         globals
     }
@@ -214,17 +227,31 @@ impl Store {
             return Err(CutActive);
         }
         let globals = self.globals();
-        let end = self.keyspace.slots.end();
-        self.cut = Some(Box::new(Cut::new(&globals, end, side_budget_bytes, self.accounts.records())));
+        self.cut =
+            Some(Box::new(Cut::new(&globals, &self.databases, side_budget_bytes, self.accounts.records())));
         Ok(globals)
     }
 
-    /// Shows the next entries of the cut that nobody has changed since, visiting at most `max_slots` slots
+    /// Shows the next strings of the cut that nobody has changed since, visiting at most `max_slots` slots
     /// and stopping after `max_bytes` of keys and values (one entry at least). For one walker under a shared
     /// lock.
     pub fn walk(&self, max_slots: usize, max_bytes: usize, visit: &mut dyn FnMut(RecordRef<'_>)) -> Walk {
+        self.walk_all(max_slots, max_bytes, &mut |record, collection| {
+            if collection.is_none() {
+                visit(record);
+            }
+        })
+    }
+
+    /// As [`Store::walk`], with the collections. Their records have no value.
+    pub(crate) fn walk_all(
+        &self,
+        max_slots: usize,
+        max_bytes: usize,
+        visit: &mut dyn FnMut(RecordRef<'_>, Option<Collection>),
+    ) -> Walk {
         match &self.cut {
-            Some(cut) => cut.walk(&self.keyspace, max_slots, max_bytes, visit),
+            Some(cut) => cut.walk(&self.databases, max_slots, max_bytes, visit),
             None => Walk::Abandoned,
         }
     }
@@ -260,57 +287,63 @@ impl Store {
 
     /// Whether [`Store::defragment`] has work to do.
     pub fn is_fragmented(&self) -> bool {
-        self.keyspace.is_fragmented()
+        self.databases.iter().any(Keyspace::is_fragmented)
     }
 
     /// Moves a bounded number of entries out of sparse pages. Changes nothing that is replicated, so each node calls
     /// it when it likes, also during a cut.
     pub fn defragment(&mut self) {
-        self.keyspace.defragment();
+        let fragmented = self.databases.iter().find(|keyspace| keyspace.is_fragmented());
+        let database = fragmented.map_or(Database::DEFAULT, |keyspace| keyspace.database);
+        self.databases[database].defragment();
     }
 
     /// A touch names an entry by slot and version, so it skips an entry that was written or replaced since the read.
     fn touch(&mut self, touch: Touch, effects: &mut Effects) {
-        let Some(address) = self.keyspace.slots.get(touch.slot) else { return };
-        let record = self.keyspace.records.at(address);
+        let Some(place) = self.databases.in_slot(touch.slot) else { return };
+        let record = self.databases.at(place);
         if record.version() != touch.version.0 || record.is_expired(self.now) {
             return;
         }
         if let Some(cut) = &mut self.cut
-            && !cut.displace_recency(&record)
+            && !cut.displace_recency(place.database, &record)
         {
             self.abandon_cut(effects);
         }
         self.recency += 1;
-        self.keyspace.touch(address, self.recency);
+        self.databases[place.database].touch(place.address, self.recency);
     }
 
     fn remove_expired(&mut self, effects: &mut Effects) {
         for _ in 0..SWEEP_STEPS {
-            let Some(address) = self.first_expired() else { break };
-            self.release(address, Reason::Expired, effects);
+            let Some(place) = self.first_expired() else { break };
+            self.release(place, Reason::Expired, effects);
         }
     }
 
     /// Whether a further log entry, even an empty one, would evict towards a lowered limit.
     pub fn has_more_to_evict(&self) -> bool {
-        let is_over = Need::over(self.keyspace.totals, Limits::targets(&self.settings)).is_some();
+        let is_over = Need::over(self.databases.totals(), Limits::targets(&self.settings)).is_some();
         is_over
             && match self.settings.eviction {
                 Eviction::NoEviction => false,
-                Eviction::Lru => self.keyspace.totals.keys > 0,
-                Eviction::VolatileLru | Eviction::VolatileTtl => self.keyspace.deadlines.first().is_some(),
+                Eviction::Lru => self.databases.totals().keys > 0,
+                Eviction::VolatileLru | Eviction::VolatileTtl => self.databases.first_deadline().is_some(),
             }
     }
 
     /// A lowered limit is reached in bounded steps, because one long apply would stop heartbeats.
-    fn approach_limits(&mut self, effects: &mut Effects) {
+    pub(super) fn approach_limits<'a>(
+        &mut self,
+        protected: impl Iterator<Item = &'a Key> + Clone,
+        effects: &mut Effects,
+    ) {
         let limits = Limits::targets(&self.settings);
-        let need = Need::over(self.keyspace.totals, limits);
+        let need = Need::over(self.databases.totals(), limits);
         if need.is_some() {
-            self.guard.arm_for_nothing(&mut self.keyspace);
-            self.free_up(need, None, self.settings.eviction, LIMIT_STEPS, effects);
-            self.guard.disarm(&mut self.keyspace);
+            self.guard.arm(&mut self.databases, protected, self.now);
+            self.free_up(need, self.settings.eviction, LIMIT_STEPS, effects);
+            self.guard.disarm(&mut self.databases);
         }
     }
 
@@ -319,102 +352,109 @@ impl Store {
     pub(super) fn limits(&self, settings: &Settings) -> Limits {
         let targets = Limits::targets(settings);
         Limits {
-            max_bytes: targets.max_bytes.max(self.keyspace.totals.bytes),
-            max_keys: targets.max_keys.max(self.keyspace.totals.keys),
+            max_bytes: targets.max_bytes.max(self.databases.totals().bytes),
+            max_keys: targets.max_keys.max(self.databases.totals().keys),
         }
     }
 
     /// The entry whose deadline comes first, if it is past.
-    pub(super) fn first_expired(&self) -> Option<Address> {
-        let (deadline, slot) = self.keyspace.deadlines.first()?;
+    pub(super) fn first_expired(&self) -> Option<Place> {
+        let (deadline, slot) = self.databases.first_deadline()?;
         if deadline > self.now {
             return None;
         }
-        Some(self.keyspace.slots.get(slot).expect("a deadline belongs to an entry"))
-    }
-
-    /// A stamp for a change: every change takes a revision and a recency of its own.
-    pub(super) fn next_stamp(&mut self, deadline: Option<Timestamp>) -> Stamp {
-        self.revision += 1;
-        self.recency += 1;
-        Stamp { version: self.revision, recency: self.recency, deadline }
+        Some(self.databases.in_slot(slot).expect("a deadline belongs to an entry"))
     }
 
     /// Gives the cut an entry that is about to change.
-    pub(super) fn displace(&mut self, address: Address, effects: &mut Effects) {
+    pub(super) fn displace(&mut self, place: Place, effects: &mut Effects) {
         if let Some(cut) = &mut self.cut
-            && !cut.displace(&self.keyspace.records.at(address))
+            && !cut.displace(place.database, &self.databases.at(place))
         {
             self.abandon_cut(effects);
         }
     }
 
+    /// Charges the cut for the nodes that an edit has copied, because a clone still holds the old ones.
+    pub(super) fn charge_cut(&mut self, bytes: usize, effects: &mut Effects) {
+        if self.cut.as_mut().is_some_and(|cut| !cut.charge(bytes)) {
+            self.abandon_cut(effects);
+        }
+    }
+
     /// Removes an entry that no command of the running transaction has written.
-    pub(super) fn release(&mut self, address: Address, reason: Reason, effects: &mut Effects) {
-        self.guard.release(&self.keyspace.records.at(address));
-        self.remove(address, reason, effects);
+    pub(super) fn release(&mut self, place: Place, reason: Reason, effects: &mut Effects) {
+        self.guard.release(&self.databases.at(place));
+        self.remove(place, reason, effects);
     }
 
     /// Removes an entry: one place for deletion, expiry and eviction.
-    pub(super) fn remove(&mut self, address: Address, reason: Reason, effects: &mut Effects) {
-        self.displace(address, effects);
-        let record = self.keyspace.records.at(address);
-        effects.push_removal(record.key(), Version(record.version()), reason);
+    pub(super) fn remove(&mut self, place: Place, reason: Reason, effects: &mut Effects) {
+        self.displace(place, effects);
+        let record = self.databases.at(place);
+        effects.push_removal(
+            (place.database, record.key()),
+            record.kind(),
+            Version(record.version()),
+            reason,
+        );
         match reason {
             Reason::Expired => self.expirations += 1,
             Reason::Evicted => self.evictions += 1,
             Reason::Deleted | Reason::Cleared => {}
         }
-        let hash = self.keyspace.index.hash(record.key());
-        let given_up = self.keyspace.remove(address, hash);
+        let hash = self.databases.hash(record.key());
+        let given_up = self.databases[place.database].remove(place.address, hash);
         effects.discard_value(given_up);
     }
 
     /// Counts an entry that was written with a deadline in the past.
-    pub(super) fn vanished(&mut self, key: &[u8], version: u64, effects: &mut Effects) {
+    pub(super) fn vanished(&mut self, key: &Key, version: u64, effects: &mut Effects) {
         self.expirations += 1;
-        effects.push_removal(key, Version(version), Reason::Expired);
+        effects.push_removal(
+            (key.database(), key.as_bytes()),
+            Kind::String,
+            Version(version),
+            Reason::Expired,
+        );
     }
 
-    /// Replaces the keyspace by an empty one, in O(1) whatever its size. Returns how many keys there were.
-    pub(super) fn clear(&mut self, effects: &mut Effects) -> u64 {
+    /// Replaces a keyspace by an empty one, in O(1) whatever its size. Returns how many keys there were.
+    pub(super) fn clear(&mut self, database: Database, effects: &mut Effects) -> u64 {
         self.revision += 1;
-        let keys = self.len();
-        effects.push_removal(&[], Version(self.revision), Reason::Cleared);
+        effects.push_removal((database, &[]), Kind::String, Version(self.revision), Reason::Cleared);
+        let Some(old) = self.databases.take(database) else { return 0 };
+        let keys = old.totals.keys;
         effects.changes.cleared += keys;
-        if keys > 0 {
-            let empty = Box::new(Keyspace::new(self.hash_seed, 0));
-            let old = std::mem::replace(&mut self.keyspace, empty);
-            match &mut self.cut {
-                Some(cut) if !cut.is_frozen() && !cut.is_done() => cut.freeze(old),
-                _ => effects.discard_cleared(old),
-            }
-            self.guard.forget();
+        match &mut self.cut {
+            Some(cut) if cut.needs(database) => cut.freeze(old),
+            _ => effects.discard_cleared(old),
         }
+        self.guard.forget();
         keys
     }
 
     /// Takes all keys out of a store that a snapshot is about to replace. Dropping the result frees them.
     pub(crate) fn unload(&mut self) -> impl Send + use<> {
-        std::mem::replace(&mut self.keyspace, Box::new(Keyspace::new(self.hash_seed, 0)))
+        std::mem::replace(&mut self.databases, Databases::new(self.hash_seed, 0))
     }
 
-    /// Gives an empty keyspace another hash seed.
+    /// Gives an empty store another hash seed.
     pub(super) fn reseed(&mut self, hash_seed: u128) {
         self.hash_seed = hash_seed;
-        *self.keyspace = Keyspace::new(hash_seed, 0);
+        self.databases = Databases::new(hash_seed, 0);
         self.guard.forget();
     }
 
-    /// The entry in a slot, for tests and tools.
+    /// The entry in a slot, for tests and tools. A collection has no value here.
     pub fn entry(&self, slot: Slot) -> Option<RecordRef<'_>> {
-        let address = self.keyspace.slots.get(slot)?;
-        Some(lend(&self.keyspace.records.at(address)))
+        let place = self.databases.in_slot(slot)?;
+        Some(lend(place.database, &self.databases.at(place)))
     }
 
-    /// One past the highest slot that was ever taken since the last FLUSHALL or load.
+    /// One past the highest slot of database 0 that was ever taken since the last clear or load.
     pub fn end_slot(&self) -> Slot {
-        Slot(self.keyspace.slots.end())
+        Slot(self.databases[Database::DEFAULT].slots.end())
     }
 }
 

@@ -3,8 +3,8 @@
 use super::effects::Effects;
 use super::limits::Need;
 use super::state::Store;
-use crate::model::{Check, FailedCheck, Mode, Outcome, Reason, Transaction, Version};
-use crate::store::keyspace::{WINDOW, cost_of};
+use crate::model::{Check, Command, Database, FailedCheck, Mode, Outcome, Transaction, Version};
+use crate::store::keyspace::{Totals, WINDOW, cost_of};
 use crate::store::transaction::{Current, Draft, Origin, Present, Stage, Staged, holds};
 
 /// The verdict on a transaction.
@@ -57,14 +57,8 @@ impl Store {
 
     /// The version of the check's key, if the check does not hold.
     fn unmet(&self, check: &Check) -> Option<Version> {
-        let key = check.key.as_bytes();
-        let found = self.keyspace.find(self.keyspace.index.hash(key), key);
-        let record = found.map(|address| self.keyspace.records.at(address));
-        let current = record.filter(|record| !record.is_expired(self.now)).map(|record| Current {
-            version: record.version(),
-            value: &[],
-            deadline: record.deadline(),
-        });
+        let record = self.databases.record(&check.key);
+        let current = record.filter(|record| !record.is_expired(self.now)).map(Current::from);
         let version = Version(current.as_ref().map_or(0, |current| current.version));
         (!holds(check.condition, current)).then_some(version)
     }
@@ -73,16 +67,18 @@ impl Store {
     fn dry_run(&mut self, transaction: &Transaction, effects: &mut Effects) -> Verdict {
         let mut stage = std::mem::take(&mut self.stage);
         self.load_stage(&mut stage, transaction, effects);
+        let others: Totals = self.databases.iter().skip(1).map(|keyspace| keyspace.totals).sum();
         let mut draft = Draft {
             transaction,
             now: self.now,
             revision: self.revision,
-            totals: self.keyspace.totals,
+            totals: [self.databases[Database::DEFAULT].totals, others],
             settings: self.settings,
             initialized: self.initialized,
             is_cleared: false,
         };
-        let failure = draft.run(&mut stage, &self.keyspace.records);
+        let failure = draft.run(&mut stage, &self.databases);
+        stage.keys.clear();
         self.stage = stage;
         match failure {
             Some((at, outcome)) => Verdict::Refuse(Outcome::Aborted, Some((at, outcome))),
@@ -91,35 +87,29 @@ impl Store {
     }
 
     fn judge_room(&mut self, draft: &Draft<'_>, effects: &mut Effects) -> Verdict {
-        let need = Need::over(draft.totals, self.limits(&draft.settings));
+        let need = Need::over(draft.totals.into_iter().sum(), self.limits(&draft.settings));
         if !need.is_some() {
             return Verdict::Publish;
         }
-        // After a FLUSHALL only the transaction's own keys are left, and they are no victims.
-        let has_room =
-            !draft.is_cleared && self.make_room(need, draft.transaction, draft.settings.eviction, effects);
+        // A clear removes the entries that would be counted as victims.
+        let keys = draft.transaction.commands.iter().filter_map(Command::key);
+        let has_room = !draft.is_cleared && self.make_room(need, keys, draft.settings.eviction, effects);
         if has_room { Verdict::Publish } else { Verdict::Refuse(Outcome::OutOfMemory, None) }
     }
 
     /// Looks up the keys of the transaction; removes those that have expired.
     fn load_stage(&mut self, stage: &mut Stage, transaction: &Transaction, effects: &mut Effects) {
-        stage.keys.collect(transaction, self.keyspace.index.hasher());
+        let hasher = self.databases[Database::DEFAULT].index.hasher();
+        stage.keys.collect(transaction.commands.iter().filter_map(Command::key), hasher);
         stage.entries.clear();
-        for (n, key) in stage.keys.keys(transaction).enumerate() {
+        for (n, key) in stage.keys.keys().iter().enumerate() {
             if n % WINDOW == 0 {
                 self.warm_commands(&transaction.commands[n..]);
             }
-            let mut found = self.keyspace.find(self.keyspace.index.hash(key), key);
-            if let Some(address) = found
-                && self.keyspace.records.at(address).is_expired(self.now)
-            {
-                self.release(address, Reason::Expired, effects);
-                found = None;
-            }
-            let present = found.map(|address| {
-                let record = self.keyspace.records.at(address);
+            let present = self.open(key, effects).found.map(|place| {
+                let record = self.databases.at(place);
                 Present {
-                    origin: Origin::Stored(address),
+                    origin: Origin::Stored(place),
                     version: record.version(),
                     deadline: record.deadline(),
                     cost: cost_of(&record),

@@ -23,16 +23,18 @@ pub(crate) const LAYERS: &[Layer] = &[
         "http resp ui grpc kubernetes net service raft store wal history model text disk auth telemetry shutdown",
     ),
     // Front-ends translate between a protocol and the service, and do not know each other.
-    ("http", "net service clock model text auth telemetry shutdown"),
-    ("resp", "net service clock model auth telemetry shutdown"),
+    ("http", "net service commands clock model text auth telemetry shutdown"),
+    ("resp", "net service commands clock model auth telemetry shutdown"),
     ("ui", "net service clock model text auth telemetry shutdown"),
     ("grpc", "net service clock model auth telemetry shutdown"),
     // Queries to the orchestrator, and the tasks that a node performs for it.
     ("kubernetes", "service certificate model text disk"),
     // Connections, whatever they speak: neither a protocol nor an operation.
     ("net", "certificate clock model disk telemetry shutdown"),
-    ("service", "raft history clock model auth telemetry shutdown"),
-    ("raft", "store wal certificate clock model text disk telemetry shutdown"),
+    ("service", "raft commands history clock model auth telemetry shutdown"),
+    ("raft", "commands store wal certificate clock model text disk telemetry shutdown"),
+    // The Redis commands, as functions of a view of the keys.
+    ("commands", "store model"),
     // The deterministic core: values in, outcomes out.
     ("store", "model"),
     // Bytes and indexes: neither raft nor commands.
@@ -63,10 +65,12 @@ pub(crate) const FLOORS: &[Layer] = &[
     ),
     ("cli", "exit time key tls load arguments terminal client commands bench run"),
     ("http", "codec documents api openapi server probe"),
-    ("resp", "wire data table session control execute server"),
+    ("resp", "wire session control execute server"),
+    ("commands", "glob decimal protocol spec control data table page batch evaluate"),
     (
         "store",
-        "level hash accounts globals keyspace limits transaction copy events effects state read eviction verdict execute",
+        "level hash accounts globals collection keyspace limits transaction view copy events effects state write read \
+         eviction verdict execute round",
     ),
 ];
 

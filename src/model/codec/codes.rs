@@ -3,6 +3,9 @@
 /// First byte of every entry.
 pub(super) const FORMAT: u8 = 1;
 
+/// First byte of an entry that has a round.
+pub(super) const FORMAT_ROUND: u8 = 2;
+
 pub(super) const OP_SET: u8 = 1;
 pub(super) const OP_DELETE: u8 = 2;
 pub(super) const OP_EXPIRE: u8 = 3;
@@ -19,6 +22,16 @@ pub(super) const OP_ISSUE: u8 = 13;
 pub(super) const OP_RENEW: u8 = 14;
 pub(super) const OP_REVOKE: u8 = 15;
 pub(super) const OP_REVOKE_SESSIONS: u8 = 16;
+pub(super) const OP_SPLICE: u8 = 17;
+pub(super) const OP_STORE: u8 = 18;
+pub(super) const OP_COPY: u8 = 19;
+pub(super) const OP_MOVE: u8 = 20;
+pub(super) const OP_CLEAR_DATABASE: u8 = 21;
+pub(super) const OP_INSERT: u8 = 22;
+pub(super) const OP_REPLACE: u8 = 23;
+pub(super) const OP_PUT: u8 = 24;
+pub(super) const OP_REMOVE: u8 = 25;
+pub(super) const OP_REMOVE_RANGES: u8 = 26;
 
 pub(super) const RECORD_USER: u8 = 1;
 pub(super) const RECORD_CREDENTIAL: u8 = 2;
@@ -41,3 +54,6 @@ pub(super) const CONDITION_PRESENT: u8 = 2;
 pub(super) const CONDITION_VERSION: u8 = 3;
 pub(super) const CONDITION_PERSISTENT: u8 = 4;
 pub(super) const CONDITION_VOLATILE: u8 = 5;
+
+pub(super) const CONDITION_STRING: u8 = 6;
+pub(super) const CONDITION_ABSENT_OR_STRING: u8 = 7;

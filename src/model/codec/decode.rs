@@ -4,13 +4,14 @@ use bytes::Bytes;
 use rmp::decode as msgpack;
 
 use super::codes::{
-    CONDITION_ABSENT, CONDITION_ALWAYS, CONDITION_PERSISTENT, CONDITION_PRESENT, CONDITION_VERSION,
-    CONDITION_VOLATILE, EXPIRY_AFTER, EXPIRY_AT, EXPIRY_KEEP, EXPIRY_NEVER, FORMAT, MODE_ALL, MODE_EACH,
-    MODE_MULTI, OP_ADD, OP_CLEAR, OP_CONFIGURE, OP_DELETE, OP_EXPIRE, OP_INITIALIZE, OP_RAISE, OP_SET,
+    CONDITION_ABSENT, CONDITION_ABSENT_OR_STRING, CONDITION_ALWAYS, CONDITION_PERSISTENT, CONDITION_PRESENT,
+    CONDITION_STRING, CONDITION_VERSION, CONDITION_VOLATILE, EXPIRY_AFTER, EXPIRY_AT, EXPIRY_KEEP,
+    EXPIRY_NEVER, FORMAT, MODE_ALL, MODE_EACH, MODE_MULTI, OP_ADD, OP_CLEAR, OP_CONFIGURE, OP_DELETE,
+    OP_EXPIRE, OP_INITIALIZE, OP_RAISE, OP_SET,
 };
 use crate::model::{
-    Check, Command, Condition, Eviction, Expiry, Key, Level, LogEntry, Mode, Settings, SettingsChange, Slot,
-    Timestamp, Touch, Transaction, Ttl, Version,
+    Check, Command, Condition, Database, Eviction, Expiry, Key, Level, LogEntry, Mode, Settings,
+    SettingsChange, Slot, Timestamp, Touch, Transaction, Ttl, Version,
 };
 
 /// Why bytes are not a log entry that this binary can apply.
@@ -34,7 +35,7 @@ pub enum DecodeError {
     },
 }
 
-/// Decodes one entry. Keys and values share `bytes`.
+/// Decodes one entry of transactions. Keys and values share `bytes`.
 pub fn decode(bytes: &Bytes) -> Result<LogEntry, DecodeError> {
     let mut input = Reader { bytes, offset: 0, level: Level::FIRST };
     input.format()?;
@@ -119,9 +120,23 @@ impl Reader<'_> {
         Ok(slice)
     }
 
-    fn key(&mut self) -> Result<Key, DecodeError> {
+    pub(super) fn key(&mut self) -> Result<Key, DecodeError> {
+        const PAIR: u8 = 0x92;
+        let mut database = Database::DEFAULT;
+        if self.level >= Level::TYPES && self.bytes.get(self.offset) == Some(&PAIR) {
+            self.offset += 1;
+            database = self.database()?;
+            if database == Database::DEFAULT {
+                return Err(self.malformed("a database from 1 on"));
+            }
+        }
         let bytes = self.binary("a key")?;
-        Key::new(bytes).map_err(|_| self.malformed("a key of 1 to 4,096 bytes"))
+        Ok(Key::new(bytes).map_err(|_| self.malformed("a key of 1 to 4,096 bytes"))?.in_database(database))
+    }
+
+    pub(super) fn database(&mut self) -> Result<Database, DecodeError> {
+        let code = self.code("a database")?;
+        Database::new(code).map_err(|_| unknown("database", code))
     }
 
     /// An integer, or `None` for nil.
@@ -136,7 +151,7 @@ impl Reader<'_> {
         is_nil
     }
 
-    fn touches(&mut self) -> Result<Vec<Touch>, DecodeError> {
+    pub(super) fn touches(&mut self) -> Result<Vec<Touch>, DecodeError> {
         let numbers = self.array("touches")?;
         if numbers % 2 != 0 {
             return Err(self.malformed("touches in pairs"));
@@ -174,6 +189,11 @@ impl Reader<'_> {
     fn command(&mut self) -> Result<Command, DecodeError> {
         let parts = self.array("a command")?;
         let operation = self.code("an operation")?;
+        self.command_of(operation, parts)
+    }
+
+    /// The rest of a command that has this operation and this many parts.
+    pub(super) fn command_of(&mut self, operation: u8, parts: usize) -> Result<Command, DecodeError> {
         let expected = match operation {
             OP_CLEAR => 1,
             OP_ADD => 3,
@@ -221,7 +241,7 @@ impl Reader<'_> {
         if self.level >= Level::VOTERS { 5 } else { 4 }
     }
 
-    fn level(&mut self) -> Result<Level, DecodeError> {
+    pub(super) fn level(&mut self) -> Result<Level, DecodeError> {
         let level = self.uint("a level")?;
         u16::try_from(level).map(Level).map_err(|_| DecodeError::Unknown { what: "level", code: level })
     }
@@ -267,6 +287,8 @@ impl Reader<'_> {
             CONDITION_VERSION => return Ok(Condition::Version(Version(value))),
             CONDITION_PERSISTENT if self.level >= Condition::Persistent.since() => Condition::Persistent,
             CONDITION_VOLATILE if self.level >= Condition::Volatile.since() => Condition::Volatile,
+            CONDITION_STRING if self.level >= Level::TYPES => Condition::String,
+            CONDITION_ABSENT_OR_STRING if self.level >= Level::TYPES => Condition::AbsentOrString,
             code => return Err(unknown("condition", code)),
         };
         if value == 0 { Ok(condition) } else { Err(self.malformed("a condition without a version")) }

@@ -6,13 +6,14 @@ use bytes::Bytes;
 use rmp::encode as msgpack;
 
 use super::codes::{
-    CONDITION_ABSENT, CONDITION_ALWAYS, CONDITION_PERSISTENT, CONDITION_PRESENT, CONDITION_VERSION,
-    CONDITION_VOLATILE, EXPIRY_AFTER, EXPIRY_AT, EXPIRY_KEEP, EXPIRY_NEVER, FORMAT, MODE_ALL, MODE_EACH,
-    MODE_MULTI, OP_ADD, OP_CLEAR, OP_CONFIGURE, OP_DELETE, OP_EXPIRE, OP_INITIALIZE, OP_RAISE, OP_SET,
+    CONDITION_ABSENT, CONDITION_ABSENT_OR_STRING, CONDITION_ALWAYS, CONDITION_PERSISTENT, CONDITION_PRESENT,
+    CONDITION_STRING, CONDITION_VERSION, CONDITION_VOLATILE, EXPIRY_AFTER, EXPIRY_AT, EXPIRY_KEEP,
+    EXPIRY_NEVER, FORMAT, MODE_ALL, MODE_EACH, MODE_MULTI, OP_ADD, OP_CLEAR, OP_CONFIGURE, OP_DELETE,
+    OP_EXPIRE, OP_INITIALIZE, OP_RAISE, OP_SET,
 };
 use crate::model::{
-    Check, Command, Condition, Eviction, Expiry, Level, LogEntry, Mode, Settings, SettingsChange, Touch,
-    Transaction,
+    Check, Command, Condition, Database, Eviction, Expiry, Key, Level, LogEntry, Mode, Settings,
+    SettingsChange, Touch, Transaction,
 };
 
 /// Writing to memory cannot fail.
@@ -59,6 +60,13 @@ impl Writer {
         msgpack::write_bin(&mut self.0, bytes).expect(INFALLIBLE);
     }
 
+    pub(super) fn key(&mut self, key: &Key) {
+        if key.database() != Database::DEFAULT {
+            self.operation(key.database().number(), 2);
+        }
+        self.binary(key.as_bytes());
+    }
+
     pub(super) fn nil(&mut self) {
         msgpack::write_nil(&mut self.0).expect(INFALLIBLE);
     }
@@ -76,7 +84,7 @@ impl Writer {
         self.uint(value);
     }
 
-    fn touches(&mut self, touches: &[Touch]) {
+    pub(super) fn touches(&mut self, touches: &[Touch]) {
         self.array(touches.len() * 2);
         for touch in touches {
             self.uint(u64::from(touch.slot.0));
@@ -95,7 +103,7 @@ impl Writer {
         self.array(transaction.checks.len());
         for Check { key, condition } in &transaction.checks {
             self.array(3);
-            self.binary(key.as_bytes());
+            self.key(key);
             self.pair(condition_code(*condition));
         }
         self.array(transaction.commands.len());
@@ -104,29 +112,29 @@ impl Writer {
         }
     }
 
-    fn command(&mut self, command: &Command) {
+    pub(super) fn command(&mut self, command: &Command) {
         match command {
             Command::Set { key, value, expiry, condition } => {
                 self.operation(OP_SET, 7);
-                self.binary(key.as_bytes());
+                self.key(key);
                 self.binary(value);
                 self.pair(expiry_code(*expiry));
                 self.pair(condition_code(*condition));
             }
             Command::Delete { key, condition } => {
                 self.operation(OP_DELETE, 4);
-                self.binary(key.as_bytes());
+                self.key(key);
                 self.pair(condition_code(*condition));
             }
             Command::Expire { key, expiry, condition } => {
                 self.operation(OP_EXPIRE, 6);
-                self.binary(key.as_bytes());
+                self.key(key);
                 self.pair(expiry_code(*expiry));
                 self.pair(condition_code(*condition));
             }
             Command::Add { key, by } => {
                 self.operation(OP_ADD, 3);
-                self.binary(key.as_bytes());
+                self.key(key);
                 msgpack::write_sint(&mut self.0, *by).expect(INFALLIBLE);
             }
             Command::Clear => self.operation(OP_CLEAR, 1),
@@ -197,5 +205,7 @@ fn condition_code(condition: Condition) -> (u8, u64) {
         Condition::Version(version) => (CONDITION_VERSION, version.0),
         Condition::Persistent => (CONDITION_PERSISTENT, 0),
         Condition::Volatile => (CONDITION_VOLATILE, 0),
+        Condition::String => (CONDITION_STRING, 0),
+        Condition::AbsentOrString => (CONDITION_ABSENT_OR_STRING, 0),
     }
 }

@@ -5,6 +5,7 @@
 //! touches      [slot, version, slot, version, ...]                  flat
 //! transaction  [mode, principal, checks, commands]
 //! principal    nil anonymous; from level 3 on also 0 the node, n > 0 credential n, [user, epoch] a password
+//! key          its bytes; from level 4 on also [database, bytes] for the databases from 1 on
 //! check        [key, condition kind, condition value]
 //! command      [1, key, value, expiry kind, expiry value, condition kind, condition value]     Set
 //!              [2, key, condition kind, condition value]                                       Delete
@@ -25,11 +26,13 @@
 //! settings     max_bytes, max_keys, eviction, max_value_bytes, and from level 2 on voters         (no list of their own)
 //! expiry       0 never, 1 keep, 2 after (ms), 3 at (unix ms)        value 0 where it has none
 //! condition    0 always, 1 absent, 2 present, 3 version             value 0 where it has none
-//!              from level 3 on also 4 persistent, 5 volatile
+//!              from level 3 on also 4 persistent, 5 volatile; from level 4 on 6 string, 7 absent or string
 //! permissions  [role, access, prefix, access, prefix, ...]           role 0 reader, 1 editor, 2 admin; access 0 read, 1 write
 //! kind         0 session, 1 remembered session, 2 token
 //! mode         0 each, 1 multi, 2 all        eviction  0 lru, 1 volatile-lru, 2 volatile-ttl, 3 noeviction
 //! ```
+//!
+//! `round` has the encoding of an entry with mutations.
 //!
 //! Texts and secrets are binary. Settings that the level of the entry does not have yet are left out.
 //!
@@ -49,9 +52,11 @@ mod accounts;
 mod codes;
 mod decode;
 mod encode;
+mod round;
 #[cfg(test)]
 mod tests;
 
 pub use accounts::{AccountRecord, decode_account, encode_account};
 pub use decode::{DecodeError, decode};
 pub use encode::encode;
+pub(crate) use round::{decode_any, encode_round};

@@ -32,15 +32,26 @@ impl MemoryLimit {
         self.is_critical.store(resident_bytes >= self.limit_bytes / 100 * CRITICAL_PERCENT, Relaxed);
     }
 
+    /// The accounted bytes that the store may still grow by.
+    pub(crate) fn free_bytes(&self) -> u64 {
+        if self.is_critical.load(Relaxed) {
+            return 0;
+        }
+        let headroom = HEADROOM_BYTES.clamp(self.limit_bytes / 4, self.limit_bytes / 2);
+        let stored = self.replica.unlimited_bytes();
+        stored.map_or(u64::MAX, |stored| (self.limit_bytes - headroom).saturating_sub(stored))
+    }
+
     /// Whether the transaction may be proposed. One that stores no value always may.
     pub(crate) fn admits(&self, transaction: &Transaction) -> bool {
         let mut stores = transaction.commands.iter().filter(|command| command.stores_value());
         if self.is_critical.load(Relaxed) {
             return stores.next().is_none();
         }
-        let Some(stored) = self.replica.unlimited_bytes() else { return true };
-        let headroom = HEADROOM_BYTES.clamp(self.limit_bytes / 4, self.limit_bytes / 2);
-        let free = (self.limit_bytes - headroom).saturating_sub(stored);
+        let free = self.free_bytes();
+        if free == u64::MAX {
+            return true;
+        }
         if stores.clone().map(|command| cost(0, command.size())).sum::<u64>() <= free {
             return true;
         }

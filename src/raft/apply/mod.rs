@@ -8,15 +8,18 @@
 //! ```
 
 mod applied_index;
+mod blocked;
 mod feed;
 mod lru_sample;
 mod memory_limit;
 mod removals;
 mod replica;
+mod round;
 mod snapshots;
 mod state_hash;
 mod state_machine;
 
+pub(crate) use blocked::Waiter;
 pub(crate) use feed::{Compacted, DEFAULT_FEED_BYTES, FeedReader};
 pub(crate) use lru_sample::{LruSample, SAMPLE_SIZE};
 pub(crate) use memory_limit::MemoryLimit;

@@ -26,7 +26,7 @@ use std::hash::{BuildHasher, RandomState};
 
 use parking_lot::Mutex;
 
-use crate::model::{Key, Reason, Timestamp};
+use crate::model::{Database, Key, Reason, Timestamp};
 use crate::store::{Effects, Garbage};
 
 /// Sets of records. A power of two.
@@ -107,11 +107,12 @@ impl Removals {
             self.note_cleared(garbage, index, at);
         }
         let mut table = self.table.lock();
+        let databases = effects.databases_after(noted.removals);
         noted.removals += removals.len();
         (noted.garbage, noted.cleared) = (effects.garbage.len(), effects.changes.cleared);
-        for removal in removals.filter(|removal| !removal.key.is_empty()) {
+        for (removal, database) in removals.zip(databases).filter(|(removal, _)| !removal.key.is_empty()) {
             let gone = Gone { reason: removal.reason, index: removal.position, at };
-            table.put(self.hasher.hash_one(removal.key), gone);
+            table.put(self.hash(database, removal.key), gone);
         }
     }
 
@@ -119,7 +120,8 @@ impl Removals {
     /// [`Removals::note`] calls this only for small garbage.
     pub(super) fn note_cleared(&self, garbage: &Garbage, index: u64, at: Timestamp) {
         let mut hashes = Vec::new();
-        garbage.visit_keys(CAPACITY / 2, &mut |key| hashes.push(self.hasher.hash_one(key)));
+        let Some(database) = garbage.database() else { return };
+        garbage.visit_keys(CAPACITY / 2, &mut |key| hashes.push(self.hash(database, key)));
         for hashes in hashes.chunks(HASHES_PER_LOCK) {
             let mut table = self.table.lock();
             let gone = Gone { reason: Reason::Cleared, index, at };
@@ -128,9 +130,13 @@ impl Removals {
         }
     }
 
+    fn hash(&self, database: Database, key: &[u8]) -> u64 {
+        self.hasher.hash_one((database, key))
+    }
+
     /// The last removal of a key, if the table remembers it.
     pub fn find(&self, key: &Key) -> Option<Gone> {
-        let hash = self.hasher.hash_one(key.as_bytes());
+        let hash = self.hash(key.database(), key.as_bytes());
         let table = self.table.lock();
         let records = table.sets.get(set_of(hash))?;
         let gone = records.iter().flatten().find(|record| record.hash == hash)?.gone;

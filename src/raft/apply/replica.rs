@@ -20,27 +20,32 @@ use std::io;
 use std::mem::take;
 use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use parking_lot::{Mutex, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use tokio::sync::{Notify, OwnedMutexGuard};
 use tokio_util::sync::CancellationToken;
 
 use super::applied_index::AppliedIndex;
+use super::blocked::Blocked;
 use super::feed::Feed;
 use super::removals::{Noted, Removals};
 use super::state_hash::Checkpoints;
 use crate::model::codec::{self, DecodeError};
-use crate::model::{Command, Level, LogEntry, Timestamp};
+use crate::model::{Command, Level, LogEntry, Round, Timestamp};
 use crate::raft::log::{EntryTraces, GroupLog};
-use crate::raft::proposal::{Batch, Caller, Pending, Proposal};
+use crate::raft::proposal::{Batch, Pending, Proposal};
 use crate::raft::types::{LogId, StoredMembership};
-use crate::raft::{Failure, Pause, Reply, YieldPolicy, run_long};
+use crate::raft::{Failure, Pause, Reply, WriteError, YieldPolicy, run_long};
 use crate::store::{Effects, Store};
 use crate::telemetry::trace::Span;
 
 /// A transaction with more commands than this may delay other tasks. It is not interrupted, because readers
 /// must not see a part of it.
-const LONG_TRANSACTION: usize = 1_000;
+pub(super) const LONG_TRANSACTION: usize = 1_000;
+
+/// A reader that has waited this long for the store leaves its thread to the other tasks.
+const LONG_WAIT: Duration = Duration::from_millis(2);
 
 /// The position of the store in the log.
 #[derive(Clone, Debug, Default)]
@@ -77,6 +82,7 @@ pub(crate) struct Replica {
     pub(crate) pending: Arc<Pending>,
     pub(crate) removals: Arc<Removals>,
     pub(crate) feed: Arc<Feed>,
+    pub(crate) blocked: Arc<Blocked>,
     /// The reason why this node can apply nothing more, if there is one.
     pub(crate) refusal: OnceLock<Failure>,
     /// Cancelled once openraft has dropped the state machine. Nothing is applied after that.
@@ -139,6 +145,7 @@ impl Replica {
             applied,
             pending,
             removals: Arc::default(),
+            blocked: Arc::default(),
             feed: Arc::new(Feed::new(last_index)),
             refusal,
             state_machine_gone,
@@ -244,7 +251,7 @@ impl Replica {
         effects: &mut Effects,
         (yield_policy, commands): (&dyn YieldPolicy, &mut usize),
     ) -> io::Result<()> {
-        let entry = decode(proposal, self.max_level).map_err(|error| self.refuse(id, &error))?;
+        let (entry, round) = decode(proposal, self.max_level).map_err(|error| self.refuse(id, &error))?;
         let mut batch = self.pending.applied(id.index);
         let _span = self.traces().find(id.index).and_then(|context| Span::child("apply", context));
         if let Some(Batch { span: Some(_), callers, .. }) = &mut batch {
@@ -263,8 +270,13 @@ impl Replica {
         effects.begin(id.index, batch.is_some());
         effects.events();
         let mut progress = Progress::default();
+        let mut is_current = true;
+        if let Some(round) = &round {
+            is_current = self.apply_round(&entry, round, effects);
+            *commands += round.mutations.len();
+        }
         let is_long = entry.transactions.iter().any(|one| one.commands.len() > LONG_TRANSACTION);
-        loop {
+        while round.is_none() {
             let pause = {
                 let yielding = (yield_policy, &mut *commands);
                 let apply =
@@ -275,10 +287,15 @@ impl Replica {
             pause.await;
         }
         self.applied.lock().last = Some(*id);
-        self.feed.push(id.index, effects.events().take());
+        let events = effects.events().take();
+        events.iter().for_each(|events| self.blocked.wake(events));
+        self.feed.push(id.index, events);
         self.publish(id);
-        if let Some(batch) = batch {
-            answer(batch, progress.replies);
+        match batch {
+            Some(batch) if is_current => batch.answer(progress.replies),
+            // Nothing was applied, so the callers' nodes send their commands again.
+            Some(batch) => batch.fail(WriteError::NoLeader),
+            None => {}
         }
         Ok(())
     }
@@ -341,10 +358,15 @@ impl Replica {
             }
             RwLockWriteGuard::bump(&mut store);
         }
-        self.removals.note(effects, &mut progress.noted, store.now());
-        self.checkpoints.note(effects.position(), || store.state_hash());
-        self.note(&store);
+        self.end_entry(&store, effects, &mut progress.noted);
         None
+    }
+
+    /// The last step of an entry under the store's lock.
+    pub(super) fn end_entry(&self, store: &Store, effects: &Effects, noted: &mut Noted) {
+        self.removals.note(effects, noted, store.now());
+        self.checkpoints.note(effects.position(), || store.state_hash());
+        self.note(store);
     }
 
     /// Applies an entry that does not change the store.
@@ -373,6 +395,11 @@ impl Replica {
         self.applied_index.set(id.index);
         self.log.note_applied(id.index);
         self.progress.notify_waiters();
+    }
+
+    /// The store, for a task of the raft runtime. A long apply then delays that task, but not the heartbeats.
+    pub(crate) fn read(&self) -> RwLockReadGuard<'_, Store> {
+        self.store.try_read_for(LONG_WAIT).unwrap_or_else(|| run_long(|| self.store.read()))
     }
 
     /// The store, to read keys from. `None` between [`Replica::unload`] and [`Replica::install`].
@@ -405,6 +432,7 @@ impl Replica {
         *applied = Applied { last, membership };
         if let Some(last) = last {
             self.feed.reset(last.index);
+            self.blocked.wake_all();
             self.publish(&last);
         }
         old
@@ -429,8 +457,8 @@ fn unlimited_bytes(store: &Store) -> u64 {
 }
 
 /// Decodes an entry. Fails if this version cannot apply it.
-fn decode(proposal: &Proposal, max_level: Level) -> Result<LogEntry, DecodeError> {
-    let entry = codec::decode(proposal.bytes())?;
+fn decode(proposal: &Proposal, max_level: Level) -> Result<(LogEntry, Option<Round>), DecodeError> {
+    let (entry, round) = codec::decode_any(proposal.bytes())?;
     let commands = entry.transactions.iter().flat_map(|transaction| &transaction.commands);
     let raised = commands.filter_map(|command| match command {
         Command::Raise(level) => Some(*level),
@@ -438,15 +466,7 @@ fn decode(proposal: &Proposal, max_level: Level) -> Result<LogEntry, DecodeError
     });
     match raised.chain([entry.level]).find(|level| *level > max_level) {
         Some(level) => Err(DecodeError::Unknown { what: "level", code: u64::from(level.0) }),
-        None => Ok(entry),
-    }
-}
-
-/// Sends each caller its reply.
-fn answer(mut batch: Batch, replies: Vec<Reply>) {
-    for (Caller { sender, budget, .. }, reply) in batch.callers.drain(..).zip(replies) {
-        budget.completed();
-        sender.send(Ok(reply));
+        None => Ok((entry, round)),
     }
 }
 

@@ -205,7 +205,7 @@ impl Members {
         if !can_vote() {
             return refused("it has not caught up yet");
         }
-        let votes = self.replica.store.read().settings().voters;
+        let votes = self.replica.read().settings().voters;
         let voters = effective.voter_ids().count() as u64;
         if votes > 0 && voters >= votes {
             return refused("the cluster already has as many voters as the `voters` setting allows");

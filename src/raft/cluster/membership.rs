@@ -370,7 +370,7 @@ impl Members {
 
     /// Adapts the number of voters to the wanted one.
     async fn balance(&self, voters: &BTreeSet<u64>, fresh: BTreeSet<u64>) -> Result<(), ClusterError> {
-        let setting = usize::try_from(self.replica.store.read().settings().voters).unwrap_or(usize::MAX);
+        let setting = usize::try_from(self.replica.read().settings().voters).unwrap_or(usize::MAX);
         let possible = voters.len() + fresh.len();
         let largest_odd = possible.div_ceil(2) * 2 - 1;
         if setting > 0 && voters.len() > setting {

@@ -119,7 +119,7 @@ impl Members {
                     || is_own && self.replica.diverged.load(Ordering::Relaxed),
                 trouble: troubles.remove(&id).filter(|_| leads && !is_own),
                 out_of_disk: match is_own {
-                    true => self.leader.batcher.is_out_of_disk(),
+                    true => self.leader.batcher.disks.is_out_of_disk(),
                     false => report.as_ref().is_some_and(|report| report.out_of_disk),
                 },
                 free_disk_bytes: match is_own {
@@ -171,7 +171,7 @@ impl Members {
             asks_to_stop: self.stopping.has_asked.load(Ordering::Relaxed),
             may_stop: self.stopping.is_granted.load(Ordering::Relaxed),
             fsync_p99_us: self.sync_latency.p99_us(),
-            out_of_disk: self.leader.batcher.is_out_of_disk(),
+            out_of_disk: self.leader.batcher.disks.is_out_of_disk(),
             free_disk_bytes: *self.free_disk_bytes.lock(),
         }
     }
@@ -196,7 +196,7 @@ impl Members {
             is_of_leader: overview.leads && self.leader.live_leader().is_some(),
             last_log_index: overview.last_index,
             commit_index: overview.commit_index,
-            wanted_voters: self.replica.store.read().settings().voters,
+            wanted_voters: self.replica.read().settings().voters,
             checkpoint: checkpoint.map(|Checkpoint { index, hash }| (index, hash)),
             mismatches: self.mismatches.load(Ordering::Relaxed),
             members: overview.members.into_iter().map(MemberStatus::from).collect(),

@@ -28,7 +28,7 @@ use crate::raft::member::hex;
 use crate::raft::snapshot::{self, Folder, Progress};
 use crate::raft::types::{decode_membership, encode_membership, from_record, from_wal};
 use crate::raft::{Lifetimes, OpenError, Restore};
-use crate::store::{Effects, Store};
+use crate::store::{Effects, Prebuilt, Store};
 use crate::wal::{self, Identity, Survey, Wal};
 
 /// Prefix of the directory for the old files.
@@ -128,10 +128,20 @@ fn snapshot_everything(
                 EntryPayload::Blank => {}
                 EntryPayload::Membership(changed) => membership = changed.clone(),
                 EntryPayload::Normal(proposal) => {
-                    let entry = codec::decode(proposal.bytes());
-                    let entry = entry.map_err(|error| OpenError::LevelTooHigh(error.to_string()))?;
+                    let entry = codec::decode_any(proposal.bytes());
+                    let (entry, round) = entry.map_err(|error| OpenError::LevelTooHigh(error.to_string()))?;
                     effects.begin(id.index, false);
-                    store.open_entry(entry.at, &entry.touches, &mut effects);
+                    match round {
+                        Some(round) => {
+                            _ = store.apply_round(
+                                (entry.at, &entry.touches),
+                                &round,
+                                Prebuilt::default(),
+                                &mut effects,
+                            )
+                        }
+                        None => store.open_entry(entry.at, &entry.touches, &mut effects),
+                    }
                     entry.transactions.iter().for_each(|t| store.transact(t, &[], &mut effects));
                     effects.clear();
                     effects.garbage.clear();

@@ -97,7 +97,7 @@ impl TimeNote {
         let mut state = self.state.lock();
         let known = state.noted.max(self.replica.now());
         let has_moved = now > known && u128::from(now.millis_since(known)) >= step.as_millis();
-        if !has_moved || self.replica.store.read().next_deadline().is_none() {
+        if !has_moved || self.replica.read().next_deadline().is_none() {
             return;
         }
         let cluster = hex(self.cluster);

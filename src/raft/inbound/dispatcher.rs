@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use futures_util::stream::BoxStream;
+use futures_util::stream::{BoxStream, FuturesUnordered};
 use futures_util::{StreamExt, stream};
 use openraft::raft::VoteResponse;
 use parking_lot::Mutex;
@@ -22,11 +22,11 @@ use crate::raft::outbound::{Roster, clocks_message, convert};
 use crate::raft::peer::Rejection;
 use crate::raft::peer::message::{
     self, Envelope, Forward, Forwarded, PeerRequest, PeerResponse, ReadAt, StreamedRequest, StreamedResponse,
-    TransactionTrace, frames, together,
+    TransactionTrace, frames, reply_frames, together,
 };
 use crate::raft::propose::ForwardedWrite;
 use crate::raft::read::ReadBarrier;
-use crate::telemetry::trace::Context;
+use crate::telemetry::trace::{Context, Stages};
 use crate::wal::Wal;
 
 /// Most requests of one stream that are answered at the same time. Further ones wait.
@@ -260,7 +260,7 @@ impl MemberHandles {
         is_trial: bool,
     ) -> Result<message::VoteReply, Rejection> {
         let clocks = clocks_message(self.barrier.time.clocks());
-        let out_of_disk = self.barrier.leader.batcher.is_out_of_disk();
+        let out_of_disk = self.barrier.leader.batcher.disks.is_out_of_disk();
         let is_quiet = self.quiet_until.is_some_and(|until| Instant::now() < until);
         if is_quiet
             && !ballot.transfer
@@ -385,8 +385,28 @@ impl MemberHandles {
             deadline: now + Duration::from_millis(left_ms),
             trace,
         });
+        if !forward.batches.is_empty() {
+            return self.evaluate(writes.zip(forward.batches));
+        }
         let results = Arc::clone(&self.barrier.leader.batcher).write_many(writes.collect());
         Ok(results.flat_map(|(place, result)| stream::iter(frames(place as u32, result))).boxed())
+    }
+
+    /// Runs forwarded batches in rounds.
+    fn evaluate(
+        &self,
+        batches: impl Iterator<Item = (ForwardedWrite, message::BatchMessage)>,
+    ) -> Result<BoxStream<'static, Forwarded>, Rejection> {
+        let results = FuturesUnordered::new();
+        for (place, (ForwardedWrite { transaction, deadline, trace, .. }, message)) in batches.enumerate() {
+            let batch = Arc::new(message.decode(transaction).ok_or(Rejection::Malformed)?);
+            let (barrier, stages) =
+                (Arc::clone(&self.barrier), trace.map(|request| Stages::of(request, "queue")));
+            results.push(async move {
+                reply_frames(place as u32, barrier.evaluate(batch, deadline, stages).await)
+            });
+        }
+        Ok(results.flat_map(stream::iter).boxed())
     }
 }
 

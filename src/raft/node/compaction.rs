@@ -61,7 +61,7 @@ impl Group {
     /// Bytes of log after which a snapshot is due. On a small disk they are fewer, so that the log does not
     /// fill it. But the log always grows at least as long as the store before a snapshot is due.
     fn every_bytes(&self) -> u64 {
-        self.policy.every_bytes.min(self.small_disk_bytes().max(self.replica.store.read().bytes()))
+        self.policy.every_bytes.min(self.small_disk_bytes().max(self.replica.read().bytes()))
     }
 
     /// Bytes of log that stay behind the snapshots for members that lag.
@@ -178,7 +178,7 @@ impl Group {
     async fn catch_up_time(&self) {
         let now = self.time.now();
         let is_behind = now.millis_since(self.replica.now()) > SECOND.as_millis() as u64;
-        if is_behind && self.replica.store.read().next_deadline().is_some() {
+        if is_behind && self.replica.read().next_deadline().is_some() {
             self.batcher.tick();
             let caught_up = self.replica.wait_until(|replica| replica.now() >= now);
             if timeout_at(Instant::now() + SECOND, caught_up).await.is_err() {

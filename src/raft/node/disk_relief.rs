@@ -99,7 +99,7 @@ impl Group {
                     let rest = if was_ended { Duration::ZERO } else { worked * REST_FACTOR };
                     retry_at = Instant::now()
                         + rest.max(if has_segment { RELIEF_DELAY } else { NOTHING_FREED_DELAY });
-                    if self.batcher.is_out_of_disk()
+                    if self.batcher.disks.is_out_of_disk()
                         && Instant::now() >= hand_over_at
                         && self.members.transfer_from_full_disk().await
                     {
@@ -108,7 +108,7 @@ impl Group {
                 }
                 Some(Lack::Space) => {}
                 None => {
-                    self.batcher.set_disk_exhausted(false);
+                    self.batcher.disks.set_exhausted(false);
                     if Instant::now() >= fit_at {
                         fit_at = self.fit_ballast().await;
                     }
@@ -140,7 +140,7 @@ impl Group {
             }
             // The log removes files on its own thread, which may have to wait for a processor. Do not refuse
             // writes because of that.
-            let is_first = !self.batcher.is_out_of_disk();
+            let is_first = !self.batcher.disks.is_out_of_disk();
             let is_short = || match is_first {
                 true => self.host.wal.room() == Room::Reserve && self.host.wal.lacks() == lacks,
                 false => self.host.wal.lacks_segment(),
@@ -153,12 +153,12 @@ impl Group {
         // A new lack may have followed the one that was relieved: fast writers have filled the freed space
         // again.
         let is_short = self.host.wal.room() == Room::Reserve && self.host.wal.lacks() == lacks;
-        if is_short && !self.batcher.is_out_of_disk() {
+        if is_short && !self.batcher.disks.is_out_of_disk() {
             tracing::warn!(
                 "the disk is full and this node cannot free enough space: it rejects writes until there is free space"
             );
         }
-        self.batcher.set_disk_exhausted(is_short);
+        self.batcher.disks.set_exhausted(is_short);
         (!self.host.wal.lacks_segment(), worked)
     }
 
@@ -195,7 +195,7 @@ impl Group {
     /// has space, it also holds a second snapshot and some segments, so that the node can go on while it
     /// frees space. Returns whether the ballast has that size.
     async fn resize_ballast(&self) -> bool {
-        let snapshot = self.replica.store.read().bytes() + SNAPSHOT_OVERHEAD_BYTES;
+        let snapshot = self.replica.read().bytes() + SNAPSHOT_OVERHEAD_BYTES;
         let snapshot = (snapshot + snapshot / 4).min(MAX_SNAPSHOT_BALLAST_BYTES);
         let least = Ballast::MARKS_BYTES + snapshot;
         let segments = (BALLAST_SEGMENTS * self.host.wal.segment_bytes()).min(MAX_SEGMENT_BALLAST_BYTES);
@@ -236,7 +236,7 @@ impl Group {
             }
             let full = self.members.full_disks();
             let is_full = full.is_some();
-            self.batcher.set_quorum_full(is_full);
+            self.batcher.disks.set_quorum_full(is_full);
             if let Some(full) = full.filter(|_| !was_full) {
                 tracing::warn!(members = ?full, "no quorum has free disk space: the leader rejects writes until there is");
             } else if was_full && !is_full {
@@ -264,7 +264,7 @@ impl Members {
         full_disks(
             &self.hard_state,
             &self.leader.roster,
-            (self.leader.node, self.leader.batcher.is_out_of_disk()),
+            (self.leader.node, self.leader.batcher.disks.is_out_of_disk()),
         )
     }
 

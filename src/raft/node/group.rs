@@ -23,13 +23,14 @@ use super::core::Core;
 use super::host::Host;
 use super::leadership::Leadership;
 use crate::clock::Stopwatch;
+use crate::commands::Batch;
 use crate::model::Level;
 use crate::raft::apply::{LruSample, Raft, Replica, Snapshots};
 use crate::raft::cluster::{Members, MembersConfig};
 use crate::raft::datadir::TimeNote;
 use crate::raft::inbound::MemberHandles;
 use crate::raft::log::{GroupLog, HardState};
-use crate::raft::propose::{Batcher, Forwarder};
+use crate::raft::propose::{Batcher, Forwarder, Write};
 use crate::raft::read::{Contact, LeaderTracker, ReadBarrier};
 use crate::raft::time::ClusterTime;
 use crate::raft::{Options, SnapshotConfig};
@@ -57,7 +58,9 @@ pub(super) struct Group {
     /// Proposes while this node leads.
     pub(super) batcher: Arc<Batcher>,
     /// Sends writes to the leader while another node leads.
-    pub(super) forwarder: Forwarder,
+    pub(super) forwarder: Forwarder<Write>,
+    /// The same for batches of commands.
+    pub(super) batch_forwarder: Forwarder<Arc<Batch>>,
     pub(super) leadership: Leadership,
     pub(super) leader: Arc<LeaderTracker>,
     pub(super) barrier: Arc<ReadBarrier>,
@@ -111,6 +114,7 @@ impl Group {
             purged,
             hard_state,
             forwarder: Forwarder::new(replica.level_cell()),
+            batch_forwarder: Forwarder::new(replica.level_cell()),
             replica,
             last_snapshot: LastSnapshot::new(snapshots.index().unwrap_or(0), carried_bytes),
             snapshots,

@@ -13,9 +13,11 @@ use crate::model::{Answer, Found, Key, Outcome, Principal, Query, Settings, Time
 use crate::raft::apply::Gone;
 use crate::raft::cluster::TRANSFER_TIMEOUT;
 use crate::raft::peer::message::{Notes, PeerRequest};
+use crate::raft::propose::Write;
 use crate::raft::read::Route;
 use crate::raft::status::{Compaction, Taken};
 use crate::raft::{AdminError, Failure, ReadError, Reply, WriteError};
+use crate::store::KeyScan;
 use crate::telemetry::trace::{self, Span};
 
 /// How long a backup waits for this node to catch up with all acknowledged writes.
@@ -112,8 +114,7 @@ impl Node {
         Ok(reply)
     }
 
-    /// Proposes the transaction on this node if it leads, and through the leader otherwise. Waits while there
-    /// is no leader. Tries again only if the transaction was certainly not proposed.
+    /// Proposes the transaction on this node if it leads, and through the leader otherwise.
     async fn propose(
         &self,
         transaction: Transaction,
@@ -123,32 +124,44 @@ impl Node {
         let Group { batcher, leader, forwarder, .. } = &*self.group;
         // Shared, so that each attempt costs no copy.
         let transaction = Arc::new(transaction);
-        if self.group.replica.diverged.load(Ordering::Relaxed) {
-            return Err(WriteError::Unavailable);
-        }
-        if leader.is_alone() {
+        if leader.is_alone() && !self.group.replica.diverged.load(Ordering::Relaxed) {
             return batcher.write(transaction, reads, deadline).await;
         }
+        let attempt = |route| {
+            let (transaction, reads) = (Arc::clone(&transaction), reads.clone());
+            async move {
+                match route {
+                    Route::Here(_) => batcher.write(transaction, reads, deadline).await,
+                    Route::There(id, handle) => {
+                        forwarder.write((id, *handle), Write { transaction, reads }, deadline).await
+                    }
+                }
+            }
+        };
+        self.at_leader(deadline, attempt).await
+    }
+
+    /// Runs `attempt` with the way to the leader. Waits while there is no leader. Tries again only if the attempt
+    /// certainly changed nothing.
+    pub(super) async fn at_leader<T, F: Future<Output = Result<T, WriteError>>>(
+        &self,
+        deadline: Instant,
+        attempt: impl Fn(Route) -> F,
+    ) -> Result<T, WriteError> {
+        let leader = &self.group.leader;
         loop {
-            if self.host.is_ending() {
+            if self.host.is_ending() || self.group.replica.diverged.load(Ordering::Relaxed) {
                 return Err(WriteError::Unavailable);
             }
             let route = leader.find(deadline).await.ok_or(WriteError::NoLeader)?;
-            let transaction = Arc::clone(&transaction);
-            let reads = reads.clone();
-            let result = match route {
-                Route::Here(_) => batcher.write(transaction, reads, deadline).await,
-                Route::There(id, handle) => {
-                    let written = forwarder.write((id, *handle), transaction, reads, deadline).await;
-                    // The leader is about to stop and takes no more writes. Wait for the next one.
-                    let is_passing = matches!(written, Err(WriteError::Unavailable));
-                    if is_passing { Err(WriteError::NoLeader) } else { written }
-                }
-            };
-            match result {
-                Err(WriteError::NoLeader) => leader.changed(deadline).await.ok_or(WriteError::NoLeader)?,
+            let is_remote = matches!(route, Route::There(..));
+            match attempt(route).await {
+                // The leader is about to stop and takes no more writes. Wait for the next one.
+                Err(WriteError::Unavailable) if is_remote => {}
+                Err(WriteError::NoLeader) => {}
                 other => return other,
             }
+            leader.changed(deadline).await.ok_or(WriteError::NoLeader)?;
         }
     }
 
@@ -177,24 +190,34 @@ impl Node {
         consistency: Consistency,
         deadline: Instant,
     ) -> Result<Read, ReadError> {
+        if let Some(scan) = KeyScan::from_query(query) {
+            // Rare paths are boxed: callers move this future for every GET, and it is as large as its largest path.
+            let (page, now) = Box::pin(self.list(principal, &scan, consistency, deadline)).await?;
+            return Ok(Read {
+                answer: page.map_or_else(Answer::Denied, |page| Answer::Page(page.into())),
+                now,
+            });
+        }
+        let stamp = self.begin_read(consistency, deadline).await?;
+        self.read_settled((principal, query), consistency, stamp, deadline).await
+    }
+
+    /// Checks that this node serves reads, and passes the barrier.
+    pub(super) async fn begin_read(
+        &self,
+        consistency: Consistency,
+        deadline: Instant,
+    ) -> Result<Option<Timestamp>, ReadError> {
         if self.host.closing.load(Ordering::Relaxed) || self.group.replica.diverged.load(Ordering::Relaxed) {
             return Err(ReadError::Unavailable);
         }
-        let confirming = trace::current().and_then(|request| Span::child("barrier", request));
-        let stamp = self.barrier(consistency, deadline).await?;
-        drop(confirming);
-        let asked = (principal, query);
-        let read = self.read_settled(asked, consistency, stamp, deadline).await?;
-        if !matches!(query, Query::Scan { .. }) {
-            return Ok(read);
-        }
-        // Rare paths are boxed: callers move this future for every GET, and it is as large as its largest path.
-        Box::pin(self.fill_page(asked, consistency, stamp, deadline, read)).await
+        let _confirming = trace::current().and_then(|request| Span::child("barrier", request));
+        self.barrier(consistency, deadline).await
     }
 
     /// Reads the store. If a deadline in the answer has passed on the leader's clock but not yet in the
     /// store, waits until the store has removed that key, and reads again.
-    pub(super) async fn read_settled(
+    async fn read_settled(
         &self,
         asked: (&Principal, &Query),
         consistency: Consistency,
@@ -268,7 +291,11 @@ impl Node {
     /// Waits until the time in the store has reached `passed`, a deadline that has passed on the leader's
     /// clock. Asks for an empty entry, which moves the store's time on. One entry serves all readers that
     /// wait, and from then on the key stays absent.
-    async fn wait_for_expiry(&self, passed: Timestamp, deadline: Instant) -> Result<(), ReadError> {
+    pub(super) async fn wait_for_expiry(
+        &self,
+        passed: Timestamp,
+        deadline: Instant,
+    ) -> Result<(), ReadError> {
         match self.group.leader.route() {
             Some(Route::Here(_)) | None => self.group.batcher.tick(),
             Some(Route::There(_, handle)) => {
@@ -284,7 +311,7 @@ impl Node {
     /// Notes the use of the values in an answer, for the LRU order.
     pub fn note_use(&self, answer: &Answer) {
         match answer {
-            Answer::Value(Some(found)) => {
+            Answer::Value(Some(found)) | Answer::Collection(found) => {
                 self.group.touches.note(Touch { slot: found.slot, version: found.version });
             }
             Answer::Many(answers) => answers.iter().for_each(|answer| self.note_use(answer)),
@@ -376,6 +403,7 @@ impl Node {
         host.closing.store(true, Ordering::Relaxed);
         group.batcher.close();
         group.forwarder.close();
+        group.batch_forwarder.close();
         host.wal.give_up_waiting();
         group.snapshots.close().await;
         host.stop_tasks().await;
@@ -408,6 +436,7 @@ fn has_deadline(answer: &Answer) -> bool {
 fn each_deadline(answer: &Answer, visit: &mut dyn FnMut(Timestamp)) {
     match answer {
         Answer::Value(found) => found.iter().filter_map(|found| found.deadline).for_each(visit),
+        Answer::Collection(found) => found.deadline.into_iter().for_each(visit),
         Answer::Item(item) => item.iter().filter_map(|item| item.deadline).for_each(visit),
         Answer::Page(page) => page.items.iter().filter_map(|item| item.deadline).for_each(visit),
         Answer::Many(answers) => answers.iter().for_each(|answer| each_deadline(answer, visit)),

@@ -146,8 +146,8 @@ impl Leadership {
         }
         // The voters have reported whether their disks are full. A leader proposes nothing that no quorum
         // could store.
-        let own = (self.node, self.batcher.is_out_of_disk());
-        self.batcher.set_quorum_full(full_disks(&self.hard_state, &self.roster, own).is_some());
+        let own = (self.node, self.batcher.disks.is_out_of_disk());
+        self.batcher.disks.set_quorum_full(full_disks(&self.hard_state, &self.roster, own).is_some());
         self.batcher.lead(term);
         Ok(())
     }

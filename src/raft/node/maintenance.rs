@@ -50,7 +50,7 @@ impl Group {
         if self.batcher.term().is_none() {
             return false;
         }
-        let store = self.replica.store.read();
+        let store = self.replica.read();
         // The store approaches a lowered limit in steps, one with each entry. Without writes these entries
         // are empty.
         store.has_more_to_evict() || store.next_deadline().is_some_and(|due| due <= self.time.now())
@@ -118,7 +118,7 @@ impl Group {
     /// the store is more than half full, the leader writes an entry for the sample even if no client writes.
     fn gather_touches(&self) {
         let (limited, half_full) = {
-            let store = self.replica.store.read();
+            let store = self.replica.read();
             let settings = store.settings();
             let past_half = |used: u64, limit: u64| limit > 0 && used > limit / 2;
             let half_full =

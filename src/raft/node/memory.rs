@@ -23,6 +23,11 @@ impl Node {
         self.group.snapshots.observe_free_memory(limit_bytes.saturating_sub(resident_bytes));
     }
 
+    /// The accounted bytes that this node has the memory for.
+    pub(crate) fn free_bytes(&self) -> u64 {
+        self.group.batcher.free_bytes()
+    }
+
     /// Whether this node has the memory for a transaction. The leader checks a forwarded one again.
     pub(crate) fn has_memory_for(&self, transaction: &Transaction) -> bool {
         self.group.batcher.has_memory_for(transaction)
@@ -35,7 +40,7 @@ impl Group {
         let mut ticks = ticks(CHECK_INTERVAL);
         loop {
             ticks.tick().await;
-            while self.replica.store.read().is_fragmented() {
+            while self.replica.read().is_fragmented() {
                 self.replica.store.write().defragment();
                 tokio::time::sleep(STEP_PAUSE).await;
             }

@@ -11,6 +11,7 @@
 
 mod accounts;
 mod backup;
+mod commands;
 mod compaction;
 mod core;
 mod disk_relief;

@@ -13,10 +13,11 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::handle::{Consistency, Node, Read};
+use super::handle::{Consistency, Node};
 use crate::model::limits::MAX_SCAN_BYTES;
-use crate::model::{Answer, Page, Principal, Query, Timestamp};
+use crate::model::{Denial, Listing, Principal, Timestamp};
 use crate::raft::ReadError;
+use crate::store::KeyScan;
 
 /// How long the node continues a nearly empty page.
 const PAGE_TIME_BUDGET: Duration = Duration::from_millis(10);
@@ -25,39 +26,45 @@ const PAGE_TIME_BUDGET: Duration = Duration::from_millis(10);
 const MIN_PAGE_BYTES: usize = MAX_SCAN_BYTES / 16;
 
 impl Node {
-    /// Continues a page that is nearly empty. `read` is the answer to `query` after the first hold.
-    pub(super) async fn fill_page(
+    /// A page of the keys that `principal` may read, and the time from which their times to live count.
+    pub(crate) async fn list(
         &self,
-        (principal, query): (&Principal, &Query),
+        principal: &Principal,
+        scan: &KeyScan,
         consistency: Consistency,
-        stamp: Option<Timestamp>,
         deadline: Instant,
-        mut read: Read,
-    ) -> Result<Read, ReadError> {
-        let Query::Scan { limit, prefix, values, .. } = query else { return Ok(read) };
+    ) -> Result<(Result<Listing, Denial>, Timestamp), ReadError> {
+        let stamp = self.begin_read(consistency, deadline).await?;
         let begun = Instant::now();
-        while let Answer::Page(page) = &mut read.answer
-            && let Some(cursor) = page.cursor
-            && is_sparse(page, *limit)
-            && begun.elapsed() < PAGE_TIME_BUDGET
-        {
+        let (mut page, mut rest) = (Listing::default(), scan.clone());
+        loop {
+            let (more, now) = {
+                let store = self.group.replica.readable().ok_or(ReadError::Unavailable)?;
+                let now = store.now().max(stamp.unwrap_or_else(|| self.now()));
+                let presence_at = if consistency == Consistency::Stale { now } else { store.now() };
+                (store.list(principal, presence_at, &rest), now)
+            };
+            let Ok(more) = more else { return Ok((more, now)) };
+            let deadlines = more.items.iter().filter_map(|(item, _)| item.deadline);
+            if let Some(passed) = deadlines.filter(|deadline| *deadline <= now).max() {
+                self.wait_for_expiry(passed, deadline).await?;
+                continue;
+            }
+            page.items.extend(more.items);
+            page.cursor = more.cursor;
+            match page.cursor {
+                Some(cursor) if is_sparse(&page, scan.limit) && begun.elapsed() < PAGE_TIME_BUDGET => {
+                    (rest.cursor, rest.limit) = (cursor, scan.limit - page.items.len());
+                }
+                _ => return Ok((Ok(page), now)),
+            }
             // Lets other tasks of this thread run between two holds.
             tokio::task::yield_now().await;
-            let limit = limit - page.items.len();
-            let rest = Query::Scan { cursor, limit, prefix: prefix.clone(), values: *values };
-            let more = self.read_settled((principal, &rest), consistency, stamp, deadline).await?;
-            let Answer::Page(more_of_it) = more.answer else { break };
-            page.items.extend(more_of_it.items);
-            page.cursor = more_of_it.cursor;
-            read.now = read.now.max(more.now);
         }
-        Ok(read)
     }
 }
 
 /// Whether a page has room for more items and too few bytes to be worth a round trip.
-fn is_sparse(page: &Page, limit: usize) -> bool {
-    let bytes = |value: &Option<bytes::Bytes>| value.as_ref().map_or(0, bytes::Bytes::len);
-    let held: usize = page.items.iter().map(|item| item.key.as_bytes().len() + bytes(&item.value)).sum();
-    page.items.len() < limit && held < MIN_PAGE_BYTES
+fn is_sparse(page: &Listing, limit: usize) -> bool {
+    page.items.len() < limit && page.bytes() < MIN_PAGE_BYTES
 }

@@ -70,6 +70,9 @@ impl Group {
         });
         self.spawn("raft-lead", |group| async move { group.until_stopped(group.leadership.run()).await });
         self.spawn("raft-forwarder", |group| async move { group.until_stopped(group.forwarder.run()).await });
+        self.spawn("raft-batch-forwarder", |group| async move {
+            group.until_stopped(group.batch_forwarder.run()).await
+        });
         if let Some(until) = self.quiet_until {
             // A lease may rest on a promise from before the restart. So this node neither votes nor stands
             // for election yet.

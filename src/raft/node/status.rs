@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use openraft::async_runtime::WatchReceiver;
 
 use super::handle::Node;
-use crate::model::{Answer, Key, Level, NodeId, Principal, Query};
+use crate::model::{Answer, Database, Key, Level, NodeId, Principal, Query};
 use crate::raft::cluster::matched;
 use crate::raft::read::Contact;
 use crate::raft::status::{Figures, LeaderFigures, Status, StoreStatus};
@@ -48,7 +48,7 @@ impl Node {
                     >= self.group.hard_state.committed()
                 && !self.group.replica.diverged.load(Ordering::Relaxed)
                 && !self.host.is_ending(),
-            is_out_of_disk: self.group.batcher.is_out_of_disk(),
+            is_out_of_disk: self.group.batcher.disks.is_out_of_disk(),
             wal: self.host.wal.stats(),
         }
     }
@@ -80,6 +80,11 @@ impl Node {
             Answer::Item(Some(item)) => item.size,
             _ => 0,
         }
+    }
+
+    /// Each database that has keys, with their number and the number of those with a deadline.
+    pub(crate) fn databases(&self) -> Vec<(Database, u64, u64)> {
+        self.group.replica.store.read().databases().collect()
     }
 
     /// The store's replicated figures.
@@ -115,7 +120,7 @@ impl Node {
             elections: group.hard_state.votes_for(host.identity.node),
             leader_changes: group.hard_state.leader_changes(),
             pending: group.batcher.pending(),
-            forwarded: group.forwarder.forwarded(),
+            forwarded: group.forwarder.forwarded() + group.batch_forwarder.forwarded(),
             barrier_rounds: group.barrier.rounds_run(),
             mismatches: group.members.mismatches.load(Ordering::Relaxed),
             refused_messages: host.dispatcher.refused(),

@@ -5,11 +5,13 @@
 //! ```
 
 pub(crate) mod budget;
+mod held;
 mod packing;
 mod proposals;
 mod wakeup;
 
 pub(crate) use budget::{Budget, BudgetShare};
+pub(crate) use held::{Evaluated, Held, RoundSender};
 pub(crate) use packing::{InFlight, InFlightSlot, Packing, ParcelKind, Ticket};
 pub use proposals::Reply;
 pub(crate) use proposals::{Batch, Caller, Pending, Proposal, ReplySender, WriteResult};

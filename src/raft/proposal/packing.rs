@@ -237,6 +237,11 @@ impl InFlight {
         commands >= ENOUGH_COMMANDS.min(last_commands.div_ceil(2))
     }
 
+    /// Counts a round as under way, if nothing else is.
+    pub(crate) fn enter_alone(&self) -> Option<InFlightSlot> {
+        (self.under_way.all.load(Ordering::Acquire) == 0).then(|| self.enter(ParcelKind::Tick))?
+    }
+
     /// Counts a parcel as under way, if it may go.
     pub(crate) fn enter(&self, next_kind: ParcelKind) -> Option<InFlightSlot> {
         if !self.is_open(next_kind) {

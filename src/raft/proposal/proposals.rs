@@ -14,6 +14,7 @@ use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 
 use super::budget;
+use super::held::Held;
 use super::packing::InFlightSlot;
 use crate::model::{Answer, FailedCheck, Outcome, Query, Timestamp};
 use crate::raft::WriteError;
@@ -67,6 +68,8 @@ pub(crate) struct Caller {
 /// The callers that wait for one entry, in the order of its transactions.
 pub(crate) struct Batch {
     pub(crate) callers: Vec<Caller>,
+    /// The replies of its round, if it has one.
+    pub(crate) held: Vec<Held>,
     /// Counts the entry as under way.
     pub(crate) _place: InFlightSlot,
     /// The span of the entry, if a request in it is traced.
@@ -74,6 +77,15 @@ pub(crate) struct Batch {
 }
 
 impl Batch {
+    /// Answers the callers of an applied entry. `replies` has one for each transaction.
+    pub(crate) fn answer(mut self, replies: Vec<Reply>) {
+        for (Caller { sender, budget, .. }, reply) in self.callers.drain(..).zip(replies) {
+            budget.completed();
+            sender.send(Ok(reply));
+        }
+        self.held.drain(..).for_each(|held| held.release(None));
+    }
+
     /// Answers every caller with the same error.
     pub(crate) fn fail(mut self, error: WriteError) {
         self.fail_all(error);
@@ -83,6 +95,7 @@ impl Batch {
         for caller in self.callers.drain(..) {
             caller.sender.send(Err(error));
         }
+        self.held.drain(..).for_each(|held| held.fail(error));
     }
 }
 

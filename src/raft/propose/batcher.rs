@@ -7,38 +7,41 @@
 //! [`packing`](super::packing) decides how many transactions share an entry. One task proposes all entries,
 //! one after the other. So their order in the log is the order of the queue. Only a leader takes
 //! transactions. An entry is bound to the term in which it got its time: raft refuses it in any other term.
+//!
+//! While batches wait for a [round](super::rounds), rounds and transactions take turns. A round that is due lets
+//! nothing else be proposed, or steady writes would keep it waiting for ever.
 
+use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::time::Duration;
 
+use bytes::Bytes;
 use openraft::errors::ClientWriteError;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, sleep, timeout_at};
 
+use super::disks::{DiskSpace, Disks, SPACE_CHECK_INTERVAL};
+use super::rounds::{self, Evaluation, Waiting};
+use crate::commands;
+use crate::model::limits::MAX_ROUND_BYTES;
 use crate::model::{Command, LogEntry, Query, Transaction, codec};
 use crate::raft::apply::{LruSample, MemoryLimit, Raft, Replica};
 use crate::raft::proposal::{
-    Batch, Budget, Caller, InFlight, InFlightSlot, Packing, ParcelKind, Proposal, ReplySender, Ticket, Wakeup,
+    Batch, Budget, Caller, Evaluated, InFlight, InFlightSlot, Packing, ParcelKind, Proposal, ReplySender,
+    Ticket, Wakeup,
 };
 use crate::raft::time::ClusterTime;
 use crate::raft::types::{TypeConfig, committed_leader, type_config};
 use crate::raft::{Reply, WriteError};
 use crate::telemetry::trace::{Span, Stages};
-use crate::wal::{Admission, Grant, Lack, Urgency, Wal, append_bytes};
+use crate::wal::{Urgency, Wal};
 
 /// Most touches in one entry, so that apply does a bounded amount of work.
 const MAX_ENTRY_TOUCHES: usize = 1_024;
 
-/// How often a waiting write checks whether the disk has space again.
-const SPACE_CHECK_INTERVAL: Duration = Duration::from_millis(10);
-
-/// For this long after space was freed, the log may still report too little for an entry.
-const FREED_SPACE_GRACE: Duration = Duration::from_millis(250);
-
-/// How long a packed entry waits for space on the disk.
-const ENTRY_SPACE_TIMEOUT: Duration = Duration::from_secs(2);
+/// Most parcels of transactions between two rounds, if the second one is due.
+const PARCELS_A_TURN: usize = 4;
 
 /// Takes transactions from callers and proposes them in log entries.
 pub(crate) struct Batcher {
@@ -53,27 +56,17 @@ pub(crate) struct Batcher {
     pub(crate) memory: OnceLock<MemoryLimit>,
     flight: InFlight,
     touches: Arc<LruSample>,
-    wal: Wal,
-    /// The disk is full, and this node can free no more space.
-    is_exhausted: AtomicBool,
-    /// Too few of the members that answer have space for a quorum.
-    is_quorum_full: AtomicBool,
+    pub(crate) disks: DiskSpace,
     /// Transactions that were accepted and not answered yet.
     pub(super) pending: AtomicU64,
-}
-
-/// Whether the disks have space for new entries.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Disks {
-    Open,
-    /// The disk of this node is full, and the node is freeing space.
-    MakeRoom,
-    Closed(WriteError),
 }
 
 #[derive(Default)]
 struct Queue {
     packing: Packing<QueuedTransaction>,
+    batches: VecDeque<Waiting>,
+    /// Parcels that may still go before the next round.
+    turns: usize,
     /// An empty entry is wanted, to move time on or to carry touches.
     tick: bool,
     phase: Phase,
@@ -89,6 +82,12 @@ impl Queue {
             Phase::Seeds(_) if is_seed => Ok(()),
             Phase::Follows | Phase::Seeds(_) => Err(WriteError::NoLeader),
         }
+    }
+
+    /// Answers everything that waits with an error.
+    fn refuse_all(&mut self, error: WriteError) {
+        self.packing.take_all().into_iter().for_each(|queued| queued.caller.sender.send(Err(error)));
+        self.batches.drain(..).for_each(|waiting| waiting.fail(error));
     }
 }
 
@@ -142,9 +141,7 @@ impl Batcher {
             budget: Budget::new(),
             memory: OnceLock::new(),
             touches,
-            wal,
-            is_exhausted: AtomicBool::new(false),
-            is_quorum_full: AtomicBool::new(false),
+            disks: DiskSpace::new(wal),
             pending: AtomicU64::new(0),
         }
     }
@@ -159,44 +156,41 @@ impl Batcher {
         self.memory.get().is_none_or(|memory| memory.admits(transaction))
     }
 
-    /// Sets whether this node can free no more space on its disk.
-    pub(crate) fn set_disk_exhausted(&self, is_exhausted: bool) {
-        self.is_exhausted.store(is_exhausted, Ordering::Release);
+    /// The accounted bytes that this node has the memory for.
+    pub(crate) fn free_bytes(&self) -> u64 {
+        self.memory.get().map_or(u64::MAX, MemoryLimit::free_bytes)
     }
 
-    /// Whether the disk is full and stays full until somebody else frees space.
-    pub(crate) fn is_out_of_disk(&self) -> bool {
-        self.is_exhausted.load(Ordering::Acquire) && self.wal.lack() == Some(Lack::Space)
-    }
-
-    /// Sets whether too few of the members that answer have space for a quorum.
-    pub(crate) fn set_quorum_full(&self, is_full: bool) {
-        self.is_quorum_full.store(is_full, Ordering::Release);
-    }
-
-    /// The last space of a full disk is for entries that the cluster itself needs. So a leader refuses writes
-    /// before it proposes them if its own disk is full, or if no quorum could store them. While the node
-    /// frees space, writes wait.
-    fn disks(&self) -> Disks {
-        match self.wal.lack() {
-            Some(Lack::Files) => Disks::Closed(WriteError::Overloaded),
-            Some(Lack::Space) if self.is_exhausted.load(Ordering::Acquire) => {
-                Disks::Closed(WriteError::OutOfDisk)
-            }
-            Some(Lack::Space) => Disks::MakeRoom,
-            None if self.is_quorum_full.load(Ordering::Acquire) => Disks::Closed(WriteError::OutOfDisk),
-            None => Disks::Open,
+    /// Queues a batch for a round, and waits for its replies until `deadline`.
+    pub(crate) async fn evaluate(
+        &self,
+        batch: Arc<commands::Batch>,
+        deadline: Instant,
+        stages: Option<Box<Stages>>,
+    ) -> Result<Evaluated, WriteError> {
+        let bytes = batch.size();
+        if bytes > MAX_ROUND_BYTES {
+            return Err(WriteError::TooLarge);
         }
-    }
-
-    pub(super) async fn wait_for_room(&self, deadline: Instant) -> Result<(), WriteError> {
-        loop {
-            match self.disks() {
-                Disks::Open => return Ok(()),
-                Disks::Closed(error) => return Err(error),
-                Disks::MakeRoom if Instant::now() >= deadline => return Err(WriteError::OutOfDisk),
-                Disks::MakeRoom => sleep(SPACE_CHECK_INTERVAL).await,
-            }
+        self.disks.wait_for_room(deadline).await?;
+        let budget = self.budget.admit(bytes, deadline).await?;
+        let ((sender, receiver), is_claimed) = (oneshot::channel(), Arc::<AtomicBool>::default());
+        let waiting =
+            Waiting { batch, deadline, is_claimed: Arc::clone(&is_claimed), sender, budget, stages };
+        let is_first = {
+            let mut queue = self.queue.lock();
+            queue.check(false)?;
+            queue.batches.push_back(waiting);
+            queue.batches.len() == 1
+        };
+        let _pending = Counted::one_of(&self.pending);
+        if is_first {
+            self.wakeup.soon().await;
+        }
+        match timeout_at(deadline, receiver).await {
+            Ok(result) => result.unwrap_or(Err(WriteError::UnknownOutcome)),
+            Err(_) if is_claimed.swap(true, Ordering::AcqRel) => Err(WriteError::UnknownOutcome),
+            Err(_) => Err(WriteError::Overloaded),
         }
     }
 
@@ -210,7 +204,7 @@ impl Batcher {
         if transaction.validate().is_err() {
             return Err(WriteError::TooLarge);
         }
-        self.wait_for_room(deadline).await?;
+        self.disks.wait_for_room(deadline).await?;
         let bytes = transaction.size();
         let budget = self.budget.admit(bytes, deadline).await?;
         let (sender, mut receiver) = oneshot::channel();
@@ -248,16 +242,11 @@ impl Batcher {
     /// Ends the lead. The callers of waiting transactions learn that these were not proposed.
     pub(crate) fn follow(&self) {
         self.leads.store(0, Ordering::Release);
-        self.set_quorum_full(false);
-        let waiting = {
-            let mut queue = self.queue.lock();
-            queue.phase = Phase::Follows;
-            queue.tick = false;
-            queue.packing.take_all()
-        };
-        for QueuedTransaction { caller, .. } in waiting {
-            caller.sender.send(Err(WriteError::NoLeader));
-        }
+        self.disks.set_quorum_full(false);
+        let mut queue = self.queue.lock();
+        queue.phase = Phase::Follows;
+        queue.tick = false;
+        queue.refuse_all(WriteError::NoLeader);
     }
 
     /// The term in which this node leads and accepts transactions; `None` if it does not.
@@ -274,14 +263,9 @@ impl Batcher {
     /// Refuses new transactions and all waiting ones.
     pub(crate) fn close(&self) {
         self.budget.close();
-        let waiting = {
-            let mut queue = self.queue.lock();
-            queue.closed = true;
-            queue.packing.take_all()
-        };
-        for QueuedTransaction { caller, .. } in waiting {
-            caller.sender.send(Err(WriteError::Unavailable));
-        }
+        let mut queue = self.queue.lock();
+        queue.closed = true;
+        queue.refuse_all(WriteError::Unavailable);
         self.changed.notify_one();
     }
 
@@ -327,32 +311,21 @@ impl Batcher {
 
     /// Proposes entries until the batcher is closed. One task runs this.
     pub(crate) async fn run(&self, raft: Raft, time: Arc<ClusterTime>, replica: Arc<Replica>) {
-        while let Some(parcel) = self.next().await {
-            let Parcel { mut transactions, mut callers, tick, term, place } = parcel;
-            let mut touches = Vec::new();
-            match self.disks() {
-                Disks::Open => touches = self.touches.take(MAX_ENTRY_TOUCHES),
-                Disks::MakeRoom => {}
-                Disks::Closed(error) => {
-                    transactions.clear();
-                    refuse(&mut callers, error);
-                    if !tick {
-                        continue;
-                    }
-                }
-            }
-            let urgency = if transactions.is_empty() { Urgency::Needed } else { Urgency::Ordinary };
-            let entry = LogEntry { level: replica.level(), at: time.now(), touches, transactions };
-            let bytes = codec::encode(&entry);
-            let grant = match self.room(bytes.len(), urgency).await {
-                Ok(grant) => grant,
+        while let Some(Next { content, term, place }) = self.next().await {
+            let entry = match content {
+                Content::Parcel(parcel) => self.parcel_entry(parcel, place, &time, &replica),
+                Content::Round(batches) => self.round_entry(batches, (term, place), &time, &replica),
+            };
+            let Some((bytes, batch)) = entry else { continue };
+            let is_empty = batch.callers.is_empty() && batch.held.is_empty();
+            let urgency = if is_empty { Urgency::Needed } else { Urgency::Ordinary };
+            let proposal = match self.disks.room(bytes.len(), urgency).await {
+                Ok(grant) => Proposal::waited_for(bytes, batch, grant),
                 Err(error) => {
-                    refuse(&mut callers, error);
+                    batch.fail(error);
                     continue;
                 }
             };
-            let span = batch_span(&mut callers);
-            let proposal = Proposal::waited_for(bytes, Batch { callers, _place: place, span }, grant);
             let refused = proposal.clone();
             let reply =
                 type_config::Reply::new(move |result: openraft::raft::ClientWriteResult<TypeConfig>| {
@@ -367,44 +340,81 @@ impl Batcher {
         }
     }
 
-    /// Reserves space in this node's log for an entry.
-    async fn room(&self, payload_bytes: usize, urgency: Urgency) -> Result<Grant, WriteError> {
-        let begun = Instant::now();
-        let deadline = begun + ENTRY_SPACE_TIMEOUT;
-        loop {
-            match self.wal.admit(append_bytes(1, payload_bytes), urgency) {
-                Admission::Granted(grant) => return Ok(grant),
-                Admission::Later => sleep(SPACE_CHECK_INTERVAL / 5).await,
-                Admission::Refused => {
-                    if urgency == Urgency::Needed || Instant::now() >= deadline {
-                        return Err(WriteError::OutOfDisk);
-                    }
-                    match self.disks() {
-                        Disks::Closed(error) => return Err(error),
-                        // The entry is too large for the space that is left.
-                        Disks::Open if begun.elapsed() > FREED_SPACE_GRACE => {
-                            return Err(WriteError::OutOfDisk);
-                        }
-                        Disks::Open | Disks::MakeRoom => sleep(SPACE_CHECK_INTERVAL).await,
-                    }
+    /// Encodes the entry of a parcel, unless the disks take none.
+    fn parcel_entry(
+        &self,
+        Parcel { mut transactions, mut callers, tick }: Parcel,
+        place: InFlightSlot,
+        time: &ClusterTime,
+        replica: &Replica,
+    ) -> Option<(Bytes, Batch)> {
+        let mut touches = Vec::new();
+        match self.disks.state() {
+            Disks::Open => touches = self.touches.take(MAX_ENTRY_TOUCHES),
+            Disks::MakeRoom => {}
+            Disks::Closed(error) => {
+                transactions.clear();
+                callers.drain(..).for_each(|caller| caller.sender.send(Err(error)));
+                if !tick {
+                    return None;
                 }
             }
+        }
+        let bytes =
+            codec::encode(&LogEntry { level: replica.level(), at: time.now(), touches, transactions });
+        let span = batch_span(callers.iter_mut().map(|caller| &mut caller.stages));
+        Some((bytes, Batch { callers, held: Vec::new(), _place: place, span }))
+    }
+
+    /// Evaluates a round, and encodes its entry if it needs one.
+    fn round_entry(
+        &self,
+        mut batches: VecDeque<Waiting>,
+        (term, place): (u64, InFlightSlot),
+        time: &ClusterTime,
+        replica: &Replica,
+    ) -> Option<(Bytes, Batch)> {
+        if let Disks::Closed(error) = self.disks.state() {
+            batches.into_iter().for_each(|waiting| waiting.fail(error));
+            return None;
+        }
+        let at = time.now();
+        let Evaluation { round, held, mut stages, touches } =
+            rounds::run(replica, at, &mut batches, self.free_bytes());
+        self.requeue(batches);
+        touches.into_iter().for_each(|touch| self.touches.note(touch));
+        let Some(round) = round else {
+            held.into_iter().for_each(|held| held.release(Some(term)));
+            return None;
+        };
+        let bytes = codec::encode_round(replica.level(), at, &self.touches.take(MAX_ENTRY_TOUCHES), &round);
+        Some((bytes, Batch { callers: Vec::new(), held, _place: place, span: batch_span(stages.iter_mut()) }))
+    }
+
+    /// Puts the batches that a round has left before those that came meanwhile.
+    fn requeue(&self, batches: VecDeque<Waiting>) {
+        let mut queue = self.queue.lock();
+        match queue.check(false) {
+            Ok(()) => batches.into_iter().rev().for_each(|waiting| queue.batches.push_front(waiting)),
+            Err(error) => batches.into_iter().for_each(|waiting| waiting.fail(error)),
         }
     }
 
     /// Waits for the content of the next entry; `None` once closed.
-    async fn next(&self) -> Option<Parcel> {
+    async fn next(&self) -> Option<Next> {
+        // Rounds without an entry never wait otherwise.
+        tokio::task::coop::consume_budget().await;
         loop {
             let changed = self.changed.notified();
             // While the node frees space, transactions stay in the queue, where callers can withdraw them.
-            let must_wait = self.disks() == Disks::MakeRoom;
+            let must_wait = self.disks.state() == Disks::MakeRoom;
             {
                 let mut queue = self.queue.lock();
                 if queue.closed {
                     return None;
                 }
-                if let Some(parcel) = self.pack(&mut queue, must_wait) {
-                    return Some(parcel);
+                if let Some(next) = self.take(&mut queue, must_wait) {
+                    return Some(next);
                 }
             }
             if must_wait {
@@ -416,9 +426,27 @@ impl Batcher {
         }
     }
 
-    /// Takes the transactions of the next entry, if one may be proposed now.
-    fn pack(&self, queue: &mut Queue, must_wait: bool) -> Option<Parcel> {
+    /// Takes the content of the next entry, if one may be proposed now.
+    fn take(&self, queue: &mut Queue, must_wait: bool) -> Option<Next> {
         let term = queue.phase.term()?;
+        let is_round_due = !must_wait && !queue.batches.is_empty();
+        if (!is_round_due || queue.turns > 0)
+            && let Some((parcel, place)) = self.pack(queue, must_wait)
+        {
+            queue.turns = queue.turns.saturating_sub(1);
+            return Some(Next { content: Content::Parcel(parcel), term, place });
+        }
+        if !is_round_due {
+            return None;
+        }
+        queue.turns = 0;
+        let place = self.flight.enter_alone()?;
+        queue.turns = PARCELS_A_TURN;
+        Some(Next { content: Content::Round(std::mem::take(&mut queue.batches)), term, place })
+    }
+
+    /// Takes the transactions of the next entry, if they may be proposed now.
+    fn pack(&self, queue: &mut Queue, must_wait: bool) -> Option<(Parcel, InFlightSlot)> {
         let parcel = if must_wait { None } else { queue.packing.take(&self.flight) };
         let (waiting, place) = match parcel {
             Some(parcel) => parcel,
@@ -428,7 +456,7 @@ impl Batcher {
         let tick = std::mem::take(&mut queue.tick);
         let waiting = waiting.into_iter();
         let (transactions, callers) = waiting.map(|waiting| (waiting.transaction, waiting.caller)).unzip();
-        Some(Parcel { transactions, callers, tick, term, place })
+        Some((Parcel { transactions, callers, tick }, place))
     }
 }
 
@@ -448,40 +476,43 @@ impl Drop for Counted<'_> {
     }
 }
 
-/// The content of the next entry.
+/// The next entry.
+struct Next {
+    content: Content,
+    /// The entry may be proposed in this term only.
+    term: u64,
+    place: InFlightSlot,
+}
+
+enum Content {
+    Parcel(Parcel),
+    Round(VecDeque<Waiting>),
+}
+
+/// The transactions of an entry.
 struct Parcel {
     transactions: Vec<Arc<Transaction>>,
     /// One for each transaction.
     callers: Vec<Caller>,
     /// An entry is wanted even without transactions.
     tick: bool,
-    /// The entry may be proposed in this term only.
-    term: u64,
-    place: InFlightSlot,
 }
 
 /// The trace span of an entry. It is the child of the first traced request and links to the others, which
 /// keep spans of their own.
-fn batch_span(callers: &mut [Caller]) -> Option<Span> {
+fn batch_span<'a>(callers: impl Iterator<Item = &'a mut Option<Box<Stages>>>) -> Option<Span> {
     let mut requests = Vec::new();
     for caller in callers {
-        let Some(stages) = &mut caller.stages else { continue };
+        let Some(stages) = caller else { continue };
         requests.push(stages.request());
         if requests.len() == 1 {
-            caller.stages = None;
+            *caller = None;
         } else {
             stages.next("commit");
         }
     }
     let (first, others) = requests.split_first()?;
     Span::linked("batch", *first, others)
-}
-
-/// Answers callers whose transactions were not proposed.
-fn refuse(callers: &mut Vec<Caller>, error: WriteError) {
-    for caller in callers.drain(..) {
-        caller.sender.send(Err(error));
-    }
 }
 
 /// Maps an error of raft. Only `ForwardToLeader` proves that the entry was never appended.

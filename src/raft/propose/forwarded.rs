@@ -81,7 +81,7 @@ impl Batcher {
             return Err(WriteError::TooLarge);
         }
         let latest = writes.iter().map(|write| write.deadline).max().unwrap_or_else(Instant::now);
-        self.wait_for_room(latest).await?;
+        self.disks.wait_for_room(latest).await?;
         let sizes: Vec<usize> = writes.iter().map(|write| write.transaction.size()).collect();
         let shares = self.budget.admit_all(&sizes, latest).await?;
         let now = Instant::now();

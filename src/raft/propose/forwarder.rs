@@ -15,12 +15,14 @@ use tokio::runtime::Handle;
 use tokio::sync::{Notify, oneshot};
 use tokio::time::{Duration, Instant, timeout_at};
 
-use crate::model::{Level, LogEntry, Query, Timestamp, Transaction, codec};
+use super::forwardable::Forwardable;
+use crate::model::Level;
+use crate::raft::WriteError;
 use crate::raft::outbound::PeerHandle;
-use crate::raft::peer::message::{Forward, Parts, QueryMessage, ReadAt, TransactionTrace};
+use crate::raft::peer::message::{Forward, TransactionTrace};
 use crate::raft::peer::{CallError, Rejection};
 use crate::raft::proposal::{Budget, InFlight, InFlightSlot, Packing, Ticket, Wakeup, budget};
-use crate::raft::{Reply, WriteError};
+
 use crate::telemetry::trace::{self, Span};
 
 /// The forwarder waits for an answer until this long after the last deadline in the message.
@@ -31,9 +33,9 @@ const ANSWER_GRACE: Duration = Duration::from_millis(500);
 /// unknown.
 const MAX_ANSWER_RESERVE: Duration = Duration::from_millis(500);
 
-/// Sends transactions to the leader.
-pub(crate) struct Forwarder {
-    queue: Mutex<Queue>,
+/// Sends transactions to the leader, or batches of commands in their place.
+pub(crate) struct Forwarder<W: Forwardable> {
+    queue: Mutex<Queue<W>>,
     /// Notified when a transaction is queued or a message was answered.
     changed: Arc<Notify>,
     wakeup: Wakeup,
@@ -45,10 +47,9 @@ pub(crate) struct Forwarder {
     forwarded: AtomicU64,
 }
 
-#[derive(Default)]
-struct Queue {
+struct Queue<W: Forwardable> {
     /// Transactions for the leader that was last known.
-    packing: Packing<QueuedForward>,
+    packing: Packing<QueuedForward<W>>,
     target: Option<Target>,
     closed: bool,
 }
@@ -61,20 +62,19 @@ struct Target {
 }
 
 /// A transaction that waits to be sent.
-struct QueuedForward {
-    transaction: Arc<Transaction>,
-    reads: Vec<(usize, Query)>,
+struct QueuedForward<W: Forwardable> {
+    work: W,
     deadline: Instant,
-    sender: oneshot::Sender<Result<Reply, WriteError>>,
+    sender: oneshot::Sender<Result<W::Reply, WriteError>>,
     budget: budget::BudgetShare,
     span: Option<Span>,
 }
 
-impl Forwarder {
-    pub(crate) fn new(level: Arc<AtomicU16>) -> Forwarder {
+impl<W: Forwardable> Forwarder<W> {
+    pub(crate) fn new(level: Arc<AtomicU16>) -> Forwarder<W> {
         let changed = Arc::<Notify>::default();
         Forwarder {
-            queue: Mutex::default(),
+            queue: Mutex::new(Queue { packing: Packing::default(), target: None, closed: false }),
             wakeup: Wakeup::new(Arc::clone(&changed)),
             changed,
             budget: Budget::new(),
@@ -93,19 +93,15 @@ impl Forwarder {
     pub(crate) async fn write(
         &self,
         to: (u64, PeerHandle),
-        transaction: Arc<Transaction>,
-        reads: Vec<(usize, Query)>,
+        work: W,
         deadline: Instant,
-    ) -> Result<Reply, WriteError> {
-        if transaction.validate().is_err() {
-            return Err(WriteError::TooLarge);
-        }
-        let bytes = transaction.size();
+    ) -> Result<W::Reply, WriteError> {
+        let (commands, bytes) = work.measure().ok_or(WriteError::TooLarge)?;
         let budget = self.budget.admit(bytes, deadline).await?;
         let (sender, mut receiver) = oneshot::channel();
-        let commands = transaction.commands.len();
+
         let span = trace::current().and_then(|request| Span::child("forward", request));
-        let waiting = QueuedForward { transaction, reads, deadline, sender, budget, span };
+        let waiting = QueuedForward { work, deadline, sender, budget, span };
         let (ticket, may_go) = self.enqueue(to, waiting, commands, bytes)?;
         self.forwarded.fetch_add(1, Ordering::Relaxed);
         if may_go {
@@ -122,7 +118,7 @@ impl Forwarder {
     fn enqueue(
         &self,
         (leader, handle): (u64, PeerHandle),
-        waiting: QueuedForward,
+        waiting: QueuedForward<W>,
         commands: usize,
         bytes: usize,
     ) -> Result<(Ticket, bool), WriteError> {
@@ -177,7 +173,7 @@ impl Forwarder {
     }
 
     /// Waits for the content of the next message; `None` once closed.
-    async fn next(&self) -> Option<(PeerHandle, Vec<QueuedForward>, InFlightSlot)> {
+    async fn next(&self) -> Option<(PeerHandle, Vec<QueuedForward<W>>, InFlightSlot)> {
         loop {
             let changed = self.changed.notified();
             {
@@ -198,7 +194,7 @@ impl Forwarder {
 }
 
 /// Answers callers whose transactions were not sent.
-fn refuse(returned: Vec<QueuedForward>, error: WriteError) {
+fn refuse<W: Forwardable>(returned: Vec<QueuedForward<W>>, error: WriteError) {
     for waiting in returned {
         // The caller may have gone away. It then needs no answer.
         let _ = waiting.sender.send(Err(error));
@@ -206,12 +202,12 @@ fn refuse(returned: Vec<QueuedForward>, error: WriteError) {
 }
 
 /// Sends one message and passes its answers to the callers.
-async fn send(handle: PeerHandle, mut parcel: Vec<QueuedForward>, level: Level) {
+async fn send<W: Forwardable>(handle: PeerHandle, mut parcel: Vec<QueuedForward<W>>, level: Level) {
     // Callers that have given up need no message.
     parcel.retain(|waiting| !waiting.sender.is_closed());
     let Some(latest) = parcel.iter().map(|waiting| waiting.deadline).max() else { return };
     let (message, callers) = message(parcel, level);
-    let mut callers: Vec<_> = callers.into_iter().map(|caller| Some((caller, Parts::default()))).collect();
+    let mut callers: Vec<_> = callers.into_iter().map(|caller| Some((caller, W::Parts::default()))).collect();
     let until = latest + ANSWER_GRACE;
     let opened = timeout_at(until, handle.link().forward(&handle.envelope, message)).await;
     let error = match opened {
@@ -221,7 +217,7 @@ async fn send(handle: PeerHandle, mut parcel: Vec<QueuedForward>, level: Level) 
                 is_refused = Rejection::named(&answered.refused).is_some();
                 for frame in answered.forwarded {
                     let Some(slot) = callers.get_mut(frame.transaction as usize) else { continue };
-                    let done = slot.as_mut().and_then(|(_, parts)| parts.take(frame));
+                    let done = slot.as_mut().and_then(|(_, parts)| W::receive(parts, frame));
                     if let Some(result) = done
                         && let Some(((sender, budget, _), _)) = slot.take()
                     {
@@ -247,19 +243,14 @@ async fn send(handle: PeerHandle, mut parcel: Vec<QueuedForward>, level: Level) 
 }
 
 /// A waiting caller, its share of the budget, and its trace span.
-type Caller = (oneshot::Sender<Result<Reply, WriteError>>, budget::BudgetShare, Option<Span>);
+type Caller<R> = (oneshot::Sender<Result<R, WriteError>>, budget::BudgetShare, Option<Span>);
 
-fn message(parcel: Vec<QueuedForward>, level: Level) -> (Forward, Vec<Caller>) {
+fn message<W: Forwardable>(parcel: Vec<QueuedForward<W>>, level: Level) -> (Forward, Vec<Caller<W::Reply>>) {
     let now = Instant::now();
-    let (mut transactions, mut reads, mut left_ms) = (vec![], vec![], vec![]);
+    let (mut all, mut left_ms) = (vec![], vec![]);
     let (mut traces, mut callers) = (vec![], vec![]);
     for (n, waiting) in parcel.into_iter().enumerate() {
-        for (before, query) in &waiting.reads {
-            let transaction = n as u32;
-            let before = *before as u32;
-            reads.push(ReadAt { transaction, before, query: QueryMessage::from(query) });
-        }
-        transactions.push(waiting.transaction);
+        all.push(waiting.work);
         let left = waiting.deadline.saturating_duration_since(now);
         left_ms.push((left - (left / 8).min(MAX_ANSWER_RESERVE)).as_millis() as u64);
         if let Some(span) = &waiting.span {
@@ -267,6 +258,5 @@ fn message(parcel: Vec<QueuedForward>, level: Level) -> (Forward, Vec<Caller>) {
         }
         callers.push((waiting.sender, waiting.budget, waiting.span));
     }
-    let entry = LogEntry { level, at: Timestamp(0), touches: Vec::new(), transactions };
-    (Forward { entry: codec::encode(&entry), reads, left_ms, traces }, callers)
+    (Forward { left_ms, traces, ..W::message(all, level) }, callers)
 }

@@ -2,9 +2,13 @@
 //! leader.
 
 mod batcher;
+mod disks;
+mod forwardable;
 mod forwarded;
 mod forwarder;
+mod rounds;
 
 pub(crate) use batcher::Batcher;
+pub(crate) use forwardable::Write;
 pub(crate) use forwarded::ForwardedWrite;
 pub(crate) use forwarder::Forwarder;

@@ -3,6 +3,7 @@
 mod contact;
 mod leader;
 mod read_index;
+mod rounds;
 
 pub(crate) use contact::Contact;
 pub(crate) use leader::{LeaderTracker, Route};

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! byte  size
-//!    0     1  kind: 1 walked records, 2 displaced records, 3 the end, 4 accounts
+//!    0     1  kind: 1 walked records, 2 displaced records, 3 the end, 4 accounts, 5 parts of collections
 //!    1     1  codec: 0 raw, 1 LZ4 block
 //!    2     2  zero
 //!    4     4  number of records; 0 in the end
@@ -22,14 +22,15 @@
 use lz4_flex::block::{compress_into, decompress_into, get_maximum_output_size};
 
 use super::wire::{Cursor, MAX_VARINT_BYTES};
-use crate::model::limits::{MAX_KEY_BYTES, MAX_VALUE_BYTES};
+use crate::model::limits::MAX_ROUND_BYTES;
 
 /// Most content of a block with more than one record. 64 KiB are compressed and written within a fraction of
 /// a millisecond, so that no other thread is delayed for longer.
 pub(super) const BLOCK_BYTES: usize = 64 << 10;
 
-/// Most content of any block: the largest record, with its six numbers.
-const MAX_CONTENT_BYTES: usize = MAX_KEY_BYTES + MAX_VALUE_BYTES as usize + 6 * MAX_VARINT_BYTES;
+/// Most content of any block: the largest key with the largest value or element that a log entry can hold, and the six
+/// numbers of their record.
+const MAX_CONTENT_BYTES: usize = MAX_ROUND_BYTES + 6 * MAX_VARINT_BYTES;
 
 /// Length of the head of a block.
 pub(super) const HEAD_BYTES: usize = 24;
@@ -48,6 +49,9 @@ pub(super) enum Kind {
     End,
     /// Users, sessions and tokens. Since [`Level::ACCOUNTS`](crate::model::Level::ACCOUNTS).
     Accounts,
+    /// Records whose values are parts of collections, in any order of slots. Since
+    /// [`Level::TYPES`](crate::model::Level::TYPES).
+    Parts,
 }
 
 impl Kind {
@@ -57,11 +61,12 @@ impl Kind {
             Kind::Displaced => 2,
             Kind::End => 3,
             Kind::Accounts => 4,
+            Kind::Parts => 5,
         }
     }
 
     fn of(code: u8) -> Option<Kind> {
-        let all = [Kind::Walked, Kind::Displaced, Kind::End, Kind::Accounts];
+        let all = [Kind::Walked, Kind::Displaced, Kind::End, Kind::Accounts, Kind::Parts];
         all.into_iter().find(|kind| kind.code() == code)
     }
 }

@@ -3,7 +3,7 @@
 //! ```text
 //! caller:  write lock: begin_cut at the last log id
 //! build:   repeat: read lock: copy up to 256 slots
-//!                  no lock:   compress, write
+//!                  no lock:   cut collections into parts, compress, write
 //!                  now and then, write lock: take the displaced records
 //!          write lock: end_cut -> the rest of the displaced records
 //!          write the end, sync, read back and verify, rename, sync the folder
@@ -31,7 +31,7 @@ use super::pace::Pace;
 use super::record::Packer;
 use super::writer::Writer;
 use crate::clock::Stopwatch;
-use crate::store::{Effects, Globals, Side, Store, Walk};
+use crate::store::{Collection, Effects, Globals, RecordRef, Side, Store, Walk, parts};
 
 /// Most slots and bytes of keys and values copied under one hold of the lock.
 const CHUNK_SLOTS: usize = 256;
@@ -114,9 +114,12 @@ pub fn build(
     let header = Header { meta: meta.clone(), globals };
     let writer = Writer::begin(Arc::clone(temporary.file()), temporary.path().to_owned(), &header)?;
     let (walked, displaced) = (Packer::new(Kind::Walked), Packer::new(Kind::Displaced));
-    let mut copy = Copy { writer, walked, displaced, progress };
+    let parts = Packer::new(Kind::Parts);
+    let mut copy = Copy { writer, walked, displaced, parts, progress, pace: Pace::gentle() };
     copy.accounts(&cut)?;
     copy.walk(&mut cut)?;
+    // The cut lasts until its collections are written, so that it pays for the nodes that they keep alive.
+    copy.side(&cut.side()?)?;
     copy.side(&cut.end()?)?;
     copy.finish()?;
     let found = folder.publish(temporary, meta.cluster)?;
@@ -132,9 +135,13 @@ struct Cut<'a> {
 
 impl Cut<'_> {
     /// Copies the next chunk.
-    fn walk(&mut self, packer: &mut Packer, pace: &mut Pace) -> Result<Walk, Error> {
+    fn walk(
+        &mut self,
+        pace: &mut Pace,
+        visit: &mut dyn FnMut(RecordRef<'_>, Option<Collection>),
+    ) -> Result<Walk, Error> {
         let store = self.store.read();
-        let walk = pace.work(|| store.walk(CHUNK_SLOTS, CHUNK_BYTES, &mut |record| packer.push(&record)));
+        let walk = pace.work(|| store.walk_all(CHUNK_SLOTS, CHUNK_BYTES, visit));
         RwLockReadGuard::unlock_fair(store);
         self.is_mine = walk != Walk::Abandoned;
         if self.is_mine { Ok(walk) } else { Err(Error::Abandoned) }
@@ -171,7 +178,24 @@ struct Copy<'a> {
     writer: Writer,
     walked: Packer,
     displaced: Packer,
+    parts: Packer,
     progress: &'a Progress,
+    pace: Pace,
+}
+
+/// A collection that was taken under the lock, and its record.
+struct Taken {
+    record: RecordRef<'static>,
+    key: Box<[u8]>,
+    collection: Collection,
+}
+
+/// Packs a string, or keeps a collection for later.
+fn take(record: RecordRef<'_>, collection: Option<Collection>, packer: &mut Packer, taken: &mut Vec<Taken>) {
+    let Some(collection) = collection else { return packer.push(&record) };
+    let RecordRef { slot, key, version, deadline, recency, .. } = record;
+    let record = RecordRef { slot, key: &[], value: &[], version, deadline, recency };
+    taken.push(Taken { record, key: key.into(), collection });
 }
 
 impl Copy<'_> {
@@ -183,46 +207,72 @@ impl Copy<'_> {
 
     /// Writes all records that the walk finds, and those that writes displace meanwhile.
     fn walk(&mut self, cut: &mut Cut<'_>) -> Result<(), Error> {
-        let mut pace = Pace::gentle();
         for chunk in 1_u64.. {
-            let walk = cut.walk(&mut self.walked, &mut pace)?;
-            if self.progress.cancelled.load(Ordering::Relaxed) {
-                return Err(Error::Cancelled);
-            }
+            let mut taken = Vec::new();
+            let mut visit =
+                |record: RecordRef<'_>, collection| take(record, collection, &mut self.walked, &mut taken);
+            let walk = cut.walk(&mut self.pace, &mut visit)?;
+            self.check_cancelled()?;
+            self.collections(taken)?;
             if chunk % DRAIN_CHUNKS == 0 {
-                let side = cut.side()?;
-                pace.work(|| self.side(&side))?;
+                self.side(&cut.side()?)?;
             }
             if walk == Walk::Done {
                 break;
             }
-            pace.work(|| self.write())?;
-            pace.rest();
+            self.write()?;
+            self.pace.rest();
         }
         Ok(())
+    }
+
+    fn check_cancelled(&self) -> Result<(), Error> {
+        if self.progress.cancelled.load(Ordering::Relaxed) { Err(Error::Cancelled) } else { Ok(()) }
     }
 
     /// Packs displaced records.
     fn side(&mut self, side: &Side) -> Result<(), Error> {
-        side.visit(&mut |record| self.displaced.push(&record));
+        let mut taken = Vec::new();
+        let mut visit =
+            |record: RecordRef<'_>, collection| take(record, collection, &mut self.displaced, &mut taken);
+        self.pace.work(|| side.visit_all(&mut visit));
+        self.collections(taken)?;
         self.write()
     }
 
-    /// Writes all complete blocks.
-    fn write(&mut self) -> Result<(), Error> {
-        let Copy { writer, walked, displaced, progress } = self;
-        for packer in [walked, displaced] {
-            packer.drain(|kind, records, content| {
-                writer.block(kind, records, content)?;
-                progress.keys.fetch_add(u64::from(records), Ordering::Relaxed);
-                progress.bytes.store(writer.written(), Ordering::Relaxed);
-                Ok(())
-            })?;
+    /// Writes collections part by part, so that one of any size needs little memory.
+    fn collections(&mut self, taken: Vec<Taken>) -> Result<(), Error> {
+        for Taken { record, key, collection } in taken {
+            let mut parts = parts(&collection).enumerate();
+            while let Some((number, part)) = self.pace.work(|| parts.next()) {
+                self.parts.push(&RecordRef { key: &key, value: &part, ..record });
+                if number > 0 {
+                    self.check_cancelled()?;
+                    self.write()?;
+                    self.pace.rest();
+                }
+            }
+            self.progress.keys.fetch_add(1, Ordering::Relaxed);
         }
         Ok(())
     }
 
+    /// Writes all complete blocks.
+    fn write(&mut self) -> Result<(), Error> {
+        let Copy { writer, walked, displaced, parts, progress, pace } = self;
+        let mut write = |kind, records, content: &[u8]| {
+            writer.block(kind, records, content)?;
+            progress
+                .keys
+                .fetch_add(if kind == Kind::Parts { 0 } else { u64::from(records) }, Ordering::Relaxed);
+            progress.bytes.store(writer.written(), Ordering::Relaxed);
+            Ok(())
+        };
+        pace.work(|| [walked, displaced, parts].into_iter().try_for_each(|packer| packer.drain(&mut write)))
+    }
+
     fn finish(mut self) -> Result<(), Error> {
+        self.parts.close();
         self.walked.close();
         self.displaced.close();
         self.write()?;

@@ -40,8 +40,8 @@ impl Totals {
         match kind {
             Kind::Walked => self.walked += u64::from(records),
             Kind::Displaced => self.displaced += u64::from(records),
-            // The header has the number of accounts.
-            Kind::Accounts => {}
+            // The header has the number of accounts, and of all keys.
+            Kind::Accounts | Kind::Parts => {}
             Kind::End => unreachable!("the end is not among the blocks that it counts"),
         }
     }

@@ -102,7 +102,9 @@ fn push(
         let records = Records::new(block.kind, block.records, &content);
         for record in records.map_err(|what| corrupt(what.into()))? {
             let record = record.map_err(|what| corrupt(what.into()))?;
-            loader.push(record).map_err(|invalid| corrupt(invalid.to_string()))?;
+            let pushed =
+                if block.kind == Kind::Parts { loader.push_part(record) } else { loader.push(record) };
+            pushed.map_err(|invalid| corrupt(invalid.to_string()))?;
         }
         // At the end of the file the reader needs no more buffers.
         let _ = empty.send(content);

@@ -13,8 +13,8 @@
 //! bytes   value
 //! ```
 //!
-//! Every slot that was in use when the snapshot began is in exactly one record of the file, walked or
-//! displaced.
+//! Every slot that was in use when the snapshot began is in exactly one walked or displaced record, or else in a run of
+//! records that hold the parts of a collection (`store::copy::parts`). The top five bits of a slot are its database.
 
 use super::block::{BLOCK_BYTES, Kind};
 use super::wire::{Cursor, MAX_VARINT_BYTES, put_varint};
@@ -120,7 +120,7 @@ pub(super) struct Records<'a> {
 impl<'a> Records<'a> {
     /// Decodes the `count` records in `content`.
     pub(super) fn new(kind: Kind, count: u32, content: &'a [u8]) -> Result<Records<'a>, &'static str> {
-        let is_of_keys = matches!(kind, Kind::Walked | Kind::Displaced);
+        let is_of_keys = matches!(kind, Kind::Walked | Kind::Displaced | Kind::Parts);
         if !is_of_keys || count == 0 || count as usize > content.len() / MIN_RECORD_BYTES {
             return Err("the block cannot hold its number of records");
         }

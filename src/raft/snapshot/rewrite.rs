@@ -111,8 +111,8 @@ impl Rewrite {
         };
         let (mut was, mut becomes) = (Tally::new(old), Tally::new(globals));
         each_block(&mut reader, progress, &mut |block| {
-            let records = match block {
-                Content::Records(_, records) => records,
+            let (kind, records) = match block {
+                Content::Records(kind, records) => (kind, records),
                 Content::Accounts(accounts) => {
                     accounts.iter().for_each(|account| was.add_account(account));
                     accounts.iter().filter(stays).for_each(|account| becomes.add_account(account));
@@ -121,8 +121,8 @@ impl Rewrite {
             };
             for record in records {
                 let record = record?;
-                was.add(&record).map_err(|_| INVALID)?;
-                becomes.add(&rewrite.changed(record)).map_err(|_| INVALID)?;
+                add(&mut was, kind, &record)?;
+                add(&mut becomes, kind, &rewrite.changed(record))?;
             }
             Ok(())
         })?;
@@ -181,7 +181,7 @@ impl Rewrite {
                 Content::Records(kind, records) => {
                     for record in records {
                         let record = self.changed(record?);
-                        tally.add(&record).map_err(|_| INVALID)?;
+                        add(&mut tally, kind, &record)?;
                         copy.push(kind, &record);
                     }
                     copy.write()
@@ -214,8 +214,11 @@ impl Rewrite {
     }
 }
 
-/// The error for a record that no store can hold.
-const INVALID: &str = "a record is out of bounds";
+/// Adds a record from a block of this kind.
+fn add(tally: &mut Tally, kind: Kind, record: &RecordRef<'_>) -> Result<(), &'static str> {
+    let added = if kind == Kind::Parts { tally.add_part(record) } else { tally.add(record) };
+    added.map_err(|_| "a record is out of bounds")
+}
 
 /// Whether the new cluster keeps an account.
 fn stays(account: &&AccountRecord) -> bool {
@@ -254,6 +257,7 @@ struct Copy {
     writer: Writer,
     walked: Packer,
     displaced: Packer,
+    parts: Packer,
     /// The first slot that may follow in a block of walked records.
     next: Slot,
 }
@@ -261,12 +265,14 @@ struct Copy {
 impl Copy {
     fn new(writer: Writer) -> Copy {
         let (walked, displaced) = (Packer::new(Kind::Walked), Packer::new(Kind::Displaced));
-        Copy { writer, walked, displaced, next: Slot(0) }
+        Copy { writer, walked, displaced, parts: Packer::new(Kind::Parts), next: Slot(0) }
     }
 
     fn push(&mut self, kind: Kind, record: &RecordRef<'_>) {
-        if kind != Kind::Walked {
-            return self.displaced.push(record);
+        match kind {
+            Kind::Walked => {}
+            Kind::Parts => return self.parts.push(record),
+            _ => return self.displaced.push(record),
         }
         if record.slot < self.next {
             self.walked.close();
@@ -281,8 +287,8 @@ impl Copy {
 
     /// Writes all complete blocks.
     fn write(&mut self) -> Result<(), Error> {
-        let Copy { writer, walked, displaced, .. } = self;
-        for packer in [walked, displaced] {
+        let Copy { writer, walked, displaced, parts, .. } = self;
+        for packer in [walked, displaced, parts] {
             packer.drain(|kind, records, content| writer.block(kind, records, content))?;
         }
         Ok(())
@@ -291,6 +297,7 @@ impl Copy {
     fn finish(mut self) -> Result<(), Error> {
         self.walked.close();
         self.displaced.close();
+        self.parts.close();
         self.write()?;
         self.writer.finish()
     }

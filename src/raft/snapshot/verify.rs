@@ -11,7 +11,7 @@ use super::reader::Reader;
 use super::record::Records;
 use crate::disk::Disk;
 use crate::model::{Level, Timestamp};
-use crate::store::Globals;
+use crate::store::{Assembler, Globals};
 
 /// The content of a valid snapshot.
 #[derive(Clone, Debug)]
@@ -24,7 +24,7 @@ pub struct Summary {
     pub bytes: u64,
     /// Blocks of records and of accounts.
     pub blocks: u64,
-    /// Records that the walk over the store found.
+    /// Strings that the walk over the store found, and all collections.
     pub walked: u64,
     /// Records that writes displaced during the snapshot.
     pub displaced: u64,
@@ -57,8 +57,8 @@ pub(crate) fn time(disk: &dyn Disk, path: &Path) -> Result<Timestamp, Error> {
 /// As [`verify`], at the given pace.
 pub(super) fn verify_at(disk: &dyn Disk, path: &Path, pace: &mut Pace) -> Result<Summary, Error> {
     let mut reader = Reader::open(disk, path)?;
-    let (mut content, mut accounts) = (Vec::new(), 0);
-    while pace.work(|| next(&mut reader, &mut content, &mut accounts))? {
+    let (mut content, mut accounts, mut collections) = (Vec::new(), 0, 0);
+    while pace.work(|| next(&mut reader, &mut content, (&mut accounts, &mut collections)))? {
         pace.rest();
     }
     let header = reader.header();
@@ -66,18 +66,22 @@ pub(super) fn verify_at(disk: &dyn Disk, path: &Path, pace: &mut Pace) -> Result
     let globals = header.globals;
     let totals = reader.totals();
     let bytes = reader.length();
-    if totals.records() != globals.keys {
+    if totals.records() + collections != globals.keys {
         return Err(reader.corrupt(0, "the number of records does not match the header"));
     }
     if accounts != globals.accounts.users + globals.accounts.credentials {
         return Err(reader.corrupt(0, "the number of accounts does not match the header"));
     }
-    let (blocks, walked, displaced) = (totals.blocks, totals.walked, totals.displaced);
+    let (blocks, walked, displaced) = (totals.blocks, totals.walked + collections, totals.displaced);
     Ok(Summary { meta, globals, bytes, blocks, walked, displaced, content_bytes: totals.content })
 }
 
-/// Checks the next block, and counts its accounts. Returns `false` at the end.
-fn next(reader: &mut Reader, content: &mut Vec<u8>, accounts: &mut u64) -> Result<bool, Error> {
+/// Checks the next block, and counts its accounts and the collections that end in it. Returns `false` at the end.
+fn next(
+    reader: &mut Reader,
+    content: &mut Vec<u8>,
+    (accounts, collections): (&mut u64, &mut u64),
+) -> Result<bool, Error> {
     let Some(block) = reader.next(content)? else { return Ok(false) };
     let corrupt = |what| reader.corrupt(block.offset, what);
     if block.kind == Kind::Accounts {
@@ -85,7 +89,12 @@ fn next(reader: &mut Reader, content: &mut Vec<u8>, accounts: &mut u64) -> Resul
         return Ok(true);
     }
     for record in Records::new(block.kind, block.records, content).map_err(corrupt)? {
-        record.map_err(corrupt)?;
+        let record = record.map_err(corrupt)?;
+        if block.kind == Kind::Parts {
+            let part = Assembler::decode(record.value)
+                .map_err(|_| corrupt("a part of a collection does not decode"));
+            *collections += u64::from(part?.1);
+        }
     }
     Ok(true)
 }

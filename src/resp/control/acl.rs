@@ -7,11 +7,9 @@
 //!
 //! Hashes of passwords are not shown.
 
+use crate::commands::{Failure, Output, Request, all};
 use crate::model::{Access, Permissions, Role, UserName};
-use crate::resp::data::Failure;
 use crate::resp::session::{DEFAULT_USER, Session};
-use crate::resp::table::all;
-use crate::resp::wire::{Output, Request};
 use crate::service::Kv;
 
 /// Users that one read returns.

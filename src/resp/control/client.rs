@@ -6,9 +6,8 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use super::connection::{checked, ok};
-use crate::resp::data::{Failure, Words};
-use crate::resp::session::{Client, DEFAULT_USER, Replies, Session};
-use crate::resp::wire::{Output, Request};
+use crate::commands::{Failure, Output, Request};
+use crate::resp::session::{Client, DEFAULT_USER, Replies, Session, Unblock};
 
 pub(super) fn id(session: &Session, output: &mut Output) -> Result<(), Failure> {
     output.integer(session.client.id as i64);
@@ -114,6 +113,20 @@ pub(super) fn pause(session: &Session, request: &Request<'_>, output: &mut Outpu
 pub(super) fn unpause(session: &Session, output: &mut Output) -> Result<(), Failure> {
     session.shared.pause.end();
     ok(output)
+}
+
+pub(super) fn unblock(session: &Session, request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
+    let reason = match request.len() {
+        3 => Unblock::Timeout,
+        4 if request.is(3, "TIMEOUT") => Unblock::Timeout,
+        4 if request.is(3, "ERROR") => Unblock::Error,
+        4 => return Err(Failure::of("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")),
+        _ => return Err(Failure::usage(request)),
+    };
+    let client = u64::try_from(request.integer(2)?).ok().and_then(|id| session.shared.clients.get(id));
+    let waiting = client.and_then(|client| client.unblock.lock().take());
+    output.integer(i64::from(waiting.is_some_and(|waiting| waiting.send(reason).is_ok())));
+    Ok(())
 }
 
 pub(super) fn list(session: &Session, request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {

@@ -1,10 +1,9 @@
 //! COMMAND: describes the commands in the table to clients and shells.
 
-use super::glob;
 use super::syntax::{self, Argument};
-use crate::resp::data::{Failure, Words};
-use crate::resp::table::{Keys, Spec, all, commands, find, named, subcommands};
-use crate::resp::wire::{Output, Request, Requests};
+use crate::commands::{
+    Failure, Keys, Output, Request, Requests, Spec, all, commands, find, glob, named, subcommands,
+};
 
 pub(super) fn every(output: &mut Output) -> Result<(), Failure> {
     output.array(commands().count());
@@ -39,9 +38,10 @@ pub(super) fn info(request: &Request<'_>, output: &mut Output) -> Result<(), Fai
 
 fn describe(spec: &'static Spec, output: &mut Output) {
     // Older clients read only one range. It spans all keys.
-    let range = spec.keys.iter().fold([0; 3], |[first, _, _], keys| match first {
-        0 => [keys.first, keys.last, keys.step],
-        first => [first, keys.last, keys.step],
+    let range = spec.declared_keys().fold([0; 3], |range, keys| match (range, keys.last) {
+        (_, None) => range,
+        ([0, _, _], Some(last)) => [keys.first, last, keys.step],
+        ([first, _, _], Some(last)) => [first, last, keys.step],
     });
     output.array(10);
     output.bulk(spec.name.as_bytes());
@@ -54,8 +54,8 @@ fn describe(spec: &'static Spec, output: &mut Output) {
     output.set(categories.len());
     categories.iter().for_each(|category| output.simple(&format!("@{category}")));
     output.set(0);
-    output.set(spec.keys.len());
-    spec.keys.iter().for_each(|keys| describe_keys(keys, output));
+    output.set(spec.declared_keys().count());
+    spec.declared_keys().for_each(|keys| describe_keys(keys, output));
     output.set(subcommands(spec).count());
     subcommands(spec).for_each(|spec| describe(spec, output));
 }
@@ -79,8 +79,11 @@ fn describe_keys(keys: &Keys, output: &mut Output) {
     output.bulk(b"begin_search");
     step("index", &[("index", keys.first)], output);
     output.bulk(b"find_keys");
+    let Some(last) = keys.last else {
+        return step("keynum", &[("keynumidx", 0), ("firstkey", 1), ("keystep", keys.step)], output);
+    };
     // The last key is counted from the first, or from the end of the command.
-    let last = if keys.last < 0 { keys.last } else { keys.last - keys.first };
+    let last = if last < 0 { last } else { last - keys.first };
     step("range", &[("lastkey", last), ("keystep", keys.step), ("limit", 0)], output);
 }
 
@@ -165,18 +168,17 @@ pub(super) fn keys(request: &Request<'_>, with_flags: bool, output: &mut Output)
     let inner = Requests::of(&request.words(2).collect::<Vec<_>>());
     let Some(inner) = inner.iter().next() else { return Err(Failure::SYNTAX) };
     let spec = find(&inner).map_err(|_| Failure::of("ERR Invalid command specified"))?;
-    if spec.keys.is_empty() {
+    if spec.declared_keys().next().is_none() {
         return Err(Failure::of("ERR The command has no key arguments"));
     }
     if !spec.takes(inner.len()) {
         return Err(Failure::of("ERR Invalid number of arguments specified for command"));
     }
-    let places = |keys: &Keys| {
-        let last = if keys.last < 0 { inner.len() as i64 + keys.last } else { keys.last };
-        let access = keys.access;
-        (keys.first..=last).step_by(keys.step.max(1) as usize).map(move |at| (at as usize, access))
-    };
-    let found: Vec<_> = spec.keys.iter().flat_map(places).collect();
+    let places = |keys: &'static Keys| keys.positions(&inner).map(|at| (at, keys.access));
+    let found: Vec<_> = spec.declared_keys().flat_map(places).collect();
+    if found.is_empty() {
+        return Err(Failure::of("ERR Invalid arguments specified for command"));
+    }
     output.array(found.len());
     for (at, access) in found {
         if with_flags {

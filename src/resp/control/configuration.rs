@@ -1,13 +1,12 @@
 //! CONFIG: settings under the names that tools of Redis know.
 
 use super::connection::ok;
-use super::glob;
 use super::info::policy;
+use crate::commands::{Failure, Output, Request, glob};
 use crate::model::{Eviction, SettingsChange};
 use crate::net::KEEP_ALIVE;
-use crate::resp::data::Failure;
 use crate::resp::session::Session;
-use crate::resp::wire::{MAX_BULK_BYTES, Output, Request};
+use crate::resp::wire::MAX_BULK_BYTES;
 
 const NO_SIZE: &str = "argument must be a memory value";
 

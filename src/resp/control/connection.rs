@@ -1,8 +1,8 @@
 //! PING and other commands on the connection itself.
 
-use crate::resp::data::{Failure, Words};
+use crate::commands::{Failure, Output, Request};
+use crate::model::Database;
 use crate::resp::session::Session;
-use crate::resp::wire::{Output, Request};
 use crate::service::Consistency;
 
 /// Longest name that a client may give itself.
@@ -38,9 +38,22 @@ pub(super) fn echo(request: &Request<'_>, output: &mut Output) -> Result<(), Fai
     Ok(())
 }
 
-pub(super) fn select(request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
-    request.database(1)?;
+pub(super) async fn select(
+    session: &mut Session,
+    request: &Request<'_>,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    session.select(selected(session, request).await?);
     ok(output)
+}
+
+/// The database of a SELECT, if the cluster has it.
+pub(crate) async fn selected(session: &Session, request: &Request<'_>) -> Result<Database, Failure> {
+    let database = request.args(1).database()?;
+    if database != Database::DEFAULT {
+        session.shared.gate.kv()?.require_types("a database other than 0").await?;
+    }
+    Ok(database)
 }
 
 pub(super) fn quit(session: &mut Session, output: &mut Output) -> Result<(), Failure> {

@@ -1,8 +1,6 @@
 //! HELP of commands with subcommands, from the table.
 
-use crate::resp::data::Failure;
-use crate::resp::table::{named, subcommands};
-use crate::resp::wire::{Output, Request};
+use crate::commands::{Failure, Output, Request, named, subcommands};
 
 pub(super) fn help(request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
     let Some(container) = named(request.word(0)) else { return Err(Failure::SYNTAX) };

@@ -5,11 +5,9 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use super::topology::{Other, member_id, replicas};
 use super::version::REDIS;
+use crate::commands::{Failure, Output, Request, all};
 use crate::model::Eviction;
-use crate::resp::data::Failure;
 use crate::resp::session::Session;
-use crate::resp::table::all;
-use crate::resp::wire::{Output, Request};
 use crate::service::{ClusterView, Stats};
 
 /// The sections in their order, and whether INFO without arguments shows them.
@@ -108,7 +106,7 @@ fn section(name: &str, session: &Session, stats: &Stats, cluster: Option<&Cluste
         }
         "cluster" => {}
         "raft" => raft(stats, cluster, lines),
-        _ => keyspace(stats, lines),
+        _ => keyspace(session, lines),
     }
 }
 
@@ -126,7 +124,10 @@ fn server(session: &Session, stats: &Stats, lines: &mut Lines) {
 fn clients(session: &Session, lines: &mut Lines) {
     lines.add("connected_clients", session.shared.clients.len());
     lines.add("maxclients", session.shared.max_connections);
-    lines.add("blocked_clients", 0);
+    lines.add(
+        "blocked_clients",
+        session.shared.clients.list().iter().filter(|client| client.is_blocked()).count(),
+    );
     lines.add("tracking_clients", 0);
 }
 
@@ -254,9 +255,9 @@ fn raft(stats: &Stats, cluster: Option<&ClusterView>, lines: &mut Lines) {
     lines.add("raft_ready", u8::from(node.ready));
 }
 
-fn keyspace(stats: &Stats, lines: &mut Lines) {
-    let store = &stats.store;
-    if store.keys > 0 {
-        lines.add("db0", format!("keys={},expires={},avg_ttl=0", store.keys, store.expiring));
+fn keyspace(session: &Session, lines: &mut Lines) {
+    let databases = session.shared.gate.kv().and_then(|kv| kv.databases(&session.principal()));
+    for (database, keys, expiring) in databases.unwrap_or_default() {
+        lines.add(format!("db{database}"), format!("keys={keys},expires={expiring},avg_ttl=0"));
     }
 }

@@ -8,10 +8,8 @@ use tokio::time::Instant;
 use super::connection::{checked, ok};
 use super::version::{REDIS, SERVER};
 use crate::auth::Presented;
-use crate::resp::data::{Failure, Words};
+use crate::commands::{Failure, Flags, Output, Protocol, Request, Spec};
 use crate::resp::session::{DEFAULT_USER, Session};
-use crate::resp::table::{Flags, Spec};
-use crate::resp::wire::{Output, Protocol, Request};
 use crate::service::{Code, Consistency, Error};
 
 const NO_PASSWORD: Failure = Failure::of(
@@ -53,7 +51,7 @@ pub(crate) fn admit(session: &Session, spec: &Spec) -> Result<(), Failure> {
 /// Logs a client in. `user` is `None` if the client has sent only a password.
 async fn log_in(session: &mut Session, user: Option<&[u8]>, password: &[u8]) -> Result<(), Failure> {
     let result = authenticate(session, user, password).await;
-    let code = result.as_ref().err().map(|failure| Failure::code_of(failure.word()));
+    let code = result.as_ref().err().map(|failure| Code::from_reply(failure.word()));
     // Some clients ignore the reply to AUTH, and would keep a connection that is not logged in.
     if session.login.is_none() && matches!(code, Some(Code::Unavailable | Code::NoLeader)) {
         session.is_closing = true;

@@ -8,10 +8,9 @@ use tokio::time::{Instant, sleep_until};
 
 use super::keyspace::{list, visit};
 use super::topology::{Other, member_id, others, own_address, replicas};
+use crate::commands::{Failure, Output, Request};
 use crate::model::NodeId;
-use crate::resp::data::{Failure, Words};
 use crate::resp::session::Session;
-use crate::resp::wire::{Output, Request};
 use crate::service::ClusterView;
 
 /// Slots of a Redis cluster.

@@ -5,7 +5,7 @@ mod client;
 mod command;
 mod configuration;
 mod connection;
-mod glob;
+
 mod help;
 mod info;
 mod keyspace;
@@ -17,5 +17,6 @@ mod syntax;
 mod topology;
 mod version;
 
+pub(crate) use connection::selected;
 pub(crate) use login::admit;
 pub(crate) use run::run;

@@ -1,10 +1,8 @@
 //! Runs commands that are no functions of keys and values.
 
 use super::{acl, client, command, configuration, connection, help, info, keyspace, login, members, server};
-use crate::resp::data::Failure;
+use crate::commands::{Control, Failure, Output, Request};
 use crate::resp::session::Session;
-use crate::resp::table::Control;
-use crate::resp::wire::{Output, Request};
 
 /// Most bytes of patterns or names in one command: twice the longest key. Each byte multiplies the work or the reply.
 const MAX_SEARCH_BYTES: usize = 8 << 10;
@@ -18,6 +16,7 @@ pub(crate) async fn run(
 ) -> Result<(), Failure> {
     match control {
         Control::Auth => return login::auth(session, &request, output).await,
+        Control::Select => return connection::select(session, &request, output).await,
         Control::Hello => return login::hello(session, &request, output).await,
         Control::Keys
         | Control::Scan
@@ -47,7 +46,7 @@ fn on_connection(
     Some(match control {
         Control::Ping => connection::ping(session, request, output),
         Control::Echo => connection::echo(request, output),
-        Control::Select => connection::select(request, output),
+
         Control::Quit => connection::quit(session, output),
         Control::Reset => connection::reset(session, output),
         Control::Readonly | Control::Readwrite => {
@@ -69,6 +68,7 @@ fn on_connection(
         Control::ClientSetinfo => client::set_info(session, request, output),
         Control::ClientSetname => client::set_name(session, request, output),
         Control::ClientTrackinginfo => client::tracking_info(output),
+        Control::ClientUnblock => client::unblock(session, request, output),
         Control::ClientUnpause => client::unpause(session, output),
         Control::Command => command::every(output),
         Control::CommandCount => command::count(output),
@@ -96,12 +96,9 @@ async fn on_node(
         Control::Keys => keyspace::keys(session, request, output).await,
         Control::Scan => keyspace::scan(session, request, output).await,
         Control::Randomkey => keyspace::random(session, output).await,
-        Control::Dbsize => keyspace::size(session, output).await,
-        Control::ObjectEncoding => keyspace::encoding(session, request, output).await,
-        Control::ObjectIdletime => keyspace::idle_time(session, request, output).await,
-        Control::ObjectRefcount => keyspace::reference_count(session, request, output).await,
+
         Control::ObjectFreq => keyspace::frequency(session, request, output).await,
-        Control::MemoryUsage => keyspace::memory_usage(session, request, output).await,
+
         Control::Info => info::info(session, request, output).await,
         Control::ConfigGet => configuration::get(session, request, output).await,
         Control::ConfigSet => configuration::set(session, request, output).await,

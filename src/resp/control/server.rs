@@ -4,10 +4,8 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use super::connection::ok;
 use crate::clock::{Clock, SystemClock};
-use crate::resp::data::{Failure, Words};
+use crate::commands::{Failure, Output, Request, all, named};
 use crate::resp::session::Session;
-use crate::resp::table::{all, named};
-use crate::resp::wire::{Output, Request};
 use crate::service::Slow;
 
 /// Entries that SLOWLOG GET returns by default.

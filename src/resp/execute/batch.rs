@@ -3,24 +3,19 @@
 //! ```text
 //! requests --> plan --+-- only queries ------> one read of the store
 //!                     +-- commands ----------> one transaction, with the queries in between
-//!                     `-- values needed -----> one edit of all keys
+//!                     `-- anything else -----> the service evaluates all commands
 //! ```
 //!
 //! If the store refuses a batch as a whole, it runs in smaller parts, until each command has its own reply.
 
-use std::future::Future;
-
-use futures_util::future::Either;
 use tokio::time::Instant;
 
+use super::evaluate::{self, operation, traced};
+use crate::commands::{Call, Failure, Output, Plan, Replies, Results, Shape, error_code};
 use crate::model::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS, MAX_VALUE_BYTES};
 use crate::model::{Answer, Command, Level, Mode, Outcome, Query, Transaction, TransactionTooLarge};
-use crate::resp::data::{Failure, Plan, Results, Shape};
 use crate::resp::session::Session;
-use crate::resp::table::{Run, Spec};
-use crate::resp::wire::{Output, Request};
-use crate::service::{Draft, Edit, Edited, Error, Kv, failure};
-use crate::telemetry::trace::{self, Parent};
+use crate::service::{Error, Kv};
 
 /// Commands, of the client or of the store, that fill a batch.
 const MAX_COMMANDS: usize = 4_096;
@@ -35,135 +30,156 @@ const FIRST_QUERIES: usize = 128;
 /// Queries that fill any batch.
 const MAX_QUERIES: usize = 4_096;
 
-/// Attempts of a pipeline as one edit. Then its commands run in parts, and a hot key delays only its own edits.
-const PIPELINE_ATTEMPTS: usize = 2;
-
-/// A command, and the shape of its reply. `None`: the command has to look at values first.
-pub(super) struct Step<'a> {
-    pub(super) spec: &'static Spec,
-    pub(super) request: Request<'a>,
-    shape: Option<Shape>,
-}
-
 /// Commands that wait to run.
 pub(super) struct Batch<'a> {
     plan: Plan,
     bytes: usize,
-    steps: Vec<Step<'a>>,
-    needs_edit: bool,
+    calls: Vec<Call<'a>>,
+    /// One for each call, as long as all of them have a plan.
+    shapes: Vec<Shape>,
+    /// Whether the commands must report changes of watched keys, which no plan does.
+    is_watching: bool,
     /// Queries that fill the batch.
     max_queries: usize,
 }
 
+/// The commands of a batch that have neither an effect nor a reply yet.
+pub(super) enum Rest<'a> {
+    None,
+    /// They were rejected together, and have to run in smaller parts.
+    Rejected(Vec<Call<'a>>),
+    /// They follow this many that did run.
+    Later(Vec<Call<'a>>, usize),
+}
+
+/// An empty plan for the store of the session's node.
+pub(super) fn new_plan(session: &Session) -> Plan {
+    match session.shared.gate.kv() {
+        Ok(kv) => Plan::new(kv.max_value_bytes(), kv.level_in_force()),
+        Err(_) => Plan::new(MAX_VALUE_BYTES, Level::FIRST),
+    }
+}
+
 impl<'a> Batch<'a> {
     pub(super) fn new(session: &Session) -> Batch<'a> {
-        Batch {
-            plan: session
-                .shared
-                .gate
-                .kv()
-                .map_or_else(|_| Plan::new(MAX_VALUE_BYTES, Level::FIRST), Plan::of),
-            bytes: 0,
-            steps: Vec::new(),
-            needs_edit: false,
-            max_queries: FIRST_QUERIES,
-        }
+        let (calls, shapes) = Default::default();
+        let is_watching = session.watched.has_absent;
+        Batch { plan: new_plan(session), bytes: 0, calls, shapes, is_watching, max_queries: FIRST_QUERIES }
     }
 
     /// Adds a command. A failure leaves the batch as it was.
-    pub(super) fn add(&mut self, spec: &'static Spec, request: Request<'a>) -> Result<(), Failure> {
+    pub(super) fn add(&mut self, call: Call<'a>) -> Result<(), Failure> {
         let commands = self.plan.commands.len();
-        let shape = match spec.run {
-            Run::Direct(direct) | Run::Either(direct, _) => direct(&request, &mut self.plan)?,
-            Run::Edit(_) | Run::Control(_) => None,
-        };
-        self.needs_edit |= shape.is_none();
-        let new = self.plan.commands.get(commands..).unwrap_or_default();
-        self.bytes += new.iter().map(Command::size).sum::<usize>();
-        self.steps.push(Step { spec, request, shape });
+        let planner = call.spec.planner.filter(|_| self.is_planned() && !self.is_watching);
+        match planner.map_or(Ok(None), |planner| planner(&call.request, &mut self.plan))? {
+            Some(shape) => {
+                let new = self.plan.commands.get(commands..).unwrap_or_default();
+                self.bytes += new.iter().map(Command::size).sum::<usize>();
+                self.shapes.push(shape);
+            }
+            None => self.bytes += call.size(),
+        }
+        self.calls.push(call);
         Ok(())
     }
 
     /// Makes room for as many commands, or for a first batch of them.
     pub(super) fn reserve(&mut self, commands: usize) {
         let commands = commands.min(FIRST_QUERIES);
-        self.steps.reserve(commands);
+        self.calls.reserve(commands);
+        self.shapes.reserve(commands);
         self.plan.queries.reserve(commands);
         self.plan.before.reserve(commands);
     }
 
+    fn is_planned(&self) -> bool {
+        self.shapes.len() == self.calls.len()
+    }
+
     pub(super) fn is_empty(&self) -> bool {
-        self.steps.is_empty()
+        self.calls.is_empty()
     }
 
     pub(super) fn is_full(&self) -> bool {
         self.plan.queries.len() >= self.max_queries
-            || self.plan.commands.len().max(self.steps.len()) >= MAX_COMMANDS
+            || self.plan.commands.len().max(self.calls.len()) >= MAX_COMMANDS
             || self.bytes >= MAX_BYTES
     }
 
-    /// Runs the commands and writes their replies. Returns the commands, without effect or reply, if they have to run
-    /// in smaller parts.
-    pub(super) async fn run(&mut self, session: &Session, output: &mut Output) -> Vec<Step<'a>> {
-        let steps = std::mem::take(&mut self.steps);
+    /// Runs the commands and writes their replies.
+    pub(super) async fn run(&mut self, session: &mut Session, output: &mut Output) -> Rest<'a> {
+        let is_planned = self.is_planned() && !self.plan.exceeds_transaction();
+        let (mut calls, shapes) = (std::mem::take(&mut self.calls), std::mem::take(&mut self.shapes));
         let plan = self.plan.take();
-        let needs_edit = std::mem::take(&mut self.needs_edit);
         self.bytes = 0;
         if plan.queries.len() >= self.max_queries {
             self.max_queries = (self.max_queries * 2).min(MAX_QUERIES);
         }
         let begun = Instant::now();
-        if let Some(last) = steps.last() {
+        if let Some(last) = calls.last() {
             session.client.calls(last.spec, begun);
         }
         let first = output.end();
-        let done = match session.shared.gate.kv() {
-            Err(error) => Err(error),
-            Ok(kv) if needs_edit => {
-                traced(operation(&steps), Box::pin(edit(kv, session, &steps, output))).await
-            }
-            Ok(kv) => traced(operation(&steps), carry_out(kv, session, (plan, &steps), output)).await,
-        };
-        let starts =
-            match done {
-                Ok(starts) => starts,
-                // By itself, a command may find room, be small enough, use only keys that are open to the user, or need no
-                // key that others keep changing.
-                Err(
-                    Error::OutOfMemory | Error::InvalidArgument(_) | Error::Forbidden | Error::Conflict(_),
-                ) if steps.len() > 1 => return steps,
-                Err(error) => {
-                    let failure = Failure::from(error);
-                    steps.iter().for_each(|_| output.error(failure.text()));
-                    // All commands end as the first one does.
-                    vec![first; steps.len()]
+        let done = if is_planned {
+            let operation = operation(&calls);
+            traced(operation, carry_out(session, operation, (plan, &shapes), output)).await
+        } else {
+            drop(plan);
+            match Box::pin(evaluate::pipeline(session, &calls, output.protocol)).await {
+                Ok(replies) => {
+                    let done = replies.len();
+                    count(session, &calls, &replies, begun);
+                    output.encoded(replies.bytes);
+                    return if done < calls.len() {
+                        Rest::Later(calls.split_off(done), done)
+                    } else {
+                        Rest::None
+                    };
                 }
-            };
+                Err(error) => Err(error),
+            }
+        };
+        let starts = match done {
+            Ok(starts) => starts,
+            // By itself, a command may find room, be small enough, use only keys that are open to the user, or need no
+            // key that others keep changing.
+            Err(Error::OutOfMemory | Error::InvalidArgument(_) | Error::Forbidden | Error::Conflict(_))
+                if calls.len() > 1 =>
+            {
+                return Rest::Rejected(calls);
+            }
+            Err(error) => {
+                let failure = Failure::from(error);
+                calls.iter().for_each(|_| output.error(failure.text()));
+                // All commands end as the first one does.
+                vec![first; calls.len()]
+            }
+        };
         let errors = starts.iter().map(|at| output.error_code(*at));
-        let ended: Vec<_> = steps.iter().map(|step| step.spec).zip(errors).collect();
+        let ended: Vec<_> = calls.iter().map(|call| call.spec).zip(errors).collect();
         session.shared.figures.called(&ended, begun);
-        Vec::new()
+        Rest::None
     }
+}
+
+/// Counts the commands that have replies.
+pub(super) fn count(session: &Session, calls: &[Call<'_>], replies: &Replies, begun: Instant) {
+    let errors = replies.iter().map(error_code);
+    let ended: Vec<_> = calls.iter().map(|call| call.spec).zip(errors).collect();
+    session.shared.figures.called(&ended, begun);
 }
 
 /// The position of each command's reply.
 type Starts = Vec<usize>;
 
-/// The name of the commands in the slow log.
-fn operation(steps: &[Step<'_>]) -> &'static str {
-    match steps {
-        [step] => step.spec.name,
-        _ => "pipeline",
-    }
-}
-
 /// Runs a plan. If a part of it needs room as a whole and finds none, nothing takes effect.
 async fn carry_out(
-    kv: &Kv,
     session: &Session,
-    (mut plan, steps): (Plan, &[Step<'_>]),
+    operation: &'static str,
+    (mut plan, shapes): (Plan, &[Shape]),
     output: &mut Output,
 ) -> Result<Starts, Error> {
+    let kv = session.shared.gate.kv()?;
     let mut results = if plan.commands.is_empty() {
         let query = match plan.queries.pop() {
             Some(only) if plan.queries.is_empty() => only,
@@ -173,7 +189,7 @@ async fn carry_out(
             }
         };
         let (principal, is_use) = (session.principal(), session.uses_keys());
-        let read = kv.ask(&principal, operation(steps), &query, session.consistency, is_use).await?;
+        let read = kv.ask(&principal, operation, &query, session.consistency, is_use).await?;
         let answers = match read.answer {
             Answer::Many(answers) => answers,
             answer => vec![answer],
@@ -181,16 +197,14 @@ async fn carry_out(
         Results::new(answers, Vec::new(), read.now)
     } else {
         // Boxed, so that a read does not move the far larger future of a write.
-        Box::pin(write(kv, session, plan, operation(steps))).await?
+        Box::pin(write(kv, session, plan, operation)).await?
     };
-    let render = |shape: Shape| {
+    let render = |shape: &Shape| {
         let start = output.end();
         shape.render(&mut results, output);
         start
     };
-    let mut starts = Vec::with_capacity(steps.len());
-    starts.extend(steps.iter().filter_map(|step| step.shape).map(render));
-    Ok(starts)
+    Ok(shapes.iter().map(render).collect())
 }
 
 /// Runs the commands of a plan, with the queries in between. Commands that need not run all at once run in as many
@@ -236,88 +250,4 @@ fn fitting(commands: &[Command]) -> usize {
         bytes <= MAX_TRANSACTION_BYTES
     };
     commands.iter().take(MAX_TRANSACTION_COMMANDS).take_while(fits).count()
-}
-
-async fn edit(kv: &Kv, session: &Session, steps: &[Step<'_>], output: &mut Output) -> Result<Starts, Error> {
-    let attempts = (steps.len() > 1).then_some(PIPELINE_ATTEMPTS);
-    let edit = Edit { operation: operation(steps), watched: &[], attempts };
-    let steps: Vec<_> = steps.iter().map(|step| (step.spec, step.request)).collect();
-    let edited = edit_all(kv, session, edit, &steps, output.protocol).await?;
-    let Edited::Done(replies) = edited else { return Ok(Vec::new()) };
-    let append = |reply| {
-        let start = output.end();
-        output.append(reply);
-        start
-    };
-    Ok(replies.into_iter().map(append).collect())
-}
-
-/// Runs commands that look at values, all in one edit. Returns the reply of each.
-pub(super) async fn edit_all(
-    kv: &Kv,
-    session: &Session,
-    edit: Edit<'_>,
-    steps: &[(&'static Spec, Request<'_>)],
-    protocol: crate::resp::wire::Protocol,
-) -> Result<Edited<Vec<Output>>, Error> {
-    let task = |draft: &mut Draft| -> Vec<Output> {
-        steps
-            .iter()
-            .map_while(|(spec, request)| {
-                let mut output = Output::new(protocol);
-                if let Err(failure) = on_draft(spec, request, draft, &mut output) {
-                    output.clear(0);
-                    output.error(failure.text());
-                }
-                (!draft.is_overspent()).then_some(output)
-            })
-            .collect()
-    };
-    kv.edit(&session.principal(), edit, task).await
-}
-
-/// Runs a command on a draft.
-fn on_draft(
-    spec: &Spec,
-    request: &Request<'_>,
-    draft: &mut Draft,
-    output: &mut Output,
-) -> Result<(), Failure> {
-    let (direct, edit) = match spec.run {
-        Run::Direct(direct) => (Some(direct), None),
-        Run::Edit(edit) => (None, Some(edit)),
-        Run::Either(direct, edit) => (Some(direct), Some(edit)),
-        Run::Control(_) => (None, None),
-    };
-    let mut plan = Plan::new(draft.max_value_bytes(), Level::LATEST);
-    let shape = direct.map_or(Ok(None), |direct| direct(request, &mut plan))?;
-    let Some(shape) = shape else {
-        return edit.map_or(Ok(()), |edit| edit(request, draft, output));
-    };
-    let (mut answers, mut outcomes) = (Vec::new(), Vec::new());
-    let mut queries = plan.before.into_iter().zip(plan.queries).peekable();
-    for (n, command) in plan.commands.iter().enumerate() {
-        while let Some((_, query)) = queries.next_if(|(before, _)| *before <= n) {
-            answers.push(draft.answer(&query));
-        }
-        outcomes.push(draft.carry_out(command));
-    }
-    answers.extend(queries.map(|(_, query)| draft.answer(&query)));
-    shape.render(&mut Results::new(answers, outcomes, draft.now()), output);
-    Ok(())
-}
-
-/// Traces the work for a client, if the sampler picks it. Redis clients cannot ask for a trace.
-pub(super) fn traced<T>(
-    name: &'static str,
-    work: impl Future<Output = Result<T, Error>>,
-) -> impl Future<Output = Result<T, Error>> {
-    let Some(mut span) = trace::request(name, Parent::default) else { return Either::Left(work) };
-    Either::Right(Box::pin(async move {
-        let done = span.cover(work).await;
-        if let Some(code) = done.as_ref().err().and_then(failure) {
-            span.fail(code.name());
-        }
-        done
-    }))
 }

@@ -79,11 +79,30 @@ impl Input {
         self.share.record(&[(Part::ReadAhead, self.ahead.len() * CHUNK_BYTES)])
     }
 
+    /// Whether the connection may read no further ahead.
+    pub(super) fn is_far_ahead(&self) -> bool {
+        self.ahead.len() * CHUNK_BYTES >= MAX_READ_AHEAD_BYTES
+    }
+
+    /// Adds a few bytes that were read already to the read-ahead.
+    pub(super) fn push_ahead(&mut self, bytes: &[u8]) -> io::Result<()> {
+        match self.ahead.back_mut().filter(|chunk| chunk.capacity() - chunk.len() >= bytes.len()) {
+            Some(chunk) => chunk.extend_from_slice(bytes),
+            None => {
+                let mut chunk =
+                    BytesMut::with_capacity(if self.has_ahead() { CHUNK_BYTES } else { READ_BYTES });
+                chunk.extend_from_slice(bytes);
+                self.ahead.push_back(chunk);
+            }
+        }
+        self.share.record(&[(Part::ReadAhead, self.ahead.iter().map(BytesMut::capacity).sum())])
+    }
+
     /// Waits for a chunk of read-ahead with free space. `None` at the limit of the connection.
     pub(super) async fn reserve_ahead(&mut self) -> Option<&mut BytesMut> {
         if self.ahead.back().is_none_or(|chunk| chunk.len() == chunk.capacity()) {
             let bytes = self.ahead.len() * CHUNK_BYTES;
-            if bytes >= MAX_READ_AHEAD_BYTES {
+            if self.is_far_ahead() {
                 return None;
             }
             self.share.hold(Part::ReadAhead, bytes + CHUNK_BYTES).await;

@@ -1,6 +1,8 @@
 //! Turns requests into replies, and batches commands where possible.
 
 mod batch;
+mod blocking;
+mod evaluate;
 mod input;
 mod outlet;
 mod pipeline;

@@ -5,15 +5,15 @@ use std::io::{self, IoSlice};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 
 use futures_util::FutureExt;
-use tokio::io::AsyncReadExt;
+use tokio::io::{AsyncReadExt, ReadBuf};
 
 use super::input::Input;
+use crate::commands::Output;
 use crate::net::{Stream, Watch};
 use crate::resp::session::Session;
-use crate::resp::wire::Output;
 use crate::service::Part;
 
 /// Bytes of replies after which they are sent before more requests run.
@@ -48,6 +48,25 @@ impl Outlet<'_> {
     /// Sends the replies if they hold much memory.
     pub(super) async fn send_if_full(&mut self, session: &Session, output: &mut Output) -> io::Result<()> {
         if output.len() < MAX_OUTPUT_BYTES { self.count(output) } else { self.send(session, output).await }
+    }
+
+    /// Returns when the client has gone. Requests that arrive meanwhile become read-ahead. Cancel safe.
+    pub(super) async fn closed(&mut self) {
+        while !self.input.is_far_ahead() {
+            let read = poll_fn(|context| {
+                let mut bytes = [0; KEPT_BYTES];
+                let mut bytes = ReadBuf::new(&mut bytes);
+                ready!(Pin::new(&mut *self.stream).poll_read(context, &mut bytes))?;
+                Poll::Ready(match bytes.filled() {
+                    [] => Err(io::ErrorKind::UnexpectedEof.into()),
+                    filled => self.input.push_ahead(filled),
+                })
+            });
+            if read.await.is_err() {
+                return;
+            }
+        }
+        std::future::pending().await
     }
 
     /// Counts the replies in the budget, in place of the values that they were made from.

@@ -1,18 +1,18 @@
 //! Runs all requests of one read of the socket, in order.
 
 use std::io;
+use std::sync::Arc;
 
 use tokio::task::coop::consume_budget;
 use tokio::time::{Duration, Instant, sleep};
 
-use super::batch::{Batch, Step};
+use super::batch::{self, Batch, Rest};
+use super::blocking;
 use super::outlet::Outlet;
 use super::transaction;
+use crate::commands::{Call, Control, Failure, Output, Request, Requests, Spec, named};
 use crate::resp::control;
-use crate::resp::data::Failure;
 use crate::resp::session::{Replies, Session, Watched};
-use crate::resp::table::{Control, Flags, Run, Spec, named};
-use crate::resp::wire::{Output, Request, Requests};
 
 /// Longest sleep in a pause, which another client may end.
 const LOOK: Duration = Duration::from_millis(50);
@@ -28,6 +28,7 @@ pub(crate) async fn execute(
     let mut batch = Batch::new(session);
     batch.reserve(requests.iter().size_hint().0);
     for request in requests.iter() {
+        let request = request.in_database(session.database);
         match session.lookup.find(&request) {
             Err(failure) => {
                 batch.finish(session, output, outlet).await?;
@@ -35,18 +36,22 @@ pub(crate) async fn execute(
             }
             Ok(spec) if runs_alone(session, spec) => {
                 batch.finish(session, output, outlet).await?;
-                let command = Box::pin(single(session, spec, request, output));
-                match spec.run {
-                    // The client chooses how long this takes.
-                    Run::Control(Control::Wait | Control::Waitaof) => {
-                        outlet.input.share.unless_stalled(command).await?
-                    }
-                    _ => command.await,
+                let blocks = spec.blocking.is_some() && session.queue.is_none();
+                if blocks {
+                    outlet.send(session, output).await?;
+                }
+                let share = Arc::clone(&outlet.input.share);
+                let command = Box::pin(single(session, Call { spec, request }, output, outlet));
+                // The client chooses how long these take.
+                if blocks || matches!(spec.control, Some(Control::Wait | Control::Waitaof)) {
+                    share.unless_stalled(command).await?;
+                } else {
+                    command.await;
                 }
                 // The command may have changed the store's limits.
                 batch = Batch::new(session);
             }
-            Ok(spec) => match batch.add(spec, request) {
+            Ok(spec) => match batch.add(Call { spec, request }) {
                 Err(failure) => {
                     batch.finish(session, output, outlet).await?;
                     fail(session, spec, (&failure, Instant::now()), output);
@@ -67,7 +72,8 @@ pub(crate) async fn execute(
 
 /// Whether a command cannot join a batch.
 fn runs_alone(session: &Session, spec: &Spec) -> bool {
-    matches!(spec.run, Run::Control(_))
+    spec.control.is_some()
+        || spec.blocking.is_some()
         || session.queue.is_some()
         || session.replies != Replies::On
         || pause(session, spec).is_some()
@@ -77,35 +83,55 @@ impl Batch<'_> {
     /// Runs the commands: together, or else in parts.
     async fn finish(
         &mut self,
-        session: &Session,
+        session: &mut Session,
         output: &mut Output,
         outlet: &mut Outlet<'_>,
     ) -> io::Result<()> {
         if self.is_empty() {
             return Ok(());
         }
-        let refused = self.run(session, output).await;
-        if refused.is_empty() { Ok(()) } else { Box::pin(in_halves(&refused, session, output, outlet)).await }
+        match self.run(session, output).await {
+            Rest::None => Ok(()),
+            rest => Box::pin(in_parts(rest, session, output, outlet)).await,
+        }
     }
 }
 
-/// Runs commands that were refused together. A half that is refused again is halved again.
-async fn in_halves(
-    steps: &[Step<'_>],
-    session: &Session,
+/// Runs the rest of a batch. Commands that were rejected together run in halves, which may be halved again. After a
+/// partial reply, the next part is twice as long as the part that ran.
+async fn in_parts(
+    rest: Rest<'_>,
+    session: &mut Session,
     output: &mut Output,
     outlet: &mut Outlet<'_>,
 ) -> io::Result<()> {
-    for half in steps.chunks(steps.len().div_ceil(2)) {
-        let mut batch = Batch::new(session);
-        for Step { spec, request, .. } in half {
-            if let Err(failure) = batch.add(spec, *request) {
-                batch.finish(session, output, outlet).await?;
-                fail(session, spec, (&failure, Instant::now()), output);
-            }
+    let (calls, mut length) = match rest {
+        Rest::None => return Ok(()),
+        Rest::Rejected(calls) => {
+            let half = calls.len().div_ceil(2);
+            (calls, half)
         }
-        batch.finish(session, output, outlet).await?;
+        Rest::Later(calls, done) => (calls, 2 * done),
+    };
+    let mut calls = calls.as_slice();
+    while let Some(first) = calls.first() {
         outlet.send_if_full(session, output).await?;
+        consume_budget().await;
+        let mut batch = Batch::new(session);
+        if let Err(failure) = batch.add(*first) {
+            fail(session, first.spec, (&failure, Instant::now()), output);
+            calls = calls.get(1..).unwrap_or_default();
+            continue;
+        }
+        let taken =
+            1 + calls.iter().take(length).skip(1).take_while(|call| batch.add(**call).is_ok()).count();
+        let done;
+        (done, length) = match batch.run(session, output).await {
+            Rest::None => (taken, 2 * taken),
+            Rest::Rejected(_) => (0, taken.div_ceil(2)),
+            Rest::Later(_, done) => (done, 2 * done),
+        };
+        calls = calls.get(done..).unwrap_or_default();
     }
     Ok(())
 }
@@ -138,16 +164,16 @@ fn fail(session: &Session, spec: &'static Spec, (failure, begun): (&Failure, Ins
 
 /// How long a command has to wait (CLIENT PAUSE).
 fn pause(session: &Session, spec: &Spec) -> Option<Duration> {
-    let writes = |spec: &Spec| spec.flags.has(Flags::WRITE);
-    session.shared.pause.left(|| match (&session.queue, spec.run) {
-        (Some(queue), Run::Control(Control::Exec)) => queue.commands.iter().any(|(spec, _)| writes(spec)),
-        _ => writes(spec),
+    session.shared.pause.left(|| match (&session.queue, spec.control) {
+        (Some(queue), Some(Control::Exec)) => queue.specs.iter().any(|spec| spec.writes()),
+        _ => spec.writes(),
     })
 }
 
 /// Runs one command by itself.
-async fn single(session: &mut Session, spec: &'static Spec, request: Request<'_>, output: &mut Output) {
-    while !matches!(spec.run, Run::Control(Control::ClientUnpause))
+async fn single(session: &mut Session, call: Call<'_>, output: &mut Output, outlet: &mut Outlet<'_>) {
+    let Call { spec, request } = call;
+    while spec.control != Some(Control::ClientUnpause)
         && let Some(left) = pause(session, spec)
     {
         sleep(left.min(LOOK)).await;
@@ -165,13 +191,13 @@ async fn single(session: &mut Session, spec: &'static Spec, request: Request<'_>
     } else {
         let begun = Instant::now();
         session.client.calls(spec, begun);
-        match carry_out(session, spec, request, &mut reply).await {
+        match carry_out(session, call, &mut reply, outlet).await {
             Err(failure) => {
                 reply.clear(0);
                 fail(session, spec, (&failure, begun), &mut reply);
             }
-            // A batch counts its commands itself.
-            Ok(()) if matches!(spec.run, Run::Control(_)) => {
+            // Commands on keys are counted where they run.
+            Ok(()) if spec.control.is_some() => {
                 session.shared.figures.called(&[(spec, None)], begun);
             }
             Ok(()) => {}
@@ -187,13 +213,30 @@ async fn single(session: &mut Session, spec: &'static Spec, request: Request<'_>
 
 async fn carry_out(
     session: &mut Session,
-    spec: &'static Spec,
-    request: Request<'_>,
+    call: Call<'_>,
     output: &mut Output,
+    outlet: &mut Outlet<'_>,
 ) -> Result<(), Failure> {
-    let Run::Control(control) = spec.run else {
+    let Call { spec, request } = call;
+    if let Some(how) = spec.blocking {
+        let replies = blocking::run(session, (call, how), output, outlet).await?;
+        // The wait is no latency of the node.
+        let begun = Instant::now();
+        match replies {
+            Some(replies) => {
+                batch::count(session, &[call], &replies, begun);
+                output.encoded(replies.bytes);
+            }
+            None => {
+                session.shared.figures.called(&[(spec, None)], begun);
+                output.null_array();
+            }
+        }
+        return Ok(());
+    }
+    let Some(control) = spec.control else {
         let mut batch = Batch::new(session);
-        batch.add(spec, request)?;
+        batch.add(call)?;
         batch.run(session, output).await;
         return Ok(());
     };

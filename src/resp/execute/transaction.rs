@@ -6,35 +6,37 @@
 
 use tokio::time::Instant;
 
-use crate::model::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS};
-use crate::model::{Answer, Check, Condition, Key, Mode, Outcome, Query, Transaction, Version};
+use super::batch::{count, new_plan};
+use super::evaluate::{self, traced};
+use crate::commands::{
+    Call, Control, Failure, Output, Plan, Protocol, Replies, Request, Results, Shape, Spec, Status, Terms,
+    error_code,
+};
+use crate::model::limits::{MAX_MULTI_COMMANDS, MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS};
+use crate::model::{Answer, Check, Condition, Key, Level, Mode, Outcome, Query, Transaction, Version};
 use crate::resp::control;
-use crate::resp::data::{Failure, Plan, Results, Shape};
 use crate::resp::session::{Queue, Session, note};
-use crate::resp::table::{Control, Run, Spec};
-use crate::resp::wire::{Output, Request, WORD_BYTES};
-use crate::service::{Consistency, Edit, Edited, Error, Kv};
+use crate::resp::wire::WORD_BYTES;
+use crate::service::{Consistency, Error};
 
-use super::batch::{edit_all, traced};
+/// Most memory of the commands that wait for EXEC: the largest transaction with the most commands, of a few words each.
+const MAX_QUEUED_BYTES: usize = 4 * MAX_TRANSACTION_BYTES;
 
-/// Most commands that wait for EXEC.
-const MAX_QUEUED: usize = 10_000;
-
-/// Most bytes of their words: more than any transaction takes, so that the error comes at once.
-const MAX_QUEUED_BYTES: usize = 2 * MAX_TRANSACTION_BYTES;
+/// The memory of a queued word beside its bytes.
+const QUEUED_WORD_BYTES: usize = 32;
 
 /// Bytes of replies to commands that are not on keys, after which a transaction runs no more of those.
 const MAX_CONTROL_REPLY_BYTES: usize = 32 << 20;
 
 const ABORTED: Failure = Failure::of("EXECABORT Transaction discarded because of previous errors.");
 
-/// A command on keys with its request.
-type Planned<'a> = (&'static Spec, Request<'a>);
+/// The keys of WATCH with their versions.
+type Versions = Vec<(Key, Version)>;
 
 /// Whether a command runs at once inside a transaction.
 pub(super) fn is_immediate(spec: &Spec) -> bool {
     use Control::{Discard, Exec, Multi, Quit, Reset, Watch};
-    matches!(spec.run, Run::Control(Exec | Discard | Multi | Watch | Quit | Reset))
+    matches!(spec.control, Some(Exec | Discard | Multi | Watch | Quit | Reset))
 }
 
 /// The memory of the queued commands and the watched keys.
@@ -51,14 +53,16 @@ pub(super) fn enqueue(
     output: &mut Output,
 ) {
     let Some(queue) = &mut session.queue else { return };
-    let bytes: usize = request.words(0).map(|word| word.len() + WORD_BYTES).sum();
-    if queue.commands.len() >= MAX_QUEUED || queue.bytes + bytes > MAX_QUEUED_BYTES {
+    let bytes = WORD_BYTES + request.words(0).map(|word| word.len() + QUEUED_WORD_BYTES).sum::<usize>();
+    if queue.specs.len() >= MAX_MULTI_COMMANDS || queue.bytes + bytes > MAX_QUEUED_BYTES {
         queue.is_broken = true;
-        return output.error("ERR the transaction is too large");
+        return output.error(&format!(
+            "ERR the transaction is too large: it may have {MAX_MULTI_COMMANDS} commands and write {MAX_TRANSACTION_BYTES} bytes"
+        ));
     }
     queue.bytes += bytes;
-    queue.commands.push((spec, request.detached()));
-    note(&session.client.queued, queue.commands.len());
+    queue.push(spec, request);
+    note(&session.client.queued, queue.specs.len());
     output.simple("QUEUED");
 }
 
@@ -110,14 +114,17 @@ async fn note_versions(session: &mut Session, request: &Request<'_>) -> Result<(
         return Err(Failure::of("ERR too many watched keys"));
     }
     // Copies, because a shared key would keep the whole buffer of the request.
-    let keys = request.words(1).map(|word| Key::new(word.to_vec())).collect::<Result<Vec<_>, _>>()?;
+    let copy = |word: &[u8]| Key::new(word.to_vec()).map(|key| key.in_database(request.database));
+    let keys = request.words(1).map(copy).collect::<Result<Vec<_>, _>>()?;
     let query = Query::Many(keys.iter().cloned().map(Query::Describe).collect());
     let kv = session.shared.gate.kv()?;
     let read = kv.ask(&session.principal(), "watch", &query, Consistency::Linearizable, false).await?;
     let Answer::Many(answers) = read.answer else { return Err(Error::Internal.into()) };
     for (key, answer) in keys.into_iter().zip(answers) {
         let Answer::Item(item) = answer else { return Err(Error::Internal.into()) };
-        session.watched.versions.entry(key).or_insert(item.map_or(Version::ABSENT, |item| item.version));
+        let version = item.map_or(Version::ABSENT, |item| item.version);
+        session.watched.has_absent |= version == Version::ABSENT;
+        session.watched.has_changed |= *session.watched.versions.entry(key).or_insert(version) != version;
     }
     Ok(())
 }
@@ -132,61 +139,68 @@ pub(super) async fn commit(session: &mut Session, output: &mut Output) -> Result
     if queue.is_broken || watched.is_broken {
         return Err(ABORTED);
     }
-    let check = |(key, version)| Check { key, condition: Condition::Version(version) };
-    let watched: Vec<Check> = watched.versions.into_iter().map(check).collect();
-    let requests: Vec<Planned<'_>> =
-        queue.commands.iter().filter_map(|(spec, requests)| Some((*spec, requests.iter().next()?))).collect();
-    let (on_keys, others): (Vec<_>, Vec<_>) =
-        requests.iter().copied().partition(|(spec, _)| !matches!(spec.run, Run::Control(_)));
-    let begun = Instant::now();
-    let done = {
-        let kv = session.shared.gate.kv()?;
-        traced("exec", carry_out(kv, session, (&watched, &on_keys), output)).await
-    };
-    let replies = match done {
-        Ok(Some(replies)) => replies,
-        Ok(None) => {
-            output.null_array();
-            return Ok(());
-        }
-        // Nothing took effect, and clients know this reply.
-        Err(Error::OutOfMemory) => return Err(abort(session, &Error::OutOfMemory.into())),
-        Err(error) => return Err(error.into()),
-    };
-    count(session, &on_keys, &replies, begun);
-    output.array(requests.len());
-    if others.is_empty() {
-        replies.into_iter().for_each(|reply| output.append(reply));
+    if watched.has_changed {
+        output.null_array();
         return Ok(());
     }
-    let key_bytes: usize = replies.iter().map(Output::len).sum();
-    let mut control_bytes = 0;
-    let mut replies = replies.into_iter();
-    for (spec, request) in requests {
-        match spec.run {
-            Run::Control(control) => {
-                let begun = Instant::now();
-                let before = output.len();
-                let held = (key_bytes, control_bytes);
-                let done = Box::pin(run_queued(control, session, (spec, request), held, output)).await;
-                control_bytes += output.len().saturating_sub(before);
-                let error = done.as_ref().err().map(Failure::word);
-                session.shared.figures.called(&[(spec, error)], begun);
-                if let Err(failure) = done {
-                    output.error(failure.text());
-                }
-            }
-            _ => replies.next().into_iter().for_each(|reply| output.append(reply)),
+    let (specs, requests) = queue.into_parts();
+    let (mut calls, mut database) = (Vec::with_capacity(specs.len()), session.database);
+    for (spec, request) in specs.into_iter().zip(requests.iter()) {
+        if spec.control == Some(Control::Select) {
+            database = Box::pin(control::selected(session, &request)).await.unwrap_or(database);
         }
+        calls.push(Call { spec, request: request.in_database(database) });
+    }
+    let on_keys: Vec<_> = calls.iter().copied().filter(|call| call.spec.control.is_none()).collect();
+    let begun = Instant::now();
+    let replies =
+        match carry_out(session, watched.versions.into_iter().collect(), &on_keys, output.protocol).await {
+            Ok(replies) if replies.saw_change => {
+                output.null_array();
+                return Ok(());
+            }
+            Ok(replies) if replies.status != Status::Aborted => replies,
+            Ok(replies) if error_code(&replies.bytes) != Some(Failure::OUT_OF_MEMORY.word()) => {
+                let text = String::from_utf8_lossy(replies.bytes.get(1..).unwrap_or_default());
+                return Err(Failure::new(text.trim_end().to_owned()));
+            }
+            // Nothing took effect, and clients know this reply.
+            Ok(_) | Err(Error::OutOfMemory) => return Err(abort(session, &Failure::OUT_OF_MEMORY)),
+            Err(error) => return Err(error.into()),
+        };
+    count(session, &on_keys, &replies, begun);
+    output.array(calls.len());
+    if on_keys.len() == calls.len() {
+        output.encoded(replies.bytes);
+    } else {
+        Box::pin(interleave(session, &calls, &replies, output)).await;
     }
     Ok(())
+}
+
+/// Runs the commands that are not on keys, and writes their replies among those of the others.
+async fn interleave(session: &mut Session, calls: &[Call<'_>], replies: &Replies, output: &mut Output) {
+    let (mut on_keys, mut control_bytes) = (replies.iter(), 0);
+    for call in calls {
+        let Some(control) = call.spec.control else {
+            on_keys.next().into_iter().for_each(|reply| output.encoded(replies.bytes.slice_ref(reply)));
+            continue;
+        };
+        let (begun, before) = (Instant::now(), output.len());
+        let done = run_queued(control, session, *call, (replies.bytes.len(), control_bytes), output).await;
+        control_bytes += output.len().saturating_sub(before);
+        session.shared.figures.called(&[(call.spec, done.as_ref().err().map(Failure::word))], begun);
+        if let Err(failure) = done {
+            output.error(failure.text());
+        }
+    }
 }
 
 /// Runs a queued command that is not on keys. The other replies hold `key_bytes` and `control_bytes`.
 async fn run_queued(
     control: Control,
     session: &mut Session,
-    (spec, request): Planned<'_>,
+    Call { spec, request }: Call<'_>,
     (key_bytes, control_bytes): (usize, usize),
     output: &mut Output,
 ) -> Result<(), Failure> {
@@ -199,58 +213,42 @@ async fn run_queued(
     control::run(control, session, request, output).await
 }
 
-/// Counts the commands of a transaction, as if the client had sent them alone.
-fn count(session: &Session, steps: &[Planned<'_>], replies: &[Output], begun: Instant) {
-    let errors = replies.iter().map(|reply| reply.error_code(0));
-    let ended: Vec<_> = steps.iter().map(|(spec, _)| *spec).zip(errors).collect();
-    session.shared.figures.called(&ended, begun);
-}
-
-/// Runs commands on keys, all at once. Returns their replies; `None` if a watched key has changed.
+/// Runs commands on keys, all at once.
 async fn carry_out(
-    kv: &Kv,
-    session: &Session,
-    (watched, steps): (&[Check], &[Planned<'_>]),
-    output: &Output,
-) -> Result<Option<Vec<Output>>, Error> {
-    let mut plan = Plan::of(kv);
-    let mut shapes: Vec<Result<Shape, Failure>> = Vec::with_capacity(steps.len());
-    for (spec, request) in steps {
-        let planned = match spec.run {
-            Run::Direct(direct) | Run::Either(direct, _) => direct(request, &mut plan),
-            Run::Edit(_) | Run::Control(_) => Ok(None),
-        };
-        match planned.transpose() {
-            Some(shape) => shapes.push(shape),
-            None => {
-                let edit = Edit { operation: "exec", watched, attempts: None };
-                let edited = edit_all(kv, session, edit, steps, output.protocol).await?;
-                return Ok(match edited {
-                    Edited::Done(replies) => Some(replies),
-                    Edited::Changed => None,
-                });
-            }
-        }
-    }
-    let Some(mut results) = commit_plan(kv, session, watched, plan).await? else { return Ok(None) };
-    let replies = shapes.into_iter().map(|shape| {
-        let mut reply = Output::new(output.protocol);
+    session: &mut Session,
+    watched: Versions,
+    calls: &[Call<'_>],
+    protocol: Protocol,
+) -> Result<Replies, Error> {
+    let mut plan = new_plan(session);
+    let planned = |call: &Call<'_>| call.spec.planner?(&call.request, &mut plan).transpose();
+    let shapes: Option<Vec<Result<Shape, Failure>>> = calls.iter().map(planned).collect();
+    // Only a round takes more commands than a transaction of the log.
+    let fits = plan.commands.len() + watched.len() <= MAX_TRANSACTION_COMMANDS || plan.level < Level::TYPES;
+    let Some(shapes) = shapes.filter(|_| fits) else {
+        drop(plan);
+        let terms = Terms { is_atomic: true, watched, ..evaluate::terms(session, protocol) };
+        return evaluate::execute(session, "exec", calls, terms).await;
+    };
+    let check = |(key, version)| Check { key, condition: Condition::Version(version) };
+    let watched: Vec<Check> = watched.into_iter().map(check).collect();
+    let Some(mut results) = traced("exec", commit_plan(session, &watched, plan)).await? else {
+        return Ok(Replies { saw_change: true, ..Replies::default() });
+    };
+    let (mut output, mut ends) = (Output::bounded(protocol, usize::MAX), Vec::with_capacity(shapes.len()));
+    for shape in shapes {
         match shape {
-            Ok(shape) => shape.render(&mut results, &mut reply),
-            Err(failure) => reply.error(failure.text()),
+            Ok(shape) => shape.render(&mut results, &mut output),
+            Err(failure) => output.error(failure.text()),
         }
-        reply
-    });
-    Ok(Some(replies.collect()))
+        ends.push(output.end() as u32);
+    }
+    Ok(Replies { bytes: output.into_bytes(), ends, ..Replies::default() })
 }
 
 /// Runs a plan if the watched keys have not changed.
-async fn commit_plan(
-    kv: &Kv,
-    session: &Session,
-    watched: &[Check],
-    mut plan: Plan,
-) -> Result<Option<Results>, Error> {
+async fn commit_plan(session: &Session, watched: &[Check], mut plan: Plan) -> Result<Option<Results>, Error> {
+    let kv = session.shared.gate.kv()?;
     if plan.commands.is_empty() {
         let asked = plan.queries.len();
         plan.queries.extend(watched.iter().map(|check| Query::Describe(check.key.clone())));

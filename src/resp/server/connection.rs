@@ -17,10 +17,11 @@ use futures_util::future::{BoxFuture, FutureExt};
 use futures_util::stream::FuturesUnordered;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
+use crate::commands::{Output, Requests};
 use crate::net::{Stopping, Stream, Watch};
 use crate::resp::execute::{Input, Outlet, execute, session_bytes};
 use crate::resp::session::Session;
-use crate::resp::wire::{Output, Parser, Requests};
+use crate::resp::wire::Parser;
 use crate::service::{Part, Share};
 
 /// The time at which a connection has to end.
@@ -74,6 +75,7 @@ impl<S: Stream> Connection<S> {
     }
 
     async fn serve(&mut self, stopping: Stopping) -> io::Result<()> {
+        self.session.stopping = stopping.clone();
         let watch = Arc::clone(&self.watch);
         let now = {
             let (watch, stopping) = (Arc::clone(&watch), stopping.clone());

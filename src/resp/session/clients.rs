@@ -6,10 +6,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU8, AtomicU64, AtomicUsize, Ordering::Relaxed};
 
 use parking_lot::Mutex;
+use tokio::sync::oneshot;
 use tokio::time::Instant;
 
+use crate::commands::{Spec, all};
 use crate::net::Watch;
-use crate::resp::table::{Spec, all};
 
 /// The name that Redis gives to clients without a login.
 pub(crate) const DEFAULT_USER: &str = "default";
@@ -36,8 +37,19 @@ pub(crate) struct Client {
     pub(crate) queued: AtomicI64,
     /// Whether its reads stay out of the order of use.
     pub(crate) no_touch: AtomicBool,
+    /// The number of its database.
+    pub(crate) database: AtomicU8,
+    /// Ends its wait, while it is blocked.
+    pub(crate) unblock: Mutex<Option<oneshot::Sender<Unblock>>>,
     /// Ends the connection.
     pub(crate) watch: Arc<Watch>,
+}
+
+/// The reply with which CLIENT UNBLOCK ends a wait.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Unblock {
+    Timeout,
+    Error,
 }
 
 /// Names that a client has sent, and its user.
@@ -60,6 +72,11 @@ impl Client {
         self.active_s.store(now.duration_since(self.since).as_secs(), Relaxed);
     }
 
+    /// Whether it waits for elements.
+    pub(crate) fn is_blocked(&self) -> bool {
+        self.unblock.lock().as_ref().is_some_and(|waiting| !waiting.is_closed())
+    }
+
     /// The line of CLIENT LIST. Buffer sizes are not tracked, but client libraries require their fields.
     pub(crate) fn describe(&self) -> String {
         let Labels { name, library, version, user } = self.labels.lock().clone();
@@ -68,11 +85,18 @@ impl Client {
         let age = self.since.elapsed().as_secs();
         let idle = age.saturating_sub(self.active_s.load(Relaxed));
         let queued = self.queued.load(Relaxed);
-        let flags = if queued >= 0 { "x" } else { "N" };
+        let flags = if queued >= 0 {
+            "x"
+        } else if self.is_blocked() {
+            "b"
+        } else {
+            "N"
+        };
+        let database = self.database.load(Relaxed);
         let command = all().get(self.command.load(Relaxed)).map_or("NULL", |spec| spec.name);
         let protocol = self.protocol.load(Relaxed);
         format!(
-            "id={} addr={remote} laddr={} fd=-1 name={name} age={age} idle={idle} flags={flags} db=0 sub=0 psub=0 \
+            "id={} addr={remote} laddr={} fd=-1 name={name} age={age} idle={idle} flags={flags} db={database} sub=0 psub=0 \
              ssub=0 multi={queued} qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 \
              tot-mem=0 events=r cmd={command} user={user} redir=-1 resp={protocol} lib-name={library} \
              lib-ver={version}",
@@ -106,10 +130,16 @@ impl Clients {
             protocol: AtomicU8::new(2),
             queued: AtomicI64::new(-1),
             no_touch: AtomicBool::new(false),
+            database: AtomicU8::new(0),
+            unblock: Mutex::new(None),
             watch,
         });
         self.all.lock().insert(client.id, Arc::clone(&client));
         Listed { client, clients: Arc::clone(self) }
+    }
+
+    pub(crate) fn get(&self, id: u64) -> Option<Arc<Client>> {
+        self.all.lock().get(&id).cloned()
     }
 
     /// The connections, oldest first.

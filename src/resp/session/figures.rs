@@ -7,15 +7,15 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::pace::Pace;
-use crate::resp::data::Failure;
-use crate::resp::table::{Spec, all};
-use crate::service::{Gate, Traffic};
+use crate::commands::{Failure, Spec, all};
+use crate::service::{Code, Gate, Traffic};
 
 /// The first words of error replies. Others count as the first one here.
-const ERRORS: [&str; 12] = [
+const ERRORS: [&str; 15] = [
     "ERR",
     "CLUSTERDOWN",
     "EXECABORT",
+    "INVALIDOBJ",
     "LOADING",
     "MISCONF",
     "NOAUTH",
@@ -23,8 +23,10 @@ const ERRORS: [&str; 12] = [
     "NOPROTO",
     "OOM",
     "TRYAGAIN",
+    "UNBLOCKED",
     "UNKNOWN",
     "WRONGPASS",
+    "WRONGTYPE",
 ];
 
 /// Counts of one command.
@@ -91,7 +93,7 @@ impl Figures {
                 figures.failed.fetch_add(times, Relaxed);
                 self.erred(word, times);
             }
-            self.traffic.count_many(spec.number, failure.map(Failure::code_of), took, times);
+            self.traffic.count_many(spec.number, failure.map(Code::from_reply), took, times);
         }
     }
 
@@ -102,7 +104,7 @@ impl Figures {
         if let Some(figures) = self.of(spec) {
             figures.rejected.fetch_add(1, Relaxed);
         }
-        self.traffic.count(spec.number, Some(Failure::code_of(failure.word())), Duration::ZERO);
+        self.traffic.count(spec.number, Some(Code::from_reply(failure.word())), Duration::ZERO);
     }
 
     fn erred(&self, word: &[u8], times: u64) {

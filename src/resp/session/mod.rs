@@ -7,7 +7,7 @@ mod pause;
 mod replies;
 mod state;
 
-pub(crate) use clients::{Client, Clients, DEFAULT_USER};
+pub(crate) use clients::{Client, Clients, DEFAULT_USER, Unblock};
 pub(crate) use figures::Figures;
 pub(crate) use pause::Pause;
 pub(crate) use replies::Replies;

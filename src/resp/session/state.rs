@@ -10,10 +10,9 @@ use super::clients::{Client, Clients, Listed};
 use super::figures::Figures;
 use super::pause::Pause;
 use super::replies::Replies;
-use crate::model::{Key, Principal, Version};
-use crate::net::{Neighbours, Watch};
-use crate::resp::table::{Lookup, Spec};
-use crate::resp::wire::{Output, Protocol, Requests};
+use crate::commands::{Lookup, Output, Protocol, Request, Requests, Span, Spec};
+use crate::model::{Database, Key, Principal, Version};
+use crate::net::{Neighbours, Stopping, Watch};
 use crate::service::{Caller, Connected, Consistency, Gate, Kv, Origin};
 
 /// The state that all connections of a listener share.
@@ -73,11 +72,31 @@ pub type ReadUsage = Box<dyn Fn() -> Usage + Send + Sync>;
 #[derive(Debug, Default)]
 pub(crate) struct Queue {
     /// Its commands.
-    pub(crate) commands: Vec<(&'static Spec, Requests)>,
-    /// Bytes of their words.
+    pub(crate) specs: Vec<&'static Spec>,
+    /// Their words, in the form of [`Requests`].
+    words: Vec<u8>,
+    spans: Vec<Span>,
+    ends: Vec<u32>,
+    /// The memory that they take, and will take when they run.
     pub(crate) bytes: usize,
     /// Whether a command was refused. Then EXEC fails too.
     pub(crate) is_broken: bool,
+}
+
+impl Queue {
+    pub(crate) fn push(&mut self, spec: &'static Spec, request: &Request<'_>) {
+        for word in request.words(0) {
+            let start = self.words.len() as u32;
+            self.words.extend_from_slice(word);
+            self.spans.push((start, self.words.len() as u32));
+        }
+        self.ends.push(self.spans.len() as u32);
+        self.specs.push(spec);
+    }
+
+    pub(crate) fn into_parts(self) -> (Vec<&'static Spec>, Requests) {
+        (self.specs, Requests { bytes: self.words.into(), spans: self.spans, ends: self.ends })
+    }
 }
 
 /// The keys that guard the next transaction.
@@ -87,6 +106,10 @@ pub(crate) struct Watched {
     pub(crate) versions: BTreeMap<Key, Version>,
     /// Whether a WATCH failed. Then EXEC runs nothing: a client that pipelines has not seen the error yet.
     pub(crate) is_broken: bool,
+    /// Whether one of them was absent. Only such a key can change and have its version again.
+    pub(crate) has_absent: bool,
+    /// Whether a later command has seen one at another version.
+    pub(crate) has_changed: bool,
 }
 
 /// One connection.
@@ -101,6 +124,11 @@ pub(crate) struct Session {
     pub(crate) login: Option<Principal>,
     /// Consistency of its reads.
     pub(crate) consistency: Consistency,
+    pub(crate) database: Database,
+    /// The memory that its next replies are expected to need.
+    pub(crate) reply_bytes: usize,
+    /// Ends a blocking command.
+    pub(crate) stopping: Stopping,
     /// The transaction since MULTI.
     pub(crate) queue: Option<Queue>,
     /// The keys of WATCH.
@@ -129,6 +157,9 @@ impl Session {
             login: None,
             consistency: shared.consistency,
             shared,
+            database: Database::DEFAULT,
+            reply_bytes: 0,
+            stopping: Stopping::default(),
             queue: None,
             watched: Watched::default(),
             replies: Replies::On,
@@ -177,11 +208,17 @@ impl Session {
         self.replies = Replies::On;
         self.client.no_touch.store(false, Relaxed);
         self.login = None;
+        self.select(Database::DEFAULT);
         let mut labels = self.client.labels.lock();
         labels.name.clear();
         labels.user = None;
         drop(labels);
         self.speak(Protocol::Two, output);
+    }
+
+    pub(crate) fn select(&mut self, database: Database) {
+        self.database = database;
+        self.client.database.store(database.number(), Relaxed);
     }
 
     /// Changes the protocol.

@@ -8,7 +8,9 @@
 //! A [`Parser`] finds the requests in a buffer and notes the positions of their arguments. It copies nothing and reads
 //! no byte twice, even if requests arrive in small pieces. Texts of errors are those of Redis.
 
-use bytes::{Bytes, BytesMut};
+use bytes::BytesMut;
+
+use crate::commands::{Requests, Span, integer};
 
 /// Longest line: an inline command, or the head of an array or a bulk string.
 const MAX_LINE_BYTES: usize = 64 << 10;
@@ -64,25 +66,6 @@ pub enum Violation {
     /// The arguments together are too long.
     #[error("too big request")]
     TooLarge,
-}
-
-/// Start and end of an argument.
-type Span = (u32, u32);
-
-/// Complete requests and their bytes.
-#[derive(Clone, Debug, Default)]
-pub struct Requests {
-    bytes: Bytes,
-    spans: Vec<Span>,
-    /// For each request, the number of spans up to its end.
-    ends: Vec<u32>,
-}
-
-/// One request: the words of a command.
-#[derive(Clone, Copy, Debug)]
-pub struct Request<'a> {
-    bytes: &'a Bytes,
-    spans: &'a [Span],
 }
 
 /// Finds requests in a buffer that grows at its end.
@@ -271,68 +254,9 @@ fn number(buffer: &[u8], at: usize) -> Line {
     if digits.len() < length + 2 {
         return Line::Partial;
     }
-    match digits.get(..length).and_then(crate::service::integer) {
+    match digits.get(..length).and_then(integer) {
         Some(value) => Line::Number(value, at + length + 3),
         None => Line::Other,
-    }
-}
-
-impl Requests {
-    /// One request with these words.
-    pub fn of(words: &[&[u8]]) -> Requests {
-        let (mut bytes, mut spans) = (Vec::new(), Vec::with_capacity(words.len()));
-        for word in words {
-            let start = bytes.len() as u32;
-            bytes.extend_from_slice(word);
-            spans.push((start, bytes.len() as u32));
-        }
-        let ends = vec![spans.len() as u32];
-        Requests { bytes: bytes.into(), spans, ends }
-    }
-
-    /// Whether there are no requests.
-    pub fn is_empty(&self) -> bool {
-        self.ends.is_empty()
-    }
-
-    /// The requests, in order.
-    pub fn iter(&self) -> impl Iterator<Item = Request<'_>> {
-        let mut start = 0;
-        self.ends.iter().map(move |end| {
-            let spans = self.spans.get(std::mem::replace(&mut start, *end as usize)..*end as usize);
-            Request { bytes: &self.bytes, spans: spans.unwrap_or_default() }
-        })
-    }
-}
-
-impl<'a> Request<'a> {
-    /// The number of words; at least one.
-    #[expect(clippy::len_without_is_empty, reason = "a request is never empty")]
-    pub fn len(&self) -> usize {
-        self.spans.len()
-    }
-
-    /// A word; empty if there is none.
-    pub fn word(&self, at: usize) -> &'a [u8] {
-        let span = self.spans.get(at).copied().unwrap_or_default();
-        self.bytes.get(span.0 as usize..span.1 as usize).unwrap_or_default()
-    }
-
-    /// A word that shares the memory of the buffer.
-    pub fn share(&self, at: usize) -> Bytes {
-        let span = self.spans.get(at).copied().unwrap_or_default();
-        self.bytes.slice(span.0 as usize..span.1 as usize)
-    }
-
-    /// The words from a position on.
-    pub fn words(&self, from: usize) -> impl ExactSizeIterator<Item = &'a [u8]> + use<'a> {
-        let request = *self;
-        (from..self.len().max(from)).map(move |at| request.word(at))
-    }
-
-    /// A copy of the request in its own memory.
-    pub fn detached(self) -> Requests {
-        Requests::of(&self.words(0).collect::<Vec<_>>())
     }
 }
 

@@ -1,8 +1,7 @@
 //! The audit trail: who did what to accounts, members and settings through this node, and who cleared all keys.
 
 use crate::history::Audit;
-use crate::model::{Outcome, Principal, Timestamp};
-use crate::raft::Reply;
+use crate::model::{Principal, Timestamp};
 use crate::service::caller::{Caller, Origin};
 use crate::service::history::NO_HISTORY;
 use crate::service::{Error, Kv};
@@ -69,14 +68,15 @@ impl Kv {
     }
 
     /// Runs a write that clears all keys, with entries as those of [`Kv::audited`].
-    pub(super) async fn audited_clear(
+    pub(in crate::service) async fn audited_clear<T>(
         &self,
         principal: Principal,
-        write: impl Future<Output = Result<Reply, impl Into<Error>>>,
-    ) -> Result<Reply, Error> {
+        write: impl Future<Output = Result<T, impl Into<Error>>>,
+        has_cleared: fn(&T) -> bool,
+    ) -> Result<T, Error> {
         let caller = Caller { principal, origin: Origin::current() };
         let reply = self.audited(&caller, "clear", "", write).await?;
-        if !reply.outcomes.iter().any(|outcome| matches!(outcome, Outcome::Cleared { .. })) {
+        if !has_cleared(&reply) {
             self.note(&caller, "clear-failed", "(aborted)");
         }
         Ok(reply)

@@ -10,7 +10,7 @@
 
 use tokio::time::Instant;
 
-use crate::model::{Answer, Command, Denial, Principal, Query, Role, Transaction, UserName};
+use crate::model::{Answer, Command, Denial, Level, Outcome, Principal, Query, Role, Transaction, UserName};
 use crate::raft::{Consistency, Read, ReadError, Reply};
 use crate::service::{Error, Kv, Part, Share};
 
@@ -87,6 +87,14 @@ impl Kv {
         name.is_ok_and(|name| self.node.known_accounts(|accounts, _| accounts.find_user(&name).is_some()))
     }
 
+    /// Rejects a stale read if this node may have missed the end of a login.
+    pub(in crate::service) fn check_staleness(&self, consistency: Consistency) -> Result<(), Error> {
+        let is_unverified = consistency == Consistency::Stale
+            && self.node.has_users()
+            && !self.node.has_heard_leader(self.config.accounts.max_stale);
+        if is_unverified { Err(STALE) } else { Ok(()) }
+    }
+
     /// Reads on behalf of `principal`, and notes the use of the keys.
     pub(in crate::service) async fn look(
         &self,
@@ -108,12 +116,7 @@ impl Kv {
         consistency: Consistency,
         deadline: Instant,
     ) -> Result<Read, Error> {
-        if consistency == Consistency::Stale
-            && self.node.has_users()
-            && !self.node.has_heard_leader(self.config.accounts.max_stale)
-        {
-            return Err(STALE);
-        }
+        self.check_staleness(consistency)?;
         let read = self.node.peek(principal, query, consistency, deadline).await?;
         match denied(&read.answer) {
             Some(denial) => Err(denial.into()),
@@ -128,6 +131,9 @@ impl Kv {
         reads: Vec<(usize, Query)>,
         deadline: Instant,
     ) -> Result<Reply, Error> {
+        if self.node.level() < Level::TYPES && transaction.has_other_database() {
+            Box::pin(self.require_types("a database other than 0")).await?;
+        }
         let needs_look = transaction.principal != Principal::Anonymous || self.node.has_users();
         if needs_look && self.refusal(&transaction, &reads).is_some() {
             self.node.barrier(Consistency::Linearizable, deadline).await?;
@@ -137,8 +143,16 @@ impl Kv {
         let has_commands = !transaction.commands.is_empty();
         let reply = if transaction.commands.iter().any(|command| matches!(command, Command::Clear)) {
             let principal = transaction.principal;
+            let has_cleared = |reply: &Reply| {
+                reply.outcomes.iter().any(|outcome| matches!(outcome, Outcome::Cleared { .. }))
+            };
             // Boxed, so that the future of every other write stays small.
-            Box::pin(self.audited_clear(principal, self.node.transact(transaction, reads, deadline))).await?
+            Box::pin(self.audited_clear(
+                principal,
+                self.node.transact(transaction, reads, deadline),
+                has_cleared,
+            ))
+            .await?
         } else {
             self.node.transact(transaction, reads, deadline).await?
         };
@@ -160,6 +174,6 @@ fn denied(answer: &Answer) -> Option<Denial> {
     match answer {
         Answer::Denied(denial) => Some(*denial),
         Answer::Many(answers) => answers.iter().find_map(denied),
-        Answer::Value(_) | Answer::Item(_) | Answer::Page(_) => None,
+        Answer::Value(_) | Answer::Item(_) | Answer::Page(_) | Answer::Collection(_) => None,
     }
 }

@@ -15,5 +15,6 @@ mod rights;
 mod table;
 
 pub use ledger::{AccountTotals, Accounts};
+pub(crate) use rights::Permit;
 pub use rights::Rights;
 pub(crate) use table::Records;

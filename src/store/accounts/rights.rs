@@ -19,7 +19,33 @@ pub enum Rights<'a> {
     None(Denial),
 }
 
+/// [`Rights`] that need no hold of the store.
+#[derive(Clone)]
+pub(crate) enum Permit {
+    All,
+    Of(Arc<User>, Option<Arc<Credential>>),
+    None(Denial),
+}
+
+impl Permit {
+    pub(crate) fn rights(&self) -> Rights<'_> {
+        match self {
+            Permit::All => Rights::All,
+            Permit::Of(user, held) => Rights::Of(user, held.as_ref()),
+            Permit::None(denial) => Rights::None(*denial),
+        }
+    }
+}
+
 impl<'a> Rights<'a> {
+    pub(crate) fn permit(self) -> Permit {
+        match self {
+            Rights::All => Permit::All,
+            Rights::Of(user, held) => Permit::Of(Arc::clone(user), held.cloned()),
+            Rights::None(denial) => Permit::None(denial),
+        }
+    }
+
     /// The user, if one is known.
     pub fn user(&self) -> Option<&'a Arc<User>> {
         match self {

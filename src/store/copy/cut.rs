@@ -11,7 +11,11 @@
 //! An entry whose version is above the cut's revision was written after the cut. The writer put its old state, if any,
 //! into the side. An entry with an old version but a recency above the cut's was only touched. `recencies` keeps its
 //! recency at the cut. So each entry of the cut comes out exactly once, from the walk or from the side, with its state
-//! at the cut. FLUSHALL gives the whole old keyspace to the cut, which walks on in it.
+//! at the cut. A clear gives the whole old keyspace to the cut, which walks on in it. The walk visits the databases in
+//! turn; `position` is a store-wide slot.
+//!
+//! A large collection goes to the side as a clone, which shares its nodes with the store. The side is charged only for
+//! the nodes that later edits copy.
 //!
 //! The side is bounded by bytes; a cut that would pass the bound is given up.
 
@@ -20,10 +24,11 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use bytes::Bytes;
 
-use crate::model::{Recency, Slot, Timestamp, Version};
+use crate::model::{Database, Kind, Recency, Slot, Timestamp, Version};
 use crate::store::Globals;
 use crate::store::accounts::Records;
-use crate::store::keyspace::{Keyspace, Record};
+use crate::store::collection::Collection;
+use crate::store::keyspace::{Databases, Keyspace, Record};
 
 const CHUNK_BYTES: usize = 256 << 10;
 /// Cost of a displaced recency toward the side's bound: a map's share.
@@ -65,26 +70,27 @@ pub enum Walk {
 pub(crate) struct Cut {
     revision: u64,
     recency: u64,
-    end: u32,
+    /// For each database, one past its last slot at the cut.
+    ends: Vec<u32>,
     position: AtomicU32,
     budget: usize,
     side: Side,
     recencies: BTreeMap<Slot, u64>,
-    frozen: Option<Box<Keyspace>>,
+    frozen: Vec<Box<Keyspace>>,
     accounts: Records,
 }
 
 impl Cut {
-    pub(crate) fn new(globals: &Globals, end: u32, budget: usize, accounts: Records) -> Cut {
+    pub(crate) fn new(globals: &Globals, databases: &Databases, budget: usize, accounts: Records) -> Cut {
         Cut {
             revision: globals.revision,
             recency: globals.recency,
-            end,
+            ends: databases.iter().map(|keyspace| keyspace.slots.end()).collect(),
             position: AtomicU32::new(0),
             budget,
             side: Side::default(),
             recencies: BTreeMap::new(),
-            frozen: None,
+            frozen: Vec::new(),
             accounts,
         }
     }
@@ -95,84 +101,102 @@ impl Cut {
     }
 
     /// Hands over an entry that is about to be changed or removed. `false` if the side is past its bound.
-    pub(crate) fn displace(&mut self, record: &Record<'_>) -> bool {
-        if self.is_waiting_for(record) {
-            let record = self.at_cut(record);
-            self.side.push(&record.0, record.1);
+    pub(crate) fn displace(&mut self, database: Database, record: &Record<'_>) -> bool {
+        if self.is_waiting_for(database, record) {
+            self.side.push(&self.at_cut(database, record), record);
         }
         self.is_within_budget()
     }
 
     /// Hands over the recency of an entry that is about to be touched. `false` if the side is past its bound.
-    pub(crate) fn displace_recency(&mut self, record: &Record<'_>) -> bool {
-        if self.is_waiting_for(record) && record.recency() <= self.recency {
-            self.recencies.insert(record.slot(), record.recency());
+    pub(crate) fn displace_recency(&mut self, database: Database, record: &Record<'_>) -> bool {
+        if self.is_waiting_for(database, record) && record.recency() <= self.recency {
+            self.recencies.insert(database.slot(record.slot()), record.recency());
         }
         self.is_within_budget()
     }
 
-    /// Walks on in `keyspace`, which writers left for good.
-    pub(crate) fn freeze(&mut self, keyspace: Box<Keyspace>) {
-        self.frozen = Some(keyspace);
+    /// Counts memory that only the cut keeps alive. `false` if the side is past its bound.
+    pub(crate) fn charge(&mut self, bytes: usize) -> bool {
+        self.side.bytes += bytes;
+        self.is_within_budget()
     }
 
-    pub(crate) fn is_frozen(&self) -> bool {
-        self.frozen.is_some()
+    /// Whether the walk still needs the live keyspace of a database.
+    pub(crate) fn needs(&self, database: Database) -> bool {
+        let end = self.ends.get(database.index()).copied().unwrap_or(0);
+        self.frozen(database).is_none() && end > 0 && self.position() < database.slot(Slot(0)).0 + end
+    }
+
+    /// Walks on in `keyspace`, which writers left for good.
+    pub(crate) fn freeze(&mut self, keyspace: Box<Keyspace>) {
+        self.frozen.push(keyspace);
+    }
+
+    fn frozen(&self, database: Database) -> Option<&Keyspace> {
+        self.frozen.iter().map(|keyspace| &**keyspace).find(|keyspace| keyspace.database == database)
     }
 
     pub(crate) fn is_done(&self) -> bool {
-        self.position() >= self.end
+        self.next().is_none()
+    }
+
+    /// The next slot to walk, and the end of its database.
+    fn next(&self) -> Option<(Database, u32, u32)> {
+        let position = self.position();
+        let starts = Database::all()
+            .zip(&self.ends)
+            .map(|(database, end)| (database, position.saturating_sub(database.slot(Slot(0)).0), *end));
+        { starts }.find(|(_, start, end)| start < end)
     }
 
     pub(crate) fn take_side(&mut self) -> Side {
         std::mem::take(&mut self.side)
     }
 
-    pub(crate) fn into_parts(self) -> (Side, Option<Box<Keyspace>>) {
-        (self.side, self.frozen)
+    pub(crate) fn into_parts(self) -> (Side, impl Iterator<Item = Box<Keyspace>>) {
+        (self.side, self.frozen.into_iter())
     }
 
     pub(crate) fn walk(
         &self,
-        live: &Keyspace,
+        live: &Databases,
         max_slots: usize,
         max_bytes: usize,
-        visit: &mut dyn FnMut(RecordRef<'_>),
+        visit: &mut dyn FnMut(RecordRef<'_>, Option<Collection>),
     ) -> Walk {
-        let keyspace = self.frozen.as_deref().unwrap_or(live);
-        let start = self.position();
-        let stop = self.end.min(start.saturating_add(u32::try_from(max_slots.max(1)).unwrap_or(u32::MAX)));
+        let Some((database, start, end)) = self.next() else { return Walk::Done };
+        let keyspace = self.frozen(database).or(live.get(database));
+        let stop = end.min(start.saturating_add(u32::try_from(max_slots.max(1)).unwrap_or(u32::MAX)));
         let (mut at, mut bytes) = (start, 0);
         while at < stop && bytes < max_bytes.max(1) {
-            let address = keyspace.slots.get(Slot(at));
+            let record =
+                keyspace.and_then(|keyspace| Some(keyspace.records.at(keyspace.slots.get(Slot(at))?)));
             at += 1;
-            let Some(record) = address.map(|address| keyspace.records.at(address)) else { continue };
-            if record.version() <= self.revision {
-                let (record, _) = self.at_cut(&record);
-                bytes += record.key.len() + record.value.len();
-                visit(record);
+            if let Some(record) = record.filter(|record| record.version() <= self.revision) {
+                bytes += record.key().len() + record.value().len();
+                visit(self.at_cut(database, &record), record.collection());
             }
         }
         // Relaxed: writers hold the lock that this walk holds shared, which orders the two.
-        self.position.store(at, Ordering::Relaxed);
-        if at < self.end { Walk::More } else { Walk::Done }
+        self.position.store(database.slot(Slot(0)).0 + at, Ordering::Relaxed);
+        if self.is_done() { Walk::Done } else { Walk::More }
     }
 
     fn position(&self) -> u32 {
         self.position.load(Ordering::Relaxed)
     }
 
-    fn is_waiting_for(&self, record: &Record<'_>) -> bool {
-        !self.is_frozen()
-            && record.version() <= self.revision
-            && (self.position()..self.end).contains(&record.slot().0)
+    fn is_waiting_for(&self, database: Database, record: &Record<'_>) -> bool {
+        record.version() <= self.revision
+            && self.needs(database)
+            && database.slot(record.slot()).0 >= self.position()
     }
 
-    fn at_cut<'a>(&self, record: &Record<'a>) -> (RecordRef<'a>, Option<&'a Bytes>) {
-        let touched = record.recency() > self.recency;
-        let kept = self.recencies.get(&record.slot()).filter(|_| touched);
-        let shared = record.shared_value();
-        (RecordRef { recency: Recency(*kept.unwrap_or(&record.recency())), ..lend(record) }, shared)
+    fn at_cut<'a>(&self, database: Database, record: &Record<'a>) -> RecordRef<'a> {
+        let lent = lend(database, record);
+        let kept = self.recencies.get(&lent.slot).filter(|_| record.recency() > self.recency);
+        RecordRef { recency: Recency(*kept.unwrap_or(&record.recency())), ..lent }
     }
 
     fn is_within_budget(&self) -> bool {
@@ -181,11 +205,11 @@ impl Cut {
 }
 
 /// The record as a visitor sees it.
-pub(crate) fn lend<'a>(record: &Record<'a>) -> RecordRef<'a> {
+pub(crate) fn lend<'a>(database: Database, record: &Record<'a>) -> RecordRef<'a> {
     RecordRef {
-        slot: record.slot(),
+        slot: database.slot(record.slot()),
         key: record.key(),
-        value: record.value(),
+        value: if record.kind() == Kind::String { record.value() } else { &[] },
         version: Version(record.version()),
         deadline: record.deadline(),
         recency: Recency(record.recency()),
@@ -212,6 +236,7 @@ struct Head {
     key_end: usize,
     end: usize,
     shared: Option<Bytes>,
+    collection: Option<Box<Collection>>,
 }
 
 impl Side {
@@ -225,26 +250,40 @@ impl Side {
         self.chunks.is_empty()
     }
 
-    /// Shows every entry.
+    /// Shows every string.
     pub fn visit(&self, visit: &mut dyn FnMut(RecordRef<'_>)) {
+        self.visit_all(&mut |record, collection| {
+            if collection.is_none() {
+                visit(record);
+            }
+        });
+    }
+
+    /// Shows every entry. The record of a collection has no value.
+    pub(crate) fn visit_all(&self, visit: &mut dyn FnMut(RecordRef<'_>, Option<Collection>)) {
         for chunk in &self.chunks {
             let mut start = 0;
             for head in &chunk.heads {
                 let inside = &chunk.arena[head.key_end..head.end];
-                visit(RecordRef {
-                    slot: head.slot,
-                    key: &chunk.arena[start..head.key_end],
-                    value: head.shared.as_deref().unwrap_or(inside),
-                    version: head.version,
-                    deadline: head.deadline,
-                    recency: head.recency,
-                });
+                visit(
+                    RecordRef {
+                        slot: head.slot,
+                        key: &chunk.arena[start..head.key_end],
+                        value: head.shared.as_deref().unwrap_or(inside),
+                        version: head.version,
+                        deadline: head.deadline,
+                        recency: head.recency,
+                    },
+                    head.collection.as_deref().cloned(),
+                );
                 start = head.end;
             }
         }
     }
 
-    fn push(&mut self, record: &RecordRef<'_>, shared: Option<&Bytes>) {
+    fn push(&mut self, record: &RecordRef<'_>, stored: &Record<'_>) {
+        let collection = stored.collection().map(Box::new);
+        let shared = stored.shared_value().filter(|_| collection.is_none());
         let inside = if shared.is_some() { &[] } else { record.value };
         let length = record.key.len() + inside.len();
         let has_room = |chunk: &Chunk| chunk.arena.len() + length <= CHUNK_BYTES;
@@ -263,7 +302,8 @@ impl Side {
             key_end,
             end: chunk.arena.len(),
             shared: shared.cloned(),
+            collection,
         });
-        self.bytes += record.key.len() + record.value.len() + size_of::<Head>();
+        self.bytes += record.key.len() + stored.value().len() + size_of::<Head>();
     }
 }

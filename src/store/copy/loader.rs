@@ -3,14 +3,14 @@
 use std::hint::black_box;
 
 use super::cut::RecordRef;
-use crate::model::Level;
+use super::parts::Assembler;
 use crate::model::codec::AccountRecord;
 use crate::model::limits::{MAX_DEADLINE_MS, MAX_KEY_BYTES, MAX_VALUE_BYTES};
+use crate::model::{Database, Level, Slot};
 use crate::store::Globals;
 use crate::store::accounts::Accounts;
 use crate::store::hash::key_hash;
-use crate::store::keyspace::{Address, Keyspace, Stamp, WINDOW};
-use crate::store::level::MAX_KEYS;
+use crate::store::keyspace::{Address, Databases, Keyspace, Payload, Stamp, WINDOW};
 
 /// Most keys for which the index is prepared before any is seen.
 const MAX_PREPARED_KEYS: u64 = 1 << 24;
@@ -51,8 +51,12 @@ pub enum Invalid {
 /// in [`Store::load`](crate::store::Store::load). Drop a loader that has returned an error.
 pub struct Loader {
     globals: Globals,
-    keyspace: Keyspace,
-    order: Vec<(u64, Address)>,
+    databases: Databases,
+    /// Recency and address of the records of each database.
+    order: [Vec<(u64, Address)>; Database::COUNT],
+    assembler: Assembler,
+    /// The database of the pending records.
+    database: Database,
     /// Records not yet in the index: entered a window at a time, so that their cache misses overlap.
     pending: Vec<(u64, Address)>,
     accounts: Accounts,
@@ -62,10 +66,14 @@ impl Loader {
     /// A loader for the state that `globals` describe.
     pub fn new(globals: Globals) -> Loader {
         let keys = globals.keys.min(MAX_PREPARED_KEYS) as usize;
+        let mut order: [Vec<_>; Database::COUNT] = Default::default();
+        order[Database::DEFAULT.index()].reserve(keys);
         Loader {
             globals,
-            keyspace: Keyspace::new(globals.hash_seed, keys),
-            order: Vec::with_capacity(keys),
+            databases: Databases::new(globals.hash_seed, keys),
+            order,
+            assembler: Assembler::default(),
+            database: Database::DEFAULT,
             pending: Vec::with_capacity(WINDOW),
             accounts: Accounts::restored(globals.accounts.last_id),
         }
@@ -78,33 +86,53 @@ impl Loader {
 
     /// Adds a record.
     pub fn push(&mut self, record: RecordRef<'_>) -> Result<(), Invalid> {
-        validate(&self.globals, &record)?;
+        self.push_value(record, record.value.into())
+    }
+
+    /// Adds a record that holds a part of a collection.
+    pub(crate) fn push_part(&mut self, record: RecordRef<'_>) -> Result<(), Invalid> {
+        match self.assembler.push(&record)? {
+            Some(_) if self.globals.level < Level::TYPES => Err(Invalid::Record),
+            Some(collection) => self.push_value(RecordRef { value: &[], ..record }, collection.into()),
+            None => Ok(()),
+        }
+    }
+
+    fn push_value(&mut self, record: RecordRef<'_>, value: Payload<'_>) -> Result<(), Invalid> {
+        let (database, slot) = validate(&self.globals, &record)?;
+        if database != self.database {
+            self.enter_pending()?;
+            self.database = database;
+        }
         let stamp = Stamp { version: record.version.0, recency: record.recency.0, deadline: record.deadline };
-        let Keyspace { records, slots, index, deadlines, .. } = &mut self.keyspace;
-        let address = records.create(record.slot, record.key, record.value, stamp);
-        if !slots.take(record.slot, address) {
+        let Keyspace { records, slots, index, deadlines, .. } = self.databases.open(database);
+        let address = records.create(slot, record.key, value, stamp);
+        if !slots.take(slot, address) {
             return Err(Invalid::Slot);
         }
-        record.deadline.into_iter().for_each(|deadline| deadlines.push(record.slot, deadline));
+        record.deadline.into_iter().for_each(|deadline| deadlines.push(slot, deadline));
         self.pending.push((index.hash(record.key), address));
-        self.keyspace.account(address, key_hash(record.key));
-        self.order.push((record.recency.0, address));
+        self.databases[database].account(address, key_hash(database, record.key));
+        self.order[database.index()].push((record.recency.0, address));
         if self.pending.len() < WINDOW { Ok(()) } else { self.enter_pending() }
     }
 
     /// Makes the checks that need no store, and hands over the parts.
-    pub(crate) fn into_parts(mut self) -> Result<(Globals, Keyspace, Accounts), Invalid> {
+    pub(crate) fn into_parts(mut self) -> Result<(Globals, Databases, Accounts), Invalid> {
         if self.globals.level > Level::LATEST {
             return Err(Invalid::Level(self.globals.level));
         }
         self.enter_pending()?;
-        self.link()?;
-        self.keyspace.deadlines.restore_order();
-        Ok((self.globals, self.keyspace, self.accounts))
+        self.assembler.finish()?;
+        for (keyspace, order) in self.databases.iter_mut().zip(&mut self.order) {
+            link(keyspace, order)?;
+            keyspace.deadlines.restore_order();
+        }
+        Ok((self.globals, self.databases, self.accounts))
     }
 
     fn enter_pending(&mut self) -> Result<(), Invalid> {
-        let Keyspace { records, index, .. } = &mut self.keyspace;
+        let Keyspace { records, index, .. } = &mut self.databases[self.database];
         black_box(self.pending.iter().fold(0, |seen, &(hash, _)| seen ^ index.glance_at(hash)));
         for (hash, address) in self.pending.drain(..) {
             let key = records.at(address).key();
@@ -115,32 +143,33 @@ impl Loader {
         }
         Ok(())
     }
-
-    /// Rebuilds the LRU lists. Recency is unique, so the old order comes back.
-    fn link(&mut self) -> Result<(), Invalid> {
-        self.order.sort_unstable_by_key(|&(recency, _)| recency);
-        if self.order.windows(2).any(|pair| pair[0].0 == pair[1].0) {
-            return Err(Invalid::Recency);
-        }
-        for window in self.order.chunks(WINDOW) {
-            self.keyspace.warm_for_link(window);
-            let Keyspace { records, lasting, volatile, .. } = &mut self.keyspace;
-            for &(_, address) in window {
-                let list = if records.at(address).has_deadline() { &mut *volatile } else { &mut *lasting };
-                list.push(records, address);
-            }
-        }
-        Ok(())
-    }
 }
 
-/// Checks that a record's numbers are possible beside these globals.
-pub(super) fn validate(globals: &Globals, record: &RecordRef<'_>) -> Result<(), Invalid> {
+/// Rebuilds the LRU lists. Recency is unique, so the old order comes back.
+fn link(keyspace: &mut Keyspace, order: &mut [(u64, Address)]) -> Result<(), Invalid> {
+    order.sort_unstable_by_key(|&(recency, _)| recency);
+    if order.windows(2).any(|pair| pair[0].0 == pair[1].0) {
+        return Err(Invalid::Recency);
+    }
+    for window in order.chunks(WINDOW) {
+        keyspace.warm_for_link(window);
+        let Keyspace { records, lasting, volatile, .. } = keyspace;
+        for &(_, address) in window {
+            let list = if records.at(address).has_deadline() { &mut *volatile } else { &mut *lasting };
+            list.push(records, address);
+        }
+    }
+    Ok(())
+}
+
+/// Checks that a record's numbers are possible beside these globals. Returns its database and its slot in that.
+pub(super) fn validate(globals: &Globals, record: &RecordRef<'_>) -> Result<(Database, Slot), Invalid> {
     let is_valid = (1..=MAX_KEY_BYTES).contains(&record.key.len())
         && record.value.len() as u64 <= MAX_VALUE_BYTES
         && (1..=globals.revision).contains(&record.version.0)
         && (1..=globals.recency).contains(&record.recency.0)
-        && record.deadline.is_none_or(|deadline| (1..=MAX_DEADLINE_MS).contains(&deadline.0))
-        && u64::from(record.slot.0) < MAX_KEYS;
-    if is_valid { Ok(()) } else { Err(Invalid::Record) }
+        && record.deadline.is_none_or(|deadline| (1..=MAX_DEADLINE_MS).contains(&deadline.0));
+    let exists =
+        |(database, _): &(Database, Slot)| *database == Database::DEFAULT || globals.level >= Level::TYPES;
+    Database::locate(record.slot).filter(|place| is_valid && exists(place)).ok_or(Invalid::Record)
 }

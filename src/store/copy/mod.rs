@@ -2,9 +2,11 @@
 
 mod cut;
 mod loader;
+mod parts;
 mod tally;
 
 pub(crate) use cut::{Cut, lend};
 pub use cut::{CutActive, RecordRef, Side, Walk};
 pub use loader::{Invalid, Loader};
+pub(crate) use parts::{Assembler, parts};
 pub use tally::Tally;

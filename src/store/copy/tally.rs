@@ -4,8 +4,9 @@
 
 use super::cut::RecordRef;
 use super::loader::{Invalid, validate};
+use super::parts::Assembler;
 use crate::model::codec::{AccountRecord, encode_account};
-use crate::store::hash::{account_hash, content_hash, key_hash, order_hash, value_hash};
+use crate::store::hash::{account_hash, collection_hash, content_hash, key_hash, order_hash, value_hash};
 use crate::store::level::cost;
 use crate::store::{AccountTotals, Globals, StateHash};
 
@@ -13,6 +14,7 @@ use crate::store::{AccountTotals, Globals, StateHash};
 #[derive(Clone, Debug)]
 pub struct Tally {
     globals: Globals,
+    assembler: Assembler,
 }
 
 impl Tally {
@@ -20,7 +22,10 @@ impl Tally {
     pub fn new(globals: Globals) -> Tally {
         let accounts = AccountTotals { last_id: globals.accounts.last_id, ..AccountTotals::default() };
         let state_hash = StateHash::default();
-        Tally { globals: Globals { keys: 0, bytes: 0, accounts, state_hash, ..globals } }
+        Tally {
+            globals: Globals { keys: 0, bytes: 0, accounts, state_hash, ..globals },
+            assembler: Assembler::default(),
+        }
     }
 
     /// Adds an account.
@@ -38,12 +43,23 @@ impl Tally {
     /// # Errors
     /// [`Invalid::Record`] if the record is impossible beside these globals.
     pub fn add(&mut self, record: &RecordRef<'_>) -> Result<(), Invalid> {
-        validate(&self.globals, record)?;
+        self.add_value(record, value_hash(record.value), record.value.len())
+    }
+
+    /// Adds a record that holds a part of a collection.
+    pub(crate) fn add_part(&mut self, record: &RecordRef<'_>) -> Result<(), Invalid> {
+        let Some(collection) = self.assembler.push(record)? else { return Ok(()) };
+        let hash = collection_hash(collection.kind(), collection.hash());
+        self.add_value(&RecordRef { value: &[], ..*record }, hash, collection.cost() as usize)
+    }
+
+    fn add_value(&mut self, record: &RecordRef<'_>, value_hash: u64, size: usize) -> Result<(), Invalid> {
+        let (database, _) = validate(&self.globals, record)?;
         let content =
-            content_hash(key_hash(record.key), value_hash(record.value), record.version.0, record.deadline);
+            content_hash(key_hash(database, record.key), value_hash, record.version.0, record.deadline);
         let Globals { keys, bytes, state_hash, .. } = &mut self.globals;
         *keys += 1;
-        *bytes += cost(record.key.len(), record.value.len());
+        *bytes += cost(record.key.len(), size);
         state_hash.contents = state_hash.contents.wrapping_add(content);
         state_hash.order = state_hash.order.wrapping_add(order_hash(record.slot, record.recency.0));
         Ok(())

@@ -59,6 +59,18 @@ impl Deadlines {
         Some((item.deadline(), Slot(item.slot)))
     }
 
+    /// Some slots whose deadline is at or before `now`, at most `maximum`.
+    pub(crate) fn due(&self, now: Timestamp, maximum: usize) -> Vec<Slot> {
+        let (mut due, mut next) = (Vec::new(), vec![0]);
+        while let Some(at) = next.pop().filter(|_| due.len() < maximum) {
+            if at < self.heap.len() && self.heap.get(at).deadline() <= now {
+                due.push(Slot(self.heap.get(at).slot));
+                next.extend(at * ARITY + 1..=at * ARITY + ARITY);
+            }
+        }
+        due
+    }
+
     /// Gives `slot` this deadline, or none.
     pub(crate) fn set(&mut self, slot: Slot, deadline: Option<Timestamp>) {
         match (self.position(slot), deadline) {

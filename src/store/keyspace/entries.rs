@@ -1,17 +1,19 @@
-//! A keyspace: entries with their indexes and totals. FLUSHALL replaces it as a whole.
+//! A keyspace: the entries of a database with their indexes and totals. FLUSHDB replaces it as a whole.
 //!
 //! Each method here changes records, slots, index, lists, deadlines, totals and sums together; nothing
 //! outside changes any of them alone.
 
-use bytes::Bytes;
+use std::iter::Sum;
 
 use super::cells::Address;
 use super::deadlines::Deadlines;
 use super::index::Index;
 use super::lru::List;
+use super::payload::{Payload, Shared};
 use super::record::{Record, Records, Stamp};
 use super::slots::Slots;
-use crate::model::Slot;
+use crate::model::{Database, Slot};
+use crate::store::collection::Collection;
 use crate::store::hash::{content_hash, key_hash, order_hash};
 use crate::store::level::cost;
 
@@ -34,8 +36,18 @@ impl Totals {
     }
 }
 
+impl Sum for Totals {
+    fn sum<I: Iterator<Item = Totals>>(all: I) -> Totals {
+        all.fold(Totals::default(), |sum, one| Totals {
+            bytes: sum.bytes + one.bytes,
+            keys: sum.keys + one.keys,
+        })
+    }
+}
+
 /// Entries with their order and totals.
 pub(crate) struct Keyspace {
+    pub(crate) database: Database,
     pub(crate) records: Records,
     pub(crate) slots: Slots,
     pub(crate) index: Index,
@@ -59,13 +71,14 @@ fn content_of(key_hash: u64, record: &Record<'_>) -> u64 {
 
 /// A record's share of `max_bytes`.
 pub(crate) fn cost_of(record: &Record<'_>) -> u64 {
-    cost(record.key().len(), record.value().len())
+    cost(record.key().len(), record.size())
 }
 
 impl Keyspace {
     /// An empty keyspace whose index is prepared for `keys` keys.
-    pub(crate) fn new(seed: u128, keys: usize) -> Keyspace {
+    pub(crate) fn new(database: Database, seed: u128, keys: usize) -> Keyspace {
         Keyspace {
+            database,
             records: Records::new(),
             slots: Slots::new(),
             index: Index::new(seed, keys),
@@ -84,47 +97,57 @@ impl Keyspace {
         self.index.find(hash, |address| self.records.at(address).key() == key)
     }
 
-    /// Adds a key that is not there yet.
-    pub(crate) fn insert(&mut self, hash: u64, key: &[u8], value: &[u8], stamp: Stamp) {
+    /// Adds a key that is not there yet. Returns its address.
+    pub(crate) fn insert(&mut self, hash: u64, key: &[u8], value: Payload<'_>, stamp: Stamp) -> Address {
         let slot = self.slots.take_lowest();
         let address = self.records.create(slot, key, value, stamp);
         self.slots.set(slot, address);
         let records = &self.records;
         self.index.insert(hash, address, |index, moved| index.hash(records.at(moved).key()));
         self.deadlines.set(slot, stamp.deadline);
-        self.attach(address, key_hash(key));
+        self.attach(address, key_hash(self.database, key));
+        address
     }
 
-    /// Gives an entry another value and stamp. Returns a shared value that was given up.
+    /// Gives an entry another value and stamp. Returns its address, and a shared value that was given up.
     pub(crate) fn rewrite(
         &mut self,
         at: Address,
         hash: u64,
         key: &[u8],
-        value: &[u8],
+        value: Payload<'_>,
         stamp: Stamp,
-    ) -> Option<Bytes> {
-        let key_hash = key_hash(key);
+    ) -> (Address, Option<Shared>) {
+        let key_hash = key_hash(self.database, key);
         self.detach(at, key_hash);
         let (now_at, given_up) = self.records.rewrite(at, key, value, stamp);
         self.relocate(at, now_at, hash, stamp);
         self.attach(now_at, key_hash);
-        given_up
+        (now_at, given_up)
     }
 
-    /// Gives an entry another stamp.
-    pub(crate) fn restamp(&mut self, at: Address, hash: u64, stamp: Stamp) {
-        let key_hash = key_hash(self.records.at(at).key());
+    /// Gives an entry another stamp, and lets `edit` change it in place if it is a large collection. Returns its address.
+    pub(crate) fn restamp(
+        &mut self,
+        at: Address,
+        hash: u64,
+        stamp: Stamp,
+        edit: impl FnOnce(&mut Collection),
+    ) -> Address {
+        let key_hash = key_hash(self.database, self.records.at(at).key());
         self.detach(at, key_hash);
+        self.records.large_mut(at).map(edit);
         let now_at = self.records.restamp(at, stamp);
         self.relocate(at, now_at, hash, stamp);
         self.attach(now_at, key_hash);
+        now_at
     }
 
     /// Makes an entry the most recent one.
     pub(crate) fn touch(&mut self, at: Address, recency: u64) {
         let record = self.records.at(at);
-        let (slot, old, has_deadline) = (record.slot(), record.recency(), record.has_deadline());
+        let (slot, old, has_deadline) =
+            (self.database.slot(record.slot()), record.recency(), record.has_deadline());
         self.order = self.order.wrapping_sub(order_hash(slot, old)).wrapping_add(order_hash(slot, recency));
         self.records.set_recency(at, recency);
         let list = if has_deadline { &mut self.volatile } else { &mut self.lasting };
@@ -133,8 +156,8 @@ impl Keyspace {
     }
 
     /// Takes an entry out. Returns its shared value, if it had one.
-    pub(crate) fn remove(&mut self, at: Address, hash: u64) -> Option<Bytes> {
-        self.detach(at, key_hash(self.records.at(at).key()));
+    pub(crate) fn remove(&mut self, at: Address, hash: u64) -> Option<Shared> {
+        self.detach(at, key_hash(self.database, self.records.at(at).key()));
         let records = &self.records;
         self.index.remove(hash, at, |index, moved| index.hash(records.at(moved).key()));
         let slot = self.records.at(at).slot();
@@ -165,7 +188,7 @@ impl Keyspace {
         let record = self.records.at(at);
         let cost = cost_of(&record);
         self.contents = self.contents.wrapping_add(content_of(key_hash, &record));
-        self.order = self.order.wrapping_add(order_hash(record.slot(), record.recency()));
+        self.order = self.order.wrapping_add(order_hash(self.database.slot(record.slot()), record.recency()));
         self.totals.add(cost);
         if record.has_deadline() {
             self.volatile_totals.add(cost);
@@ -178,7 +201,7 @@ impl Keyspace {
         let record = self.records.at(at);
         let cost = cost_of(&record);
         self.contents = self.contents.wrapping_sub(content_of(key_hash, &record));
-        self.order = self.order.wrapping_sub(order_hash(record.slot(), record.recency()));
+        self.order = self.order.wrapping_sub(order_hash(self.database.slot(record.slot()), record.recency()));
         self.totals.subtract(cost);
         let list = if record.has_deadline() {
             self.volatile_totals.subtract(cost);

@@ -9,6 +9,7 @@
 //! [`Keyspace`] alone changes these structures, and changes them together.
 
 mod cells;
+mod databases;
 mod deadlines;
 mod defragment;
 mod entries;
@@ -16,11 +17,14 @@ mod heap;
 mod index;
 mod lru;
 mod paged;
+mod payload;
 mod prefetch;
 mod record;
 mod slots;
 
 pub(crate) use cells::Address;
+pub(crate) use databases::{Databases, Place};
 pub(crate) use entries::{Keyspace, Totals, cost_of};
+pub(crate) use payload::{Payload, Shared};
 pub(crate) use prefetch::WINDOW;
-pub(crate) use record::{Record, Records, Stamp};
+pub(crate) use record::{Record, Stamp};

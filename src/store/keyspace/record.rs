@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! offset  0         4      8      12                 14             16        24        32
-//!         previous  next   slot   key length, flags  value length   version   recency   deadline?  key  value
+//!         previous  next   slot   key length, flags  type, length   version   recency   deadline?  key  value
 //!         u32       u32    u32    u16                u16            u64       u64       u64        ...  ...
 //! ```
 //!
@@ -10,19 +10,25 @@
 //! 0x8000: there is a deadline. Flag 0x4000: key and value are too large for a cell; in their place is the
 //! number (u32) of an [`Outer`]. An outer value is a shared buffer that reads hand out without a copy. Links,
 //! version, recency and key lie in one cache line or two, so that a lookup costs the index's line and these.
+//!
+//! The top four bits before the value's length are its type. A small collection is stored as its packed bytes, and a
+//! large one is an outer value.
 
 use bytes::Bytes;
 
 use super::cells::{Address, Cells, MAX_CELL, class_of};
 use super::heap::Heap;
 use super::paged::Paged;
-use crate::model::{Slot, Timestamp};
-use crate::store::hash::value_hash;
+use super::payload::{Payload, Shared};
+use crate::model::{Kind, Slot, Timestamp};
+use crate::store::collection::{Collection, Packed};
+use crate::store::hash::{collection_hash, value_hash};
 
 const HEAD: usize = 32;
 const DEADLINE: u16 = 1 << 15;
 const OUTER: u16 = 1 << 14;
 const LENGTH: u16 = OUTER - 1;
+const KIND_SHIFT: u32 = 12;
 const NONE: u32 = u32::MAX;
 
 /// The fields that every write changes.
@@ -33,10 +39,10 @@ pub(crate) struct Stamp {
     pub(crate) deadline: Option<Timestamp>,
 }
 
-/// Key and value of an entry too large for a cell, and the hash of the value.
+/// Key and value of an entry too large for a cell, and the hash of a string.
 struct Outer {
     key: Box<[u8]>,
-    value: Bytes,
+    value: Shared,
     value_hash: u64,
 }
 
@@ -142,23 +148,69 @@ impl<'a> Record<'a> {
         }
     }
 
+    pub(crate) fn kind(&self) -> Kind {
+        Kind::ALL[usize::from(self.u16(14) >> KIND_SHIFT)]
+    }
+
+    /// The bytes of a string or of a packed collection.
     pub(crate) fn value(&self) -> &'a [u8] {
         if self.is_outer() {
-            return &self.outer().value;
+            return self.outer().value.bytes();
         }
         let key = usize::from(self.u16(12) & LENGTH);
-        &self.payload()[key..key + usize::from(self.u16(14))]
+        &self.payload()[key..key + self.value_length()]
+    }
+
+    fn value_length(&self) -> usize {
+        usize::from(self.u16(14) & ((1 << KIND_SHIFT) - 1))
     }
 
     /// The value's shared buffer if it has one.
     pub(crate) fn shared_value(&self) -> Option<&'a Bytes> {
-        self.is_outer().then(|| &self.outer().value)
+        match self.is_outer().then(|| &self.outer().value)? {
+            Shared::Bytes(bytes) => Some(bytes),
+            Shared::Large(_) => None,
+        }
+    }
+
+    /// A small string is copied, so that no reader pins a page; a large one is shared, so that no reader copies
+    /// megabytes.
+    pub(crate) fn string(&self) -> Bytes {
+        self.shared_value().cloned().unwrap_or_else(|| Bytes::copy_from_slice(self.value()))
+    }
+
+    /// A collection that is not packed.
+    pub(crate) fn large(&self) -> Option<&'a Collection> {
+        match self.is_outer().then(|| &self.outer().value)? {
+            Shared::Bytes(_) => None,
+            Shared::Large(collection) => Some(collection),
+        }
+    }
+
+    /// A copy of the collection, if the value is one.
+    pub(crate) fn collection(&self) -> Option<Collection> {
+        let kind = Some(self.kind()).filter(|kind| *kind != Kind::String)?;
+        Some(self.large().cloned().unwrap_or_else(|| Packed::new(kind, self.value()).unpack()))
+    }
+
+    /// The accounted bytes of the value.
+    pub(crate) fn size(&self) -> usize {
+        match self.kind() {
+            Kind::String => self.value().len(),
+            kind => {
+                self.large().map_or_else(|| Packed::new(kind, self.value()).cost(), Collection::cost) as usize
+            }
+        }
     }
 
     pub(super) fn value_hash(&self) -> u64 {
-        match self.is_outer() {
-            false => value_hash(self.value()),
-            true => self.outer().value_hash,
+        match self.kind() {
+            Kind::String if self.is_outer() => self.outer().value_hash,
+            Kind::String => value_hash(self.value()),
+            kind => {
+                let packed = || Packed::new(kind, self.value()).hash();
+                collection_hash(kind, self.large().map_or_else(packed, Collection::hash))
+            }
         }
     }
 }
@@ -186,31 +238,57 @@ impl Records {
     }
 
     /// Writes a new record, not yet linked.
-    pub(crate) fn create(&mut self, slot: Slot, key: &[u8], value: &[u8], stamp: Stamp) -> Address {
-        let size = size_inside(key, value, stamp);
-        if size <= MAX_CELL && self.cells.is_roomy() {
-            let address = self.cells.take(class_of(size));
-            write_inside(self.cells.at_mut(address), slot, key, value, stamp);
-            return address;
-        }
-        let value = Bytes::copy_from_slice(value);
-        let value_hash = value_hash(&value);
+    pub(crate) fn create<'v>(
+        &mut self,
+        slot: Slot,
+        key: &[u8],
+        value: impl Into<Payload<'v>>,
+        stamp: Stamp,
+    ) -> Address {
+        let (kind, value) = match value.into() {
+            Payload::Bytes(kind, value) => {
+                let size = size_inside(key, &value, stamp);
+                if size <= MAX_CELL && self.cells.is_roomy() {
+                    let address = self.cells.take(class_of(size));
+                    write_inside(self.cells.at_mut(address), slot, key, (kind, &value), stamp);
+                    return address;
+                }
+                (kind, Shared::Bytes(value.into_owned().into_boxed_slice().into()))
+            }
+            Payload::Large(collection) => (collection.kind(), Shared::Large(collection)),
+        };
+        let value_hash = if kind == Kind::String { value_hash(value.bytes()) } else { 0 };
         let number = self.take_outer(Outer { key: key.into(), value, value_hash });
-        self.create_stub(slot, number, stamp)
+        self.create_stub(slot, (kind, number), stamp)
+    }
+
+    /// A collection that is not packed.
+    pub(super) fn large_mut(&mut self, address: Address) -> Option<&mut Collection> {
+        let record = self.at(address);
+        let number = record.is_outer().then(|| record.outer_number())?;
+        match self.outers.get_mut(number as usize) {
+            Place::Taken(Outer { value: Shared::Large(collection), .. }) => Some(collection),
+            _ => None,
+        }
     }
 
     /// Writes another value and stamp for the same key. Returns the address, and the old value if it was shared.
-    pub(super) fn rewrite(
+    pub(super) fn rewrite<'v>(
         &mut self,
         address: Address,
         key: &[u8],
-        value: &[u8],
+        value: impl Into<Payload<'v>>,
         stamp: Stamp,
-    ) -> (Address, Option<Bytes>) {
-        let old = self.at(address);
-        let (slot, size) = (old.slot(), size_inside(key, value, stamp));
-        if !old.is_outer() && size <= MAX_CELL && class_of(old.size_inside()) == class_of(size) {
-            write_inside(self.cells.at_mut(address), slot, key, value, stamp);
+    ) -> (Address, Option<Shared>) {
+        let (old, value) = (self.at(address), value.into());
+        let slot = old.slot();
+        if let Payload::Bytes(kind, value) = &value
+            && let size = size_inside(key, value, stamp)
+            && !old.is_outer()
+            && size <= MAX_CELL
+            && class_of(old.size_inside()) == class_of(size)
+        {
+            write_inside(self.cells.at_mut(address), slot, key, (*kind, value), stamp);
             return (address, None);
         }
         let given_up = self.remove(address);
@@ -220,7 +298,7 @@ impl Records {
     /// Writes another stamp. Returns the record's address.
     pub(super) fn restamp(&mut self, address: Address, stamp: Stamp) -> Address {
         let old = self.at(address);
-        let (slot, had) = (old.slot(), old.has_deadline());
+        let (slot, kind, had) = (old.slot(), old.kind(), old.has_deadline());
         if had == stamp.deadline.is_some() {
             let cell = self.cells.at_mut(address);
             write_stamp(cell, stamp);
@@ -229,7 +307,7 @@ impl Records {
         if old.is_outer() {
             let number = old.outer_number();
             self.cells.give(address);
-            return self.create_stub(slot, number, stamp);
+            return self.create_stub(slot, (kind, number), stamp);
         }
         let mut moving = std::mem::take(&mut self.moving);
         let old = self.at(address);
@@ -239,13 +317,14 @@ impl Records {
         moving.extend_from_slice(key);
         moving.extend_from_slice(value);
         self.cells.give(address);
-        let address = self.create(slot, &moving[..length], &moving[length..], stamp);
+        let address =
+            self.create(slot, &moving[..length], Payload::Bytes(kind, moving[length..].into()), stamp);
         self.moving = moving;
         address
     }
 
     /// Gives the record's memory back. Returns its shared value, if it had one.
-    pub(super) fn remove(&mut self, address: Address) -> Option<Bytes> {
+    pub(super) fn remove(&mut self, address: Address) -> Option<Shared> {
         let record = self.at(address);
         let outer = record.is_outer().then(|| record.outer_number());
         self.cells.give(address);
@@ -277,7 +356,9 @@ impl Records {
             *key = Box::from(&**key);
             copied += key.len();
         }
-        if self.heap.is_sparse(value.len()) {
+        if let Shared::Bytes(value) = value
+            && self.heap.is_sparse(value.len())
+        {
             *value = Bytes::copy_from_slice(value);
             copied += value.len();
         }
@@ -296,11 +377,11 @@ impl Records {
         self.cells.at_mut(address)[24..32].copy_from_slice(&recency.to_le_bytes());
     }
 
-    fn create_stub(&mut self, slot: Slot, number: u32, stamp: Stamp) -> Address {
+    fn create_stub(&mut self, slot: Slot, (kind, number): (Kind, u32), stamp: Stamp) -> Address {
         let size = HEAD + deadline_bytes(stamp) + 4;
         let address = self.cells.take(class_of(size));
         let cell = self.cells.at_mut(address);
-        write_head(cell, slot, OUTER, 0, stamp);
+        write_head(cell, slot, OUTER, (kind as u16) << KIND_SHIFT, stamp);
         let at = HEAD + deadline_bytes(stamp);
         cell[at..at + 4].copy_from_slice(&number.to_le_bytes());
         address
@@ -308,7 +389,7 @@ impl Records {
 
     fn take_outer(&mut self, outer: Outer) -> u32 {
         self.heap.add(outer.key.len());
-        self.heap.add(outer.value.len());
+        self.heap.add(outer.value.bytes().len());
         let number = self.free_outer;
         if number == NONE {
             self.outers.push(Place::Taken(outer));
@@ -326,7 +407,7 @@ impl Records {
         match std::mem::replace(self.outers.get_mut(number as usize), free) {
             Place::Taken(outer) => {
                 self.heap.remove(outer.key.len());
-                self.heap.remove(outer.value.len());
+                self.heap.remove(outer.value.bytes().len());
                 outer
             }
             Place::Free(_) => unreachable!("a stub names an outer value that is there"),
@@ -337,7 +418,7 @@ impl Records {
 impl Record<'_> {
     fn size_inside(&self) -> usize {
         let deadline = if self.has_deadline() { 8 } else { 0 };
-        HEAD + deadline + usize::from(self.u16(12) & LENGTH) + usize::from(self.u16(14))
+        HEAD + deadline + usize::from(self.u16(12) & LENGTH) + self.value_length()
     }
 }
 
@@ -349,8 +430,8 @@ fn size_inside(key: &[u8], value: &[u8], stamp: Stamp) -> usize {
     HEAD + deadline_bytes(stamp) + key.len() + value.len()
 }
 
-fn write_inside(cell: &mut [u8], slot: Slot, key: &[u8], value: &[u8], stamp: Stamp) {
-    write_head(cell, slot, key.len() as u16, value.len() as u16, stamp);
+fn write_inside(cell: &mut [u8], slot: Slot, key: &[u8], (kind, value): (Kind, &[u8]), stamp: Stamp) {
+    write_head(cell, slot, key.len() as u16, (kind as u16) << KIND_SHIFT | value.len() as u16, stamp);
     let payload = &mut cell[HEAD + deadline_bytes(stamp)..];
     payload[..key.len()].copy_from_slice(key);
     payload[key.len()..key.len() + value.len()].copy_from_slice(value);

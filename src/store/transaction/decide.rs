@@ -3,14 +3,23 @@
 //! The dry run and the execution of a transaction both use this, so they cannot differ.
 
 use crate::model::limits::MAX_DEADLINE_MS;
-use crate::model::{Command, Condition, Expiry, Outcome, Timestamp, Version};
+use crate::model::{Command, Condition, Expiry, Kind, Outcome, Timestamp, Version};
+use crate::store::keyspace::Record;
 
 /// An entry as a command sees it. One past its deadline is not seen at all.
 #[derive(Clone, Copy)]
 pub(crate) struct Current<'a> {
     pub(crate) version: u64,
-    pub(crate) value: &'a [u8],
+    /// `None` for a collection.
+    pub(crate) value: Option<&'a [u8]>,
     pub(crate) deadline: Option<Timestamp>,
+}
+
+impl<'a> From<Record<'a>> for Current<'a> {
+    fn from(record: Record<'a>) -> Current<'a> {
+        let value = (record.kind() == Kind::String).then(|| record.value());
+        Current { version: record.version(), value, deadline: record.deadline() }
+    }
 }
 
 /// A decimal integer as it is stored.
@@ -55,6 +64,14 @@ impl Value<'_> {
         match self {
             Value::Bytes(bytes) => bytes,
             Value::Number(_, decimal) => decimal.as_bytes(),
+        }
+    }
+
+    /// The outcome of writing it.
+    pub(crate) fn outcome(&self, version: Version, created: bool, deadline: Option<Timestamp>) -> Outcome {
+        match self {
+            Value::Bytes(_) => Outcome::Written { version, created, deadline },
+            Value::Number(number, _) => Outcome::Number { value: *number, version },
         }
     }
 }
@@ -120,6 +137,8 @@ pub(crate) fn holds(condition: Condition, current: Option<Current<'_>>) -> bool 
         Condition::Version(version) => version.0 == current.map_or(0, |current| current.version),
         Condition::Persistent => current.is_some_and(|current| current.deadline.is_none()),
         Condition::Volatile => current.is_some_and(|current| current.deadline.is_some()),
+        Condition::String => current.is_some_and(|current| current.value.is_some()),
+        Condition::AbsentOrString => current.is_none_or(|current| current.value.is_some()),
     }
 }
 
@@ -142,7 +161,10 @@ fn with_deadline<'a>(
 }
 
 fn add<'a>(by: i64, current: Option<Current<'_>>) -> Decision<'a> {
-    let Some(number) = current.map_or(Some(0), |current| parse(current.value)) else {
+    let Some(value) = current.map_or(Some(&b"0"[..]), |current| current.value) else {
+        return Decision::Leave(Outcome::WrongType);
+    };
+    let Some(number) = parse(value) else {
         return Decision::Leave(Outcome::NotAnInteger);
     };
     match number.checked_add(by) {

@@ -5,8 +5,8 @@
 
 use super::decide::{Current, Decimal, Decision, Value, decide};
 use super::key_set::KeySet;
-use crate::model::{Command, Mode, Outcome, Settings, Timestamp, Transaction, Version};
-use crate::store::keyspace::{Address, Records, Totals};
+use crate::model::{Command, Database, Mode, Outcome, Settings, Timestamp, Transaction, Version};
+use crate::store::keyspace::{Databases, Place, Totals};
 use crate::store::level::cost;
 
 /// Scratch memory of dry runs.
@@ -32,7 +32,7 @@ pub(crate) struct Present {
 
 /// Where the value is found.
 pub(crate) enum Origin {
-    Stored(Address),
+    Stored(Place),
     Command(usize),
     Number(Decimal),
 }
@@ -42,19 +42,20 @@ pub(crate) struct Draft<'a> {
     pub(crate) transaction: &'a Transaction,
     pub(crate) now: Timestamp,
     pub(crate) revision: u64,
-    pub(crate) totals: Totals,
+    /// The totals of database 0, which a clear empties, and of all others.
+    pub(crate) totals: [Totals; 2],
     pub(crate) settings: Settings,
     pub(crate) initialized: bool,
     pub(crate) is_cleared: bool,
 }
 
 impl Present {
-    fn current<'a>(&'a self, records: &'a Records, transaction: &'a Transaction) -> Current<'a> {
+    fn current<'a>(&'a self, records: &'a Databases, transaction: &'a Transaction) -> Current<'a> {
         let value = match &self.origin {
-            Origin::Stored(address) => records.at(*address).value(),
-            Origin::Number(decimal) => decimal.as_bytes(),
+            Origin::Stored(place) => Current::from(records.at(*place)).value,
+            Origin::Number(decimal) => Some(decimal.as_bytes()),
             Origin::Command(n) => match &transaction.commands[*n] {
-                Command::Set { value, .. } => value,
+                Command::Set { value, .. } => Some(&value[..]),
                 _ => unreachable!("values come from the commands that set them"),
             },
         };
@@ -64,7 +65,7 @@ impl Present {
 
 impl Draft<'_> {
     /// Runs all commands. In mode `all`, stops at the first failure and returns it.
-    pub(crate) fn run(&mut self, stage: &mut Stage, records: &Records) -> Option<(usize, Outcome)> {
+    pub(crate) fn run(&mut self, stage: &mut Stage, records: &Databases) -> Option<(usize, Outcome)> {
         for (n, command) in self.transaction.commands.iter().enumerate() {
             let failure = self.step(n, command, stage, records);
             if let (Mode::All, Some(outcome)) = (self.transaction.mode, failure) {
@@ -75,13 +76,22 @@ impl Draft<'_> {
     }
 
     /// Runs one command. Returns its outcome if it fails.
-    fn step(&mut self, n: usize, command: &Command, stage: &mut Stage, records: &Records) -> Option<Outcome> {
+    fn step(
+        &mut self,
+        n: usize,
+        command: &Command,
+        stage: &mut Stage,
+        records: &Databases,
+    ) -> Option<Outcome> {
         match command {
             Command::Clear => {
                 self.revision += 1;
-                self.totals = Totals::default();
+                self.totals[0] = Totals::default();
                 self.is_cleared = true;
-                stage.entries.iter_mut().for_each(|staged| staged.present = None);
+                let staged = stage.keys.keys().iter().zip(&mut stage.entries);
+                staged
+                    .filter(|(key, _)| key.database() == Database::DEFAULT)
+                    .for_each(|(_, staged)| staged.present = None);
             }
             Command::Configure(change) => self.settings = change.applied_to(self.settings),
             Command::Initialize { settings, .. } if !self.initialized => {
@@ -98,10 +108,11 @@ impl Draft<'_> {
         n: usize,
         command: &Command,
         stage: &mut Stage,
-        records: &Records,
+        records: &Databases,
     ) -> Option<Outcome> {
-        let key = command.key()?.as_bytes();
-        let number = stage.keys.find(self.transaction, key).expect("all keys were collected");
+        let (database, key) = command.key().map(|key| (key.database(), key.as_bytes()))?;
+        let totals = &mut self.totals[usize::from(database != Database::DEFAULT)];
+        let number = stage.keys.find(database, key).expect("all keys were collected");
         let staged = &mut stage.entries[number];
         let current = staged.present.as_ref().map(|present| present.current(records, self.transaction));
         let decision = decide(command, current, self.now, self.settings.max_value_bytes)?;
@@ -109,7 +120,7 @@ impl Draft<'_> {
             return failure(outcome, staged.base);
         }
         let old = staged.present.take();
-        old.iter().for_each(|old| self.totals.subtract(old.cost));
+        old.iter().for_each(|old| totals.subtract(old.cost));
         self.revision += 1;
         let version = self.revision;
         staged.present = match decision {
@@ -124,7 +135,7 @@ impl Draft<'_> {
                 Some(Present { origin, version, deadline, cost })
             }
         };
-        staged.present.iter().for_each(|present| self.totals.add(present.cost));
+        staged.present.iter().for_each(|present| totals.add(present.cost));
         None
     }
 }

@@ -1,8 +1,8 @@
 //! Protects the keys of a running transaction from eviction.
 
 use super::key_set::KeySet;
-use crate::model::{Eviction, Slot, Transaction};
-use crate::store::keyspace::{Keyspace, Record, Totals, cost_of};
+use crate::model::{Database, Eviction, Key, Slot, Timestamp};
+use crate::store::keyspace::{Databases, Record, Totals, cost_of};
 
 /// Protects the keys of the running transaction from eviction, and knows how much of the rest could go. The
 /// transaction's first need of room arms it, and its end disarms it.
@@ -14,7 +14,7 @@ pub(crate) struct Guard {
     open: Totals,
     open_volatile: Totals,
     /// Protected entries taken out of the order of deadlines while the search passes them.
-    aside: Vec<Slot>,
+    aside: Vec<(Database, Slot)>,
     /// Entries looked at as victims so far, for the tests of bounded work.
     considered: u64,
 }
@@ -38,26 +38,28 @@ impl Guard {
     }
 
     /// Notes that a protected entry left the order of deadlines.
-    pub(crate) fn set_aside(&mut self, slot: Slot) {
-        self.aside.push(slot);
+    pub(crate) fn set_aside(&mut self, database: Database, slot: Slot) {
+        self.aside.push((database, slot));
     }
 
-    /// Protects the keys of `transaction`.
-    pub(crate) fn arm(
+    /// Protects these keys.
+    pub(crate) fn arm<'a>(
         &mut self,
-        keyspace: &mut Keyspace,
-        transaction: &Transaction,
-        is_expired: impl Fn(&Record<'_>) -> bool,
+        databases: &mut Databases,
+        keys: impl Iterator<Item = &'a Key> + Clone,
+        now: Timestamp,
     ) {
-        self.keys.collect(transaction, keyspace.index.hasher());
-        self.arm_with_keys(keyspace);
-        for key in self.keys.keys(transaction) {
-            let Some(address) = keyspace.find(keyspace.index.hash(key), key) else { continue };
-            let record = keyspace.records.at(address);
-            // An expired entry is absent to its own transaction too, so it may go.
-            if is_expired(&record) {
-                continue;
-            }
+        self.keys.collect(keys, databases[Database::DEFAULT].index.hasher());
+        self.is_armed = true;
+        self.open = databases.totals();
+        self.open_volatile = databases.volatile_totals();
+        for keyspace in databases.iter_mut() {
+            keyspace.lasting.rewind();
+            keyspace.volatile.rewind();
+        }
+        // An expired entry is absent to its own transaction too, so it may go.
+        let records = self.keys.keys().iter().filter_map(|key| databases.record(key));
+        for record in records.filter(|record| !record.is_expired(now)) {
             self.open.subtract(cost_of(&record));
             if record.has_deadline() {
                 self.open_volatile.subtract(cost_of(&record));
@@ -65,25 +67,13 @@ impl Guard {
         }
     }
 
-    /// Arms without a transaction: nothing is protected.
-    pub(crate) fn arm_for_nothing(&mut self, keyspace: &mut Keyspace) {
-        self.keys.clear();
-        self.arm_with_keys(keyspace);
-    }
-
-    fn arm_with_keys(&mut self, keyspace: &mut Keyspace) {
-        self.is_armed = true;
-        self.open = keyspace.totals;
-        self.open_volatile = keyspace.volatile_totals;
-        keyspace.lasting.rewind();
-        keyspace.volatile.rewind();
-    }
-
     /// Ends the protection. Entries that were set aside return to the order of deadlines, unless a command has
     /// rewritten or removed them.
-    pub(crate) fn disarm(&mut self, keyspace: &mut Keyspace) {
+    pub(crate) fn disarm(&mut self, databases: &mut Databases) {
         self.is_armed = false;
-        for slot in self.aside.drain(..) {
+        self.keys.clear();
+        for (database, slot) in self.aside.drain(..) {
+            let keyspace = &mut databases[database];
             let deadline =
                 keyspace.slots.get(slot).and_then(|address| keyspace.records.at(address).deadline());
             if deadline.is_some() && !keyspace.deadlines.contains(slot) {
@@ -108,9 +98,9 @@ impl Guard {
         self.open_volatile = Totals::default();
     }
 
-    /// Whether an entry is protected; `transaction` armed the guard.
-    pub(crate) fn protects(&mut self, transaction: Option<&Transaction>, record: &Record<'_>) -> bool {
+    /// Whether an entry is protected.
+    pub(crate) fn protects(&mut self, database: Database, record: &Record<'_>) -> bool {
         self.considered += 1;
-        transaction.is_some_and(|transaction| self.keys.find(transaction, record.key()).is_some())
+        self.keys.find(database, record.key()).is_some()
     }
 }

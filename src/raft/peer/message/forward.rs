@@ -5,13 +5,14 @@
 
 use bytes::Bytes;
 
+use super::batch::{BatchMessage, RepliesMessage};
 use crate::model::{
     Accounted, Answer, Denial, FailedCheck, Found, Item, Key, Outcome, Page, Query, Slot, Timestamp, Version,
 };
 use crate::raft::{Reply, WriteError};
 
 /// A frame is full with this many bytes of answers.
-const MAX_FRAME_BYTES: usize = 1 << 20;
+pub(super) const MAX_FRAME_BYTES: usize = 1 << 20;
 
 /// Transactions for the leader.
 #[derive(Clone, PartialEq, prost::Message)]
@@ -27,6 +28,9 @@ pub(crate) struct Forward {
     /// The transactions whose requests are traced.
     #[prost(message, repeated, tag = "4")]
     pub(crate) traces: Vec<TransactionTrace>,
+    /// If there are any, each transaction stands for the batch with its number.
+    #[prost(message, repeated, tag = "5")]
+    pub(crate) batches: Vec<BatchMessage>,
 }
 
 /// The span that a transaction belongs to.
@@ -73,6 +77,7 @@ const DESCRIBE: u32 = 2;
 const SCAN: u32 = 3;
 const MANY: u32 = 4;
 const DENIED: u32 = 5;
+const COLLECTION: u32 = 6;
 
 /// The results of changes of accounts, by number. `Done` has number 0.
 const ACCOUNTED: [(i64, Accounted); 5] = [
@@ -139,23 +144,35 @@ pub(crate) struct Forwarded {
     #[prost(uint32, tag = "1")]
     pub(crate) transaction: u32,
     #[prost(message, repeated, tag = "2")]
-    outcomes: Vec<OutcomeMessage>,
+    pub(super) outcomes: Vec<OutcomeMessage>,
     #[prost(message, repeated, tag = "3")]
-    answers: Vec<AnswerMessage>,
+    pub(super) answers: Vec<AnswerMessage>,
     #[prost(message, optional, tag = "4")]
-    failed_check: Option<FailedCheckMessage>,
+    pub(super) failed_check: Option<FailedCheckMessage>,
     #[prost(uint64, tag = "5")]
-    now_ms: u64,
+    pub(super) now_ms: u64,
     /// Code of the error; 0 if there are outcomes.
     #[prost(uint32, tag = "6")]
-    error: u32,
+    pub(super) error: u32,
     #[prost(bool, tag = "7")]
-    last: bool,
+    pub(super) last: bool,
+    /// The next bytes of the replies to a batch.
+    #[prost(bytes = "bytes", tag = "8")]
+    pub(super) chunk: Bytes,
+    #[prost(message, optional, tag = "9")]
+    pub(super) replies: Option<RepliesMessage>,
+}
+
+impl Forwarded {
+    pub(super) fn error(&self) -> Option<WriteError> {
+        let known = ERRORS.iter().find(|(code, _)| *code == self.error);
+        (self.error != 0).then(|| known.map_or(WriteError::UnknownOutcome, |(_, error)| *error))
+    }
 }
 
 /// A check that failed.
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
-struct FailedCheckMessage {
+pub(super) struct FailedCheckMessage {
     #[prost(uint64, tag = "1")]
     at: u64,
     #[prost(uint64, tag = "2")]
@@ -164,7 +181,7 @@ struct FailedCheckMessage {
 
 /// An [`Outcome`].
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
-struct OutcomeMessage {
+pub(super) struct OutcomeMessage {
     #[prost(uint32, tag = "1")]
     kind: u32,
     #[prost(uint64, tag = "2")]
@@ -201,6 +218,7 @@ impl From<Outcome> for OutcomeMessage {
             Outcome::ValueTooLarge => OutcomeMessage { kind: 10, ..blank },
             Outcome::OutOfMemory => OutcomeMessage { kind: 11, ..blank },
             Outcome::Aborted => OutcomeMessage { kind: 12, ..blank },
+            Outcome::WrongType => OutcomeMessage { kind: 15, ..blank },
             Outcome::Accounted(Accounted::Done { id }) => OutcomeMessage { kind: 13, version: id, ..blank },
             Outcome::Accounted(failed) => {
                 let code = ACCOUNTED.iter().find(|(_, known)| *known == failed).map_or(-1, |(code, _)| *code);
@@ -238,6 +256,7 @@ impl OutcomeMessage {
                 Outcome::Accounted(known.map(|(_, accounted)| *accounted)?)
             }
             14 => Outcome::Denied(denial_of(u32::try_from(self.number).ok()?)?),
+            15 => Outcome::WrongType,
             _ => return None,
         })
     }
@@ -245,8 +264,8 @@ impl OutcomeMessage {
 
 /// An [`Answer`].
 #[derive(Clone, PartialEq, prost::Message)]
-struct AnswerMessage {
-    /// 1 value, 2 item, 3 page, 4 many, 5 denied.
+pub(super) struct AnswerMessage {
+    /// 1 value, 2 item, 3 page, 4 many, 5 denied, 6 collection.
     #[prost(uint32, tag = "1")]
     kind: u32,
     #[prost(message, repeated, tag = "2")]
@@ -290,6 +309,19 @@ impl From<&Item> for ItemMessage {
     }
 }
 
+impl From<&Found> for ItemMessage {
+    fn from(found: &Found) -> ItemMessage {
+        let (version, deadline) = (found.version.0, found.deadline.map(|at| at.0));
+        ItemMessage {
+            value: Some(found.value.clone()),
+            version,
+            deadline,
+            slot: found.slot.0,
+            ..ItemMessage::default()
+        }
+    }
+}
+
 impl ItemMessage {
     fn item(self) -> Option<Item> {
         Some(Item {
@@ -316,14 +348,10 @@ impl From<&Answer> for AnswerMessage {
         let blank = AnswerMessage::default();
         match answer {
             Answer::Value(found) => {
-                let thing = found.as_ref().map(|found| ItemMessage {
-                    value: Some(found.value.clone()),
-                    version: found.version.0,
-                    deadline: found.deadline.map(|at| at.0),
-                    slot: found.slot.0,
-                    ..ItemMessage::default()
-                });
-                AnswerMessage { kind: GET, items: thing.into_iter().collect(), ..blank }
+                AnswerMessage { kind: GET, items: found.iter().map(Into::into).collect(), ..blank }
+            }
+            Answer::Collection(found) => {
+                AnswerMessage { kind: COLLECTION, items: vec![found.into()], ..blank }
             }
             Answer::Item(item) => {
                 AnswerMessage { kind: DESCRIBE, items: item.iter().map(Into::into).collect(), ..blank }
@@ -358,6 +386,7 @@ impl AnswerMessage {
                 Answer::Page(Page { items, cursor: self.cursor })
             }
             MANY => Answer::Many(self.many.into_iter().map(AnswerMessage::answer).collect::<Option<_>>()?),
+            COLLECTION => Answer::Collection(self.items.pop()?.found()?),
             DENIED => Answer::Denied(denial_of(self.denial)?),
             _ => return None,
         })
@@ -440,9 +469,8 @@ impl Parts {
     /// Takes the next part, and returns the result after the last one. An invalid part makes the outcome
     /// unknown.
     pub(crate) fn take(&mut self, frame: Forwarded) -> Option<Result<Reply, WriteError>> {
-        if frame.error != 0 {
-            let known = ERRORS.iter().find(|(code, _)| *code == frame.error);
-            return Some(Err(known.map_or(WriteError::UnknownOutcome, |(_, error)| *error)));
+        if let Some(error) = frame.error() {
+            return Some(Err(error));
         }
         let reply = self.0.get_or_insert_with(|| Reply {
             outcomes: Vec::new(),

@@ -14,14 +14,18 @@
 //! The [`Envelope`] names sender and receiver. It is metadata of every call and stream, so a node checks it
 //! before it reads the message. Tags never change their meaning, and unknown fields are skipped.
 
+mod batch;
 mod envelope;
 mod forward;
 mod membership;
 mod replication;
+mod replies;
 mod stats;
 
+pub(crate) use batch::*;
 pub(crate) use envelope::*;
 pub(crate) use forward::*;
 pub(crate) use membership::*;
 pub(crate) use replication::*;
+pub(crate) use replies::*;
 pub(crate) use stats::*;

@@ -1,0 +1,180 @@
+//! The commands that one client runs together, and their replies.
+
+use bytes::Bytes;
+
+use super::protocol::{Protocol, Request, Requests};
+use super::spec::{Flags, Spec};
+use super::table::Lookup;
+use crate::model::{Command, Database, Key, Mutation, Principal, Version};
+
+/// An upper bound for the encoding of a word, or of a watched key, without its bytes.
+const WORD_BYTES: usize = 4;
+const WATCH_BYTES: usize = 24;
+
+/// A request whose command is known, and which has the right number of words.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Call<'a> {
+    pub(crate) spec: &'static Spec,
+    pub(crate) request: Request<'a>,
+}
+
+/// How commands run.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Terms {
+    pub(crate) principal: Principal,
+    pub(crate) protocol: Protocol,
+    /// A transaction: all commands run, with nothing between them, or none does.
+    pub(crate) is_atomic: bool,
+    /// Whether reads count as uses in the LRU order.
+    pub(crate) is_touching: bool,
+    /// The versions that WATCH saw. A transaction runs only if they hold; a pipeline only reports a change.
+    pub(crate) watched: Vec<(Key, Version)>,
+    /// The memory that the client has for replies.
+    pub(crate) reply_bytes: usize,
+    /// The accounted bytes that the commands may add before a node runs out of memory.
+    pub(crate) free_bytes: u64,
+}
+
+/// Commands on their way to the leader.
+#[derive(Clone, Debug)]
+pub(crate) struct Batch {
+    pub(crate) requests: Requests,
+    /// One for each request.
+    pub(crate) databases: Vec<Database>,
+    pub(crate) terms: Terms,
+}
+
+/// Why an evaluation ended. The numbers are part of peer messages.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Status {
+    /// Every command has a reply.
+    #[default]
+    Done = 0,
+    /// The commands without a reply have not run. They need another round, or more memory for replies.
+    Partial = 1,
+    /// The transaction has not run, and the only reply is the reason.
+    Aborted = 2,
+}
+
+/// The replies to the first commands of a batch.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Replies {
+    pub(crate) status: Status,
+    pub(crate) bytes: Bytes,
+    /// The end of each reply in `bytes`.
+    pub(crate) ends: Vec<u32>,
+    /// If not 0, the next command needs this much memory for its reply.
+    pub(crate) wanted_bytes: usize,
+    /// Whether a watched key has changed. A transaction has then not run, and has no replies.
+    pub(crate) saw_change: bool,
+    pub(crate) counts: Counts,
+}
+
+/// Operations for the statistics of the client's node.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Counts {
+    pub(crate) hits: u64,
+    pub(crate) misses: u64,
+    pub(crate) sets: u64,
+    pub(crate) deletes: u64,
+    pub(crate) expires: u64,
+    pub(crate) increments: u64,
+    pub(crate) clears: u64,
+}
+
+impl Call<'_> {
+    /// The valid keys among those that the table declares.
+    pub(crate) fn keys(&self) -> impl Iterator<Item = Key> {
+        let positions = self.spec.declared_keys().flat_map(|keys| keys.positions(&self.request));
+        positions.filter_map(|at| self.request.key(at).ok())
+    }
+
+    /// Whether its work is bounded by its own size, whatever its keys hold. A pop is fast only without a count.
+    pub(crate) fn is_quick(&self) -> bool {
+        self.spec.flags.has(Flags::FAST)
+            && !(self.request.len() == 3 && self.spec.syntax.ends_with("[count]"))
+    }
+
+    /// An upper bound for its size in a message.
+    pub(crate) fn size(&self) -> usize {
+        self.request.words(0).map(|word| WORD_BYTES + word.len()).sum()
+    }
+}
+
+impl Terms {
+    /// An upper bound for the size of the watched keys in a message.
+    pub(crate) fn size(&self) -> usize {
+        self.watched.iter().map(|(key, _)| WATCH_BYTES + key.as_bytes().len()).sum()
+    }
+}
+
+impl Batch {
+    /// Shares the words of calls that all come from one [`Requests`].
+    pub(crate) fn new(calls: &[Call<'_>], terms: Terms) -> Batch {
+        let bytes = calls.first().map(|call| call.request.bytes.clone()).unwrap_or_default();
+        let (mut spans, mut ends) = (Vec::new(), Vec::with_capacity(calls.len()));
+        for Call { request, .. } in calls {
+            assert!(request.bytes.as_ptr() == bytes.as_ptr(), "the calls share one buffer");
+            spans.extend_from_slice(request.spans);
+            ends.push(spans.len() as u32);
+        }
+        let databases = calls.iter().map(|call| call.request.database).collect();
+        Batch { requests: Requests { bytes, spans, ends }, databases, terms }
+    }
+
+    /// The requests, each in its database.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = Request<'_>> {
+        self.requests.iter().zip(&self.databases).map(|(request, database)| request.in_database(*database))
+    }
+
+    /// The calls. `None` if this version does not know one of them.
+    pub(crate) fn calls(&self) -> Option<Vec<Call<'_>>> {
+        let mut lookup = Lookup::default();
+        self.iter().map(|request| Some(Call { spec: lookup.find(&request).ok()?, request })).collect()
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.databases.len()
+    }
+
+    /// An upper bound for its size in a message.
+    pub(crate) fn size(&self) -> usize {
+        let words = self.requests.spans.iter().map(|(start, end)| WORD_BYTES + (end - start) as usize);
+        words.sum::<usize>() + self.terms.size()
+    }
+}
+
+impl Status {
+    pub(crate) const ALL: [Status; 3] = [Status::Done, Status::Partial, Status::Aborted];
+}
+
+impl Replies {
+    pub(crate) fn len(&self) -> usize {
+        self.ends.len()
+    }
+
+    /// Each encoded reply.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &[u8]> {
+        let mut start = 0;
+        self.ends
+            .iter()
+            .map(move |end| &self.bytes[std::mem::replace(&mut start, *end as usize)..*end as usize])
+    }
+
+    /// Whether the batch has to wait for the next round as a whole.
+    pub(crate) fn is_deferred(&self) -> bool {
+        self.status == Status::Partial && self.ends.is_empty() && self.wanted_bytes == 0
+    }
+}
+
+impl Counts {
+    pub(super) fn add(&mut self, mutation: &Mutation) {
+        *match mutation {
+            Mutation::Command(Command::Delete { .. }) => &mut self.deletes,
+            Mutation::Command(Command::Expire { .. }) => &mut self.expires,
+            Mutation::Command(Command::Add { .. }) => &mut self.increments,
+            Mutation::Clear(_) => &mut self.clears,
+            _ => &mut self.sets,
+        } += 1;
+    }
+}

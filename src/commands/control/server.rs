@@ -1,0 +1,66 @@
+//! Commands on the node.
+
+use crate::commands::spec::{Control, Family, row};
+
+#[rustfmt::skip]
+pub(crate) const COMMANDS: Family = Family::new("server", &[
+    row("command", -1, "", "2.8.13", "loading stale connection")
+        .summary("Returns details of all commands").control(Control::Command),
+    row("command|count", 2, "", "2.8.13", "loading stale connection")
+        .summary("Returns the number of commands").control(Control::CommandCount),
+    row("command|docs", -2, "[command-name [command-name ...]]", "7.0.0", "loading stale connection")
+        .summary("Returns documentation for commands").control(Control::CommandDocs),
+    row("command|getkeys", -4, "", "2.8.13", "loading stale connection")
+        .summary("Extracts the keys from a command").control(Control::CommandGetkeys),
+    row("command|getkeysandflags", -4, "", "7.0.0", "loading stale connection")
+        .summary("Extracts the keys and their access flags from a command").control(Control::CommandGetkeysandflags),
+    row("command|help", 2, "", "5.0.0", "loading stale connection")
+        .summary("Lists the subcommands").control(Control::Help),
+    row("command|info", -2, "[command-name [command-name ...]]", "2.8.13", "loading stale connection")
+        .summary("Returns details of the given commands").control(Control::CommandInfo),
+    row("command|list", -2, "[FILTERBY <MODULE module-name | ACLCAT category | PATTERN pattern>]", "7.0.0", "loading stale connection")
+        .summary("Lists command names").control(Control::CommandList),
+    row("config", -2, "", "2.0.0", "").summary("Reads and changes settings").control(Control::Container),
+    row("config|get", -3, "parameter [parameter ...]", "2.0.0", "admin noscript loading stale")
+        .summary("Returns settings by their Redis names").control(Control::ConfigGet),
+    row("config|help", 2, "", "5.0.0", "loading stale").summary("Lists the subcommands").control(Control::Help),
+    row("config|resetstat", 2, "", "2.0.0", "admin noscript loading stale")
+        .summary("Resets the Redis statistics of this node").control(Control::ConfigResetstat),
+    row("config|rewrite", 2, "", "2.8.0", "admin noscript loading stale")
+        .summary("Always fails: cluster settings are stored in the Raft log, node settings in the node's file").control(Control::ConfigRewrite),
+    row("config|set", -4, "parameter value [parameter value ...]", "2.0.0", "admin noscript loading stale")
+        .summary("Changes cluster settings").control(Control::ConfigSet),
+    row("info", -1, "[section [section ...]]", "1.0.0", "loading stale dangerous")
+        .summary("Returns node and cluster information and statistics").control(Control::Info),
+    row("latency", -2, "", "2.8.13", "").summary("Reports latency statistics").control(Control::Container),
+    row("latency|doctor", 2, "", "2.8.13", "admin noscript loading stale")
+        .summary("Refers to SLOWLOG and LATENCY HISTOGRAM").control(Control::LatencyDoctor),
+    row("latency|help", 2, "", "2.8.13", "loading stale").summary("Lists the subcommands").control(Control::Help),
+    row("latency|histogram", -2, "[command [command ...]]", "7.0.0", "admin noscript loading stale")
+        .summary("Returns latency histograms of commands").control(Control::LatencyHistogram),
+    row("latency|history", 3, "event", "2.8.13", "admin noscript loading stale")
+        .summary("Returns an empty list; use SLOWLOG").control(Control::LatencyHistory),
+    row("latency|latest", 2, "", "2.8.13", "admin noscript loading stale")
+        .summary("Returns an empty list; use SLOWLOG").control(Control::LatencyLatest),
+    row("latency|reset", -2, "[event [event ...]]", "2.8.13", "admin noscript loading stale")
+        .summary("Has no effect; use SLOWLOG RESET").control(Control::LatencyReset),
+    row("memory", -2, "", "4.0.0", "").summary("Reports memory usage").control(Control::Container),
+    row("memory|doctor", 2, "", "4.0.0", "")
+        .summary("Reports store usage against the memory limit").control(Control::MemoryDoctor),
+    row("memory|help", 2, "", "4.0.0", "loading stale").summary("Lists the subcommands").control(Control::Help),
+    row("memory|purge", 2, "", "4.0.0", "")
+        .summary("Has no effect: memory is released automatically").control(Control::MemoryPurge),
+    row("memory|stats", 2, "", "4.0.0", "").summary("Returns memory usage details").control(Control::MemoryStats),
+    row("role", 1, "", "2.8.12", "noscript loading stale fast dangerous")
+        .summary("Returns the replication role, which is always master").control(Control::Role),
+    row("slowlog", -2, "", "2.2.12", "").summary("Inspects the slow log").control(Control::Container),
+    row("slowlog|get", -2, "[count]", "2.2.12", "admin loading stale")
+        .summary("Returns the latest slow log entries").control(Control::SlowlogGet),
+    row("slowlog|help", 2, "", "6.2.0", "loading stale").summary("Lists the subcommands").control(Control::Help),
+    row("slowlog|len", 2, "", "2.2.12", "admin loading stale")
+        .summary("Returns the number of slow log entries").control(Control::SlowlogLen),
+    row("slowlog|reset", 2, "", "2.2.12", "admin loading stale")
+        .summary("Hides the existing entries from SLOWLOG").control(Control::SlowlogReset),
+    row("time", 1, "", "2.6.0", "loading stale fast")
+        .summary("Returns the current time of this node").control(Control::Time),
+]);

@@ -1,0 +1,60 @@
+//! Commands on whole databases.
+
+use crate::commands::protocol::{Failure, Output, Request};
+use crate::commands::spec::{Family, Plan, Shape, row};
+use crate::model::{Command, Database, Level};
+use crate::store::View;
+
+#[rustfmt::skip]
+pub(crate) const COMMANDS: Family = Family::new("server", &[
+    row("dbsize", 1, "", "1.0.0", "readonly fast keyspace").summary("Returns the number of keys in the database").run(dbsize),
+    row("flushall", -1, "[ASYNC | SYNC]", "1.0.0", "write keyspace dangerous")
+        .summary("Deletes the keys of all databases").plan(plan_flushall).run(flushall),
+    row("flushdb", -1, "[ASYNC | SYNC]", "1.0.0", "write keyspace dangerous")
+        .summary("Deletes the keys of the database").plan(plan_flushdb).run(flushdb),
+]);
+
+fn dbsize(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
+    output.integer(view.len(request.database)? as i64);
+    Ok(())
+}
+
+/// Plans a flush if it concerns the first database alone.
+fn plan_flush(request: &Request<'_>, plan: &mut Plan, is_first: bool) -> Result<Option<Shape>, Failure> {
+    let mut args = request.args(1);
+    let _ = args.flag("SYNC") || args.flag("ASYNC");
+    args.finish()?;
+    if !is_first {
+        return Ok(None);
+    }
+    plan.change(Command::Clear);
+    Ok(Some(Shape::new(|results, _, output| {
+        results.outcome()?;
+        output.simple("OK");
+        Ok(())
+    })))
+}
+
+fn plan_flushall(request: &Request<'_>, plan: &mut Plan) -> Result<Option<Shape>, Failure> {
+    plan_flush(request, plan, plan.level < Level::TYPES)
+}
+
+fn plan_flushdb(request: &Request<'_>, plan: &mut Plan) -> Result<Option<Shape>, Failure> {
+    plan_flush(request, plan, request.database == Database::DEFAULT)
+}
+
+fn flushall(_: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
+    for database in Database::all() {
+        if database == Database::DEFAULT || view.len(database)? > 0 {
+            view.clear(database)?;
+        }
+    }
+    output.simple("OK");
+    Ok(())
+}
+
+fn flushdb(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
+    view.clear(request.database)?;
+    output.simple("OK");
+    Ok(())
+}

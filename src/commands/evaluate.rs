@@ -1,0 +1,194 @@
+//! Runs the commands of one client on a view.
+//!
+//! The unit is a command of a pipeline, or a whole transaction. A unit that passes a limit, lacks a right or panics is
+//! rolled back. If it may succeed later, the evaluation ends before it. Otherwise its reply is the error.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use super::batch::{Call, Counts, Replies, Status, Terms};
+use super::protocol::{Failure, Output};
+use super::spec::Plan;
+use crate::model::limits::MAX_READ_BYTES;
+use crate::store::{Fault, Lookups, View};
+
+/// Whether more commands may run on a view.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Pace {
+    Go,
+    /// The view has done enough: begin no further unit.
+    Yield,
+    /// The client's deadline has passed: give up a running transaction too.
+    Stop,
+}
+
+/// Why a unit was rolled back.
+enum Setback {
+    Deferred,
+    /// Its replies need this many bytes.
+    Memory(usize),
+    Failed(Failure),
+}
+
+impl From<Fault> for Setback {
+    fn from(fault: Fault) -> Setback {
+        if fault == Fault::Deferred { Setback::Deferred } else { Setback::Failed(fault.into()) }
+    }
+}
+
+struct Evaluation<'a, 'v> {
+    view: &'a mut View<'v>,
+    terms: &'a Terms,
+    pace: &'a dyn Fn(&View<'_>) -> Pace,
+    output: Output,
+    ends: Vec<u32>,
+    counts: Counts,
+}
+
+/// Runs `calls` with the rights that the view has. `pace` is asked between two commands.
+pub(crate) fn evaluate(
+    view: &mut View<'_>,
+    calls: &[Call<'_>],
+    terms: &Terms,
+    pace: &dyn Fn(&View<'_>) -> Pace,
+) -> Replies {
+    view.is_touching = terms.is_touching;
+    let output = Output::bounded(terms.protocol, terms.reply_bytes);
+    let ends = Vec::with_capacity(calls.len());
+    let mut evaluation = Evaluation { view, terms, pace, output, ends, counts: Counts::default() };
+    let mut replies = Replies::default();
+    let ended = if terms.is_atomic {
+        evaluation.transaction(calls, &mut replies)
+    } else {
+        evaluation.pipeline(calls, &mut replies)
+    };
+    match ended {
+        Ok(()) => {}
+        Err(Setback::Deferred) => replies.status = Status::Partial,
+        Err(Setback::Memory(bytes)) => (replies.status, replies.wanted_bytes) = (Status::Partial, bytes),
+        Err(Setback::Failed(failure)) => {
+            evaluation.reject(&failure);
+            replies.status = Status::Aborted;
+        }
+    }
+    let Evaluation { view, output, ends, counts, .. } = evaluation;
+    // Every fault is in the replies now.
+    view.begin();
+    Replies { bytes: output.into_bytes(), ends, counts, ..replies }
+}
+
+impl Evaluation<'_, '_> {
+    fn transaction(&mut self, calls: &[Call<'_>], replies: &mut Replies) -> Result<(), Setback> {
+        replies.saw_change = self.has_watched_change()?;
+        if replies.saw_change { Ok(()) } else { self.unit(calls) }
+    }
+
+    fn pipeline(&mut self, calls: &[Call<'_>], replies: &mut Replies) -> Result<(), Setback> {
+        let ended = calls.chunks(1).enumerate().try_for_each(|(n, call)| {
+            if n > 0 && (self.pace)(self.view) != Pace::Go {
+                return Err(Setback::Deferred);
+            }
+            match self.unit(call) {
+                Err(Setback::Failed(failure)) => self.reject(&failure),
+                other => other?,
+            }
+            Ok(())
+        });
+        // Afterwards, so that the client's own writes count too.
+        replies.saw_change = self.has_watched_change().unwrap_or(true);
+        ended
+    }
+
+    fn has_watched_change(&mut self) -> Result<bool, Fault> {
+        let mut has_change = false;
+        for (key, version) in &self.terms.watched {
+            has_change |= !self.view.is_at(key, *version)?;
+        }
+        Ok(has_change)
+    }
+
+    fn reject(&mut self, failure: &Failure) {
+        self.output.error(failure.text());
+        self.ends.push(self.output.end() as u32);
+    }
+
+    /// Runs commands that take effect together or not at all.
+    fn unit(&mut self, calls: &[Call<'_>]) -> Result<(), Setback> {
+        let (start, replies, counts) = (self.output.end(), self.ends.len(), self.counts);
+        let mutations = self.view.mutations().len();
+        self.view.begin();
+        let ended = catch_unwind(AssertUnwindSafe(|| self.run_all(calls, start)));
+        let ended = ended.unwrap_or(Err(Setback::Failed(Failure::INTERNAL)));
+        if ended.is_ok() {
+            self.view.mutations()[mutations..].iter().for_each(|mutation| self.counts.add(mutation));
+        } else {
+            self.view.roll_back();
+            self.output.truncate(start, start);
+            self.ends.truncate(replies);
+            self.counts = counts;
+        }
+        ended
+    }
+
+    fn run_all(&mut self, calls: &[Call<'_>], start: usize) -> Result<(), Setback> {
+        for (n, call) in calls.iter().enumerate() {
+            if n > 0 && (self.pace)(self.view) == Pace::Stop {
+                return Err(Setback::Failed(Failure::of(
+                    "ERR the transaction timed out and changed nothing",
+                )));
+            }
+            self.run(call)?;
+            if (self.output.wanted_bytes() - start) as u64 > MAX_READ_BYTES {
+                return Err(Fault::TooMuchWork.into());
+            }
+        }
+        self.view.check_space(self.terms.free_bytes)?;
+        if self.output.is_overfull() {
+            return Err(Setback::Memory(self.output.wanted_bytes() - start));
+        }
+        Ok(())
+    }
+
+    fn run(&mut self, call: &Call<'_>) -> Result<(), Setback> {
+        let (start, wanted_bytes) = (self.output.end(), self.output.wanted_bytes());
+        let mutations = self.view.mutations().len();
+        self.view.lookups = Lookups::default();
+        let result = dispatch(call, self.view, &mut self.output);
+        self.view.check()?;
+        if let Err(failure) = result {
+            if self.view.mutations().len() > mutations {
+                // A command that fails has no effect.
+                return Err(Setback::Failed(failure));
+            }
+            self.output.truncate(start, wanted_bytes);
+            self.output.error(failure.text());
+        }
+        if !call.spec.writes() || call.spec.planner.is_some() {
+            self.counts.hits += self.view.lookups.hits;
+            self.counts.misses += self.view.lookups.misses;
+        }
+        self.ends.push(self.output.end() as u32);
+        Ok(())
+    }
+}
+
+fn dispatch(
+    Call { spec, request }: &Call<'_>,
+    view: &mut View<'_>,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    if spec.level > view.level() {
+        return Err(Failure::level(&format!("the '{}' command", spec.name)));
+    }
+    // The view checks each access too, but a command may need a right that it happens not to use.
+    for keys in spec.declared_keys() {
+        keys.positions(request).try_for_each(|at| view.authorize(keys.right(), request.word(at)))?;
+    }
+    if let Some(planner) = spec.planner {
+        let mut plan = Plan::new(view.max_value_bytes(), view.level());
+        if let Some(shape) = planner(request, &mut plan)? {
+            shape.render(&mut plan.run(view)?, output);
+            return Ok(());
+        }
+    }
+    spec.handler.ok_or(Failure::of("ERR command not allowed in this context"))?(request, view, output)
+}

@@ -1,0 +1,38 @@
+//! The Redis commands, each written once against a view of the keys. No I/O happens here.
+//!
+//! ```text
+//! evaluate   runs a batch on a view: rights, limits, and what happens when a command does not fit
+//! table      finds commands by name
+//! data       one file for each family: its rows of the table, and their handlers
+//! control    the rows of commands that a connection runs by itself
+//! spec       the properties of a command
+//! protocol   requests, arguments, replies and errors
+//! ```
+//!
+//! A command has a handler, a plan, or both. A handler reads and writes a [`View`](crate::store::View). On the leader
+//! its writes become mutations in the log. A plan turns a simple command into queries and commands of the store, which
+//! go into the log without being evaluated first. A plan runs on a view too, so it needs no handler beside it.
+//!
+//! Replies are encoded in RESP, which callers pass on or convert. Error texts are those of Redis wherever Redis has one.
+//!
+//! A handler checks its arguments before it writes, and calls `View::spend` before work that the size of its request
+//! does not bound.
+
+mod batch;
+mod control;
+mod data;
+mod decimal;
+mod evaluate;
+pub(crate) mod glob;
+mod page;
+mod protocol;
+mod spec;
+mod table;
+
+pub(crate) use batch::{Batch, Call, Counts, Replies, Status, Terms};
+pub(crate) use evaluate::{Pace, evaluate};
+pub use page::command_table;
+pub(crate) use protocol::{Failure, Output, Protocol, Span, error_code};
+pub use protocol::{Request, Requests, integer};
+pub(crate) use spec::{Blocking, Control, Flags, Keys, Plan, Results, Shape, Spec};
+pub(crate) use table::{Lookup, all, commands, find, named, subcommands};

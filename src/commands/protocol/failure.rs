@@ -1,0 +1,120 @@
+//! The errors of commands, in the words of Redis: clients match on them.
+
+use std::borrow::Cow;
+
+use super::request::Request;
+use crate::model::limits::{MAX_READ_BYTES, MAX_TRANSACTION_BYTES};
+use crate::model::{Denial, KeyError, Level, Outcome};
+use crate::store::Fault;
+
+/// The text of an error reply: a code in capitals, and what is wrong.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Failure(Cow<'static, str>);
+
+impl Failure {
+    /// The options of a command make no sense.
+    pub(crate) const SYNTAX: Failure = Failure::of("ERR syntax error");
+    /// A word or a value is no integer.
+    pub(crate) const NOT_AN_INTEGER: Failure = Failure::of("ERR value is not an integer or out of range");
+    /// There is no key to work on.
+    pub(crate) const NO_SUCH_KEY: Failure = Failure::of("ERR no such key");
+    /// The value would be longer than the store takes.
+    pub(crate) const TOO_LONG: Failure =
+        Failure::of("ERR string exceeds maximum allowed size (proto-max-bulk-len)");
+
+    /// The client has not logged in, or its login has ended.
+    pub(crate) const NO_LOGIN: Failure = Failure::of("NOAUTH Authentication required.");
+    /// No user has this name and password.
+    pub(crate) const WRONG_PASSWORD: Failure =
+        Failure::of("WRONGPASS invalid username-password pair or user is disabled.");
+    /// The user may call the command, but not with these keys.
+    pub(crate) const NO_ACCESS: Failure = Failure::of("NOPERM No permissions to access a key");
+    /// The key holds another type.
+    pub(crate) const WRONG_TYPE: Failure =
+        Failure::of("WRONGTYPE Operation against a key holding the wrong kind of value");
+    /// The store is full.
+    pub(crate) const OUT_OF_MEMORY: Failure =
+        Failure::of("OOM command not allowed when used memory > 'maxmemory'.");
+    /// A defect.
+    pub(crate) const INTERNAL: Failure = Failure::of("ERR internal error: see the node's log");
+
+    /// A fixed text.
+    pub(crate) const fn of(text: &'static str) -> Failure {
+        Failure(Cow::Borrowed(text))
+    }
+
+    /// A text that depends on the request.
+    pub(crate) fn new(text: String) -> Failure {
+        Failure(Cow::Owned(text))
+    }
+
+    /// A command with too few or too many words. `name` is `get`, or `client|list`.
+    pub(crate) fn arity(name: &str) -> Failure {
+        Failure::new(format!("ERR wrong number of arguments for '{name}' command"))
+    }
+
+    /// A subcommand with too many words.
+    pub(crate) fn usage(request: &Request<'_>) -> Failure {
+        let word = |at| String::from_utf8_lossy(request.word(at)).into_owned();
+        let (sub, command) = (word(1), word(0).to_uppercase());
+        let text =
+            format!("ERR unknown subcommand or wrong number of arguments for '{sub}'. Try {command} HELP.");
+        Failure::new(text)
+    }
+
+    /// A command or an argument that the cluster's feature level does not have.
+    pub(crate) fn level(subject: &str) -> Failure {
+        Failure::new(format!("ERR {}", Level::TYPES.requirement(subject)))
+    }
+
+    /// The text of the reply.
+    pub(crate) fn text(&self) -> &str {
+        &self.0
+    }
+
+    /// The first word of the text: a code in capitals.
+    pub(crate) fn word(&self) -> &[u8] {
+        self.0.split(' ').next().unwrap_or_default().as_bytes()
+    }
+
+    /// The error that an outcome stands for, if any.
+    pub(crate) fn of_outcome(outcome: &Outcome) -> Option<Failure> {
+        Some(match outcome {
+            Outcome::NotAnInteger => Failure::NOT_AN_INTEGER,
+            Outcome::Overflow => Failure::of("ERR increment or decrement would overflow"),
+            Outcome::ValueTooLarge => Failure::TOO_LONG,
+            Outcome::WrongType => Failure::WRONG_TYPE,
+            Outcome::OutOfMemory => Failure::OUT_OF_MEMORY,
+            Outcome::Aborted => Failure::INTERNAL,
+            Outcome::Denied(denial) => Fault::Denied(*denial).into(),
+            _ => return None,
+        })
+    }
+}
+
+impl From<KeyError> for Failure {
+    fn from(error: KeyError) -> Failure {
+        Failure::new(format!("ERR {error}"))
+    }
+}
+
+impl From<Fault> for Failure {
+    fn from(fault: Fault) -> Failure {
+        match fault {
+            Fault::WrongType => Failure::WRONG_TYPE,
+            Fault::ValueTooLarge => Failure::TOO_LONG,
+            Fault::Level => Failure::level("a database other than 0"),
+            Fault::Denied(Denial::Unauthenticated) => Failure::NO_LOGIN,
+            Fault::Denied(Denial::Forbidden) => Failure::NO_ACCESS,
+            Fault::TooMuchWork => Failure::new(format!(
+                "ERR a request may read or compute at most {MAX_READ_BYTES} bytes of values"
+            )),
+            Fault::TooLarge => Failure::new(format!(
+                "ERR a command or transaction may write at most {MAX_TRANSACTION_BYTES} bytes"
+            )),
+            Fault::OutOfMemory => Failure::OUT_OF_MEMORY,
+            // No client sees this: the command runs again.
+            Fault::Deferred => Failure::INTERNAL,
+        }
+    }
+}

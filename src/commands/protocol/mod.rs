@@ -1,0 +1,12 @@
+//! The input and the output of a command.
+
+mod args;
+mod failure;
+mod output;
+mod request;
+
+pub use args::integer;
+pub(crate) use failure::Failure;
+pub(crate) use output::{Output, Protocol, error_code};
+pub(crate) use request::Span;
+pub use request::{Request, Requests};

@@ -1,0 +1,90 @@
+//! Requests: the words of commands, in one shared buffer.
+
+use bytes::Bytes;
+
+use crate::model::Database;
+
+/// Start and end of an argument.
+pub(crate) type Span = (u32, u32);
+
+/// Complete requests and their bytes.
+#[derive(Clone, Debug, Default)]
+pub struct Requests {
+    pub(crate) bytes: Bytes,
+    pub(crate) spans: Vec<Span>,
+    /// For each request, the number of spans up to its end.
+    pub(crate) ends: Vec<u32>,
+}
+
+/// One request: the words of a command.
+#[derive(Clone, Copy, Debug)]
+pub struct Request<'a> {
+    pub(in crate::commands) bytes: &'a Bytes,
+    pub(in crate::commands) spans: &'a [Span],
+    /// The database of its keys.
+    pub(crate) database: Database,
+}
+
+impl Requests {
+    /// One request with these words.
+    pub fn of(words: &[&[u8]]) -> Requests {
+        let (mut bytes, mut spans) = (Vec::new(), Vec::with_capacity(words.len()));
+        for word in words {
+            let start = bytes.len() as u32;
+            bytes.extend_from_slice(word);
+            spans.push((start, bytes.len() as u32));
+        }
+        let ends = vec![spans.len() as u32];
+        Requests { bytes: bytes.into(), spans, ends }
+    }
+
+    /// Whether there are no requests.
+    pub fn is_empty(&self) -> bool {
+        self.ends.is_empty()
+    }
+
+    /// The requests, in order.
+    pub fn iter(&self) -> impl Iterator<Item = Request<'_>> {
+        let mut start = 0;
+        self.ends.iter().map(move |end| {
+            let spans = self.spans.get(std::mem::replace(&mut start, *end as usize)..*end as usize);
+            Request { bytes: &self.bytes, spans: spans.unwrap_or_default(), database: Database::DEFAULT }
+        })
+    }
+}
+
+impl<'a> Request<'a> {
+    /// The number of words; at least one.
+    #[expect(clippy::len_without_is_empty, reason = "a request is never empty")]
+    pub fn len(&self) -> usize {
+        self.spans.len()
+    }
+
+    /// A word; empty if there is none.
+    pub fn word(&self, at: usize) -> &'a [u8] {
+        let span = self.spans.get(at).copied().unwrap_or_default();
+        self.bytes.get(span.0 as usize..span.1 as usize).unwrap_or_default()
+    }
+
+    /// A word that shares the memory of the buffer.
+    pub fn share(&self, at: usize) -> Bytes {
+        let span = self.spans.get(at).copied().unwrap_or_default();
+        self.bytes.slice(span.0 as usize..span.1 as usize)
+    }
+
+    /// The words from a position on.
+    pub fn words(&self, from: usize) -> impl ExactSizeIterator<Item = &'a [u8]> + use<'a> {
+        let request = *self;
+        (from..self.len().max(from)).map(move |at| request.word(at))
+    }
+
+    /// The same request for the keys of another database.
+    pub(crate) fn in_database(self, database: Database) -> Request<'a> {
+        Request { database, ..self }
+    }
+
+    /// A copy of the request in its own memory.
+    pub fn detached(self) -> Requests {
+        Requests::of(&self.words(0).collect::<Vec<_>>())
+    }
+}

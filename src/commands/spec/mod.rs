@@ -1,0 +1,13 @@
+//! The properties of a command, and the ways in which it runs.
+
+mod control;
+mod flags;
+mod keys;
+mod plan;
+mod row;
+
+pub(crate) use control::Control;
+pub(crate) use flags::Flags;
+pub(crate) use keys::Keys;
+pub(crate) use plan::{Plan, Results, Shape};
+pub(crate) use row::{Blocking, Family, Spec, row};

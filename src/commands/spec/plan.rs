@@ -1,0 +1,168 @@
+//! Turns commands of clients into queries and commands of the store, and the results into replies.
+//!
+//! ```text
+//! MGET a b   -> queries: get a, get b              -> shape: an array of two values
+//! SET a 1 GET-> queries: get a, commands: set a    -> shape: the value before
+//! ```
+//!
+//! A plan holds all commands of a pipeline or a transaction. Each command adds to it and returns a [`Shape`]. The
+//! shapes take the results in the same order.
+
+use std::vec;
+
+use crate::commands::protocol::{Failure, Output};
+use crate::model::limits::MAX_TRANSACTION_COMMANDS;
+use crate::model::{Answer, Command, Condition, Found, Item, Level, Outcome, Query, Timestamp};
+use crate::store::{Fault, View};
+
+/// Queries and commands of the store.
+#[derive(Debug)]
+pub(crate) struct Plan {
+    /// The queries.
+    pub(crate) queries: Vec<Query>,
+    /// For each query, the number of commands before it.
+    pub(crate) before: Vec<usize>,
+    /// The commands.
+    pub(crate) commands: Vec<Command>,
+    /// Whether some commands belong together: if they lack room, none of them takes effect.
+    pub(crate) is_unit: bool,
+    /// Longest value that the store takes.
+    pub(crate) max_value_bytes: u64,
+    /// The level that the commands must keep to.
+    pub(crate) level: Level,
+}
+
+impl Plan {
+    /// An empty plan.
+    pub(crate) fn new(max_value_bytes: u64, level: Level) -> Plan {
+        Plan {
+            queries: Vec::new(),
+            before: Vec::new(),
+            commands: Vec::new(),
+            is_unit: false,
+            max_value_bytes,
+            level,
+        }
+    }
+
+    /// Narrows `Always` or `Present`, so that a command leaves a collection alone.
+    pub(crate) fn on_string(&self, condition: Condition) -> Condition {
+        match condition {
+            _ if self.level < Level::TYPES => condition,
+            Condition::Always => Condition::AbsentOrString,
+            Condition::Present => Condition::String,
+            _ => condition,
+        }
+    }
+
+    /// Whether it is a unit with more commands than a transaction takes, so that only a round can run it.
+    pub(crate) fn exceeds_transaction(&self) -> bool {
+        self.is_unit && self.commands.len() > MAX_TRANSACTION_COMMANDS
+    }
+
+    /// Runs the plan on a view.
+    pub(crate) fn run(self, view: &mut View<'_>) -> Result<Results, Fault> {
+        let (mut answers, mut outcomes) = (Vec::new(), Vec::new());
+        let mut queries = self.before.into_iter().zip(self.queries).peekable();
+        for (n, command) in self.commands.into_iter().enumerate() {
+            while let Some((_, query)) = queries.next_if(|(before, _)| *before <= n) {
+                answers.push(view.answer(&query)?);
+            }
+            outcomes.push(view.execute(command)?);
+        }
+        for (_, query) in queries {
+            answers.push(view.answer(&query)?);
+        }
+        Ok(Results::new(answers, outcomes, view.now()))
+    }
+
+    /// Returns the plan, and leaves an empty one.
+    pub(crate) fn take(&mut self) -> Plan {
+        std::mem::replace(self, Plan::new(self.max_value_bytes, self.level))
+    }
+
+    /// Adds a query.
+    pub(crate) fn ask(&mut self, query: Query) {
+        self.queries.push(query);
+        self.before.push(self.commands.len());
+    }
+
+    /// Adds a command.
+    pub(crate) fn change(&mut self, command: Command) {
+        self.commands.push(command);
+    }
+}
+
+/// The results of a plan.
+#[derive(Debug)]
+pub(crate) struct Results {
+    answers: vec::IntoIter<Answer>,
+    outcomes: vec::IntoIter<Outcome>,
+    /// Cluster time at which the deadlines are read.
+    pub(crate) now: Timestamp,
+}
+
+impl Results {
+    /// The results in the order of the plan.
+    pub(crate) fn new(answers: Vec<Answer>, outcomes: Vec<Outcome>, now: Timestamp) -> Results {
+        Results { answers: answers.into_iter(), outcomes: outcomes.into_iter(), now }
+    }
+
+    /// The next value, unless its key holds a collection.
+    pub(crate) fn value(&mut self) -> Result<Option<Found>, Failure> {
+        match self.answers.next() {
+            Some(Answer::Value(found)) => Ok(found),
+            Some(Answer::Collection(_)) => Err(Failure::WRONG_TYPE),
+            _ => Ok(None),
+        }
+    }
+
+    /// The next description.
+    pub(crate) fn item(&mut self) -> Option<Item> {
+        match self.answers.next() {
+            Some(Answer::Item(item)) => item,
+            _ => None,
+        }
+    }
+
+    /// The next outcome, unless it is an error.
+    pub(crate) fn outcome(&mut self) -> Result<Outcome, Failure> {
+        let outcome = self.outcomes.next().unwrap_or(Outcome::Aborted);
+        Failure::of_outcome(&outcome).map_or(Ok(outcome), Err)
+    }
+
+    /// The next outcomes, or the first error among them.
+    pub(crate) fn outcomes(&mut self, count: i64) -> Result<Vec<Outcome>, Failure> {
+        let outcomes: Vec<_> = (0..count).map(|_| self.outcome()).collect();
+        outcomes.into_iter().collect()
+    }
+}
+
+/// Writes a reply; the numbers are those of its [`Shape`].
+pub(crate) type Render = fn(&mut Results, [i64; 2], &mut Output) -> Result<(), Failure>;
+
+/// Turns the results of a command into its reply.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Shape {
+    render: Render,
+    numbers: [i64; 2],
+}
+
+impl Shape {
+    /// A reply that depends on the results alone.
+    pub(crate) fn new(render: Render) -> Shape {
+        Shape { render, numbers: [0; 2] }
+    }
+
+    /// A reply that depends on the request too.
+    pub(crate) fn with(render: Render, numbers: [i64; 2]) -> Shape {
+        Shape { render, numbers }
+    }
+
+    /// Writes the reply.
+    pub(crate) fn render(&self, results: &mut Results, output: &mut Output) {
+        if let Err(failure) = (self.render)(results, self.numbers, output) {
+            output.error(failure.text());
+        }
+    }
+}

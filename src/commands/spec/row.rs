@@ -1,0 +1,190 @@
+//! A row of the table of commands, and its builder.
+
+use std::time::Duration;
+
+use super::control::Control;
+use super::flags::Flags;
+use super::keys::Keys;
+use super::plan::{Plan, Shape};
+use crate::commands::protocol::{Failure, Output, Request};
+use crate::model::{Kind, Level};
+use crate::store::View;
+
+/// Turns a request into queries and commands of the store. `None`: with these options the command needs its handler.
+pub(crate) type Planner = fn(&Request<'_>, &mut Plan) -> Result<Option<Shape>, Failure>;
+
+/// Runs a command on a view, and writes one reply. After an error the reply so far is discarded.
+pub(crate) type Handler = fn(&Request<'_>, &mut View<'_>, &mut Output) -> Result<(), Failure>;
+
+/// Commands that share a chapter of the documentation.
+#[derive(Clone, Copy)]
+pub(crate) struct Family {
+    group: &'static str,
+    rows: &'static [Spec],
+    level: Level,
+}
+
+/// One command, or one subcommand.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Spec {
+    /// Its name in small letters: `get`, `client|list`.
+    pub(crate) name: &'static str,
+    /// The number of words with its name. Negative: at least as many.
+    pub(crate) arity: i64,
+    /// Its arguments.
+    pub(crate) syntax: &'static str,
+    /// The version of Redis that had it first.
+    pub(crate) since: &'static str,
+    /// Its chapter in the documentation.
+    pub(crate) group: &'static str,
+    pub(crate) flags: Flags,
+    pub(crate) summary: &'static str,
+    /// The lowest feature level that has it.
+    pub(crate) level: Level,
+    keys: [Option<Keys>; 2],
+    pub(crate) planner: Option<Planner>,
+    pub(crate) handler: Option<Handler>,
+    /// Set if the connection runs it.
+    pub(crate) control: Option<Control>,
+    pub(crate) blocking: Option<Blocking>,
+    /// Its place in the table.
+    pub(crate) number: usize,
+}
+
+/// How a command waits. Its handler does not wait: it replies with a null, and the connection runs it again once one of
+/// its first keys has elements.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Blocking {
+    /// The type of these keys.
+    pub(crate) kind: Kind,
+    /// Position of the timeout; negative from the end of the command.
+    pub(crate) timeout_at: isize,
+}
+
+/// Begins a row. `flags` has the flags and categories, separated by spaces.
+pub(crate) const fn row(
+    name: &'static str,
+    arity: i64,
+    syntax: &'static str,
+    since: &'static str,
+    flags: &str,
+) -> Spec {
+    Spec {
+        name,
+        arity,
+        syntax,
+        since,
+        group: "",
+        flags: Flags::parse(flags),
+        summary: "",
+        level: Level::FIRST,
+        keys: [None; 2],
+        planner: None,
+        handler: None,
+        control: None,
+        blocking: None,
+        number: 0,
+    }
+}
+
+impl Family {
+    pub(crate) const fn new(group: &'static str, rows: &'static [Spec]) -> Family {
+        Family { group, rows, level: Level::FIRST }
+    }
+
+    /// Sets the feature level that all its commands need.
+    pub(crate) const fn needs(self, level: Level) -> Family {
+        Family { level, ..self }
+    }
+
+    pub(crate) fn specs(&self) -> impl Iterator<Item = Spec> {
+        self.rows.iter().map(|row| Spec { group: self.group, level: row.level.max(self.level), ..*row })
+    }
+}
+
+impl Spec {
+    pub(crate) const fn summary(self, summary: &'static str) -> Spec {
+        Spec { summary, ..self }
+    }
+
+    pub(crate) const fn needs(self, level: Level) -> Spec {
+        Spec { level, ..self }
+    }
+
+    /// Adds the key at a position.
+    pub(crate) const fn key(self, at: i64, access: &'static str) -> Spec {
+        self.keys(at, at, 1, access)
+    }
+
+    /// Adds a range of keys. A negative `last` counts from the end of the command.
+    pub(crate) const fn keys(self, first: i64, last: i64, step: i64, access: &'static str) -> Spec {
+        self.with_keys(Keys { first, last: Some(last), step, access })
+    }
+
+    /// Adds the keys that follow their number, which stands at this position.
+    pub(crate) const fn counted_keys(self, at: i64, access: &'static str) -> Spec {
+        self.with_keys(Keys { first: at, last: None, step: 1, access })
+    }
+
+    pub(crate) const fn blocks(self, kind: Kind, timeout_at: isize) -> Spec {
+        Spec { blocking: Some(Blocking { kind, timeout_at }), ..self }
+    }
+
+    pub(crate) const fn plan(self, planner: Planner) -> Spec {
+        Spec { planner: Some(planner), ..self }
+    }
+
+    pub(crate) const fn run(self, handler: Handler) -> Spec {
+        Spec { handler: Some(handler), ..self }
+    }
+
+    pub(crate) const fn control(self, control: Control) -> Spec {
+        Spec { control: Some(control), ..self }
+    }
+
+    const fn with_keys(mut self, keys: Keys) -> Spec {
+        self.keys[self.keys[0].is_some() as usize] = Some(keys);
+        self
+    }
+
+    /// The keys that the table knows. A handler may open others too.
+    pub(crate) fn declared_keys(&self) -> impl Iterator<Item = &Keys> {
+        self.keys.iter().flatten()
+    }
+
+    /// Whether the command takes this number of words.
+    pub(crate) fn takes(&self, words: usize) -> bool {
+        let words = words as i64;
+        if self.arity < 0 { words >= -self.arity } else { words == self.arity }
+    }
+
+    /// Whether it only leads to its subcommands.
+    pub(crate) fn is_container(&self) -> bool {
+        self.control == Some(Control::Container)
+    }
+
+    pub(crate) fn writes(&self) -> bool {
+        self.flags.has(Flags::WRITE)
+    }
+}
+
+impl Blocking {
+    /// The timeout of a request; `None` waits for ever.
+    pub(crate) fn timeout(&self, request: &Request<'_>) -> Result<Option<Duration>, Failure> {
+        let at = if self.timeout_at < 0 { request.len() } else { 0 }.saturating_add_signed(self.timeout_at);
+        Blocking::parse_timeout(request.word(at))
+    }
+
+    /// Reads seconds, and rounds them up to milliseconds.
+    pub(crate) fn parse_timeout(word: &[u8]) -> Result<Option<Duration>, Failure> {
+        let seconds = str::from_utf8(word).ok().and_then(|word| word.parse::<f64>().ok());
+        let seconds = seconds.filter(|seconds| !seconds.is_nan());
+        let millis = (seconds.ok_or(Failure::of("ERR timeout is not a float or out of range"))? * 1e3).ceil();
+        match millis {
+            ..0.0 => Err(Failure::of("ERR timeout is negative")),
+            0.0 => Ok(None),
+            ..9.2e18 => Ok(Some(Duration::from_millis(millis as u64))),
+            _ => Err(Failure::of("ERR timeout is out of range")),
+        }
+    }
+}

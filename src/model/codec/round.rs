@@ -1,0 +1,190 @@
+//! Encoding of a log entry with a round, from feature level 4 on.
+//!
+//! ```text
+//! entry      0x02, [level, at, touches, base, mutations]
+//! mutation   a command 1 to 4, as in a transaction
+//!            [17, key, [offset, bytes, offset, bytes, ...]]      Splice
+//!            [18, key, type, elements]                           Store
+//!            [19, from, to]                                      Copy
+//!            [20, from, to]                                      Move
+//!            [21, database]                                      Clear
+//!            [22, key, type, rank, elements]                     Edit: Insert
+//!            [23, key, type, rank, elements]                           Replace
+//!            [24, key, type, elements]                                 Put
+//!            [25, key, type, elements]                                 Remove
+//!            [26, key, type, [start, end, start, end, ...]]            RemoveRanges
+//! type       1 list, 2 set, 3 sorted set, 4 hash
+//! elements   binary, as `model::elements` encodes them
+//! ```
+
+use bytes::Bytes;
+
+use super::codes::{
+    FORMAT_ROUND, OP_ADD, OP_CLEAR_DATABASE, OP_COPY, OP_INSERT, OP_MOVE, OP_PUT, OP_REMOVE,
+    OP_REMOVE_RANGES, OP_REPLACE, OP_SET, OP_SPLICE, OP_STORE,
+};
+use super::decode::{DecodeError, Reader, decode, unknown};
+use super::encode::Writer;
+use crate::model::limits::MAX_VALUE_BYTES;
+use crate::model::{Edit, Elements, Key, Kind, Level, LogEntry, Mutation, Patch, Round, Timestamp, Touch};
+
+/// Encodes an entry that has a round instead of transactions.
+pub(crate) fn encode_round(level: Level, at: Timestamp, touches: &[Touch], round: &Round) -> Bytes {
+    let size: usize = round.mutations.iter().map(Mutation::size).sum();
+    let mut out = Writer(Vec::with_capacity(48 + touches.len() * 14 + size), level);
+    out.0.push(FORMAT_ROUND);
+    out.array(5);
+    out.uint(u64::from(level.0));
+    out.uint(at.0);
+    out.touches(touches);
+    out.uint(round.base);
+    out.array(round.mutations.len());
+    round.mutations.iter().for_each(|mutation| out.mutation(mutation));
+    Bytes::from(out.0)
+}
+
+/// Decodes an entry of either format. One with a round has no transactions.
+pub(crate) fn decode_any(bytes: &Bytes) -> Result<(LogEntry, Option<Round>), DecodeError> {
+    if bytes.first() != Some(&FORMAT_ROUND) {
+        return Ok((decode(bytes)?, None));
+    }
+    let mut input = Reader { bytes, offset: 1, level: Level::FIRST };
+    input.array_of(5, "an entry of 5 parts")?;
+    input.level = input.level()?;
+    if input.level < Level::TYPES {
+        return Err(input.malformed("a level that has rounds"));
+    }
+    let at = Timestamp(input.uint("a time")?);
+    let touches = input.touches()?;
+    let base = input.uint("a hash")?;
+    let count = input.array("mutations")?;
+    let mutations = (0..count).map(|_| input.mutation()).collect::<Result<_, _>>()?;
+    if input.offset != bytes.len() {
+        return Err(input.malformed("the end"));
+    }
+    Ok((
+        LogEntry { level: input.level, at, touches, transactions: Vec::new() },
+        Some(Round { base, mutations }),
+    ))
+}
+
+impl Writer {
+    fn mutation(&mut self, mutation: &Mutation) {
+        match mutation {
+            Mutation::Command(command) => self.command(command),
+            Mutation::Splice { key, patches } => {
+                self.operation(OP_SPLICE, 3);
+                self.key(key);
+                self.array(2 * patches.len());
+                for Patch { offset, bytes } in patches {
+                    self.uint(*offset as u64);
+                    self.binary(bytes);
+                }
+            }
+            Mutation::Store { key, kind, elements } => self.elements(OP_STORE, (key, *kind), None, elements),
+            Mutation::Copy { from, to } | Mutation::Move { from, to } => {
+                self.operation(if matches!(mutation, Mutation::Copy { .. }) { OP_COPY } else { OP_MOVE }, 3);
+                self.key(from);
+                self.key(to);
+            }
+            Mutation::Clear(database) => {
+                self.operation(OP_CLEAR_DATABASE, 2);
+                self.uint(u64::from(database.number()));
+            }
+            Mutation::Edit { key, kind, edit } => self.edit((key, *kind), edit),
+        }
+    }
+
+    fn edit(&mut self, target: (&Key, Kind), edit: &Edit) {
+        match edit {
+            Edit::Insert { rank, elements } => self.elements(OP_INSERT, target, Some(*rank), elements),
+            Edit::Replace { rank, elements } => self.elements(OP_REPLACE, target, Some(*rank), elements),
+            Edit::Put(elements) => self.elements(OP_PUT, target, None, elements),
+            Edit::Remove(elements) => self.elements(OP_REMOVE, target, None, elements),
+            Edit::RemoveRanges(ranges) => {
+                self.operation(OP_REMOVE_RANGES, 4);
+                self.target(target);
+                self.array(2 * ranges.len());
+                ranges
+                    .iter()
+                    .flat_map(|range| [range.start, range.end])
+                    .for_each(|rank| self.uint(rank as u64));
+            }
+        }
+    }
+
+    fn elements(&mut self, code: u8, target: (&Key, Kind), rank: Option<usize>, elements: &Elements) {
+        self.operation(code, 4 + usize::from(rank.is_some()));
+        self.target(target);
+        rank.into_iter().for_each(|rank| self.uint(rank as u64));
+        self.binary(elements.as_bytes());
+    }
+
+    fn target(&mut self, (key, kind): (&Key, Kind)) {
+        self.key(key);
+        self.uint(kind as u64);
+    }
+}
+
+impl Reader<'_> {
+    fn mutation(&mut self) -> Result<Mutation, DecodeError> {
+        let parts = self.array("a mutation")?;
+        let operation = self.code("an operation")?;
+        Ok(match (operation, parts) {
+            (OP_SET..=OP_ADD, _) => Mutation::Command(self.command_of(operation, parts)?),
+            (OP_SPLICE, 3) => Mutation::Splice { key: self.key()?, patches: self.pairs(Reader::patch)? },
+            (OP_STORE, 4) => Mutation::Store {
+                key: self.key()?,
+                kind: self.collection_kind()?,
+                elements: self.elements()?,
+            },
+            (OP_COPY, 3) => Mutation::Copy { from: self.key()?, to: self.key()? },
+            (OP_MOVE, 3) => Mutation::Move { from: self.key()?, to: self.key()? },
+            (OP_CLEAR_DATABASE, 2) => Mutation::Clear(self.database()?),
+            (OP_INSERT | OP_REPLACE, 5) | (OP_PUT..=OP_REMOVE_RANGES, 4) => Mutation::Edit {
+                key: self.key()?,
+                kind: self.collection_kind()?,
+                edit: self.edit(operation)?,
+            },
+            (OP_SPLICE..=OP_REMOVE_RANGES, _) => return Err(self.malformed("the parts of its operation")),
+            _ => return Err(unknown("mutation", operation)),
+        })
+    }
+
+    fn edit(&mut self, operation: u8) -> Result<Edit, DecodeError> {
+        Ok(match operation {
+            OP_INSERT => Edit::Insert { rank: self.position()?, elements: self.elements()? },
+            OP_REPLACE => Edit::Replace { rank: self.position()?, elements: self.elements()? },
+            OP_PUT => Edit::Put(self.elements()?),
+            OP_REMOVE => Edit::Remove(self.elements()?),
+            _ => Edit::RemoveRanges(self.pairs(|input| Ok(input.position()?..input.position()?))?),
+        })
+    }
+
+    fn pairs<T>(&mut self, pair: fn(&mut Self) -> Result<T, DecodeError>) -> Result<Vec<T>, DecodeError> {
+        let parts = self.array("pairs")?;
+        if parts % 2 != 0 {
+            return Err(self.malformed("pairs"));
+        }
+        (0..parts / 2).map(|_| pair(self)).collect()
+    }
+
+    fn patch(&mut self) -> Result<Patch, DecodeError> {
+        let patch = Patch { offset: self.position()?, bytes: self.binary("a patch")? };
+        let is_within = patch.offset.saturating_add(patch.bytes.len()) as u64 <= MAX_VALUE_BYTES;
+        if is_within { Ok(patch) } else { Err(self.malformed("a patch within the longest string")) }
+    }
+
+    fn position(&mut self) -> Result<usize, DecodeError> {
+        usize::try_from(self.uint("a position")?).map_err(|_| self.malformed("a position"))
+    }
+
+    fn collection_kind(&mut self) -> Result<Kind, DecodeError> {
+        let code = self.code("a type")?;
+        Kind::from_code(code).filter(|kind| *kind != Kind::String).ok_or(unknown("type", code))
+    }
+
+    fn elements(&mut self) -> Result<Elements, DecodeError> {
+        Elements::decode(self.binary("elements")?).ok_or_else(|| self.malformed("elements"))
+    }
+}

@@ -1,0 +1,139 @@
+//! Mutations: the effects of commands that the leader has evaluated. The log holds them instead of the commands.
+
+use std::fmt;
+use std::ops::Range;
+
+use bytes::Bytes;
+
+use super::{Command, Database, Elements, Key, Kind};
+
+/// An upper bound for the encoding of a mutation without its keys and contents.
+const MUTATION_BYTES: usize = 32;
+
+/// An upper bound for the encoding of a range, or of a patch without its bytes.
+const PART_BYTES: usize = 12;
+
+/// The mutations of one log entry. They apply as a whole, and only to the state that they were evaluated on.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Round {
+    /// The hash of that state.
+    pub(crate) base: u64,
+    pub(crate) mutations: Vec<Mutation>,
+}
+
+/// One change of the store. Each key that it writes takes a new version.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Mutation {
+    /// A command about one key.
+    Command(Command),
+    /// Overwrites parts of a string. An absent key counts as empty, and gaps are filled with zeros.
+    Splice { key: Key, patches: Vec<Patch> },
+    /// Changes a collection. An absent key counts as empty, and an empty collection is removed.
+    Edit { key: Key, kind: Kind, edit: Edit },
+    /// Replaces a key by a new collection without a deadline.
+    Store { key: Key, kind: Kind, elements: Elements },
+    /// Gives `to` the value and the deadline of `from`.
+    Copy { from: Key, to: Key },
+    /// As `Copy`, and deletes `from`.
+    Move { from: Key, to: Key },
+    /// Removes all keys of a database.
+    Clear(Database),
+}
+
+/// New bytes for a part of a string. `Debug` prints their length only: values never reach logs.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) struct Patch {
+    pub(crate) offset: usize,
+    pub(crate) bytes: Bytes,
+}
+
+/// A change of a collection. Ranks count from 0: in a list from its head, in a sorted set from the lowest score.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Edit {
+    /// Inserts elements into a list, in their order. The first one gets this rank.
+    Insert { rank: usize, elements: Elements },
+    /// Overwrites the elements of a list from this rank on.
+    Replace { rank: usize, elements: Elements },
+    /// Adds elements to a hash, set or sorted set, one after the other. An existing name gets the new value.
+    Put(Elements),
+    /// Removes elements by name from a hash, set or sorted set.
+    Remove(Elements),
+    /// Removes elements by rank from a list or sorted set. The ranges ascend and do not overlap.
+    RemoveRanges(Vec<Range<usize>>),
+}
+
+impl Mutation {
+    /// The keys that it names.
+    pub(crate) fn keys(&self) -> impl Iterator<Item = &Key> + Clone {
+        let keys = match self {
+            Mutation::Command(command) => [command.key(), None],
+            Mutation::Splice { key, .. } | Mutation::Edit { key, .. } | Mutation::Store { key, .. } => {
+                [Some(key), None]
+            }
+            Mutation::Copy { from, to } | Mutation::Move { from, to } => [Some(from), Some(to)],
+            Mutation::Clear(_) => [None, None],
+        };
+        keys.into_iter().flatten()
+    }
+
+    /// An upper bound for its size in the log.
+    pub(crate) fn size(&self) -> usize {
+        let content = match self {
+            Mutation::Command(Command::Set { value, .. }) => value.len(),
+            Mutation::Splice { patches, .. } => {
+                patches.iter().map(|patch| PART_BYTES + patch.bytes.len()).sum()
+            }
+            Mutation::Edit { edit: Edit::RemoveRanges(ranges), .. } => ranges.len() * PART_BYTES,
+            Mutation::Edit { edit, .. } => edit.elements().map_or(0, |elements| elements.as_bytes().len()),
+            Mutation::Store { elements, .. } => elements.as_bytes().len(),
+            Mutation::Command(_) | Mutation::Copy { .. } | Mutation::Move { .. } | Mutation::Clear(_) => 0,
+        };
+        MUTATION_BYTES + self.keys().map(|key| key.as_bytes().len()).sum::<usize>() + content
+    }
+}
+
+impl Patch {
+    /// The length that a string has at least after this patch.
+    pub(crate) fn end(&self) -> usize {
+        self.offset + self.bytes.len()
+    }
+
+    pub(crate) fn apply(&self, string: &mut Vec<u8>) {
+        string.resize(string.len().max(self.end()), 0);
+        string[self.offset..self.end()].copy_from_slice(&self.bytes);
+    }
+}
+
+impl fmt::Debug for Patch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Patch({} bytes at {})", self.bytes.len(), self.offset)
+    }
+}
+
+impl Edit {
+    /// Removes one range of ranks.
+    pub(crate) fn remove_range(ranks: Range<usize>) -> Edit {
+        Edit::RemoveRanges(vec![ranks])
+    }
+
+    /// The edit that makes a collection of `elements` from an empty one.
+    pub(crate) fn fill(kind: Kind, elements: Elements) -> Edit {
+        if kind == Kind::List { Edit::Insert { rank: 0, elements } } else { Edit::Put(elements) }
+    }
+
+    pub(crate) fn elements(&self) -> Option<&Elements> {
+        match self {
+            Edit::Insert { elements, .. } | Edit::Replace { elements, .. } => Some(elements),
+            Edit::Put(elements) | Edit::Remove(elements) => Some(elements),
+            Edit::RemoveRanges(_) => None,
+        }
+    }
+
+    /// The number of elements that it names.
+    pub(crate) fn count(&self) -> usize {
+        match self {
+            Edit::RemoveRanges(ranges) => ranges.iter().map(Range::len).fold(0, usize::saturating_add),
+            _ => self.elements().map_or(0, Elements::len),
+        }
+    }
+}

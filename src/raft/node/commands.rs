@@ -1,0 +1,72 @@
+//! Runs commands: on a view of this node's store, or in a round of the leader.
+
+use std::sync::Arc;
+
+use tokio::time::Instant;
+
+use super::handle::{Consistency, Node};
+use crate::commands::{Batch, Replies};
+use crate::model::{Key, Kind, Principal, Touch};
+use crate::raft::apply::Waiter;
+use crate::raft::read::Route;
+use crate::raft::{ReadError, WriteError};
+use crate::store::{Fault, View};
+use crate::telemetry::trace::Stages;
+
+impl Node {
+    /// A view with these keys, as a read of that consistency sees them, at the time of its barrier.
+    pub(crate) async fn view<I: Iterator<Item = Key>>(
+        &self,
+        principal: &Principal,
+        keys: impl Fn() -> I,
+        consistency: Consistency,
+        deadline: Instant,
+    ) -> Result<Result<View<'static>, Fault>, ReadError> {
+        let now = self.begin_read(consistency, deadline).await?.unwrap_or_else(|| self.now());
+        loop {
+            let passed = {
+                let view =
+                    self.group.replica.readable().ok_or(ReadError::Unavailable)?.view(principal, now, keys());
+                match view.as_ref().ok().and_then(View::passed_deadline) {
+                    Some(passed) if consistency != Consistency::Stale => passed,
+                    _ => return Ok(view),
+                }
+            };
+            Box::pin(self.wait_for_expiry(passed, deadline)).await?;
+        }
+    }
+
+    /// Notes the use of entries, for the LRU order.
+    pub(crate) fn note_touches(&self, touches: Vec<Touch>) {
+        touches.into_iter().for_each(|touch| self.group.touches.note(touch));
+    }
+
+    /// Runs a batch in a round of the leader. Needs [`Level::TYPES`](crate::model::Level::TYPES).
+    ///
+    /// # Errors
+    /// As [`Node::write`].
+    pub(crate) async fn evaluate(&self, batch: Batch, deadline: Instant) -> Result<Replies, WriteError> {
+        let batch = Arc::new(batch);
+        let attempt = |route| {
+            let batch = Arc::clone(&batch);
+            async move {
+                match route {
+                    Route::Here(_) => {
+                        self.group.barrier.evaluate(batch, deadline, Stages::begin("queue")).await
+                    }
+                    Route::There(id, handle) => {
+                        self.group.batch_forwarder.write((id, *handle), batch, deadline).await
+                    }
+                }
+            }
+        };
+        self.at_leader(deadline, attempt).await
+    }
+
+    /// Lines up for elements of these keys.
+    pub(crate) fn waiter(&self, keys: impl Iterator<Item = Key>, kind: Kind) -> Waiter {
+        let replica = Arc::clone(&self.group.replica);
+        let length = Box::new(move |key: &Key, kind| replica.store.read().length(key, kind));
+        Waiter::new(Arc::clone(&self.group.replica.blocked), keys, kind, length)
+    }
+}

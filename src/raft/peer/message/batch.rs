@@ -1,0 +1,134 @@
+//! A batch of commands that a member forwards to the leader, and the description of its replies. From level 4 on.
+
+use bytes::Bytes;
+
+use crate::commands::{Batch, Counts, Protocol, Replies, Requests, Status, Terms};
+use crate::model::{Check, Condition, Database, Mode, Transaction};
+
+/// A [`Batch`]. Its principal, its mode and its watched keys travel as a transaction without commands.
+#[derive(Clone, PartialEq, prost::Message)]
+pub(crate) struct BatchMessage {
+    /// All words, one after the other.
+    #[prost(bytes = "bytes", tag = "1")]
+    words: Bytes,
+    #[prost(uint32, repeated, tag = "2")]
+    word_lengths: Vec<u32>,
+    /// For each command, the number of its words.
+    #[prost(uint32, repeated, tag = "3")]
+    command_lengths: Vec<u32>,
+    /// For each command, its database.
+    #[prost(bytes = "vec", tag = "4")]
+    databases: Vec<u8>,
+    #[prost(bool, tag = "5")]
+    resp3: bool,
+    #[prost(bool, tag = "6")]
+    is_touching: bool,
+    #[prost(uint64, tag = "7")]
+    reply_bytes: u64,
+    #[prost(uint64, tag = "8")]
+    free_bytes: u64,
+}
+
+impl BatchMessage {
+    pub(crate) fn encode(batch: &Batch) -> (Transaction, BatchMessage) {
+        let terms = &batch.terms;
+        let checks = terms
+            .watched
+            .iter()
+            .map(|(key, version)| Check { key: key.clone(), condition: Condition::Version(*version) });
+        let mode = if terms.is_atomic { Mode::Multi } else { Mode::Each };
+        let transaction =
+            Transaction { mode, principal: terms.principal, checks: checks.collect(), commands: Vec::new() };
+        let word_lengths: Vec<u32> = batch.requests.spans.iter().map(|(start, end)| end - start).collect();
+        let mut words = Vec::with_capacity(word_lengths.iter().sum::<u32>() as usize);
+        batch.iter().flat_map(|request| request.words(0)).for_each(|word| words.extend_from_slice(word));
+        let message = BatchMessage {
+            words: words.into(),
+            word_lengths,
+            command_lengths: batch.iter().map(|request| request.len() as u32).collect(),
+            databases: batch.databases.iter().map(|database| database.number()).collect(),
+            resp3: terms.protocol == Protocol::Three,
+            is_touching: terms.is_touching,
+            reply_bytes: terms.reply_bytes as u64,
+            free_bytes: terms.free_bytes,
+        };
+        (transaction, message)
+    }
+
+    /// The batch, if the message is a valid one.
+    pub(crate) fn decode(self, transaction: Transaction) -> Option<Batch> {
+        let word_ends = running_sums(&self.word_lengths, self.words.len())?;
+        let spans = word_ends.into_iter().zip(&self.word_lengths).map(|(end, length)| (end - length, end));
+        let ends = running_sums(&self.command_lengths, self.word_lengths.len())?;
+        let databases = self.databases.into_iter().map(|number| Database::new(number).ok());
+        let databases =
+            databases.collect::<Option<Vec<_>>>().filter(|databases| databases.len() == ends.len())?;
+        let watched = transaction.checks.into_iter().map(|Check { key, condition }| match condition {
+            Condition::Version(version) => Some((key, version)),
+            _ => None,
+        });
+        let terms = Terms {
+            principal: transaction.principal,
+            protocol: if self.resp3 { Protocol::Three } else { Protocol::Two },
+            is_atomic: transaction.mode != Mode::Each,
+            is_touching: self.is_touching,
+            watched: watched.collect::<Option<_>>()?,
+            reply_bytes: usize::try_from(self.reply_bytes).ok()?,
+            free_bytes: self.free_bytes,
+        };
+        Some(Batch {
+            requests: Requests { spans: spans.collect(), bytes: self.words, ends },
+            databases,
+            terms,
+        })
+    }
+}
+
+/// [`Replies`] without their bytes.
+#[derive(Clone, PartialEq, prost::Message)]
+pub(crate) struct RepliesMessage {
+    #[prost(uint32, tag = "1")]
+    status: u32,
+    #[prost(uint32, repeated, tag = "2")]
+    lengths: Vec<u32>,
+    #[prost(uint64, tag = "3")]
+    wanted_bytes: u64,
+    #[prost(bool, tag = "4")]
+    saw_change: bool,
+    /// Hits, misses, sets, deletes, expires, increments, clears.
+    #[prost(uint64, repeated, tag = "5")]
+    counts: Vec<u64>,
+}
+
+impl RepliesMessage {
+    pub(super) fn encode(replies: &Replies) -> RepliesMessage {
+        let Counts { hits, misses, sets, deletes, expires, increments, clears } = replies.counts;
+        RepliesMessage {
+            status: replies.status as u32,
+            lengths: replies.iter().map(|reply| reply.len() as u32).collect(),
+            wanted_bytes: replies.wanted_bytes as u64,
+            saw_change: replies.saw_change,
+            counts: vec![hits, misses, sets, deletes, expires, increments, clears],
+        }
+    }
+
+    pub(super) fn decode(self, bytes: Bytes) -> Option<Replies> {
+        let [hits, misses, sets, deletes, expires, increments, clears] = *self.counts.first_chunk()?;
+        Some(Replies {
+            status: *Status::ALL.get(self.status as usize)?,
+            ends: running_sums(&self.lengths, bytes.len())?,
+            bytes,
+            wanted_bytes: usize::try_from(self.wanted_bytes).ok()?,
+            saw_change: self.saw_change,
+            counts: Counts { hits, misses, sets, deletes, expires, increments, clears },
+        })
+    }
+}
+
+/// The end of each piece, if the lengths add up to `total`.
+fn running_sums(lengths: &[u32], total: usize) -> Option<Vec<u32>> {
+    let mut sum = 0_u32;
+    let add = |length: &u32| sum.checked_add(*length).inspect(|end| sum = *end);
+    let ends = lengths.iter().map(add).collect::<Option<_>>()?;
+    (sum as usize == total).then_some(ends)
+}

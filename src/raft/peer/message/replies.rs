@@ -1,0 +1,39 @@
+//! The replies to a forwarded batch, in frames.
+
+use bytes::Bytes;
+
+use super::batch::RepliesMessage;
+use super::forward::{Forwarded, MAX_FRAME_BYTES, frames};
+use crate::commands::Replies;
+use crate::raft::WriteError;
+
+/// Splits the result of a batch into frames. The last one describes the replies.
+pub(crate) fn reply_frames(transaction: u32, result: Result<Replies, WriteError>) -> Vec<Forwarded> {
+    let replies = match result {
+        Ok(replies) => replies,
+        Err(error) => return frames(transaction, Err(error)),
+    };
+    let frame = |chunk| Forwarded { transaction, chunk, ..Forwarded::default() };
+    let (mut all, mut rest) = (Vec::with_capacity(1), replies.bytes.clone());
+    while rest.len() > MAX_FRAME_BYTES {
+        all.push(frame(rest.split_to(MAX_FRAME_BYTES)));
+    }
+    all.push(Forwarded { replies: Some(RepliesMessage::encode(&replies)), last: true, ..frame(rest) });
+    all
+}
+
+/// Joins the frames of one batch's result.
+#[derive(Default)]
+pub(crate) struct ReplyParts(Vec<u8>);
+
+impl ReplyParts {
+    /// Takes the next frame, and returns the result after the last one. An invalid frame makes the outcome unknown.
+    pub(crate) fn take(&mut self, frame: Forwarded) -> Option<Result<Replies, WriteError>> {
+        if let Some(error) = frame.error() {
+            return Some(Err(error));
+        }
+        self.0.extend_from_slice(&frame.chunk);
+        let bytes = frame.last.then(|| Bytes::from(std::mem::take(&mut self.0)))?;
+        Some(frame.replies.and_then(|replies| replies.decode(bytes)).ok_or(WriteError::UnknownOutcome))
+    }
+}

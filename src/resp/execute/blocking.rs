@@ -1,0 +1,103 @@
+//! Blocking commands: BLPOP and its like.
+//!
+//! The command runs in its non-blocking form whenever its waiter is due, until it has a reply other than null.
+//!
+//! Invariants: no attempt starts for a client that has gone. Only the wait is ever interrupted, so a timeout hides no
+//! element that was popped. An attempt with an unknown outcome is not repeated.
+
+use std::future::pending;
+use std::pin::pin;
+use std::sync::Arc;
+
+use futures_util::FutureExt;
+use tokio::sync::oneshot;
+use tokio::time::{Duration, Instant, sleep, sleep_until};
+
+use super::evaluate;
+use super::outlet::Outlet;
+use crate::commands::{Blocking, Call, Failure, Output, Replies};
+use crate::resp::session::{Session, Unblock};
+use crate::service::{Consistency, Error, Waiter};
+
+/// How often a waiter checks that its node has a quorum, and repeats an attempt that found no leader.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+const UNBLOCKED: Failure = Failure::of("UNBLOCKED client unblocked via CLIENT UNBLOCK");
+const STOPPING: Failure = Failure::of("UNBLOCKED the node is stopping: connect to another one");
+
+/// Runs a blocking command. Returns its reply; `None` if the wait ended without an element.
+pub(super) async fn run(
+    session: &mut Session,
+    (call, blocking): (Call<'_>, Blocking),
+    output: &Output,
+    outlet: &mut Outlet<'_>,
+) -> Result<Option<Replies>, Failure> {
+    let Ok(timeout) = blocking.timeout(&call.request) else {
+        // The handler rejects the command, with the first of its errors.
+        return Ok(Some(evaluate::pipeline(session, &[call], output.protocol).await?));
+    };
+    let (shared, stopping) = (Arc::clone(&session.shared), session.stopping.clone());
+    let kv = shared.gate.kv()?;
+    let positions = call.spec.declared_keys().take(1).flat_map(|keys| keys.positions(&call.request));
+    let mut waiter = kv.waiter(positions.filter_map(|at| call.request.key(at).ok()), blocking.kind);
+    let deadline = timeout.and_then(|timeout| Instant::now().checked_add(timeout));
+    if waiter.has_predecessors() {
+        // This node must know of every push that they may take.
+        let principal = session.principal();
+        let barrier = pin!(kv.settle(&principal, Consistency::Linearizable));
+        kv.read_with_quorum(Instant::now(), Consistency::Linearizable, barrier).await?;
+    }
+    let (sender, mut unblocked) = oneshot::channel();
+    let (mut sender, mut stopped) = (Some(sender), pin!(stopping.begun()));
+    loop {
+        if waiter.is_due() && shared.pause.left(|| true).is_none() {
+            let has_waited = sender.is_none();
+            if has_waited && outlet.closed().now_or_never().is_some() {
+                break;
+            }
+            if let Some(replies) = attempt(session, call, output, &mut waiter, has_waited).await? {
+                return Ok(Some(replies));
+            }
+        }
+        if let Some(sender) = sender.take() {
+            *session.client.unblock.lock() = Some(sender);
+        }
+        tokio::select! {
+            biased;
+            () = outlet.closed() => break,
+            reason = &mut unblocked => return if reason == Ok(Unblock::Error) { Err(UNBLOCKED) } else { Ok(None) },
+            () = expiry(deadline) => return Ok(None),
+            () = &mut stopped => {
+                session.is_closing = true;
+                return Err(STOPPING);
+            }
+            () = waiter.changed() => {}
+            () = sleep(CHECK_INTERVAL) => kv.check_quorum()?,
+        }
+    }
+    session.is_closing = true;
+    Ok(None)
+}
+
+/// Runs the command once. A client that has waited goes on waiting through a change of leader.
+async fn attempt(
+    session: &mut Session,
+    call: Call<'_>,
+    output: &Output,
+    waiter: &mut Waiter,
+    has_waited: bool,
+) -> Result<Option<Replies>, Error> {
+    match evaluate::pipeline(session, &[call], output.protocol).await {
+        Ok(replies) if matches!(&replies.bytes[..], b"_\r\n" | b"$-1\r\n" | b"*-1\r\n") => waiter.park(),
+        Err(Error::NoLeader | Error::Overloaded) if has_waited => {}
+        other => return other.map(Some),
+    }
+    Ok(None)
+}
+
+async fn expiry(deadline: Option<Instant>) {
+    match deadline {
+        Some(deadline) => sleep_until(deadline).await,
+        None => pending().await,
+    }
+}

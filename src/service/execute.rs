@@ -1,0 +1,236 @@
+//! Runs Redis commands for every front-end.
+//!
+//! ```text
+//! only reads        --> read barrier, then a view of this node's store
+//! writes            --> a round of the leader
+//! below level 4     --> a view of this node's store, then a transaction with version checks
+//! ```
+//!
+//! A write cannot be repeated, so its replies need their memory first. The evaluation therefore gets a limit for
+//! replies. A command that would pass it does not run, and is sent again once the client's share has grown.
+
+use std::pin::pin;
+
+use tokio::time::Instant;
+
+use super::draft::Draft;
+use super::error::{Code, Error};
+use super::history::Timed;
+use super::kv::Kv;
+use super::memory::{Part, Share};
+use super::pipeline::{Edit, Edited};
+use super::read_limit;
+use crate::commands::{Batch, Call, Counts, Failure, Pace, Replies, Terms, evaluate};
+use crate::model::{Database, Key, Kind, Level, Principal};
+use crate::raft::{Consistency, View, Waiter};
+
+/// Memory for replies that every batch has, and that each of its commands adds. Neither needs the budget.
+const BATCH_REPLY_BYTES: usize = 16 << 10;
+const COMMAND_REPLY_BYTES: usize = 64;
+
+/// Reads can be repeated, so their replies may take this much before they are counted.
+const READ_REPLY_BYTES: usize = 256 << 10;
+
+/// Attempts of a pipeline with version checks. Then it fails with a conflict, and its caller runs it in parts.
+const PIPELINE_ATTEMPTS: usize = 2;
+
+impl Kv {
+    /// Runs commands on keys, which all come from one buffer. Replies to at least one command of a pipeline; the caller
+    /// sends the rest again. `terms.reply_bytes` is the expected size of the replies, or 0.
+    ///
+    /// # Errors
+    /// After every error but [`Error::UnknownOutcome`], nothing was changed.
+    pub(crate) async fn execute(
+        &self,
+        operation: &'static str,
+        calls: &[Call<'_>],
+        mut terms: Terms,
+        consistency: Consistency,
+    ) -> Result<Replies, Error> {
+        let timed = self.time(operation);
+        let free_reply_bytes = BATCH_REPLY_BYTES + calls.len() * COMMAND_REPLY_BYTES;
+        let granted = if Share::try_grow(Part::Values, terms.reply_bytes) { terms.reply_bytes } else { 0 };
+        terms.reply_bytes = free_reply_bytes + granted;
+        let mut is_local = !calls.iter().any(|call| call.spec.writes());
+        loop {
+            let replies = match is_local {
+                true => self.read_locally(calls, &mut terms, consistency, &timed).await?,
+                // Boxed, so that a read does not move the far larger future of a write.
+                false => Some(Box::pin(self.write_commands(calls, &mut terms, &timed)).await?),
+            };
+            match replies {
+                None => is_local = false,
+                Some(replies) if replies.ends.is_empty() && replies.wanted_bytes > 0 => {
+                    let wanted = replies.wanted_bytes + replies.wanted_bytes / 4;
+                    Share::grow(Part::Values, wanted, self.deadline(&timed)).await?;
+                    terms.reply_bytes = free_reply_bytes + wanted;
+                }
+                Some(replies) => {
+                    self.counters.evaluated(&replies.counts);
+                    return Ok(replies);
+                }
+            }
+        }
+    }
+
+    /// Fails unless the cluster has collections and databases. `subject` names what needs them.
+    pub(crate) async fn require_types(&self, subject: &str) -> Result<(), Error> {
+        if self.node.level() < Level::TYPES {
+            // This node may not have applied the raise yet.
+            self.node.barrier(Consistency::Linearizable, self.patience()).await?;
+        }
+        if self.node.level() < Level::TYPES {
+            return Err(Error::Conflict(Level::TYPES.requirement(subject).into()));
+        }
+        Ok(())
+    }
+
+    /// Each database that has keys on this node, with their number and the number of those with a deadline.
+    pub(crate) fn databases(&self, principal: &Principal) -> Result<Vec<(Database, u64, u64)>, Error> {
+        self.knows(principal)?;
+        Ok(self.node.databases())
+    }
+
+    /// Lines up for elements of these keys, behind the clients of this node that already wait for them.
+    pub(crate) fn waiter(&self, keys: impl Iterator<Item = Key>, kind: Kind) -> Waiter {
+        self.node.waiter(keys, kind)
+    }
+
+    /// A view with these keys.
+    pub(super) async fn view<I: Iterator<Item = Key>>(
+        &self,
+        principal: &Principal,
+        keys: impl Fn() -> I,
+        consistency: Consistency,
+        deadline: Instant,
+    ) -> Result<View<'static>, Error> {
+        self.check_staleness(consistency)?;
+        self.node.view(principal, keys, consistency, deadline).await?.map_err(|_| read_limit::exceeded())
+    }
+
+    /// `None` if a command reads keys that it does not declare: only a round sees those in the same state.
+    async fn read_locally(
+        &self,
+        calls: &[Call<'_>],
+        terms: &mut Terms,
+        consistency: Consistency,
+        timed: &Timed<'_>,
+    ) -> Result<Option<Replies>, Error> {
+        let (deadline, granted) = (self.deadline(timed), terms.reply_bytes);
+        loop {
+            let mut view = {
+                let view = pin!(self.view(&terms.principal, || keys(calls, terms), consistency, deadline));
+                self.read_with_quorum(timed.started(), consistency, view).await?
+            };
+            terms.reply_bytes = granted.max(READ_REPLY_BYTES);
+            let replies = evaluate(&mut view, calls, terms, &|view| pace(view, deadline));
+            terms.reply_bytes = granted;
+            if !view.take_missing().is_empty() {
+                return Ok(None);
+            }
+            let bytes = replies.bytes.len();
+            if Share::try_grow(Part::Values, bytes) {
+                self.node.note_touches(view.take_touches());
+                return Ok(Some(replies));
+            }
+            drop((view, replies));
+            read_limit::wait_to_repeat(bytes, deadline).await?;
+        }
+    }
+
+    async fn write_commands(
+        &self,
+        calls: &[Call<'_>],
+        terms: &mut Terms,
+        timed: &Timed<'_>,
+    ) -> Result<Replies, Error> {
+        self.admits(&terms.principal)?;
+        terms.free_bytes = self.node.free_bytes();
+        if self.node.level() < Level::TYPES
+            && let Some(replies) = Box::pin(self.write_with_checks(calls, terms, timed)).await?
+        {
+            return Ok(replies);
+        }
+        let evaluate =
+            async { Ok(self.node.evaluate(Batch::new(calls, terms.clone()), self.deadline(timed)).await?) };
+        let evaluate = pin!(evaluate);
+        let write = self.write_with_quorum(timed.started(), evaluate);
+        if calls.iter().any(|call| matches!(call.spec.name, "flushall" | "flushdb")) {
+            return Box::pin(self.audited_clear(terms.principal, write, |replies| replies.counts.clears > 0))
+                .await;
+        }
+        write.await
+    }
+
+    /// `None` if the level turns out to have rounds.
+    async fn write_with_checks(
+        &self,
+        calls: &[Call<'_>],
+        terms: &Terms,
+        timed: &Timed<'_>,
+    ) -> Result<Option<Replies>, Error> {
+        let attempts = (calls.len() > 1 && !terms.is_atomic).then_some(PIPELINE_ATTEMPTS);
+        let edit = Edit { operation: "", watched: &[], attempts };
+        let deadline = self.deadline(timed);
+        let task = |Draft { view, .. }: &mut Draft| {
+            (view.level() < Level::TYPES).then(|| evaluate(view, calls, terms, &|view| pace(view, deadline)))
+        };
+        let edited =
+            self.edit_keys(&terms.principal, edit, keys(calls, terms).collect(), timed, task).await?;
+        let Edited::Done(Some(replies)) = edited else { return Ok(None) };
+        // The edit has counted the writes.
+        let counts = Counts { hits: replies.counts.hits, misses: replies.counts.misses, ..Counts::default() };
+        Ok(Some(Replies { counts, ..replies }))
+    }
+}
+
+/// The keys that the commands declare, and the watched ones.
+fn keys(calls: &[Call<'_>], terms: &Terms) -> impl Iterator<Item = Key> {
+    calls.iter().flat_map(Call::keys).chain(terms.watched.iter().map(|(key, _)| key.clone()))
+}
+
+/// A pipeline on this node pauses after much work, so that other connections get their turn.
+fn pace(view: &View<'_>, deadline: Instant) -> Pace {
+    const TURN_BYTES: u64 = 64 << 20;
+    match Instant::now() < deadline {
+        true if view.spent_bytes() < TURN_BYTES => Pace::Go,
+        true => Pace::Yield,
+        false => Pace::Stop,
+    }
+}
+
+impl Code {
+    /// The code of an error reply that begins with `word`.
+    pub(crate) fn from_reply(word: &[u8]) -> Code {
+        match word {
+            b"OOM" => Code::OutOfMemory,
+            b"TRYAGAIN" | b"CLUSTERDOWN" => Code::NoLeader,
+            b"LOADING" => Code::Unavailable,
+            b"MISCONF" => Code::OutOfDisk,
+            b"UNKNOWN" => Code::UnknownOutcome,
+            b"NOAUTH" | b"WRONGPASS" => Code::Unauthenticated,
+            b"NOPERM" => Code::Forbidden,
+            _ => Code::InvalidArgument,
+        }
+    }
+}
+
+impl From<Error> for Failure {
+    /// Uses the codes on which clients retry (`TRYAGAIN`, `CLUSTERDOWN`, `LOADING`) only if nothing was changed.
+    fn from(error: Error) -> Failure {
+        let code = match error.code() {
+            _ if error == Error::WrongPassword => return Failure::WRONG_PASSWORD,
+            _ if error == Error::CUT_OFF => "CLUSTERDOWN",
+            Code::Unauthenticated => return Failure::NO_LOGIN,
+            Code::Forbidden => return Failure::NO_ACCESS,
+            Code::OutOfMemory => return Failure::OUT_OF_MEMORY,
+            Code::ValueTooLarge => return Failure::TOO_LONG,
+            Code::NoLeader | Code::Overloaded => "TRYAGAIN",
+            Code::Unavailable => "LOADING",
+            Code::OutOfDisk => "MISCONF",
+            Code::UnknownOutcome => "UNKNOWN",
+            _ => "ERR",
+        };
+        Failure::new(format!("{code} {error}"))
+    }
+}

@@ -1,0 +1,28 @@
+//! The value of a list, set, hash or sorted set in memory.
+//!
+//! All types use one counted, copy-on-write B+ tree, so a clone costs O(1).
+//!
+//! ```text
+//!                      sequence                    index
+//! list                 element                     none
+//! small set or hash    name -> value, as inserted  none
+//! large set or hash    empty                       member hash + name -> value
+//! small sorted set     score + member              none
+//! large sorted set     score + member              member hash + member -> score
+//! ```
+//!
+//! A small set, hash or sorted set is one leaf. It becomes large when it outgrows that leaf, and stays large.
+//! The hash and the cost depend on the contents alone, never on the form or on the shape of a tree.
+
+mod edit;
+mod iter;
+mod measure;
+mod packed;
+mod splice;
+#[cfg(test)]
+mod tests;
+mod tree;
+mod value;
+
+pub(crate) use packed::Packed;
+pub(crate) use value::Collection;

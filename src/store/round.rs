@@ -1,0 +1,247 @@
+//! Rounds: the view on which the leader evaluates commands, and the apply of their mutations.
+//!
+//! ```text
+//! check the base -> mutations -> touches, expiry -> evict, sparing the round's keys
+//! ```
+//!
+//! The leader has judged rights, types and space, so apply judges nothing. A mutation that does not suit its key is
+//! skipped, on all replicas alike.
+
+use std::collections::BTreeMap;
+
+use super::effects::Effects;
+use super::hash::words;
+use super::level::SWEEP_STEPS;
+use super::limits::Need;
+use super::state::Store;
+use super::view::{Fault, HEAVY_ELEMENTS, Source, Space, Stored, Value, View};
+use super::write::Target;
+use crate::model::{
+    Database, Edit, Eviction, Key, Kind, Mutation, Patch, Principal, Round, Timestamp, Touch,
+};
+use crate::store::collection::Collection;
+use crate::store::keyspace::{Keyspace, Payload, Record, Totals, cost_of};
+
+/// The results of a round's heavy edits, built outside the store's lock. They are found by the number of their mutation,
+/// and hold for a key of the given version.
+#[derive(Default)]
+pub(crate) struct Prebuilt(BTreeMap<usize, (u64, Collection)>);
+
+impl Prebuilt {
+    /// Applies the edits to the clones that [`Store::prebuild`] took. This takes long.
+    pub(crate) fn build(&mut self, round: &Round) {
+        for (number, (_, collection)) in &mut self.0 {
+            match &round.mutations[*number] {
+                Mutation::Edit { edit, .. } => collection.apply(edit),
+                Mutation::Store { kind, elements, .. } => {
+                    collection.apply(&Edit::fill(*kind, elements.clone()))
+                }
+                _ => {}
+            }
+        }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+}
+
+impl Store {
+    /// A view at `now` for `principal`, with these keys. The store judges the space for its changes later.
+    pub(crate) fn view(
+        &self,
+        principal: &Principal,
+        now: Timestamp,
+        keys: impl Iterator<Item = Key>,
+    ) -> Result<View<'static>, Fault> {
+        let mut view =
+            View::new((self.now, now), (self.level, self.settings.max_value_bytes), self.space(), None);
+        view.act_as(self.accounts.rights(principal, view.now()).permit());
+        for key in keys {
+            view.load(key, |key| self.fetch(key));
+            view.spend(0)?;
+        }
+        Ok(view)
+    }
+
+    /// The view of a round at `now`. The store must not change until the round is proposed.
+    pub(crate) fn round_view<'a>(&self, now: Timestamp, source: Source<'a>) -> View<'a> {
+        let mut space = Space { limits: Some(self.limits(&self.settings)), ..self.space() };
+        for keyspace in self.databases.iter() {
+            space.evictable[keyspace.database.index()] = match self.settings.eviction {
+                Eviction::Lru => keyspace.totals,
+                Eviction::VolatileLru | Eviction::VolatileTtl => keyspace.volatile_totals,
+                Eviction::NoEviction => some_expired(keyspace, now.max(self.now)),
+            };
+        }
+        View::new((self.now, now), (self.level, self.settings.max_value_bytes), space, Some(source))
+    }
+
+    fn space(&self) -> Space {
+        let mut totals = [Totals::default(); Database::COUNT];
+        self.databases.iter().for_each(|keyspace| totals[keyspace.database.index()] = keyspace.totals);
+        Space { totals, evictable: Default::default(), eviction: self.settings.eviction, limits: None }
+    }
+
+    /// Copies a key out, even if it has expired.
+    pub(crate) fn fetch(&self, key: &Key) -> Option<Stored> {
+        self.databases.record(key).map(|record| Stored::new(&record, key.database().slot(record.slot())))
+    }
+
+    /// The hash that a round carries.
+    pub(crate) fn base(&self) -> u64 {
+        let hash = self.state_hash();
+        words([hash.contents, hash.order, hash.globals])
+    }
+
+    /// Clones the collections that the heavy edits of a round begin from.
+    pub(crate) fn prebuild(&self, round: &Round) -> Prebuilt {
+        let clones = round.mutations.iter().enumerate().filter_map(|(number, mutation)| match mutation {
+            Mutation::Store { kind, elements, .. } if elements.len() > HEAVY_ELEMENTS => {
+                Some((number, (0, Collection::new(*kind))))
+            }
+            Mutation::Edit { key, kind, edit } if edit.count() > HEAVY_ELEMENTS => {
+                let record = self.databases.record(key).filter(|record| record.kind() == *kind);
+                let collection =
+                    record.and_then(|record| record.collection()).unwrap_or(Collection::new(*kind));
+                Some((number, (record.map_or(0, |record| record.version()), collection)))
+            }
+            _ => None,
+        });
+        Prebuilt(clones.collect())
+    }
+
+    /// Applies a log entry with a round, in place of [`Store::open_entry`]. Returns `false` if the round was evaluated
+    /// on another state; the entry then only moves time on.
+    pub(crate) fn apply_round(
+        &mut self,
+        (at, touches): (Timestamp, &[Touch]),
+        round: &Round,
+        mut prebuilt: Prebuilt,
+        effects: &mut Effects,
+    ) -> bool {
+        if round.base != self.base() {
+            self.open_entry(at, touches, effects);
+            return false;
+        }
+        self.now = self.now.max(at);
+        let limits = self.limits(&self.settings);
+        for (number, mutation) in round.mutations.iter().enumerate() {
+            self.mutate(mutation, prebuilt.0.remove(&number), effects);
+        }
+        self.maintain(touches, effects);
+        let keys = round.mutations.iter().flat_map(Mutation::keys);
+        let need = Need::over(self.databases.totals(), limits);
+        if need.is_some() {
+            self.make_room(need, keys.clone(), self.settings.eviction, effects);
+            self.guard.disarm(&mut self.databases);
+        }
+        self.approach_limits(keys, effects);
+        true
+    }
+
+    fn mutate(&mut self, mutation: &Mutation, prebuilt: Option<(u64, Collection)>, effects: &mut Effects) {
+        match mutation {
+            Mutation::Command(command) => _ = self.carry_out(command, None, effects),
+            Mutation::Splice { key, patches } => self.splice(key, patches, effects),
+            Mutation::Edit { key, kind, edit } => self.edit((key, *kind), edit, prebuilt, effects),
+            Mutation::Store { key, kind, elements } => {
+                let build = || edited(Collection::new(*kind), &Edit::fill(*kind, elements.clone()));
+                let target = self.open(key, effects);
+                self.put_collection(target, prebuilt.map_or_else(build, |(_, built)| built), None, effects);
+            }
+            Mutation::Copy { from, to } | Mutation::Move { from, to } => {
+                let source = self.open(from, effects);
+                let Some(Stored { entry, .. }) = self.fetch(from) else { return };
+                if matches!(mutation, Mutation::Move { .. }) {
+                    self.delete(source, effects);
+                }
+                let target = self.open(to, effects);
+                match entry.value {
+                    Value::String(string) => {
+                        _ = self.write(target, (&string).into(), entry.deadline, effects)
+                    }
+                    Value::Collection(collection) => {
+                        self.put_collection(target, collection, entry.deadline, effects)
+                    }
+                }
+            }
+            Mutation::Clear(database) => _ = self.clear(*database, effects),
+        }
+    }
+
+    fn splice(&mut self, key: &Key, patches: &[Patch], effects: &mut Effects) {
+        let target = self.open(key, effects);
+        let record = target.found.map(|place| self.databases.at(place));
+        if record.is_some_and(|record| record.kind() != Kind::String) {
+            return;
+        }
+        let old = record.map_or(&[][..], |record| record.value());
+        let mut string = Vec::with_capacity(patches.iter().map(Patch::end).fold(old.len(), usize::max));
+        string.extend_from_slice(old);
+        patches.iter().for_each(|patch| patch.apply(&mut string));
+        let deadline = record.and_then(|record| record.deadline());
+        self.write(target, Payload::Bytes(Kind::String, string.into()), deadline, effects);
+    }
+
+    fn edit(
+        &mut self,
+        (key, kind): (&Key, Kind),
+        edit: &Edit,
+        prebuilt: Option<(u64, Collection)>,
+        effects: &mut Effects,
+    ) {
+        let target = self.open(key, effects);
+        let record = target.found.map(|place| self.databases.at(place));
+        if record.is_some_and(|record| record.kind() != kind) {
+            return;
+        }
+        let deadline = record.and_then(|record| record.deadline());
+        let version = record.map_or(0, |record| record.version());
+        // An edit that may leave nothing does not run in place.
+        let keeps_some = |large: &Collection| {
+            edit.elements().is_some() && !matches!(edit, Edit::Remove(_)) || edit.count() < large.len()
+        };
+        let collection = match prebuilt {
+            Some((base, built)) if base == version => built,
+            _ if record.and_then(|record| record.large()).is_some_and(keeps_some) => {
+                let mut retained = 0;
+                let in_place = |large: &mut Collection| {
+                    large.apply(edit);
+                    retained = large.take_retained();
+                };
+                self.restamp(target, deadline, in_place, effects);
+                return self.charge_cut(retained, effects);
+            }
+            _ => edited(record.as_ref().and_then(Record::collection).unwrap_or(Collection::new(kind)), edit),
+        };
+        self.put_collection(target, collection, deadline, effects);
+    }
+
+    fn put_collection(
+        &mut self,
+        target: Target<'_>,
+        mut collection: Collection,
+        deadline: Option<Timestamp>,
+        effects: &mut Effects,
+    ) {
+        let retained = collection.take_retained();
+        if collection.is_empty() {
+            return self.delete(target, effects);
+        }
+        self.write(target, collection.into(), deadline, effects);
+        self.charge_cut(retained, effects);
+    }
+}
+
+fn edited(mut collection: Collection, edit: &Edit) -> Collection {
+    collection.apply(edit);
+    collection
+}
+
+/// The totals of a bounded number of the entries that have expired at `now`.
+fn some_expired(keyspace: &Keyspace, now: Timestamp) -> Totals {
+    let addresses =
+        keyspace.deadlines.due(now, SWEEP_STEPS).into_iter().filter_map(|slot| keyspace.slots.get(slot));
+    addresses.map(|address| Totals { bytes: cost_of(&keyspace.records.at(address)), keys: 1 }).sum()
+}

@@ -1,0 +1,99 @@
+//! A key's value outside the store.
+
+use bytes::Bytes;
+
+use crate::model::{Denial, Key, Kind, Slot, Timestamp, Version};
+use crate::store::collection::Collection;
+use crate::store::keyspace::Record;
+use crate::store::level::cost;
+
+/// Why an operation on a view failed. After [`Fault::aborts`] the caller must roll the unit back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Fault {
+    /// The key holds another type.
+    WrongType,
+    /// A value or an element exceeds `max_value_bytes`.
+    ValueTooLarge,
+    /// The feature level has no databases yet.
+    Level,
+    Denied(Denial),
+    /// The unit has read or computed more than [`MAX_READ_BYTES`](crate::model::limits::MAX_READ_BYTES).
+    TooMuchWork,
+    /// Its mutations exceed [`MAX_ROUND_BYTES`](crate::model::limits::MAX_ROUND_BYTES).
+    TooLarge,
+    /// The store cannot free enough space for it.
+    OutOfMemory,
+    /// It has to open a round.
+    Deferred,
+}
+
+impl Fault {
+    /// Whether it fails a whole transaction, and not only its command.
+    pub(super) fn aborts(self) -> bool {
+        !matches!(self, Fault::WrongType | Fault::ValueTooLarge | Fault::Level)
+    }
+}
+
+#[derive(Clone)]
+pub(crate) enum Value {
+    String(Bytes),
+    /// Never empty.
+    Collection(Collection),
+}
+
+/// A key that is present. Cloning takes constant time.
+#[derive(Clone)]
+pub(crate) struct Entry {
+    pub(crate) value: Value,
+    pub(crate) deadline: Option<Timestamp>,
+}
+
+/// An entry as the store holds it. Its deadline may have passed.
+#[derive(Clone)]
+pub(crate) struct Stored {
+    pub(crate) entry: Entry,
+    pub(crate) version: Version,
+    pub(crate) slot: Slot,
+}
+
+impl Entry {
+    pub(crate) fn kind(&self) -> Kind {
+        match &self.value {
+            Value::String(_) => Kind::String,
+            Value::Collection(collection) => collection.kind(),
+        }
+    }
+
+    pub(crate) fn string(&self) -> Option<&Bytes> {
+        if let Value::String(string) = &self.value { Some(string) } else { None }
+    }
+
+    /// The accounted bytes of the value.
+    pub(crate) fn size(&self) -> usize {
+        match &self.value {
+            Value::String(string) => string.len(),
+            Value::Collection(collection) => collection.cost() as usize,
+        }
+    }
+
+    /// Its share of `max_bytes` under this key.
+    pub(crate) fn cost(&self, key: &Key) -> u64 {
+        cost(key.as_bytes().len(), self.size())
+    }
+
+    pub(super) fn is_expired(&self, now: Timestamp) -> bool {
+        self.deadline.is_some_and(|deadline| deadline <= now)
+    }
+}
+
+impl Stored {
+    /// Copies a record that lies in the store-wide `slot`.
+    pub(crate) fn new(record: &Record<'_>, slot: Slot) -> Stored {
+        let value = record.collection().map_or_else(|| Value::String(record.string()), Value::Collection);
+        Stored {
+            entry: Entry { value, deadline: record.deadline() },
+            version: Version(record.version()),
+            slot,
+        }
+    }
+}

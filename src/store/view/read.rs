@@ -1,0 +1,99 @@
+//! Reads of a view.
+
+use bytes::Bytes;
+
+use super::entry::{Entry, Fault, Value};
+use super::state::{View, opened};
+use crate::model::{
+    Access, Answer, Database, Found, Item, Key, Kind, Page, Query, Role, Slot, Touch, Version,
+};
+use crate::store::collection::Collection;
+
+impl View<'_> {
+    /// A key of any type. This is no use of it.
+    pub(crate) fn peek(&mut self, key: &Key) -> Result<Option<&Entry>, Fault> {
+        self.open(Access::Read, key)?;
+        Ok(opened(&mut self.keys, key).entry(self.now))
+    }
+
+    /// A key of any type. It counts as used, and as a hit or a miss.
+    pub(crate) fn get(&mut self, key: &Key) -> Result<Option<&Entry>, Fault> {
+        Ok(self.read(key)?.0)
+    }
+
+    pub(crate) fn string(&mut self, key: &Key) -> Result<Option<&Bytes>, Fault> {
+        self.get(key)?.map(|entry| entry.string().ok_or(Fault::WrongType)).transpose()
+    }
+
+    /// A collection of this type; an empty one if the key is absent. Clone it to hold it across other calls.
+    pub(crate) fn collection(&mut self, key: &Key, kind: Kind) -> Result<&Collection, Fault> {
+        match self.read(key)? {
+            (Some(Entry { value: Value::Collection(collection), .. }), _) if collection.kind() == kind => {
+                Ok(collection)
+            }
+            (Some(_), _) => Err(Fault::WrongType),
+            (None, empty) => {
+                *empty = Collection::new(kind);
+                Ok(empty)
+            }
+        }
+    }
+
+    /// Whether a key still has this version, and nothing in the view has written it.
+    pub(crate) fn is_at(&mut self, key: &Key, version: Version) -> Result<bool, Fault> {
+        self.open(Access::Read, key)?;
+        let opened = opened(&mut self.keys, key);
+        let stored = opened.stored.as_ref().filter(|stored| !stored.entry.is_expired(self.now));
+        // A clear leaves an absent key as it is.
+        let is_untouched = opened.written.is_none() || stored.is_none() && !opened.is_protected;
+        Ok(is_untouched && stored.map_or(Version::ABSENT, |stored| stored.version) == version)
+    }
+
+    /// The number of keys, with those that have expired and are not removed yet.
+    pub(crate) fn len(&mut self, database: Database) -> Result<u64, Fault> {
+        self.permit.rights().as_role(Role::Reader).map_err(|denial| self.fail(Fault::Denied(denial)))?;
+        Ok(self.space.totals[database.index()].keys)
+    }
+
+    /// Answers a query about single keys as the store would, but without versions and slots.
+    pub(crate) fn answer(&mut self, query: &Query) -> Result<Answer, Fault> {
+        let version = Version::ABSENT;
+        Ok(match query {
+            Query::Get(key) => match self.get(key)? {
+                None => Answer::Value(None),
+                Some(entry) => {
+                    let value = entry.string().cloned().unwrap_or_default();
+                    let found = Found { value, version, deadline: entry.deadline, slot: Slot(u32::MAX) };
+                    if entry.kind() == Kind::String {
+                        Answer::Value(Some(found))
+                    } else {
+                        Answer::Collection(found)
+                    }
+                }
+            },
+            Query::Describe(key) => Answer::Item(self.peek(key)?.map(|entry| Item {
+                key: key.clone(),
+                size: entry.size() as u64,
+                version,
+                deadline: entry.deadline,
+                value: None,
+            })),
+            Query::Scan { .. } => Answer::Page(Page { items: Vec::new(), cursor: None }),
+            Query::Many(queries) => {
+                Answer::Many(queries.iter().map(|query| self.answer(query)).collect::<Result<_, _>>()?)
+            }
+        })
+    }
+
+    fn read(&mut self, key: &Key) -> Result<(Option<&Entry>, &mut Collection), Fault> {
+        self.open(Access::Read, key)?;
+        let opened = opened(&mut self.keys, key);
+        if self.is_touching && !std::mem::replace(&mut opened.is_used, true) {
+            let stored = opened.stored.as_ref();
+            self.touches.extend(stored.map(|stored| Touch { slot: stored.slot, version: stored.version }));
+        }
+        let entry = opened.entry(self.now);
+        *if entry.is_some() { &mut self.lookups.hits } else { &mut self.lookups.misses } += 1;
+        Ok((entry, &mut self.empty))
+    }
+}

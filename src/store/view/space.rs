@@ -1,0 +1,56 @@
+//! Predicts whether the store can make room for the changes of a view.
+
+use crate::model::{Database, Eviction, Key, Timestamp};
+use crate::store::keyspace::Totals;
+use crate::store::limits::{Limits, Need};
+
+use super::entry::Entry;
+
+/// The totals of the store with the changes so far.
+#[derive(Clone)]
+pub(crate) struct Space {
+    pub(crate) totals: [Totals; Database::COUNT],
+    /// The entries that apply may remove: those that the policy allows and the view has not written.
+    pub(crate) evictable: [Totals; Database::COUNT],
+    pub(crate) eviction: Eviction,
+    /// `None` if the store itself judges the space.
+    pub(crate) limits: Option<Limits>,
+}
+
+impl Space {
+    pub(super) fn bytes(&self) -> u64 {
+        self.totals.iter().map(|totals| totals.bytes).sum()
+    }
+
+    /// Notes the first write to a stored entry, which protects it from eviction.
+    pub(super) fn protect(&mut self, key: &Key, stored: &Entry, now: Timestamp) {
+        let was_evictable = match self.eviction {
+            Eviction::Lru => true,
+            Eviction::VolatileLru | Eviction::VolatileTtl => stored.deadline.is_some(),
+            Eviction::NoEviction => stored.is_expired(now),
+        };
+        if was_evictable {
+            // Under `noeviction` only some of the expired entries are counted.
+            let evictable = &mut self.evictable[key.database().index()];
+            evictable.bytes = evictable.bytes.saturating_sub(stored.cost(key));
+            evictable.keys = evictable.keys.saturating_sub(1);
+        }
+    }
+
+    pub(super) fn replace(&mut self, database: Database, old_cost: Option<u64>, new_cost: Option<u64>) {
+        let totals = &mut self.totals[database.index()];
+        old_cost.into_iter().for_each(|cost| totals.subtract(cost));
+        new_cost.into_iter().for_each(|cost| totals.add(cost));
+    }
+
+    pub(super) fn clear(&mut self, database: Database) {
+        self.totals[database.index()] = Totals::default();
+        self.evictable[database.index()] = Totals::default();
+    }
+
+    pub(super) fn fits(&self) -> bool {
+        let Some(limits) = self.limits else { return true };
+        let need = Need::over(self.totals.into_iter().sum(), limits);
+        !need.is_some() || need.is_within(self.evictable.into_iter().sum())
+    }
+}

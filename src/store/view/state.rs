@@ -1,0 +1,227 @@
+//! The state of a view, and how it opens keys.
+
+use std::collections::BTreeMap;
+
+use super::entry::{Entry, Fault, Stored};
+use super::space::Space;
+use crate::model::limits::MAX_READ_BYTES;
+use crate::model::{Access, Database, Denial, Key, Kind, Level, Mutation, Timestamp, Touch};
+use crate::store::accounts::Permit;
+use crate::store::collection::Collection;
+
+/// Loading a value copies at most about this many bytes. The store shares larger ones.
+const COPIED_BYTES: usize = 8 << 10;
+
+/// Fetches a key from a store that does not change while the view lives.
+pub(crate) type Source<'a> = &'a (dyn Fn(&Key) -> Option<Stored> + Sync);
+
+/// Reads of values that found one, and that found none.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Lookups {
+    pub(crate) hits: u64,
+    pub(crate) misses: u64,
+}
+
+/// A key that the view knows.
+pub(super) struct Opened {
+    pub(super) stored: Option<Stored>,
+    /// `None` until the view writes the key.
+    pub(super) written: Option<Written>,
+    pub(super) is_used: bool,
+    /// Whether the stored entry is out of the evictable totals.
+    pub(super) is_protected: bool,
+}
+
+pub(super) struct Written {
+    pub(super) entry: Option<Entry>,
+    /// Whether only the deadline differs from the stored entry.
+    pub(super) keeps_value: bool,
+    /// Whether the last mutation of the key is a splice, which further ones join for free.
+    pub(super) is_spliced: bool,
+}
+
+/// The start of a unit: a command of a pipeline, or a whole transaction.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Mark {
+    pub(super) mutations: usize,
+    pub(super) log_bytes: usize,
+    pub(super) spent_bytes: u64,
+    /// The accounted bytes, noted at the unit's first write.
+    pub(super) store_bytes: Option<u64>,
+}
+
+/// The keys that commands read and write.
+pub(crate) struct View<'a> {
+    pub(super) now: Timestamp,
+    /// The time of the store, which may be before `now`.
+    store_now: Timestamp,
+    pub(super) level: Level,
+    pub(super) max_value_bytes: u64,
+    source: Option<Source<'a>>,
+    pub(super) keys: BTreeMap<Key, Opened>,
+    pub(super) cleared: [bool; Database::COUNT],
+    pub(super) space: Space,
+    pub(super) stored_space: Space,
+    pub(super) permit: Permit,
+    /// Stands for an absent collection.
+    pub(super) empty: Collection,
+    pub(super) mutations: Vec<Mutation>,
+    pub(super) log_bytes: usize,
+    pub(super) spent_bytes: u64,
+    pub(super) mark: Mark,
+    /// The fault that has aborted the unit.
+    pub(super) abort: Option<Fault>,
+    passed: Option<Timestamp>,
+    missing: Vec<Key>,
+    pub(super) touches: Vec<Touch>,
+    /// Whether reads count as uses in the LRU order.
+    pub(crate) is_touching: bool,
+    pub(crate) lookups: Lookups,
+}
+
+impl Opened {
+    pub(super) fn entry(&self, now: Timestamp) -> Option<&Entry> {
+        match &self.written {
+            Some(written) => written.entry.as_ref(),
+            None => self.stored.as_ref().map(|stored| &stored.entry).filter(|entry| !entry.is_expired(now)),
+        }
+    }
+}
+
+impl<'a> View<'a> {
+    /// A view at `now` of a store whose time is `store_now`. It allows nothing before [`View::act_as`].
+    pub(crate) fn new(
+        (store_now, now): (Timestamp, Timestamp),
+        (level, max_value_bytes): (Level, u64),
+        space: Space,
+        source: Option<Source<'a>>,
+    ) -> View<'a> {
+        View {
+            now: now.max(store_now),
+            store_now,
+            level,
+            max_value_bytes,
+            source,
+            keys: BTreeMap::new(),
+            cleared: Default::default(),
+            stored_space: space.clone(),
+            space,
+            permit: Permit::None(Denial::Unauthenticated),
+            empty: Collection::new(Kind::List),
+            mutations: Vec::new(),
+            log_bytes: 0,
+            spent_bytes: 0,
+            mark: Mark::default(),
+            abort: None,
+            passed: None,
+            missing: Vec::new(),
+            touches: Vec::new(),
+            is_touching: true,
+            lookups: Lookups::default(),
+        }
+    }
+
+    /// Sets the rights for all further accesses.
+    pub(crate) fn act_as(&mut self, permit: Permit) {
+        self.permit = permit;
+    }
+
+    /// Cluster time. A key whose deadline is at or before it is absent.
+    pub(crate) fn now(&self) -> Timestamp {
+        self.now
+    }
+
+    pub(crate) fn level(&self) -> Level {
+        self.level
+    }
+
+    /// The maximum size of a string, and of an element of a collection.
+    pub(crate) fn max_value_bytes(&self) -> u64 {
+        self.max_value_bytes
+    }
+
+    /// Makes a key known, unless it is already.
+    pub(crate) fn load(&mut self, key: Key, fetch: impl FnOnce(&Key) -> Option<Stored>) {
+        self.keys.entry(key).or_insert_with_key(|key| {
+            let stored = fetch(key);
+            let deadline = stored.as_ref().and_then(|stored| stored.entry.deadline);
+            let passed = deadline.filter(|deadline| self.store_now < *deadline && *deadline <= self.now);
+            self.passed = self.passed.max(passed);
+            self.spent_bytes +=
+                stored.as_ref().map_or(0, |stored| stored.entry.size().min(COPIED_BYTES)) as u64;
+            Opened { stored, written: None, is_used: false, is_protected: false }
+        });
+    }
+
+    /// The latest deadline that has passed in the view but not yet in the store. No reply may leave before the time of
+    /// the store has reached it, or the key could reappear after a failover.
+    pub(crate) fn passed_deadline(&self) -> Option<Timestamp> {
+        self.passed
+    }
+
+    /// The keys that were accessed but not loaded. They counted as absent, so all results are void.
+    pub(crate) fn take_missing(&mut self) -> Vec<Key> {
+        std::mem::take(&mut self.missing)
+    }
+
+    /// The stored entries that were read.
+    pub(crate) fn take_touches(&mut self) -> Vec<Touch> {
+        std::mem::take(&mut self.touches)
+    }
+
+    /// Counts work, in bytes read or computed. Call it before work that the request's size does not bound.
+    pub(crate) fn spend(&mut self, bytes: u64) -> Result<(), Fault> {
+        self.spent_bytes = self.spent_bytes.saturating_add(bytes);
+        if self.spent_bytes - self.mark.spent_bytes > MAX_READ_BYTES {
+            return Err(self.fail(Fault::TooMuchWork));
+        }
+        Ok(())
+    }
+
+    /// The work of all units so far.
+    pub(crate) fn spent_bytes(&self) -> u64 {
+        self.spent_bytes
+    }
+
+    /// Checks the right to access a key.
+    pub(crate) fn authorize(&mut self, access: Access, key: &[u8]) -> Result<(), Fault> {
+        self.permit.rights().on_key(access, key).map_err(|denial| self.fail(Fault::Denied(denial)))
+    }
+
+    pub(super) fn fail(&mut self, fault: Fault) -> Fault {
+        if fault.aborts() {
+            self.abort.get_or_insert(fault);
+        }
+        fault
+    }
+
+    /// Checks the access, and makes the key known.
+    pub(super) fn open(&mut self, access: Access, key: &Key) -> Result<(), Fault> {
+        self.authorize(access, key.as_bytes())?;
+        if key.database() != Database::DEFAULT && self.level < Level::TYPES {
+            return Err(Fault::Level);
+        }
+        if self.keys.contains_key(key) {
+            return Ok(());
+        }
+        let is_cleared = self.cleared[key.database().index()];
+        if self.source.is_none() {
+            self.missing.push(key.clone());
+        }
+        let source = self.source;
+        self.load(key.clone(), |key| source?(key));
+        if is_cleared {
+            opened(&mut self.keys, key).written = Some(Written::ABSENT);
+        }
+        self.spend(0)
+    }
+}
+
+impl Written {
+    pub(super) const ABSENT: Written = Written { entry: None, keeps_value: false, is_spliced: false };
+}
+
+/// A key after [`View::open`].
+pub(super) fn opened<'k>(keys: &'k mut BTreeMap<Key, Opened>, key: &Key) -> &'k mut Opened {
+    keys.get_mut(key).expect("the key was opened")
+}

@@ -1,0 +1,133 @@
+//! Units of a view, which take effect as a whole or not at all, and the result of a view.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::entry::{Entry, Fault, Value};
+use super::state::{Mark, View};
+use crate::model::limits::MAX_ROUND_BYTES;
+use crate::model::{Check, Command, Condition, Database, Expiry, Key, Mutation, Version};
+
+impl View<'_> {
+    /// Begins a command of a pipeline, or a transaction.
+    pub(crate) fn begin(&mut self) {
+        let (mutations, log_bytes, spent_bytes) = (self.mutations.len(), self.log_bytes, self.spent_bytes);
+        self.mark = Mark { mutations, log_bytes, spent_bytes, store_bytes: None };
+        self.abort = None;
+    }
+
+    /// Checks that the unit may go on.
+    pub(crate) fn check(&self) -> Result<(), Fault> {
+        match self.abort {
+            Some(fault) => Err(fault),
+            None if self.log_bytes > MAX_ROUND_BYTES => Err(self.unless_deferred(Fault::TooLarge)),
+            None => Ok(()),
+        }
+    }
+
+    /// Checks that the finished unit fits into the store, and that the view adds at most `free_bytes` to it. A unit
+    /// that adds nothing needs no memory.
+    pub(crate) fn check_space(&self, free_bytes: u64) -> Result<(), Fault> {
+        let Some(before) = self.mark.store_bytes else { return Ok(()) };
+        let bytes = self.space.bytes();
+        let has_memory = bytes <= before || bytes.saturating_sub(self.stored_space.bytes()) <= free_bytes;
+        if has_memory && self.space.fits() { Ok(()) } else { Err(self.unless_deferred(Fault::OutOfMemory)) }
+    }
+
+    /// A unit fails for its size only if it does so alone.
+    fn unless_deferred(&self, fault: Fault) -> Fault {
+        if self.mark.mutations > 0 { Fault::Deferred } else { fault }
+    }
+
+    /// Undoes the unit. This replays the earlier ones, so that no write has to keep the state before it.
+    pub(crate) fn roll_back(&mut self) {
+        if self.mark.store_bytes.is_none() {
+            return;
+        }
+        let mut mutations = std::mem::take(&mut self.mutations);
+        mutations.truncate(self.mark.mutations);
+        for opened in self.keys.values_mut() {
+            (opened.written, opened.is_protected) = (None, false);
+        }
+        (self.cleared, self.space, self.log_bytes) = (Default::default(), self.stored_space.clone(), 0);
+        mutations.into_iter().for_each(|mutation| self.mutate(mutation));
+        assert_eq!(self.log_bytes, self.mark.log_bytes, "a replay gives the same mutations");
+        self.mark.store_bytes = None;
+    }
+
+    pub(crate) fn mutations(&self) -> &[Mutation] {
+        &self.mutations
+    }
+
+    /// An upper bound for the size of the mutations in the log.
+    pub(crate) fn log_bytes(&self) -> usize {
+        self.log_bytes
+    }
+
+    /// The memory of the strings that the view holds.
+    pub(crate) fn held_bytes(&self) -> usize {
+        let size = |entry: Option<&Entry>| entry.and_then(Entry::string).map_or(0, |string| string.len());
+        let sizes = self.keys.values().map(|opened| {
+            let stored = opened.stored.as_ref().map(|stored| &stored.entry);
+            size_of_val(opened)
+                + size(stored)
+                + size(opened.written.as_ref().and_then(|new| new.entry.as_ref()))
+        });
+        sizes.sum()
+    }
+
+    /// The mutations for the log. Splices of one string are joined while no other mutation names it.
+    pub(crate) fn into_mutations(self) -> Vec<Mutation> {
+        let mut joined = Vec::with_capacity(self.mutations.len());
+        let mut splices = BTreeMap::<Key, usize>::new();
+        for mutation in self.mutations {
+            match mutation {
+                Mutation::Splice { key, patches } => {
+                    let at = *splices.entry(key.clone()).or_insert(joined.len());
+                    match joined.get_mut(at) {
+                        Some(Mutation::Splice { patches: earlier, .. }) => earlier.extend(patches),
+                        _ => joined.push(Mutation::Splice { key, patches }),
+                    }
+                }
+                other => {
+                    if let Mutation::Clear(database) = other {
+                        splices.retain(|key, _| key.database() != database);
+                    }
+                    other.keys().for_each(|key| _ = splices.remove(key));
+                    joined.push(other);
+                }
+            }
+        }
+        joined
+    }
+
+    /// The changes to strings in a form that every feature level has: the versions that the keys must still have, and
+    /// one command for each changed key.
+    pub(crate) fn into_commands(self) -> (Vec<Check>, Vec<Command>) {
+        let version = |key: &Key| {
+            let stored = self.keys[key].stored.as_ref().filter(|stored| !stored.entry.is_expired(self.now));
+            stored.map_or(Version::ABSENT, |stored| stored.version)
+        };
+        let checks = self
+            .keys
+            .keys()
+            .map(|key| Check { key: key.clone(), condition: Condition::Version(version(key)) });
+        let is_cleared = self.cleared[Database::DEFAULT.index()];
+        let mut commands = Vec::from_iter(is_cleared.then_some(Command::Clear));
+        let mut seen = BTreeSet::new();
+        for key in self.mutations.iter().flat_map(Mutation::keys).filter(|key| seen.insert(*key)) {
+            let Some(written) = &self.keys[key].written else { continue };
+            let was_there = version(key) != Version::ABSENT && !is_cleared;
+            let (key, condition) = (key.clone(), Condition::Always);
+            let deadline = written.entry.as_ref().and_then(|entry| entry.deadline);
+            let expiry = deadline.map_or(Expiry::Never, Expiry::At);
+            commands.extend(match written.entry.as_ref().map(|entry| &entry.value) {
+                Some(Value::String(value)) if !written.keeps_value => {
+                    Some(Command::Set { key, value: value.clone(), expiry, condition })
+                }
+                Some(_) => Some(Command::Expire { key, expiry, condition }),
+                None => was_there.then_some(Command::Delete { key, condition }),
+            });
+        }
+        (checks.collect(), commands)
+    }
+}

@@ -1,0 +1,293 @@
+//! Writes to a view. Each is checked first, then applied to the open keys and kept as a mutation.
+
+use bytes::Bytes;
+
+use super::entry::{Entry, Fault, Value};
+use super::state::{Opened, View, Written, opened};
+use crate::model::{
+    Access, Command, Condition, Database, Edit, Elements, Expiry, Key, Kind, Mutation, Outcome, Patch,
+    Timestamp, Version,
+};
+use crate::store::collection::Collection;
+use crate::store::transaction::{Current, Decision, decide};
+
+/// An edit of more elements takes long enough that apply builds it outside the store's lock.
+pub(crate) const HEAVY_ELEMENTS: usize = 1_000;
+
+impl View<'_> {
+    /// Runs a command on keys as the store would. The outcome has no versions.
+    pub(crate) fn execute(&mut self, command: Command) -> Result<Outcome, Fault> {
+        let Some(key) = command.key() else {
+            let keys = self.space.totals[Database::DEFAULT.index()].keys;
+            return match command {
+                Command::Clear => self.clear(Database::DEFAULT).map(|()| Outcome::Cleared { keys }),
+                _ => Ok(Outcome::Aborted),
+            };
+        };
+        self.open(Access::Write, key)?;
+        let entry = opened(&mut self.keys, key).entry(self.now);
+        let created = entry.is_none();
+        let version = Version::ABSENT;
+        let outcome = match decision(&command, entry, self.now, self.max_value_bytes) {
+            Decision::Leave(Outcome::Unmet { .. }) => return Ok(Outcome::Unmet { version }),
+            Decision::Leave(outcome) => return Ok(outcome),
+            Decision::Write(value, deadline) => value.outcome(version, created, deadline),
+            Decision::Restamp(deadline) => Outcome::Written { version, created, deadline },
+            Decision::Vanish(deadline) => Outcome::Written { version, created, deadline: Some(deadline) },
+            Decision::Delete => Outcome::Deleted,
+        };
+        self.mutate(Mutation::Command(command));
+        Ok(outcome)
+    }
+
+    /// Replaces a key of any type by a string.
+    pub(crate) fn put(&mut self, key: &Key, value: Bytes, expiry: Expiry) -> Result<(), Fault> {
+        match self.execute(Command::Set { key: key.clone(), value, expiry, condition: Condition::Always })? {
+            Outcome::ValueTooLarge => Err(Fault::ValueTooLarge),
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns whether the key was present.
+    pub(crate) fn delete(&mut self, key: &Key) -> Result<bool, Fault> {
+        Ok(self.execute(Command::Delete { key: key.clone(), condition: Condition::Always })?
+            == Outcome::Deleted)
+    }
+
+    /// Sets the deadline of a key, if it is present.
+    pub(crate) fn expire(&mut self, key: &Key, expiry: Expiry) -> Result<(), Fault> {
+        self.execute(Command::Expire { key: key.clone(), expiry, condition: Condition::Always }).map(drop)
+    }
+
+    /// Overwrites a string from `offset` on. Creates the key and pads it with zeros as needed.
+    pub(crate) fn splice(&mut self, key: &Key, offset: usize, bytes: Bytes) -> Result<(), Fault> {
+        self.open(Access::Write, key)?;
+        let opened = opened(&mut self.keys, key);
+        let length = match opened.entry(self.now) {
+            Some(entry) => entry.string().ok_or(Fault::WrongType)?.len(),
+            None => 0,
+        };
+        let end = offset.saturating_add(bytes.len());
+        if end as u64 > self.max_value_bytes {
+            return Err(Fault::ValueTooLarge);
+        }
+        // Apply copies and hashes the whole string, once for all splices in a row.
+        let is_spliced = opened.written.as_ref().is_some_and(|written| written.is_spliced);
+        self.spend((length.max(end) - if is_spliced { length } else { 0 }) as u64)?;
+        self.mutate(Mutation::Splice { key: key.clone(), patches: vec![Patch { offset, bytes }] });
+        Ok(())
+    }
+
+    /// Changes a collection, which an absent key starts empty and which is deleted once it is empty. Every edit
+    /// that names an element takes a new version, so leave out the elements that would not change.
+    pub(crate) fn edit(&mut self, key: &Key, kind: Kind, edit: Edit) -> Result<(), Fault> {
+        self.open(Access::Write, key)?;
+        if let Some(elements) = edit.elements().filter(|_| !matches!(edit, Edit::Remove(_))) {
+            self.check_sizes(kind, elements)?;
+        }
+        let opened = opened(&mut self.keys, key);
+        let (length, work) = match opened.entry(self.now).map(|entry| &entry.value) {
+            Some(Value::Collection(collection)) if collection.kind() == kind => {
+                (collection.len(), collection.work(&edit))
+            }
+            Some(_) => return Err(Fault::WrongType),
+            None => (0, 0),
+        };
+        let count = edit.count();
+        if count == 0 {
+            return Ok(());
+        }
+        if matches!(edit, Edit::RemoveRanges(_)) && count >= length {
+            return self.delete(key).map(drop);
+        }
+        if count > HEAVY_ELEMENTS && opened.written.is_some() && self.mark.mutations > 0 {
+            // Apply can build it ahead only from the stored collection.
+            return Err(self.fail(Fault::Deferred));
+        }
+        self.spend(work)?;
+        self.mutate(Mutation::Edit { key: key.clone(), kind, edit });
+        Ok(())
+    }
+
+    /// Replaces a key of any type by a collection without a deadline. Without elements it deletes the key.
+    pub(crate) fn store(&mut self, key: &Key, kind: Kind, elements: Elements) -> Result<(), Fault> {
+        if elements.is_empty() {
+            return self.delete(key).map(drop);
+        }
+        self.open(Access::Write, key)?;
+        self.check_sizes(kind, &elements)?;
+        self.mutate(Mutation::Store { key: key.clone(), kind, elements });
+        Ok(())
+    }
+
+    /// Gives `to` the value and the deadline of `from`, if that is present. The keys must differ.
+    pub(crate) fn copy(&mut self, from: &Key, to: &Key) -> Result<(), Fault> {
+        let Some(size) = self.get(from)?.map(Entry::size) else { return Ok(()) };
+        self.open(Access::Write, to)?;
+        // The copy shares its memory at first, but evicts as if it did not.
+        self.spend(size as u64)?;
+        self.mutate(Mutation::Copy { from: from.clone(), to: to.clone() });
+        Ok(())
+    }
+
+    /// As [`View::copy`], and deletes `from`. A collection of any size moves in constant time.
+    pub(crate) fn rename(&mut self, from: &Key, to: &Key) -> Result<(), Fault> {
+        self.open(Access::Write, from)?;
+        self.open(Access::Write, to)?;
+        if let Some(length) = self.peek(from)?.map(|entry| entry.string().map_or(0, Bytes::len)) {
+            self.spend(length as u64)?;
+            self.mutate(Mutation::Move { from: from.clone(), to: to.clone() });
+        }
+        Ok(())
+    }
+
+    /// Removes all keys of a database.
+    pub(crate) fn clear(&mut self, database: Database) -> Result<(), Fault> {
+        let allowed = self.permit.rights().on_all_keys(Access::Write);
+        allowed.map_err(|denial| self.fail(Fault::Denied(denial)))?;
+        self.mutate(Mutation::Clear(database));
+        Ok(())
+    }
+
+    fn check_sizes(&self, kind: Kind, elements: &Elements) -> Result<(), Fault> {
+        let is_too_large = |bytes: &[u8]| bytes.len() as u64 > self.max_value_bytes;
+        let has_too_large = is_too_large(elements.as_bytes())
+            && elements
+                .iter()
+                .any(|(name, value)| is_too_large(name) || kind == Kind::Hash && is_too_large(value));
+        if has_too_large { Err(Fault::ValueTooLarge) } else { Ok(()) }
+    }
+
+    /// Applies a checked mutation to the open keys, and keeps it.
+    pub(super) fn mutate(&mut self, mut mutation: Mutation) {
+        if self.mark.store_bytes.is_none() {
+            self.mark.store_bytes = Some(self.space.bytes());
+        }
+        match &mutation {
+            Mutation::Command(command) => self.apply_command(command),
+            Mutation::Splice { key, patches } => self.apply_splice(key, patches),
+            Mutation::Edit { key, kind, edit } => {
+                if !self.apply_edit(key, *kind, edit) {
+                    mutation =
+                        Mutation::Command(Command::Delete { key: key.clone(), condition: Condition::Always });
+                }
+            }
+            Mutation::Store { key, kind, elements } => {
+                self.write(key, |written| written.entry = None);
+                self.apply_edit(key, *kind, &Edit::fill(*kind, elements.clone()));
+            }
+            Mutation::Copy { from, to } => {
+                let entry = self.copy_source(from);
+                self.write(to, |written| written.entry = entry);
+            }
+            Mutation::Move { from, to } => {
+                let entry = self.write(from, |written| written.entry.take());
+                self.write(to, |written| written.entry = entry);
+            }
+            Mutation::Clear(database) => {
+                let keys = self.keys.iter_mut().filter(|(key, _)| key.database() == *database);
+                keys.for_each(|(_, opened)| opened.written = Some(Written::ABSENT));
+                self.cleared[database.index()] = true;
+                self.space.clear(*database);
+            }
+        }
+        self.log_bytes += mutation.size();
+        self.mutations.push(mutation);
+    }
+
+    fn apply_command(&mut self, command: &Command) {
+        let Some(key) = command.key() else { return };
+        let (now, max_value_bytes) = (self.now, self.max_value_bytes);
+        let kept_value =
+            opened(&mut self.keys, key).written.as_ref().is_none_or(|written| written.keeps_value);
+        self.write(key, |written| match decision(command, written.entry.as_ref(), now, max_value_bytes) {
+            Decision::Write(value, deadline) => {
+                let value = match command {
+                    Command::Set { value, .. } => value.clone(),
+                    _ => Bytes::copy_from_slice(value.as_bytes()),
+                };
+                written.entry = Some(Entry { value: Value::String(value), deadline });
+            }
+            Decision::Restamp(deadline) => {
+                written.entry.iter_mut().for_each(|entry| entry.deadline = deadline);
+                written.keeps_value = kept_value;
+            }
+            Decision::Vanish(_) | Decision::Delete => written.entry = None,
+            Decision::Leave(_) => {}
+        });
+    }
+
+    fn apply_splice(&mut self, key: &Key, patches: &[Patch]) {
+        self.write(key, |written| {
+            let blank = || Entry { value: Value::String(Bytes::new()), deadline: None };
+            if let Value::String(string) = &mut written.entry.get_or_insert_with(blank).value {
+                // Only the first splice copies: afterwards the view owns the buffer.
+                let mut bytes = Vec::from(std::mem::take(string));
+                patches.iter().for_each(|patch| patch.apply(&mut bytes));
+                *string = bytes.into();
+            }
+            written.is_spliced = true;
+        });
+    }
+
+    /// Returns whether the key is present afterwards.
+    fn apply_edit(&mut self, key: &Key, kind: Kind, edit: &Edit) -> bool {
+        self.write(key, |written| {
+            let blank = || Entry { value: Value::Collection(Collection::new(kind)), deadline: None };
+            if let Value::Collection(collection) = &mut written.entry.get_or_insert_with(blank).value {
+                collection.apply(edit);
+                if collection.is_empty() {
+                    written.entry = None;
+                }
+            }
+            written.entry.is_some()
+        })
+    }
+
+    /// Returns the source of a copy. Apply protects it from eviction, as every key that a mutation names.
+    fn copy_source(&mut self, key: &Key) -> Option<Entry> {
+        let Opened { stored, written, is_protected, .. } = opened(&mut self.keys, key);
+        match written {
+            Some(written) => written.is_spliced = false,
+            None if !std::mem::replace(is_protected, true) => {
+                stored.iter().for_each(|stored| self.space.protect(key, &stored.entry, self.now));
+            }
+            None => {}
+        }
+        opened(&mut self.keys, key).entry(self.now).cloned()
+    }
+
+    /// Changes an open key, and keeps the totals up to date.
+    fn write<T>(&mut self, key: &Key, change: impl FnOnce(&mut Written) -> T) -> T {
+        let opened = opened(&mut self.keys, key);
+        let (old, entry) = match opened.written.take() {
+            Some(Written { entry, .. }) => (entry.as_ref().map(|entry| entry.cost(key)), entry),
+            None => {
+                let stored = opened.stored.as_ref().map(|stored| &stored.entry);
+                if !std::mem::replace(&mut opened.is_protected, true) {
+                    stored.iter().for_each(|stored| self.space.protect(key, stored, self.now));
+                }
+                (stored.map(|stored| stored.cost(key)), opened.entry(self.now).cloned())
+            }
+        };
+        let written = opened.written.insert(Written { entry, ..Written::ABSENT });
+        let result = change(written);
+        self.space.replace(key.database(), old, written.entry.as_ref().map(|entry| entry.cost(key)));
+        result
+    }
+}
+
+fn decision<'a>(
+    command: &'a Command,
+    entry: Option<&Entry>,
+    now: Timestamp,
+    max_value_bytes: u64,
+) -> Decision<'a> {
+    // The keys of a view have no versions to compare.
+    let current = entry.map(|entry| Current {
+        version: u64::MAX,
+        value: entry.string().map(|string| &string[..]),
+        deadline: entry.deadline,
+    });
+    decide(command, current, now, max_value_bytes).expect("the command is about a key")
+}

@@ -1,0 +1,82 @@
+//! The changes of a single key, which transactions and rounds share. Each takes a revision.
+
+use super::effects::Effects;
+use super::state::Store;
+use crate::model::{Key, Reason, Timestamp, Version};
+use crate::store::collection::Collection;
+use crate::store::keyspace::{Payload, Place, Stamp};
+
+/// A key that is about to be written.
+#[derive(Clone, Copy)]
+pub(super) struct Target<'a> {
+    pub(super) key: &'a Key,
+    hash: u64,
+    /// Its record, if it is present.
+    pub(super) found: Option<Place>,
+}
+
+impl Store {
+    /// Looks a key up. Past its deadline a key is absent to every command, whether or not the sweep has come by.
+    pub(super) fn open<'a>(&mut self, key: &'a Key, effects: &mut Effects) -> Target<'a> {
+        let hash = self.databases.hash(key.as_bytes());
+        let mut found = self.databases.find(hash, key);
+        if let Some(expired) = found.take_if(|place| self.databases.at(*place).is_expired(self.now)) {
+            self.release(expired, Reason::Expired, effects);
+        }
+        Target { key, hash, found }
+    }
+
+    /// Gives a key a value and a deadline.
+    pub(super) fn write(
+        &mut self,
+        Target { key, hash, found }: Target<'_>,
+        value: Payload<'_>,
+        deadline: Option<Timestamp>,
+        effects: &mut Effects,
+    ) -> Version {
+        let (database, stamp) = (key.database(), self.next_stamp(deadline));
+        let address = match found {
+            None => self.databases.open(database).insert(hash, key.as_bytes(), value, stamp),
+            Some(place) => {
+                self.displace(place, effects);
+                let (address, old) =
+                    self.databases[database].rewrite(place.address, hash, key.as_bytes(), value, stamp);
+                effects.discard_value(old);
+                address
+            }
+        };
+        effects.push_put(database, &self.databases.at(Place { database, address }));
+        Version(stamp.version)
+    }
+
+    /// Gives a present key a deadline. If it is a large collection, `edit` changes it in place.
+    pub(super) fn restamp(
+        &mut self,
+        target: Target<'_>,
+        deadline: Option<Timestamp>,
+        edit: impl FnOnce(&mut Collection),
+        effects: &mut Effects,
+    ) -> Version {
+        let place = target.found.expect("only a present key keeps its value");
+        self.displace(place, effects);
+        let stamp = self.next_stamp(deadline);
+        let address = self.databases[place.database].restamp(place.address, target.hash, stamp, edit);
+        effects.push_put(place.database, &self.databases.at(Place { address, ..place }));
+        Version(stamp.version)
+    }
+
+    /// Deletes a key, if it is present.
+    pub(super) fn delete(&mut self, target: Target<'_>, effects: &mut Effects) {
+        if let Some(place) = target.found {
+            self.revision += 1;
+            self.remove(place, Reason::Deleted, effects);
+        }
+    }
+
+    /// Every change takes a revision and a recency of its own.
+    fn next_stamp(&mut self, deadline: Option<Timestamp>) -> Stamp {
+        self.revision += 1;
+        self.recency += 1;
+        Stamp { version: self.revision, recency: self.recency, deadline }
+    }
+}
