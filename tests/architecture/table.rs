@@ -102,7 +102,7 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "futures_util", places: ANYWHERE },
     Home {
         name: "getrandom",
-        places: &["app/", "auth/", "cli/", "raft/", "resp/", "service/", "telemetry/", "wal/"],
+        places: &["app/", "auth/", "cli/", "commands/", "raft/", "resp/", "service/", "telemetry/", "wal/"],
     },
     Home { name: "hdrhistogram", places: &["cli/"] },
     Home { name: "http_body_util", places: &["grpc/", "http/", "kubernetes/", "telemetry/"] },
@@ -127,7 +127,7 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "poem_openapi", places: &["http/", "ui/"] },
     Home { name: "prometheus", places: &["telemetry/"] },
     Home { name: "prost", places: &["raft/inbound/", "raft/outbound/", "raft/peer/", "grpc/", "telemetry/"] },
-    Home { name: "rand", places: &["cli/"] },
+    Home { name: "rand", places: &["cli/", "commands/"] },
     Home { name: "rand_distr", places: &["cli/"] },
     Home { name: "rcgen", places: &["cli/"] },
     Home { name: "rmp", places: &["model/", "raft/"] },

@@ -3,7 +3,11 @@
 mod database;
 mod expiry;
 mod generic;
+mod hash;
+mod keyed;
 mod object;
+mod set;
+mod sorted_set;
 mod string;
 mod subsequence;
 mod update;
@@ -14,6 +18,13 @@ pub(super) const FAMILIES: &[Family] = &[
     string::COMMANDS,
     update::COMMANDS,
     subsequence::COMMANDS,
+    hash::COMMANDS,
+    set::COMMANDS,
+    set::COMBINE_COMMANDS,
+    sorted_set::COMMANDS,
+    sorted_set::RANGE_COMMANDS,
+    sorted_set::POP_COMMANDS,
+    sorted_set::COMBINE_COMMANDS,
     generic::COMMANDS,
     expiry::COMMANDS,
     object::COMMANDS,

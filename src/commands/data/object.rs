@@ -54,7 +54,12 @@ fn collection_encoding(collection: &Collection) -> &'static str {
 
 /// Whether Redis would keep a set as a sorted array of integers.
 pub(super) fn is_intset(set: &Collection) -> bool {
-    set.len() <= INTSET_ELEMENTS && set.iter().all(|(member, _)| integer(member).is_some())
+    fits_intset(set.iter().map(|(member, _)| member))
+}
+
+/// As [`is_intset`], for members that are not stored.
+pub(super) fn fits_intset<'a>(mut members: impl ExactSizeIterator<Item = &'a [u8]>) -> bool {
+    members.len() <= INTSET_ELEMENTS && members.all(|member| integer(member).is_some())
 }
 
 fn integer_or_null(number: Option<u64>, output: &mut Output) -> Result<(), Failure> {

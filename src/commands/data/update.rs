@@ -79,10 +79,10 @@ fn setrange(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> 
 }
 
 fn incrbyfloat(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
-    const NO_NUMBER: Failure = Failure::of("ERR value is not a valid float");
     let key = request.key(1)?;
     let present = Decimal::parse(view.string(&key)?.map_or(b"0", |string| string));
-    let (present, by) = (present.ok_or(NO_NUMBER)?, Decimal::parse(request.word(2)).ok_or(NO_NUMBER)?);
+    let (present, by) =
+        (present.ok_or(Failure::NOT_A_FLOAT)?, Decimal::parse(request.word(2)).ok_or(Failure::NOT_A_FLOAT)?);
     let sum = match (present, by) {
         (Number::Finite(present), Number::Finite(by)) => present.add(by),
         _ => None,

@@ -16,6 +16,8 @@ impl Failure {
     pub(crate) const SYNTAX: Failure = Failure::of("ERR syntax error");
     /// A word or a value is no integer.
     pub(crate) const NOT_AN_INTEGER: Failure = Failure::of("ERR value is not an integer or out of range");
+    /// A word or a value is no floating-point number.
+    pub(crate) const NOT_A_FLOAT: Failure = Failure::of("ERR value is not a valid float");
     /// There is no key to work on.
     pub(crate) const NO_SUCH_KEY: Failure = Failure::of("ERR no such key");
     /// The value would be longer than the store takes.

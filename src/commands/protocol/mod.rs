@@ -1,11 +1,13 @@
 //! The input and the output of a command.
 
 mod args;
+mod double;
 mod failure;
 mod output;
 mod request;
 
 pub use args::integer;
+pub(crate) use args::{float, lenient_float};
 pub(crate) use failure::Failure;
 pub(crate) use output::{Output, Protocol, error_code};
 pub(crate) use request::Span;

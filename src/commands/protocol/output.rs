@@ -2,6 +2,8 @@
 
 use bytes::Bytes;
 
+use super::double::Double;
+
 /// Values of at least this many bytes are not copied into the buffer, but sent from their own memory.
 const SHARED_BYTES: usize = 16 << 10;
 
@@ -165,11 +167,25 @@ impl Output {
         self.integer(value as i64);
     }
 
+    /// A floating-point number. RESP2 has none, and gets a string.
+    pub(crate) fn double(&mut self, value: f64) {
+        let text = Double::new(value);
+        if self.protocol == Protocol::Two {
+            self.bulk(text.as_bytes());
+        } else if !self.drops(|| text.as_bytes().len() + ",\r\n".len()) {
+            self.line(b',', text.as_bytes());
+        }
+    }
+
+    /// A floating-point number as a string, in both protocols.
+    pub(crate) fn double_as_bulk(&mut self, value: f64) {
+        self.bulk(Double::new(value).as_bytes());
+    }
+
     /// A string of any bytes.
     #[inline]
     pub(crate) fn bulk(&mut self, value: &[u8]) {
-        if self.max_bytes.is_some_and(|max_bytes| self.wanted_bytes() + value.len() > max_bytes) {
-            self.dropped_bytes += value.len() + "$\r\n\r\n".len() + (value.len() | 1).ilog10() as usize + 1;
+        if self.drops(|| value.len() + "$\r\n\r\n".len() + digits(value.len())) {
             return;
         }
         self.number(b'$', value.len() as i64);
@@ -215,7 +231,9 @@ impl Output {
 
     /// An array; its elements follow.
     pub(crate) fn array(&mut self, length: usize) {
-        self.number(b'*', length as i64);
+        if !self.drops(|| "*\r\n".len() + digits(length)) {
+            self.number(b'*', length as i64);
+        }
     }
 
     /// Pairs; as many names and values follow.
@@ -251,6 +269,18 @@ impl Output {
     pub(crate) fn lines(&mut self, lines: &[&str]) {
         self.array(lines.len());
         lines.iter().for_each(|line| self.simple(line));
+    }
+
+    /// Whether a bounded output has no room for this many bytes. If so, it counts them.
+    #[inline]
+    fn drops(&mut self, bytes: impl FnOnce() -> usize) -> bool {
+        let Some(max_bytes) = self.max_bytes else { return false };
+        let bytes = bytes();
+        let is_dropped = self.wanted_bytes() + bytes > max_bytes;
+        if is_dropped {
+            self.dropped_bytes += bytes;
+        }
+        is_dropped
     }
 
     fn line(&mut self, kind: u8, text: &[u8]) {
@@ -292,6 +322,10 @@ impl Output {
     }
 }
 
+fn digits(number: usize) -> usize {
+    (number | 1).ilog10() as usize + 1
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -319,6 +353,24 @@ mod tests {
         assert_eq!(first.len(), wanted.len());
         first.clear(0);
         assert!(first.is_empty() && sent(&first).is_empty());
+    }
+
+    /// Goal: a bounded output stores nothing past its maximum, and counts exactly the bytes that the replies need.
+    #[test]
+    fn doubles_and_arrays_count_against_the_maximum() {
+        for (protocol, pair) in [
+            (Protocol::Two, "*2\r\n$1\r\nm\r\n$3\r\n1.5\r\n"),
+            (Protocol::Three, "*2\r\n$1\r\nm\r\n,1.5\r\n"),
+        ] {
+            let mut output = Output::bounded(protocol, pair.len());
+            for _ in 0..3 {
+                output.array(2);
+                output.bulk(b"m");
+                output.double(1.5);
+            }
+            assert_eq!((sent(&output), output.wanted_bytes()), (pair.into(), 3 * pair.len()));
+            assert!(output.is_overfull());
+        }
     }
 
     #[test]
