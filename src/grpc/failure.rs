@@ -111,7 +111,7 @@ fn status_code(code: Code) -> tonic::Code {
         Code::Unauthenticated => tonic::Code::Unauthenticated,
         Code::Forbidden | Code::Misdirected => tonic::Code::PermissionDenied,
         Code::NotFound => tonic::Code::NotFound,
-        Code::PreconditionFailed | Code::NotAnInteger => tonic::Code::FailedPrecondition,
+        Code::PreconditionFailed | Code::NotAnInteger | Code::WrongType => tonic::Code::FailedPrecondition,
         Code::Conflict => tonic::Code::Aborted,
         Code::Compacted => tonic::Code::OutOfRange,
         Code::ValueTooLarge

@@ -1,6 +1,6 @@
 //! Batches: several steps, done all or not at all.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::iter::repeat_n;
 
 use bytes::Bytes;
@@ -77,8 +77,13 @@ pub enum StepDone {
     Check,
 }
 
-/// The kind of each step in order, to find its result in the reply.
-pub(super) struct Plan(Vec<Kind>);
+/// Finds the result of each step in the reply.
+pub(super) struct Plan {
+    /// The kind of each step, in order.
+    kinds: Vec<Kind>,
+    /// For each check after those of the steps, the get whose type it checks.
+    guarded: Vec<usize>,
+}
 
 /// Guesses, by the number of the step, whether its key will be there. For additions with a time to live.
 ///
@@ -128,7 +133,7 @@ impl Planned {
         }
         let (checks, commands) = (Vec::new(), Vec::with_capacity(steps.len()));
         let transaction = Transaction { mode: Mode::All, principal: *principal, checks, commands };
-        let plan = Plan(Vec::with_capacity(steps.len()));
+        let plan = Plan { kinds: Vec::with_capacity(steps.len()), guarded: Vec::new() };
         let mut planned = Planned { plan, transaction, reads: Vec::new() };
         for (at, step) in steps.into_iter().enumerate() {
             planned.add(step, guesses.get(&at).copied());
@@ -177,7 +182,30 @@ impl Planned {
                 Kind::Expire
             }
         };
-        self.plan.0.push(kind);
+        self.plan.kinds.push(kind);
+    }
+
+    /// Makes a batch that writes fail, before it has any effect, if a get would find a collection. No step creates a
+    /// collection, so it suffices to check the keys that no earlier step replaces or removes.
+    pub(super) fn require_strings(&mut self) {
+        if self.only_reads() || self.reads.is_empty() {
+            return;
+        }
+        let Transaction { commands, checks, .. } = &mut self.transaction;
+        let gets = self.plan.kinds.iter().enumerate().filter(|(_, kind)| **kind == Kind::Get);
+        let (mut known, mut seen) = (HashSet::new(), 0);
+        for ((at, _), (before, query)) in gets.zip(&self.reads) {
+            let earlier = commands[std::mem::replace(&mut seen, *before)..*before].iter();
+            known.extend(
+                earlier.filter(|command| !matches!(command, Command::Expire { .. })).filter_map(Command::key),
+            );
+            if let Query::Get(key) = query
+                && known.insert(key)
+            {
+                checks.push(Check { key: key.clone(), condition: Condition::AbsentOrString });
+                self.plan.guarded.push(at);
+            }
+        }
     }
 
     /// Whether all steps only read. Then the batch needs no log entry.
@@ -190,6 +218,10 @@ impl Plan {
     /// The results in the order of the steps, or why nothing was done. `max_value_bytes` is the setting.
     pub(super) fn results(&self, reply: Reply, max_value_bytes: u64) -> Result<Vec<StepDone>, Error> {
         if let Some(failed) = reply.failed_check {
+            let checks = self.kinds.iter().filter(|kind| **kind == Kind::Check).count();
+            if let Some(at) = failed.at.checked_sub(checks).and_then(|n| self.guarded.get(n)) {
+                return Err(Error::Step { at: *at, error: Box::new(Error::WrongType) });
+            }
             let error = Error::PreconditionFailed { version: failed.version };
             return Err(self.step(failed.at, |kind| usize::from(kind == Kind::Check), error));
         }
@@ -202,8 +234,13 @@ impl Plan {
                 });
             }
         }
+        if reply.outcomes.is_empty()
+            && let Some(n) = reply.answers.iter().position(|answer| matches!(answer, Answer::Collection(_)))
+        {
+            return Err(self.step(n, |kind| usize::from(kind == Kind::Get), Error::WrongType));
+        }
         let (mut outcomes, mut answers) = (reply.outcomes.into_iter(), reply.answers.into_iter());
-        let results = self.0.iter().map(|kind| match kind {
+        let results = self.kinds.iter().map(|kind| match kind {
             Kind::Check => Some(StepDone::Check),
             Kind::Get => read(answers.next()?, reply.now),
             Kind::AddToPresent => done(*kind, outcomes.nth(1)?, reply.now),
@@ -224,7 +261,7 @@ impl Plan {
 
     /// The step that owns the `n`th item, if a step of each kind has `count` items.
     fn place(&self, n: usize, count: impl Fn(Kind) -> usize) -> Option<usize> {
-        self.0.iter().enumerate().flat_map(|(at, kind)| repeat_n(at, count(*kind))).nth(n)
+        self.kinds.iter().enumerate().flat_map(|(at, kind)| repeat_n(at, count(*kind))).nth(n)
     }
 
     /// An error of the step that owns the `n`th item.
@@ -242,6 +279,7 @@ fn failure(outcome: &Outcome, max_value_bytes: u64) -> Option<Error> {
         Outcome::Unmet { version } => Error::PreconditionFailed { version: *version },
         Outcome::NotAnInteger => NOT_AN_INTEGER,
         Outcome::Overflow => OVERFLOW,
+        Outcome::WrongType => Error::WrongType,
         Outcome::ValueTooLarge => Error::ValueTooLarge { limit_bytes: max_value_bytes },
         Outcome::OutOfMemory => Error::OutOfMemory,
         Outcome::Denied(denial) => (*denial).into(),
@@ -262,6 +300,8 @@ fn read(answer: Answer, now: Timestamp) -> Option<StepDone> {
             version: found.version,
             ttl_ms: remaining(found.deadline, now),
         }))),
+        // The feature level rose while the batch was under way. Its writes are done, so it must not fail.
+        Answer::Collection(_) => Some(StepDone::Get(None)),
         _ => None,
     }
 }

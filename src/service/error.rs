@@ -107,6 +107,9 @@ pub enum Error {
         "the position is too old or belongs to another cluster: scan again, and watch from the scan's position"
     )]
     Compacted,
+    /// The operation does not work on the type that the key holds.
+    #[error("the key holds another type of value than this operation needs")]
+    WrongType,
 }
 
 /// An error of a request that did not reach the service. The HTTP listener attaches one to a gRPC call that it rejects.
@@ -159,6 +162,7 @@ impl Error {
             Error::Unavailable(_) | Error::Unreachable(_) => Code::Unavailable,
             Error::Internal => Code::Internal,
             Error::Compacted => Code::Compacted,
+            Error::WrongType => Code::WrongType,
         }
     }
 
@@ -313,11 +317,13 @@ pub enum Code {
     Internal,
     /// The events after a position are gone.
     Compacted,
+    /// The key holds another type.
+    WrongType,
 }
 
 impl Code {
     /// Every code.
-    pub const ALL: [Code; 26] = [
+    pub const ALL: [Code; 27] = [
         Code::InvalidArgument,
         Code::NotFound,
         Code::MethodNotAllowed,
@@ -344,6 +350,7 @@ impl Code {
         Code::Unavailable,
         Code::Internal,
         Code::Compacted,
+        Code::WrongType,
     ];
 
     /// The name that clients see. Never changes.
@@ -375,6 +382,7 @@ impl Code {
             Code::Unavailable => "unavailable",
             Code::Internal => "internal",
             Code::Compacted => "compacted",
+            Code::WrongType => "wrong-type",
         }
     }
 
@@ -393,6 +401,7 @@ impl Code {
             Code::Misdirected => "Host name not allowed",
             Code::NotImplemented => "Unsupported transfer encoding",
             Code::Compacted => "Position compacted",
+            Code::WrongType => "Wrong type of value",
             Code::PreconditionFailed => "Precondition failed",
             Code::Conflict => "Conflict with the current state",
             Code::KeyTooLarge => "Key too large",

@@ -210,6 +210,7 @@ impl Code {
             b"UNKNOWN" => Code::UnknownOutcome,
             b"NOAUTH" | b"WRONGPASS" => Code::Unauthenticated,
             b"NOPERM" => Code::Forbidden,
+            b"WRONGTYPE" => Code::WrongType,
             _ => Code::InvalidArgument,
         }
     }
@@ -224,6 +225,7 @@ impl From<Error> for Failure {
             Code::Unauthenticated => return Failure::NO_LOGIN,
             Code::Forbidden => return Failure::NO_ACCESS,
             Code::OutOfMemory => return Failure::OUT_OF_MEMORY,
+            Code::WrongType => return Failure::WRONG_TYPE,
             Code::ValueTooLarge => return Failure::TOO_LONG,
             Code::NoLeader | Code::Overloaded => "TRYAGAIN",
             Code::Unavailable => "LOADING",

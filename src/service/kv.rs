@@ -24,8 +24,8 @@ use super::watchers::{WatchConfig, Watchers};
 use crate::history::{Durations, Sample, Slow};
 use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{
-    Answer, Check, Command, Condition, Expiry, Mode, Outcome, Principal, Query, Timestamp, Transaction,
-    Version,
+    Answer, Check, Command, Condition, Expiry, Level, Mode, Outcome, Principal, Query, Timestamp,
+    Transaction, Version,
 };
 use crate::raft::{AdminError, Compaction, Consistency, Gone, Node, Reply, Taken};
 use crate::telemetry;
@@ -87,12 +87,16 @@ impl Kv {
         Kv { watchers: Watchers::new(config), ..self }
     }
 
-    /// Reads a value. [`Error::NotFound`] if there is none.
+    /// Reads a string. [`Error::NotFound`] if there is none, [`Error::WrongType`] for a collection.
     pub async fn get(&self, principal: &Principal, request: Get) -> Result<Entry, Error> {
         let mut timed = self.begin(&self.counters.get, "get");
         let query = Query::Get(request.key);
         let read = self.read(principal, &query, request.consistency, self.deadline(&timed), true).await?;
-        let Answer::Value(found) = read.answer else { return Err(Error::unexpected("the answer to a get")) };
+        let found = match read.answer {
+            Answer::Value(found) => found,
+            Answer::Collection(_) => return Err(Error::WrongType),
+            _ => return Err(Error::unexpected("the answer to a get")),
+        };
         self.counters.looked_up(found.is_some());
         let found = found.ok_or_else(|| self.absent(&query, read.now))?;
         timed.bytes = found.value.len() as u64;
@@ -175,6 +179,7 @@ impl Kv {
             Outcome::Number { value, version } => Ok(Sum { value, version }),
             Outcome::NotAnInteger => Err(NOT_AN_INTEGER),
             Outcome::Overflow => Err(OVERFLOW),
+            Outcome::WrongType => Err(Error::WrongType),
             Outcome::OutOfMemory => Err(Error::OutOfMemory),
             _ => Err(Error::unexpected("the outcome of an incr")),
         }
@@ -208,7 +213,7 @@ impl Kv {
         Ok(Page { items: page.items, cursor: page.cursor, now: read.now })
     }
 
-    /// Removes every key. Returns how many there were.
+    /// Removes every key of database 0. Returns how many there were.
     pub async fn clear(&self, principal: &Principal) -> Result<u64, Error> {
         let timed = self.begin(&self.counters.clear, "clear");
         let reply = self.transact(&timed, single(principal, Command::Clear)).await?;
@@ -224,7 +229,10 @@ impl Kv {
         let mut guesses = self.guess(principal, &steps, self.deadline(&timed)).await?;
         let (plan, reply) = loop {
             let kept = if guesses.is_empty() { Vec::new() } else { steps.clone() };
-            let planned = Planned::new(principal, steps, &guesses)?;
+            let mut planned = Planned::new(principal, steps, &guesses)?;
+            if self.node.level() >= Level::TYPES {
+                planned.require_strings();
+            }
             let only_reads = planned.only_reads();
             let Planned { plan, transaction, reads } = planned;
             let reply = if only_reads {

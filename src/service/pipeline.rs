@@ -73,6 +73,7 @@ impl Kv {
         consistency: Consistency,
     ) -> Result<(Listing, Timestamp), Error> {
         let timed = self.time("scan");
+        self.require_database(scan.database).await?;
         Counters::bump(&self.counters.scan);
         let deadline = self.deadline(&timed);
         loop {

@@ -8,9 +8,8 @@ use tokio::time::Instant;
 
 use super::error::Error;
 use super::kv::Kv;
-use super::request::{Page, Scan};
-use crate::model::{Command, Condition, Key, Mode, Outcome, Principal, Transaction};
-use crate::raft::Consistency;
+use crate::model::{Command, Condition, Database, Key, Listing, Mode, Outcome, Principal, Transaction};
+use crate::raft::{Consistency, KeyScan};
 
 /// Keys of one page of a count.
 const COUNTED_AT_ONCE: usize = 10_000;
@@ -30,37 +29,58 @@ pub struct Tally {
 }
 
 impl Kv {
-    /// Counts the keys that begin with `prefix`, and names up to `examples` of them.
+    /// Counts the keys of database 0 that begin with `prefix`, and names up to `examples` of them.
     pub async fn count(
         &self,
         principal: &Principal,
         prefix: &Bytes,
         examples: usize,
     ) -> Result<Tally, Error> {
+        self.count_in(principal, Database::DEFAULT, prefix, examples).await
+    }
+
+    /// As [`Kv::count`], in any database.
+    pub(crate) async fn count_in(
+        &self,
+        principal: &Principal,
+        database: Database,
+        prefix: &Bytes,
+        examples: usize,
+    ) -> Result<Tally, Error> {
         let until = self.half_time();
         let (mut tally, mut cursor) = (Tally::default(), Some(0));
         while let Some(from) = cursor.filter(|from| *from == 0 || Instant::now() < until) {
-            let page = self.page(principal, prefix, from, COUNTED_AT_ONCE).await?;
+            let page = self.page(principal, database, prefix, from, COUNTED_AT_ONCE).await?;
             tally.keys += page.items.len() as u64;
             let missing = examples.saturating_sub(tally.examples.len());
-            tally.examples.extend(page.items.into_iter().take(missing).map(|item| item.key));
+            tally.examples.extend(page.items.into_iter().take(missing).map(|(item, _)| item.key));
             cursor = page.cursor;
         }
         tally.is_whole = cursor.is_none();
         Ok(tally)
     }
 
-    /// Removes the keys that begin with `prefix`.
+    /// Removes the keys of database 0 that begin with `prefix`.
     ///
     /// # Errors
     /// After an error some of the keys may be gone.
     pub async fn delete_all(&self, principal: &Principal, prefix: &Bytes) -> Result<Tally, Error> {
+        self.delete_all_in(principal, Database::DEFAULT, prefix).await
+    }
+
+    /// As [`Kv::delete_all`], in any database.
+    pub(crate) async fn delete_all_in(
+        &self,
+        principal: &Principal,
+        database: Database,
+        prefix: &Bytes,
+    ) -> Result<Tally, Error> {
         let until = self.half_time();
         let (mut tally, mut cursor) = (Tally::default(), Some(0));
         while let Some(from) = cursor.filter(|from| *from == 0 || Instant::now() < until) {
-            let page = self.page(principal, prefix, from, REMOVED_AT_ONCE).await?;
+            let page = self.page(principal, database, prefix, from, REMOVED_AT_ONCE).await?;
             let delete = |key| Command::Delete { key, condition: Condition::Always };
-            let commands: Vec<Command> = page.items.into_iter().map(|item| delete(item.key)).collect();
+            let commands: Vec<Command> = page.items.into_iter().map(|(item, _)| delete(item.key)).collect();
             if !commands.is_empty() {
                 let (principal, checks) = (*principal, Vec::new());
                 let transaction = Transaction { mode: Mode::Each, principal, checks, commands };
@@ -77,13 +97,15 @@ impl Kv {
     async fn page(
         &self,
         principal: &Principal,
+        database: Database,
         prefix: &Bytes,
         cursor: u64,
         limit: usize,
-    ) -> Result<Page, Error> {
+    ) -> Result<Listing, Error> {
         // The first page waits for every acknowledged write. This node's state only moves forward from there.
         let consistency = if cursor == 0 { Consistency::Linearizable } else { Consistency::Stale };
-        self.scan(principal, Scan { prefix: prefix.clone(), cursor, limit, values: false, consistency }).await
+        let scan = KeyScan { database, prefix: prefix.clone(), cursor, limit, values: false };
+        Ok(self.list(principal, &scan, consistency).await?.0)
     }
 
     fn half_time(&self) -> Instant {

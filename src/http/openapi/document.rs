@@ -185,6 +185,7 @@ fn sample(code: Code) -> Option<Error> {
         Code::BodyTooLarge => Error::BodyTooLarge { limit_bytes: MAX_BATCH_BYTES },
         Code::NotAnInteger => Error::NotAnInteger("the value is not a 64-bit decimal integer"),
         Code::Compacted => Error::Compacted,
+        Code::WrongType => Error::WrongType,
         Code::PreconditionFailed => Error::PreconditionFailed { version: Version(7) },
         Code::Conflict => Error::Conflict("a compaction or snapshot is already in progress".into()),
         Code::Unauthenticated => Error::Unauthenticated,

@@ -10,7 +10,9 @@
 
 use tokio::time::Instant;
 
-use crate::model::{Answer, Command, Denial, Level, Outcome, Principal, Query, Role, Transaction, UserName};
+use crate::model::{
+    Answer, Command, Database, Denial, Level, Outcome, Principal, Query, Role, Transaction, UserName,
+};
 use crate::raft::{Consistency, Read, ReadError, Reply};
 use crate::service::{Error, Kv, Part, Share};
 
@@ -117,6 +119,9 @@ impl Kv {
         deadline: Instant,
     ) -> Result<Read, Error> {
         self.check_staleness(consistency)?;
+        if self.node.level() < Level::TYPES {
+            self.require_database(last_database(query)).await?;
+        }
         let read = self.node.peek(principal, query, consistency, deadline).await?;
         match denied(&read.answer) {
             Some(denial) => Err(denial.into()),
@@ -166,6 +171,15 @@ impl Kv {
 
     fn refusal(&self, transaction: &Transaction, reads: &[(usize, Query)]) -> Option<Denial> {
         self.node.known_accounts(|accounts, now| accounts.refusal(transaction, reads, now))
+    }
+}
+
+/// The highest database that a query reads.
+fn last_database(query: &Query) -> Database {
+    match query {
+        Query::Get(key) | Query::Describe(key) => key.database(),
+        Query::Scan { .. } => Database::DEFAULT,
+        Query::Many(queries) => queries.iter().map(last_database).max().unwrap_or_default(),
     }
 }
 
