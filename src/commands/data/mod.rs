@@ -1,12 +1,15 @@
 //! The commands on keys and values, by family.
 
+mod bits;
 mod database;
 mod expiry;
 mod generic;
 mod hash;
 mod keyed;
+mod list;
 mod object;
 mod set;
+mod sort;
 mod sorted_set;
 mod string;
 mod subsequence;
@@ -25,6 +28,14 @@ pub(super) const FAMILIES: &[Family] = &[
     sorted_set::RANGE_COMMANDS,
     sorted_set::POP_COMMANDS,
     sorted_set::COMBINE_COMMANDS,
+    bits::bitmap::COMMANDS,
+    bits::bitfield::COMMANDS,
+    bits::hyperloglog::COMMANDS,
+    list::push::COMMANDS,
+    list::pop::COMMANDS,
+    list::index::COMMANDS,
+    list::search::COMMANDS,
+    sort::COMMANDS,
     generic::COMMANDS,
     expiry::COMMANDS,
     object::COMMANDS,

@@ -7,7 +7,7 @@ mod output;
 mod request;
 
 pub use args::integer;
-pub(crate) use args::{float, lenient_float};
+pub(crate) use args::{Args, float, lenient_float};
 pub(crate) use failure::Failure;
 pub(crate) use output::{Output, Protocol, error_code};
 pub(crate) use request::Span;

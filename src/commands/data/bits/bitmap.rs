@@ -1,0 +1,240 @@
+//! Commands on the bits of a string. Bit 0 is the most significant bit of the first byte.
+
+use std::ops::Range;
+
+use bytes::Bytes;
+
+use crate::commands::protocol::{Failure, Output, Request, integer};
+use crate::commands::spec::{Family, row};
+use crate::model::{Expiry, Level};
+use crate::store::View;
+
+#[rustfmt::skip]
+pub(crate) const COMMANDS: Family = Family::new("bitmap", &[
+    row("bitcount", -2, "key [start end [BYTE | BIT]]", "2.6.0", "readonly bitmap")
+        .summary("Counts the bits of a string that are 1").key(1, "RO access").run(bitcount),
+    row("bitop", -4, "<AND | OR | XOR | NOT> destkey key [key ...]", "2.6.0", "write denyoom bitmap")
+        .summary("Combines strings bit by bit and stores the result").key(2, "OW update").keys(3, -1, 1, "RO access").run(bitop),
+    row("bitpos", -3, "key bit [start [end [BYTE | BIT]]]", "2.8.7", "readonly bitmap")
+        .summary("Returns the offset of the first 0 or 1 in a string").key(1, "RO access").run(bitpos),
+    row("getbit", 3, "key offset", "2.2.0", "readonly fast bitmap")
+        .summary("Returns one bit of a string").key(1, "RO access").run(getbit),
+    row("setbit", 4, "key offset value", "2.2.0", "write denyoom bitmap")
+        .summary("Sets one bit of a string and returns its previous value").key(1, "RW access update").run(setbit),
+]).needs(Level::TYPES);
+
+/// Reads an offset in steps of `step` bits. Redis accepts offsets below 2^32; a write is also subject to
+/// `max_value_bytes`.
+pub(super) fn parse_offset(word: &[u8], step: u32) -> Result<usize, Failure> {
+    let offset = integer(word).and_then(|steps| u32::try_from(steps).ok()?.checked_mul(step));
+    offset
+        .map(|offset| offset as usize)
+        .ok_or(Failure::of("ERR bit offset is not an integer or out of range"))
+}
+
+fn mask(offset: usize) -> u8 {
+    0x80 >> (offset % 8)
+}
+
+fn is_set(string: &[u8], offset: usize) -> bool {
+    string.get(offset / 8).is_some_and(|byte| byte & mask(offset) != 0)
+}
+
+fn getbit(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
+    let offset = parse_offset(request.word(2), 1)?;
+    output.integer(view.string(&request.key(1)?)?.is_some_and(|string| is_set(string, offset)).into());
+    Ok(())
+}
+
+fn setbit(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
+    let offset = parse_offset(request.word(2), 1)?;
+    let bit = match request.word(3) {
+        b"0" => 0,
+        b"1" => mask(offset),
+        _ => return Err(Failure::of("ERR bit is not an integer or out of range")),
+    };
+    let key = request.key(1)?;
+    let old = view.string(&key)?.and_then(|string| string.get(offset / 8).copied());
+    let new = old.unwrap_or(0) & !mask(offset) | bit;
+    if old != Some(new) {
+        view.splice(&key, offset / 8, Bytes::copy_from_slice(&[new]))?;
+    }
+    output.integer(i64::from(old.unwrap_or(0) & mask(offset) != 0));
+    Ok(())
+}
+
+/// The bits in one unit of a range, whose name is the optional word at this position.
+fn unit(request: &Request<'_>, at: usize) -> Result<usize, Failure> {
+    if at >= request.len() || request.is(at, "BYTE") {
+        Ok(8)
+    } else if request.is(at, "BIT") {
+        Ok(1)
+    } else {
+        Err(Failure::SYNTAX)
+    }
+}
+
+/// The offsets of the bits from `start` up to and including `end`. Negative positions count from the end of the
+/// string, and stop at its first unit.
+fn offsets(string: &[u8], start: i64, end: i64, unit: usize) -> Range<usize> {
+    let length = (string.len() * 8 / unit) as i64;
+    let absolute = |at: i64| if at < 0 { (at + length).max(0) } else { at };
+    let (start, end) = (absolute(start), absolute(end).min(length - 1));
+    if start > end { 0..0 } else { start as usize * unit..(end as usize + 1) * unit }
+}
+
+/// Splits offsets into those before the first whole word of 64 bits, the words, and the offsets after them.
+fn split(string: &[u8], offsets: Range<usize>) -> (Range<usize>, &[[u8; 8]], Range<usize>) {
+    let start = offsets.start.next_multiple_of(8).min(offsets.end);
+    let (words, _) = string[start / 8..offsets.end / 8].as_chunks();
+    (offsets.start..start, words, start + words.len() * 64..offsets.end)
+}
+
+fn count_ones(string: &[u8], offsets: Range<usize>) -> usize {
+    let (head, words, tail) = split(string, offsets);
+    let in_words: usize = words.iter().map(|word| u64::from_ne_bytes(*word).count_ones() as usize).sum();
+    in_words + head.chain(tail).filter(|offset| is_set(string, *offset)).count()
+}
+
+fn find(string: &[u8], offsets: Range<usize>, bit: bool) -> Option<usize> {
+    let (head, words, tail) = split(string, offsets);
+    let other = [if bit { 0 } else { u8::MAX }; 8];
+    let has_bit = |offset: &usize| is_set(string, *offset) == bit;
+    head.clone().find(has_bit).or_else(|| {
+        let skipped = words.iter().take_while(|word| **word == other).count();
+        (head.end + skipped * 64..tail.end).find(has_bit)
+    })
+}
+
+/// The work of scanning bits: a 16th of their bytes.
+fn scan_work(bits: usize) -> u64 {
+    bits as u64 / 8 / 16
+}
+
+fn bitcount(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
+    let Some(string) = view.string(&request.key(1)?)?.cloned() else {
+        output.count(0);
+        return Ok(());
+    };
+    let offsets = match request.len() {
+        2 => 0..string.len() * 8,
+        4 | 5 => match (request.integer(2)?, request.integer(3)?) {
+            (start, end) if start < 0 && start > end => 0..0,
+            (start, end) => offsets(&string, start, end, unit(request, 4)?),
+        },
+        _ => return Err(Failure::SYNTAX),
+    };
+    view.spend(scan_work(offsets.len()))?;
+    output.count(count_ones(&string, offsets));
+    Ok(())
+}
+
+fn bitpos(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
+    let bit = match request.integer(2)? {
+        0 => false,
+        1 => true,
+        _ => return Err(Failure::of("ERR The bit argument must be 1 or 0.")),
+    };
+    let Some(string) = view.string(&request.key(1)?)?.cloned() else {
+        output.integer(if bit { -1 } else { 0 });
+        return Ok(());
+    };
+    if request.len() > 6 {
+        return Err(Failure::SYNTAX);
+    }
+    let optional = |at| (at < request.len()).then(|| request.integer(at)).transpose();
+    let (start, unit, end) = (optional(3)?, unit(request, 5)?, optional(4)?);
+    let offsets = offsets(&string, start.unwrap_or(0), end.unwrap_or(-1), unit);
+    let found = find(&string, offsets.clone(), bit);
+    // Afterwards, because the search may end early. One string bounds it.
+    view.spend(scan_work(found.unwrap_or(offsets.end) - offsets.start))?;
+    // Without an end, zeros follow the string.
+    let padding = (!bit && end.is_none() && !offsets.is_empty()).then_some(offsets.end);
+    output.integer(found.or(padding).map_or(-1, |offset| offset as i64));
+    Ok(())
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Operator {
+    And,
+    Or,
+    Xor,
+    Not,
+}
+
+impl Operator {
+    const NAMES: [(&str, Operator); 4] =
+        [("AND", Operator::And), ("OR", Operator::Or), ("XOR", Operator::Xor), ("NOT", Operator::Not)];
+
+    /// Shorter sources are padded with zeros to `length`.
+    fn apply(self, sources: &[Bytes], length: usize) -> Vec<u8> {
+        let mut result =
+            vec![if matches!(self, Operator::And | Operator::Not) { u8::MAX } else { 0 }; length];
+        for source in sources {
+            let pairs = result.iter_mut().zip(source.iter());
+            match self {
+                Operator::And => {
+                    pairs.for_each(|(result, byte)| *result &= byte);
+                    result.truncate(source.len());
+                }
+                Operator::Or => pairs.for_each(|(result, byte)| *result |= byte),
+                Operator::Xor | Operator::Not => pairs.for_each(|(result, byte)| *result ^= byte),
+            }
+        }
+        result.resize(length, 0);
+        result
+    }
+}
+
+fn bitop(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
+    let (_, operator) =
+        Operator::NAMES.into_iter().find(|(name, _)| request.is(1, name)).ok_or(Failure::SYNTAX)?;
+    if operator == Operator::Not && request.len() != 4 {
+        return Err(Failure::of("ERR BITOP NOT must be called with a single source key."));
+    }
+    let (destination, mut sources) = (request.key(2)?, Vec::new());
+    for at in 3..request.len() {
+        let source = view.string(&request.key(at)?)?.cloned().unwrap_or_default();
+        view.spend(scan_work(source.len() * 8))?;
+        sources.push(source);
+    }
+    let length = sources.iter().map(Bytes::len).max().unwrap_or(0);
+    view.spend(length as u64)?;
+    if length == 0 {
+        view.delete(&destination)?;
+    } else {
+        view.put(&destination, operator.apply(&sources, length).into(), Expiry::Never)?;
+    }
+    output.count(length);
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Goal: the scans by words agree with a scan by bits, for every alignment of both ends.
+    #[test]
+    fn scans_by_words_match_scans_by_bits() {
+        let string = [&[0x5a][..], &[0; 9], &[0x01], &[0xff; 9], &[0xfd]].concat();
+        for start in 0..=string.len() * 8 {
+            for end in start..=string.len() * 8 {
+                let with =
+                    |bit| (start..end).filter(|offset| is_set(&string, *offset) == bit).collect::<Vec<_>>();
+                let (zeros, ones) = (with(false), with(true));
+                assert_eq!(count_ones(&string, start..end), ones.len(), "{start}..{end}");
+                assert_eq!(find(&string, start..end, true), ones.first().copied(), "{start}..{end}");
+                assert_eq!(find(&string, start..end, false), zeros.first().copied(), "{start}..{end}");
+            }
+        }
+    }
+
+    #[test]
+    fn offsets_end_at_32_bits() {
+        assert_eq!(parse_offset(b"4294967295", 1), Ok(u32::MAX as usize));
+        assert_eq!(parse_offset(b"3", 7), Ok(21));
+        for (word, step) in [("4294967296", 1), ("67108864", 64), ("9223372036854775807", 2), ("-1", 1)] {
+            assert!(parse_offset(word.as_bytes(), step).is_err(), "{word}");
+        }
+    }
+}

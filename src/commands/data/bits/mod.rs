@@ -1,0 +1,8 @@
+//! Commands on strings that hold bitmaps, packed integers or a HyperLogLog.
+
+pub(super) mod bitfield;
+pub(super) mod bitmap;
+mod difference;
+mod estimate;
+pub(super) mod hyperloglog;
+mod registers;
