@@ -37,6 +37,8 @@ mod limits;
 mod read;
 mod round;
 mod state;
+#[cfg(test)]
+mod tests;
 mod transaction;
 mod verdict;
 mod view;

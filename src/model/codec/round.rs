@@ -188,3 +188,72 @@ impl Reader<'_> {
         Elements::decode(self.binary("elements")?).ok_or_else(|| self.malformed("elements"))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::{Command, Condition, Database, Expiry, Score, Slot, Version};
+
+    fn samples() -> Vec<Mutation> {
+        let key = Key::new("k").unwrap();
+        let database = Database::new(15).unwrap();
+        let other = key.clone().in_database(database);
+        let names = Elements::from_names(["a", ""]);
+        let edit = |kind, edit| Mutation::Edit { key: key.clone(), kind, edit };
+        vec![
+            Mutation::Command(Command::Set {
+                key: other.clone(),
+                value: "v".into(),
+                expiry: Expiry::Keep,
+                condition: Condition::String,
+            }),
+            Mutation::Command(Command::Delete { key: key.clone(), condition: Condition::AbsentOrString }),
+            Mutation::Splice { key: key.clone(), patches: vec![Patch { offset: 300, bytes: "p".into() }] },
+            Mutation::Store { key: other.clone(), kind: Kind::Set, elements: names.clone() },
+            Mutation::Copy { from: key.clone(), to: other.clone() },
+            Mutation::Move { from: other, to: key.clone() },
+            Mutation::Clear(database),
+            edit(Kind::List, Edit::Insert { rank: 1, elements: names.clone() }),
+            edit(Kind::List, Edit::Replace { rank: 2, elements: names.clone() }),
+            edit(Kind::Hash, Edit::Put(Elements::from_pairs([("f", "v")]))),
+            edit(Kind::SortedSet, Edit::Put(Elements::from_pairs([("m", Score::new(-1.5))]))),
+            edit(Kind::Set, Edit::Remove(names)),
+            edit(Kind::List, Edit::RemoveRanges(vec![0..1, 5..200])),
+        ]
+    }
+
+    fn encoded(round: &Round) -> Bytes {
+        encode_round(Level::TYPES, Timestamp(9), &[Touch { slot: Slot(1 << 27), version: Version(2) }], round)
+    }
+
+    /// Goal: the encoding of each mutation never changes, and its size is never underestimated.
+    #[test]
+    fn every_mutation_is_encoded_as_its_golden_file_says() {
+        let golden = include_str!("../../../tests/golden/round.txt");
+        let empty = encoded(&Round { base: 7, mutations: Vec::new() }).len();
+        let lines = samples().into_iter().map(|mutation| {
+            let size = mutation.size();
+            let round = Round { base: 7, mutations: vec![mutation] };
+            let bytes = encoded(&round);
+            assert!(bytes.len() - empty <= size);
+            assert_eq!(decode_any(&bytes).unwrap().1.as_ref(), Some(&round));
+            let digits: Vec<_> = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+            format!("{:?}\n---\n{}\n\n", round.mutations[0], digits.join(" "))
+        });
+        let text: String = lines.collect();
+        assert!(text == golden, "the encoding is now:\n{text}");
+    }
+
+    #[test]
+    fn a_damaged_round_never_panics_and_a_truncated_one_is_rejected() {
+        let bytes = encoded(&Round { base: u64::MAX, mutations: samples() });
+        for at in 0..bytes.len() {
+            assert!(decode_any(&bytes.slice(..at)).is_err());
+            for bit in 0..8 {
+                let mut damaged = bytes.to_vec();
+                damaged[at] ^= 1 << bit;
+                assert_ne!(decode_any(&damaged.into()), decode_any(&bytes));
+            }
+        }
+    }
+}

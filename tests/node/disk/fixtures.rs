@@ -9,12 +9,15 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::harness::http::Connection;
+use crate::harness::link::Link;
 use crate::harness::{Node, program};
 
 /// The amount that a restore adds to every version.
 const RESTORE_OFFSET: u64 = 1 << 32;
 
 const JSON: [(&str, &str); 1] = [("Content-Type", "application/json")];
+
+const RESP: [(&str, &str); 1] = [("resp.listen", "127.0.0.1:0")];
 
 struct Fixture {
     directory: TempDir,
@@ -33,7 +36,15 @@ impl Fixture {
     }
 
     /// Checks users, settings and keys. Returns a connection that is logged in.
-    fn check(&self, node: &Node, version_offset: u64) -> Connection {
+    fn check(&self, node: &mut Node, version_offset: u64) -> Connection {
+        if let Some(commands) = self.expected["commands"].as_array() {
+            let (mut link, user) = (Link::to_node(node), &self.expected["users"][0]);
+            let text = |value: &Value| value.as_str().expect("a text").to_owned();
+            assert_eq!(link.ask(&["AUTH", &text(&user["name"]), &text(&user["token"])]), b"+OK\r\n");
+            let ask = |command| link.ask(&text(command).split(' ').collect::<Vec<_>>());
+            let replies: Vec<u8> = commands.iter().flat_map(ask).collect();
+            assert!(replies == text(&self.expected["replies"]).as_bytes(), "the collections differ");
+        }
         let mut connection = node.connect();
         for user in self.expected["users"].as_array().expect("a list") {
             let login = json!({ "name": user["name"], "password": user["password"] }).to_string();
@@ -64,16 +75,16 @@ fn data_directories_of_every_level_open_and_upgrade() {
         let fixture = Fixture::unpack(level);
         for name in ["killed", "stopped"] {
             let data = fixture.directory.path().join(name);
-            let node = Node::start(&data);
-            let mut connection = fixture.check(&node, 0);
+            let mut node = Node::start_with(&data, &RESP);
+            let mut connection = fixture.check(&mut node, 0);
             assert_eq!(connection.send("GET", "/v1/cluster", &[], b"").json()["level"], level, "{name}");
             let raised = program(&["cluster", "level", "raise", "--data-dir"]).arg(&data).output();
             assert!(raised.as_ref().is_ok_and(|output| output.status.success()), "{raised:?}");
             assert_eq!(connection.send("POST", "/v1/admin/compact", &JSON, b"").status, 200);
             node.kill();
 
-            let node = Node::start(&data);
-            let mut connection = fixture.check(&node, 0);
+            let mut node = Node::start_with(&data, &RESP);
+            let mut connection = fixture.check(&mut node, 0);
             assert_eq!(connection.send("GET", "/v1/cluster", &[], b"").json()["level"], Level::LATEST.0);
             assert_eq!(connection.send("PUT", "/v1/kv/new", &[], b"v").status, 201);
         }
@@ -87,6 +98,6 @@ fn backups_of_every_level_restore() {
         let restored =
             program(&["restore", "backup", "--data-dir", "new"]).current_dir(&fixture.directory).output();
         assert!(restored.as_ref().is_ok_and(|output| output.status.success()), "{restored:?}");
-        fixture.check(&Node::start(&fixture.directory.path().join("new")), RESTORE_OFFSET);
+        fixture.check(&mut Node::start_with(&fixture.directory.path().join("new"), &RESP), RESTORE_OFFSET);
     }
 }

@@ -149,7 +149,7 @@ pub(crate) fn command() -> impl Strategy<Value = Command> {
         2 => change().prop_map(Command::Configure),
         1 => (any::<u128>(), settings())
             .prop_map(|(hash_seed, settings)| Command::Initialize { hash_seed, settings }),
-        1 => (1..=2_u16).prop_map(|level| Command::Raise(Level(level))),
+        1 => (1..=Level::LATEST.0).prop_map(|level| Command::Raise(Level(level))),
     ]
 }
 

@@ -30,6 +30,7 @@ pub(crate) struct Naive {
     pub(crate) revision: u64,
     pub(crate) recency: u64,
     pub(crate) initialized: bool,
+    level: u16,
     pub(crate) settings: Settings,
     pub(crate) evictions: u64,
     pub(crate) expirations: u64,
@@ -101,6 +102,10 @@ impl Naive {
             reads.iter().filter(|(at, _)| *at == n).for_each(|(_, query)| self.read(query));
             let outcome = match &outcomes {
                 Some(outcomes) => outcomes[n],
+                None if one_by_one && self.level >= 4 => self.run(
+                    command,
+                    Some(&command.key().map(|key| key.as_bytes().to_vec()).into_iter().collect()),
+                ),
                 None => self.run(command, one_by_one.then_some(&protected)),
             };
             self.outcomes.push(outcome);
@@ -167,7 +172,10 @@ impl Naive {
                 }
                 return Outcome::Configured;
             }
-            Command::Raise(_) => return Outcome::Configured,
+            Command::Raise(level) => {
+                self.level = self.level.max(level.0);
+                return Outcome::Configured;
+            }
             Command::Account(_) => unreachable!("accounts have stories of their own"),
             _ => {}
         }
@@ -390,9 +398,9 @@ fn keys(transaction: &Transaction) -> impl Iterator<Item = Vec<u8>> {
 fn holds(condition: Condition, held: Option<&Held>) -> bool {
     let version = held.map_or(0, |held| held.version);
     match condition {
-        Condition::Always => true,
+        Condition::Always | Condition::AbsentOrString => true,
         Condition::Absent => version == 0,
-        Condition::Present => version != 0,
+        Condition::Present | Condition::String => version != 0,
         Condition::Version(wanted) => wanted.0 == version,
         Condition::Persistent => matches!(held, Some(Held { deadline: None, .. })),
         Condition::Volatile => matches!(held, Some(Held { deadline: Some(_), .. })),

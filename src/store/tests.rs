@@ -1,0 +1,314 @@
+//! Rounds: what a view shows is what apply stores, on every replica and in every snapshot.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bytes::Bytes;
+use proptest::prelude::*;
+
+use super::*;
+use crate::model::codec::{decode_any, encode_round};
+use crate::model::{
+    Command, Condition, Database, Edit, Elements, Eviction, Expiry, Key, Kind, Level, Mutation, Principal,
+    Reason, Round, Score, Settings, Timestamp, Transaction, Ttl,
+};
+
+/// Type, sorted elements and deadline of a key.
+type Shown = (Kind, Vec<(Vec<u8>, Vec<u8>)>, Option<Timestamp>);
+
+#[derive(Clone, Debug)]
+enum Step {
+    Plain(Command),
+    Splice(Key, usize),
+    /// Adds this many elements, numbered from the first number on.
+    Add(Key, Kind, usize, usize),
+    Remove(Key, Kind, usize, usize),
+    Store(Key, Kind, usize),
+    Copy(Key, Key),
+    Rename(Key, Key),
+    Clear(Database),
+}
+
+const DATABASES: [u8; 3] = [0, 1, 15];
+
+fn key(database: u8, name: &str) -> Key {
+    Key::new(name.to_owned()).unwrap().in_database(Database::new(database).unwrap())
+}
+
+fn all_keys() -> Vec<Key> {
+    DATABASES.into_iter().flat_map(|database| ["a", "b", "c"].map(|name| key(database, name))).collect()
+}
+
+fn elements(kind: Kind, from: usize, count: usize) -> Elements {
+    Elements::from_pairs((from..from + count).map(|n| match kind {
+        Kind::Hash => (n.to_string(), vec![b'v'; (n + count) % 20]),
+        Kind::SortedSet => (n.to_string(), Score::new(((n + count) % 7) as f64).0.to_vec()),
+        _ => (n.to_string(), Vec::new()),
+    }))
+}
+
+fn step() -> impl Strategy<Value = Step> {
+    let key = || prop::sample::select(all_keys());
+    let kind = || prop::sample::select(&Kind::ALL[1..]);
+    let count = || prop_oneof![30 => 1..5_usize, 6 => 100..200_usize, 1 => Just(1_100)];
+    let after = (1..40_u64).prop_map(|ms| Expiry::After(Ttl::from_millis(ms).unwrap()));
+    let expiry = prop_oneof![Just(Expiry::Never), Just(Expiry::Keep), Just(Expiry::At(Timestamp(1))), after];
+    let condition =
+        prop::sample::select(vec![Condition::Always, Condition::String, Condition::AbsentOrString]);
+    let plain = (key(), expiry, condition, 0..4, prop_oneof![0..3_usize, Just(3_000)]).prop_map(
+        |(key, expiry, condition, which, length)| match which {
+            0 => Command::Set { key, value: vec![b'1'; length].into(), expiry, condition },
+            1 => Command::Delete { key, condition },
+            2 => Command::Add { key, by: 3 },
+            _ => Command::Expire { key, expiry, condition: Condition::Always },
+        },
+    );
+    prop_oneof![
+        10 => plain.prop_map(Step::Plain),
+        4 => (key(), 0..3_000_usize).prop_map(|(key, offset)| Step::Splice(key, offset)),
+        16 => (key(), kind(), 0..150_usize, count()).prop_map(|(key, kind, from, n)| Step::Add(key, kind, from, n)),
+        16 => (key(), kind(), 0..3_usize, count()).prop_map(|(key, kind, from, n)| Step::Remove(key, kind, from, n)),
+        2 => (key(), kind(), count()).prop_map(|(key, kind, count)| Step::Store(key, kind, count)),
+        3 => (key(), key()).prop_map(|(from, to)| Step::Copy(from, to)),
+        3 => (key(), key()).prop_map(|(from, to)| Step::Rename(from, to)),
+        1 => key().prop_map(|key| Step::Clear(key.database())),
+    ]
+}
+
+fn run(view: &mut View<'_>, step: &Step) -> Result<(), Fault> {
+    match step {
+        Step::Plain(command) => view.execute(command.clone()).map(drop),
+        Step::Splice(key, offset) => view.splice(key, *offset, Bytes::from(offset.to_string())),
+        Step::Add(key, kind, from, count) => {
+            view.edit(key, *kind, Edit::fill(*kind, elements(*kind, *from, *count)))
+        }
+        Step::Remove(key, Kind::List, from, count) => {
+            let length = view.collection(key, Kind::List)?.len();
+            view.edit(key, Kind::List, Edit::remove_range(length.min(*from)..length.min(from + count)))
+        }
+        Step::Remove(key, kind, from, count) => {
+            view.edit(key, *kind, Edit::Remove(elements(*kind, *from, *count)))
+        }
+        Step::Store(key, kind, count) => view.store(key, *kind, elements(*kind, 0, *count)),
+        Step::Copy(from, to) | Step::Rename(from, to) if from == to => Ok(()),
+        Step::Copy(from, to) => view.copy(from, to),
+        Step::Rename(from, to) => view.rename(from, to),
+        Step::Clear(database) => view.clear(*database),
+    }
+}
+
+fn show(view: &mut View<'_>) -> BTreeMap<Key, Shown> {
+    let shown = |key: Key| {
+        let entry = view.peek(&key).unwrap()?;
+        let mut pairs: Vec<_> = match &entry.value {
+            Value::String(string) => vec![(string.to_vec(), Vec::new())],
+            Value::Collection(all) => {
+                all.iter().map(|(name, value)| (name.to_vec(), value.to_vec())).collect()
+            }
+        };
+        if matches!(entry.kind(), Kind::Set | Kind::Hash) {
+            pairs.sort();
+        }
+        Some((key, (entry.kind(), pairs, entry.deadline)))
+    };
+    all_keys().into_iter().filter_map(shown).collect()
+}
+
+fn contents(store: &Store) -> BTreeMap<Key, Shown> {
+    show(&mut store.view(&Principal::Node, store.now(), all_keys().into_iter()).unwrap())
+}
+
+fn new_store(settings: Settings) -> Store {
+    let mut store = Store::new();
+    let commands = vec![Command::Initialize { hash_seed: 7, settings }, Command::Raise(Level::TYPES)];
+    store.open_entry(Timestamp(100), &[], &mut Effects::new());
+    store.transact(
+        &Transaction { commands, ..Transaction::single(Command::Clear) },
+        &[],
+        &mut Effects::new(),
+    );
+    store
+}
+
+/// Evaluates each list of steps as a unit. Returns the round, and the state that the view showed.
+fn evaluate(store: &Store, at: Timestamp, units: &[Vec<Step>]) -> (Round, BTreeMap<Key, Shown>) {
+    let source = |key: &Key| store.fetch(key);
+    let mut view = store.round_view(at, &source);
+    view.act_as(Rights::All.permit());
+    for unit in units {
+        let before = show(&mut view);
+        view.begin();
+        unit.iter().for_each(|step| _ = run(&mut view, step));
+        if view.check().and_then(|()| view.check_space(u64::MAX)).is_err() {
+            view.roll_back();
+            assert_eq!(show(&mut view), before, "a rollback leaves nothing");
+        }
+    }
+    let shown = show(&mut view);
+    (Round { base: store.base(), mutations: view.into_mutations() }, shown)
+}
+
+/// Runs steps that must fit.
+fn write(store: &mut Store, steps: &[Step]) -> Effects {
+    let (round, _) = evaluate(store, store.now(), &[steps.to_vec()]);
+    let mut effects = Effects::new();
+    assert!(store.apply_round((store.now(), &[]), &round, Prebuilt::default(), &mut effects));
+    effects
+}
+
+fn load(loader: &mut Loader, record: RecordRef<'_>, collection: Option<Collection>) {
+    match collection {
+        None => loader.push(record).unwrap(),
+        Some(collection) => {
+            parts(&collection)
+                .for_each(|part| loader.push_part(RecordRef { value: &part, ..record }).unwrap());
+        }
+    }
+}
+
+fn settings() -> impl Strategy<Value = Settings> {
+    let limits = prop::sample::select(vec![(0, 0), (0, 3), (6_000, 0), (20_000, 5)]);
+    (limits, prop::sample::select(&Eviction::ALL[..])).prop_map(|((max_bytes, max_keys), eviction)| {
+        Settings { max_bytes, max_keys, eviction, ..Settings::default() }
+    })
+}
+
+fn rounds() -> impl Strategy<Value = Vec<Vec<Vec<Step>>>> {
+    use prop::collection::vec;
+    vec(vec(vec(step(), 1..3), 1..4), 4..16)
+}
+
+fn config() -> ProptestConfig {
+    ProptestConfig { cases: 48, rng_seed: prop::test_runner::RngSeed::Fixed(4), ..ProptestConfig::default() }
+}
+
+proptest! {
+    #![proptest_config(config())]
+
+    /// Goal: the store ends as the view showed, apart from evicted keys that the round did not name, and within its
+    /// limits. A replica that decodes the entry and builds heavy edits ahead gets the same state.
+    #[test]
+    fn apply_stores_what_the_view_showed(settings in settings(), rounds in rounds()) {
+        let (mut leader, mut follower) = (new_store(settings), new_store(settings));
+        for units in rounds {
+            let at = Timestamp(leader.now().0 + 9);
+            let (round, mut shown) = evaluate(&leader, at, &units);
+            let mut effects = Effects::new();
+            prop_assert!(leader.apply_round((at, &[]), &round, Prebuilt::default(), &mut effects));
+            let named: BTreeSet<_> = round.mutations.iter().flat_map(Mutation::keys).collect();
+            for (removal, database) in effects.removals().zip(effects.databases_after(0)) {
+                if removal.reason == Reason::Evicted {
+                    let key = Key::new(removal.key.to_vec()).unwrap().in_database(database);
+                    prop_assert!(!named.contains(&key) && shown.remove(&key).is_some());
+                }
+            }
+            prop_assert_eq!(contents(&leader), shown);
+            let limits = Limits::targets(&settings);
+            prop_assert!(leader.bytes() <= limits.max_bytes && leader.len() <= limits.max_keys);
+
+            let decoded = decode_any(&encode_round(Level::TYPES, at, &[], &round)).unwrap().1.unwrap();
+            prop_assert_eq!(&decoded, &round);
+            let mut prebuilt = follower.prebuild(&decoded);
+            prebuilt.build(&decoded);
+            prop_assert!(follower.apply_round((at, &[]), &decoded, prebuilt, &mut Effects::new()));
+            prop_assert_eq!(follower.state_hash(), leader.state_hash());
+        }
+    }
+
+    /// Goal: a cut has all types and databases as they were at its begin, whatever is written during the walk.
+    #[test]
+    fn a_cut_under_rounds_is_the_state_at_its_begin(settings in settings(), before in rounds(), during in rounds()) {
+        let mut store = new_store(settings);
+        let apply = |store: &mut Store, units: &[Vec<Step>]| {
+            let at = Timestamp(store.now().0 + 3);
+            let (round, _) = evaluate(store, at, units);
+            store.apply_round((at, &[]), &round, Prebuilt::default(), &mut Effects::new());
+        };
+        before.iter().for_each(|units| apply(&mut store, units));
+        let expected = contents(&store);
+        let mut loader = Loader::new(store.begin_cut(usize::MAX).unwrap());
+        for units in during.iter().cycle() {
+            apply(&mut store, units);
+            if store.walk_all(1, 1, &mut |record, collection| load(&mut loader, record, collection)) == Walk::Done {
+                break;
+            }
+        }
+        let side = store.end_cut(&mut Effects::new()).unwrap();
+        side.visit_all(&mut |record, collection| load(&mut loader, record, collection));
+        prop_assert_eq!(contents(&Store::load(loader).unwrap()), expected);
+    }
+}
+
+#[test]
+fn a_round_of_another_state_changes_no_key() {
+    let mut store = new_store(Settings::default());
+    let push = [Step::Add(key(0, "a"), Kind::List, 0, 1)];
+    let (stale, _) = evaluate(&store, store.now(), &[push.to_vec()]);
+    write(&mut store, &push);
+    let before = contents(&store);
+    assert!(!store.apply_round((store.now(), &[]), &stale, Prebuilt::default(), &mut Effects::new()));
+    assert_eq!(contents(&store), before);
+}
+
+#[test]
+fn eviction_takes_the_oldest_key_of_any_database() {
+    let mut store = new_store(Settings { max_keys: 3, ..Settings::default() });
+    let order = [key(15, "a"), key(0, "a"), key(1, "a"), key(0, "b"), key(15, "b"), key(1, "b")];
+    for (n, key) in order.iter().enumerate() {
+        write(&mut store, &[Step::Add(key.clone(), Kind::Set, 0, 1)]);
+        let expected: BTreeSet<_> = order[n.saturating_sub(2)..=n].iter().cloned().collect();
+        assert_eq!(contents(&store).into_keys().collect::<BTreeSet<_>>(), expected);
+    }
+}
+
+#[test]
+fn the_state_hash_covers_type_and_database() {
+    let hash = |key, kind| {
+        let mut store = new_store(Settings::default());
+        write(&mut store, &[Step::Add(key, kind, 0, 1)]);
+        store.state_hash().contents
+    };
+    let hashes = [hash(key(0, "a"), Kind::Set), hash(key(1, "a"), Kind::Set), hash(key(0, "a"), Kind::List)];
+    assert_eq!(BTreeSet::from(hashes).len(), 3);
+}
+
+/// Goal: a hot queue that is far larger than the side's budget does not end the cut, but draining it does.
+#[test]
+fn a_cut_pays_only_for_the_nodes_that_edits_copy() {
+    const BUDGET_BYTES: usize = 32 << 10;
+    let (mut store, queue) = (new_store(Settings::default()), key(0, "a"));
+    write(&mut store, &[Step::Add(queue.clone(), Kind::List, 1_000_000, 50_000)]);
+    assert!(store.bytes() > 10 * BUDGET_BYTES as u64);
+    store.begin_cut(BUDGET_BYTES).unwrap();
+    let pop = |store: &mut Store, count| {
+        let mutations =
+            vec![Mutation::Edit { key: queue.clone(), kind: Kind::List, edit: Edit::remove_range(0..count) }];
+        let round = Round { base: store.base(), mutations };
+        store.apply_round((store.now(), &[]), &round, Prebuilt::default(), &mut Effects::new());
+    };
+    (0..1_000).for_each(|_| pop(&mut store, 1));
+    assert!(store.cut_accounts().is_some(), "the cut goes on");
+    (0..20).for_each(|_| pop(&mut store, 500));
+    assert!(store.cut_accounts().is_none(), "the cut alone keeps the popped elements alive");
+}
+
+#[test]
+fn a_large_collection_is_freed_outside_the_store() {
+    let mut store = new_store(Settings::default());
+    write(&mut store, &[Step::Add(key(0, "a"), Kind::Set, 0, 10_000)]);
+    let effects =
+        write(&mut store, &[Step::Plain(Command::Delete { key: key(0, "a"), condition: Condition::Always })]);
+    assert!(matches!(effects.garbage.as_slice(), [garbage] if !garbage.is_small()));
+}
+
+/// Goal: a short command cannot create more than the limit on work, and moving costs nothing.
+#[test]
+fn a_copy_counts_as_work() {
+    let mut store = new_store(Settings::default());
+    write(&mut store, &[Step::Splice(key(0, "a"), 4 << 20)]);
+    let source = |key: &Key| store.fetch(key);
+    let mut view = store.round_view(store.now(), &source);
+    view.act_as(Rights::All.permit());
+    let copies = (0..100).map(|n| view.copy(&key(0, "a"), &key(0, &n.to_string())));
+    assert_eq!(copies.take_while(Result::is_ok).count(), 31);
+    assert_eq!(view.check(), Err(Fault::TooMuchWork));
+}
