@@ -35,6 +35,10 @@ pub mod configuration {}
 pub mod dashboard {}
 
 #[doc = include_str!("links.txt")]
+#[doc = include_str!("data_types.md")]
+pub mod data_types {}
+
+#[doc = include_str!("links.txt")]
 #[doc = include_str!("docker.md")]
 pub mod docker {}
 

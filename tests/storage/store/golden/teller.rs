@@ -140,6 +140,7 @@ impl Teller {
 
     fn answer(&self, answer: &Answer) -> String {
         match answer {
+            Answer::Collection(_) => unreachable!("the scripts write only strings"),
             Answer::Value(None) | Answer::Item(None) => "absent".to_owned(),
             Answer::Value(Some(found)) => {
                 format!("{}, version {}{}", value(&found.value), found.version, until(found.deadline))
@@ -266,6 +267,7 @@ fn until(deadline: Option<Timestamp>) -> String {
 
 fn outcome(outcome: &Outcome) -> String {
     match outcome {
+        Outcome::WrongType => unreachable!("the scripts write only strings"),
         Outcome::Written { version, created, deadline } => {
             let what = if *created { "created" } else { "written" };
             format!("{what}, version {version}{}", until(*deadline))
