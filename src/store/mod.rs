@@ -57,4 +57,4 @@ pub use limits::Limits;
 pub(crate) use read::KeyScan;
 pub(crate) use round::Prebuilt;
 pub use state::{Counters, Store};
-pub(crate) use view::{Fault, Lookups, Value, View};
+pub(crate) use view::{Entry, Fault, Lookups, Value, View};

@@ -45,7 +45,7 @@ mod tests {
     #[test]
     fn near_changes_are_joined_and_added_zeros_count() {
         let (old, mut new) = ([0; 200], [0; 202]);
-        assert_eq!(changes(&old, &old), []);
+        assert!(changes(&old, &old).is_empty());
         for at in [3, 60, 70, 100] {
             new[at] = 1;
         }

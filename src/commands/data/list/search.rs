@@ -165,6 +165,6 @@ mod tests {
     #[test]
     fn adjacent_ranks_form_one_range() {
         assert_eq!(runs(&[0, 1, 2, 4, 7, 8]), [0..3, 4..5, 7..9]);
-        assert_eq!(runs(&[]), []);
+        assert!(runs(&[]).is_empty());
     }
 }
