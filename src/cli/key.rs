@@ -20,10 +20,21 @@ pub(crate) fn shown(item: &Value) -> String {
 /// A field that the server sends as text or in base64, written like a key. `None` if the item has neither form.
 pub(crate) fn field(item: &Value, name: &str) -> Option<String> {
     Some(match item[name].as_str() {
-        Some(text) if !text.contains(char::is_control) && !text.starts_with(BASE64) => text.to_owned(),
-        Some(text) => format!("{BASE64}{}", STANDARD.encode(text)),
+        Some(found) => text(found),
         None => format!("{BASE64}{}", item[format!("{name}_base64")].as_str()?),
     })
+}
+
+/// Text, written like a key.
+pub(crate) fn text(text: &str) -> String {
+    let is_plain = !text.contains(char::is_control) && !text.starts_with(BASE64);
+    if is_plain { text.to_owned() } else { format!("{BASE64}{}", STANDARD.encode(text)) }
+}
+
+/// The type of an item or a change, to follow its key on a terminal. Empty for a string.
+pub(crate) fn type_suffix(item: &Value) -> String {
+    let kind = item["type"].as_str().filter(|kind| *kind != "string");
+    kind.map(|kind| format!(" ({})", text(kind))).unwrap_or_default()
 }
 
 /// Reads a key from the command line.

@@ -9,7 +9,8 @@ use clap::{CommandFactory, FromArgMatches};
 use super::arguments::root::{Arguments, Command};
 use super::bench;
 use super::commands::{
-    accounts, backup, cluster, files, generate, keys, lifecycle, many, node, secret, serve, settings, watch,
+    accounts, backup, cluster, command, files, generate, keys, lifecycle, many, node, secret, serve,
+    settings, watch,
 };
 use super::exit::{Exit, Failure};
 use super::terminal::output;
@@ -76,6 +77,7 @@ fn dispatch(arguments: Arguments) -> Result<Exit, Failure> {
         Some(Command::Watch(arguments)) => watch::watch(&arguments),
         Some(Command::Clear(clear)) => many::clear(&clear),
         Some(Command::Batch(batch)) => many::batch(&batch),
+        Some(Command::Data(data)) => command::command(&data),
         Some(Command::Login(login)) => accounts::login(&login),
         Some(Command::Logout(server)) => accounts::logout(&server),
         Some(Command::User(command)) => accounts::user(&command),

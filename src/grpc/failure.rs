@@ -154,7 +154,7 @@ mod tests {
     #[test]
     fn the_manual_lists_the_status_of_each_error() {
         let only_http = [Code::MethodNotAllowed, Code::NotAcceptable, Code::HeadTooLarge];
-        let of_accounts = [Code::RateLimited, Code::Conflict];
+        let of_accounts = [Code::RateLimited];
         for code in
             Code::ALL.into_iter().filter(|code| !only_http.contains(code) && !of_accounts.contains(code))
         {

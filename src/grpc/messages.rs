@@ -22,6 +22,8 @@ pub struct GetRequest {
     pub key: ::prost::bytes::Bytes,
     #[prost(enumeration = "Consistency", tag = "2")]
     pub consistency: i32,
+    #[prost(uint32, tag = "3")]
+    pub database: u32,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct GetResponse {
@@ -42,6 +44,8 @@ pub struct PutRequest {
     pub condition: ::core::option::Option<Condition>,
     #[prost(oneof = "put_request::Expiry", tags = "4, 5, 6")]
     pub expiry: ::core::option::Option<put_request::Expiry>,
+    #[prost(uint32, tag = "7")]
+    pub database: u32,
 }
 pub mod put_request {
     #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Oneof)]
@@ -67,6 +71,8 @@ pub struct DeleteRequest {
     pub key: ::prost::bytes::Bytes,
     #[prost(message, optional, tag = "2")]
     pub condition: ::core::option::Option<Condition>,
+    #[prost(uint32, tag = "3")]
+    pub database: u32,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DeleteResponse {
@@ -83,6 +89,8 @@ pub struct IncrementRequest {
     pub condition: ::core::option::Option<Condition>,
     #[prost(uint64, optional, tag = "4")]
     pub ttl_ms: ::core::option::Option<u64>,
+    #[prost(uint32, tag = "5")]
+    pub database: u32,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct IncrementResponse {
@@ -99,6 +107,8 @@ pub struct ExpireRequest {
     pub condition: ::core::option::Option<Condition>,
     #[prost(oneof = "expire_request::Expiry", tags = "3, 4, 5")]
     pub expiry: ::core::option::Option<expire_request::Expiry>,
+    #[prost(uint32, tag = "6")]
+    pub database: u32,
 }
 pub mod expire_request {
     #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Oneof)]
@@ -124,6 +134,8 @@ pub struct ExpireResponse {
 pub struct BatchRequest {
     #[prost(message, repeated, tag = "1")]
     pub steps: ::prost::alloc::vec::Vec<Step>,
+    #[prost(uint32, tag = "2")]
+    pub database: u32,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Step {
@@ -191,6 +203,10 @@ pub struct ScanRequest {
     pub values: bool,
     #[prost(enumeration = "Consistency", tag = "5")]
     pub consistency: i32,
+    #[prost(uint32, tag = "6")]
+    pub database: u32,
+    #[prost(enumeration = "Type", tag = "7")]
+    pub r#type: i32,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ScanResponse {
@@ -213,6 +229,8 @@ pub struct Item {
     pub version: u64,
     #[prost(uint64, optional, tag = "5")]
     pub ttl_ms: ::core::option::Option<u64>,
+    #[prost(enumeration = "Type", tag = "6")]
+    pub r#type: i32,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct WatchRequest {
@@ -222,6 +240,8 @@ pub struct WatchRequest {
     pub values: bool,
     #[prost(oneof = "watch_request::Keys", tags = "1, 2")]
     pub keys: ::core::option::Option<watch_request::Keys>,
+    #[prost(uint32, tag = "5")]
+    pub database: u32,
 }
 pub mod watch_request {
     #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
@@ -255,6 +275,10 @@ pub struct Event {
     pub position: ::prost::alloc::string::String,
     #[prost(bool, tag = "7")]
     pub more: bool,
+    #[prost(uint32, tag = "8")]
+    pub database: u32,
+    #[prost(enumeration = "Type", tag = "9")]
+    pub r#type: i32,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct StatsRequest {
@@ -287,6 +311,8 @@ pub struct StatsResponse {
     pub wal: ::core::option::Option<WalStats>,
     #[prost(message, optional, tag = "13")]
     pub raft: ::core::option::Option<RaftStats>,
+    #[prost(message, repeated, tag = "14")]
+    pub databases: Vec<DatabaseStats>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct StoreStats {
@@ -426,3 +452,8 @@ impl Cause {
         }
     }
 }
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DatabaseStats { #[prost(uint32, tag = "1")] pub database: u32, #[prost(uint64, tag = "2")] pub keys: u64, #[prost(uint64, tag = "3")] pub keys_with_ttl: u64 }
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum Type { Unspecified = 0, String = 1, List = 2, Set = 3, Zset = 4, Hash = 5 }

@@ -96,7 +96,7 @@ impl Operations {
             }
             Operation::Stats => {
                 let pb::StatsRequest {} = self.message(call).await?;
-                Ok(unary(&replies::stats(kv.stats(principal)?)))
+                Ok(unary(&replies::stats(kv.stats(principal)?, kv.databases(principal)?)))
             }
         }
     }

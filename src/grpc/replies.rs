@@ -1,9 +1,9 @@
 //! Converts the results of the service into response messages.
 
 use super::messages::{self as pb, step_result};
-use crate::model::{Cause, Item, Position};
+use crate::model::{Cause, Database, Item, Kind};
 use crate::service::{
-    Countdown, Entry, Event, Log, Operations, Page, Stats, Status, StepDone, StoreStatus, Sum, Update,
+    Countdown, Entry, Event, KeyPage, Log, Operations, Stats, Status, StepDone, StoreStatus, Sum, Update,
     Written, remaining,
 };
 
@@ -36,8 +36,9 @@ pub(super) fn step(done: StepDone) -> pb::StepResult {
     pb::StepResult { result }
 }
 
-pub(super) fn page((Page { items, cursor, now }, position): (Page, Position)) -> pb::ScanResponse {
-    let item = |item: Item| pb::Item {
+pub(super) fn page(KeyPage { items, cursor, now, position }: KeyPage) -> pb::ScanResponse {
+    let item = |(item, kind): (Item, Kind)| pb::Item {
+        r#type: value_type(kind).into(),
         key: item.key.into_bytes(),
         value: item.value,
         size: item.size,
@@ -68,10 +69,30 @@ fn event(event: Event) -> pb::Event {
         expires_at: event.deadline.map(|at| at.0),
         position: event.position.to_string(),
         more: event.more,
+        database: event.database.number().into(),
+        r#type: event.kind.map_or(pb::Type::Unspecified, value_type).into(),
     }
 }
 
-pub(super) fn stats(Stats { node, log, store, operations, uptime }: Stats) -> pb::StatsResponse {
+fn value_type(kind: Kind) -> pb::Type {
+    match kind {
+        Kind::String => pb::Type::String,
+        Kind::List => pb::Type::List,
+        Kind::Set => pb::Type::Set,
+        Kind::SortedSet => pb::Type::Zset,
+        Kind::Hash => pb::Type::Hash,
+    }
+}
+
+pub(super) fn stats(
+    Stats { node, log, store, operations, uptime }: Stats,
+    databases: Vec<(Database, u64, u64)>,
+) -> pb::StatsResponse {
+    let database = |(database, keys, keys_with_ttl)| pb::DatabaseStats {
+        database: Database::number(database).into(),
+        keys,
+        keys_with_ttl,
+    };
     pb::StatsResponse {
         node: node.node.0,
         cluster: format!("{:032x}", node.cluster),
@@ -86,6 +107,7 @@ pub(super) fn stats(Stats { node, log, store, operations, uptime }: Stats) -> pb
         expirations: store.expirations,
         wal: Some(wal_stats(log)),
         raft: Some(raft_stats(&node)),
+        databases: databases.into_iter().map(database).collect(),
     }
 }
 

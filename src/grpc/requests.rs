@@ -4,31 +4,34 @@ use bytes::Bytes;
 
 use super::messages::{self as pb, condition, expire_request, put_request, step, watch_request};
 use crate::model::limits::{MAX_DEADLINE_MS, MAX_KEY_BYTES, MAX_SCAN_ITEMS};
-use crate::model::{Check, Condition, Expiry, Key, Timestamp, Ttl, Version};
+use crate::model::{Check, Condition, Database, Expiry, Key, Kind, Timestamp, Ttl, Version};
 use crate::service::{
-    Consistency, Delete, Error, Expire, Get, Incr, Precondition, Put, Scan, Step, Watch, WatchKeys,
+    Consistency, Delete, Error, Expire, Get, Incr, KeyScan, ListKeys, Precondition, Put, Step, Watch,
+    WatchKeys,
 };
 
 /// Items of a page unless the request sets a limit.
 const DEFAULT_SCAN_ITEMS: usize = 100;
 
 pub(super) fn get(request: pb::GetRequest, default: Consistency) -> Result<Get, Error> {
-    Ok(Get { key: Key::new(request.key)?, consistency: consistency(request.consistency, default)? })
+    let key = key_in(request.key, request.database)?;
+    Ok(Get { key, consistency: consistency(request.consistency, default)? })
 }
 
 pub(super) fn put(request: pb::PutRequest) -> Result<Put, Error> {
-    let pb::PutRequest { key, value, condition, expiry } = request;
-    Ok(Put { key: Key::new(key)?, value, expiry: put_expiry(expiry)?, condition: precondition(condition)? })
+    let pb::PutRequest { key, value, condition, expiry, database } = request;
+    let key = key_in(key, database)?;
+    Ok(Put { key, value, expiry: put_expiry(expiry)?, condition: precondition(condition)? })
 }
 
 pub(super) fn delete(request: pb::DeleteRequest) -> Result<Delete, Error> {
-    Ok(Delete { key: Key::new(request.key)?, condition: precondition(request.condition)? })
+    Ok(Delete { key: key_in(request.key, request.database)?, condition: precondition(request.condition)? })
 }
 
 pub(super) fn increment(request: pb::IncrementRequest) -> Result<Incr, Error> {
-    let pb::IncrementRequest { key, by, condition, ttl_ms } = request;
+    let pb::IncrementRequest { key, by, condition, ttl_ms, database } = request;
     let ttl = ttl_ms.map(ttl).transpose()?;
-    Ok(Incr { key: Key::new(key)?, by: by.unwrap_or(1), ttl, condition: precondition(condition)? })
+    Ok(Incr { key: key_in(key, database)?, by: by.unwrap_or(1), ttl, condition: precondition(condition)? })
 }
 
 pub(super) fn expire(request: pb::ExpireRequest) -> Result<Expire, Error> {
@@ -38,23 +41,30 @@ pub(super) fn expire(request: pb::ExpireRequest) -> Result<Expire, Error> {
         Some(expire_request::Expiry::Persist(true)) => Expiry::Never,
         _ => return Err(invalid("one of ttl_ms, expires_at and persist = true is required")),
     };
-    Ok(Expire { key: Key::new(request.key)?, expiry, condition: precondition(request.condition)? })
+    let key = key_in(request.key, request.database)?;
+    Ok(Expire { key, expiry, condition: precondition(request.condition)? })
 }
 
 /// The steps of a batch. An error names the step.
 pub(super) fn batch(request: pb::BatchRequest) -> Result<Vec<Step>, Error> {
-    let steps = request.steps.into_iter().enumerate();
-    steps.map(|(at, one)| step(one).map_err(|error| Error::Step { at, error: Box::new(error) })).collect()
+    let database = Database::new(request.database)?;
+    let convert = |(at, one)| match step(one) {
+        Ok(step) => Ok(step.in_database(database)),
+        Err(error) => Err(Error::Step { at, error: Box::new(error) }),
+    };
+    request.steps.into_iter().enumerate().map(convert).collect()
 }
 
-pub(super) fn scan(request: pb::ScanRequest, default: Consistency) -> Result<Scan, Error> {
-    let pb::ScanRequest { prefix, cursor, limit, values, consistency: asked } = request;
+pub(super) fn scan(request: pb::ScanRequest, default: Consistency) -> Result<ListKeys, Error> {
+    let pb::ScanRequest { prefix, cursor, limit, values, consistency: asked, database, r#type } = request;
     let limit = match limit as usize {
         0 => DEFAULT_SCAN_ITEMS,
         limit @ 1..=MAX_SCAN_ITEMS => limit,
         _ => return Err(invalid(format!("limit must be at most {MAX_SCAN_ITEMS}"))),
     };
-    Ok(Scan { prefix: checked(prefix)?, cursor, limit, values, consistency: consistency(asked, default)? })
+    let scan =
+        KeyScan { database: Database::new(database)?, prefix: checked(prefix)?, cursor, limit, values };
+    Ok(ListKeys { scan, kind: kind(r#type)?, consistency: consistency(asked, default)? })
 }
 
 pub(super) fn watch(request: pb::WatchRequest) -> Result<Watch, Error> {
@@ -64,19 +74,26 @@ pub(super) fn watch(request: pb::WatchRequest) -> Result<Watch, Error> {
         Some(watch_request::Keys::Key(key)) => WatchKeys::Key(Key::new(key)?),
     };
     let after = (!request.after.is_empty()).then(|| request.after.parse()).transpose()?;
-    Ok(Watch { keys, after, values: request.values })
+    Ok(Watch { database: Database::new(request.database)?, keys, after, values: request.values })
 }
 
 fn step(step: pb::Step) -> Result<Step, Error> {
     use step::Operation;
     Ok(match step.operation.ok_or_else(|| invalid("a step requires an operation"))? {
+        Operation::Get(pb::GetRequest { database: 1.., .. })
+        | Operation::Put(pb::PutRequest { database: 1.., .. })
+        | Operation::Delete(pb::DeleteRequest { database: 1.., .. })
+        | Operation::Increment(pb::IncrementRequest { database: 1.., .. })
+        | Operation::Expire(pb::ExpireRequest { database: 1.., .. }) => {
+            return Err(invalid("a step takes no database: set that of the batch"));
+        }
         Operation::Check(pb::Check { condition: None, .. }) => {
             return Err(invalid("a check requires a condition"));
         }
         Operation::Check(check) => {
             Step::Check(Check { key: Key::new(check.key)?, condition: condition(check.condition)? })
         }
-        Operation::Get(pb::GetRequest { key, consistency: 0 }) => Step::Get(Key::new(key)?),
+        Operation::Get(pb::GetRequest { key, consistency: 0, .. }) => Step::Get(Key::new(key)?),
         Operation::Get(_) => return Err(invalid("a batch is always linearizable: do not set consistency")),
         Operation::Put(put) => Step::Set {
             key: Key::new(put.key)?,
@@ -98,6 +115,21 @@ fn step(step: pb::Step) -> Result<Step, Error> {
         Operation::Increment(_) | Operation::Expire(_) => {
             return Err(invalid("increment and expire take no condition in a batch: use a check"));
         }
+    })
+}
+
+fn key_in(key: Bytes, database: u32) -> Result<Key, Error> {
+    Ok(Key::new(key)?.in_database(Database::new(database)?))
+}
+
+fn kind(asked: i32) -> Result<Option<Kind>, Error> {
+    Ok(match pb::Type::try_from(asked).map_err(|_| invalid("unknown type"))? {
+        pb::Type::Unspecified => None,
+        pb::Type::String => Some(Kind::String),
+        pb::Type::List => Some(Kind::List),
+        pb::Type::Set => Some(Kind::Set),
+        pb::Type::Zset => Some(Kind::SortedSet),
+        pb::Type::Hash => Some(Kind::Hash),
     })
 }
 

@@ -27,6 +27,12 @@ impl Database {
         number.map(Database).ok_or(InvalidDatabase)
     }
 
+    /// Reads a number in decimal digits.
+    pub(crate) fn parse(text: &str) -> Result<Database, InvalidDatabase> {
+        let digits = text.bytes().all(|byte| byte.is_ascii_digit()).then_some(text);
+        Database::new(digits.and_then(|digits| digits.parse::<u8>().ok()).ok_or(InvalidDatabase)?)
+    }
+
     pub(crate) fn all() -> impl Iterator<Item = Database> {
         (0..Database::COUNT as u8).map(Database)
     }

@@ -9,8 +9,8 @@ use super::error::Error;
 use super::request::{Countdown, Entry, Sum, Written, remaining};
 use crate::model::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS};
 use crate::model::{
-    Answer, Check, Command, Condition, Expiry, Key, Mode, Outcome, Principal, Query, Timestamp, Transaction,
-    Ttl,
+    Answer, Check, Command, Condition, Database, Expiry, Key, Mode, Outcome, Principal, Query, Timestamp,
+    Transaction, Ttl,
 };
 use crate::raft::Reply;
 
@@ -55,6 +55,20 @@ pub enum Step {
     },
     /// A condition for the whole batch, checked first.
     Check(Check),
+}
+
+impl Step {
+    /// The same step for the key of that name in a database.
+    pub(crate) fn in_database(mut self, database: Database) -> Step {
+        let (Step::Set { key, .. }
+        | Step::Get(key)
+        | Step::Delete { key, .. }
+        | Step::Incr { key, .. }
+        | Step::Expire { key, .. }
+        | Step::Check(Check { key, .. })) = &mut self;
+        *key = key.clone().in_database(database);
+        self
+    }
 }
 
 /// A step's result.

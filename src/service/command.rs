@@ -1,8 +1,6 @@
 //! Single Redis commands, for front-ends that have no Redis connection.
 
-use bytes::Bytes;
-
-use super::command_reply::CommandReply;
+use super::command_reply::{CommandReply, Token, Tokens};
 use super::error::{Code, Error};
 use super::kv::Kv;
 use crate::commands::{self, Call, Failure, Lookup, Protocol, Request, Requests, Terms};
@@ -24,9 +22,19 @@ impl Kv {
         words: &[&[u8]],
         consistency: Consistency,
     ) -> Result<CommandReply, Error> {
-        let requests = Requests::of(words);
-        let mut reply = self.run(principal, database, &requests, consistency).await?;
-        CommandReply::take(&mut reply).ok_or_else(|| Error::unexpected("the reply to a command"))
+        let mut tokens = self.command_tokens(principal, database, words, consistency).await?;
+        tokens.tree().ok_or_else(|| Error::unexpected("the reply to a command"))
+    }
+
+    /// As [`Kv::command`], for a reply that may be large.
+    pub(crate) async fn command_tokens(
+        &self,
+        principal: &Principal,
+        database: Database,
+        words: &[&[u8]],
+        consistency: Consistency,
+    ) -> Result<Tokens, Error> {
+        self.run(principal, database, &Requests::of(words), consistency).await
     }
 
     /// Removes every key of a database. Returns how many there were.
@@ -40,8 +48,8 @@ impl Kv {
         }
         let requests = Requests { ends: vec![1, 2], ..Requests::of(&[b"dbsize", b"flushdb"]) };
         let mut replies = self.run(principal, database, &requests, Consistency::Linearizable).await?;
-        match CommandReply::take(&mut replies) {
-            Some(CommandReply::Integer(keys)) => Ok(keys as u64),
+        match replies.next() {
+            Some(Token::Integer(keys)) => Ok(keys as u64),
             _ => Err(Error::unexpected("the reply to a clear")),
         }
     }
@@ -55,14 +63,14 @@ impl Kv {
         Box::pin(self.require_types("a database other than 0")).await
     }
 
-    /// Runs the requests as one transaction, and returns their replies in RESP3. Fails with the first error reply.
+    /// Runs the requests as one transaction, and returns their replies. Fails with the first error reply.
     async fn run(
         &self,
         principal: &Principal,
         database: Database,
         requests: &Requests,
         consistency: Consistency,
-    ) -> Result<Bytes, Error> {
+    ) -> Result<Tokens, Error> {
         self.admits(principal)?;
         let calls = requests.iter().map(|request| call(request.in_database(database)));
         let calls = calls.collect::<Result<Vec<_>, _>>()?;
@@ -79,7 +87,7 @@ impl Kv {
         let failure = replies.iter().find_map(|reply| reply.strip_prefix(b"-"));
         match failure {
             Some(text) => Err(error(&String::from_utf8_lossy(text.trim_ascii_end()))),
-            None => Ok(replies.bytes),
+            None => Ok(Tokens(replies.bytes)),
         }
     }
 }

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use super::request::Removal;
 use crate::model::limits::MAX_KEY_BYTES;
-use crate::model::{Denial, InvalidPosition, KeyError, PermissionError, Version};
+use crate::model::{Denial, InvalidDatabase, InvalidPosition, KeyError, PermissionError, Version};
 use crate::raft;
 
 /// Why a request was not served.
@@ -203,6 +203,12 @@ impl From<PermissionError> for Error {
 
 impl From<InvalidPosition> for Error {
     fn from(error: InvalidPosition) -> Error {
+        Error::InvalidArgument(error.to_string())
+    }
+}
+
+impl From<InvalidDatabase> for Error {
+    fn from(error: InvalidDatabase) -> Error {
         Error::InvalidArgument(error.to_string())
     }
 }

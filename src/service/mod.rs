@@ -58,7 +58,7 @@ pub use caller::{Caller, Origin, SessionChange};
 pub(crate) use caller::{Forwarded, with_deadline};
 pub use cluster::{ClusterView, MAX_VOTERS};
 pub(crate) use cluster_stats::ClusterStats;
-pub(crate) use command_reply::CommandReply;
+pub(crate) use command_reply::{CommandReply, Token, Tokens};
 pub use condition::{MemberState, Quorum};
 pub use counters::Operations;
 pub use draft::{Draft, Held};
@@ -77,6 +77,7 @@ pub use request::{
     Consistencies, Countdown, Delete, Describe, Entry, Expire, Get, Incr, Page, Precondition, Put, Removal,
     Scan, Sum, Written, remaining,
 };
+pub(crate) use request::{KeyPage, ListKeys};
 pub use stats::{Log, Stats};
 pub use traffic::{Connected, Traffic, failure};
 pub(crate) use watch::{Event, EventStream, Update, Watch, WatchKeys, Watcher};

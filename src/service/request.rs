@@ -2,8 +2,8 @@
 
 use bytes::Bytes;
 
-use crate::model::{Condition, Expiry, Item, Key, Timestamp, Ttl, Version};
-use crate::raft::{Consistency, Gone};
+use crate::model::{Condition, Expiry, Item, Key, Kind, Position, Timestamp, Ttl, Version};
+use crate::raft::{Consistency, Gone, KeyScan};
 
 /// Reads a value.
 #[derive(Debug)]
@@ -112,6 +112,15 @@ pub struct Scan {
     pub consistency: Consistency,
 }
 
+/// Reads a page of the keys of any database.
+#[derive(Debug)]
+pub(crate) struct ListKeys {
+    pub(crate) scan: KeyScan,
+    /// Only keys of this type.
+    pub(crate) kind: Option<Kind>,
+    pub(crate) consistency: Consistency,
+}
+
 /// A value that was found.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
@@ -170,6 +179,18 @@ pub struct Page {
     pub cursor: Option<u64>,
     /// Cluster time from which remaining times to live count.
     pub now: Timestamp,
+}
+
+/// A page of keys with their types.
+#[derive(Debug)]
+pub(crate) struct KeyPage {
+    pub(crate) items: Vec<(Item, Kind)>,
+    /// The next page; `None` at the end.
+    pub(crate) cursor: Option<u64>,
+    /// Cluster time from which remaining times to live count.
+    pub(crate) now: Timestamp,
+    /// A watch from here misses no change of this page or of later ones.
+    pub(crate) position: Position,
 }
 
 /// Milliseconds that are left at `now`.

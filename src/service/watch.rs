@@ -25,10 +25,12 @@ use super::caller::with_deadline;
 use super::error::Error;
 use super::gate::Gate;
 use super::kv::Kv;
-use super::request::{Page, Scan};
+use super::request::{KeyPage, ListKeys};
 use super::watchers::Registration;
 use crate::model::limits::MAX_KEY_BYTES;
-use crate::model::{Access, Cause, Database, Key, Position, Principal, Query, Role, Timestamp, Version};
+use crate::model::{
+    Access, Cause, Database, Key, Kind, Listing, Position, Principal, Query, Role, Timestamp, Version,
+};
 use crate::raft::{Compacted, Consistency, FeedReader};
 
 /// A watcher without events gets a progress mark after this time.
@@ -60,6 +62,7 @@ pub(crate) enum WatchKeys {
 /// Starts a watch.
 #[derive(Clone, Debug)]
 pub(crate) struct Watch {
+    pub(crate) database: Database,
     pub(crate) keys: WatchKeys,
     /// `None` starts after the last write that was acknowledged before the request.
     pub(crate) after: Option<Position>,
@@ -73,11 +76,14 @@ pub(crate) struct Event {
     /// The position after this event.
     pub(crate) position: Position,
     pub(crate) cause: Cause,
+    pub(crate) database: Database,
+    /// The type of the key; `None` for a clear.
+    pub(crate) kind: Option<Kind>,
     /// Empty for a clear.
     pub(crate) key: Bytes,
     /// The new version of a written key, the last version of a removed one, or the revision after a clear.
     pub(crate) version: Version,
-    /// The value of a put, if the watch asked for values.
+    /// The value of a put of a string, if the watch asked for values.
     pub(crate) value: Option<Bytes>,
     /// The deadline of a put, in cluster time.
     pub(crate) deadline: Option<Timestamp>,
@@ -129,6 +135,7 @@ impl Gate {
             WatchKeys::Key(key) => (key.as_bytes(), Query::Describe(key.clone())),
         };
         kv.peek(&principal, &query, Consistency::Linearizable, kv.patience()).await?;
+        kv.require_database(request.database).await?;
         let end = kv.node.feed_end();
         let start = request.after.unwrap_or(end);
         if start.cluster != end.cluster {
@@ -155,20 +162,23 @@ impl Kv {
         self.node.feed_end()
     }
 
-    /// As [`Kv::scan`], with a position from which a watch misses no change of the page or of later ones.
+    /// A page of keys, with a position for a watch. A filter by type may leave the page short or empty.
     pub(crate) async fn scan_with_position(
         &self,
         principal: &Principal,
-        request: Scan,
-    ) -> Result<(Page, Position), Error> {
+        ListKeys { scan, kind, consistency }: ListKeys,
+    ) -> Result<KeyPage, Error> {
         // Without the barrier, a follower's watch would repeat writes that were acknowledged before the scan.
         let deadline = self.patience();
-        if request.cursor == 0 {
+        if scan.cursor == 0 {
             self.admits(principal)?;
-            self.node.barrier(request.consistency, deadline).await?;
+            self.node.barrier(consistency, deadline).await?;
         }
         let position = self.node.feed_end();
-        Ok((with_deadline(Some(deadline), self.scan(principal, request)).await?, position))
+        let (Listing { mut items, cursor }, now) =
+            with_deadline(Some(deadline), self.list(principal, &scan, consistency)).await?;
+        items.retain(|(_, found)| kind.is_none_or(|kind| kind == *found));
+        Ok(KeyPage { items, cursor, now, position })
     }
 }
 
@@ -231,7 +241,7 @@ impl Watcher {
                 seen += 1;
                 let is_selected =
                     header.cause == Cause::Clear || self.request.keys.contains(events.key(header));
-                if is_selected && header.database == Database::DEFAULT {
+                if is_selected && header.database == self.request.database {
                     if bytes >= MAX_UPDATE_BYTES {
                         count = ordinal;
                         break;
@@ -241,6 +251,8 @@ impl Watcher {
                     selected.push(Event {
                         position: start.after(ordinal + 1, events.headers().len()),
                         cause: header.cause,
+                        database: header.database,
+                        kind: (header.cause != Cause::Clear).then_some(header.kind),
                         key: events.shared_key(header),
                         version: header.version,
                         value,

@@ -67,7 +67,10 @@ fn follow(
     keys: &WatchKeys,
     after: Position,
 ) -> AbortOnDropHandle<()> {
-    let (gate, watch) = (Arc::clone(gate), Watch { keys: keys.clone(), after: Some(after), values: false });
+    let (gate, watch) = (
+        Arc::clone(gate),
+        Watch { database: Default::default(), keys: keys.clone(), after: Some(after), values: false },
+    );
     AbortOnDropHandle::new(tokio::spawn(async move {
         while first_change(&gate, principal, watch.clone())
             .await

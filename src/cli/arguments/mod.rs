@@ -2,6 +2,7 @@
 
 pub(super) mod accounts;
 pub(super) mod cluster;
+pub(super) mod database;
 pub(super) mod generate;
 pub(super) mod home;
 pub(super) mod root;

@@ -7,6 +7,7 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 
 use super::accounts::{Audit, Login, Token, User};
 use super::cluster::{Cluster, Lifecycle};
+use super::database::{DataCommand, Database};
 use super::generate::{Completions, Generate, Man};
 use super::home::Home;
 pub(crate) use super::home::Settings;
@@ -15,7 +16,7 @@ use super::watch::Watch;
 use crate::cli::key;
 use crate::cli::load::{Lengths, Mix, Time};
 use crate::cli::time::{self, TimeToLive};
-use crate::model::Ttl as Lifetime;
+use crate::model::{Kind, Ttl as Lifetime};
 use crate::raft::Lifetimes;
 
 /// A replicated, Redis-compatible in-memory key-value store. Runs a node if no command is given.
@@ -37,6 +38,7 @@ Examples:
   kvorum set greeting hello --ttl 60s
   kvorum get greeting
   kvorum keys --prefix user: --long
+  kvorum command HSET user:1 name Ada
   kvorum batch steps.json
   kvorum backup store.backup
 
@@ -59,7 +61,7 @@ pub(crate) enum Colour {
 pub(crate) enum Command {
     /// Run a node (default)
     Serve(Settings),
-    /// Get the value of a key
+    /// Get the value of a string key
     Get(Get),
     /// Set the value of a key
     #[command(visible_alias = "put")]
@@ -76,10 +78,13 @@ pub(crate) enum Command {
     Keys(Keys),
     /// Print changes of keys as they happen
     Watch(Watch),
-    /// Delete all keys
+    /// Delete all keys of a database
     Clear(Clear),
     /// Run operations atomically
     Batch(Batch),
+    /// Run a Redis command, such as HSET or LRANGE
+    #[command(name = "command")]
+    Data(DataCommand),
     /// Log in and save a token for later commands
     Login(Login),
     /// Revoke the token saved by `login`
@@ -161,6 +166,8 @@ pub(crate) struct Get {
     #[arg(long)]
     pub(crate) consistency: Option<Consistency>,
     #[command(flatten)]
+    pub(crate) database: Database,
+    #[command(flatten)]
     pub(crate) server: Server,
 }
 
@@ -187,6 +194,8 @@ pub(crate) struct Set {
     #[arg(long)]
     pub(crate) if_absent: bool,
     #[command(flatten)]
+    pub(crate) database: Database,
+    #[command(flatten)]
     pub(crate) server: Server,
 }
 
@@ -198,6 +207,8 @@ pub(crate) struct Del {
     /// Delete only if the key has this version
     #[arg(long, value_name = "VERSION")]
     pub(crate) if_version: Option<u64>,
+    #[command(flatten)]
+    pub(crate) database: Database,
     #[command(flatten)]
     pub(crate) server: Server,
 }
@@ -213,6 +224,8 @@ pub(crate) struct Incr {
     #[command(flatten)]
     pub(crate) ttl: TimeToLive,
     #[command(flatten)]
+    pub(crate) database: Database,
+    #[command(flatten)]
     pub(crate) server: Server,
 }
 
@@ -221,6 +234,9 @@ pub(crate) struct Keys {
     /// List only keys with this prefix
     #[arg(long, value_name = "PREFIX", default_value = "")]
     pub(crate) prefix: OsString,
+    /// List only keys of this type
+    #[arg(long = "type", value_name = "TYPE", value_parser = Kind::ALL.map(Kind::name))]
+    pub(crate) kind: Option<String>,
     /// Maximum number of keys
     #[arg(long, value_name = "N")]
     pub(crate) limit: Option<u64>,
@@ -234,6 +250,8 @@ pub(crate) struct Keys {
     #[arg(long)]
     pub(crate) consistency: Option<Consistency>,
     #[command(flatten)]
+    pub(crate) database: Database,
+    #[command(flatten)]
     pub(crate) server: Server,
 }
 
@@ -243,6 +261,8 @@ pub(crate) struct Clear {
     #[arg(long)]
     pub(crate) yes: bool,
     #[command(flatten)]
+    pub(crate) database: Database,
+    #[command(flatten)]
     pub(crate) server: Server,
 }
 
@@ -250,6 +270,8 @@ pub(crate) struct Clear {
 pub(crate) struct Batch {
     /// JSON file with {"steps": [...]}, an array, or one step per line; - for standard input
     pub(crate) file: PathBuf,
+    #[command(flatten)]
+    pub(crate) database: Database,
     #[command(flatten)]
     pub(crate) server: Server,
 }
@@ -272,6 +294,8 @@ pub(crate) struct Ttl {
     /// Read consistency
     #[arg(long)]
     pub(crate) consistency: Option<Consistency>,
+    #[command(flatten)]
+    pub(crate) database: Database,
     #[command(flatten)]
     pub(crate) server: Server,
 }

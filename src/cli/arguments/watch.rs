@@ -4,6 +4,7 @@ use std::ffi::OsString;
 
 use clap::Args;
 
+use super::database::Database;
 use super::server::Server;
 use crate::cli::key;
 
@@ -18,9 +19,11 @@ pub(crate) struct Watch {
     /// Start after this position, from an earlier watch or a scan (default: now)
     #[arg(long, value_name = "POSITION")]
     pub(crate) after: Option<String>,
-    /// Include values
+    /// Include the values of strings
     #[arg(long)]
     pub(crate) values: bool,
+    #[command(flatten)]
+    pub(crate) database: Database,
     #[command(flatten)]
     pub(crate) server: Server,
 }

@@ -5,6 +5,7 @@ use std::os::unix::ffi::OsStrExt;
 
 use serde_json::json;
 
+use super::command::explain_type;
 use crate::cli::arguments::root::{self, Del, Get, Incr, Set};
 use crate::cli::client::exchange::Call;
 use crate::cli::client::http::{call, consistency, path};
@@ -23,12 +24,13 @@ pub(crate) fn get(get: &Get) -> Result<Exit, Failure> {
         &Call {
             method: "GET",
             path: path(&get.key, ""),
-            query: consistency(get.consistency),
+            query: get.database.select(consistency(get.consistency)),
             headers: vec![("Accept", accept.to_owned())],
             ..Call::default()
         },
     )?
-    .success()?;
+    .success()
+    .map_err(|failure| explain_type(failure, &get.server, get.database, &get.key))?;
     if get.server.json { output::line(&answer.json()?.to_string()) } else { output::value(&answer.body) }
 }
 
@@ -45,7 +47,7 @@ pub(crate) fn set(set: &Set) -> Result<Exit, Failure> {
     }
     headers.extend(set.if_version.map(|version| ("If-Match", format!("\"{version}\""))));
     headers.extend(set.if_absent.then(|| ("If-None-Match", "*".to_owned())));
-    let mut query = Vec::new();
+    let mut query = set.database.select(Vec::new());
     query.extend(set.ttl.millis().map(|ttl_ms| ("ttl_ms", ttl_ms.to_string())));
     query.extend(set.keep_ttl.then(|| ("keep_ttl", "true".to_owned())));
     let request =
@@ -83,7 +85,8 @@ pub(crate) fn del(del: &Del) -> Result<Exit, Failure> {
 
 fn remove(del: &Del, key: &OsStr) -> Result<(), Failure> {
     let headers = del.if_version.map(|version| ("If-Match", format!("\"{version}\""))).into_iter().collect();
-    let request = Call { method: "DELETE", path: path(key, ""), headers, ..Call::default() };
+    let query = del.database.select(Vec::new());
+    let request = Call { method: "DELETE", path: path(key, ""), query, headers, ..Call::default() };
     call(&del.server, &request)?.success().map(|_| ())
 }
 
@@ -96,7 +99,8 @@ pub(crate) fn incr(incr: &Incr) -> Result<Exit, Failure> {
     let body = addition.to_string().into_bytes();
     let headers = vec![("Content-Type", "application/json".to_owned())];
     let path = path(&incr.key, "/incr");
-    let request = Call { method: "POST", path, headers, body: &body, ..Call::default() };
+    let query = incr.database.select(Vec::new());
+    let request = Call { method: "POST", path, query, headers, body: &body, ..Call::default() };
     let sum = call(&incr.server, &request)?.success()?.json()?;
     output::line(&if incr.server.json { sum.to_string() } else { sum["value"].to_string() })
 }
@@ -110,7 +114,7 @@ pub(crate) fn ttl(ttl: &root::Ttl) -> Result<Exit, Failure> {
         (None, true) => ("DELETE", Vec::new()),
         (None, false) => ("GET", Vec::new()),
     };
-    let (path, query) = (path(&ttl.key, "/ttl"), consistency(ttl.consistency));
+    let (path, query) = (path(&ttl.key, "/ttl"), ttl.database.select(consistency(ttl.consistency)));
     let request = Call { method, path, query, headers, body: &body, ..Call::default() };
     let countdown = call(&ttl.server, &request)?.success()?.json()?;
     if ttl.server.json {

@@ -22,9 +22,12 @@ pub(crate) fn keys(keys: &Keys) -> Result<Exit, Failure> {
     let mut table = Table::new(["KEY", "SIZE", "VERSION", ttl]);
     let mut count = output::Count::new("keys");
     while left > 0 {
-        let page = page(keys, left.min(PAGE), cursor.as_deref())?;
-        let items = page["items"].as_array().cloned().unwrap_or_default();
-        left -= (items.len() as u64).min(left);
+        // Keys of other types count towards the limit of a page.
+        let limit = if keys.kind.is_some() { PAGE } else { left.min(PAGE) };
+        let page = page(keys, limit, cursor.as_deref())?;
+        let mut items = page["items"].as_array().cloned().unwrap_or_default();
+        items.truncate(usize::try_from(left).unwrap_or(usize::MAX));
+        left -= items.len() as u64;
         count.add(items.len() as u64);
         show(keys, &items, &mut table)?;
         match page["cursor"].as_str() {
@@ -36,7 +39,8 @@ pub(crate) fn keys(keys: &Keys) -> Result<Exit, Failure> {
 }
 
 fn page(keys: &Keys, limit: u64, cursor: Option<&str>) -> Result<Value, Failure> {
-    let mut query = consistency(keys.consistency);
+    let mut query = keys.database.select(consistency(keys.consistency));
+    query.extend(keys.kind.clone().map(|kind| ("type", kind)));
     query.push(("limit", limit.to_string()));
     if !keys.prefix.is_empty() {
         query.push(("prefix", encoded(&keys.prefix)));
@@ -51,25 +55,30 @@ fn show(keys: &Keys, items: &[Value], table: &mut Table<4>) -> Result<Exit, Fail
     if keys.server.json {
         return output::print(&items.iter().map(|item| format!("{item}\n")).collect::<String>());
     }
+    let is_terminal = output::is_terminal();
+    let name = |item: &Value| {
+        if is_terminal { key::shown(item) + &key::type_suffix(item) } else { key::shown(item) }
+    };
     if !keys.long {
-        return output::print(&items.iter().map(|item| key::shown(item) + "\n").collect::<String>());
+        return output::print(&items.iter().map(|item| name(item) + "\n").collect::<String>());
     }
     let row = |item: &Value| {
         let ttl = item["ttl_ms"].as_u64().map_or_else(|| "-".to_owned(), output::time);
-        [key::shown(item), item["size"].to_string(), item["version"].to_string(), ttl]
+        [name(item), item["size"].to_string(), item["version"].to_string(), ttl]
     };
     table.rows(&items.iter().map(row).collect::<Vec<_>>())
 }
 
-/// Removes every key.
+/// Removes every key of a database.
 pub(crate) fn clear(clear: &Clear) -> Result<Exit, Failure> {
-    let question = format!("Delete all keys of {}?", clear.server.name());
+    let question =
+        format!("Delete all keys in database {} of {}?", clear.database.number, clear.server.name());
     if !clear.yes
         && !input::confirmed(&question, "cannot confirm without a terminal: use --yes to delete all keys")?
     {
         return Ok(Exit::Negative);
     }
-    let query = vec![("confirm", "all".to_owned())];
+    let query = clear.database.select(vec![("confirm", "all".to_owned())]);
     let request = Call { method: "DELETE", path: "/v1/kv".to_owned(), query, ..Call::default() };
     let cleared = call(&clear.server, &request)?.success()?.json()?;
     if clear.server.json {
@@ -86,6 +95,7 @@ pub(crate) fn batch(batch: &Batch) -> Result<Exit, Failure> {
     let request = Call {
         method: "POST",
         path: "/v1/batch".to_owned(),
+        query: batch.database.select(Vec::new()),
         headers: vec![("Content-Type", "application/json".to_owned())],
         body: &body,
         ..Call::default()

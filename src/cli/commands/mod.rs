@@ -4,6 +4,7 @@ pub(super) mod accounts;
 pub(super) mod backup;
 pub(super) mod certificates;
 pub(super) mod cluster;
+pub(super) mod command;
 pub(super) mod files;
 pub(super) mod generate;
 pub(super) mod keys;

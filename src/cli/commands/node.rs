@@ -11,11 +11,13 @@ use crate::cli::terminal::{figures, output};
 /// Prints the figures of the node.
 pub(crate) fn stats(server: &Server) -> Result<Exit, Failure> {
     let request = Call { method: "GET", path: "/v1/stats".to_owned(), ..Call::default() };
-    let stats = call(server, &request)?.success()?.json()?;
+    let mut stats = call(server, &request)?.success()?.json()?;
     if server.json {
         return output::line(&stats.to_string());
     }
     if !output::is_terminal() {
+        // Programs rely on a fixed set of lines.
+        stats.as_object_mut().map(|fields| fields.remove("databases"));
         let mut rows = Vec::new();
         flatten("", &stats, &mut rows);
         return output::table(&rows);

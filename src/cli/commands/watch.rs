@@ -67,8 +67,8 @@ impl Session<'_> {
     }
 
     fn request(&self) -> Call<'static> {
-        let Watch { key, prefix, values, .. } = self.watch;
-        let mut query = Vec::new();
+        let Watch { key, prefix, values, database, .. } = self.watch;
+        let mut query = database.select(Vec::new());
         query.extend(key.as_ref().map(|key| ("key", encoded(key))));
         query.extend(prefix.as_ref().map(|prefix| ("prefix", encoded(prefix))));
         query.extend(self.position.as_ref().map(|position| ("after", encoded(position.as_ref()))));
@@ -132,7 +132,7 @@ fn columns(position: &str, change: &Value, has_values: bool) -> String {
 
 fn readable(change: &Value) -> String {
     let cause = change["cause"].as_str().unwrap_or_default();
-    let key = key::field(change, "key").unwrap_or_else(|| "all keys".to_owned());
+    let key = key::field(change, "key").unwrap_or_else(|| "all keys".to_owned()) + &key::type_suffix(change);
     let value = change["value"].as_str().map(|text| format!("{text:?}"));
     let value = value.or_else(|| key::field(change, "value")).map(|value| format!(" = {value}"));
     let deadline = change["expires_at"].as_i64().and_then(DateTime::from_timestamp_millis);
@@ -155,6 +155,8 @@ mod tests {
             readable(&put),
             "put     base64:YQpi = \"\\u{1b}[2J\\n\"  (version 7, expires 1970-01-01T00:00:01Z)\n"
         );
+        let hash = json!({ "cause": "put", "key": "h", "type": "hash", "version": 7 });
+        assert_eq!(readable(&hash), "put     h (hash)  (version 7)\n");
         assert_eq!(readable(&json!({ "cause": "clear", "version": 8 })), "clear   all keys  (version 8)\n");
     }
 }

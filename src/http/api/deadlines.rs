@@ -11,7 +11,7 @@ use crate::http::codec::{
     precondition,
 };
 use crate::http::documents::{CountdownBody, DeadlineBody};
-use crate::model::{Expiry, Key, Principal};
+use crate::model::{Database, Expiry, Key, Principal};
 use crate::service::{Caller, Consistency, Countdown, Describe, Error, Expire};
 
 /// Operations on deadlines.
@@ -47,12 +47,15 @@ impl Deadlines {
     /// ```sh
     /// curl -s http://127.0.0.1:8080/v1/kv/greeting/ttl
     /// ```
+    #[expect(clippy::too_many_arguments, reason = "each is a part of the request")]
     #[oai(path = "/v1/kv/:key/ttl", method = "get", operation_id = "getKeyTtl", tag = "Group::Keys")]
     async fn get_key_ttl(
         &self,
         caller: Caller,
         /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
         key: Param<Key>,
+        /// Database, from 0 to 15.
+        database: Param<Database>,
         /// Read consistency: `linearizable`, `lease` (relies on the leader lease) or `stale` (local state of
         /// this node). Defaults to `http.default_consistency`.
         consistency: Param<Option<Consistency>>,
@@ -65,7 +68,7 @@ impl Deadlines {
         coding: Coding,
     ) -> Result<Conditional<CountdownBody>, Failure<GetKeyTtl>> {
         let consistency = self.0.consistency(consistency.0);
-        let describe = Describe { key: key.0, consistency };
+        let describe = Describe { key: key.0.in_database(database.0), consistency };
         let countdown = self.0.kv()?.ttl(&caller.principal, describe).await?;
         if if_match.0.excludes(countdown.version) {
             return Err(Error::PreconditionFailed { version: countdown.version }.into());
@@ -91,6 +94,8 @@ impl Deadlines {
         caller: Caller,
         /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
         key: Param<Key>,
+        /// Database, from 0 to 15.
+        database: Param<Database>,
         /// Sets the TTL only if one of these ETags has the key's current version. `*` matches any existing
         /// key.
         #[oai(name = "If-Match")]
@@ -100,7 +105,10 @@ impl Deadlines {
     ) -> Result<Tagged<CountdownBody>, Failure<PutKeyTtl>> {
         self.0.kv_for(&caller)?;
         let expiry = deadline.read(&self.0.bodies).await?.expiry()?;
-        Ok(tagged(self.expire(&caller.principal, key.0, expiry, if_match.0).await?, coding))
+        Ok(tagged(
+            self.expire(&caller.principal, key.0.in_database(database.0), expiry, if_match.0).await?,
+            coding,
+        ))
     }
 
     /// Remove the TTL of a key
@@ -116,12 +124,17 @@ impl Deadlines {
         caller: Caller,
         /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
         key: Param<Key>,
+        /// Database, from 0 to 15.
+        database: Param<Database>,
         /// Removes the TTL only if one of these ETags has the key's current version. `*` matches any existing
         /// key.
         #[oai(name = "If-Match")]
         if_match: Param<IfMatch>,
         coding: Coding,
     ) -> Result<Tagged<CountdownBody>, Failure<DeleteKeyTtl>> {
-        Ok(tagged(self.expire(&caller.principal, key.0, Expiry::Never, if_match.0).await?, coding))
+        Ok(tagged(
+            self.expire(&caller.principal, key.0.in_database(database.0), Expiry::Never, if_match.0).await?,
+            coding,
+        ))
     }
 }

@@ -12,7 +12,7 @@ use crate::http::codec::{
     Refusal, SMALL_BYTES, Tagged, ValueBody, precondition,
 };
 use crate::http::documents::{Found, GetResult, Removed, Stored, SumBody, ttl};
-use crate::model::{Expiry, Key, Principal, Ttl};
+use crate::model::{Database, Expiry, Key, Principal, Ttl};
 use crate::service::{Caller, Consistency, Delete, Error, Gate, Get, Incr, Put};
 
 /// Reads a key. Serves both routed requests and plain ones, which need no routing.
@@ -71,15 +71,20 @@ impl Keys {
     /// Returns the raw value, or a JSON or MessagePack envelope if `Accept` requests one. Reads are
     /// linearizable by default: they see every write acknowledged before the request.
     ///
+    /// A hash, list, set or sorted set gets 409 `wrong-type`: read it with `POST /v1/command`.
+    ///
     /// ```sh
     /// curl -i http://127.0.0.1:8080/v1/kv/greeting
     /// ```
+    #[expect(clippy::too_many_arguments, reason = "each is a part of the request")]
     #[oai(path = "/v1/kv/:key", method = "get", operation_id = "getKey", tag = "Group::Keys")]
     async fn get_key(
         &self,
         caller: Caller,
         /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
         key: Param<Key>,
+        /// Database, from 0 to 15.
+        database: Param<Database>,
         /// Read consistency: `linearizable`, `lease` (relies on the leader lease) or `stale` (local state of
         /// this node). Defaults to `http.default_consistency`.
         consistency: Param<Option<Consistency>>,
@@ -92,7 +97,8 @@ impl Keys {
         form: Form,
     ) -> Result<GetResult, Failure<GetKey>> {
         let consistency = self.0.consistency(consistency.0);
-        let found = read(&self.0.gate, &caller.principal, key.0, consistency, form).await?;
+        let found =
+            read(&self.0.gate, &caller.principal, key.0.in_database(database.0), consistency, form).await?;
         Ok(looked(found, &if_match.0, &if_none_match.0)?)
     }
 
@@ -103,12 +109,15 @@ impl Keys {
     /// ```sh
     /// curl -I http://127.0.0.1:8080/v1/kv/greeting
     /// ```
+    #[expect(clippy::too_many_arguments, reason = "each is a part of the request")]
     #[oai(path = "/v1/kv/:key", method = "head", operation_id = "headKey", tag = "Group::Keys")]
     async fn head_key(
         &self,
         caller: Caller,
         /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
         key: Param<Key>,
+        /// Database, from 0 to 15.
+        database: Param<Database>,
         /// Read consistency: `linearizable`, `lease` (relies on the leader lease) or `stale` (local state of
         /// this node). Defaults to `http.default_consistency`.
         consistency: Param<Option<Consistency>>,
@@ -122,7 +131,8 @@ impl Keys {
     ) -> Result<GetResult, Failure<HeadKey>> {
         // The server leaves the body out and keeps its length.
         let consistency = self.0.consistency(consistency.0);
-        let found = read(&self.0.gate, &caller.principal, key.0, consistency, form).await?;
+        let found =
+            read(&self.0.gate, &caller.principal, key.0.in_database(database.0), consistency, form).await?;
         Ok(looked(found, &if_match.0, &if_none_match.0)?)
     }
 
@@ -135,7 +145,7 @@ impl Keys {
     /// `If-Match: "<version>"` only if it has that version (`"0"` matches a missing key). `If-Match` accepts
     /// a list, and the ETag of any representation: only the version is compared.
     ///
-    /// A write without `ttl_ms` or `keep_ttl` removes the key's TTL.
+    /// A write without `ttl_ms` or `keep_ttl` removes the key's TTL. The value replaces a key of any type.
     ///
     /// ```sh
     /// curl -i -X PUT --data-binary hello 'http://127.0.0.1:8080/v1/kv/greeting?ttl_ms=60000'
@@ -147,6 +157,8 @@ impl Keys {
         caller: Caller,
         /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
         key: Param<Key>,
+        /// Database, from 0 to 15.
+        database: Param<Database>,
         /// TTL in milliseconds. Mutually exclusive with `keep_ttl`.
         ttl_ms: Param<Option<Ttl>>,
         /// Keeps the key's current TTL. Mutually exclusive with `ttl_ms`.
@@ -170,7 +182,7 @@ impl Keys {
             (None, true) => Expiry::Keep,
             (None, false) => Expiry::Never,
         };
-        let put = Put { key: key.0, value: Bytes::new(), expiry, condition };
+        let put = Put { key: key.0.in_database(database.0), value: Bytes::new(), expiry, condition };
         Ok(write(&self.0.gate, &caller.principal, (value.0, &self.0.bodies), put, coding).await?)
     }
 
@@ -185,12 +197,17 @@ impl Keys {
         caller: Caller,
         /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
         key: Param<Key>,
+        /// Database, from 0 to 15.
+        database: Param<Database>,
         /// Deletes only if one of these ETags has the key's current version. `*` matches any existing key.
         #[oai(name = "If-Match")]
         if_match: Param<IfMatch>,
     ) -> Result<Removed, Failure<DeleteKey>> {
         let condition = precondition(if_match.0, IfAbsent::UNSAID)?;
-        self.0.kv()?.delete(&caller.principal, Delete { key: key.0, condition }).await?;
+        self.0
+            .kv()?
+            .delete(&caller.principal, Delete { key: key.0.in_database(database.0), condition })
+            .await?;
         Ok(Removed)
     }
 
@@ -204,12 +221,15 @@ impl Keys {
     /// curl -s -X POST -H 'Content-Type: application/json' -d '{"by": 5, "ttl_ms": 60000}' \
     ///   http://127.0.0.1:8080/v1/kv/visits/incr
     /// ```
+    #[expect(clippy::too_many_arguments, reason = "each is a part of the request")]
     #[oai(path = "/v1/kv/:key/incr", method = "post", operation_id = "incrKey", tag = "Group::Keys")]
     async fn incr_key(
         &self,
         caller: Caller,
         /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
         key: Param<Key>,
+        /// Database, from 0 to 15.
+        database: Param<Database>,
         /// Increments only if one of these ETags has the key's current version. `*` matches any existing key.
         #[oai(name = "If-Match")]
         if_match: Param<IfMatch>,
@@ -223,7 +243,9 @@ impl Keys {
         let kv = self.0.kv_for(&caller)?;
         let addition = addition.read(&self.0.bodies).await?;
         let (by, ttl) = addition.map_or(Ok((1, None)), AdditionBody::parts)?;
-        let sum = kv.incr(&caller.principal, Incr { key: key.0, by, ttl, condition }).await?;
+        let sum = kv
+            .incr(&caller.principal, Incr { key: key.0.in_database(database.0), by, ttl, condition })
+            .await?;
         Ok(Tagged(sum.version, EntityTag::of_value(sum.version), Encoded(coding, sum.into())))
     }
 }

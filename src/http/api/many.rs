@@ -1,17 +1,19 @@
-//! Many keys at a time.
+//! Many keys at a time, and Redis commands.
 
 use std::sync::Arc;
 
 use poem_openapi::OpenApi;
 
 use super::context::{ApiContext, Group};
-use super::operations::{Batch, ClearKeys, Failure, ScanKeys};
+use super::operations::{Batch, ClearKeys, Failure, RunCommand, ScanKeys};
 use crate::http::codec::{Coding, Document, Encoded, Param};
 use crate::http::documents::{
-    BatchBody, Cleared, ConfirmAll, Cursor, Limit, MAX_BATCH_BYTES, PageBody, Prefix, Results, steps,
+    BatchBody, Cleared, CommandBody, CommandResult, ConfirmAll, Cursor, Limit, MAX_BATCH_BYTES, PageBody,
+    Prefix, Results, steps, words,
 };
 use crate::model::limits::MAX_SCAN_ITEMS;
-use crate::service::{Caller, Consistency, Origin, Scan};
+use crate::model::{Database, Kind};
+use crate::service::{Caller, Consistency, KeyScan, ListKeys, Origin};
 
 /// Operations on many keys.
 pub(crate) struct Many(pub(super) Arc<ApiContext>);
@@ -39,30 +41,36 @@ impl Many {
         caller: Caller,
         /// Returns only keys with this prefix, percent-encoded.
         prefix: Param<Prefix>,
+        /// Database, from 0 to 15.
+        database: Param<Database>,
+        /// Returns only keys of this type. Other keys count towards `limit`, so a page may be short or empty.
+        #[oai(name = "type")]
+        kind: Param<Option<Kind>>,
         /// Maximum number of keys to return.
         limit: Param<Limit<MAX_SCAN_ITEMS>>,
         /// The `cursor` value of the previous page. Omit it to start a scan.
         cursor: Param<Cursor>,
-        /// Includes the values in the response.
+        /// Includes the values of strings in the response.
         values: Param<bool>,
         /// Read consistency: `linearizable`, `lease` (relies on the leader lease) or `stale` (local state of
         /// this node). Defaults to `http.default_consistency`.
         consistency: Param<Option<Consistency>>,
         coding: Coding,
     ) -> Result<Encoded<PageBody>, Failure<ScanKeys>> {
-        let scan = Scan {
+        let scan = KeyScan {
+            database: database.0,
             prefix: prefix.0.0.into(),
             cursor: cursor.0.0,
             limit: limit.0.0,
             values: values.0,
-            consistency: self.0.consistency(consistency.0),
         };
-        Ok(Encoded(coding, self.0.kv()?.scan_with_position(&caller.principal, scan).await?.into()))
+        let list = ListKeys { scan, kind: kind.0, consistency: self.0.consistency(consistency.0) };
+        Ok(Encoded(coding, self.0.kv()?.scan_with_position(&caller.principal, list).await?.into()))
     }
 
     /// Delete all keys
     ///
-    /// Runs in constant time, regardless of the number of keys.
+    /// Deletes the keys of one database. Runs in constant time, regardless of the number of keys.
     ///
     /// ```sh
     /// curl -s -X DELETE 'http://127.0.0.1:8080/v1/kv?confirm=all'
@@ -73,17 +81,21 @@ impl Many {
         caller: Caller,
         /// Confirmation. Must be `all`.
         confirm: Param<ConfirmAll>,
+        /// Database, from 0 to 15.
+        database: Param<Database>,
         coding: Coding,
     ) -> Result<Encoded<Cleared>, Failure<ClearKeys>> {
         let Param(ConfirmAll) = confirm;
-        let keys = Origin::scope(caller.origin.address, self.0.kv()?.clear(&caller.principal)).await?;
+        let clear = self.0.kv()?.clear_database(&caller.principal, database.0);
+        let keys = Origin::scope(caller.origin.address, clear).await?;
         Ok(Encoded(coding, Cleared { keys }))
     }
 
     /// Run operations atomically
     ///
     /// Applies all steps in one log entry, with no other write in between. If a `check` or condition fails, a
-    /// value is not an integer or the store is full, no step is applied and the error identifies the step.
+    /// value is not an integer, a key has the wrong type or the store is full, no step is applied and the error
+    /// identifies the step.
     ///
     /// ```sh
     /// curl -s -H 'Content-Type: application/json' http://127.0.0.1:8080/v1/batch -d '{"steps": [
@@ -96,13 +108,47 @@ impl Many {
     async fn batch(
         &self,
         caller: Caller,
+        /// Database of all steps, from 0 to 15.
+        database: Param<Database>,
         batch: Document<BatchBody, MAX_BATCH_BYTES>,
         coding: Coding,
     ) -> Result<Results, Failure<Batch>> {
         let kv = self.0.kv_for(&caller)?;
         let (document, room) = batch.value(&self.0.bodies).await?;
-        let done = kv.batch(&caller.principal, steps(document)?).await?;
+        let steps = steps(document)?.into_iter().map(|step| step.in_database(database.0)).collect();
+        let done = kv.batch(&caller.principal, steps).await?;
         drop(room);
         Ok(Results { coding, done })
+    }
+
+    /// Run a Redis command
+    ///
+    /// Runs one command on strings, hashes, lists, sets or sorted sets, with the permissions of the caller.
+    /// Blocking commands (`BLPOP`) and commands of the connection or the server (`MULTI`, `SELECT`, `INFO`) get
+    /// 400. Use `GET /v1/kv` instead of `SCAN` and `KEYS`.
+    ///
+    /// An error reply becomes a problem document: `wrong-type`, `forbidden`, `out-of-memory`, `conflict` if the
+    /// feature level is too low, or else `invalid-argument` with the text of the reply.
+    ///
+    /// ```sh
+    /// curl -s -H 'Content-Type: application/json' http://127.0.0.1:8080/v1/command \
+    ///   -d '{"command": ["HSET", "user:1", "name", "Ada"]}'
+    /// ```
+    #[oai(path = "/v1/command", method = "post", operation_id = "runCommand", tag = "Group::Keys")]
+    async fn run_command(
+        &self,
+        caller: Caller,
+        /// Consistency of a command that only reads: `linearizable`, `lease` or `stale`. Defaults to
+        /// `http.default_consistency`.
+        consistency: Param<Option<Consistency>>,
+        command: Document<CommandBody, MAX_BATCH_BYTES>,
+        coding: Coding,
+    ) -> Result<CommandResult, Failure<RunCommand>> {
+        let kv = self.0.kv_for(&caller)?;
+        let (document, _room) = command.value(&self.0.bodies).await?;
+        let (database, words) = words(document)?;
+        let words: Vec<_> = words.iter().map(Vec::as_slice).collect();
+        let run = kv.command_tokens(&caller.principal, database, &words, self.0.consistency(consistency.0));
+        Ok(CommandResult::new(coding, Origin::scope(caller.origin.address, run).await?))
     }
 }

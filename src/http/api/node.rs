@@ -45,7 +45,8 @@ impl Node {
     /// ```
     #[oai(path = "/v1/stats", method = "get", operation_id = "getStats", tag = "Group::Node")]
     async fn get_stats(&self, caller: Caller) -> Result<Json<Stats>, Failure<GetStats>> {
-        Ok(Json(self.0.kv()?.stats(&caller.principal)?.into()))
+        let kv = self.0.kv()?;
+        Ok(Json(Stats::new(kv.stats(&caller.principal)?, kv.databases(&caller.principal)?)))
     }
 
     /// Compact the log

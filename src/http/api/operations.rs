@@ -49,46 +49,59 @@ macro_rules! operations {
 operations! {
     /// Reads a value.
     GetKey, "getKey", false,
-        [InvalidArgument, Unauthenticated, KeyTooLarge, NotFound, PreconditionFailed, NotAcceptable, NoLeader, Overloaded, Unavailable];
+        [InvalidArgument, Unauthenticated, KeyTooLarge, NotFound, PreconditionFailed, NotAcceptable, Conflict,
+         WrongType, NoLeader, Overloaded, Unavailable];
     /// Reads the headers of a value.
     HeadKey, "headKey", false,
-        [InvalidArgument, Unauthenticated, KeyTooLarge, NotFound, PreconditionFailed, NotAcceptable, NoLeader, Overloaded, Unavailable];
+        [InvalidArgument, Unauthenticated, KeyTooLarge, NotFound, PreconditionFailed, NotAcceptable, Conflict,
+         WrongType, NoLeader, Overloaded, Unavailable];
     /// Writes a value.
     PutKey, "putKey", true,
-        [InvalidArgument, Unauthenticated, KeyTooLarge, PreconditionFailed, ValueTooLarge, UnsupportedMediaType, RequestTimeout,
-         NotAcceptable, OutOfMemory, OutOfDisk, NoLeader, Overloaded, Unavailable, UnknownOutcome];
+        [InvalidArgument, Unauthenticated, KeyTooLarge, PreconditionFailed, ValueTooLarge, UnsupportedMediaType,
+         RequestTimeout, NotAcceptable, OutOfMemory, OutOfDisk, Conflict, NoLeader, Overloaded, Unavailable,
+         UnknownOutcome];
     /// Removes a key.
     DeleteKey, "deleteKey", true,
-        [InvalidArgument, Unauthenticated, KeyTooLarge, NotFound, PreconditionFailed, OutOfDisk, NoLeader, Overloaded, Unavailable,
-         UnknownOutcome];
+        [InvalidArgument, Unauthenticated, KeyTooLarge, NotFound, PreconditionFailed, OutOfDisk, Conflict, NoLeader,
+         Overloaded, Unavailable, UnknownOutcome];
     /// Says how long a key has left.
     GetKeyTtl, "getKeyTtl", false,
-        [InvalidArgument, Unauthenticated, KeyTooLarge, NotFound, PreconditionFailed, NotAcceptable, NoLeader, Overloaded, Unavailable];
+        [InvalidArgument, Unauthenticated, KeyTooLarge, NotFound, PreconditionFailed, NotAcceptable, Conflict, NoLeader,
+         Overloaded, Unavailable];
     /// Sets how long a key has left.
     PutKeyTtl, "putKeyTtl", true,
-        [InvalidArgument, Unauthenticated, KeyTooLarge, NotFound, PreconditionFailed, BodyTooLarge, UnsupportedMediaType, RequestTimeout,
-         NotAcceptable, OutOfDisk, NoLeader, Overloaded, Unavailable, UnknownOutcome];
+        [InvalidArgument, Unauthenticated, KeyTooLarge, NotFound, PreconditionFailed, BodyTooLarge,
+         UnsupportedMediaType, RequestTimeout, NotAcceptable, OutOfDisk, Conflict, NoLeader, Overloaded, Unavailable,
+         UnknownOutcome];
     /// Removes a deadline.
     DeleteKeyTtl, "deleteKeyTtl", true,
-        [InvalidArgument, Unauthenticated, KeyTooLarge, NotFound, PreconditionFailed, NotAcceptable, OutOfDisk, NoLeader, Overloaded,
-         Unavailable, UnknownOutcome];
+        [InvalidArgument, Unauthenticated, KeyTooLarge, NotFound, PreconditionFailed, NotAcceptable, OutOfDisk,
+         Conflict, NoLeader, Overloaded, Unavailable, UnknownOutcome];
     /// Adds to a number.
     IncrKey, "incrKey", true,
-        [InvalidArgument, Unauthenticated, KeyTooLarge, NotAnInteger, PreconditionFailed, BodyTooLarge, UnsupportedMediaType, RequestTimeout,
-         NotAcceptable, OutOfMemory, OutOfDisk, NoLeader, Overloaded, Unavailable, UnknownOutcome];
+        [InvalidArgument, Unauthenticated, KeyTooLarge, NotAnInteger, PreconditionFailed, BodyTooLarge,
+         UnsupportedMediaType, RequestTimeout, NotAcceptable, OutOfMemory, OutOfDisk, Conflict, WrongType, NoLeader,
+         Overloaded, Unavailable, UnknownOutcome];
     /// Reads a page of keys.
-    ScanKeys, "scanKeys", false, [InvalidArgument, Unauthenticated, NotAcceptable, NoLeader, Overloaded, Unavailable];
+    ScanKeys, "scanKeys", false,
+        [InvalidArgument, Unauthenticated, NotAcceptable, Conflict, NoLeader, Overloaded, Unavailable];
     /// Streams changes.
     WatchChanges, "watch", false,
-        [InvalidArgument, Unauthenticated, KeyTooLarge, NotAcceptable, Compacted, NoLeader, Overloaded, Unavailable];
+        [InvalidArgument, Unauthenticated, KeyTooLarge, NotAcceptable, Compacted, Conflict, NoLeader, Overloaded,
+         Unavailable];
     /// Removes every key.
     ClearKeys, "clearKeys", true,
-        [InvalidArgument, Unauthenticated, NotAcceptable, OutOfDisk, NoLeader, Overloaded, Unavailable, UnknownOutcome];
+        [InvalidArgument, Unauthenticated, NotAcceptable, OutOfDisk, Conflict, NoLeader, Overloaded, Unavailable,
+         UnknownOutcome];
     /// Does several steps or none.
     Batch, "batch", true,
         [InvalidArgument, Unauthenticated, KeyTooLarge, ValueTooLarge, BodyTooLarge, NotAnInteger, PreconditionFailed,
-         UnsupportedMediaType, RequestTimeout, NotAcceptable, OutOfMemory, OutOfDisk, NoLeader, Overloaded, Unavailable,
-         UnknownOutcome];
+         UnsupportedMediaType, RequestTimeout, NotAcceptable, OutOfMemory, OutOfDisk, Conflict, WrongType, NoLeader,
+         Overloaded, Unavailable, UnknownOutcome];
+    /// Runs a Redis command.
+    RunCommand, "runCommand", true,
+        [InvalidArgument, Unauthenticated, BodyTooLarge, UnsupportedMediaType, RequestTimeout, NotAcceptable,
+         OutOfMemory, OutOfDisk, Conflict, WrongType, NoLeader, Overloaded, Unavailable, UnknownOutcome];
     /// Reports figures of the node.
     GetStats, "getStats", false, [InvalidArgument, Unauthenticated, Unavailable];
     /// Compacts the log.

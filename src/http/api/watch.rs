@@ -8,6 +8,7 @@ use super::context::{ApiContext, Group};
 use super::operations::{Failure, WatchChanges};
 use crate::http::codec::{AcceptsEvents, Param, Refusal};
 use crate::http::documents::{After, Events, LastEventId, Prefix, WatchedKey};
+use crate::model::Database;
 use crate::service::{Caller, Watch, WatchKeys};
 
 /// The watch operation.
@@ -38,9 +39,11 @@ impl Watches {
         prefix: Param<Prefix>,
         /// Watches only this key, percent-encoded. Cannot be combined with `prefix`.
         key: Param<WatchedKey>,
+        /// Database, from 0 to 15.
+        database: Param<Database>,
         /// Starts after this position: the `id` of an event, or the `position` of a scan. Omit it to start now.
         after: Param<After>,
-        /// Includes the value in each `put`.
+        /// Includes the value in each `put` of a string.
         values: Param<bool>,
         /// Overrides `after`. Browsers send it when they reconnect.
         #[oai(name = "Last-Event-ID")]
@@ -52,7 +55,8 @@ impl Watches {
             (Some(key), prefix) if prefix.is_empty() => WatchKeys::Key(key),
             _ => return Err(Refusal::invalid("key and prefix are mutually exclusive").into()),
         };
-        let watch = Watch { keys, after: last_event_id.0.0.or(after.0.0), values: values.0 };
+        let after = last_event_id.0.0.or(after.0.0);
+        let watch = Watch { database: database.0, keys, after, values: values.0 };
         Ok(Events(self.0.gate.watch(caller.principal, watch).await?))
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Every document is defined once, as JSON. MessagePack is the same document in binary, with one difference: bytes need
 //! no base64. So a field `x_base64` of the JSON document is the field `x` with the type `bin` in MessagePack, both
-//! ways.
+//! ways. A `bin` in a list of a request is the object `{"value_base64": ...}`.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -27,6 +27,9 @@ const REPEATED: &str = "the body has an object with a duplicate key";
 
 /// The suffix of JSON fields that hold bytes.
 const BASE64: &str = "_base64";
+
+/// The only field of an object that stands for bytes where they have no name.
+pub(crate) const BYTES_FIELD: &str = "value_base64";
 
 /// How a document is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -154,7 +157,7 @@ fn unpack(packed: Packed) -> Result<Value, Malformed> {
         Packed::F64(number) => Number::from_f64(number).ok_or(NONE)?.into(),
         Packed::String(text) => text.into_str().ok_or(NONE)?.into(),
         Packed::Binary(bytes) => STANDARD.encode(bytes).into(),
-        Packed::Array(items) => Value::Array(items.into_iter().map(unpack).collect::<Result<_, _>>()?),
+        Packed::Array(items) => Value::Array(items.into_iter().map(unpack_item).collect::<Result<_, _>>()?),
         Packed::Map(fields) => {
             let mut map = Map::new();
             for (name, value) in fields {
@@ -171,6 +174,13 @@ fn unpack(packed: Packed) -> Result<Value, Malformed> {
         }
         Packed::Ext(..) => return Err(NONE),
     })
+}
+
+/// An element of a list. Bytes must not pass for their base64 text.
+fn unpack_item(packed: Packed) -> Result<Value, Malformed> {
+    let is_bytes = matches!(packed, Packed::Binary(_));
+    unpack(packed)
+        .map(|item| if is_bytes { Map::from_iter([(BYTES_FIELD.to_owned(), item)]).into() } else { item })
 }
 
 fn pack(value: Value) -> Packed {

@@ -17,7 +17,7 @@ mod request_body;
 mod text;
 
 pub(crate) use accept::{AcceptsEvents, EVENTS, Form, OCTETS, Octets, TEXT};
-pub(crate) use coding::{Coding, JSON};
+pub(crate) use coding::{BYTES_FIELD, Coding, JSON};
 pub(crate) use cookies::{is_secure, session, set_session};
 pub use distinct::json;
 pub(crate) use etag::{EntityTag, NOT_MODIFIED, described, tag, version_headers};

@@ -7,7 +7,7 @@ use poem_openapi::{ApiExtractor, ApiExtractorType, ExtractParamOptions};
 use super::percent;
 use super::problem::Refusal;
 use crate::model::limits::MAX_DEADLINE_MS;
-use crate::model::{Key, Ttl};
+use crate::model::{Database, Key, Kind, Ttl};
 use crate::service::{Consistencies, Consistency};
 
 /// Where the paths of single keys begin.
@@ -74,6 +74,43 @@ pub(crate) fn key(segment: &str) -> Result<Key, Refusal> {
         Refusal::invalid("invalid percent-encoding in the key: % must be followed by two hex digits")
     })?;
     Ok(Key::new(bytes).map_err(crate::service::Error::from)?)
+}
+
+/// `database` of an operation on keys.
+impl Parameter for Database {
+    const IN: MetaParamIn = MetaParamIn::Query;
+
+    fn schema() -> MetaSchema {
+        MetaSchema {
+            minimum: Some(0.0),
+            maximum: Some((Database::COUNT - 1) as f64),
+            default: Some(0.into()),
+            ..MetaSchema::new_with_format("integer", "int32")
+        }
+    }
+
+    fn parse(request: &Request, name: &str) -> Result<Database, Refusal> {
+        Ok(query(request, name)?.map_or(Ok(Database::DEFAULT), |text| Database::parse(&text))?)
+    }
+}
+
+/// `type` of a scan.
+impl Parameter for Option<Kind> {
+    const IN: MetaParamIn = MetaParamIn::Query;
+
+    fn schema() -> MetaSchema {
+        MetaSchema {
+            enum_items: Kind::ALL.map(|kind| kind.name().into()).into(),
+            ..MetaSchema::new("string")
+        }
+    }
+
+    fn parse(request: &Request, name: &str) -> Result<Option<Kind>, Refusal> {
+        let Some(text) = query(request, name)? else { return Ok(None) };
+        let kind = Kind::ALL.into_iter().find(|kind| kind.name() == text);
+        let names = || Kind::ALL.map(Kind::name).join(", ");
+        kind.map(Some).ok_or_else(|| Refusal::invalid(format!("{name} must be one of {}", names())))
+    }
 }
 
 /// `ttl_ms` of a write.

@@ -5,6 +5,7 @@ use poem::http::{HeaderName, HeaderValue, StatusCode, header};
 use poem_openapi::Object;
 use poem_openapi::types::ToJSON;
 
+use crate::model::InvalidDatabase;
 use crate::service::{Applied, Code, Error, Removal, failure};
 
 /// Media type of every error.
@@ -101,6 +102,12 @@ pub(super) struct GoneBody {
 impl From<Removal> for GoneBody {
     fn from(Removal { gone, ago_ms }: Removal) -> GoneBody {
         GoneBody { reason: gone.reason.name().to_owned(), at: gone.at.0, ago_ms, index: gone.index }
+    }
+}
+
+impl From<InvalidDatabase> for Refusal {
+    fn from(error: InvalidDatabase) -> Refusal {
+        Refusal::Service(error.into())
     }
 }
 

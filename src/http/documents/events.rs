@@ -20,7 +20,7 @@ use poem_openapi::{ApiResponse, Object};
 
 use super::keys::text_or_base64;
 use crate::http::codec::{EVENTS, Parameter, Refusal, problem, query, query_bytes};
-use crate::model::{Cause, Key, Position};
+use crate::model::{Cause, Key, Kind, Position};
 use crate::service::{Error, Event, EventStream, Update, Watcher};
 
 /// Change of a key: the `data` of an unnamed server-sent event. The event's `id` is its position.
@@ -33,8 +33,15 @@ struct EventBody {
     /// Base64-encoded key, if it is not valid UTF-8.
     #[oai(skip_serializing_if_is_none)]
     key_base64: Option<Base64<Vec<u8>>>,
-    /// `put` (the value or the TTL was written), `delete`, `expire`, `evict` or `clear` (all keys were deleted).
+    /// `put` (the value or the TTL was written), `delete`, `expire`, `evict` or `clear` (all keys of the
+    /// database were deleted).
     cause: String,
+    /// Database of the change. Omitted for database 0.
+    #[oai(skip_serializing_if_is_none)]
+    database: Option<u8>,
+    /// `hash`, `list`, `set` or `zset`. Omitted for a string and for a `clear`. A `put` of these has no value.
+    #[oai(rename = "type", skip_serializing_if_is_none)]
+    kind: Option<String>,
     /// New version of a written key, last version of a removed key, or store revision after a `clear`.
     version: u64,
     /// Value of a `put`, if requested and valid UTF-8.
@@ -60,6 +67,8 @@ impl From<Event> for EventBody {
             key,
             key_base64,
             cause: event.cause.name().to_owned(),
+            database: Some(event.database.number()).filter(|number| *number != 0),
+            kind: event.kind.filter(|kind| *kind != Kind::String).map(|kind| kind.name().to_owned()),
             version: event.version.0,
             value,
             value_base64,

@@ -3,6 +3,8 @@
 mod backups;
 mod batch;
 mod cluster;
+mod command;
+mod command_result;
 mod credentials;
 mod deadline;
 mod events;
@@ -19,6 +21,8 @@ pub(crate) use cluster::{
     ClusterBody, LevelBody, MemberIdBody, NewMember, SettingsBody, SettingsChangeBody, TransferBody,
     WantedLevel,
 };
+pub(crate) use command::{CommandBody, words};
+pub(crate) use command_result::CommandResult;
 pub(crate) use credentials::{
     CredentialsBody, Done, LoggedIn, LoginBody, MeBody, NewTokenBody, PasswordBody, TokenBody,
 };

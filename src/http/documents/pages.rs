@@ -8,8 +8,8 @@ use poem_openapi::types::Base64;
 use super::keys::text_or_base64;
 use crate::http::codec::{Parameter, Refusal, number, query, query_bytes};
 use crate::model::limits::MAX_KEY_BYTES;
-use crate::model::{Item, Position};
-use crate::service::{self, Page};
+use crate::model::{Item, Kind};
+use crate::service::{self, KeyPage};
 
 /// Items of a page unless the request says otherwise.
 const DEFAULT_ITEMS: usize = 100;
@@ -36,36 +36,48 @@ struct ItemBody {
     /// Base64-encoded key, if it is not valid UTF-8.
     #[oai(skip_serializing_if_is_none)]
     key_base64: Option<Base64<Vec<u8>>>,
-    /// Value size in bytes.
+    /// `string`, `hash`, `list`, `set` or `zset` (sorted set).
+    #[oai(rename = "type")]
+    kind: String,
+    /// Size of a string in bytes, or accounted bytes of the elements of a collection.
     size: u64,
     /// Version of the key, as in the ETag.
     version: u64,
     /// Remaining TTL in milliseconds. Omitted if the key has no TTL.
     #[oai(skip_serializing_if_is_none)]
     ttl_ms: Option<u64>,
-    /// Value, if requested and valid UTF-8.
+    /// Value of a string, if requested and valid UTF-8.
     #[oai(skip_serializing_if_is_none)]
     value: Option<String>,
-    /// Base64-encoded value, if requested and not valid UTF-8.
+    /// Base64-encoded value of a string, if requested and not valid UTF-8.
     #[oai(skip_serializing_if_is_none)]
     value_base64: Option<Base64<Vec<u8>>>,
 }
 
-impl From<(Page, Position)> for PageBody {
-    fn from((page, position): (Page, Position)) -> PageBody {
+impl From<KeyPage> for PageBody {
+    fn from(page: KeyPage) -> PageBody {
         let now = page.now;
-        let item = |item: Item| {
+        let item = |(item, kind): (Item, Kind)| {
             let (key, key_base64) = text_or_base64(item.key.as_bytes());
             let (value, value_base64) =
                 item.value.as_ref().map(|value| text_or_base64(value)).unwrap_or_default();
             let (size, version) = (item.size, item.version.0);
             let ttl_ms = service::remaining(item.deadline, now);
-            ItemBody { key, key_base64, size, version, ttl_ms, value, value_base64 }
+            ItemBody {
+                key,
+                key_base64,
+                kind: kind.name().to_owned(),
+                size,
+                version,
+                ttl_ms,
+                value,
+                value_base64,
+            }
         };
         PageBody {
             items: page.items.into_iter().map(item).collect(),
             cursor: page.cursor.map(|cursor| cursor.to_string()),
-            position: position.to_string(),
+            position: page.position.to_string(),
         }
     }
 }

@@ -2,9 +2,10 @@
 
 use poem_openapi::Object;
 
+use crate::model::Database;
 use crate::service;
 
-/// Stats of one node. `store` is identical on all nodes at the same log index; the other fields are local.
+/// Stats of one node. `store` and `databases` are identical on all nodes at the same log index; the other fields are local.
 #[derive(Debug, Object)]
 pub(crate) struct Stats {
     /// Node ID.
@@ -19,6 +20,8 @@ pub(crate) struct Stats {
     uptime_seconds: u64,
     /// Size and limits of the store.
     store: Store,
+    /// The databases that have keys.
+    databases: Vec<DatabaseStats>,
     /// Client operations received by this node since it started, including failed ones.
     ops: Operations,
     /// Reads that found the key.
@@ -54,6 +57,17 @@ struct Store {
     max_value_bytes: u64,
     /// Store revision. Increases with every change to a key.
     revision: u64,
+}
+
+/// Keys of one database, including expired keys that are not yet reclaimed.
+#[derive(Debug, Object)]
+struct DatabaseStats {
+    /// Number of the database.
+    database: u8,
+    /// Number of keys.
+    keys: u64,
+    /// Number of keys with a TTL.
+    keys_with_ttl: u64,
 }
 
 /// Operation counts by type.
@@ -138,9 +152,14 @@ pub(crate) struct Compaction {
     duration_ms: u64,
 }
 
-impl From<service::Stats> for Stats {
-    fn from(stats: service::Stats) -> Stats {
+impl Stats {
+    pub(crate) fn new(stats: service::Stats, databases: Vec<(Database, u64, u64)>) -> Stats {
         let service::Stats { node, log, store, operations, uptime } = stats;
+        let database = |(database, keys, keys_with_ttl)| DatabaseStats {
+            database: Database::number(database),
+            keys,
+            keys_with_ttl,
+        };
         Stats {
             node: node.node.0,
             cluster: format!("{:032x}", node.cluster),
@@ -156,6 +175,7 @@ impl From<service::Stats> for Stats {
                 max_value_bytes: store.max_value_bytes,
                 revision: store.revision,
             },
+            databases: databases.into_iter().map(database).collect(),
             hits: operations.hits,
             misses: operations.misses,
             hit_ratio: operations.hit_ratio(),

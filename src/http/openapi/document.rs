@@ -10,13 +10,13 @@ use poem_openapi::types::ToJSON;
 use poem_openapi::{LicenseObject, OpenApiService};
 use serde_json::{Map, Value, json};
 
-use super::examples::examples;
+use super::examples::{commands, examples};
 use super::order::{GROUPS, Ordered};
 use super::{links, schemas};
 use crate::http::api::{Api, api, operations};
-use crate::http::codec::{EVENTS, PROBLEM, problem, status};
+use crate::http::codec::{EVENTS, JSON, PROBLEM, problem, status};
 use crate::http::documents::MAX_BATCH_BYTES;
-use crate::model::{Reason, Timestamp, Version};
+use crate::model::{Level, Reason, Timestamp, Version};
 use crate::service::{Code, Consistency, Error, Gone, Removal};
 
 /// The description at the head of the document. It is short, so that the first screen of the page shows operations.
@@ -108,6 +108,7 @@ fn completed(bare: &str) -> String {
     }
     replaced_example(&mut document["paths"]["/v1/kv/{key}"]["put"]["responses"]["200"]["content"]);
     document["paths"]["/v1/watch"]["get"]["responses"]["200"]["content"][EVENTS]["example"] = STREAM.into();
+    document["paths"]["/v1/command"]["post"]["requestBody"]["content"][JSON]["examples"] = commands();
     let mut text = serde_json::to_string_pretty(&Ordered(&document)).expect("a JSON value can be written");
     text.push('\n');
     text
@@ -136,6 +137,7 @@ fn replaced_example(content: &mut Value) {
 fn complete(operation: &mut Value, schemas: &Value) {
     let known = operations::ALL.iter().find(|(id, ..)| operation["operationId"] == *id);
     let (_, writes, codes) = known.expect("every operation of the API is in the table");
+    let is_of_keys = operation["tags"][0] == "Keys";
     let responses = operation["responses"].as_object_mut().expect("an operation has responses");
     for (number, response) in responses {
         let of_status = codes.iter().filter(|code| status(**code).as_str() == number);
@@ -149,7 +151,7 @@ fn complete(operation: &mut Value, schemas: &Value) {
         }
         response["description"] = lines.join(" ").into();
         let examples: Map<_, _> =
-            of_status.map(|code| (code.name().to_owned(), example(*code, *writes))).collect();
+            of_status.map(|code| (code.name().to_owned(), example(*code, *writes, is_of_keys))).collect();
         response["content"][PROBLEM]["examples"] = Value::Object(examples);
     }
 }
@@ -161,8 +163,13 @@ fn described(response: &Value, schemas: &Value) -> Value {
     schemas[reference.rsplit('/').next().unwrap_or_default()]["description"].clone()
 }
 
-fn example(code: Code, writes: bool) -> Value {
-    let error = sample(code);
+fn example(code: Code, writes: bool, is_of_keys: bool) -> Value {
+    let error = match code {
+        Code::Conflict if is_of_keys => {
+            Some(Error::Conflict(Level::TYPES.requirement("a database other than 0").into()))
+        }
+        code => sample(code),
+    };
     let applied = error.as_ref().map_or(crate::service::Applied::No, Error::applied);
     let detail = error.as_ref().map_or_else(|| code.summary().to_owned(), Error::to_string);
     let mut problem = problem(code, detail, writes.then_some(applied));

@@ -3,12 +3,13 @@
 use serde_json::{Value, json};
 
 /// An example of each schema that is sent as a whole.
-pub(super) fn examples() -> [(&'static str, Value); 26] {
+pub(super) fn examples() -> [(&'static str, Value); 27] {
     [
         ("Entry", json!({ "key": "greeting", "value": "hello", "version": 7, "ttl_ms": 59_874 })),
         ("Written", json!({ "key": "greeting", "version": 7, "created": true })),
         ("Countdown", json!({ "ttl_ms": 59_874, "expires_at": 1_795_475_336_791_u64, "version": 8 })),
         ("Event", json!({ "key": "greeting", "cause": "put", "version": 7, "value": "hello" })),
+        ("CommandResult", json!({ "result": { "name": "Ada", "born": "1815" } })),
         ("Health", json!({ "status": "ok" })),
         ("Compaction", compaction()),
         ("Snapshot", snapshot()),
@@ -38,7 +39,7 @@ pub(super) fn examples() -> [(&'static str, Value); 26] {
         (
             "Page",
             json!({
-                "items": [{ "key": "greeting", "size": 5, "version": 7, "ttl_ms": 59_874 }],
+                "items": [{ "key": "greeting", "type": "string", "size": 5, "version": 7, "ttl_ms": 59_874 }],
                 "cursor": "10000",
                 "position": "df7f769354385397264cb15fc684211f-4712-0",
             }),
@@ -57,6 +58,41 @@ pub(super) fn examples() -> [(&'static str, Value); 26] {
     ]
 }
 
+/// The commands that the page offers, in the order of their names.
+pub(super) fn commands() -> Value {
+    let commands = [
+        (
+            "1-hset",
+            "Set fields of a hash",
+            json!({ "command": ["HSET", "user:1", "name", "Ada", "born", 1815] }),
+        ),
+        ("2-hgetall", "Read a hash", json!({ "command": ["HGETALL", "user:1"] })),
+        (
+            "3-rpush",
+            "Append to a list in database 1",
+            json!({ "command": ["RPUSH", "jobs", "a", "b"], "database": 1 }),
+        ),
+        (
+            "4-lrange",
+            "Read a list in database 1",
+            json!({ "command": ["LRANGE", "jobs", 0, -1], "database": 1 }),
+        ),
+        (
+            "5-zadd",
+            "Add to a sorted set",
+            json!({ "command": ["ZADD", "scores", 9.5, "ada", "inf", "grace"] }),
+        ),
+        ("6-zrange", "Read a sorted set", json!({ "command": ["ZRANGE", "scores", 0, -1, "WITHSCORES"] })),
+        (
+            "7-sadd",
+            "Add binary data to a set",
+            json!({ "command": ["SADD", "ids", { "value_base64": "/wA=" }] }),
+        ),
+    ];
+    let example = |(name, summary, value)| (name, json!({ "summary": summary, "value": value }));
+    commands.into_iter().map(example).collect()
+}
+
 fn stats() -> Value {
     json!({
         "node": 1,
@@ -73,6 +109,7 @@ fn stats() -> Value {
             "max_value_bytes": 8_388_608,
             "revision": 1_000_000,
         },
+        "databases": [{ "database": 0, "keys": 1_000_000, "keys_with_ttl": 250_000 }],
         "ops": { "total": 3_000_000, "get": 2_000_000, "set": 1_000_000, "delete": 0, "ttl": 0, "incr": 0, "expire": 0, "scan": 0,
             "clear": 0, "batch": 0 },
         "hits": 1_900_000,

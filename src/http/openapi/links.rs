@@ -19,7 +19,8 @@ pub(super) fn complete(operation: &mut Value) {
         let response = &mut operation["responses"][*status];
         assert!(response.is_object(), "a link stands at an answer that the document has");
         for next in *following {
-            let link = json!({ "operationId": next, "parameters": { "key": "$request.path.key" } });
+            let parameters = json!({ "key": "$request.path.key", "database": "$request.query.database" });
+            let link = json!({ "operationId": next, "parameters": parameters });
             response["links"][*next] = link;
         }
     }

@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::http::codec::{OCTETS, TEXT};
 
 /// Names that stand before all others of their object, in this order. The others follow by the alphabet.
-const FIRST: [&str; 29] = [
+const FIRST: [&str; 30] = [
     "openapi",
     "info",
     "servers",
@@ -16,6 +16,7 @@ const FIRST: [&str; 29] = [
     "/v1/kv/{key}",
     "/v1/kv",
     "/v1/batch",
+    "/v1/command",
     "/v1/kv/{key}/incr",
     "/v1/kv/{key}/ttl",
     "/v1/watch",

@@ -3,12 +3,14 @@
 
 use serde_json::{Map, Value, json};
 
+use crate::http::codec::BYTES_FIELD;
 use crate::http::documents::SettingsChangeBody;
 use crate::model::Eviction;
 use crate::service::MAX_VOTERS;
 
 /// Fields of answers that may be null.
-const NULLABLE: [(&str, &str); 23] = [
+const NULLABLE: [(&str, &str); 24] = [
+    ("CommandResult", "result"),
     ("Credential", "ends_at"),
     ("Me", "credential"),
     ("Me", "user"),
@@ -35,9 +37,10 @@ const NULLABLE: [(&str, &str); 23] = [
 ];
 
 /// Objects in requests that allow no other fields.
-const CLOSED: [&str; 14] = [
+const CLOSED: [&str; 15] = [
     "Addition",
     "Batch",
+    "Command",
     "Deadline",
     "Grant",
     "LogLevel",
@@ -91,6 +94,7 @@ pub(super) fn complete(schemas: &mut Value) {
         field["minimum"] = json!(lowest);
         field["maximum"] = json!(highest);
     }
+    schemas["Command"]["properties"]["command"]["items"] = word();
     let odd: Vec<u64> = (0..=MAX_VOTERS).filter(|voters| *voters == 0 || voters % 2 == 1).collect();
     schemas["SettingsChange"]["properties"]["voters"]["enum"] = json!(odd);
     schemas["SettingsChange"]["properties"]["eviction"]["enum"] = json!(Eviction::ALL.map(Eviction::name));
@@ -136,6 +140,17 @@ fn close_unions(schemas: &mut Value) {
         map.remove(&part);
         map.insert(name, closed);
     }
+}
+
+/// A word of a Redis command.
+fn word() -> Value {
+    let bytes = json!({
+        "type": "object",
+        "required": [BYTES_FIELD],
+        "properties": { BYTES_FIELD: { "type": "string", "format": "byte" } },
+        "additionalProperties": false,
+    });
+    json!({ "oneOf": [{ "type": "string" }, { "type": "number" }, bytes] })
 }
 
 fn exactly_one(fields: &[&str]) -> Value {

@@ -19,8 +19,8 @@ use crate::http::Hosts;
 use crate::http::api::operations;
 use crate::http::codec::status;
 use crate::http::server::Router;
-use crate::model::{Eviction, Permissions, Principal, Settings};
-use crate::raft::Node;
+use crate::model::{Eviction, Level, Permissions, Principal, Settings};
+use crate::raft::{Node, Options};
 use crate::service::{self, AccountsConfig, Code, Consistency, Gate, Kv, NewToken, NewUser};
 
 /// Codes that are not caused here, and why.
@@ -88,6 +88,7 @@ impl Asked {
             "batch" => {
                 (Method::POST, "/v1/batch", Some(r#"{"steps":[{"op":"set","key":"new","value":"v"}]}"#))
             }
+            "runCommand" => (Method::POST, "/v1/command", Some(r#"{"command":["APPEND","new","v"]}"#)),
             "getStats" => (Method::GET, "/v1/stats", None),
             "getHistory" => (Method::GET, "/v1/stats/history", None),
             "getSlow" => (Method::GET, "/v1/stats/slow", None),
@@ -169,6 +170,8 @@ struct Stage {
     /// The same server, with requests that show no credentials.
     unknown: TestClient<Router>,
     starting: TestClient<Router>,
+    /// The feature level has no databases.
+    older: TestClient<Router>,
     /// No room in the store.
     full: TestClient<Router>,
     /// No room on the disk.
@@ -211,6 +214,13 @@ impl Stage {
     async fn set() -> Stage {
         let (serving, node) = router(Settings::default(), Faulty::new()).await;
         put(&serving, "k", "text").await;
+        let hash = Asked::of("runCommand").body(r#"{"command":["HSET","hash","f","v"]}"#);
+        send(&serving, hash, false).await.assert_status_is_ok();
+        let options =
+            Options { max_level: Level(3), ..options(Settings::default(), Arc::new(Faulty::new())) };
+        let gate = Arc::new(Gate::new());
+        gate.open(Kv::new(Node::open(options).await.expect("a node"), service::Config::default(), None));
+        let older = client(gate);
         let limited = Settings { max_bytes: 400, eviction: Eviction::NoEviction, ..Settings::default() };
         let (full, _) = router(limited, Faulty::new()).await;
         put(&full, "k", &"v".repeat(300)).await;
@@ -223,7 +233,16 @@ impl Stage {
         put(&no_disk, "k", "1").await;
         disk.set_capacity(Some(0));
         fill(&no_disk, &full_node).await;
-        Stage { serving, guarded, unknown, starting: client(Arc::new(Gate::new())), full, no_disk, node }
+        Stage {
+            serving,
+            guarded,
+            unknown,
+            starting: client(Arc::new(Gate::new())),
+            older,
+            full,
+            no_disk,
+            node,
+        }
     }
 
     /// The server and the request that cause `code`.
@@ -292,10 +311,24 @@ impl Stage {
                 (&self.serving, asked.body(r#"{"steps":[{"op":"incr","key":"k"}]}"#))
             }
             Code::NotAnInteger => (&self.serving, asked.key("k")),
+            Code::WrongType if id == "batch" => {
+                (&self.serving, asked.body(r#"{"steps":[{"op":"get","key":"hash"}]}"#))
+            }
+            Code::WrongType if id == "runCommand" => {
+                (&self.serving, asked.body(r#"{"command":["GET","hash"]}"#))
+            }
+            Code::WrongType => (&self.serving, asked.key("hash")),
+            Code::Conflict if id == "runCommand" => (&self.older, asked.body(r#"{"command":["HLEN","k"]}"#)),
+            Code::Conflict
+                if ["/v1/kv", "/v1/batch", "/v1/watch"].iter().any(|path| asked.path.starts_with(path)) =>
+            {
+                let path = format!("{}{}database=1", asked.path, joined(&asked));
+                (&self.older, asked.path(path))
+            }
             Code::OutOfMemory => (&self.full, asked),
             Code::OutOfDisk => (&self.no_disk, asked),
             Code::Unavailable => (&self.starting, asked),
-            Code::Conflict if id == "raiseLevel" => (&self.serving, asked.body(r#"{"level":4}"#)),
+            Code::Conflict if id == "raiseLevel" => (&self.serving, asked.body(r#"{"level":5}"#)),
             // The body never ends: see `send`.
             Code::RequestTimeout | Code::Conflict => (&self.serving, asked),
             other => panic!("nothing here causes {other:?} of {id}"),
