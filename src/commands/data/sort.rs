@@ -7,8 +7,9 @@ use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::ops::Range;
 
+use super::keyed::sort_intset;
 use super::object::is_intset;
-use crate::commands::protocol::{Failure, Output, Request, float, integer};
+use crate::commands::protocol::{Failure, Output, Request, float};
 use crate::commands::spec::{Family, row};
 use crate::model::{Access, Database, Elements, Key, Kind, Level};
 use crate::store::{Collection, Fault, Value, View};
@@ -177,13 +178,12 @@ impl<'a> Options<'a> {
 
 /// All elements. A small set of integers ascends, as in Redis.
 fn elements(source: &Collection) -> Box<dyn Iterator<Item = &[u8]> + '_> {
-    let elements = source.iter().map(|(element, _)| element);
     if source.kind() != Kind::Set || !is_intset(source) {
-        return Box::new(elements);
+        return Box::new(source.iter().map(|(element, _)| element));
     }
-    let mut members: Vec<_> = elements.collect();
-    members.sort_by_cached_key(|member| integer(member));
-    Box::new(members.into_iter())
+    let mut members: Vec<_> = source.iter().collect();
+    sort_intset(&mut members);
+    Box::new(members.into_iter().map(|(member, _)| member))
 }
 
 /// The number in a weight. Unlike an argument, a weight may be empty or start with spaces.
