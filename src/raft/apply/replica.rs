@@ -44,6 +44,9 @@ use crate::telemetry::trace::Span;
 /// must not see a part of it.
 pub(super) const LONG_TRANSACTION: usize = 1_000;
 
+/// Decoding a larger entry may delay other tasks.
+const LONG_ENTRY_BYTES: usize = 512 << 10;
+
 /// A reader that has waited this long for the store leaves its thread to the other tasks.
 const LONG_WAIT: Duration = Duration::from_millis(2);
 
@@ -251,7 +254,8 @@ impl Replica {
         effects: &mut Effects,
         (yield_policy, commands): (&dyn YieldPolicy, &mut usize),
     ) -> io::Result<()> {
-        let (entry, round) = decode(proposal, self.max_level).map_err(|error| self.refuse(id, &error))?;
+        let read = || decode(proposal, self.max_level).map_err(|error| self.refuse(id, &error));
+        let (entry, round) = if proposal.bytes().len() > LONG_ENTRY_BYTES { run_long(read) } else { read() }?;
         let mut batch = self.pending.applied(id.index);
         let _span = self.traces().find(id.index).and_then(|context| Span::child("apply", context));
         if let Some(Batch { span: Some(_), callers, .. }) = &mut batch {

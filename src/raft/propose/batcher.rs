@@ -387,7 +387,7 @@ impl Batcher {
             held.into_iter().for_each(|held| held.release(Some(term)));
             return None;
         };
-        let bytes = codec::encode_round(replica.level(), at, &self.touches.take(MAX_ENTRY_TOUCHES), &round);
+        let bytes = rounds::encode(replica.level(), at, &self.touches.take(MAX_ENTRY_TOUCHES), round);
         Some((bytes, Batch { callers: Vec::new(), held, _place: place, span: batch_span(stages.iter_mut()) }))
     }
 

@@ -16,10 +16,11 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use bytes::Bytes;
 use tokio::time::{Duration, Instant};
 
 use crate::commands::{Batch, Call, Pace, Terms, evaluate};
-use crate::model::{Key, Round, Timestamp, Touch};
+use crate::model::{Key, Level, Round, Timestamp, Touch, codec};
 use crate::raft::apply::Replica;
 use crate::raft::proposal::{BudgetShare, Held, RoundSender};
 use crate::raft::{WriteError, run_long};
@@ -71,9 +72,10 @@ pub(super) fn run(
     free_bytes: u64,
 ) -> Evaluation {
     let batches: Vec<_> = waiting.iter().map(|waiting| Arc::clone(&waiting.batch)).collect();
-    let calls: Vec<_> = batches.iter().map(|batch| batch.calls()).collect();
-    let words: usize = batches.iter().map(|batch| batch.requests.spans.len()).sum();
-    let is_quick = words <= LONG_ROUND_WORDS && calls.iter().flatten().flatten().all(Call::is_quick);
+    let is_short = batches.iter().map(|batch| batch.requests.spans.len()).sum::<usize>() <= LONG_ROUND_WORDS;
+    let look_up = || batches.iter().map(|batch| batch.calls()).collect::<Vec<_>>();
+    let calls = if is_short { look_up() } else { run_long(look_up) };
+    let is_quick = is_short && calls.iter().flatten().flatten().all(Call::is_quick);
     let mut work = || evaluate_all(replica, at, waiting, &calls, free_bytes);
     if is_quick { work() } else { run_long(work) }
 }
@@ -125,6 +127,14 @@ fn evaluate_all(
     let needs_entry = !view.mutations().is_empty() || view.passed_deadline().is_some();
     let round = needs_entry.then(|| Round { base, mutations: view.into_mutations() });
     Evaluation { round, held, stages, touches }
+}
+
+/// Encodes the entry of a round.
+pub(super) fn encode(level: Level, at: Timestamp, touches: &[Touch], round: Round) -> Bytes {
+    // One transaction may be larger than a full round. Freeing its mutations takes long too.
+    let is_long = round.mutations.len() > ROUND_MUTATIONS;
+    let encode = move || codec::encode_round(level, at, touches, &round);
+    if is_long { run_long(encode) } else { encode() }
 }
 
 fn is_full(view: &View<'_>, end: Instant) -> bool {
