@@ -22,14 +22,9 @@ pub(crate) struct Blocked {
     next_ticket: AtomicU64,
 }
 
-/// The waiters of one key, by their tickets.
+/// The parked waiters of one key, by their tickets.
 #[derive(Default)]
-struct Line {
-    /// Those whose command has found nothing.
-    parked: BTreeMap<u64, Arc<Notify>>,
-    /// Those whose command has not run yet.
-    arriving: BTreeMap<u64, Arc<Notify>>,
-}
+struct Line(BTreeMap<u64, Arc<Notify>>);
 
 /// The number of elements of a key in this node's store.
 type Length = Box<dyn Fn(&Key, Kind) -> usize + Send + Sync>;
@@ -40,13 +35,15 @@ pub(crate) struct Waiter {
     keys: Vec<(Key, Kind)>,
     length: Length,
     ticket: u64,
+    /// For each key, the waiters that were parked when this one arrived.
+    predecessors: Vec<usize>,
     is_parked: bool,
     signal: Arc<Notify>,
 }
 
 impl Line {
     fn wake(&self) {
-        self.parked.values().take(1).chain(self.arriving.values()).for_each(|signal| signal.notify_one());
+        self.0.values().take(1).for_each(|signal| signal.notify_one());
     }
 }
 
@@ -86,46 +83,39 @@ impl Waiter {
         let keys: Vec<_> = keys.filter_map(copy).collect();
         let (ticket, signal) =
             (blocked.next_ticket.fetch_add(1, Ordering::Relaxed), Arc::<Notify>::default());
-        let mut lines = blocked.lines.lock();
-        for key in &keys {
-            lines.entry(key.clone()).or_default().arriving.insert(ticket, Arc::clone(&signal));
-        }
+        let lines = blocked.lines.lock();
+        let predecessors = keys.iter().map(|key| lines.get(key).map_or(0, |line| line.0.len())).collect();
         drop(lines);
-        Waiter { blocked, keys, length, ticket, is_parked: false, signal }
+        Waiter { blocked, keys, length, ticket, predecessors, is_parked: false, signal }
     }
 
     /// Whether earlier clients wait for one of its keys.
     pub(crate) fn has_predecessors(&self) -> bool {
-        self.ahead().into_iter().any(|ahead| ahead > 0)
+        self.predecessors.iter().any(|count| *count > 0)
     }
 
-    /// Whether its command should run now. The first run waits only while earlier clients need all elements there are.
+    /// Whether its command should run now. The first run waits only if earlier clients need all elements there are.
     pub(crate) fn is_due(&self) -> bool {
-        let ahead = self.ahead();
-        if !self.is_parked && ahead.iter().all(|ahead| *ahead == 0) {
-            return true;
-        }
-        let lengths = self.keys.iter().map(|(key, kind)| (self.length)(key, *kind));
-        let mut filled = lengths.zip(ahead).filter(|(length, _)| *length > 0).peekable();
+        let lengths = self.keys.iter().map(|key| (key, (self.length)(&key.0, key.1)));
+        let mut filled = lengths.zip(&self.predecessors).filter(|((_, length), _)| *length > 0);
         if self.is_parked {
-            filled.any(|(_, ahead)| ahead == 0)
-        } else {
-            filled.peek().is_none() || filled.any(|(length, ahead)| length > ahead)
+            return filled.any(|((key, _), _)| self.is_first(key));
         }
+        // Predecessors that have left count too: a follower may not have applied their pops yet.
+        !self.has_predecessors()
+            || filled.map(|((_, length), predecessors)| length > *predecessors).max().unwrap_or(true)
     }
 
-    /// Notes that its command has found nothing.
+    /// Takes its place in the lines, after its command has found nothing or was not due.
     pub(crate) fn park(&mut self) {
         if std::mem::replace(&mut self.is_parked, true) {
             return;
         }
         let mut lines = self.blocked.lines.lock();
         for key in &self.keys {
-            let line = lines.entry(key.clone()).or_default();
-            line.arriving.remove(&self.ticket);
-            line.parked.insert(self.ticket, Arc::clone(&self.signal));
+            lines.entry(key.clone()).or_default().0.insert(self.ticket, Arc::clone(&self.signal));
         }
-        // It may have become first without a wake-up.
+        // Elements may have come while it was in no line.
         self.signal.notify_one();
     }
 
@@ -134,14 +124,8 @@ impl Waiter {
         self.signal.notified().await;
     }
 
-    /// For each key, the parked waiters before this one. A parked waiter only needs to know whether there are any.
-    fn ahead(&self) -> Vec<usize> {
-        let lines = self.blocked.lines.lock();
-        let ahead = |line: &Line| match line.parked.first_key_value() {
-            Some((first, _)) if *first < self.ticket => line.parked.len(),
-            _ => 0,
-        };
-        self.keys.iter().map(|key| lines.get(key).map_or(0, ahead)).collect()
+    fn is_first(&self, key: &(Key, Kind)) -> bool {
+        self.blocked.lines.lock().get(key).and_then(|line| line.0.keys().next()) == Some(&self.ticket)
     }
 }
 
@@ -150,11 +134,10 @@ impl Drop for Waiter {
         let mut lines = self.blocked.lines.lock();
         for key in &self.keys {
             let Some(line) = lines.get_mut(key) else { continue };
-            line.arriving.remove(&self.ticket);
-            if line.parked.remove(&self.ticket).is_some() {
+            if line.0.remove(&self.ticket).is_some() {
                 line.wake();
             }
-            if line.parked.is_empty() && line.arriving.is_empty() {
+            if line.0.is_empty() {
                 lines.remove(key);
             }
         }

@@ -50,7 +50,9 @@ pub(super) async fn run(
     let (sender, mut unblocked) = oneshot::channel();
     let (mut sender, mut stopped) = (Some(sender), pin!(stopping.begun()));
     loop {
-        if waiter.is_due() && shared.pause.left(|| true).is_none() {
+        if !waiter.is_due() {
+            waiter.park();
+        } else if shared.pause.left(|| true).is_none() {
             let has_waited = sender.is_none();
             if has_waited && outlet.closed().now_or_never().is_some() {
                 break;
