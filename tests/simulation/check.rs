@@ -174,7 +174,7 @@ fn swaps(history: &History, ops: &[Op]) {
     }
 }
 
-fn counters(history: &History, ops: &[Op]) {
+pub(crate) fn counters(history: &History, ops: &[Op]) {
     let adds: Vec<&Op> = ops.iter().filter(|op| op.ask == Ask::Add).collect();
     for op in ops.iter().filter(|op| op.key.starts_with('c')) {
         let number = match (&op.told, said(op)) {

@@ -27,6 +27,7 @@ mod chaos;
 mod check;
 mod clients;
 mod clock;
+mod collections;
 mod disk;
 mod history;
 mod host;
@@ -35,16 +36,19 @@ mod logs;
 mod net;
 mod pipe;
 mod processor;
+#[path = "../cluster/linearizability/queue.rs"]
+mod queue;
 mod quiet;
 mod random;
 mod reading;
+mod redis;
 mod run;
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, mpsc};
 use std::time::{Duration, Instant};
 
-use run::{Accounts, Report, Summary, run};
+use run::{Report, Summary, Workload, run};
 
 /// Default number of seeds.
 const SEEDS: u64 = 24;
@@ -59,10 +63,13 @@ fn variable(name: &str) -> Option<u64> {
 /// The number of seeds with users. They need not look for the bugs that the other seeds find.
 const SEEDS_WITH_ACCOUNTS: u64 = 6;
 
+/// The number of seeds with lists and hashes.
+const SEEDS_WITH_COLLECTIONS: u64 = 4;
+
 /// Runs seeds on all processors, and passes on each report.
 fn run_all(
     seeds: impl Iterator<Item = u64>,
-    accounts: Accounts,
+    workload: Workload,
     mut take: impl FnMut(u64, Report, Duration),
 ) {
     let seeds: VecDeque<u64> = seeds.collect();
@@ -76,7 +83,7 @@ fn run_all(
                 let next = seeds.lock().expect("nobody fails under it").pop_front();
                 let Some(seed) = next else { return };
                 let begun = Instant::now();
-                let report = std::panic::catch_unwind(|| run(seed, accounts));
+                let report = std::panic::catch_unwind(|| run(seed, workload));
                 if sender.send((seed, report, begun.elapsed())).is_err() {
                     return;
                 }
@@ -91,7 +98,7 @@ fn run_all(
 }
 
 /// Runs one seed after the other as the variables say, and fails if an invariant was violated.
-fn run_seeds(test: &str, count: u64, accounts: Accounts) -> Summary {
+fn run_seeds(test: &str, count: u64, workload: Workload) -> Summary {
     let one = variable("KVORUM_SIM_SEED");
     let first = one.or(variable("KVORUM_SIM_FIRST")).unwrap_or(1);
     let count = variable("KVORUM_SIM_SEEDS").unwrap_or(count);
@@ -103,11 +110,12 @@ fn run_seeds(test: &str, count: u64, accounts: Accounts) -> Summary {
     let mut failed = Vec::new();
     let mut total = Summary::default();
     let begun = Instant::now();
-    run_all(seeds.into_iter(), accounts, |seed, report, took| {
+    run_all(seeds.into_iter(), workload, |seed, report, took| {
         let Report { wrongs, notes, summary } = report;
         println!("seed {seed}: {summary} in {took:.1?}");
         total.ops += summary.ops;
         total.logins += summary.logins;
+        total.pops += summary.pops;
         total.simulated += summary.simulated;
         if !wrongs.is_empty() || one.is_some() {
             notes.iter().for_each(|note| println!("{note}"));
@@ -135,12 +143,19 @@ fn run_seeds(test: &str, count: u64, accounts: Accounts) -> Summary {
 /// Goal: every invariant holds, whatever the seed does to network, processes, disks and clocks.
 #[test]
 fn every_seed_keeps_every_invariant() {
-    run_seeds("every_seed", SEEDS, Accounts::Off);
+    run_seeds("every_seed", SEEDS, Workload::Strings);
 }
 
 /// Goal: with users too. A login that was ended opens nothing on any host, not even one that was cut off meanwhile.
 #[test]
 fn a_login_counts_everywhere_or_nowhere() {
-    let total = run_seeds("a_login", SEEDS_WITH_ACCOUNTS, Accounts::On);
+    let total = run_seeds("a_login", SEEDS_WITH_ACCOUNTS, Workload::Accounts);
     assert!(total.logins > 0, "no login was ended");
+}
+
+/// Goal: with lists and hashes too. No acknowledged push is lost, and no element is popped twice.
+#[test]
+fn collections_keep_their_elements() {
+    let total = run_seeds("collections_keep", SEEDS_WITH_COLLECTIONS, Workload::Collections);
+    assert!(total.pops > 0, "no element was popped");
 }

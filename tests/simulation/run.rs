@@ -4,12 +4,14 @@ use std::fmt;
 use std::sync::Arc;
 
 use kvorum::raft::AdminError;
+use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use crate::chaos::{Chaos, FOUNDERS};
 use crate::check;
 use crate::clients::{Client, shared_keys};
+use crate::collections::{Ledger, Worker};
 use crate::history::{Ask, History, Told, Wrong};
 use crate::host::{Host, World};
 use crate::logins::Visitor;
@@ -23,6 +25,9 @@ const CLIENTS: usize = 3;
 
 /// Clients that read at one host after the other.
 const HOPPERS: usize = 2;
+
+/// Redis clients, if the workload has them.
+const WORKERS: usize = 4;
 
 /// How long two clients work before all others start.
 const FIRST_CLIENTS_TIME: Duration = Duration::from_millis(500);
@@ -53,27 +58,32 @@ pub(crate) struct Summary {
     pub(crate) terms: usize,
     /// Logins that were ended.
     pub(crate) logins: usize,
+    /// Elements that were popped.
+    pub(crate) pops: usize,
     pub(crate) simulated: Duration,
 }
 
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Summary { ops, written, unknown, refused, terms, logins, simulated } = self;
+        let Summary { ops, written, unknown, refused, terms, logins, pops, simulated } = self;
         write!(f, "{ops} operations ({written} written, {unknown} unknown, {refused} refused), ")?;
-        write!(f, "{terms} leaders, {logins} logins, {:.1} s", simulated.as_secs_f64())
+        write!(f, "{terms} leaders, {logins} logins, {pops} pops, {:.1} s", simulated.as_secs_f64())
     }
 }
 
-/// Whether the cluster has users.
+/// What clients do. They always read and write strings.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Accounts {
-    Off,
-    On,
+pub(crate) enum Workload {
+    Strings,
+    /// The cluster has users, who log in and out.
+    Accounts,
+    /// Redis clients use lists and hashes.
+    Collections,
 }
 
 /// Runs the simulation of a seed.
-pub(crate) fn run(seed: u64, accounts: Accounts) -> Report {
-    in_simulated_time(seed, |world, random| Simulation::new(world, random, accounts).run())
+pub(crate) fn run(seed: u64, workload: Workload) -> Report {
+    in_simulated_time(seed, |world, random| Simulation::new(world, random, workload).run())
 }
 
 /// Lets something happen in a world of its own.
@@ -110,12 +120,13 @@ struct Simulation {
     random: Random,
     /// See [`Chaos::calm`].
     calm: bool,
-    accounts: Accounts,
+    workload: Workload,
     logins: usize,
+    ledger: Arc<Mutex<Ledger>>,
 }
 
 impl Simulation {
-    fn new(world: World, mut random: Random, accounts: Accounts) -> Simulation {
+    fn new(world: World, mut random: Random, workload: Workload) -> Simulation {
         let founders: Vec<usize> = (0..FOUNDERS).collect();
         let newcomers = random.below(3) as usize;
         let hosts = (0..FOUNDERS + newcomers).map(|number| {
@@ -128,14 +139,20 @@ impl Simulation {
             host.clock.set_wrong(random.below(apart_ms) as i64 - apart_ms as i64 / 2);
         }
         let calm = random.percent(50);
-        Simulation { world, hosts: Arc::new(hosts), logs: Logs::default(), random, calm, accounts, logins: 0 }
+        let (logs, ledger) = Default::default();
+        Simulation { world, hosts: Arc::new(hosts), logs, random, calm, workload, logins: 0, ledger }
     }
 
     async fn run(mut self) -> Report {
         let history = self.world.history.clone();
+        let mut pops = 0;
         if self.form().await {
             self.work().await;
             if self.recover().await {
+                if self.workload == Workload::Collections {
+                    self.worker(WORKERS).drain().await;
+                    pops = self.ledger.lock().check(&history);
+                }
                 self.compare().await;
             }
             self.stop().await;
@@ -150,6 +167,7 @@ impl Simulation {
             refused: count(|told| *told == Told::Not),
             terms: history.terms(),
             logins: self.logins,
+            pops,
             simulated: self.world.begin.elapsed(),
         };
         self.hosts.iter().for_each(|host| host.crash(crate::host::Crash::Kill));
@@ -194,9 +212,9 @@ impl Simulation {
         let stop = CancellationToken::new();
         let history = self.world.history.clone();
         self.watch(stop.clone());
-        let visitor = match self.accounts {
-            Accounts::Off => None,
-            Accounts::On => {
+        let visitor = match self.workload {
+            Workload::Strings | Workload::Collections => None,
+            Workload::Accounts => {
                 let random = self.random.fork(8);
                 let visitor = Visitor::first(Arc::clone(&self.hosts), history.clone(), random).await;
                 Some(tokio::spawn(visitor.run(stop.clone())))
@@ -211,6 +229,9 @@ impl Simulation {
             (0..CLIENTS).map(|number| tokio::spawn(client(number).run(stop.clone()))).collect();
         let hoppers = CLIENTS + 1..CLIENTS + 1 + HOPPERS;
         clients.extend(hoppers.map(|number| tokio::spawn(client(number).hop(stop.clone()))));
+        if self.workload == Workload::Collections {
+            clients.extend((0..WORKERS).map(|number| tokio::spawn(self.worker(number).run(stop.clone()))));
+        }
         self.work_well().await;
         let length = self.random.millis(4_000, 9_000);
         let chaos = Chaos {
@@ -268,6 +289,11 @@ impl Simulation {
         if let Some(leader) = leader {
             leader.processor.set_rest(0);
         }
+    }
+
+    fn worker(&mut self, number: usize) -> Worker {
+        let records = (self.world.history.clone(), Arc::clone(&self.ledger));
+        Worker::new(number, Arc::clone(&self.hosts), records, self.random.fork(number as u64))
     }
 
     fn leader(&self) -> Option<Arc<Host>> {

@@ -2,7 +2,7 @@
 
 use std::future::Future;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use std::time::Duration;
 use super::config::Config;
 use super::connection::Connection;
 use crate::net::{self, Neighbours, Port, Protocol, ServerTls, Stopping, Stream, Watch};
-use crate::resp::session::{Clients, Figures, Pause, ReadUsage, Session, Shared};
+use crate::resp::session::{Clients, Figures, Pause, ReadUsage, Session, Shared, Usage};
 use crate::service::{Gate, Origin};
 
 /// A bound listener.
@@ -45,28 +45,47 @@ impl Server {
     /// Serves clients until `stop` ends. Then accepts no more, and finishes running requests for at most `patience`.
     pub async fn serve(self, gate: Arc<Gate>, stop: impl Future<Output = ()>, patience: Duration) {
         let dismissal = gate.dismissal();
-        let shared = Shared {
-            figures: Figures::new(&gate),
-            gate,
-            address: self.port.address(),
-            advertise: self.config.advertise.clone(),
-            neighbours: self.neighbours,
-            cluster_mode: self.config.cluster_mode,
-            consistency: self.config.default_consistency,
-            max_connections: self.config.max_connections,
-            idle_timeout: self.config.idle_timeout,
-            clients: Arc::new(Clients::default()),
-            pause: Pause::new(),
-            slow_since_ms: Default::default(),
-            usage: self.usage,
-        };
-        let resp = Resp(Arc::new(shared));
+        let resp = Resp::new(gate, self.port.address(), &self.config, self.neighbours, self.usage);
         net::serve(self.port, self.config.limits(), resp, dismissal, stop, patience).await;
     }
 }
 
+/// Serves one connection with the default settings and no listener. The simulation has no sockets.
+#[doc(hidden)]
+pub async fn serve_connection(stream: impl Stream, gate: Arc<Gate>) {
+    let address = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
+    let resp = Resp::new(gate, address, &Config::default(), Neighbours::default(), Box::new(Usage::default));
+    resp.converse(stream, None, Arc::new(Watch::new(Arc::default())), Stopping::default()).await;
+}
+
 /// The protocol on any connection.
 struct Resp(Arc<Shared>);
+
+impl Resp {
+    fn new(
+        gate: Arc<Gate>,
+        address: SocketAddr,
+        config: &Config,
+        neighbours: Neighbours,
+        usage: ReadUsage,
+    ) -> Resp {
+        Resp(Arc::new(Shared {
+            figures: Figures::new(&gate),
+            gate,
+            address,
+            advertise: config.advertise.clone(),
+            neighbours,
+            cluster_mode: config.cluster_mode,
+            consistency: config.default_consistency,
+            max_connections: config.max_connections,
+            idle_timeout: config.idle_timeout,
+            clients: Arc::new(Clients::default()),
+            pause: Pause::new(),
+            slow_since_ms: Default::default(),
+            usage,
+        }))
+    }
+}
 
 impl Protocol for Resp {
     async fn converse<S: Stream>(

@@ -5,4 +5,4 @@ mod connection;
 mod listener;
 
 pub use config::Config;
-pub use listener::Server;
+pub use listener::{Server, serve_connection};

@@ -13,6 +13,7 @@
 //! | `exhaustive` | the checker against a search without any cleverness |
 //! | `client`, `nemesis`, `live` | three real nodes under a dozen clients, killed and stopped meanwhile |
 //! | `redis`, `transactions` | the same for Redis clients, and their transactions |
+//! | `queue`, `collections` | the rules of a queue; the same real nodes with hashes and lists |
 //! | `accounts` | the same for clients that have to log in |
 //! | `hops` | clients that read at one node after the other, under large batches |
 //! | `shown` | the same for the data that a node shows beside values |
@@ -23,6 +24,7 @@
 mod accounts;
 mod checker;
 mod client;
+mod collections;
 mod exhaustive;
 mod history;
 mod hops;
@@ -30,6 +32,7 @@ mod live;
 mod model;
 mod nemesis;
 mod planted;
+mod queue;
 mod redis;
 mod register;
 mod report;

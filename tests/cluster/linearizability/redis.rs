@@ -64,6 +64,14 @@ pub(crate) fn is_refused(error: &str) -> bool {
     NOT_APPLIED.iter().any(|word| error.starts_with(word))
 }
 
+/// Reads an error that says whether the operation was applied.
+pub(crate) fn refusal(operation: &Operation, error: &str) -> Refusal {
+    let code = error.split(' ').next().unwrap_or_default().to_owned();
+    assert!(is_refused(error) || code == "UNKNOWN", "{operation}: {error}");
+    let outcome = if code == "UNKNOWN" { Outcome::Unknown } else { Outcome::NotApplied };
+    Refusal { code, outcome }
+}
+
 impl Wire for Redis {
     fn open(address: SocketAddr, patience: Duration) -> Option<Redis> {
         let stream = TcpStream::connect_timeout(&address, patience).ok()?;
@@ -115,12 +123,7 @@ impl Wire for Redis {
             (Operation::Incr(_), Reply::Error(error)) if error.contains("not an integer") => {
                 Answer::NotAnInteger
             }
-            (operation, Reply::Error(error)) => {
-                let code = error.split(' ').next().unwrap_or_default().to_owned();
-                assert!(is_refused(&error) || code == "UNKNOWN", "{operation}: {error}");
-                let outcome = if code == "UNKNOWN" { Outcome::Unknown } else { Outcome::NotApplied };
-                return Some(Err(Refusal { code, outcome }));
-            }
+            (operation, Reply::Error(error)) => return Some(Err(refusal(operation, &error))),
             (operation, reply) => panic!("{operation} -> {reply:?}"),
         }))
     }

@@ -26,7 +26,7 @@ struct Told {
 }
 
 /// A connection to this node, if it runs.
-fn connect(addresses: &Addresses, node: usize) -> Option<Redis> {
+pub(crate) fn connect(addresses: &Addresses, node: usize) -> Option<Redis> {
     let address = addresses.lock().expect("nobody panics with it")[node]?;
     Redis::open(address, PATIENCE)
 }
