@@ -8,6 +8,7 @@ mod harness;
 
 mod calm;
 mod diagnostics;
+mod engine;
 mod failover;
 mod formation;
 mod full_disk;

@@ -1,7 +1,7 @@
 //! A connection that sends words and reads replies as bytes.
 
 use std::io::{BufRead, BufReader, Read, Write};
-use std::net::TcpStream;
+use std::net::{SocketAddr, TcpStream};
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 
@@ -19,7 +19,11 @@ pub(crate) struct Link {
 impl Link {
     /// To the listener for Redis clients of a node.
     pub(crate) fn to_node(node: &mut Node) -> Link {
-        let stream = TcpStream::connect(node.redis_address()).expect("the node listens");
+        Link::to_address(node.redis_address())
+    }
+
+    pub(crate) fn to_address(address: SocketAddr) -> Link {
+        let stream = TcpStream::connect(address).expect("the node listens");
         stream.set_nodelay(true).expect("a socket");
         stream.set_write_timeout(Some(PATIENCE)).expect("a socket");
         stream.set_read_timeout(Some(PATIENCE)).expect("a socket");

@@ -116,6 +116,15 @@ impl Node {
         self.send("GET", path, &[], b"")
     }
 
+    /// The value of a metric with one series.
+    pub fn metric(&self, name: &str) -> f64 {
+        let page = String::from_utf8(self.get("/metrics").body).expect("text");
+        let series = page.lines().filter_map(|line| line.strip_prefix(name));
+        let value =
+            series.filter(|rest| rest.starts_with([' ', '{'])).find_map(|rest| rest.rsplit(' ').next());
+        value.and_then(|value| value.parse().ok()).unwrap_or_else(|| panic!("no metric {name}"))
+    }
+
     /// Writes.
     pub fn put(&self, path: &str, body: &[u8]) -> Response {
         self.send("PUT", path, &[], body)

@@ -11,3 +11,5 @@ mod limits;
 mod page;
 mod peer;
 mod program;
+mod rounds;
+mod space;

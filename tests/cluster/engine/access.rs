@@ -1,0 +1,123 @@
+//! Who may run a command, and from which feature level on.
+
+use serde_json::{Value, json};
+
+use super::trio::{by_role, places, roles};
+use crate::harness::cluster::{cluster, one_history};
+use crate::harness::http::Response;
+use crate::harness::link::Link;
+use crate::harness::{Node, eventually};
+
+const PASSWORD: &str = "correct-horse";
+
+fn send(node: &Node, (method, path): (&str, &str), cookie: &str, document: &Value) -> Response {
+    let headers = [("Content-Type", "application/json"), ("Cookie", cookie)];
+    let response = node.send(method, path, &headers, document.to_string().as_bytes());
+    assert_eq!(response.status, 200, "{path}: {}", String::from_utf8_lossy(&response.body));
+    response
+}
+
+fn log_in(node: &mut Node, name: &str) -> Link {
+    let mut link = Link::to_node(node);
+    link.check(&[(&format!("AUTH {name} {PASSWORD}"), "OK")]);
+    link
+}
+
+/// Goal: the leader evaluates a follower's commands with the rights of their client, for every key that they open.
+#[test]
+fn grants_hold_for_collections_in_every_database() {
+    let places = places();
+    let [leader, mut follower, _other] = by_role(places.start_all());
+    let ada = json!({ "name": "ada", "password": PASSWORD });
+    let registered = send(&leader, ("POST", "/v1/auth/register"), "", &ada);
+    let cookie =
+        registered.header("set-cookie").and_then(|cookie| cookie.split(';').next()).expect("a session");
+    let grants = json!([{ "prefix": "app:", "access": "write" }, { "prefix": "shared:", "access": "read" }]);
+    let bob = json!({ "name": "bob", "password": PASSWORD, "role": "editor", "grants": grants });
+    send(&leader, ("POST", "/v1/users"), cookie, &bob);
+    let [mut admin, mut bob] = ["ada", "bob"].map(|name| log_in(&mut follower, name));
+    for select in ["SELECT 0", "SELECT 7"] {
+        admin.check(&[(select, "OK"), ("RPUSH shared:q 1", "1"), ("RPUSH secret:q 1", "1")]);
+        admin.check(&[("SADD secret:set 1", "1"), ("SET secret:1 hidden", "OK")]);
+        bob.check(&[
+            (select, "OK"),
+            ("RPUSH app:q 1", "1"),
+            ("LLEN shared:q", "1"),
+            ("COPY shared:q app:copy", "1"),
+        ]);
+        for denied in [
+            "LLEN secret:q",
+            "LPOP shared:q",
+            "BLPOP app:empty secret:q 0",
+            "HSET secret:new a 1",
+            "LMOVE shared:q app:q LEFT LEFT",
+            "LMOVE app:q shared:q LEFT LEFT",
+            "SUNIONSTORE app:set secret:set",
+            "ZUNIONSTORE app:sorted 1 secret:set",
+            "COPY secret:q app:stolen DB 1",
+            "RENAME app:q secret:q",
+            "MOVE shared:q 1",
+            "SORT app:q GET secret:*",
+            "SORT app:q BY secret:* STORE app:sorted",
+            "SORT app:q STORE secret:q",
+            "FLUSHDB",
+            "FLUSHALL",
+        ] {
+            bob.check(&[(denied, "-NOPERM")]);
+        }
+        let replies = bob.calls(&["MULTI", "RPUSH app:q 2", "LPOP secret:q", "EXEC"]);
+        assert!(replies[3].starts_with("-NOPERM") || replies[3].starts_with("-EXECABORT"), "{replies:?}");
+        let replies = bob.calls(&["RPUSH app:q 2", "LPOP secret:q", "RPOP app:q"]);
+        assert!(replies[0] == "2" && replies[1].starts_with("-NOPERM") && replies[2] == "2", "{replies:?}");
+        bob.check(&[("KEYS secret:*", "[]")]);
+        admin.check(&[("DBSIZE", "6"), ("LLEN shared:q", "1"), ("LLEN secret:q", "1"), ("LLEN app:q", "1")]);
+    }
+    bob.begin(&["BLPOP app:later 0"]);
+    admin.wait_for_blocked(1);
+    send(&leader, ("PUT", "/v1/users/bob"), cookie, &json!({ "role": "reader" }));
+    admin.check(&[("RPUSH app:later a", "1")]);
+    assert!(bob.text().starts_with("-NO"), "a waiter pops with the rights that it has then");
+    admin.check(&[("LLEN app:later", "1")]);
+}
+
+/// Goal: while one member is old, string commands work and new commands say what they need. After the raise they work
+/// on the connections that were open before.
+#[test]
+fn new_commands_wait_for_the_feature_level() {
+    let places = places();
+    let starting = [
+        places.try_begin(0, &[]),
+        places.try_begin(1, &[]),
+        places.try_begin(2, &[("cluster.max_level", "3")]),
+    ];
+    let mut nodes = Vec::from(starting.map(|node| node.join().expect("no panic").expect("it starts")));
+    roles(&nodes);
+    for node in &mut nodes {
+        let mut link = Link::to_node(node);
+        for command in
+            ["RPUSH q a", "HGET h f", "SADD s a", "ZADD z 1 a", "BLPOP q 0", "SELECT 1", "MOVE k 1"]
+        {
+            let reply = link.call(command);
+            assert!(
+                reply.starts_with("-ERR") && reply.contains("kvorum cluster level raise"),
+                "{command}: {reply}"
+            );
+        }
+        link.check(&[("APPEND k 1", "1"), ("INCRBYFLOAT k 0.5", "1.5"), ("RENAME k other", "OK")]);
+        let replies =
+            link.calls(&["MULTI", "COPY other k", "SETRANGE k 0 2", "GETDEL k", "FLUSHALL", "EXEC"]);
+        assert_eq!(replies[5], "[1 3 2.5 OK]");
+        assert_eq!(cluster(node)["level"], 3);
+    }
+    let mut links = [0, 1].map(|n| Link::to_node(&mut nodes[n]));
+    links[0].check(&[("APPEND k before", "6")]);
+    nodes.remove(2).terminate();
+    nodes.push(places.start(2));
+    eventually("the level is raised", || {
+        nodes[2].client(&["cluster", "level", "raise", "4"]).status.success().then_some(())
+    });
+    for (link, length) in links.iter_mut().zip(["1", "2"]) {
+        link.check(&[("RPUSH q a", length), ("GET k", "before"), ("SELECT 1", "OK"), ("RPUSH q a", length)]);
+    }
+    one_history(&nodes);
+}

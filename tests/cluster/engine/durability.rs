@@ -1,0 +1,133 @@
+//! Collections and databases in logs, snapshots and backups.
+
+use std::collections::BTreeSet;
+
+use super::trio::{by_role, leave_behind, places};
+use crate::harness::Node;
+use crate::harness::cluster::{one_history, settled};
+use crate::harness::link::Link;
+use crate::harness::replies::{is_error, words};
+
+const DATABASES: [u8; 3] = [0, 1, 15];
+
+/// Elements of a large collection, which is far larger than [`MAX_VALUE_BYTES`].
+const LARGE: usize = 1_000;
+const MAX_VALUE_BYTES: &str = "64KiB";
+
+/// Writes a collection of each type with `count` elements and a string, and edits them in random and inexact ways.
+fn fill(link: &mut Link, database: u8, name: &str, count: usize) {
+    let member = |n: usize| format!("{n:0200}");
+    let lines = [
+        format!("SELECT {database}"),
+        format!("RPUSH {name}-list {}", words(count, member)),
+        format!("HSET {name}-hash {}", words(count, |n| format!("f{n} {}", member(n)))),
+        format!("SADD {name}-set {}", words(count, member)),
+        format!("ZADD {name}-sorted {}", words(count, |n| format!("{}.1 {}", n % 7, member(n)))),
+        format!("APPEND {name}-string {database}"),
+        format!("LSET {name}-list 2 changed"),
+        format!("LMOVE {name}-list {name}-list LEFT RIGHT"),
+        format!("HINCRBYFLOAT {name}-hash f1 0.1"),
+        format!("SPOP {name}-set 2"),
+        format!("ZINCRBY {name}-sorted 0.2 {}", member(1)),
+        format!("EXPIRE {name}-hash 100000"),
+        "SELECT 0".to_owned(),
+    ];
+    let replies = link.calls(&lines);
+    assert!(!replies.iter().any(|reply| is_error(reply)), "{replies:?}");
+}
+
+/// One line for each key: its database, name, deadline and contents.
+fn contents(node: &mut Node) -> Vec<String> {
+    let (mut link, mut lines) = (Link::to_node(node), Vec::new());
+    for database in DATABASES {
+        link.check(&[(&format!("SELECT {database}"), "OK")]);
+        for key in link.call("KEYS *").trim_matches(['[', ']']).split_whitespace() {
+            let read = match link.call(&format!("TYPE {key}")).as_str() {
+                "list" => format!("LRANGE {key} 0 -1"),
+                "hash" => format!("HGETALL {key}"),
+                "set" => format!("SMEMBERS {key}"),
+                "zset" => format!("ZRANGE {key} 0 -1 WITHSCORES"),
+                _ => format!("GET {key}"),
+            };
+            let replies = link.calls(&[format!("PEXPIRETIME {key}"), read]);
+            lines.push(format!("{database} {key} {}", replies.join(" ")));
+        }
+    }
+    lines.sort_unstable();
+    lines
+}
+
+/// Checks that all nodes have these contents, and equal state hashes.
+#[track_caller]
+fn all_have(nodes: &mut [Node], expected: &[String]) {
+    settled(&nodes[0], 3, 3);
+    for node in nodes.iter_mut() {
+        let found = contents(node);
+        assert_eq!(found.len(), expected.len());
+        for (found, expected) in found.iter().zip(expected) {
+            assert!(found == expected, "{found:.100} is not {expected:.100}");
+        }
+    }
+    // Only an entry with commands has a state hash.
+    Link::to_node(&mut nodes[0]).check(&[("SADD mark a", "1"), ("DEL mark", "1")]);
+    one_history(nodes);
+}
+
+/// Reads a page of a hash. Returns the next cursor.
+fn scan(node: &mut Node, cursor: &str, fields: &mut Vec<String>) -> String {
+    let page = Link::to_node(node).call(&format!("HSCAN large-hash {cursor} COUNT 100"));
+    let mut words = page.split([' ', '[', ']']).filter(|word| !word.is_empty()).map(str::to_owned);
+    let next = words.next().expect("a cursor");
+    fields.extend(words.step_by(2));
+    next
+}
+
+/// Goal: every way to rebuild a store gives the same collections, deadlines and databases. A cursor outlasts them.
+#[test]
+fn collections_survive_kills_snapshots_and_restores() {
+    let limited = || places().with("store.max_value_bytes", MAX_VALUE_BYTES);
+    let places = limited();
+    let mut nodes = Vec::from(by_role(places.start_all()));
+    let mut link = Link::to_node(&mut nodes[1]);
+    DATABASES.into_iter().for_each(|database| fill(&mut link, database, "small", 5));
+    fill(&mut link, 0, "large", LARGE);
+    let expected = contents(&mut nodes[0]);
+    assert_eq!(expected.len(), 4 * 5);
+    let mut fields = Vec::new();
+    let mut cursor = scan(&mut nodes[0], "0", &mut fields);
+
+    // From the log.
+    nodes.drain(..).for_each(Node::kill);
+    nodes = by_role(places.start_all()).into();
+    all_have(&mut nodes, &expected);
+
+    // From the leader's snapshot.
+    nodes.remove(2).kill();
+    leave_behind(&mut nodes, |link| fill(link, 15, "missed", LARGE));
+    let expected = contents(&mut nodes[0]);
+    nodes.push(places.start(places.place_of_missing(&nodes)));
+    nodes[2].wait_for("this node has installed a snapshot");
+    all_have(&mut nodes, &expected);
+    for n in (0..3).cycle() {
+        cursor = scan(&mut nodes[n], &cursor, &mut fields);
+        if cursor == "0" {
+            break;
+        }
+    }
+    assert_eq!((fields.len(), BTreeSet::from_iter(&fields).len()), (LARGE, LARGE));
+
+    // From their own snapshots, and the log after them.
+    fill(&mut Link::to_node(&mut nodes[2]), 15, "missed", 10);
+    let expected = contents(&mut nodes[0]);
+    nodes.drain(..).for_each(Node::kill);
+    nodes = places.start_all();
+    all_have(&mut nodes, &expected);
+
+    // From a backup.
+    let file = places.directory_of("backup").display().to_string();
+    let saved = nodes[0].client(&["backup", &file]);
+    assert!(saved.status.success(), "{saved:?}");
+    drop(nodes);
+    let restored = limited().with("cluster.restore_from", &file);
+    all_have(&mut restored.start_all(), &expected);
+}

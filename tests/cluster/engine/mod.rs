@@ -1,0 +1,17 @@
+//! The promises of the command engine, on clusters of three.
+//!
+//! | module | holds |
+//! |---|---|
+//! | `trio` | the cluster of these tests |
+//! | `forwarding` | order, size and cost of commands that a follower sends to the leader |
+//! | `failures` | replies of a leader that is cut off or killed |
+//! | `blocking` | clients that wait for elements |
+//! | `durability` | collections and databases in logs, snapshots and backups |
+//! | `access` | grants and feature levels |
+
+mod access;
+mod blocking;
+mod durability;
+mod failures;
+mod forwarding;
+mod trio;
