@@ -24,6 +24,7 @@ pub(crate) const SERVER_COMMANDS: Family = Family::new("server", &[
 /// The thresholds at which Redis changes its encodings by default.
 const EMBSTR_BYTES: usize = 44;
 const LISTPACK_ELEMENTS: usize = 128;
+const LISTPACK_FIELDS: usize = 512;
 const LISTPACK_ELEMENT_BYTES: usize = 64;
 const LIST_NODE_BYTES: u64 = 8 << 10;
 const INTSET_ELEMENTS: usize = 512;
@@ -40,7 +41,8 @@ fn encoding(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> 
 }
 
 fn collection_encoding(collection: &Collection) -> &'static str {
-    let is_small = collection.len() <= LISTPACK_ELEMENTS
+    let maximum = if collection.kind() == Kind::Hash { LISTPACK_FIELDS } else { LISTPACK_ELEMENTS };
+    let is_small = collection.len() <= maximum
         && collection.iter().all(|(name, value)| name.len().max(value.len()) <= LISTPACK_ELEMENT_BYTES);
     match collection.kind() {
         Kind::List if collection.cost() <= LIST_NODE_BYTES => "listpack",

@@ -210,7 +210,7 @@ mod tests {
     }
 
     fn push(removals: &Removals, n: u64, gone: Gone) {
-        let hash = removals.hasher.hash_one(key(n).as_bytes());
+        let hash = removals.hash(Database::DEFAULT, key(n).as_bytes());
         removals.table.lock().put(hash, gone);
     }
 

@@ -7,9 +7,6 @@
 //! [`packing`](super::packing) decides how many transactions share an entry. One task proposes all entries,
 //! one after the other. So their order in the log is the order of the queue. Only a leader takes
 //! transactions. An entry is bound to the term in which it got its time: raft refuses it in any other term.
-//!
-//! While batches wait for a [round](super::rounds), rounds and transactions take turns. A round that is due lets
-//! nothing else be proposed, or steady writes would keep it waiting for ever.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -22,14 +19,14 @@ use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::disks::{DiskSpace, Disks, SPACE_CHECK_INTERVAL};
+use super::queue::{Content, Next, Parcel, Phase, Queue, QueuedTransaction};
 use super::rounds::{self, Evaluation, Waiting};
 use crate::commands;
 use crate::model::limits::MAX_ROUND_BYTES;
 use crate::model::{Command, LogEntry, Query, Transaction, codec};
 use crate::raft::apply::{LruSample, MemoryLimit, Raft, Replica};
 use crate::raft::proposal::{
-    Batch, Budget, Caller, Evaluated, InFlight, InFlightSlot, Packing, ParcelKind, Proposal, ReplySender,
-    Ticket, Wakeup,
+    Batch, Budget, Caller, Evaluated, InFlight, InFlightSlot, Proposal, ReplySender, Ticket, Wakeup,
 };
 use crate::raft::time::ClusterTime;
 use crate::raft::types::{TypeConfig, committed_leader, type_config};
@@ -39,9 +36,6 @@ use crate::wal::{Urgency, Wal};
 
 /// Most touches in one entry, so that apply does a bounded amount of work.
 const MAX_ENTRY_TOUCHES: usize = 1_024;
-
-/// Most parcels of transactions between two rounds, if the second one is due.
-const PARCELS_A_TURN: usize = 4;
 
 /// Takes transactions from callers and proposes them in log entries.
 pub(crate) struct Batcher {
@@ -59,63 +53,6 @@ pub(crate) struct Batcher {
     pub(crate) disks: DiskSpace,
     /// Transactions that were accepted and not answered yet.
     pub(super) pending: AtomicU64,
-}
-
-#[derive(Default)]
-struct Queue {
-    packing: Packing<QueuedTransaction>,
-    batches: VecDeque<Waiting>,
-    /// Parcels that may still go before the next round.
-    turns: usize,
-    /// An empty entry is wanted, to move time on or to carry touches.
-    tick: bool,
-    phase: Phase,
-    closed: bool,
-}
-
-impl Queue {
-    /// Whether this node takes transactions now. `is_seed`: the first settings of a new cluster.
-    fn check(&self, is_seed: bool) -> Result<(), WriteError> {
-        match self.phase {
-            _ if self.closed => Err(WriteError::Unavailable),
-            Phase::Leads(_) => Ok(()),
-            Phase::Seeds(_) if is_seed => Ok(()),
-            Phase::Follows | Phase::Seeds(_) => Err(WriteError::NoLeader),
-        }
-    }
-
-    /// Answers everything that waits with an error.
-    fn refuse_all(&mut self, error: WriteError) {
-        self.packing.take_all().into_iter().for_each(|queued| queued.caller.sender.send(Err(error)));
-        self.batches.drain(..).for_each(|waiting| waiting.fail(error));
-    }
-}
-
-/// The entries that this node may propose, and in which term.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum Phase {
-    /// None: this node does not lead.
-    #[default]
-    Follows,
-    /// Only the first settings of a new cluster.
-    Seeds(u64),
-    /// All transactions.
-    Leads(u64),
-}
-
-impl Phase {
-    fn term(self) -> Option<u64> {
-        match self {
-            Phase::Follows => None,
-            Phase::Seeds(term) | Phase::Leads(term) => Some(term),
-        }
-    }
-}
-
-/// A transaction that waits to be proposed.
-pub(super) struct QueuedTransaction {
-    pub(super) transaction: Arc<Transaction>,
-    pub(super) caller: Caller,
 }
 
 /// Withdraws the transaction of a caller that stops waiting. It would otherwise outlive its deadline in the queue.
@@ -413,7 +350,7 @@ impl Batcher {
                 if queue.closed {
                     return None;
                 }
-                if let Some(next) = self.take(&mut queue, must_wait) {
+                if let Some(next) = queue.take(&self.flight, must_wait) {
                     return Some(next);
                 }
             }
@@ -424,39 +361,6 @@ impl Batcher {
             }
             changed.await;
         }
-    }
-
-    /// Takes the content of the next entry, if one may be proposed now.
-    fn take(&self, queue: &mut Queue, must_wait: bool) -> Option<Next> {
-        let term = queue.phase.term()?;
-        let is_round_due = !must_wait && !queue.batches.is_empty();
-        if (!is_round_due || queue.turns > 0)
-            && let Some((parcel, place)) = self.pack(queue, must_wait)
-        {
-            queue.turns = queue.turns.saturating_sub(1);
-            return Some(Next { content: Content::Parcel(parcel), term, place });
-        }
-        if !is_round_due {
-            return None;
-        }
-        queue.turns = 0;
-        let place = self.flight.enter_alone()?;
-        queue.turns = PARCELS_A_TURN;
-        Some(Next { content: Content::Round(std::mem::take(&mut queue.batches)), term, place })
-    }
-
-    /// Takes the transactions of the next entry, if they may be proposed now.
-    fn pack(&self, queue: &mut Queue, must_wait: bool) -> Option<(Parcel, InFlightSlot)> {
-        let parcel = if must_wait { None } else { queue.packing.take(&self.flight) };
-        let (waiting, place) = match parcel {
-            Some(parcel) => parcel,
-            None if queue.tick => (Vec::new(), self.flight.enter(ParcelKind::Tick)?),
-            None => return None,
-        };
-        let tick = std::mem::take(&mut queue.tick);
-        let waiting = waiting.into_iter();
-        let (transactions, callers) = waiting.map(|waiting| (waiting.transaction, waiting.caller)).unzip();
-        Some((Parcel { transactions, callers, tick }, place))
     }
 }
 
@@ -474,28 +378,6 @@ impl Drop for Counted<'_> {
     fn drop(&mut self) {
         self.0.fetch_sub(1, Ordering::Relaxed);
     }
-}
-
-/// The next entry.
-struct Next {
-    content: Content,
-    /// The entry may be proposed in this term only.
-    term: u64,
-    place: InFlightSlot,
-}
-
-enum Content {
-    Parcel(Parcel),
-    Round(VecDeque<Waiting>),
-}
-
-/// The transactions of an entry.
-struct Parcel {
-    transactions: Vec<Arc<Transaction>>,
-    /// One for each transaction.
-    callers: Vec<Caller>,
-    /// An entry is wanted even without transactions.
-    tick: bool,
 }
 
 /// The trace span of an entry. It is the child of the first traced request and links to the others, which

@@ -14,7 +14,8 @@ use futures_util::{FutureExt, StreamExt, stream};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout_at};
 
-use super::batcher::{Batcher, QueuedTransaction};
+use super::batcher::Batcher;
+use super::queue::QueuedTransaction;
 use crate::model::{Outcome, Query, Timestamp, Transaction};
 use crate::raft::WriteError;
 use crate::raft::proposal::{BudgetShare, Caller, Reply, ReplySender, Ticket, WriteResult};

@@ -6,6 +6,7 @@ mod disks;
 mod forwardable;
 mod forwarded;
 mod forwarder;
+mod queue;
 mod rounds;
 
 pub(crate) use batcher::Batcher;

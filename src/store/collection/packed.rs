@@ -50,7 +50,7 @@ impl<'a> Packed<'a> {
 }
 
 impl Collection {
-    /// The packed form, if the collection [is small](Collection::is_small).
+    /// The packed form, if the collection is small.
     pub(crate) fn pack(&self) -> Option<Vec<u8>> {
         let leaf = self.small_leaf()?;
         let count = u8::try_from(self.len()).expect("a leaf has at most 128 elements");

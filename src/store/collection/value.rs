@@ -53,6 +53,7 @@ impl Collection {
     }
 
     /// Whether it has a packed form. This depends on its history, so replicas may differ.
+    #[cfg(test)]
     pub(crate) fn is_small(&self) -> bool {
         self.small_leaf().is_some()
     }

@@ -1,12 +1,14 @@
 //! Copies a store while writes go on, and makes a checked store from the records.
 
 mod cut;
+mod invalid;
 mod loader;
 mod parts;
 mod tally;
 
 pub(crate) use cut::{Cut, lend};
 pub use cut::{CutActive, RecordRef, Side, Walk};
-pub use loader::{Invalid, Loader};
+pub use invalid::Invalid;
+pub use loader::Loader;
 pub(crate) use parts::{Assembler, parts};
 pub use tally::Tally;

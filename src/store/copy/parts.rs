@@ -11,7 +11,7 @@
 use bytes::Bytes;
 
 use super::cut::RecordRef;
-use super::loader::Invalid;
+use super::invalid::Invalid;
 use crate::model::{Edit, Elements, Kind, Slot, element_bytes, encode_element};
 use crate::store::collection::Collection;
 

@@ -3,7 +3,8 @@
 //! For tools that change records between two snapshots and must write the sums before the records.
 
 use super::cut::RecordRef;
-use super::loader::{Invalid, validate};
+use super::invalid::Invalid;
+use super::loader::validate;
 use super::parts::Assembler;
 use crate::model::codec::{AccountRecord, encode_account};
 use crate::store::hash::{account_hash, collection_hash, content_hash, key_hash, order_hash, value_hash};

@@ -1,0 +1,32 @@
+//! The list of all families.
+
+use super::{
+    bits, database, expiry, generic, hash, list, object, set, sort, sorted_set, string, subsequence, update,
+};
+use crate::commands::spec::Family;
+
+pub(in crate::commands) const FAMILIES: &[Family] = &[
+    string::COMMANDS,
+    update::COMMANDS,
+    subsequence::COMMANDS,
+    hash::COMMANDS,
+    set::COMMANDS,
+    set::COMBINE_COMMANDS,
+    sorted_set::COMMANDS,
+    sorted_set::RANGE_COMMANDS,
+    sorted_set::POP_COMMANDS,
+    sorted_set::COMBINE_COMMANDS,
+    bits::bitmap::COMMANDS,
+    bits::bitfield::COMMANDS,
+    bits::hyperloglog::COMMANDS,
+    list::push::COMMANDS,
+    list::pop::COMMANDS,
+    list::index::COMMANDS,
+    list::search::COMMANDS,
+    sort::COMMANDS,
+    generic::COMMANDS,
+    expiry::COMMANDS,
+    object::COMMANDS,
+    object::SERVER_COMMANDS,
+    database::COMMANDS,
+];

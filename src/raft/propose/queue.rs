@@ -1,0 +1,127 @@
+//! [`Queue`]: the work that waits at the leader, and the choice of the next entry.
+//!
+//! While batches wait for a [round](super::rounds), rounds and transactions take turns. A round that is due lets
+//! nothing else be proposed, or steady writes would keep it waiting for ever.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use super::rounds::Waiting;
+use crate::model::Transaction;
+use crate::raft::WriteError;
+use crate::raft::proposal::{Caller, InFlight, InFlightSlot, Packing, ParcelKind};
+
+/// Most parcels of transactions between two rounds, if the second one is due.
+const PARCELS_A_TURN: usize = 4;
+
+#[derive(Default)]
+pub(super) struct Queue {
+    pub(super) packing: Packing<QueuedTransaction>,
+    pub(super) batches: VecDeque<Waiting>,
+    /// Parcels that may still go before the next round.
+    turns: usize,
+    /// An empty entry is wanted, to move time on or to carry touches.
+    pub(super) tick: bool,
+    pub(super) phase: Phase,
+    pub(super) closed: bool,
+}
+
+impl Queue {
+    /// Whether this node takes transactions now. `is_seed`: the first settings of a new cluster.
+    pub(super) fn check(&self, is_seed: bool) -> Result<(), WriteError> {
+        match self.phase {
+            _ if self.closed => Err(WriteError::Unavailable),
+            Phase::Leads(_) => Ok(()),
+            Phase::Seeds(_) if is_seed => Ok(()),
+            Phase::Follows | Phase::Seeds(_) => Err(WriteError::NoLeader),
+        }
+    }
+
+    /// Answers everything that waits with an error.
+    pub(super) fn refuse_all(&mut self, error: WriteError) {
+        self.packing.take_all().into_iter().for_each(|queued| queued.caller.sender.send(Err(error)));
+        self.batches.drain(..).for_each(|waiting| waiting.fail(error));
+    }
+
+    /// Takes the content of the next entry, if one may be proposed now.
+    pub(super) fn take(&mut self, flight: &InFlight, must_wait: bool) -> Option<Next> {
+        let term = self.phase.term()?;
+        let is_round_due = !must_wait && !self.batches.is_empty();
+        if (!is_round_due || self.turns > 0)
+            && let Some((parcel, place)) = self.pack(flight, must_wait)
+        {
+            self.turns = self.turns.saturating_sub(1);
+            return Some(Next { content: Content::Parcel(parcel), term, place });
+        }
+        if !is_round_due {
+            return None;
+        }
+        self.turns = 0;
+        let place = flight.enter_alone()?;
+        self.turns = PARCELS_A_TURN;
+        Some(Next { content: Content::Round(std::mem::take(&mut self.batches)), term, place })
+    }
+
+    /// Takes the transactions of the next entry, if they may be proposed now.
+    fn pack(&mut self, flight: &InFlight, must_wait: bool) -> Option<(Parcel, InFlightSlot)> {
+        let parcel = if must_wait { None } else { self.packing.take(flight) };
+        let (waiting, place) = match parcel {
+            Some(parcel) => parcel,
+            None if self.tick => (Vec::new(), flight.enter(ParcelKind::Tick)?),
+            None => return None,
+        };
+        let tick = std::mem::take(&mut self.tick);
+        let waiting = waiting.into_iter();
+        let (transactions, callers) = waiting.map(|waiting| (waiting.transaction, waiting.caller)).unzip();
+        Some((Parcel { transactions, callers, tick }, place))
+    }
+}
+
+/// The entries that this node may propose, and in which term.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Phase {
+    /// None: this node does not lead.
+    #[default]
+    Follows,
+    /// Only the first settings of a new cluster.
+    Seeds(u64),
+    /// All transactions.
+    Leads(u64),
+}
+
+impl Phase {
+    fn term(self) -> Option<u64> {
+        match self {
+            Phase::Follows => None,
+            Phase::Seeds(term) | Phase::Leads(term) => Some(term),
+        }
+    }
+}
+
+/// A transaction that waits to be proposed.
+pub(super) struct QueuedTransaction {
+    pub(super) transaction: Arc<Transaction>,
+    pub(super) caller: Caller,
+}
+
+/// The next entry.
+pub(super) struct Next {
+    pub(super) content: Content,
+    /// The entry may be proposed in this term only.
+    pub(super) term: u64,
+    pub(super) place: InFlightSlot,
+}
+
+pub(super) enum Content {
+    Parcel(Parcel),
+    Round(VecDeque<Waiting>),
+}
+
+/// The transactions of an entry.
+pub(super) struct Parcel {
+    pub(super) transactions: Vec<Arc<Transaction>>,
+    /// One for each transaction.
+    pub(super) callers: Vec<Caller>,
+    /// An entry is wanted even without transactions.
+    pub(super) tick: bool,
+}
