@@ -76,7 +76,7 @@ pub(crate) struct Cut {
     budget: usize,
     side: Side,
     recencies: BTreeMap<Slot, u64>,
-    frozen: Vec<Box<Keyspace>>,
+    frozen: [Option<Box<Keyspace>>; Database::COUNT],
     accounts: Records,
 }
 
@@ -90,7 +90,7 @@ impl Cut {
             budget,
             side: Side::default(),
             recencies: BTreeMap::new(),
-            frozen: Vec::new(),
+            frozen: Default::default(),
             accounts,
         }
     }
@@ -130,11 +130,12 @@ impl Cut {
 
     /// Walks on in `keyspace`, which writers left for good.
     pub(crate) fn freeze(&mut self, keyspace: Box<Keyspace>) {
-        self.frozen.push(keyspace);
+        let database = keyspace.database;
+        self.frozen[database.index()] = Some(keyspace);
     }
 
     fn frozen(&self, database: Database) -> Option<&Keyspace> {
-        self.frozen.iter().map(|keyspace| &**keyspace).find(|keyspace| keyspace.database == database)
+        self.frozen[database.index()].as_deref()
     }
 
     pub(crate) fn is_done(&self) -> bool {
@@ -155,7 +156,7 @@ impl Cut {
     }
 
     pub(crate) fn into_parts(self) -> (Side, impl Iterator<Item = Box<Keyspace>>) {
-        (self.side, self.frozen.into_iter())
+        (self.side, self.frozen.into_iter().flatten())
     }
 
     pub(crate) fn walk(

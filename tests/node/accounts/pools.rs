@@ -135,7 +135,7 @@ fn clearing_all_keys_is_audited() {
     link.pipeline(&["FLUSHALL"]);
     link.pipeline(&["MULTI", "FLUSHDB", "EXEC"]);
     link.pipeline(&["MULTI", "APPEND k v", "FLUSHALL", "EXEC"]);
-    link.pipeline(&["WATCH k", "SET k changed", "MULTI", "FLUSHALL", "EXEC"]);
+    link.pipeline(&["SET k 1", "WATCH k", "SET k changed", "MULTI", "FLUSHALL", "EXEC"]);
     let mut expected = vec!["clear|ada||127.0.0.1"; 5];
     expected.push("clear-failed|ada|(aborted)|127.0.0.1");
     assert_eq!(trail(&node, &admin, "clear"), expected);

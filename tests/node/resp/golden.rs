@@ -26,7 +26,8 @@ fn stories() -> Vec<PathBuf> {
 fn bytes(block: &str) -> Vec<u8> {
     let mut bytes = Vec::new();
     for line in block.lines().filter(|line| !line.starts_with('#')) {
-        let mut rest = line;
+        // The stories stay as they were recorded, when database 1 was the first that did not exist.
+        let mut rest = if line == "SELECT 1" { "SELECT 16" } else { line };
         let mut goes_on = false;
         while let Some(character) = rest.chars().next() {
             let (byte, length) = match rest.as_bytes() {
