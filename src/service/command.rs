@@ -3,7 +3,7 @@
 use super::command_reply::{CommandReply, Token, Tokens};
 use super::error::{Code, Error};
 use super::kv::Kv;
-use crate::commands::{self, Call, Failure, Lookup, Protocol, Request, Requests, Terms};
+use crate::commands::{self, Call, Failure, Lookup, Protocol, Replies, Request, Requests, Terms};
 use crate::model::{Database, Level, Principal};
 use crate::raft::Consistency;
 
@@ -84,16 +84,13 @@ impl Kv {
         };
         let operation = calls.last().map_or("", |call| call.spec.name);
         let replies = self.execute(operation, &calls, terms, consistency).await?;
-        let failure = replies.iter().find_map(|reply| reply.strip_prefix(b"-"));
-        match failure {
-            Some(text) => Err(error(&String::from_utf8_lossy(text.trim_ascii_end()))),
-            None => Ok(Tokens(replies.bytes)),
-        }
+        check(&replies)?;
+        Ok(Tokens(replies.bytes))
     }
 }
 
 /// The call of a request, if it needs no connection.
-fn call(request: Request<'_>) -> Result<Call<'_>, Error> {
+pub(super) fn call(request: Request<'_>) -> Result<Call<'_>, Error> {
     let name = request.word(0);
     if commands::named(name).is_none() {
         let name = String::from_utf8_lossy(name.get(..SHOWN_BYTES).unwrap_or(name));
@@ -108,8 +105,14 @@ fn call(request: Request<'_>) -> Result<Call<'_>, Error> {
     Err(Error::InvalidArgument(format!("the '{}' command {reason}", spec.name.replace('|', " "))))
 }
 
+/// Fails with the first error reply.
+pub(super) fn check(replies: &Replies) -> Result<(), Error> {
+    let failure = replies.iter().find_map(|reply| reply.strip_prefix(b"-"));
+    failure.map_or(Ok(()), |text| Err(error(&String::from_utf8_lossy(text.trim_ascii_end()))))
+}
+
 /// The error that the text of an error reply stands for.
-fn error(text: &str) -> Error {
+pub(super) fn error(text: &str) -> Error {
     let word = text.split(' ').next().unwrap_or_default();
     let detail = text.strip_prefix("ERR ").unwrap_or(text).to_owned();
     match Code::from_reply(word.as_bytes()) {

@@ -394,7 +394,7 @@ impl Kv {
         self.node.max_value_bytes().min(MAX_VALUE_BYTES)
     }
 
-    fn absent(&self, query: &Query, now: Timestamp) -> Error {
+    pub(super) fn absent(&self, query: &Query, now: Timestamp) -> Error {
         match query {
             Query::Get(key) | Query::Describe(key) => {
                 // The time in the store stands still while nobody writes.

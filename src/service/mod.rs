@@ -25,6 +25,7 @@ mod cluster_stats;
 mod command;
 mod command_reply;
 mod condition;
+mod content;
 mod counters;
 mod draft;
 mod edit_locks;
@@ -60,6 +61,7 @@ pub use cluster::{ClusterView, MAX_VOTERS};
 pub(crate) use cluster_stats::ClusterStats;
 pub(crate) use command_reply::{CommandReply, Token, Tokens};
 pub use condition::{MemberState, Quorum};
+pub(crate) use content::{CollectionEntry, Content};
 pub use counters::Operations;
 pub use draft::{Draft, Held};
 pub(crate) use error::Rejection;
@@ -89,4 +91,4 @@ pub use crate::raft::{
     Cluster, Compaction, Consistency, Gone, MemberStatus, Read, Reply, Status, StoreStatus, Taken,
     entry_bytes,
 };
-pub(crate) use crate::raft::{KeyScan, Waiter};
+pub(crate) use crate::raft::{Collection, KeyScan, Waiter};

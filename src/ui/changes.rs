@@ -27,22 +27,24 @@ pub(super) struct Changes {
 struct Part {
     /// The ID of its element.
     id: &'static str,
-    keys: WatchKeys,
+    watch: Watch,
     /// Ends when the part is out of date.
     task: AbortOnDropHandle<()>,
 }
 
 impl Changes {
-    /// Follows the list with the `prefix` and the open `key` of the address, from its position `after`.
+    /// Follows the list with the `prefix` and the open `key` of the address, in its `database`, from its position `after`.
     pub(super) fn new(gate: &Arc<Gate>, visit: &Visit) -> Result<Changes, Error> {
         let mut changes = Changes { gate: Arc::clone(gate), principal: visit.principal, parts: Vec::new() };
         let Some(after) = visit.query.text("after") else { return Ok(changes) };
         let after: Position = after.parse()?;
         let list = WatchKeys::Prefix(visit.query.bytes("prefix").unwrap_or_default().to_owned().into());
         let key = visit.query.bytes("key").map(|key| Key::new(key.to_owned())).transpose()?;
+        let database = visit.query.database()?;
         for (id, keys) in [("list", list)].into_iter().chain(key.map(|key| ("detail", WatchKeys::Key(key)))) {
-            let task = follow(gate, visit.principal, &keys, after);
-            changes.parts.push(Part { id, keys, task });
+            let watch = Watch { database, keys, after: Some(after), values: false };
+            let task = follow(gate, visit.principal, &watch);
+            changes.parts.push(Part { id, watch, task });
         }
         Ok(changes)
     }
@@ -53,24 +55,17 @@ impl Changes {
         let mut changed = Vec::new();
         for part in self.parts.iter_mut().filter(|part| part.task.is_finished()) {
             // The browser reads the part after this, and so sees all changes up to the position.
-            part.task = follow(&self.gate, self.principal, &part.keys, kv.position());
+            part.watch.after = Some(kv.position());
+            part.task = follow(&self.gate, self.principal, &part.watch);
             changed.push(part.id);
         }
         changed
     }
 }
 
-/// Starts a task that ends at the first change after a position, or when it cannot rule one out.
-fn follow(
-    gate: &Arc<Gate>,
-    principal: Principal,
-    keys: &WatchKeys,
-    after: Position,
-) -> AbortOnDropHandle<()> {
-    let (gate, watch) = (
-        Arc::clone(gate),
-        Watch { database: Default::default(), keys: keys.clone(), after: Some(after), values: false },
-    );
+/// Starts a task that ends at the first change after the watch's position, or when it cannot rule one out.
+fn follow(gate: &Arc<Gate>, principal: Principal, watch: &Watch) -> AbortOnDropHandle<()> {
+    let (gate, watch) = (Arc::clone(gate), watch.clone());
     AbortOnDropHandle::new(tokio::spawn(async move {
         while first_change(&gate, principal, watch.clone())
             .await

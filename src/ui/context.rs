@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::health::Pulse;
 use super::slots::Slots;
+use super::visit::Visit;
 use crate::model::Principal;
 use crate::service::{Consistency, Error, Gate, Kv};
 
@@ -30,6 +31,11 @@ impl Context {
     /// The service, or [`Error::Unavailable`] while the node starts.
     pub(super) fn kv(&self) -> Result<&Kv, Error> {
         self.gate.kv()
+    }
+
+    /// Whether a page offers to write a key, or for `None` to create keys.
+    pub(super) fn may_write(&self, visit: &Visit, key: Option<&[u8]>) -> bool {
+        self.kv().is_ok_and(|kv| kv.may_write(&visit.principal, key))
     }
 
     /// The best consistency of a page. Without a leader, it shows this node's own state and says so.

@@ -2,6 +2,9 @@
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode, percent_encode};
 
+use crate::model::{Database, InvalidDatabase};
+use crate::service::Error;
+
 /// Characters that a query escapes. The others stay as they are, so that people can read an address.
 const QUERY: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'-')
@@ -62,6 +65,15 @@ impl Fields {
     /// The value of a field that is a number.
     pub(super) fn number(&self, name: &str) -> Option<u64> {
         self.text(name).and_then(|text| text.parse().ok())
+    }
+
+    /// The database in the field `database`, by default the first.
+    pub(super) fn database(&self) -> Result<Database, Error> {
+        let database = match self.bytes("database") {
+            None | Some(b"") => Ok(Database::DEFAULT),
+            Some(_) => self.number("database").ok_or(InvalidDatabase).and_then(Database::new),
+        };
+        database.map_err(|error| Error::InvalidArgument(error.to_string()))
     }
 }
 

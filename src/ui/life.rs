@@ -63,6 +63,11 @@ impl Life {
         }
     }
 
+    /// The names of the units, and whether each is selected.
+    pub(super) fn units(&self) -> [(&'static str, bool); 4] {
+        Unit::ALL.map(|unit| (unit.name(), unit == self.unit))
+    }
+
     /// The time that was entered, `None` for no end. The error says why the number is invalid.
     pub(super) fn ttl(&self) -> Result<Option<Ttl>, String> {
         if self.amount.is_empty() {

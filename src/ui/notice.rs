@@ -18,6 +18,10 @@ impl Notice {
         Notice { tone, title: title.into(), text: text.into(), error: None }
     }
 
+    pub(super) fn warning(title: impl Into<String>, text: impl Into<String>) -> Notice {
+        Notice::new(Tone::Warning, title, text)
+    }
+
     /// Says what is wrong with a form.
     pub(super) fn wrong(title: impl Into<String>, text: impl Into<String>) -> Notice {
         let text = text.into();

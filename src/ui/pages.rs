@@ -42,7 +42,7 @@ const PAGES: [&str; 15] = [
 ];
 
 /// The paths that take forms.
-const FORMS: [&str; 20] = [
+const FORMS: [&str; 26] = [
     "/account/password",
     "/account/revoke",
     "/account/revoke-others",
@@ -53,7 +53,13 @@ const FORMS: [&str; 20] = [
     "/cluster/settings",
     "/cluster/transfer",
     "/keys/clear",
+    "/keys/collection/delete",
+    "/keys/collection/expire",
     "/keys/delete",
+    "/keys/element/find",
+    "/keys/element/remove",
+    "/keys/element/save",
+    "/keys/element/view",
     "/keys/save",
     "/keys/view",
     "/login",
@@ -118,7 +124,13 @@ impl Pages {
             "/cluster/settings" => cluster::configure(context, visit).await,
             "/cluster/transfer" => cluster::transfer(context, visit).await,
             "/keys/clear" => keys::clear(context, visit).await,
+            "/keys/collection/delete" => keys::delete_collection(context, visit).await,
+            "/keys/collection/expire" => keys::expire(context, visit).await,
             "/keys/delete" => keys::delete(context, visit).await,
+            "/keys/element/find" => keys::find_element(context, visit).await,
+            "/keys/element/remove" => keys::remove_element(context, visit).await,
+            "/keys/element/save" => keys::save_element(context, visit).await,
+            "/keys/element/view" => keys::view_element(context, visit).await,
             "/keys/save" => keys::save(context, visit).await,
             "/keys/view" => keys::view(context, visit).await,
             "/login" => accounts::log_in(context, visit).await,

@@ -120,6 +120,16 @@ pub(super) fn beginning(text: &str, most: usize) -> String {
     }
 }
 
+/// The first `most` bytes as a [`line()`], cut between two letters, with an ellipsis where there are more.
+pub(super) fn excerpt(bytes: &[u8], most: usize) -> String {
+    if bytes.len() <= most {
+        return line(bytes);
+    }
+    // A letter has at most three continuation bytes.
+    let end = (most.saturating_sub(3)..=most).rfind(|end| bytes[*end] & 0xc0 != 0x80).unwrap_or(most);
+    line(&bytes[..end]) + "…"
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -152,5 +162,6 @@ mod tests {
         assert_eq!(line(b"a\x00\xff\n"), "a\\u{0}\\xff\\u{a}");
         assert_eq!(line("a\u{202e}b".as_bytes()), "a\\u{202e}b");
         assert_eq!([beginning("äbc", 2), beginning("äb", 2)], ["äb…", "äb"]);
+        assert_eq!([1, 2, 3, 4].map(|most| excerpt("aäb".as_bytes(), most)), ["a…", "a…", "aä…", "aäb"]);
     }
 }

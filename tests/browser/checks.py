@@ -7,10 +7,12 @@ import subprocess
 import time
 from pathlib import Path
 
+import redis
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect
 
 PLACES = ["/keys", "/keys?prefix=session:&key=session:1", "/keys?key=gone", "/keys/clear?prefix=session:", "/stats", "/cluster", "/cluster/remove?node=3", "/slow"]
+PLACES += ["/keys?key=user:1", "/keys?key=jobs", "/keys?key=tags", "/keys?key=scores", "/keys?key=scores&element=ada", "/keys?key=jobs&add=1"]
 ADMIN_PLACES = ["/account", "/users", "/users/remove?name=ada", "/audit"]
 PASSWORD = "correct horse battery"
 PICTURES = Path(__file__).resolve().parents[2] / "src/docs/pictures"
@@ -55,6 +57,15 @@ def _sessions(cluster):
     for number in range(1, 9):
         cluster.put(f"session:{number}", '{"user":%d,"roles":["editor"]}' % number, ttl_ms=number * 400_000)
     cluster.put("greeting", "hello")
+
+
+def _collections(cluster):
+    client = redis.Redis(port=cluster.resp[0], host="127.0.0.1")
+    client.hset("user:1", mapping={"name": "Ada Lovelace", "email": "ada@example.com", "plan": "team", "logins": 42, "avatar": b"\x89PNG\r\n" * 900, "note": ""})
+    client.expire("user:1", 86_400)
+    client.rpush("jobs", *('{"id":%d,"task":"send-mail","to":"user%d@example.com","attempts":0}' % (n, n) for n in range(1_200)))
+    client.sadd("tags", *(f"tag:{n}" for n in range(2_000)))
+    client.zadd("scores", {"ada": 1815.5, "grace": 1906, "alan": 1912, "edsger": float("inf")})
 
 
 def a_key_runs_out(pages, cluster):
@@ -150,6 +161,52 @@ def keys_update_live(pages, cluster):
     expect(page.get_by_role("searchbox")).to_have_value("typing")
     _press(page, "Save", 412)
     expect(page.get_by_role("region", name="Current value")).to_contain_text("theirs")
+
+
+def collections_are_edited(pages, cluster):
+    """A list is created in another database, followed live, paged and edited, and no edit hits another element."""
+    pages.expected = ["status of 412"]
+    client = redis.Redis(port=cluster.resp[1], host="127.0.0.1", db=2, decode_responses=True)
+    page = pages.open()
+    page.get_by_label("Database").select_option("2")
+    expect(page.locator(".empty")).to_contain_text("No keys in database 2")
+    page.get_by_label("Key", exact=True).fill("jobs")
+    _press(page, "List", 200)
+    element, rows = page.get_by_label("Element", exact=True), page.locator(".elements tbody a")
+    element.fill("first")
+    _press(page, "Save", 303)
+    expect(rows).to_have_text(["first"])
+    client.rpush("jobs", *(f"job {number}" for number in range(1, 60)))
+    client.set("other", "v")
+    expect(rows).to_have_count(25)
+    expect(page.locator("#db option:checked")).to_have_text("db 2 · 2 keys")
+    page.get_by_role("link", name="Last").click()
+    expect(rows.first).to_have_text("job 50")
+    client.lset("jobs", 50, "live")
+    expect(rows.first).to_have_text("live")
+
+    rows.nth(1).click()
+    expect(element).to_have_value("job 51")
+    client.lpop("jobs")
+    expect(page.locator("#outdated")).to_contain_text("has changed")
+    expect(element).to_have_value("job 51")
+    _press(page, "Remove element", 412)
+    expect(element).to_have_value("job 52")
+    _press(page, "Remove element", 303)
+    _done(page, "Removed")
+    assert client.lrange("jobs", 49, 51) == ["live", "job 51", "job 53"]
+
+    client.hset("user", mapping={f"field {number}": number for number in range(40)})
+    page = pages.open("/keys?database=2&key=user", java_script_enabled=False)
+    page.get_by_label("Exact field").fill("field 39")
+    page.get_by_role("button", name="Open").click()
+    page.get_by_label("Value", exact=True).fill("two\nlines")
+    _press(page, "Save", 303)
+    assert client.hget("user", "field 39") == "two\nlines"
+    _press(page, "Delete key", 200)
+    expect(page.get_by_role("alert")).to_contain_text("Are you sure?")
+    _press(page, "Delete key", 303)
+    expect(page.locator(".gone .what")).to_contain_text("was deleted")
 
 
 def values_have_three_views(pages, cluster):
@@ -439,6 +496,7 @@ def accounts_hold_everywhere(pages, cluster):
 def everybody_can_use_it(pages, cluster):
     """axe finds nothing on any page, and nothing is wider than the narrowest screen."""
     _sessions(cluster)
+    _collections(cluster)
     axe, screenshots = Axe(), os.environ.get("KVORUM_SCREENSHOTS")
     # Two shapes have each width and each set of colours once.
     shapes = [(1280, "light"), (360, "dark")] + ([(1280, "dark"), (360, "light")] if screenshots else [])
@@ -471,6 +529,7 @@ def _look(pages, cluster, axe, shapes, screenshots, place, state):
 def pages_are_light_and_strict(pages, cluster):
     """Each page comes in under 50 KB and 100 ms, and may run nothing but its own scripts."""
     _sessions(cluster)
+    _collections(cluster)
     page = pages.open()
     for place in PLACES:
         times = []
@@ -493,7 +552,8 @@ def pictures(pages, cluster):
     """The pictures of the README: a key, and the figures after two minutes of a gentle load with a change of leader."""
     PICTURES.mkdir(exist_ok=True)
     _sessions(cluster)
-    page = pages.open("/keys?prefix=session:&key=session:3", width=1200, height=600)
+    _collections(cluster)
+    page = pages.open("/keys?key=user:1", width=1200, height=720)
     page.screenshot(path=PICTURES / "keys.png")
     page = pages.open("/stats", width=1200, height=760)
     urls = ",".join(cluster.url(node) for node in range(3))

@@ -39,6 +39,14 @@ impl View<'_> {
         }
     }
 
+    /// The version of a key in the store. A write in the view does not change it.
+    pub(crate) fn version(&mut self, key: &Key) -> Result<Version, Fault> {
+        self.open(Access::Read, key)?;
+        let stored = opened(&mut self.keys, key).stored.as_ref();
+        let stored = stored.filter(|stored| !stored.entry.is_expired(self.now));
+        Ok(stored.map_or(Version::ABSENT, |stored| stored.version))
+    }
+
     /// Whether a key still has this version, and nothing in the view has written it.
     pub(crate) fn is_at(&mut self, key: &Key, version: Version) -> Result<bool, Fault> {
         self.open(Access::Read, key)?;

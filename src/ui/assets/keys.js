@@ -14,8 +14,8 @@ function isInUse(part) {
   const selection = getSelection();
   if (part.matches(":active") || (!selection.isCollapsed && selection.containsNode(part, true))) return true;
   if (part.id !== "detail") return false;
-  // A form that was rejected holds the user's value too.
-  return isEdited() || Boolean(part.querySelector(":is(input, textarea, select):focus, .notice:not(.good, #outdated)"));
+  // A form that was rejected holds the user's value too. An open element must not turn into its neighbour.
+  return isEdited() || Boolean(part.querySelector(":is(input, textarea, select):focus, .element, .notice:not(.good, #outdated)"));
 }
 
 function warn(part, next) {
@@ -52,9 +52,10 @@ function apply(part, next) {
 
 async function fetchParts(main, ids) {
   const fields = new URLSearchParams();
+  const view = main.querySelector(".facts ~ .editor [name=view]");
   // Reading the open key counts as a hit and delays its eviction.
   if (!ids.includes("detail")) fields.set("only", "list");
-  else if (main.querySelector(".facts")) fields.set("view", main.querySelector(".editor [name=view]").value);
+  else if (view) fields.set("view", view.value);
   const address = `${BASE}${main.dataset.source}${main.dataset.source.includes("?") ? "&" : "?"}${fields}`;
   const text = await fetch(address, { headers: { Accept: "text/html" } }).then((response) => response.text()).catch(() => "");
   return new DOMParser().parseFromString(text, "text/html");
@@ -73,6 +74,11 @@ async function update({ detail: reported }) {
   const page = await fetchParts(main, ids).finally(() => (isFetching = false));
   // Another page has a stream of its own.
   if (!main.isConnected) return;
+  const options = page.getElementById("db")?.options ?? [];
+  for (const option of document.getElementById("db")?.options ?? []) {
+    const text = options[option.index]?.text ?? option.text;
+    if (option.text !== text) option.text = text;
+  }
   for (const id of ids) {
     const next = page.getElementById(id);
     if (next && !isSending()) apply(document.getElementById(id), next);
@@ -91,4 +97,5 @@ export function refresh() {
 export function start(whenChanged) {
   changed = whenChanged;
   document.addEventListener("changes", update);
+  document.addEventListener("change", ({ target }) => target.id === "db" && target.form.requestSubmit());
 }

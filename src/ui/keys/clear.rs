@@ -5,6 +5,7 @@ use bytes::Bytes;
 use poem::Response;
 
 use super::place::Place;
+use crate::model::Database;
 use crate::service::{Error, Tally};
 use crate::ui::context::Context;
 use crate::ui::frame::{Frame, Section, page_with, see_other};
@@ -36,6 +37,10 @@ struct ClearPage {
     notice: Option<Notice>,
     clear: String,
     back: String,
+    /// The address of all keys of the database.
+    all: String,
+    /// `None` while the feature level has only one.
+    database: Option<Database>,
 }
 
 /// Counts the keys with the prefix, and asks whether to delete them.
@@ -45,12 +50,12 @@ pub(in crate::ui) async fn count(context: &Context, visit: &Visit) -> Result<Res
 
 /// Deletes the keys with the prefix.
 pub(in crate::ui) async fn clear(context: &Context, visit: &Visit) -> Result<Response, Error> {
-    let place = Place::of(&visit.query);
+    let place = Place::of(&visit.query)?;
     if place.prefix.is_empty() {
-        return Ok(see_other("/keys"));
+        return Ok(see_other(&place.list()));
     }
     let prefix = Bytes::from(place.prefix);
-    let notice = match context.kv()?.delete_all(&visit.principal, &prefix).await {
+    let notice = match context.kv()?.delete_all_in(&visit.principal, place.database, &prefix).await {
         Ok(Tally { keys, is_whole: true, .. }) => {
             Notice::new(Tone::Good, format!("{} deleted", counted(keys, "key")), "")
         }
@@ -67,12 +72,12 @@ pub(in crate::ui) async fn clear(context: &Context, visit: &Visit) -> Result<Res
 }
 
 async fn ask(context: &Context, visit: &Visit, notice: Option<Notice>) -> Result<Response, Error> {
-    let place = Place::of(&visit.query);
+    let place = Place::of(&visit.query)?;
     if place.prefix.is_empty() {
-        return Ok(see_other("/keys"));
+        return Ok(see_other(&place.list()));
     }
     let prefix = Bytes::from(place.prefix.clone());
-    let tally = context.kv()?.count(&visit.principal, &prefix, EXAMPLES).await?;
+    let tally = context.kv()?.count_in(&visit.principal, place.database, &prefix, EXAMPLES).await?;
     let keys = counted(tally.keys, "key");
     let others = tally.keys.saturating_sub(tally.examples.len() as u64);
     let list = place.first();
@@ -93,6 +98,8 @@ async fn ask(context: &Context, visit: &Visit, notice: Option<Notice>) -> Result
             notice,
             clear: list.link("/keys/clear", &[]),
             back: list.list(),
+            all: place.all().list(),
+            database: context.kv()?.has_types().then_some(place.database),
         },
     ))
 }

@@ -2,9 +2,12 @@
 
 use std::fmt::Write as _;
 use std::net::IpAddr;
+use std::ops::Range;
 
-use crate::ui::context::Redis;
-use crate::ui::fields::segment;
+use crate::model::{Database, Key, Kind};
+use crate::ui::context::{Context, Redis};
+use crate::ui::fields::{link, segment};
+use crate::ui::visit::Visit;
 use crate::ui::words::is_plain;
 
 /// Longest value in a command. A longer one comes from a file.
@@ -30,10 +33,43 @@ pub(super) struct Server<'a> {
     pub(super) needs_token: bool,
 }
 
-/// The commands that read and write a key over both protocols.
+impl<'a> Server<'a> {
+    pub(super) fn new(context: &Context, visit: &'a Visit) -> Server<'a> {
+        let needs_token = context.kv().is_ok_and(|kv| kv.door().must_log_in);
+        Server { origin: &visit.origin, redis: context.redis, needs_token }
+    }
+}
+
+/// The address of a string in the HTTP API.
+pub(super) fn path(key: &Key, ttl_ms: Option<u64>) -> String {
+    let database = Some(key.database()).filter(|database| *database != Database::DEFAULT);
+    let database = database.map(|database| database.to_string()).unwrap_or_default();
+    let ttl_ms = ttl_ms.map(|ttl_ms| ttl_ms.to_string()).unwrap_or_default();
+    let path = format!("/v1/kv/{}", segment(key.as_bytes()));
+    link(&path, &[("database", database.as_bytes()), ("ttl_ms", ttl_ms.as_bytes())])
+}
+
+/// The command that reads a collection: these ranks of a list or a sorted set, or the first page of a scan.
+pub(super) fn reading(server: Server<'_>, key: &Key, kind: Kind, ranks: Range<usize>) -> Vec<ShellCommand> {
+    let Some(name) = quoted(key.as_bytes()) else { return Vec::new() };
+    let (first, last) = (ranks.start, ranks.end - 1);
+    let command = match kind {
+        Kind::String => format!("GET {name}"),
+        Kind::List => format!("LRANGE {name} {first} {last}"),
+        Kind::Set => format!("SSCAN {name} 0 COUNT {}", ranks.len()),
+        Kind::SortedSet => format!("ZRANGE {name} {first} {last} WITHSCORES"),
+        Kind::Hash => format!("HSCAN {name} 0 COUNT {}", ranks.len()),
+    };
+    vec![match redis_cli(server, key.database()) {
+        Some(program) => ShellCommand { title: "Read with redis-cli", text: format!("{program} {command}") },
+        None => ShellCommand { title: "Read with a Redis client", text: command },
+    }]
+}
+
+/// The commands that read and write a string over both protocols.
 pub(super) fn commands(
     server: Server<'_>,
-    key: &[u8],
+    key: &Key,
     value: &[u8],
     ttl_ms: Option<u64>,
 ) -> Vec<ShellCommand> {
@@ -41,11 +77,7 @@ pub(super) fn commands(
     let command = |title, text| ShellCommand { title, text };
     let curl = if needs_token { "curl -H \"Authorization: Bearer $KVORUM_TOKEN\"" } else { "curl" };
     let inline = Some(value).filter(|value| value.len() <= INLINE_BYTES).and_then(quoted);
-    let address = format!("{origin}/v1/kv/{}", segment(key));
-    let (reading, writing) = match ttl_ms {
-        None => (address.clone(), address),
-        Some(ttl_ms) => (address.clone(), format!("{address}?ttl_ms={ttl_ms}")),
-    };
+    let [reading, writing] = [None, ttl_ms].map(|ttl_ms| format!("{origin}{}", path(key, ttl_ms)));
     let data = match &inline {
         Some(value) => format!("--data-raw {value}"),
         None => "--data-binary @FILE".to_owned(),
@@ -54,7 +86,7 @@ pub(super) fn commands(
         command("Read with curl", format!("{curl} {}", quote(&reading))),
         command("Write with curl", format!("{curl} -X PUT {data} {}", quote(&writing))),
     ];
-    if let (Some(program), Some(key)) = (redis_cli(server), quoted(key)) {
+    if let (Some(program), Some(key)) = (redis_cli(server, key.database()), quoted(key.as_bytes())) {
         commands.push(command("Read with redis-cli", format!("{program} GET {key}")));
         let writing = match (inline, ttl_ms) {
             (Some(value), None) => format!("{program} SET {key} {value}"),
@@ -68,7 +100,7 @@ pub(super) fn commands(
 }
 
 /// `redis-cli` with the options that lead to the node; `None` if it does not listen where the browser is.
-fn redis_cli(Server { origin, redis, needs_token }: Server<'_>) -> Option<String> {
+fn redis_cli(Server { origin, redis, needs_token }: Server<'_>, database: Database) -> Option<String> {
     let Redis { address, is_encrypted } = redis?;
     let host = origin.split_once("://").map_or(origin, |(_, host)| host);
     let host = host.split_once('/').map_or(host, |(host, _)| host);
@@ -90,6 +122,9 @@ fn redis_cli(Server { origin, redis, needs_token }: Server<'_>) -> Option<String
     }
     if is_encrypted {
         program += " --tls";
+    }
+    if database != Database::DEFAULT {
+        program += &format!(" -n {database}");
     }
     Some(program)
 }
@@ -134,7 +169,8 @@ mod tests {
     }
 
     fn texts(server: Server<'_>, key: &[u8], value: &[u8], ttl: Option<u64>) -> Vec<String> {
-        commands(server, key, value, ttl).into_iter().map(|command| command.text).collect()
+        let key = Key::new(key.to_owned()).expect("a key");
+        commands(server, &key, value, ttl).into_iter().map(|command| command.text).collect()
     }
 
     #[test]

@@ -1,10 +1,11 @@
 //! The panel beside the list: a key, the reason why it is gone, or the form for a new key.
 
+use super::collection::{Address, Panel, Window};
 use super::draft::Draft;
 use super::editor::Editor;
 use super::place::Place;
 use crate::model::{Key, Reason};
-use crate::service::{Consistency, Describe, Entry, Error, Get, Removal};
+use crate::service::{Consistency, Content, Describe, Entry, Error, Removal};
 use crate::ui::context::Context;
 use crate::ui::visit::Visit;
 use crate::ui::words::{Moment, line, number};
@@ -47,6 +48,7 @@ impl Undo {
 /// The panel beside the list.
 pub(super) enum Detail {
     Editor(Editor),
+    Collection(Box<Panel>),
     Gone(Gone),
 }
 
@@ -59,8 +61,18 @@ impl Detail {
         key: &Key,
     ) -> Result<Detail, Error> {
         match read(context, visit, key).await {
-            Ok(entry) => Ok(Detail::Editor(Editor::of(context, visit, place, key, &entry))),
-            Err(Error::NotFound(removal)) => Ok(Detail::Gone(Gone::of(place, key, removal))),
+            Ok(Content::String(entry)) => Ok(Detail::Editor(Editor::of(context, visit, place, key, &entry))),
+            Ok(Content::Collection(entry)) => {
+                let address =
+                    Address { place: place.clone(), key: key.clone(), window: Window::of(&visit.query) };
+                let panel = Panel::new(context, visit, &address, &entry).opened(visit, &entry);
+                Ok(Detail::Collection(Box::new(panel)))
+            }
+            Err(Error::NotFound(removal)) => {
+                let editor = Editor::of_absent(context, visit, place, key);
+                let (name, cause) = (line(key.as_bytes()), removal.map(Cause::of));
+                Ok(Detail::Gone(Gone { name, cause, undo: None, editor }))
+            }
             Err(error) => Err(error),
         }
     }
@@ -69,6 +81,7 @@ impl Detail {
     pub(super) fn state(&self) -> String {
         match self {
             Detail::Editor(Editor { facts: Some(facts), .. }) => format!("version {}", facts.version),
+            Detail::Collection(panel) => format!("version {}", panel.version),
             Detail::Gone(Gone { cause: Some(cause), .. }) => format!("removed {}", cause.index),
             _ => "absent".to_owned(),
         }
@@ -80,7 +93,7 @@ impl Detail {
         visit: &Visit,
         place: &Place,
     ) -> Result<Option<Detail>, Error> {
-        let Ok(key) = Key::new(place.prefix.clone()) else { return Ok(None) };
+        let Ok(key) = place.named(&place.prefix) else { return Ok(None) };
         let describe = Describe { key: key.clone(), consistency: Consistency::Stale };
         match context.kv()?.ttl(&visit.principal, describe).await {
             Err(Error::NotFound(None) | Error::Forbidden) => Ok(None),
@@ -90,16 +103,8 @@ impl Detail {
 }
 
 /// Reads a key as freshly as it can be read.
-pub(super) async fn read(context: &Context, visit: &Visit, key: &Key) -> Result<Entry, Error> {
-    let get = Get { key: key.clone(), consistency: context.consistency() };
-    context.kv()?.get(&visit.principal, get).await
-}
-
-impl Gone {
-    pub(super) fn of(place: &Place, key: &Key, removal: Option<Removal>) -> Gone {
-        let cause = removal.map(Cause::of);
-        Gone { name: line(key.as_bytes()), cause, undo: None, editor: Editor::of_absent(place, key) }
-    }
+pub(super) async fn read(context: &Context, visit: &Visit, key: &Key) -> Result<Content, Error> {
+    context.kv()?.content(&visit.principal, key, context.consistency()).await
 }
 
 impl Cause {

@@ -9,9 +9,16 @@ use serde::de::IgnoredAny;
 
 use super::json::laid_out;
 use crate::ui::fields::Fields;
+use crate::ui::notice::Notice;
 
 /// Longest value that can be edited on a page: 1 MiB.
-pub(super) const EDITABLE_BYTES: usize = 1 << 20;
+const EDITABLE_BYTES: usize = 1 << 20;
+
+/// Shown bytes of a value that is too long to edit.
+const SHOWN_BYTES: usize = 4 << 10;
+
+/// Fewest and most lines of the text field.
+const LINES: (usize, usize) = (6, 24);
 
 /// Bytes in a line of hexadecimal.
 const HEX_LINE: usize = 16;
@@ -46,6 +53,13 @@ impl View {
     pub(super) fn named(name: &str) -> Option<View> {
         View::ALL.into_iter().find(|view| view.name() == name)
     }
+}
+
+/// A button that shows the value in another view.
+pub(super) struct Tab {
+    pub(super) name: &'static str,
+    pub(super) title: &'static str,
+    pub(super) is_open: bool,
 }
 
 /// A value in a text field.
@@ -136,9 +150,37 @@ impl Draft {
         }
     }
 
+    /// Changes the view. The error says why that view cannot show the value.
+    pub(super) fn show_as(&mut self, view: View) -> Result<(), Notice> {
+        let draft = self.value().and_then(|value| Draft::of(&value, view));
+        *self = draft.map_err(|why| Notice::warning(format!("Not shown as {}", view.title()), why))?;
+        Ok(())
+    }
+
+    pub(super) fn tabs(&self) -> [Tab; 3] {
+        View::ALL.map(|view| Tab { name: view.name(), title: view.title(), is_open: view == self.view })
+    }
+
+    /// The height of the text field.
+    pub(super) fn lines(&self) -> usize {
+        (self.text.lines().count() + 1).clamp(LINES.0, LINES.1)
+    }
+
     fn with_ends(&self, text: String) -> Vec<u8> {
         if self.has_crlf { text.replace('\n', "\r\n").into_bytes() } else { text.into_bytes() }
     }
+}
+
+/// The beginning of a value that is too long to edit, cut between two letters. `None` for a shorter value.
+pub(super) fn beginning_of_long(value: &[u8]) -> Option<String> {
+    let beginning = value.get(..SHOWN_BYTES).filter(|_| value.len() > EDITABLE_BYTES)?;
+    Some(match str::from_utf8(beginning) {
+        Ok(text) => text.to_owned(),
+        Err(error) if error.error_len().is_none() => {
+            String::from_utf8_lossy(&beginning[..error.valid_up_to()]).into_owned()
+        }
+        Err(_) => Draft::hex(beginning).text,
+    })
 }
 
 fn check_json(text: &str) -> Result<(), String> {

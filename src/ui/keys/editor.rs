@@ -1,23 +1,18 @@
-//! The form that writes a key.
+//! The form that writes a string, or creates a key of any type.
 
-use super::commands::{Server, ShellCommand, commands};
+use super::collection::{Input, Nouns};
+use super::commands::{Server, ShellCommand, commands, path};
 use super::compare::Line;
-use super::draft::{Draft, EDITABLE_BYTES, View};
+use super::draft::{Draft, Tab, beginning_of_long};
 use super::list::Left;
 use super::place::Place;
-use crate::model::{Key, Version};
+use crate::model::{Key, Kind, Version};
 use crate::service::Entry;
 use crate::ui::context::Context;
-use crate::ui::life::{Life, Unit};
+use crate::ui::life::Life;
 use crate::ui::notice::Notice;
 use crate::ui::visit::Visit;
 use crate::ui::words::{line, number, size};
-
-/// Fewest and most lines of the text field.
-const LINES: (usize, usize) = (6, 24);
-
-/// Shown bytes of a value that is too long to edit.
-const SHOWN_BYTES: usize = 4 << 10;
 
 /// The facts about a key beside its value.
 pub(super) struct Facts {
@@ -36,13 +31,6 @@ pub(super) struct Conflict {
     pub(super) theirs: Vec<Line>,
 }
 
-/// A button that shows the value in another view.
-pub(super) struct Tab {
-    pub(super) name: &'static str,
-    pub(super) title: &'static str,
-    pub(super) is_open: bool,
-}
-
 /// The form.
 pub(super) struct Editor {
     /// The key as text. For a new key, the text typed so far.
@@ -53,6 +41,10 @@ pub(super) struct Editor {
     pub(super) facts: Option<Facts>,
     /// The version that the form was filled from.
     pub(super) version: u64,
+    pub(super) input: Input,
+    /// Whether the cluster has other types than strings.
+    pub(super) has_types: bool,
+    pub(super) may_write: bool,
     pub(super) draft: Draft,
     pub(super) life: Life,
     /// The beginning of a value that is too long to edit.
@@ -71,12 +63,15 @@ pub(super) struct Editor {
 
 impl Editor {
     /// The form for a new key.
-    pub(super) fn new(place: &Place) -> Editor {
+    pub(super) fn new(context: &Context, visit: &Visit, place: &Place) -> Editor {
         Editor {
             name: String::new(),
             takes_name: true,
             facts: None,
             version: Version::ABSENT.0,
+            input: Input::default(),
+            has_types: context.kv().is_ok_and(|kv| kv.has_types()),
+            may_write: context.may_write(visit, None),
             draft: Draft::new(),
             life: Life::new(false),
             beginning: None,
@@ -91,40 +86,39 @@ impl Editor {
     }
 
     /// The form for a key that is not there.
-    pub(super) fn of_absent(place: &Place, key: &Key) -> Editor {
+    pub(super) fn of_absent(context: &Context, visit: &Visit, place: &Place, key: &Key) -> Editor {
         let bytes = key.as_bytes();
         Editor {
             name: line(bytes),
             takes_name: false,
+            may_write: context.may_write(visit, Some(bytes)),
             save: place.link("/keys/save", &[("key", bytes)]),
             view: place.link("/keys/view", &[("key", bytes)]),
             reload: place.key(bytes),
-            ..Editor::new(place)
+            ..Editor::new(context, visit, place)
         }
     }
 
     /// The form for a key that is there.
     pub(super) fn of(context: &Context, visit: &Visit, place: &Place, key: &Key, entry: &Entry) -> Editor {
         let bytes = key.as_bytes();
-        let is_editable = entry.value.len() <= EDITABLE_BYTES;
-        let beginning = entry.value.get(..SHOWN_BYTES).filter(|_| !is_editable).map(shown);
-        let needs_token = context.kv().is_ok_and(|kv| kv.door().must_log_in);
-        let server = Server { origin: &visit.origin, redis: context.redis, needs_token };
+        let beginning = beginning_of_long(&entry.value);
+        let server = Server::new(context, visit);
         Editor {
             facts: Some(Facts {
                 left: entry.ttl_ms.map(Left::new),
                 version: number(entry.version.0),
                 size: size(entry.value.len() as u64),
-                download: format!("/v1/kv/{}", crate::ui::fields::segment(bytes)),
-                commands: commands(server, bytes, &entry.value, entry.ttl_ms),
-                needs_token,
+                download: path(key, None),
+                commands: commands(server, key, &entry.value, entry.ttl_ms),
+                needs_token: server.needs_token,
             }),
             version: entry.version.0,
-            draft: if is_editable { Draft::natural(&entry.value) } else { Draft::new() },
+            draft: if beginning.is_none() { Draft::natural(&entry.value) } else { Draft::new() },
             life: Life::new(entry.ttl_ms.is_some()),
             beginning,
             delete: place.link("/keys/delete", &[("key", bytes)]),
-            ..Editor::of_absent(place, key)
+            ..Editor::of_absent(context, visit, place, key)
         }
     }
 
@@ -132,34 +126,17 @@ impl Editor {
         Editor { notice: Some(notice), ..self }
     }
 
-    pub(super) fn tabs(&self) -> [Tab; 3] {
-        View::ALL.map(|view| Tab { name: view.name(), title: view.title(), is_open: view == self.draft.view })
-    }
-
-    pub(super) fn units(&self) -> [(&'static str, bool); 4] {
-        Unit::ALL.map(|unit| (unit.name(), unit == self.life.unit))
+    /// The types that a new key can have.
+    pub(super) fn types(&self) -> [Tab; 5] {
+        [Kind::String, Kind::Hash, Kind::List, Kind::Set, Kind::SortedSet].map(|kind| Tab {
+            name: kind.name(),
+            title: Nouns::of(kind).title,
+            is_open: kind == self.input.kind,
+        })
     }
 
     /// Whether the key may keep its deadline. A form that was refused still offers that if the key cannot be read now.
     pub(super) fn may_keep(&self) -> bool {
         self.life.keeps || self.facts.as_ref().is_some_and(|facts| facts.left.is_some())
-    }
-
-    pub(super) fn lines(&self) -> usize {
-        (self.draft.text.lines().count() + 1).clamp(LINES.0, LINES.1)
-    }
-}
-
-/// The beginning of a long value, cut between two letters.
-fn shown(beginning: &[u8]) -> String {
-    match str::from_utf8(beginning) {
-        Ok(text) => text.to_owned(),
-        Err(error) if error.error_len().is_none() => {
-            String::from_utf8_lossy(&beginning[..error.valid_up_to()]).into_owned()
-        }
-        Err(_) => match Draft::of(beginning, View::Hex) {
-            Ok(draft) => draft.text,
-            Err(_) => String::new(),
-        },
     }
 }

@@ -5,8 +5,8 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::place::Place;
-use crate::model::{Item, Key, Principal, Timestamp};
-use crate::service::{Consistency, Error, Kv, Scan, remaining};
+use crate::model::{Database, Item, Key, Kind, Principal, Timestamp};
+use crate::service::{Consistency, Error, KeyScan, Kv, remaining};
 use crate::ui::words::{Moment, beginning, count, line, number, size, span};
 
 /// Most keys on a page.
@@ -39,6 +39,7 @@ impl Left {
 pub(super) struct Row {
     pub(super) name: String,
     pub(super) href: String,
+    pub(super) kind: &'static str,
     pub(super) size: String,
     pub(super) version: String,
     pub(super) left: Option<Left>,
@@ -71,7 +72,7 @@ impl List {
     ) -> Result<List, Error> {
         let mut page = Reading { kv, principal, place, items: Vec::new(), now: Timestamp(0), cursor: None };
         let until = Instant::now() + LOOKING;
-        page.add(place.from, ROWS, consistency).await?;
+        page.add(place.cursor.from, ROWS, consistency).await?;
         while let Some(cursor) = page.cursor
             && page.items.len() < ROWS
             && Instant::now() < until
@@ -81,8 +82,8 @@ impl List {
         let is_unfinished = page.items.len() < ROWS && page.cursor.is_some();
         let next = page.next(until).await?;
         let Reading { mut items, now, .. } = page;
-        items.sort_unstable_by(|a, b| a.key.as_bytes().cmp(b.key.as_bytes()));
-        let has_others = next.is_some() || place.from > 0;
+        items.sort_unstable_by(|(a, _), (b, _)| a.key.as_bytes().cmp(b.key.as_bytes()));
+        let has_others = next.is_some() || place.cursor.from > 0;
         Ok(List {
             summary: count(items.len() as u64, "key") + if has_others { " on this page" } else { "" },
             is_partial: has_others,
@@ -95,12 +96,32 @@ impl List {
     }
 }
 
+/// A database in the selector.
+pub(super) struct Choice {
+    pub(super) database: Database,
+    /// `db 1 · 12 keys`.
+    pub(super) title: String,
+}
+
+impl Choice {
+    /// All databases; none while the feature level has only one.
+    pub(super) fn all(kv: &Kv, principal: &Principal) -> Vec<Choice> {
+        let counts = kv.databases(principal).unwrap_or_default();
+        let choice = |database| {
+            let keys = counts.iter().find(|(known, ..)| *known == database).map(|(_, keys, _)| *keys);
+            let keys = keys.filter(|keys| *keys > 0).map_or("empty".to_owned(), |keys| count(keys, "key"));
+            Choice { database, title: format!("db {database} · {keys}") }
+        };
+        Database::all().filter(|_| kv.has_types()).map(choice).collect()
+    }
+}
+
 /// The keys of a page that have been read so far.
 struct Reading<'a> {
     kv: &'a Kv,
     principal: &'a Principal,
     place: &'a Place,
-    items: Vec<Item>,
+    items: Vec<(Item, Kind)>,
     now: Timestamp,
     cursor: Option<u64>,
 }
@@ -108,10 +129,10 @@ struct Reading<'a> {
 impl Reading<'_> {
     async fn add(&mut self, cursor: u64, limit: usize, consistency: Consistency) -> Result<(), Error> {
         let prefix = self.place.prefix.clone().into();
-        let scan = Scan { prefix, cursor, limit, values: false, consistency };
-        let page = self.kv.scan(self.principal, scan).await?;
+        let scan = KeyScan { database: self.place.database, prefix, cursor, limit, values: false };
+        let (page, now) = self.kv.list(self.principal, &scan, consistency).await?;
         self.items.extend(page.items);
-        (self.now, self.cursor) = (self.now.max(page.now), page.cursor);
+        (self.now, self.cursor) = (self.now.max(now), page.cursor);
         Ok(())
     }
 
@@ -129,10 +150,11 @@ impl Reading<'_> {
     }
 }
 
-fn row(item: Item, now: Timestamp, place: &Place, open: Option<&Key>) -> Row {
+fn row((item, kind): (Item, Kind), now: Timestamp, place: &Place, open: Option<&Key>) -> Row {
     Row {
         name: beginning(&line(item.key.as_bytes()), SHOWN_LETTERS),
         href: place.key(item.key.as_bytes()),
+        kind: kind.name(),
         size: size(item.size),
         version: number(item.version.0),
         left: remaining(item.deadline, now).map(Left::new),

@@ -1,50 +1,94 @@
 //! The browser's place in the list of keys.
 
+use crate::model::{Database, Key};
+use crate::service::Error;
 use crate::ui::fields::{Fields, link};
 
 /// Most earlier pages that a link remembers.
 const TRAIL: usize = 20;
 
-/// A prefix and a page of its keys.
+/// The fields of the list's cursor in an address.
+const CURSOR: [&str; 2] = ["from", "trail"];
+
+/// A page of a scan, and the way back from it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Place {
-    pub(super) prefix: Vec<u8>,
+pub(super) struct Cursor {
     /// The cursor of the page, 0 for the first.
     pub(super) from: u64,
     /// The cursors of the pages before it.
     trail: Vec<u64>,
 }
 
+/// A database, a prefix and a page of its keys.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Place {
+    pub(super) database: Database,
+    pub(super) prefix: Vec<u8>,
+    pub(super) cursor: Cursor,
+}
+
+impl Cursor {
+    /// Reads the fields with these names.
+    pub(super) fn of(query: &Fields, [from, trail]: [&str; 2]) -> Cursor {
+        let trail = query.shown(trail).split(',').filter_map(|cursor| cursor.parse().ok());
+        Cursor { from: query.number(from).unwrap_or(0), trail: trail.collect() }
+    }
+
+    /// Its fields under these names.
+    pub(super) fn fields(&self, [from, trail]: [&'static str; 2]) -> [(&'static str, String); 2] {
+        [
+            (from, if self.from == 0 { String::new() } else { self.from.to_string() }),
+            (trail, self.trail.iter().map(u64::to_string).collect::<Vec<_>>().join(",")),
+        ]
+    }
+
+    /// The page that begins at `from`, seen from this one.
+    pub(super) fn next(&self, from: u64) -> Cursor {
+        let mut trail = self.trail.clone();
+        trail.push(self.from);
+        let surplus = trail.len().saturating_sub(TRAIL);
+        Cursor { from, trail: trail.split_off(surplus) }
+    }
+
+    /// The page before this one; `None` on the first.
+    pub(super) fn previous(&self) -> Option<Cursor> {
+        let mut trail = self.trail.clone();
+        // The trail is empty after a link from elsewhere, but there are earlier pages.
+        let from = trail.pop().or_else(|| (self.from > 0).then_some(0))?;
+        Some(Cursor { from, trail })
+    }
+}
+
 impl Place {
     /// Reads the place in an address.
-    pub(super) fn of(query: &Fields) -> Place {
-        let trail = query.text("trail").unwrap_or_default().split(',');
-        Place {
-            prefix: query.bytes("prefix").unwrap_or_default().to_owned(),
-            from: query.number("from").unwrap_or(0),
-            trail: trail.filter_map(|cursor| cursor.parse().ok()).collect(),
-        }
+    pub(super) fn of(query: &Fields) -> Result<Place, Error> {
+        let prefix = query.bytes("prefix").unwrap_or_default().to_owned();
+        Ok(Place { database: query.database()?, prefix, cursor: Cursor::of(query, CURSOR) })
+    }
+
+    /// The key of this name in the database.
+    pub(super) fn named(&self, name: &[u8]) -> Result<Key, Error> {
+        Ok(Key::new(name.to_owned())?.in_database(self.database))
+    }
+
+    /// The first page of all keys of the database.
+    pub(super) fn all(&self) -> Place {
+        Place { database: self.database, ..Place::default() }
     }
 
     /// The first page of the same keys.
     pub(super) fn first(&self) -> Place {
-        Place { prefix: self.prefix.clone(), ..Place::default() }
+        Place { cursor: Cursor::default(), ..self.clone() }
     }
 
     /// The page that begins at `cursor`, seen from this one.
     pub(super) fn next(&self, cursor: u64) -> Place {
-        let mut trail = self.trail.clone();
-        trail.push(self.from);
-        let surplus = trail.len().saturating_sub(TRAIL);
-        Place { prefix: self.prefix.clone(), from: cursor, trail: trail.split_off(surplus) }
+        Place { cursor: self.cursor.next(cursor), ..self.clone() }
     }
 
     /// The page before this one; `None` on the first.
     pub(super) fn previous(&self) -> Option<Place> {
-        let mut trail = self.trail.clone();
-        // The trail is empty after a link from elsewhere, but there are earlier pages.
-        let from = trail.pop().or_else(|| (self.from > 0).then_some(0))?;
-        Some(Place { prefix: self.prefix.clone(), from, trail })
+        Some(Place { cursor: self.cursor.previous()?, ..self.clone() })
     }
 
     /// The address of the list.
@@ -59,10 +103,12 @@ impl Place {
 
     /// An address that keeps the place.
     pub(super) fn link(&self, path: &str, more: &[(&str, &[u8])]) -> String {
-        let from = if self.from == 0 { String::new() } else { self.from.to_string() };
-        let trail = self.trail.iter().map(u64::to_string).collect::<Vec<_>>().join(",");
+        let database =
+            if self.database == Database::DEFAULT { String::new() } else { self.database.to_string() };
+        let cursor = self.cursor.fields(CURSOR);
         let mut fields: Vec<(&str, &[u8])> =
-            vec![("prefix", &self.prefix), ("from", from.as_bytes()), ("trail", trail.as_bytes())];
+            vec![("database", database.as_bytes()), ("prefix", &self.prefix)];
+        fields.extend(cursor.iter().map(|(name, value)| (*name, value.as_bytes())));
         fields.extend(more);
         link(path, &fields)
     }
@@ -74,20 +120,22 @@ mod tests {
 
     fn followed(link: &str) -> Place {
         Place::of(&Fields::parse(link.split_once('?').map_or("", |(_, query)| query).as_bytes()))
+            .expect("a place")
     }
 
     /// Goal: links alone lead through the pages and back again.
     #[test]
     fn the_way_back_is_kept() {
-        let first = Place { prefix: b"a b".to_vec(), ..Place::default() };
+        let database = Database::new(3).expect("a database");
+        let first = Place { database, prefix: b"a b".to_vec(), ..Place::default() };
         let second = followed(&first.next(7).list());
         let third = followed(&second.next(99).key(b"x&y"));
-        assert_eq!((third.from, third.prefix.as_slice()), (99, &b"a b"[..]));
+        assert_eq!((third.cursor.from, third.prefix.as_slice()), (99, &b"a b"[..]));
         let back = third.previous().expect("a page before");
         assert_eq!(back, second);
         assert_eq!(back.previous().expect("a page before"), first);
         assert_eq!(first.previous(), None);
         let far = (1..100).fold(first, |place, cursor| place.next(cursor));
-        assert_eq!(far.trail.len(), TRAIL);
+        assert_eq!(far.cursor.trail.len(), TRAIL);
     }
 }

@@ -6,12 +6,11 @@ use poem::Response;
 use super::detail::Detail;
 use super::draft::{Draft, View};
 use super::editor::Editor;
-use super::list::List;
+use super::list::{Choice, List};
 use super::place::Place;
-use crate::model::Key;
+use crate::model::{Database, Key, Kind};
 use crate::service::{Consistency, Error};
 use crate::ui::context::Context;
-use crate::ui::fields::link;
 use crate::ui::frame::{Frame, Section, page_with};
 use crate::ui::health::Tone;
 use crate::ui::notice::{Notice, sentence};
@@ -22,6 +21,10 @@ use crate::ui::visit::Visit;
 #[template(path = "keys.html", config = "src/ui/templates/askama.toml")]
 struct KeysPage {
     frame: Frame,
+    database: Database,
+    databases: Vec<Choice>,
+    /// Whether the visitor's role can create keys.
+    may_create: bool,
     /// The prefix in the search field.
     prefix: String,
     /// The error says why the list could not be read.
@@ -35,6 +38,8 @@ struct KeysPage {
     is_stale: bool,
     /// The address of the list without a key beside it.
     back: String,
+    /// The address of all keys of the database.
+    all: String,
     /// The address of the form for a new key.
     new: String,
     /// The address that deletes all keys with the prefix.
@@ -47,35 +52,45 @@ struct KeysPage {
 
 /// Shows a page of keys, and the key that the address names.
 pub(in crate::ui) async fn show(context: &Context, visit: &Visit) -> Result<Response, Error> {
-    let place = Place::of(&visit.query);
+    let place = Place::of(&visit.query)?;
     let is_new = visit.query.bytes("new").is_some();
     let key = visit.query.bytes("key").filter(|key| !key.is_empty());
+    let new = || Detail::Editor(Editor::new(context, visit, &place));
     let (detail, open) = match key {
         // A script updates the list and keeps its panel.
-        key if visit.query.text("only") == Some("list") => {
-            (Detail::Editor(Editor::new(&place)), key.and_then(|key| Key::new(key.to_owned()).ok()))
-        }
+        key if visit.query.text("only") == Some("list") => (new(), key.and_then(|key| place.named(key).ok())),
         Some(key) => {
-            let key = Key::new(key.to_owned())?;
+            let key = place.named(key)?;
             let detail = Detail::of(context, visit, &place, &key).await?;
             (in_view(saved(detail, visit), visit), Some(key))
         }
-        None if is_new || place.from > 0 => (Detail::Editor(Editor::new(&place)), None),
+        None if is_new || place.cursor.from > 0 => (new(), None),
         None => match Detail::of_search(context, visit, &place).await? {
-            Some(detail) => (detail, Key::new(place.prefix.clone()).ok()),
-            None => (Detail::Editor(Editor::new(&place)), None),
+            Some(detail) => (detail, place.named(&place.prefix).ok()),
+            None => (new(), None),
         },
     };
     let is_open = open.is_some() || is_new;
     render(context, visit, &place, Beside { detail, open, is_open }).await
 }
 
-/// Says that a key was just saved, as long as nobody else has changed it.
+/// Confirms the visitor's write. For a string, only as long as nobody else has changed it.
 fn saved(detail: Detail, visit: &Visit) -> Detail {
     match detail {
         Detail::Editor(editor) if visit.query.number("saved") == Some(editor.version) => Detail::Editor(
             editor.with(Notice::new(Tone::Good, "Saved", "The key is on a majority of the nodes.")),
         ),
+        Detail::Collection(mut panel) => {
+            let noun = panel.nouns.element;
+            let done = match visit.query.text("done") {
+                Some("saved") => Some(("Saved", "The change is on a majority of the nodes.".to_owned())),
+                Some("added") => Some(("Added", format!("The {noun} is on a majority of the nodes."))),
+                Some("removed") => Some(("Removed", format!("The {noun} is gone."))),
+                _ => None,
+            };
+            panel.notice = panel.notice.or(done.map(|(title, text)| Notice::new(Tone::Good, title, text)));
+            Detail::Collection(panel)
+        }
         other => other,
     }
 }
@@ -115,25 +130,32 @@ pub(super) async fn render(
     let is_empty = |list: &List| list.rows.is_empty() && !list.is_unfinished;
     let error = match &detail {
         Detail::Editor(editor) => Notice::error(editor.notice.as_ref()),
+        Detail::Collection(panel) => Notice::error(panel.notice.as_ref()),
         Detail::Gone(_) => None,
     };
     let key = open.as_ref().map_or(&[][..], Key::as_bytes);
     let after = visit.position.map(|position| position.to_string()).unwrap_or_default();
+    let source = if let Detail::Collection(panel) = &detail { panel.link("/keys") } else { place.key(key) };
+    let may_clear = !place.prefix.is_empty() && context.may_write(visit, Some(&place.prefix));
     Ok(page_with(
         error,
         &KeysPage {
             frame: Frame::new(context, visit, Section::Keys).await,
+            database: place.database,
+            databases: Choice::all(kv, &visit.principal),
+            may_create: context.may_write(visit, None),
             prefix: String::from_utf8_lossy(&place.prefix).into_owned(),
-            is_empty: list.as_ref().is_ok_and(is_empty) && place.prefix.is_empty() && place.from == 0,
+            is_empty: list.as_ref().is_ok_and(is_empty) && place.prefix.is_empty() && place.cursor.from == 0,
             list,
             detail,
             is_open,
             is_stale: consistency == Consistency::Stale,
             back: place.list(),
+            all: place.all().list(),
             new: place.link("/keys", &[("new", b"1")]),
-            clear: if place.prefix.is_empty() { String::new() } else { place.link("/keys/clear", &[]) },
-            live: link("/live", &[("prefix", &place.prefix), ("key", key), ("after", after.as_bytes())]),
-            source: place.key(key),
+            clear: if may_clear { place.link("/keys/clear", &[]) } else { String::new() },
+            live: place.first().link("/live", &[("key", key), ("after", after.as_bytes())]),
+            source,
         },
     ))
 }

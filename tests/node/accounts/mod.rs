@@ -11,6 +11,7 @@ mod grants;
 mod guessing;
 mod holder;
 mod leaks;
+mod pages;
 mod pools;
 mod proxies;
 mod upgrade;

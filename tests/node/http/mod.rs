@@ -1,6 +1,7 @@
 //! The HTTP API and the dashboard.
 
 mod api;
+mod element_pages;
 mod http2;
 mod limits;
 mod manual;

@@ -4,11 +4,13 @@ use serde_json::{Value, json};
 
 use super::support::{SMALL_BUFFER, metric, overflow, put, start};
 use crate::harness::events::Events;
+use crate::harness::link::Link;
 use crate::harness::{Node, eventually};
 
 /// Renders the page, and returns the address of its stream.
-fn render(node: &Node) -> String {
-    let page = String::from_utf8(node.get("/keys?prefix=a&key=b").body).expect("text");
+fn render(node: &Node, database: u8) -> String {
+    let page =
+        String::from_utf8(node.get(&format!("/keys?database={database}&prefix=a&key=b")).body).expect("text");
     let address = page.split("data-live=\"").nth(1).and_then(|rest| rest.split('"').next());
     address.expect("an address").replace("&#38;", "&")
 }
@@ -28,7 +30,7 @@ fn changed(events: &mut Events, count: usize) -> Value {
 #[test]
 fn the_keys_page_misses_no_change() {
     let (_directory, node) = start(&[SMALL_BUFFER]);
-    let address = render(&node);
+    let address = render(&node, 0);
     put(&node, "b", b"v");
     let mut events = Events::open(node.address(), &address, &[]).expect("a stream");
     assert_eq!(changed(&mut events, 1), json!(["detail"]));
@@ -39,4 +41,17 @@ fn the_keys_page_misses_no_change() {
     overflow(&node);
     let mut events = Events::open(node.address(), &address, &[]).expect("a stream");
     assert_eq!(changed(&mut events, 2), json!(["detail", "list"]));
+}
+
+/// Goal: the page follows the collections of its own database, and no other database.
+#[test]
+fn the_keys_page_follows_its_database() {
+    let (_directory, mut node) = start(&[("resp.listen", "127.0.0.1:0")]);
+    let mut link = Link::to_node(&mut node);
+    let address = render(&node, 2);
+    link.pipeline(&["SET a1 v", "SELECT 2", "RPUSH b v"]);
+    let mut events = Events::open(node.address(), &address, &[]).expect("a stream");
+    assert_eq!(changed(&mut events, 1), json!(["detail"]));
+    link.ask(&["HSET", "a1", "f", "v"]);
+    assert_eq!(changed(&mut events, 1), json!(["list"]));
 }

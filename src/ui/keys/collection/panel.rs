@@ -1,0 +1,201 @@
+//! The panel of a collection.
+
+use super::form::Form;
+use super::handle::{Element, Handle};
+use super::input::{Input, Nouns};
+use super::window::{Page, ROWS, Window, is_ranked};
+use crate::model::{Key, Kind};
+use crate::service::CollectionEntry;
+use crate::ui::context::Context;
+use crate::ui::keys::commands::{Server, ShellCommand, reading};
+use crate::ui::keys::draft::Draft;
+use crate::ui::keys::list::Left;
+use crate::ui::keys::place::Place;
+use crate::ui::life::Life;
+use crate::ui::notice::Notice;
+use crate::ui::visit::Visit;
+use crate::ui::words::{count, excerpt, line, number, size};
+
+/// Shown bytes of a name or a value in a row.
+const SHOWN_BYTES: usize = 120;
+
+/// A page of the elements of a key, beside a page of keys.
+#[derive(Clone)]
+pub(in crate::ui::keys) struct Address {
+    pub(in crate::ui::keys) place: Place,
+    pub(in crate::ui::keys) key: Key,
+    pub(in crate::ui::keys) window: Window,
+}
+
+/// A name or a value in a row.
+pub(in crate::ui::keys) struct Cell {
+    pub(in crate::ui::keys) text: String,
+    /// The whole size, if the text is cut.
+    pub(in crate::ui::keys) size: Option<String>,
+}
+
+/// An element of a page.
+pub(in crate::ui::keys) struct Row {
+    pub(in crate::ui::keys) href: String,
+    pub(in crate::ui::keys) index: String,
+    pub(in crate::ui::keys) name: Cell,
+    /// Only in a hash.
+    pub(in crate::ui::keys) value: Option<Cell>,
+    pub(in crate::ui::keys) score: String,
+}
+
+/// The panel.
+pub(in crate::ui::keys) struct Panel {
+    pub(in crate::ui::keys) address: Address,
+    pub(in crate::ui::keys) name: String,
+    pub(in crate::ui::keys) kind: Kind,
+    pub(in crate::ui::keys) nouns: Nouns,
+    /// `1,204 fields`.
+    pub(in crate::ui::keys) length: String,
+    pub(in crate::ui::keys) left: Option<Left>,
+    pub(in crate::ui::keys) size: String,
+    pub(in crate::ui::keys) version: String,
+    pub(in crate::ui::keys) rows: Vec<Row>,
+    /// The part of the collection that the rows are. Empty if they are all of it.
+    pub(in crate::ui::keys) summary: String,
+    /// The titles and addresses of other pages.
+    pub(in crate::ui::keys) pages: Vec<(&'static str, Option<String>)>,
+    /// The open element. It replaces the rows.
+    pub(in crate::ui::keys) form: Option<Form>,
+    pub(in crate::ui::keys) life: Life,
+    pub(in crate::ui::keys) notice: Option<Notice>,
+    /// Whether the page asks if the key is to be deleted for good.
+    pub(in crate::ui::keys) asks: bool,
+    pub(in crate::ui::keys) may_write: bool,
+    pub(in crate::ui::keys) commands: Vec<ShellCommand>,
+    pub(in crate::ui::keys) needs_token: bool,
+}
+
+impl Address {
+    /// An address that keeps the key and both pages.
+    pub(in crate::ui::keys) fn link(&self, path: &str, more: &[(&str, &[u8])]) -> String {
+        let window = self.window.fields();
+        let mut fields = vec![("key", self.key.as_bytes())];
+        fields.extend(window.iter().map(|(name, value)| (*name, value.as_bytes())));
+        fields.extend(more);
+        self.place.link(path, &fields)
+    }
+
+    /// The same for an element.
+    pub(in crate::ui::keys) fn element(&self, path: &str, handle: &Handle) -> String {
+        let (name, value) = handle.field();
+        self.link(path, &[(name, &value)])
+    }
+
+    pub(in crate::ui::keys) fn moved(&self, window: Window) -> Address {
+        Address { window, ..self.clone() }
+    }
+}
+
+impl Panel {
+    /// The panel with a page of elements.
+    pub(in crate::ui::keys) fn new(
+        context: &Context,
+        visit: &Visit,
+        address: &Address,
+        entry: &CollectionEntry,
+    ) -> Panel {
+        let (kind, length) = (entry.elements.kind(), entry.elements.len());
+        let nouns = Nouns::of(kind);
+        let page = address.window.page(&entry.elements);
+        let address = address.moved(page.window.clone());
+        let (at, shown) = (address.window.at, page.elements.len());
+        let rows = page.elements.iter().zip(at..).map(|(pair, at)| {
+            let element = Element::new(entry, *pair);
+            Row {
+                href: address.element("/keys", &Handle::of_row(kind, at, element.name)),
+                index: number(at as u64),
+                name: Cell::new(element.name),
+                value: (kind == Kind::Hash).then(|| Cell::new(element.text())),
+                score: element.score(),
+            }
+        });
+        let server = Server::new(context, visit);
+        Panel {
+            name: line(address.key.as_bytes()),
+            kind,
+            nouns,
+            length: count(length as u64, nouns.element),
+            left: entry.ttl_ms.map(Left::new),
+            size: size(entry.elements.cost()),
+            version: number(entry.version.0),
+            rows: rows.collect(),
+            summary: match is_ranked(kind) {
+                _ if shown == length => String::new(),
+                true => format!("{} to {}", number(at as u64), number((at + shown - 1) as u64)),
+                false => format!("{shown} of {}, in scan order", number(length as u64)),
+            },
+            pages: pages(&address, kind, page),
+            form: None,
+            life: Life::new(false),
+            notice: None,
+            asks: false,
+            may_write: context.may_write(visit, Some(address.key.as_bytes())),
+            commands: reading(server, &address.key, kind, at..at + ROWS),
+            needs_token: server.needs_token,
+            address,
+        }
+    }
+
+    /// Opens the form that the address asks for, if any.
+    pub(in crate::ui::keys) fn opened(mut self, visit: &Visit, entry: &CollectionEntry) -> Panel {
+        if let Some(handle) = Handle::of(&visit.query) {
+            let element = handle.find(entry, &self.address.window);
+            self.form = element.map(|element| Form::of(self.kind, &handle, element));
+            if self.form.is_none() {
+                let text = format!("The key has no such {}.", self.nouns.element);
+                self.notice = Some(Notice::warning("Not found", text));
+            }
+        } else if visit.query.bytes("add").is_some() && self.may_write {
+            self.form = Some(Form::new(Input { kind: self.kind, ..Input::default() }, Draft::new()));
+        }
+        self
+    }
+
+    /// The address of this panel at `path`, with its open element.
+    pub(in crate::ui::keys) fn link(&self, path: &str) -> String {
+        match self.form.as_ref().and_then(|form| form.handle.as_ref()) {
+            Some(handle) => self.address.element(path, handle),
+            None => self.address.link(path, &[]),
+        }
+    }
+
+    /// The address of the rows.
+    pub(in crate::ui::keys) fn back(&self) -> String {
+        self.address.link("/keys", &[])
+    }
+
+    /// The address of the form for a new element.
+    pub(in crate::ui::keys) fn add(&self) -> String {
+        self.address.link("/keys", &[("add", b"1")])
+    }
+
+    pub(in crate::ui::keys) fn is_ranked(&self) -> bool {
+        is_ranked(self.kind)
+    }
+}
+
+impl Cell {
+    fn new(bytes: &[u8]) -> Cell {
+        let size = (bytes.len() > SHOWN_BYTES).then(|| size(bytes.len() as u64));
+        Cell { text: excerpt(bytes, SHOWN_BYTES), size }
+    }
+}
+
+/// The links to other pages. A link that leads nowhere keeps its place, so that the others do not move.
+fn pages(address: &Address, kind: Kind, page: Page<'_>) -> Vec<(&'static str, Option<String>)> {
+    let Page { previous, next, last, .. } = page;
+    if previous.is_none() && next.is_none() {
+        return Vec::new();
+    }
+    let first = previous.as_ref().map(|_| Window::default());
+    let mut pages = vec![("First", first), ("Previous", previous), ("Next", next)];
+    pages.extend(is_ranked(kind).then_some(("Last", last)));
+    let link = |window| address.moved(window).link("/keys", &[]);
+    pages.into_iter().map(|(title, window)| (title, window.map(link))).collect()
+}

@@ -1,0 +1,112 @@
+//! The page of elements that an address names.
+//!
+//! Lists and sorted sets have one run of elements, in which a page starts at a rank. Hashes and sets have a run for
+//! each scan cursor. A run is longer than a page if the collection is small, because a scan then returns all of it.
+
+use std::ops::Range;
+
+use crate::model::Kind;
+use crate::service::Collection;
+use crate::ui::fields::Fields;
+use crate::ui::keys::place::Cursor;
+
+/// Most elements on a page.
+pub(super) const ROWS: usize = 25;
+
+/// Bytes of a name that decide its place in a run.
+const SORTED_BYTES: usize = 256;
+
+/// The fields of the cursor in an address.
+const CURSOR: [&str; 2] = ["cursor", "cursors"];
+
+/// The name and the value of an element. Lists and sets have only names.
+pub(super) type Pair<'a> = (&'a [u8], &'a [u8]);
+
+/// The start of a page.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(in crate::ui::keys) struct Window {
+    cursor: Cursor,
+    /// The position in the run.
+    pub(super) at: usize,
+}
+
+/// The elements of a page, and its neighbours.
+pub(super) struct Page<'a> {
+    pub(super) window: Window,
+    pub(super) elements: Vec<Pair<'a>>,
+    pub(super) previous: Option<Window>,
+    pub(super) next: Option<Window>,
+    /// Only where pages start at ranks.
+    pub(super) last: Option<Window>,
+}
+
+/// A part of a run.
+struct Slice<'a> {
+    elements: Vec<Pair<'a>>,
+    /// The length of the whole run.
+    length: usize,
+    /// The cursor of the next run, or 0.
+    next: u64,
+}
+
+impl Window {
+    pub(in crate::ui::keys) fn of(query: &Fields) -> Window {
+        Window { cursor: Cursor::of(query, CURSOR), at: query.number("at").unwrap_or(0) as usize }
+    }
+
+    /// The page that holds a rank.
+    pub(in crate::ui::keys) fn around(rank: usize) -> Window {
+        Window { at: rank - rank % ROWS, ..Window::default() }
+    }
+
+    pub(super) fn fields(&self) -> Vec<(&'static str, String)> {
+        let at = if self.at == 0 { String::new() } else { self.at.to_string() };
+        self.cursor.fields(CURSOR).into_iter().chain([("at", at)]).collect()
+    }
+
+    /// Reads the page. If the run ends before it, reads the last page of the run.
+    pub(super) fn page<'a>(&self, collection: &'a Collection) -> Page<'a> {
+        let Slice { elements, length, next } = self.slice(collection, self.at..self.at.saturating_add(ROWS));
+        let moved = |at| Window { at, cursor: self.cursor.clone() };
+        let last = moved(Window::around(length.saturating_sub(1)).at);
+        if elements.is_empty() && self.at > 0 {
+            return last.page(collection);
+        }
+        let run = |cursor| Window { cursor, at: 0 };
+        let has_more = self.at + ROWS < length;
+        Page {
+            window: self.clone(),
+            elements,
+            previous: match self.at {
+                0 => self.cursor.previous().map(run),
+                at => Some(moved(at.saturating_sub(ROWS))),
+            },
+            next: match has_more {
+                true => Some(moved(self.at + ROWS)),
+                false => (next != 0).then(|| run(self.cursor.next(next))),
+            },
+            last: (has_more && is_ranked(collection.kind())).then_some(last),
+        }
+    }
+
+    /// The element at a position of the run.
+    pub(super) fn element<'a>(&self, collection: &'a Collection, at: usize) -> Option<Pair<'a>> {
+        self.slice(collection, at..at.saturating_add(1)).elements.pop()
+    }
+
+    fn slice<'a>(&self, collection: &'a Collection, range: Range<usize>) -> Slice<'a> {
+        if is_ranked(collection.kind()) {
+            return Slice { elements: collection.range(range).collect(), length: collection.len(), next: 0 };
+        }
+        let (run, next) = collection.scan(self.cursor.from, ROWS);
+        let mut run: Vec<Pair<'a>> = run.collect();
+        run.sort_by_key(|(name, _)| name.get(..SORTED_BYTES).unwrap_or(name));
+        let length = run.len();
+        Slice { elements: run.into_iter().skip(range.start).take(range.len()).collect(), length, next }
+    }
+}
+
+/// Whether the elements of a type have an order.
+pub(super) fn is_ranked(kind: Kind) -> bool {
+    matches!(kind, Kind::List | Kind::SortedSet)
+}
