@@ -82,8 +82,10 @@ fn reference_count(request: &Request<'_>, view: &mut View<'_>, output: &mut Outp
 
 fn memory_usage(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
     let mut args = request.args(3);
-    if args.option("SAMPLES", 1) && args.integer()? < 0 {
-        return Err(Failure::SYNTAX);
+    while args.option("SAMPLES", 1) {
+        if args.integer()? < 0 {
+            return Err(Failure::SYNTAX);
+        }
     }
     args.finish()?;
     let key = request.key(2)?;
