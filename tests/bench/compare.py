@@ -19,6 +19,7 @@ import threading
 import time
 
 from cluster import cluster, failover, mixed
+from datatypes import elements, hot, queue, ranges, scale, strings
 from resp import redis
 from rig import (
     MILLION,
@@ -382,6 +383,12 @@ COMPARISONS = {
     "redis": redis,
     "grpc": grpc,
     "feed": feed,
+    "hot": hot,
+    "ranges": ranges,
+    "elements": elements,
+    "scale": scale,
+    "queue": queue,
+    "strings": strings,
 }
 
 
@@ -394,7 +401,7 @@ def main():
     parser.add_argument("--kills", type=int, default=20, help="leaders that are killed (default 20)")
     parser.add_argument("--dir", help="where the servers keep their data (default: the system's temporary directory)")
     parser.add_argument("--kvorum", type=pathlib.Path, help="a kvorum binary (default: built from this checkout)")
-    parser.add_argument("--baseline", type=pathlib.Path, help="a kvorum binary without the event feed, for `feed`")
+    parser.add_argument("--baseline", type=pathlib.Path, help="an earlier kvorum binary, for `feed` and `strings`")
     options = parser.parse_args()
     if options.kvorum:
         programs["kvorum"] = options.kvorum.resolve()
