@@ -11,6 +11,7 @@
 #![allow(unreachable_pub, reason = "the modules are a library for the targets, too")]
 #![allow(clippy::disallowed_methods, reason = "seeds are read outside the product")]
 
+mod commands;
 mod config;
 mod document;
 mod entry;
@@ -103,6 +104,11 @@ fn exercise(target: &str, mutations: usize, check: fn(&[u8]) -> bool) {
         number += 1;
     }
     println!("{target}: {} further mutations from {first} on", number - first);
+}
+
+#[test]
+fn every_command_gets_one_reply() {
+    exercise("commands", 2_000, commands::check);
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! The memory of a node: the budget for clients, defragmentation, and the limit of its control group.
 
 mod budget;
+mod extremes;
 mod http2;
 mod limit;
 mod probe;
