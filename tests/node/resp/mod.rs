@@ -5,11 +5,9 @@
 mod differential;
 mod edits;
 mod figures;
-mod generate;
 mod golden;
 mod limits;
 mod page;
-mod peer;
 mod program;
 mod rounds;
 mod space;

@@ -1,0 +1,59 @@
+//! The redis-server that Kvorum is compared with.
+
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+
+use crate::harness::eventually;
+use crate::harness::link::Link;
+
+/// A running redis-server.
+pub(super) struct Redis {
+    child: Child,
+    socket: PathBuf,
+}
+
+impl Redis {
+    /// Finds a redis-server whose version starts with `version`, among the tools of `.ci/run tools` or in `PATH`.
+    pub(super) fn find(version: &str) -> Option<PathBuf> {
+        let variable = |name| std::env::var_os(name).map(PathBuf::from);
+        let cache = variable("XDG_CACHE_HOME").or_else(|| Some(variable("HOME")?.join(".cache")));
+        let tools = cache.and_then(|cache| std::fs::read_dir(cache.join("kvorum/conda")).ok());
+        let tools = tools.into_iter().flatten().flatten().map(|tool| tool.path().join("bin"));
+        let path = std::env::var_os("PATH").unwrap_or_default();
+        let banner = format!("Redis server v={version}.");
+        tools.chain(std::env::split_paths(&path)).map(|directory| directory.join("redis-server")).find(
+            |program| {
+                let output = Command::new(program).arg("--version").output();
+                output.is_ok_and(|output| output.stdout.starts_with(banner.as_bytes()))
+            },
+        )
+    }
+
+    /// Starts a server with values as long as ours, that sorts by bytes and notices short timeouts soon.
+    pub(super) fn start(program: &Path, directory: &Path) -> Redis {
+        let socket = directory.join("redis.sock");
+        let child = Command::new(program)
+            .args(["--port", "0", "--save", "", "--appendonly", "no", "--hz", "500"])
+            .args(["--proto-max-bulk-len", "1048576", "--unixsocket"])
+            .arg(&socket)
+            .env("LC_ALL", "C")
+            .current_dir(directory)
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .spawn()
+            .expect("redis-server runs");
+        eventually("redis-server listens", || socket.exists().then_some(()));
+        Redis { child, socket }
+    }
+
+    pub(super) fn connect(&self) -> Link {
+        Link::to_socket(&self.socket)
+    }
+}
+
+impl Drop for Redis {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}

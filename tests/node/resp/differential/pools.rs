@@ -1,0 +1,113 @@
+//! The words that fill templates: mostly right, often nearly right.
+
+/// A seeded random number generator (splitmix64).
+pub(super) struct Luck(pub(super) u64);
+
+impl Luck {
+    pub(super) fn below(&mut self, bound: usize) -> usize {
+        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
+        let mut mixed = self.0;
+        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
+        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
+        ((mixed ^ (mixed >> 31)) % bound.max(1) as u64) as usize
+    }
+
+    pub(super) fn one_in(&mut self, count: usize) -> bool {
+        self.below(count) == 0
+    }
+
+    pub(super) fn of<T: Copy>(&mut self, pool: &[T]) -> T {
+        pool[self.below(pool.len())]
+    }
+}
+
+const ANY_KEY: &str = "a,b,c,num,{x}y,missing,dst,h1,h2,l1,l2,s1,s2,z1,z2";
+const VALUES: &str = ",0,1,-5,10,007,3.14,5.0e3,hello,a b\r\nc,9223372036854775807,ohmytext,mynewtext,\
+    -9223372036854775808,0.1,a longer value that is no number and has more than forty-four bytes";
+const NUMBERS: &str =
+    "0,1,2,-1,-3,5,100,01,+1, 1,1.5,x,,9223372036854775807,-9223372036854775808,9223372036854775808";
+const ODD_MEMBERS: &str = ",-1,007,1.5,a b\r\nc,é,M1,9223372036854775807,\
+    a member that is longer than the sixty-four bytes of a packed element in Redis";
+const ODD_SCORES: &str =
+    "inf,-inf,+inf,nan,x,, 1,1 ,1e308,1e400,1e-7,1e17,1e21,0x10,.5,5.,-0,(1,123456789.125";
+const ODD_BOUNDS: &str = "(inf,(-inf,inf,-inf,nan,x,(,,[1,((1, 1,1e400";
+const ODD_NAMES: &str = "-,+,[,(,m1,,-x,+x";
+
+/// A pool: its name, its usual words, and the words that take their place one time in eight.
+const POOLS: &[(&str, &str, &str)] = &[
+    ("k", ANY_KEY, ANY_KEY),
+    ("d", "dst", ANY_KEY),
+    ("b", "a,b,c", ANY_KEY),
+    ("h", "h1,h2", ANY_KEY),
+    ("l", "l1,l2", ANY_KEY),
+    ("s", "s1,s2", ANY_KEY),
+    ("z", "z1,z2", ANY_KEY),
+    ("zs", "z1,z2,z1,z2,s1", ANY_KEY),
+    ("sortable", "l1,l2,s1,s2,z1,z2", ANY_KEY),
+    ("lex", "lex", "none,text,ids"),
+    ("hll", "hll1,hll2,hll3", "text,ids,w_1"),
+    ("ids", "ids,idset,idzset", "none,text"),
+    ("ordered", "ids,idzset", "none,o_1"),
+    ("constant", "ids,idset,idzset,o_1,text,w_1", "none"),
+    ("by", "w_*,o_*->f", "w_*"),
+    ("get", "#,w_*,o_*->f,o_*->g", "o_*,w_*->f,o_*->,text,*"),
+    ("db", "0,1,2,15", "16,-1,x,4294967296"),
+    ("type", "string,hash,list,set,zset", "ZSET,stream,x"),
+    ("v", VALUES, VALUES),
+    ("n", NUMBERS, "1,2"),
+    ("i", "0,0,1,1,2,3,5,-1,-1,-2,-4,64,127,128,129,-128,-129,200,-200", NUMBERS),
+    ("f", "0.1,-0.1,1,3.0e3,1e-5,10.50,1e20,-2.25", "x,,inf,nan, 1"),
+    ("at", "33177117420,33177117421,33177117419,1,0,-1", "x"),
+    ("atms", "33177117420000,33177117421000,33177117419500,1,-1", "x"),
+    ("fut", "33177117420,33177117421", "0,-1,x"),
+    ("futms", "33177117420000,33177117421500", "-1,x"),
+    ("p", "*,?,[ab],[^a],num,\\a,*y,[a-c],?1", "x*"),
+    ("mp", "*,m*,?,*1,m[1-3]?,1*", ",x*,\\m1"),
+    ("cursor", "0", "x,-,1.5,18446744073709551616"),
+    ("score", "0,1,2,3,-1,-3,1.5,0.1,-2.25,64,100", ODD_SCORES),
+    ("min", "-inf,-inf,0,(0,1,(1,-3,1.5,60", ODD_BOUNDS),
+    ("max", "+inf,+inf,1,(2,3,(3,5,64,(100", ODD_BOUNDS),
+    ("from", "-,-,[1,(1,[m1,(m1,[m100,[m", ODD_NAMES),
+    ("to", "+,+,[m2,(m2,[m5,(m50,[5", ODD_NAMES),
+    ("side", "LEFT,RIGHT", "left,UP"),
+    ("end", "MIN,MAX", "max,LEFT"),
+    ("where", "BEFORE,AFTER", "after,AT"),
+    ("aggregate", "SUM,MIN,MAX", "min,AVG"),
+    ("timeout", "0.002,2e-3", "-1,x,,nan,inf,1e30"),
+    ("bit", "0,1", "2,-1,x"),
+    ("offset", "0,1,7,8,9,63,64,100,1000", "-1,x,#1,4294967296,9223372036854775807"),
+    ("unit", "BIT,BYTE", "bit,WORD"),
+    ("operation", "AND,OR,XOR", "NOT,xor,NAND"),
+    ("width", "u1,u4,u8,i8,i5,u16,i32,u63,i64", "u64,i65,i0,I8,8,u"),
+    ("field", "0,1,7,8,13,100,#0,#1,#3", "-1,#-1,#,x,4294967296,#9223372036854775807"),
+    ("amount", "0,1,-1,7,100,-129,255,256,65536,9223372036854775807,-9223372036854775808", "x,1.5"),
+    ("overflow", "WRAP,SAT,FAIL", "sat,NONE"),
+];
+
+/// The member or field with this number.
+pub(super) fn member(number: usize, is_integer: bool) -> String {
+    if is_integer { number.to_string() } else { format!("m{number}") }
+}
+
+fn pick(luck: &mut Luck, words: &str) -> String {
+    luck.of(&words.split(',').collect::<Vec<_>>()).to_owned()
+}
+
+/// Draws a word from the pool `name`.
+pub(super) fn draw(luck: &mut Luck, name: &str) -> String {
+    let is_odd = luck.one_in(8);
+    match name {
+        "m" if is_odd => pick(luck, ODD_MEMBERS),
+        "m" => {
+            let bound = luck.of(&[4, 8, 150]);
+            member(luck.below(bound), luck.one_in(3))
+        }
+        "t" if luck.one_in(3) => pick(luck, "0,-1,x,9223372036854775807"),
+        // TTLs are long and far apart, so that neither expiry nor GT and LT depend on the speed of a server.
+        "t" => ((5 + luck.below(10_000)) * 200_000).to_string(),
+        _ => {
+            let (_, usual, odd) = POOLS.iter().find(|pool| pool.0 == name).expect("the pool exists");
+            pick(luck, if is_odd { odd } else { usual })
+        }
+    }
+}
