@@ -48,7 +48,8 @@ const POOLS: &[(&str, &str, &str)] = &[
     ("hll", "hll1,hll2,hll3", "text,ids,w_1"),
     ("ids", "ids,idset,idzset", "none,text"),
     ("ordered", "ids,idzset", "none,o_1"),
-    ("constant", "ids,idset,idzset,o_1,text,w_1", "none"),
+    // SORT changes the encoding of a sorted set in Redis.
+    ("constant", "ids,idset,unsorted,o_1,text,w_1", "none"),
     ("by", "w_*,o_*->f", "w_*"),
     ("get", "#,w_*,o_*->f,o_*->g", "o_*,w_*->f,o_*->,text,*"),
     ("db", "0,1,2,15", "16,-1,x,4294967296"),
@@ -61,6 +62,7 @@ const POOLS: &[(&str, &str, &str)] = &[
     ("atms", "33177117420000,33177117421000,33177117419500,1,-1", "x"),
     ("fut", "33177117420,33177117421", "0,-1,x"),
     ("futms", "33177117420000,33177117421500", "-1,x"),
+    ("when", "NX,XX,GT,LT", "gt"),
     ("p", "*,?,[ab],[^a],num,\\a,*y,[a-c],?1", "x*"),
     ("mp", "*,m*,?,*1,m[1-3]?,1*", ",x*,\\m1"),
     ("cursor", "0", "x,-,1.5,18446744073709551616"),
@@ -81,6 +83,8 @@ const POOLS: &[(&str, &str, &str)] = &[
     ("width", "u1,u4,u8,i8,i5,u16,i32,u63,i64", "u64,i65,i0,I8,8,u"),
     ("field", "0,1,7,8,13,100,#0,#1,#3", "-1,#-1,#,x,4294967296,#9223372036854775807"),
     ("amount", "0,1,-1,7,100,-129,255,256,65536,9223372036854775807,-9223372036854775808", "x,1.5"),
+    // Redis saturates a value close to -2^63 to the maximum of a narrow field, because its own arithmetic overflows.
+    ("content", "0,1,-1,7,100,-129,255,256,9223372036854775807,-4611686018427387904", "x,1.5"),
     ("overflow", "WRAP,SAT,FAIL", "sat,NONE"),
 ];
 

@@ -15,7 +15,8 @@ pub(super) const KEYS: &[&str] = &[
     "GETSET $k $v",
     "GETDEL $k",
     "GETEX $k|PERSIST|EX $t|PX $t|EXAT $at|PXAT $atms|NX|GET",
-    "GETEX $b EX $t;GETEX $b PX $t;GETEX $b EXAT $fut;GETEX $b PXAT $futms",
+    "GETEX $b EX $t;GETEX $b PX $t;GETEX $b EXAT $fut;GETEX $b PXAT $futms;GETEX $b PERSIST",
+    "SET $b $v EX $t;SET $b $v PX $t;SET $b $v EXAT $fut;SET $b $v PXAT $futms;SET $b $v KEEPTTL",
     "MGET $k $k $k",
     "MSET $k $v $k $v",
     "MSET $k $v $k",
@@ -33,6 +34,7 @@ pub(super) const KEYS: &[&str] = &[
     "SETRANGE $k $n $v",
     "SETRANGE $k 1048570 $v",
     "LCS $k $k|LEN|IDX|WITHMATCHLEN|MINMATCHLEN $n",
+    "LCS $b $b LEN;LCS $b $b IDX MINMATCHLEN $i WITHMATCHLEN",
     "DEL $k $k",
     "UNLINK $k",
     "EXISTS $k $k $k",
@@ -46,6 +48,7 @@ pub(super) const KEYS: &[&str] = &[
     "PEXPIRE $k $t|NX|XX|GT|LT",
     "EXPIREAT $k $at|NX|XX|GT|LT",
     "PEXPIREAT $k $atms|NX|XX|GT|LT",
+    "EXPIRE $k $t $when;PEXPIRE $k $t $when;EXPIREAT $k $at $when;PEXPIREAT $k $atms $when",
     "TTL $k",
     "PTTL $k",
     "EXPIRETIME $k",
@@ -95,7 +98,8 @@ pub(super) const CONNECTION: &[&str] = &[
 
 /// Keys that no other template changes. The weights of SORT differ, because the order of ties is unspecified.
 pub(super) const CONSTANTS: &str = "MSET text word w_1 30 w_2 1.5 w_3 200 w_4 -4;DEL ids;RPUSH ids 3 1 4 2;\
-    SADD idset 1 2 3 4;ZADD idzset 4 1 3 2 1 3 2 4;HSET o_1 f 9;HSET o_2 f 10 g x;HSET o_3 f -1;HSET o_4 f 5";
+    SADD idset 1 2 3 4;ZADD unsorted 1 a;\
+    ZADD idzset 4 1 3 2 1 3 2 4;HSET o_1 f 9;HSET o_2 f 10 g x;HSET o_3 f -1;HSET o_4 f 5";
 
 pub(super) const HASHES: &[&str] = &[
     "HSET $h $m $v|$m $v|$m $n|$m",
@@ -269,8 +273,8 @@ pub(super) const BITMAPS: &[&str] = &[
     "BITPOS $b $bit $i $i $unit",
     "BITOP $operation $d $b|$b",
     "BITOP NOT $d $b",
-    "BITFIELD $b|GET $width $field|SET $width $field $amount|INCRBY $width $field $amount|GET u8",
-    "BITFIELD $b OVERFLOW $overflow SET $width $field $amount|INCRBY $width $field $amount",
+    "BITFIELD $b|GET $width $field|SET $width $field $content|INCRBY $width $field $amount|GET u8",
+    "BITFIELD $b OVERFLOW $overflow SET $width $field $content|INCRBY $width $field $amount",
     "BITFIELD $b OVERFLOW $overflow INCRBY $width $field $amount|OVERFLOW $overflow|GET $width $field",
     "BITFIELD_RO $b|GET $width $field|GET i8 0|OVERFLOW SAT|SET u8 0 1",
 ];
