@@ -177,6 +177,18 @@ def check_trying(page):
         sys.exit(f"docs: getKeyTtl showed {status}: {shown}")
 
 
+def check_command(page):
+    """The first example of a command runs as the page offers it."""
+    block = operation("runCommand")
+    page.run(f"{block}.querySelector('.opblock-summary-control').click()")
+    page.wait(f"{block}.querySelector('.try-out__btn')", "the button of runCommand")
+    page.run(f"{block}.querySelector('.try-out__btn').click()")
+    page.wait(f"{block}.querySelector('textarea')?.value.includes('HSET')", "the example of runCommand")
+    status, shown = answer(page, block, "runCommand")
+    if "200" not in status or '"result": 2' not in shown:
+        sys.exit(f"docs: runCommand showed {status}: {shown}")
+
+
 def check_quiet(page, url):
     """The page sent no request to another server, and had no unexpected error."""
     for event in page.events:
@@ -212,13 +224,14 @@ def main():
             count = check_operations(page, url)
             check_first_screen(page)
             check_trying(page)
+            check_command(page)
             # All earlier events of the page arrive before this answer.
             page.run("1")
             check_quiet(page, url)
         finally:
             browser.terminate()
             browser.wait()
-    print(f"docs: {count} operations shown, three tried out, nothing asked of anybody else")
+    print(f"docs: {count} operations shown, four tried out, nothing asked of anybody else")
 
 
 main()

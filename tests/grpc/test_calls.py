@@ -140,6 +140,47 @@ def test_scan_then_watch_and_resume_on_other_nodes(nodes, kv):
         watch(kv, after="yesterday")
 
 
+def test_databases(nodes, kv):
+    stream = watch(nodes.kv(1), database=5)
+    zero = put(kv, b"db", b"zero").version
+    assert put(kv, b"db", b"1", database=5).created
+    (event,) = events(stream)
+    assert (event.key, event.database, event.type, event.version > zero) == (b"db", 5, pb.TYPE_STRING, True)
+    assert kv.Increment(pb.IncrementRequest(key=b"db", database=5)).value == 2
+    kv.Expire(pb.ExpireRequest(key=b"db", ttl_ms=600_000, database=5))
+    assert get(kv, b"db", database=5).ttl_ms > 0
+    assert pb.DatabaseStats(database=5, keys=1, keys_with_ttl=1) in kv.Stats(pb.StatsRequest()).databases
+    steps = [pb.Step(get=pb.GetRequest(key=b"db"))]
+    assert kv.Batch(pb.BatchRequest(steps=steps, database=5)).results[0].get.value == b"2"
+    assert [item.key for item in kv.Scan(pb.ScanRequest(database=5)).items] == [b"db"]
+    kv.Delete(pb.DeleteRequest(key=b"db", database=5))
+    with fails("INVALID_ARGUMENT", "invalid-argument", "from 0 to 15"):
+        put(kv, b"db", database=256)
+    with fails("INVALID_ARGUMENT", "invalid-argument", step="0"):
+        batch(kv, pb.Step(put=pb.PutRequest(key=b"db", database=5)))
+    assert get(kv, b"db") == pb.GetResponse(value=b"zero", version=zero)
+    stream.cancel()
+
+
+def test_collections(nodes, kv):
+    stream = watch(kv, key=b"typed:hash", values=True)
+    nodes.api("POST", "command", {"command": ["HSET", "typed:hash", "f", "v"]}, node=1)
+    (event,) = events(stream)
+    assert (event.type, event.HasField("value")) == (pb.TYPE_HASH, False)
+    stream.cancel()
+    with fails("FAILED_PRECONDITION", "wrong-type"):
+        get(kv, b"typed:hash")
+    with fails("FAILED_PRECONDITION", "wrong-type", applied="no"):
+        kv.Increment(pb.IncrementRequest(key=b"typed:hash"))
+    write = pb.Step(put=pb.PutRequest(key=b"typed:text"))
+    for node in range(3):
+        with fails("FAILED_PRECONDITION", "wrong-type", step="1", applied="no"):
+            batch(nodes.kv(node), write, pb.Step(get=pb.GetRequest(key=b"typed:hash")))
+    assert put(kv, b"typed:text").created
+    (item,) = kv.Scan(pb.ScanRequest(prefix=b"typed:", type=pb.TYPE_HASH, values=True)).items
+    assert (item.key, item.type, item.HasField("value")) == (b"typed:hash", pb.TYPE_HASH, False)
+
+
 def test_stats_are_those_of_http(nodes, kv):
     put(kv, b"stats")
     stats = kv.Stats(pb.StatsRequest())

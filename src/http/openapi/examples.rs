@@ -9,7 +9,7 @@ pub(super) fn examples() -> [(&'static str, Value); 27] {
         ("Written", json!({ "key": "greeting", "version": 7, "created": true })),
         ("Countdown", json!({ "ttl_ms": 59_874, "expires_at": 1_795_475_336_791_u64, "version": 8 })),
         ("Event", json!({ "key": "greeting", "cause": "put", "version": 7, "value": "hello" })),
-        ("CommandResult", json!({ "result": { "name": "Ada", "born": "1815" } })),
+        ("CommandResult", json!({ "result": 2 })),
         ("Health", json!({ "status": "ok" })),
         ("Compaction", compaction()),
         ("Snapshot", snapshot()),

@@ -172,3 +172,24 @@ fn a_queued_command_needs_its_role_when_it_runs() {
     assert_eq!(admin.ask(&node, "PUT", "/v1/users/eve", &json!({ "role": "reader" })).status, 200);
     assert!(link.ask(&["EXEC"]).starts_with(b"*1\r\n-NOPERM"));
 }
+
+/// Goal: a command over HTTP has the caller's grants in every database, and clearing a database is audited.
+#[test]
+fn commands_over_http_keep_to_the_grants() {
+    let (_directory, node, admin, bob) = stage();
+    let status = |holder: &Holder, words: Value| {
+        holder.ask(&node, "POST", "/v1/command", &json!({ "command": words, "database": 1 })).status
+    };
+    for (key, expected) in KEYS.into_iter().zip([(200, 200), (200, 403), (403, 403)]) {
+        assert_eq!(status(&admin, json!(["SADD", key, "a"])), 200);
+        assert_eq!((status(&bob, json!(["SCARD", key])), status(&bob, json!(["SADD", key, "b"]))), expected);
+    }
+    assert_eq!(status(&bob, json!(["SUNIONSTORE", "app:2", "other:1"])), 403);
+    assert_eq!(status(&bob, json!(["FLUSHDB"])), 403);
+    assert_eq!(status(&Holder::nobody(), json!(["SCARD", "app:1"])), 401);
+    assert_eq!(bob.send(&node, "DELETE", "/v1/kv?confirm=all&database=1").status, 403);
+    assert_eq!(scanned(&bob, &node, "?database=1"), ["app:1", "shared:1"]);
+    assert_eq!(admin.send(&node, "DELETE", "/v1/kv?confirm=all&database=1").json()["keys"], 3);
+    let trail = admin.send(&node, "GET", "/v1/audit?limit=1").json().to_string();
+    assert!(trail.contains(r#""clear""#) && trail.contains(r#""ada""#), "{trail}");
+}

@@ -3,6 +3,7 @@
 mod backup;
 mod bench;
 mod commands;
+mod databases;
 mod local_administration;
 mod maintenance;
 mod many;

@@ -1,6 +1,8 @@
 //! The HTTP API and the dashboard.
 
 mod api;
+mod command;
+mod databases;
 mod element_pages;
 mod http2;
 mod limits;

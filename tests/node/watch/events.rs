@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::support::{change, metric, put, send, set_all, start, watch};
+use super::support::{change, metric, put, run, send, set_all, start, watch};
 use crate::harness::events::Events;
 
 /// Goal: each way in which a key changes or goes has its cause and its version.
@@ -120,4 +120,29 @@ fn the_head_describes_an_unbuffered_stream() {
     }
     assert_eq!(metric(&node, "kvorum_commands_total", &["command=\"watch\"", "outcome=\"ok\""]), 2);
     assert_eq!(metric(&node, "kvorum_watchers", &[]), 1);
+}
+
+/// Goal: a watch gets the changes of its database alone, with the type of a collection and without a value for it.
+#[test]
+fn events_have_their_database_and_type() {
+    let (_directory, node) = start(&[]);
+    let (mut first, mut second) = (watch(&node, "", &[]), watch(&node, "database=2&key=k&values=true", &[]));
+    run(&node, 1, json!(["SET", "k", "v"]));
+    run(&node, 1, json!(["FLUSHDB"]));
+    let script = [
+        (json!(["HSET", "k", "f", "v"]), json!({ "key": "k", "cause": "put", "type": "hash" })),
+        (json!(["HDEL", "k", "f"]), json!({ "key": "k", "cause": "delete", "type": "hash" })),
+        (json!(["SET", "k", "v"]), json!({ "key": "k", "cause": "put", "value": "v" })),
+        (json!(["FLUSHDB"]), json!({ "cause": "clear" })),
+    ];
+    for (words, expected) in script {
+        run(&node, 2, words);
+        let mut data = change(&mut second).data;
+        let fields = data.as_object_mut().expect("an object");
+        assert_eq!(fields.remove("database"), Some(json!(2)));
+        assert!(fields.remove("version").is_some());
+        assert_eq!(data, expected);
+    }
+    let version = put(&node, "last", b"v");
+    assert_eq!(change(&mut first).data, json!({ "key": "last", "cause": "put", "version": version }));
 }

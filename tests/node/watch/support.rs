@@ -69,6 +69,12 @@ pub(crate) fn send(node: &Node, method: &str, path: &str, document: &Value) -> V
     response.json()
 }
 
+/// The result of a Redis command.
+#[track_caller]
+pub(crate) fn run(node: &Node, database: u8, words: Value) -> Value {
+    send(node, "POST", "/v1/command", &json!({ "command": words, "database": database }))["result"].take()
+}
+
 /// The position of a scan.
 pub(crate) fn position(node: &Node) -> String {
     node.get("/v1/kv").json()["position"].as_str().expect("a position").to_owned()
