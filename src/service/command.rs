@@ -1,6 +1,6 @@
 //! Single Redis commands, for front-ends that have no Redis connection.
 
-use super::command_reply::{CommandReply, Token, Tokens};
+use super::command_reply::{Token, Tokens};
 use super::error::{Code, Error};
 use super::kv::Kv;
 use crate::commands::{self, Call, Failure, Lookup, Protocol, Replies, Request, Requests, Terms};
@@ -16,18 +16,6 @@ impl Kv {
     /// # Errors
     /// An error reply becomes the error of its code, or else [`Error::InvalidArgument`] with its text.
     pub(crate) async fn command(
-        &self,
-        principal: &Principal,
-        database: Database,
-        words: &[&[u8]],
-        consistency: Consistency,
-    ) -> Result<CommandReply, Error> {
-        let mut tokens = self.command_tokens(principal, database, words, consistency).await?;
-        tokens.tree().ok_or_else(|| Error::unexpected("the reply to a command"))
-    }
-
-    /// As [`Kv::command`], for a reply that may be large.
-    pub(crate) async fn command_tokens(
         &self,
         principal: &Principal,
         database: Database,

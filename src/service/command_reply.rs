@@ -1,13 +1,12 @@
 //! The reply to a Redis command, for front-ends that do not speak RESP.
 //!
-//! A tree is the convenient form. It can take ten times the memory of the encoded reply, so a front-end that passes on
-//! replies of any size reads [`Tokens`] instead.
+//! It is read token by token, because a tree can take ten times the memory of the encoded reply.
 
 use bytes::Bytes;
 
-/// A reply that is no error. Strings share the memory of the encoded reply.
+/// A part of a reply. Strings share the memory of the encoded reply.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum CommandReply {
+pub(crate) enum Token {
     Null,
     Integer(i64),
     /// It may be infinite.
@@ -15,20 +14,7 @@ pub(crate) enum CommandReply {
     String(Bytes),
     /// A short word, such as `OK`.
     Status(Bytes),
-    /// An array or a set.
-    Array(Vec<CommandReply>),
-    Map(Vec<(CommandReply, CommandReply)>),
-}
-
-/// A part of a reply.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Token {
-    Null,
-    Integer(i64),
-    Double(f64),
-    String(Bytes),
-    Status(Bytes),
-    /// This many elements follow.
+    /// An array or a set: this many elements follow.
     Array(usize),
     /// This many pairs of a key and a value follow.
     Map(usize),
@@ -50,23 +36,6 @@ impl Tokens {
                 None => 0,
             };
         }
-    }
-
-    /// Reads one whole reply.
-    pub(super) fn tree(&mut self) -> Option<CommandReply> {
-        Some(match self.next()? {
-            Token::Null => CommandReply::Null,
-            Token::Integer(number) => CommandReply::Integer(number),
-            Token::Double(number) => CommandReply::Double(number),
-            Token::String(bytes) => CommandReply::String(bytes),
-            Token::Status(bytes) => CommandReply::Status(bytes),
-            Token::Array(length) => {
-                CommandReply::Array((0..length).map(|_| self.tree()).collect::<Option<_>>()?)
-            }
-            Token::Map(pairs) => {
-                CommandReply::Map((0..pairs).map(|_| self.tree().zip(self.tree())).collect::<Option<_>>()?)
-            }
-        })
     }
 
     /// Takes `length` bytes and the line break after them.
@@ -100,7 +69,6 @@ impl Iterator for Tokens {
 
 #[cfg(test)]
 mod tests {
-    use super::CommandReply::{Array, Double, Integer, Map, Null, Status};
     use super::*;
 
     const NESTED: &str =
@@ -108,13 +76,19 @@ mod tests {
 
     #[test]
     fn every_type_is_parsed() {
-        let string = |text: &'static str| CommandReply::String(text.into());
-        let map = Map(vec![(string("a\r\n"), Array(vec![string("")]))]);
-        let wanted =
-            vec![Null, Integer(-3), Double(f64::NEG_INFINITY), Status("OK".into()), string("a"), map];
-        assert_eq!(Tokens(NESTED.into()).tree(), Some(Array(wanted)));
-        for broken in ["", "\r\n", "-ERR\r\n", "*2\r\n:1\r\n", "$3\r\nab\r\n", ":x\r\n"] {
-            assert_eq!(Tokens(broken.into()).tree(), None, "{broken:?}");
+        let string = |text: &'static str| Token::String(text.into());
+        let scalars = [
+            Token::Null,
+            Token::Integer(-3),
+            Token::Double(f64::NEG_INFINITY),
+            Token::Status("OK".into()),
+            string("a"),
+        ];
+        let map = [Token::Map(1), string("a\r\n"), Token::Array(1), string("")];
+        let wanted = [&[Token::Array(6)][..], &scalars, &map].concat();
+        assert_eq!(Tokens(NESTED.into()).collect::<Vec<_>>(), wanted);
+        for broken in ["", "\r\n", "-ERR\r\n", "$3\r\nab\r\n", ":x\r\n"] {
+            assert_eq!(Tokens(broken.into()).next(), None, "{broken:?}");
         }
     }
 

@@ -59,7 +59,7 @@ pub use caller::{Caller, Origin, SessionChange};
 pub(crate) use caller::{Forwarded, with_deadline};
 pub use cluster::{ClusterView, MAX_VOTERS};
 pub(crate) use cluster_stats::ClusterStats;
-pub(crate) use command_reply::{CommandReply, Token, Tokens};
+pub(crate) use command_reply::{Token, Tokens};
 pub use condition::{MemberState, Quorum};
 pub(crate) use content::{CollectionEntry, Content};
 pub use counters::Operations;

@@ -148,7 +148,7 @@ impl Many {
         let (document, _room) = command.value(&self.0.bodies).await?;
         let (database, words) = words(document)?;
         let words: Vec<_> = words.iter().map(Vec::as_slice).collect();
-        let run = kv.command_tokens(&caller.principal, database, &words, self.0.consistency(consistency.0));
+        let run = kv.command(&caller.principal, database, &words, self.0.consistency(consistency.0));
         Ok(CommandResult::new(coding, Origin::scope(caller.origin.address, run).await?))
     }
 }
