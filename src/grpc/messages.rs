@@ -42,10 +42,10 @@ pub struct PutRequest {
     pub value: ::prost::bytes::Bytes,
     #[prost(message, optional, tag = "3")]
     pub condition: ::core::option::Option<Condition>,
-    #[prost(oneof = "put_request::Expiry", tags = "4, 5, 6")]
-    pub expiry: ::core::option::Option<put_request::Expiry>,
     #[prost(uint32, tag = "7")]
     pub database: u32,
+    #[prost(oneof = "put_request::Expiry", tags = "4, 5, 6")]
+    pub expiry: ::core::option::Option<put_request::Expiry>,
 }
 pub mod put_request {
     #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Oneof)]
@@ -105,10 +105,10 @@ pub struct ExpireRequest {
     pub key: ::prost::bytes::Bytes,
     #[prost(message, optional, tag = "2")]
     pub condition: ::core::option::Option<Condition>,
-    #[prost(oneof = "expire_request::Expiry", tags = "3, 4, 5")]
-    pub expiry: ::core::option::Option<expire_request::Expiry>,
     #[prost(uint32, tag = "6")]
     pub database: u32,
+    #[prost(oneof = "expire_request::Expiry", tags = "3, 4, 5")]
+    pub expiry: ::core::option::Option<expire_request::Expiry>,
 }
 pub mod expire_request {
     #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Oneof)]
@@ -238,10 +238,10 @@ pub struct WatchRequest {
     pub after: ::prost::alloc::string::String,
     #[prost(bool, tag = "4")]
     pub values: bool,
-    #[prost(oneof = "watch_request::Keys", tags = "1, 2")]
-    pub keys: ::core::option::Option<watch_request::Keys>,
     #[prost(uint32, tag = "5")]
     pub database: u32,
+    #[prost(oneof = "watch_request::Keys", tags = "1, 2")]
+    pub keys: ::core::option::Option<watch_request::Keys>,
 }
 pub mod watch_request {
     #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
@@ -283,7 +283,7 @@ pub struct Event {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct StatsRequest {
 }
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct StatsResponse {
     #[prost(uint64, tag = "1")]
     pub node: u64,
@@ -312,7 +312,7 @@ pub struct StatsResponse {
     #[prost(message, optional, tag = "13")]
     pub raft: ::core::option::Option<RaftStats>,
     #[prost(message, repeated, tag = "14")]
-    pub databases: Vec<DatabaseStats>,
+    pub databases: ::prost::alloc::vec::Vec<DatabaseStats>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct StoreStats {
@@ -330,6 +330,15 @@ pub struct StoreStats {
     pub max_value_bytes: u64,
     #[prost(uint64, tag = "7")]
     pub revision: u64,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DatabaseStats {
+    #[prost(uint32, tag = "1")]
+    pub database: u32,
+    #[prost(uint64, tag = "2")]
+    pub keys: u64,
+    #[prost(uint64, tag = "3")]
+    pub keys_with_ttl: u64,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct OperationStats {
@@ -421,6 +430,39 @@ impl Consistency {
 }
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
+pub enum Type {
+    Unspecified = 0,
+    String = 1,
+    List = 2,
+    Set = 3,
+    Zset = 4,
+    Hash = 5,
+}
+impl Type {
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "TYPE_UNSPECIFIED",
+            Self::String => "TYPE_STRING",
+            Self::List => "TYPE_LIST",
+            Self::Set => "TYPE_SET",
+            Self::Zset => "TYPE_ZSET",
+            Self::Hash => "TYPE_HASH",
+        }
+    }
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "TYPE_UNSPECIFIED" => Some(Self::Unspecified),
+            "TYPE_STRING" => Some(Self::String),
+            "TYPE_LIST" => Some(Self::List),
+            "TYPE_SET" => Some(Self::Set),
+            "TYPE_ZSET" => Some(Self::Zset),
+            "TYPE_HASH" => Some(Self::Hash),
+            _ => None,
+        }
+    }
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
 pub enum Cause {
     Unspecified = 0,
     Put = 1,
@@ -452,8 +494,3 @@ impl Cause {
         }
     }
 }
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct DatabaseStats { #[prost(uint32, tag = "1")] pub database: u32, #[prost(uint64, tag = "2")] pub keys: u64, #[prost(uint64, tag = "3")] pub keys_with_ttl: u64 }
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
-#[repr(i32)]
-pub enum Type { Unspecified = 0, String = 1, List = 2, Set = 3, Zset = 4, Hash = 5 }
