@@ -124,8 +124,8 @@ impl Many {
     /// Run a Redis command
     ///
     /// Runs one command on strings, hashes, lists, sets or sorted sets, with the permissions of the caller.
-    /// Blocking commands (`BLPOP`) and commands of the connection or the server (`MULTI`, `SELECT`, `INFO`) get
-    /// 400. Use `GET /v1/kv` instead of `SCAN` and `KEYS`.
+    /// Blocking commands (`BLPOP`) and commands of the connection or the server (`MULTI`, `SELECT`, `INFO`) are
+    /// rejected. Use `GET /v1/kv` instead of `SCAN` and `KEYS`.
     ///
     /// An error reply becomes a problem document: `wrong-type`, `forbidden`, `out-of-memory`, `conflict` if the
     /// feature level is too low, or else `invalid-argument` with the text of the reply.
