@@ -191,6 +191,10 @@ impl Generator {
             };
         }
         let template = self.unused.swap_remove(self.luck.below(self.unused.len()));
+        if SORT.contains(&template) {
+            // After a number out of range, SORT in Redis rejects valid numbers until another command has parsed one.
+            self.script("ZADD none XX 1 a");
+        }
         self.script(template);
         let command = self.commands.last_mut().expect("a template has a command");
         match self.luck.below(40) {
