@@ -1,14 +1,12 @@
 //! The list of all families.
 
-use super::{
-    bits, database, expiry, generic, hash, list, object, set, sort, sorted_set, string, subsequence, update,
-};
+use super::{bits, database, expiry, generic, hash, list, object, set, sort, sorted_set, string};
 use crate::commands::spec::Family;
 
 pub(in crate::commands) const FAMILIES: &[Family] = &[
     string::COMMANDS,
-    update::COMMANDS,
-    subsequence::COMMANDS,
+    string::update::COMMANDS,
+    string::subsequence::COMMANDS,
     hash::COMMANDS,
     set::COMMANDS,
     set::COMBINE_COMMANDS,

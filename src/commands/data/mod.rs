@@ -13,7 +13,5 @@ mod set;
 mod sort;
 mod sorted_set;
 mod string;
-mod subsequence;
-mod update;
 
 pub(super) use families::FAMILIES;

@@ -1,5 +1,8 @@
 //! Commands on values: GET, SET and their variants.
 
+pub(super) mod subsequence;
+pub(super) mod update;
+
 use bytes::Bytes;
 
 use super::expiry::{Unit, was_there};
