@@ -105,6 +105,22 @@ impl Decimal {
             ..=-4_951 => return None,
             _ => {}
         }
+        let rounded = match (significant, power) {
+            (..=38, -26..=0) => Decimal::of_few_digits(is_negative, digits, power),
+            _ => Decimal::of_many_digits(is_negative, digits, power),
+        };
+        Some(rounded.map_or(Number::Infinite, Number::Finite))
+    }
+
+    /// The common case in one division: 38 digits fit in 128 bits, and 5^26 leaves a quotient of 66 bits.
+    fn of_few_digits(is_negative: bool, digits: &[u8], power: i64) -> Option<Decimal> {
+        let whole = digits.iter().fold(0_u128, |whole, digit| whole * 10 + u128::from(digit - b'0'));
+        let shift = whole.leading_zeros();
+        let (above, below) = (whole << shift, 5_u128.pow(-power as u32));
+        Decimal::round(is_negative, above / below, power - i64::from(shift), above % below > 0)
+    }
+
+    fn of_many_digits(is_negative: bool, digits: &[u8], power: i64) -> Option<Decimal> {
         let (mut above, mut below) = (Big::default(), Big(vec![1]));
         digits.iter().for_each(|digit| above.multiply_add(10, u32::from(digit - b'0')));
         let scaled = if power < 0 { &mut below } else { &mut above };
@@ -117,8 +133,7 @@ impl Decimal {
             below.shift_left(-shift as usize)
         }
         let (quotient, is_more) = above.divide(&below);
-        let rounded = Decimal::round(is_negative, quotient, -shift, is_more);
-        Some(rounded.map_or(Number::Infinite, Number::Finite))
+        Decimal::round(is_negative, quotient, -shift, is_more)
     }
 
     /// Writes up to seventeen digits after the point, without the zeros at their end.
@@ -264,6 +279,24 @@ mod tests {
         assert_eq!(sum("1e4932", "9e4932"), None, "it is too large");
         for text in ["", "-", ".", "1x", "e5", "1e", " 1", "1 ", "nan", "1e-5000"] {
             assert_eq!(Decimal::parse(text.as_bytes()), None, "{text:?}");
+        }
+    }
+
+    /// Goal: the short division rounds as the long one does, halves included.
+    #[test]
+    fn both_divisions_agree() {
+        let mut number = 1_u128;
+        let random = std::iter::repeat_with(|| {
+            number = number.wrapping_mul(0x2360_ed05_1fc6_5da4_4385_df64_9fcc_f645).wrapping_add(1);
+            (number >> 2 >> (number >> 121)).max(1)
+        });
+        let halves = (1..8).flat_map(|low| [1, 5, 625].map(|factor| ((1 << 64) + low) * factor));
+        for whole in random.take(200).chain(halves) {
+            let digits = whole.to_string().into_bytes();
+            for power in -26..=0 {
+                let short = Decimal::of_few_digits(false, &digits, power);
+                assert_eq!(short, Decimal::of_many_digits(false, &digits, power), "{whole}e{power}");
+            }
         }
     }
 
