@@ -11,6 +11,7 @@ pub mod link;
 pub mod network;
 mod node;
 pub mod ports;
+pub mod queue;
 pub mod replies;
 pub mod require;
 pub mod shim;

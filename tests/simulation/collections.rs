@@ -11,9 +11,9 @@ use tokio::time::{Duration, Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use crate::check;
+use crate::harness::queue::{self, Call, Event};
 use crate::history::{Ask, History, Op, Told};
 use crate::host::{Crash, Host};
-use crate::queue::{self, Call, Event};
 use crate::random::Random;
 use crate::redis::{Connection, Reply};
 use crate::run::{eventually, in_simulated_time};

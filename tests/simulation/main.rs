@@ -22,6 +22,9 @@
     reason = "the rig looks at threads, measures itself and says which seed it runs"
 )]
 
+#[path = "../harness/mod.rs"]
+mod harness;
+
 mod admission;
 mod chaos;
 mod check;
@@ -36,8 +39,6 @@ mod logs;
 mod net;
 mod pipe;
 mod processor;
-#[path = "../cluster/linearizability/queue.rs"]
-mod queue;
 mod quiet;
 mod random;
 mod reading;

@@ -11,11 +11,11 @@ use super::client::{Addresses, Refusal, Wire};
 use super::history::{Answer, Condition, Operation};
 use super::live::{MIN_ANSWERS, Over, kill_and_stop_leader, run};
 use super::nemesis::Cluster;
-use super::queue::{self, Call, Event};
 use super::redis::{Redis, Reply, is_refused, refusal};
 use super::register::Random;
 use super::transactions::connect;
 use crate::harness::eventually;
+use crate::harness::queue::{self, Call, Event};
 
 const QUEUE_CLIENTS: u64 = 6;
 

@@ -13,7 +13,7 @@
 //! | `exhaustive` | the checker against a search without any cleverness |
 //! | `client`, `nemesis`, `live` | three real nodes under a dozen clients, killed and stopped meanwhile |
 //! | `redis`, `transactions` | the same for Redis clients, and their transactions |
-//! | `queue`, `collections` | the rules of a queue; the same real nodes with hashes and lists |
+//! | `collections` | the same for hashes and lists |
 //! | `accounts` | the same for clients that have to log in |
 //! | `hops` | clients that read at one node after the other, under large batches |
 //! | `shown` | the same for the data that a node shows beside values |
@@ -32,7 +32,6 @@ mod live;
 mod model;
 mod nemesis;
 mod planted;
-mod queue;
 mod redis;
 mod register;
 mod report;

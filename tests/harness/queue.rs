@@ -1,4 +1,4 @@
-//! Checks the history of a queue whose elements are all different. The simulation uses this file too.
+//! Checks the history of a queue whose elements are all different.
 //!
 //! Such a history needs no search for an order. These rules judge it:
 //!
