@@ -3,7 +3,7 @@
 use super::connection::ok;
 use super::info::policy;
 use crate::commands::{Failure, Output, Request, glob};
-use crate::model::{Eviction, SettingsChange};
+use crate::model::{Database, Eviction, Level, SettingsChange};
 use crate::net::KEEP_ALIVE;
 use crate::resp::session::Session;
 use crate::resp::wire::MAX_BULK_BYTES;
@@ -25,7 +25,7 @@ async fn parameters(session: &Session) -> Result<Vec<(&'static str, String)>, Fa
         ("appendonly", own("yes")),
         ("bind", address.ip().to_string()),
         ("cluster-enabled", own(if session.shared.cluster_mode { "yes" } else { "no" })),
-        ("databases", own("1")),
+        ("databases", if kv.level_in_force() < Level::TYPES { 1 } else { Database::COUNT }.to_string()),
         ("maxclients", session.shared.max_connections.to_string()),
         ("maxmemory", settings.max_bytes.to_string()),
         ("maxmemory-policy", own(policy(settings.eviction))),

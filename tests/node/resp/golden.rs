@@ -22,12 +22,16 @@ fn stories() -> Vec<PathBuf> {
     stories
 }
 
+/// The files are recorded with one database, and level 4 has 16.
+fn with_databases(story: &str) -> String {
+    story.replace("\nSELECT 1\n", "\nSELECT 16\n").replace("\ndatabases\n$1\n1\n", "\ndatabases\n$2\n16\n")
+}
+
 /// The bytes that a block stands for.
 fn bytes(block: &str) -> Vec<u8> {
     let mut bytes = Vec::new();
     for line in block.lines().filter(|line| !line.starts_with('#')) {
-        // The stories stay as they were recorded, when database 1 was the first that did not exist.
-        let mut rest = if line == "SELECT 1" { "SELECT 16" } else { line };
+        let mut rest = line;
         let mut goes_on = false;
         while let Some(character) = rest.chars().next() {
             let (byte, length) = match rest.as_bytes() {
@@ -105,7 +109,7 @@ fn exchanges_go_as_they_are_written() {
     let stories = stories();
     assert!(stories.len() >= 5, "the stories are there: {stories:?}");
     for path in stories {
-        let story = std::fs::read_to_string(&path).expect("a story");
+        let story = with_databases(&std::fs::read_to_string(&path).expect("a story"));
         let told = told(&story, address);
         if std::env::var_os("UPDATE_GOLDEN").is_some() {
             std::fs::write(&path, &told).expect("the golden file is writable");
