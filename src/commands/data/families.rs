@@ -4,7 +4,7 @@ use super::{bits, database, expiry, generic, hash, list, object, set, sort, sort
 use crate::commands::spec::Family;
 
 pub(in crate::commands) const FAMILIES: &[Family] = &[
-    string::COMMANDS,
+    string::value::COMMANDS,
     string::update::COMMANDS,
     string::subsequence::COMMANDS,
     hash::COMMANDS,
