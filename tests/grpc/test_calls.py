@@ -131,7 +131,7 @@ def test_scan_then_watch_and_resume_on_other_nodes(nodes, kv):
     )
     first, second = events(watch(nodes.kv(1), prefix=b"list:", after=pages[0].position, values=True))
     fields = {"key": b"list:0", "value": b"new", "version": written.put.version, "expires_at": 2**52}
-    assert first == pb.Event(cause=pb.CAUSE_PUT, position=first.position, more=True, **fields)
+    assert first == pb.Event(cause=pb.CAUSE_PUT, type=pb.TYPE_STRING, position=first.position, more=True, **fields)
     assert (second.key, second.cause, second.more) == (b"list:1", pb.CAUSE_DELETE, False)
     assert list(events(watch(nodes.kv(2), prefix=b"list:", after=first.position))) == [second]
     with fails("OUT_OF_RANGE", "compacted"):
@@ -303,7 +303,7 @@ def test_grpcurl(nodes):
         return json.loads(grpcurl(f"kvorum.v1.Kv/{method}", data=data, status=status))
 
     assert {"kvorum.v1.Kv", "grpc.health.v1.Health"} <= set(grpcurl("list", token=None).split())
-    assert "// Reads a key." in grpcurl("describe", "kvorum.v1.Kv", token=None)
+    assert "// Reads a string." in grpcurl("describe", "kvorum.v1.Kv", token=None)
     assert json.loads(grpcurl("grpc.health.v1.Health/Check", token=None)) == {"status": "SERVING"}
     assert "unknown service" in grpcurl("grpc.health.v1.Health/Check", data={"service": "other"}, status=64 + 5)
     key = "Y3VybA=="
