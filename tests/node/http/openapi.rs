@@ -127,7 +127,7 @@ fn fit(schemas: &Value, name: &str, schema: &Value, example: &serde_json::Map<St
                 let of = of.rsplit('/').next().expect("a name");
                 fit(schemas, of, &schemas[of], value);
             }
-                        // The result of a command can have any type.
+            // The result of a command can have any type.
             (None, _) if (name, field.as_str()) == ("CommandResult", "result") => {}
             (None, None) => {
                 let kind = match value {
