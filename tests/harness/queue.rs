@@ -14,7 +14,7 @@
 
 use std::collections::BTreeMap;
 
-/// What a client did, as far as it knows. A pop that was rejected, or whose wait timed out, is not recorded.
+/// An operation as its client saw it. A pop that was rejected, or whose wait timed out, is not recorded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Event {
     Pushed(u64),

@@ -71,7 +71,7 @@ impl fmt::Display for Summary {
     }
 }
 
-/// What clients do. They always read and write strings.
+/// The commands that clients send. Every workload reads and writes strings.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Workload {
     Strings,

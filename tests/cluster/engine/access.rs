@@ -1,4 +1,4 @@
-//! Who may run a command, and from which feature level on.
+//! Grants and feature levels of commands.
 
 use serde_json::{Value, json};
 

@@ -102,7 +102,7 @@ pub(super) fn ask(link: &mut Link, command: Words) -> Reply {
     Reply::parse(&mut link.reply().as_slice())
 }
 
-/// What came of a command.
+/// The result of a command.
 pub(super) struct Outcome {
     /// For a command of an executed transaction, its part of the reply to EXEC.
     pub(super) reply: Reply,
