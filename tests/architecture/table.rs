@@ -66,7 +66,7 @@ pub(crate) const FLOORS: &[Layer] = &[
     ("cli", "exit time key tls load arguments terminal client commands bench run"),
     ("http", "codec documents api openapi server probe"),
     ("resp", "wire session control execute server"),
-    ("commands", "glob decimal protocol spec control data table page batch evaluate"),
+    ("commands", "glob decimal protocol lua spec control data table page batch evaluate"),
     (
         "store",
         "level hash accounts globals collection keyspace limits transaction view copy events effects state write read \
@@ -117,6 +117,7 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "lz4_flex", places: &["raft/"] },
     Home { name: "memmap2", places: &["store/"] },
     Home { name: "mimalloc", places: &["main.rs"] },
+    Home { name: "mlua", places: &["commands/lua/"] },
     Home { name: "openraft", places: &["raft/"] },
     Home { name: "opentelemetry", places: &["telemetry/"] },
     Home { name: "opentelemetry_proto", places: &["telemetry/"] },
@@ -130,7 +131,8 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "rand", places: &["cli/", "commands/"] },
     Home { name: "rand_distr", places: &["cli/"] },
     Home { name: "rcgen", places: &["cli/"] },
-    Home { name: "rmp", places: &["model/", "raft/"] },
+    Home { name: "redis", places: &["cli/"] },
+    Home { name: "rmp", places: &["commands/lua/", "model/", "raft/"] },
     Home { name: "rmpv", places: &["http/"] },
     Home { name: "rustix", places: &["disk/", "clock.rs", "app/", "cli/", "config/", "net/", "telemetry/"] },
     Home {
@@ -140,6 +142,7 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "rustls_native_certs", places: &["cli/"] },
     Home { name: "serde", places: &["cli/", "config/", "history/", "http/", "raft/", "ui/"] },
     Home { name: "serde_json", places: &["cli/", "history/", "http/", "kubernetes/", "raft/", "ui/"] },
+    Home { name: "sha1", places: &["model/"] },
     Home { name: "sha2", places: &["auth/", "http/"] },
     Home { name: "siphasher", places: &["store/"] },
     Home { name: "sled", places: &["history/"] },
