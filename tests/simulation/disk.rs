@@ -99,8 +99,7 @@ impl Arm {
         let latency = self.random.lock().micros(most / 4, most);
         let (done, wait) = std::sync::mpsc::channel();
         if self.waiting.send(Waiting { latency, done }).is_ok() {
-            // An error: the simulation is over.
-            let _ = wait.recv();
+            self.threads.wait(&wait);
         }
     }
 }

@@ -11,12 +11,31 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::os::unix::fs::FileExt;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, RecvTimeoutError};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 
+/// How often a waiting thread checks whether the simulation is over, in real time.
+const END_CHECK_INTERVAL: Duration = Duration::from_millis(200);
+
 /// The threads of one simulation. Cheap to clone; clones are the same.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Threads(Arc<Mutex<BTreeMap<u64, File>>>);
+pub(crate) struct Threads {
+    known: Arc<Mutex<BTreeMap<u64, File>>>,
+    is_over: Arc<AtomicBool>,
+}
+
+/// Ends all waits of the threads when it is dropped. Drop it before the runtime: a runtime drops its tasks in any
+/// order, and a task that drops a log joins its writer, which may wait for another task.
+pub(crate) struct Release(pub(crate) Threads);
+
+impl Drop for Release {
+    fn drop(&mut self) {
+        self.0.is_over.store(true, Ordering::SeqCst);
+    }
+}
 
 thread_local! {
     /// The simulation in which this thread is known, and that it is a thread of the log.
@@ -44,12 +63,19 @@ impl Threads {
         let link = std::fs::read_link("/proc/thread-self").expect("Linux has it");
         let id = link.file_name().and_then(|id| id.to_str()?.parse().ok()).expect("a thread id");
         let stat = File::open("/proc/thread-self/stat").expect("a thread has its figures");
-        self.0.lock().insert(id, stat);
+        self.known.lock().insert(id, stat);
+    }
+
+    /// Blocks until a task signals, or the simulation is over.
+    pub(crate) fn wait(&self, signal: &Receiver<()>) {
+        while !self.is_over.load(Ordering::SeqCst)
+            && signal.recv_timeout(END_CHECK_INTERVAL) == Err(RecvTimeoutError::Timeout)
+        {}
     }
 
     /// Returns when all threads sleep. Called when the runtime has nothing to do.
     pub(crate) fn settle(&self) {
-        let mut threads = self.0.lock();
+        let mut threads = self.known.lock();
         let mut any_awake = true;
         while std::mem::take(&mut any_awake) {
             threads.retain(|_, stat| match state(stat) {

@@ -17,7 +17,7 @@ use crate::host::{Host, World};
 use crate::logins::Visitor;
 use crate::logs::Logs;
 use crate::net::{Net, SHORT, WHOLE};
-use crate::quiet::Threads;
+use crate::quiet::{Release, Threads};
 use crate::random::Random;
 
 /// Clients that work at the same time.
@@ -96,6 +96,7 @@ pub(crate) fn in_simulated_time<F: Future>(seed: u64, happens: impl FnOnce(World
         .on_thread_park(move || settling.settle())
         .build()
         .expect("a runtime");
+    let _release = Release(threads.clone());
     runtime.block_on(async {
         let begin = Instant::now();
         let mut random = Random::new(seed);
