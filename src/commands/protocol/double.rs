@@ -13,13 +13,13 @@ const TEXT_BYTES: usize = 32;
 
 /// The text of a double, on the stack.
 #[derive(Default)]
-pub(super) struct Double {
+pub(crate) struct Double {
     bytes: [u8; TEXT_BYTES],
     len: usize,
 }
 
 impl Double {
-    pub(super) fn new(number: f64) -> Double {
+    pub(crate) fn new(number: f64) -> Double {
         let mut text = Double::default();
         if number.is_nan() {
             text.push(b"nan");
@@ -39,7 +39,7 @@ impl Double {
         text
     }
 
-    pub(super) fn as_bytes(&self) -> &[u8] {
+    pub(crate) fn as_bytes(&self) -> &[u8] {
         &self.bytes[..self.len]
     }
 

@@ -8,6 +8,7 @@ mod request;
 
 pub use args::integer;
 pub(crate) use args::{Args, float, lenient_float};
+pub(crate) use double::Double;
 pub(crate) use failure::Failure;
 pub(crate) use output::{Output, Protocol, error_code};
 pub(crate) use request::Span;

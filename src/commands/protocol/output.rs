@@ -152,9 +152,46 @@ impl Output {
     /// An error: a code in capitals and a text of one line.
     pub(crate) fn error(&mut self, text: &str) {
         self.buffer.push(b'-');
-        // A line break would end the reply.
-        self.buffer.extend(text.bytes().map(|byte| if matches!(byte, b'\r' | b'\n') { b' ' } else { byte }));
+        self.buffer.extend(unbroken(text.as_bytes()));
         self.buffer.extend_from_slice(b"\r\n");
+    }
+
+    /// A simple string of any bytes. Line breaks become spaces.
+    pub(crate) fn simple_bytes(&mut self, text: &[u8]) {
+        self.unbroken_line(b'+', text);
+    }
+
+    /// An error of any bytes. Line breaks become spaces.
+    pub(crate) fn error_bytes(&mut self, text: &[u8]) {
+        self.unbroken_line(b'-', text);
+    }
+
+    /// A boolean. RESP2 has none, and gets 1 or 0.
+    pub(crate) fn boolean(&mut self, value: bool) {
+        match self.protocol {
+            Protocol::Two => self.integer(value.into()),
+            Protocol::Three => self.line(b'#', if value { b"t" } else { b"f" }),
+        }
+    }
+
+    /// A number of any length. RESP2 gets a string. Line breaks become spaces.
+    pub(crate) fn big_number(&mut self, digits: &[u8]) {
+        match self.protocol {
+            Protocol::Two => self.bulk(&unbroken(digits).collect::<Vec<_>>()),
+            Protocol::Three => self.unbroken_line(b'(', digits),
+        }
+    }
+
+    /// A string with a format such as `txt`. RESP2 gets the string alone.
+    pub(crate) fn verbatim(&mut self, format: [u8; 3], text: &[u8]) {
+        let length = "txt:".len() + text.len();
+        if self.protocol == Protocol::Two {
+            self.bulk(text);
+        } else if !self.drops(|| length + "=\r\n\r\n".len() + digits(length)) {
+            self.number(b'=', length as i64);
+            self.buffer.extend_from_slice(&format);
+            self.line(b':', text);
+        }
     }
 
     /// A number.
@@ -289,6 +326,14 @@ impl Output {
         self.buffer.extend_from_slice(b"\r\n");
     }
 
+    fn unbroken_line(&mut self, kind: u8, text: &[u8]) {
+        if !self.drops(|| text.len() + "+\r\n".len()) {
+            self.buffer.push(kind);
+            self.buffer.extend(unbroken(text));
+            self.buffer.extend_from_slice(b"\r\n");
+        }
+    }
+
     #[inline]
     fn number(&mut self, kind: u8, value: i64) {
         match value {
@@ -320,6 +365,11 @@ impl Output {
         self.buffer.extend_from_slice(digits.get(start..).unwrap_or_default());
         self.buffer.extend_from_slice(b"\r\n");
     }
+}
+
+/// The text with spaces for line breaks, which would end a reply.
+fn unbroken(text: &[u8]) -> impl Iterator<Item = u8> {
+    text.iter().map(|&byte| if matches!(byte, b'\r' | b'\n') { b' ' } else { byte })
 }
 
 fn digits(number: usize) -> usize {

@@ -1,0 +1,70 @@
+//! The text of a script before Lua parses it: the `#!lua` line, and a bound on the work of the parser.
+
+use std::borrow::Cow;
+
+use crate::commands::protocol::Failure;
+
+/// The parser cannot be interrupted, and its time is quadratic in the length of a chain of these words.
+const JUMP_WORDS: [&[u8]; 4] = [b"and", b"or", b"elseif", b"break"];
+const MAX_JUMP_WORDS: usize = 20_000;
+
+/// Lua reads a source that starts with this byte as bytecode, which can corrupt memory.
+const BYTECODE_MARK: u8 = 0x1b;
+
+/// Flags of the `#!lua flags=...` line.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Header {
+    /// The script may only read.
+    pub(crate) no_writes: bool,
+}
+
+/// Reads the `#!lua` line of a script, if it has one.
+pub(crate) fn header(source: &[u8]) -> Result<Header, Failure> {
+    let mut header = Header::default();
+    let line = String::from_utf8_lossy(split(source)?.0);
+    let mut words = line.split_ascii_whitespace();
+    if let Some(engine) = words.next().filter(|&engine| engine != "#!lua") {
+        return Err(Failure::new(format!("ERR Unexpected engine in script shebang: {engine}")));
+    }
+    for word in words {
+        let Some(flags) = word.strip_prefix("flags=") else {
+            return Err(Failure::new(format!("ERR Unknown lua shebang option: {word}")));
+        };
+        for flag in flags.split(',').filter(|_| !flags.is_empty()) {
+            match flag {
+                "no-writes" => header.no_writes = true,
+                "allow-oom" | "allow-stale" | "no-cluster" | "allow-cross-slot-keys" => {}
+                _ => return Err(Failure::new(format!("ERR Unexpected flag in script shebang: {flag}"))),
+            }
+        }
+    }
+    Ok(header)
+}
+
+/// The text for the parser. Lines keep their numbers.
+pub(super) fn body(source: &[u8]) -> Result<Cow<'_, [u8]>, Failure> {
+    header(source)?;
+    let body = split(source)?.1;
+    // Digits separate words too, because a keyword can follow a number without a space.
+    let words = body.split(|byte| !byte.is_ascii_alphabetic());
+    if words.filter(|word| JUMP_WORDS.contains(word)).count() > MAX_JUMP_WORDS {
+        return Err(compile_error(&format!(
+            "a script may have at most {MAX_JUMP_WORDS} of the words 'and', 'or', 'elseif' and 'break'"
+        )));
+    }
+    Ok(if body.first() == Some(&BYTECODE_MARK) { [b" ", body].concat().into() } else { body.into() })
+}
+
+/// The reply for a script that does not compile.
+pub(super) fn compile_error(reason: &str) -> Failure {
+    Failure::new(format!("ERR Error compiling script (new function): {reason}"))
+}
+
+/// Splits off the `#!` line, without its line break.
+fn split(source: &[u8]) -> Result<(&[u8], &[u8]), Failure> {
+    if !source.starts_with(b"#!") {
+        return Ok((b"", source));
+    }
+    let end = source.iter().position(|&byte| byte == b'\n');
+    end.map(|end| source.split_at(end)).ok_or(Failure::of("ERR Invalid script shebang"))
+}
