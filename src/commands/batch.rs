@@ -92,6 +92,7 @@ impl Call<'_> {
     /// Whether its work is bounded by its own size, whatever its keys hold. A pop is fast only without a count.
     pub(crate) fn is_quick(&self) -> bool {
         self.spec.flags.has(Flags::FAST)
+            && self.spec.name != "xautoclaim"
             && !(self.request.len() == 3 && self.spec.syntax.ends_with("[count]"))
     }
 

@@ -34,5 +34,5 @@ pub(crate) use evaluate::{Pace, evaluate};
 pub use page::command_table;
 pub(crate) use protocol::{Failure, Output, Protocol, Span, error_code};
 pub use protocol::{Request, Requests, integer};
-pub(crate) use spec::{Blocking, Control, Flags, Keys, Plan, Results, Shape, Spec};
+pub(crate) use spec::{Control, Flags, Keys, Plan, Results, Shape, Spec, Wait};
 pub(crate) use table::{Lookup, all, commands, find, named, subcommands};

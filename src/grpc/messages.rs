@@ -437,6 +437,7 @@ pub enum Type {
     Set = 3,
     Zset = 4,
     Hash = 5,
+    Stream = 6,
 }
 impl Type {
     pub fn as_str_name(&self) -> &'static str {
@@ -447,6 +448,7 @@ impl Type {
             Self::Set => "TYPE_SET",
             Self::Zset => "TYPE_ZSET",
             Self::Hash => "TYPE_HASH",
+            Self::Stream => "TYPE_STREAM",
         }
     }
     pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
@@ -457,6 +459,7 @@ impl Type {
             "TYPE_SET" => Some(Self::Set),
             "TYPE_ZSET" => Some(Self::Zset),
             "TYPE_HASH" => Some(Self::Hash),
+            "TYPE_STREAM" => Some(Self::Stream),
             _ => None,
         }
     }

@@ -81,6 +81,7 @@ fn value_type(kind: Kind) -> pb::Type {
         Kind::Set => pb::Type::Set,
         Kind::SortedSet => pb::Type::Zset,
         Kind::Hash => pb::Type::Hash,
+        Kind::Stream => pb::Type::Stream,
     }
 }
 

@@ -130,6 +130,7 @@ fn kind(asked: i32) -> Result<Option<Kind>, Error> {
         pb::Type::Set => Some(Kind::Set),
         pb::Type::Zset => Some(Kind::SortedSet),
         pb::Type::Hash => Some(Kind::Hash),
+        pb::Type::Stream => Some(Kind::Stream),
     })
 }
 

@@ -71,10 +71,12 @@ pub(crate) enum Kind {
     Set = 2,
     SortedSet = 3,
     Hash = 4,
+    Stream = 5,
 }
 
 impl Kind {
-    pub(crate) const ALL: [Kind; 5] = [Kind::String, Kind::List, Kind::Set, Kind::SortedSet, Kind::Hash];
+    pub(crate) const ALL: [Kind; 6] =
+        [Kind::String, Kind::List, Kind::Set, Kind::SortedSet, Kind::Hash, Kind::Stream];
 
     pub(crate) fn from_code(code: u8) -> Option<Kind> {
         Kind::ALL.get(usize::from(code)).copied()
@@ -88,6 +90,7 @@ impl Kind {
             Kind::Set => "set",
             Kind::SortedSet => "zset",
             Kind::Hash => "hash",
+            Kind::Stream => "stream",
         }
     }
 

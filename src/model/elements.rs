@@ -10,6 +10,8 @@
 //! name    element   member   field   member
 //! value   empty     empty    value   score, as `Score` encodes it
 //! ```
+//!
+//! The names and values of a stream are described in `stream::layout`.
 
 use std::fmt;
 

@@ -22,6 +22,7 @@ mod mutation;
 mod outcome;
 mod query;
 mod settings;
+mod stream;
 mod time;
 
 pub use account::{
@@ -39,7 +40,8 @@ pub use ids::{Level, NodeId, Recency, Slot, Version};
 pub use key::{Key, KeyError};
 pub(crate) use mutation::{Edit, Mutation, Patch, Round};
 pub use outcome::{FailedCheck, Outcome, Reason};
-pub(crate) use query::Listing;
 pub use query::{Answer, Found, Item, Page, Query};
+pub(crate) use query::{Demand, Listing};
 pub use settings::{Eviction, Settings, SettingsChange, UnknownEviction};
+pub(crate) use stream::{Consumer, Delivery, Group, Section, StreamHeader, StreamId};
 pub use time::{Timestamp, Ttl, TtlError};

@@ -47,18 +47,19 @@ pub(crate) struct Patch {
     pub(crate) bytes: Bytes,
 }
 
-/// A change of a collection. Ranks count from 0: in a list from its head, in a sorted set from the lowest score.
+/// A change of a collection. Ranks count from 0: in a list from its head, in a sorted set from the lowest score,
+/// in a stream from the lowest name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Edit {
     /// Inserts elements into a list, in their order. The first one gets this rank.
     Insert { rank: usize, elements: Elements },
     /// Overwrites the elements of a list from this rank on.
     Replace { rank: usize, elements: Elements },
-    /// Adds elements to a hash, set or sorted set, one after the other. An existing name gets the new value.
+    /// Adds elements to any type but a list, one after the other. An existing name gets the new value.
     Put(Elements),
-    /// Removes elements by name from a hash, set or sorted set.
+    /// Removes elements by name from any type but a list.
     Remove(Elements),
-    /// Removes elements by rank from a list or sorted set. The ranges ascend and do not overlap.
+    /// Removes elements by rank from a list, sorted set or stream. The ranges ascend and do not overlap.
     RemoveRanges(Vec<Range<usize>>),
 }
 

@@ -1,10 +1,11 @@
 //! Queries and their answers.
 
 use std::fmt;
+use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::{Denial, Key, Kind, Slot, Timestamp, Version};
+use super::{Denial, Key, Kind, Slot, StreamId, Timestamp, Version};
 
 /// A question to the store. Answering it never changes state.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -116,5 +117,22 @@ impl Listing {
 impl From<Listing> for Page {
     fn from(Listing { items, cursor }: Listing) -> Page {
         Page { items: items.into_iter().map(|(item, _)| item).collect(), cursor }
+    }
+}
+
+/// The elements of a key that a blocked client waits for.
+#[derive(Clone, Debug)]
+pub(crate) enum Demand {
+    /// Any element of a collection of this type.
+    Elements(Kind),
+    /// An entry of a stream with a greater id.
+    After(StreamId),
+    /// An entry of a stream that the group of this name has not delivered.
+    Undelivered(Arc<[u8]>),
+}
+
+impl Demand {
+    pub(crate) fn kind(&self) -> Kind {
+        if let Demand::Elements(kind) = self { *kind } else { Kind::Stream }
     }
 }

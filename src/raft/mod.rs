@@ -65,7 +65,7 @@ pub use status::{Compaction, Figures, LeaderFigures, Status, StoreStatus, Taken}
 
 /// The accounts in the store, and the rights of a principal.
 pub use crate::store::{Accounts, Rights};
-pub(crate) use crate::store::{Collection, Fault, KeyScan, Value, View};
+pub(crate) use crate::store::{Collection, Fault, KeyScan, Stream, Value, View};
 
 /// Bytes that an entry counts toward `max_bytes`, from the lengths of its key and value.
 pub use crate::store::cost as entry_bytes;

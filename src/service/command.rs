@@ -85,10 +85,10 @@ pub(super) fn call(request: Request<'_>) -> Result<Call<'_>, Error> {
         return Err(Error::InvalidArgument(format!("unknown command '{name}'")));
     }
     let spec = Lookup::default().find(&request).map_err(|failure| error(failure.text()))?;
-    let reason = match (spec.control, spec.blocking) {
-        (None, None) => return Ok(Call { spec, request }),
+    let reason = match (spec.control, spec.may_block(&request)) {
+        (None, false) => return Ok(Call { spec, request }),
         (Some(_), _) => "needs a Redis connection",
-        (None, Some(_)) => "blocks: use its non-blocking form, or a Redis connection",
+        (None, true) => "blocks: use its non-blocking form, or a Redis connection",
     };
     Err(Error::InvalidArgument(format!("the '{}' command {reason}", spec.name.replace('|', " "))))
 }

@@ -21,8 +21,8 @@ use super::memory::{Part, Share};
 use super::pipeline::{Edit, Edited};
 use super::read_limit;
 use crate::commands::{Batch, Call, Counts, Failure, Pace, Replies, Terms, evaluate};
-use crate::model::{Database, Key, Kind, Level, Principal};
-use crate::raft::{Consistency, View, Waiter};
+use crate::model::{Database, Demand, Key, Kind, Level, Principal, StreamId};
+use crate::raft::{Consistency, Stream, View, Waiter};
 
 /// Memory for replies that every batch has, and that each of its commands adds. Neither needs the budget.
 const BATCH_REPLY_BYTES: usize = 16 << 10;
@@ -92,8 +92,21 @@ impl Kv {
     }
 
     /// Lines up for elements of these keys, behind the clients of this node that already wait for them.
-    pub(crate) fn waiter(&self, keys: impl Iterator<Item = Key>, kind: Kind) -> Waiter {
-        self.node.waiter(keys, kind)
+    pub(crate) fn waiter(&self, demands: Vec<(Key, Demand)>) -> Waiter {
+        self.node.waiter(demands)
+    }
+
+    /// The last id of each stream, after a read barrier. An absent key has `0-0`.
+    pub(crate) async fn last_ids(
+        &self,
+        principal: &Principal,
+        keys: &[Key],
+    ) -> Result<Vec<StreamId>, Failure> {
+        let consistency = Consistency::Linearizable;
+        let view = pin!(self.view(principal, || keys.iter().cloned(), consistency, self.patience()));
+        let mut view = self.read_with_quorum(Instant::now(), consistency, view).await?;
+        let last_id = |key| Ok(Stream::new(view.collection(key, Kind::Stream)?.clone()).header().last_id);
+        keys.iter().map(last_id).collect()
     }
 
     /// A view with these keys.

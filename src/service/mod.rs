@@ -91,4 +91,4 @@ pub use crate::raft::{
     Cluster, Compaction, Consistency, Gone, MemberStatus, Read, Reply, Status, StoreStatus, Taken,
     entry_bytes,
 };
-pub(crate) use crate::raft::{Collection, KeyScan, Waiter};
+pub(crate) use crate::raft::{Collection, KeyScan, Stream, Waiter};

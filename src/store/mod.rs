@@ -45,7 +45,7 @@ mod view;
 mod write;
 
 pub use accounts::{AccountTotals, Accounts, Rights};
-pub(crate) use collection::Collection;
+pub(crate) use collection::{Collection, Stream};
 pub(crate) use copy::{Assembler, parts};
 pub use copy::{CutActive, Invalid, Loader, RecordRef, Side, Tally, Walk};
 pub use effects::{Changes, Effects, Garbage, Removal};

@@ -6,9 +6,10 @@ use super::accounts::Rights;
 use super::state::Store;
 use crate::model::limits::{MAX_SCAN_BYTES, MAX_SCAN_ITEMS, MAX_SCAN_SLOTS};
 use crate::model::{
-    Access, Answer, Database, Denial, Found, Item, Key, Kind, Listing, Principal, Query, Role, Slot,
+    Access, Answer, Database, Demand, Denial, Found, Item, Key, Kind, Listing, Principal, Query, Role, Slot,
     Timestamp, Version,
 };
+use crate::store::collection::Stream;
 use crate::store::keyspace::{Record, WINDOW};
 
 /// Asks for a page of the keys of a database.
@@ -96,10 +97,19 @@ impl Store {
         self.databases.record(key).filter(|record| !record.is_expired(now))
     }
 
-    /// The number of elements of a key, if it holds a collection of this type.
-    pub(crate) fn length(&self, key: &Key, kind: Kind) -> usize {
-        let record = self.lookup(self.now, key).filter(|record| record.kind() == kind);
-        record.and_then(|record| record.collection()).map_or(0, |collection| collection.len())
+    /// The number of elements that a key has for a blocked client. A missing group counts as unlimited, because all
+    /// its consumers must get an error.
+    pub(crate) fn supply(&self, key: &Key, demand: &Demand) -> usize {
+        let record = self.lookup(self.now, key).filter(|record| record.kind() == demand.kind());
+        let collection = record.and_then(|record| record.collection());
+        match demand {
+            Demand::Elements(_) => collection.map_or(0, |collection| collection.len()),
+            Demand::After(id) => collection.map_or(0, |all| Stream::new(all).after(*id).len()),
+            Demand::Undelivered(group) => {
+                let undelivered = |stream: Stream| Some(stream.after(stream.group(group)?.last_id).len());
+                collection.map(Stream::new).and_then(undelivered).unwrap_or(usize::MAX)
+            }
+        }
     }
 
     /// A page of the keys that `principal` may read.

@@ -40,7 +40,7 @@ fn all_keys() -> Vec<Key> {
 
 fn elements(kind: Kind, from: usize, count: usize) -> Elements {
     Elements::from_pairs((from..from + count).map(|n| match kind {
-        Kind::Hash => (n.to_string(), vec![b'v'; (n + count) % 20]),
+        Kind::Hash | Kind::Stream => (n.to_string(), vec![b'v'; (n + count) % 20]),
         Kind::SortedSet => (n.to_string(), Score::new(((n + count) % 7) as f64).0.to_vec()),
         _ => (n.to_string(), Vec::new()),
     }))

@@ -43,6 +43,7 @@ pub(super) fn explain_type(
         Some("list") => ("list", "LRANGE KEY 0 -1"),
         Some("set") => ("set", "SMEMBERS KEY"),
         Some("zset") => ("sorted set", "ZRANGE KEY 0 -1 WITHSCORES"),
+        Some("stream") => ("stream", "XRANGE KEY - +"),
         _ => return failure,
     };
     let option =

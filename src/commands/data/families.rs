@@ -1,6 +1,6 @@
 //! The list of all families.
 
-use super::{bits, database, expiry, generic, hash, list, object, set, sort, sorted_set, string};
+use super::{bits, database, expiry, generic, hash, list, object, set, sort, sorted_set, stream, string};
 use crate::commands::spec::Family;
 
 pub(in crate::commands) const FAMILIES: &[Family] = &[
@@ -21,6 +21,12 @@ pub(in crate::commands) const FAMILIES: &[Family] = &[
     list::pop::COMMANDS,
     list::index::COMMANDS,
     list::search::COMMANDS,
+    stream::ENTRY_COMMANDS,
+    stream::READ_COMMANDS,
+    stream::GROUP_COMMANDS,
+    stream::PENDING_COMMANDS,
+    stream::CLAIM_COMMANDS,
+    stream::INFO_COMMANDS,
     sort::COMMANDS,
     generic::COMMANDS,
     expiry::COMMANDS,

@@ -12,6 +12,7 @@ mod object;
 mod set;
 mod sort;
 mod sorted_set;
+mod stream;
 mod string;
 
 pub(super) use families::FAMILIES;

@@ -47,6 +47,7 @@ fn collection_encoding(collection: &Collection) -> &'static str {
     match collection.kind() {
         Kind::List if collection.cost() <= LIST_NODE_BYTES => "listpack",
         Kind::List => "quicklist",
+        Kind::Stream => "stream",
         Kind::Set if is_intset(collection) => "intset",
         _ if is_small => "listpack",
         Kind::SortedSet => "skiplist",

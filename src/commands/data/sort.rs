@@ -206,7 +206,9 @@ fn sort(
         view.authorize(Access::Write, destination.as_bytes())?;
     }
     let source = match view.get(&request.key(1)?)?.map(|entry| &entry.value) {
-        Some(Value::Collection(source)) if source.kind() != Kind::Hash => source.clone(),
+        Some(Value::Collection(source)) if !matches!(source.kind(), Kind::Hash | Kind::Stream) => {
+            source.clone()
+        }
         Some(_) => return Err(Failure::WRONG_TYPE),
         None => Collection::new(Kind::List),
     };

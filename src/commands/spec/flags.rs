@@ -18,7 +18,7 @@ const FLAGS: [&str; 13] = [
 ];
 
 /// Categories that follow from no flag.
-const CATEGORIES: [&str; 11] = [
+const CATEGORIES: [&str; 12] = [
     "keyspace",
     "set",
     "sortedset",
@@ -27,13 +27,14 @@ const CATEGORIES: [&str; 11] = [
     "string",
     "bitmap",
     "hyperloglog",
+    "stream",
     "dangerous",
     "connection",
     "transaction",
 ];
 
 /// All categories in the order of Redis, each with the flag or category that it follows from.
-const LISTED: [(&str, &str); 17] = [
+const LISTED: [(&str, &str); 18] = [
     ("keyspace", "keyspace"),
     ("read", "readonly"),
     ("write", "write"),
@@ -44,6 +45,7 @@ const LISTED: [(&str, &str); 17] = [
     ("string", "string"),
     ("bitmap", "bitmap"),
     ("hyperloglog", "hyperloglog"),
+    ("stream", "stream"),
     ("admin", "admin"),
     ("fast", "fast"),
     ("slow", "fast"),
@@ -55,7 +57,7 @@ const LISTED: [(&str, &str); 17] = [
 
 /// A set of flags and categories.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Flags(u32);
+pub(crate) struct Flags(u64);
 
 impl Flags {
     pub(crate) const WRITE: Flags = Flags::parse("write");
@@ -100,7 +102,7 @@ impl Flags {
     }
 }
 
-const fn bit(name: &[u8]) -> u32 {
+const fn bit(name: &[u8]) -> u64 {
     let mut at = 0;
     loop {
         let known = if at < FLAGS.len() { FLAGS[at] } else { CATEGORIES[at - FLAGS.len()] };

@@ -15,6 +15,9 @@ pub(crate) struct Keys {
     pub(crate) step: i64,
     /// The access to them, in the words of Redis: `RO access`.
     pub(crate) access: &'static str,
+    /// Whether the keys are the first half of the words after STREAMS. `first` is then the earliest position of that
+    /// word.
+    pub(crate) are_streams: bool,
 }
 
 impl Keys {
@@ -23,6 +26,10 @@ impl Keys {
         let length = request.len() as i64;
         let (first, last) = match self.last {
             Some(last) => (self.first, if last < 0 { length + last } else { last.min(length - 1) }),
+            None if self.are_streams => {
+                let first = after_streams(request) as i64;
+                (first, first + (length - first) / 2 - 1)
+            }
             None => {
                 let count =
                     integer(request.word(self.first as usize)).filter(|count| *count < length - self.first);
@@ -36,4 +43,13 @@ impl Keys {
     pub(crate) fn right(&self) -> Access {
         if self.access.starts_with("RO") { Access::Read } else { Access::Write }
     }
+}
+
+/// The position after the option STREAMS, or the end of the request. A group or a consumer may have that name too.
+fn after_streams(request: &Request<'_>) -> usize {
+    let mut at = 1;
+    while at < request.len() && !request.is(at, "STREAMS") {
+        at += if request.is(at, "GROUP") { 3 } else { 1 };
+    }
+    request.len().min(at + 1)
 }

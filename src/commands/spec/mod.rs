@@ -5,9 +5,11 @@ mod flags;
 mod keys;
 mod plan;
 mod row;
+mod wait;
 
 pub(crate) use control::Control;
 pub(crate) use flags::Flags;
 pub(crate) use keys::Keys;
 pub(crate) use plan::{Plan, Results, Shape};
 pub(crate) use row::{Blocking, Family, Spec, row};
+pub(crate) use wait::Wait;

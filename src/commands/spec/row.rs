@@ -6,8 +6,9 @@ use super::control::Control;
 use super::flags::Flags;
 use super::keys::Keys;
 use super::plan::{Plan, Shape};
+use super::wait::Wait;
 use crate::commands::protocol::{Failure, Output, Request};
-use crate::model::{Kind, Level};
+use crate::model::{Demand, Kind, Level};
 use crate::store::View;
 
 /// Turns a request into queries and commands of the store. `None`: with these options the command needs its handler.
@@ -54,11 +55,11 @@ pub(crate) struct Spec {
 /// How a command waits. Its handler does not wait: it replies with a null, and the connection runs it again once one of
 /// its first keys has elements.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Blocking {
-    /// The type of these keys.
-    pub(crate) kind: Kind,
-    /// Position of the timeout; negative from the end of the command.
-    pub(crate) timeout_at: isize,
+pub(crate) enum Blocking {
+    /// It waits for keys of this type. A negative position of the timeout counts from the end of the command.
+    Always { kind: Kind, timeout_at: isize },
+    /// Its options decide whether it waits.
+    Optional(fn(&Request<'_>) -> Option<Wait>),
 }
 
 /// Begins a row. `flags` has the flags and categories, separated by spaces.
@@ -118,16 +119,25 @@ impl Spec {
 
     /// Adds a range of keys. A negative `last` counts from the end of the command.
     pub(crate) const fn keys(self, first: i64, last: i64, step: i64, access: &'static str) -> Spec {
-        self.with_keys(Keys { first, last: Some(last), step, access })
+        self.with_keys(Keys { first, last: Some(last), step, access, are_streams: false })
     }
 
     /// Adds the keys that follow their number, which stands at this position.
     pub(crate) const fn counted_keys(self, at: i64, access: &'static str) -> Spec {
-        self.with_keys(Keys { first: at, last: None, step: 1, access })
+        self.with_keys(Keys { first: at, last: None, step: 1, access, are_streams: false })
+    }
+
+    /// Adds the keys that follow the word STREAMS, which stands at this position or later.
+    pub(crate) const fn stream_keys(self, from: i64, access: &'static str) -> Spec {
+        self.with_keys(Keys { first: from, last: None, step: 1, access, are_streams: true })
+    }
+
+    pub(crate) const fn blocks_if(self, wait: fn(&Request<'_>) -> Option<Wait>) -> Spec {
+        Spec { blocking: Some(Blocking::Optional(wait)), ..self }
     }
 
     pub(crate) const fn blocks(self, kind: Kind, timeout_at: isize) -> Spec {
-        Spec { blocking: Some(Blocking { kind, timeout_at }), ..self }
+        Spec { blocking: Some(Blocking::Always { kind, timeout_at }), ..self }
     }
 
     pub(crate) const fn plan(self, planner: Planner) -> Spec {
@@ -166,15 +176,30 @@ impl Spec {
     pub(crate) fn writes(&self) -> bool {
         self.flags.has(Flags::WRITE)
     }
+
+    /// Whether a request needs a connection that can wait.
+    pub(crate) fn may_block(&self, request: &Request<'_>) -> bool {
+        match self.blocking {
+            Some(Blocking::Optional(wait)) => wait(request).is_some(),
+            blocking => blocking.is_some(),
+        }
+    }
+
+    /// The wait of a request. `None` if its handler replies at once, whatever its keys hold.
+    pub(crate) fn wait(&self, request: &Request<'_>) -> Option<Wait> {
+        let (kind, timeout_at) = match self.blocking? {
+            Blocking::Always { kind, timeout_at } => (kind, timeout_at),
+            Blocking::Optional(wait) => return wait(request),
+        };
+        let at = if timeout_at < 0 { request.len() } else { 0 }.saturating_add_signed(timeout_at);
+        let timeout = Blocking::parse_timeout(request.word(at)).ok()?;
+        let positions = self.declared_keys().take(1).flat_map(|keys| keys.positions(request));
+        let demands = positions.filter_map(|at| Some((request.key(at).ok()?, Demand::Elements(kind))));
+        Some(Wait { timeout, demands: demands.collect(), unresolved: Vec::new() })
+    }
 }
 
 impl Blocking {
-    /// The timeout of a request; `None` waits for ever.
-    pub(crate) fn timeout(&self, request: &Request<'_>) -> Result<Option<Duration>, Failure> {
-        let at = if self.timeout_at < 0 { request.len() } else { 0 }.saturating_add_signed(self.timeout_at);
-        Blocking::parse_timeout(request.word(at))
-    }
-
     /// Reads seconds, and rounds them up to milliseconds.
     pub(crate) fn parse_timeout(word: &[u8]) -> Result<Option<Duration>, Failure> {
         let seconds = str::from_utf8(word).ok().and_then(|word| word.parse::<f64>().ok());

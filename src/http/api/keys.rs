@@ -71,7 +71,7 @@ impl Keys {
     /// Returns the raw value, or a JSON or MessagePack envelope if `Accept` requests one. Reads are
     /// linearizable by default: they see every write acknowledged before the request.
     ///
-    /// A hash, list, set or sorted set gets 409 `wrong-type`: read it with `POST /v1/command`.
+    /// A hash, list, set, sorted set or stream gets 409 `wrong-type`: read it with `POST /v1/command`.
     ///
     /// ```sh
     /// curl -i http://127.0.0.1:8080/v1/kv/greeting

@@ -123,7 +123,7 @@ impl Many {
 
     /// Run a Redis command
     ///
-    /// Runs one command on strings, hashes, lists, sets or sorted sets, with the permissions of the caller.
+    /// Runs one command on strings, hashes, lists, sets, sorted sets or streams, with the permissions of the caller.
     /// Blocking commands (`BLPOP`) and commands of the connection or the server (`MULTI`, `SELECT`, `INFO`) are
     /// rejected. Use `GET /v1/kv` instead of `SCAN` and `KEYS`.
     ///

@@ -39,7 +39,7 @@ struct EventBody {
     /// Database of the change. Omitted for database 0.
     #[oai(skip_serializing_if_is_none)]
     database: Option<u8>,
-    /// `hash`, `list`, `set` or `zset`. Omitted for a string and for a `clear`. A `put` of these has no value.
+    /// `hash`, `list`, `set`, `zset` or `stream`. Omitted for a string and for a `clear`. A `put` of these has no value.
     #[oai(rename = "type", skip_serializing_if_is_none)]
     kind: Option<String>,
     /// New version of a written key, last version of a removed key, or store revision after a `clear`.

@@ -36,7 +36,7 @@ struct ItemBody {
     /// Base64-encoded key, if it is not valid UTF-8.
     #[oai(skip_serializing_if_is_none)]
     key_base64: Option<Base64<Vec<u8>>>,
-    /// `string`, `hash`, `list`, `set` or `zset` (sorted set).
+    /// `string`, `hash`, `list`, `set`, `zset` (sorted set) or `stream`.
     #[oai(rename = "type")]
     kind: String,
     /// Size of a string in bytes, or accounted bytes of the elements of a collection.

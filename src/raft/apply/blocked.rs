@@ -3,6 +3,8 @@
 //! Only the first of a line is due, and only while this node's store has elements for it. When it leaves, the next one
 //! is woken. So a push wakes the waiters one after the other, in their order, and idle waiters cause no work.
 //!
+//! A stream has a line for each consumer group. XREAD takes nothing away, so each of its waiters has a line of its own.
+//!
 //! Nothing here is replicated. A wake-up is a hint: the waiter's command decides, on the leader.
 
 use std::collections::{BTreeMap, HashMap};
@@ -12,31 +14,47 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use crate::model::{Cause, Key, Kind};
+use crate::model::{Cause, Demand, Key, Kind};
 use crate::store::Events;
 
 /// All lines.
 #[derive(Default)]
 pub(crate) struct Blocked {
-    lines: Mutex<HashMap<(Key, Kind), Line>>,
+    lines: Mutex<HashMap<(Key, Kind), BTreeMap<Lane, Line>>>,
     next_ticket: AtomicU64,
 }
 
-/// The parked waiters of one key, by their tickets.
+/// Tells the lines of one key apart.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Lane {
+    Common,
+    Group(Arc<[u8]>),
+    /// The line of the waiter with this ticket.
+    Own(u64),
+}
+
+/// One key of a waiter.
+struct Place {
+    key: (Key, Kind),
+    lane: Lane,
+    demand: Demand,
+    /// The waiters that were parked when this one arrived.
+    predecessors: usize,
+}
+
+/// The parked waiters that compete for the same elements, by their tickets.
 #[derive(Default)]
 struct Line(BTreeMap<u64, Arc<Notify>>);
 
-/// The number of elements of a key in this node's store.
-type Length = Box<dyn Fn(&Key, Kind) -> usize + Send + Sync>;
+/// The number of elements that a key in this node's store has for a demand.
+type Supply = Box<dyn Fn(&Key, &Demand) -> usize + Send + Sync>;
 
 /// A place in the lines of some keys. Dropping it wakes the next waiters.
 pub(crate) struct Waiter {
     blocked: Arc<Blocked>,
-    keys: Vec<(Key, Kind)>,
-    length: Length,
+    places: Vec<Place>,
+    supply: Supply,
     ticket: u64,
-    /// For each key, the waiters that were parked when this one arrived.
-    predecessors: Vec<usize>,
     is_parked: bool,
     signal: Arc<Notify>,
 }
@@ -54,56 +72,60 @@ impl Blocked {
         if lines.is_empty() {
             return;
         }
-        for header in events
-            .headers()
-            .iter()
-            .filter(|header| header.kind != Kind::String && header.cause != Cause::Clear)
-        {
+        if events.headers().iter().any(|header| header.cause == Cause::Clear) {
+            // The consumers of a removed group must get their error.
+            return lines.values().flat_map(BTreeMap::values).for_each(Line::wake);
+        }
+        for header in events.headers().iter().filter(|header| header.kind != Kind::String) {
             let Ok(key) = Key::new(events.shared_key(header)) else { continue };
-            lines.get(&(key.in_database(header.database), header.kind)).into_iter().for_each(Line::wake);
+            let lanes = lines.get(&(key.in_database(header.database), header.kind));
+            lanes.into_iter().flat_map(BTreeMap::values).for_each(Line::wake);
         }
     }
 
     /// Wakes all lines, after a snapshot has replaced the store.
     pub(super) fn wake_all(&self) {
-        self.lines.lock().values().for_each(Line::wake);
+        self.lines.lock().values().flat_map(BTreeMap::values).for_each(Line::wake);
     }
 }
 
 impl Waiter {
-    pub(crate) fn new(
-        blocked: Arc<Blocked>,
-        keys: impl Iterator<Item = Key>,
-        kind: Kind,
-        length: Length,
-    ) -> Waiter {
-        // Copies, because a line may outlive the request that it would keep in memory.
-        let copy =
-            |key: Key| Some((Key::new(key.as_bytes().to_vec()).ok()?.in_database(key.database()), kind));
-        let keys: Vec<_> = keys.filter_map(copy).collect();
+    pub(crate) fn new(blocked: Arc<Blocked>, demands: Vec<(Key, Demand)>, supply: Supply) -> Waiter {
         let (ticket, signal) =
             (blocked.next_ticket.fetch_add(1, Ordering::Relaxed), Arc::<Notify>::default());
         let lines = blocked.lines.lock();
-        let predecessors = keys.iter().map(|key| lines.get(key).map_or(0, |line| line.0.len())).collect();
+        let place = |(key, demand): (Key, Demand)| {
+            // A copy, because a line may outlive the request that it would keep in memory.
+            let key = (Key::new(key.as_bytes().to_vec()).ok()?.in_database(key.database()), demand.kind());
+            let lane = match &demand {
+                Demand::Elements(_) => Lane::Common,
+                Demand::After(_) => Lane::Own(ticket),
+                Demand::Undelivered(group) => Lane::Group(Arc::clone(group)),
+            };
+            let predecessors =
+                lines.get(&key).and_then(|lanes| lanes.get(&lane)).map_or(0, |line| line.0.len());
+            Some(Place { key, lane, demand, predecessors })
+        };
+        let places = demands.into_iter().filter_map(place).collect();
         drop(lines);
-        Waiter { blocked, keys, length, ticket, predecessors, is_parked: false, signal }
+        Waiter { blocked, places, supply, ticket, is_parked: false, signal }
     }
 
     /// Whether earlier clients wait for one of its keys.
     pub(crate) fn has_predecessors(&self) -> bool {
-        self.predecessors.iter().any(|count| *count > 0)
+        self.places.iter().any(|place| place.predecessors > 0)
     }
 
     /// Whether its command should run now. The first run waits only if earlier clients need all elements there are.
     pub(crate) fn is_due(&self) -> bool {
-        let lengths = self.keys.iter().map(|key| (key, (self.length)(&key.0, key.1)));
-        let mut filled = lengths.zip(&self.predecessors).filter(|((_, length), _)| *length > 0);
+        let supplies = self.places.iter().map(|place| (place, (self.supply)(&place.key.0, &place.demand)));
+        let mut filled = supplies.filter(|(_, supply)| *supply > 0);
         if self.is_parked {
-            return filled.any(|((key, _), _)| self.is_first(key));
+            return filled.any(|(place, _)| self.is_first(place));
         }
         // Predecessors that have left count too: a follower may not have applied their pops yet.
         !self.has_predecessors()
-            || filled.map(|((_, length), predecessors)| length > *predecessors).max().unwrap_or(true)
+            || filled.map(|(place, supply)| supply > place.predecessors).max().unwrap_or(true)
     }
 
     /// Takes its place in the lines, after its command has found nothing or was not due.
@@ -112,8 +134,9 @@ impl Waiter {
             return;
         }
         let mut lines = self.blocked.lines.lock();
-        for key in &self.keys {
-            lines.entry(key.clone()).or_default().0.insert(self.ticket, Arc::clone(&self.signal));
+        for Place { key, lane, .. } in &self.places {
+            let line = lines.entry(key.clone()).or_default().entry(lane.clone()).or_default();
+            line.0.insert(self.ticket, Arc::clone(&self.signal));
         }
         // Elements may have come while it was in no line.
         self.signal.notify_one();
@@ -124,20 +147,25 @@ impl Waiter {
         self.signal.notified().await;
     }
 
-    fn is_first(&self, key: &(Key, Kind)) -> bool {
-        self.blocked.lines.lock().get(key).and_then(|line| line.0.keys().next()) == Some(&self.ticket)
+    fn is_first(&self, Place { key, lane, .. }: &Place) -> bool {
+        self.blocked.lines.lock().get(key).and_then(|lanes| lanes.get(lane)?.0.keys().next())
+            == Some(&self.ticket)
     }
 }
 
 impl Drop for Waiter {
     fn drop(&mut self) {
         let mut lines = self.blocked.lines.lock();
-        for key in &self.keys {
-            let Some(line) = lines.get_mut(key) else { continue };
+        for Place { key, lane, .. } in &self.places {
+            let Some(lanes) = lines.get_mut(key) else { continue };
+            let Some(line) = lanes.get_mut(lane) else { continue };
             if line.0.remove(&self.ticket).is_some() {
                 line.wake();
             }
             if line.0.is_empty() {
+                lanes.remove(lane);
+            }
+            if lanes.is_empty() {
                 lines.remove(key);
             }
         }

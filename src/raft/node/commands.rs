@@ -6,7 +6,7 @@ use tokio::time::Instant;
 
 use super::handle::{Consistency, Node};
 use crate::commands::{Batch, Replies};
-use crate::model::{Key, Kind, Principal, Touch};
+use crate::model::{Demand, Key, Principal, Touch};
 use crate::raft::apply::Waiter;
 use crate::raft::read::Route;
 use crate::raft::{ReadError, WriteError};
@@ -64,9 +64,9 @@ impl Node {
     }
 
     /// Lines up for elements of these keys.
-    pub(crate) fn waiter(&self, keys: impl Iterator<Item = Key>, kind: Kind) -> Waiter {
+    pub(crate) fn waiter(&self, demands: Vec<(Key, Demand)>) -> Waiter {
         let replica = Arc::clone(&self.group.replica);
-        let length = Box::new(move |key: &Key, kind| replica.store.read().length(key, kind));
-        Waiter::new(Arc::clone(&self.group.replica.blocked), keys, kind, length)
+        let supply = Box::new(move |key: &Key, demand: &Demand| replica.store.read().supply(key, demand));
+        Waiter::new(Arc::clone(&self.group.replica.blocked), demands, supply)
     }
 }

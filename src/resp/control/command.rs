@@ -77,6 +77,15 @@ fn describe_keys(keys: &Keys, output: &mut Output) {
     output.set(keys.access.split(' ').count());
     keys.access.split(' ').for_each(|flag| output.simple(flag));
     output.bulk(b"begin_search");
+    if keys.are_streams {
+        output.map(2);
+        ["type", "keyword", "spec"].iter().for_each(|word| output.bulk(word.as_bytes()));
+        output.map(2);
+        ["keyword", "STREAMS", "startfrom"].iter().for_each(|word| output.bulk(word.as_bytes()));
+        output.integer(keys.first);
+        output.bulk(b"find_keys");
+        return step("range", &[("lastkey", -1), ("keystep", keys.step), ("limit", 2)], output);
+    }
     step("index", &[("index", keys.first)], output);
     output.bulk(b"find_keys");
     let Some(last) = keys.last else {

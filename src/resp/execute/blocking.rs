@@ -1,9 +1,10 @@
-//! Blocking commands: BLPOP and its like.
+//! Blocking commands: BLPOP and its like, and reads of streams with BLOCK.
 //!
 //! The command runs in its non-blocking form whenever its waiter is due, until it has a reply other than null.
 //!
 //! Invariants: no attempt starts for a client that has gone. Only the wait is ever interrupted, so a timeout hides no
-//! element that was popped. An attempt with an unknown outcome is not repeated.
+//! element that was popped. An attempt with an unknown outcome is not repeated. All attempts of an XREAD read from the
+//! same id.
 
 use std::future::pending;
 use std::pin::pin;
@@ -15,7 +16,7 @@ use tokio::time::{Duration, Instant, sleep, sleep_until};
 
 use super::evaluate;
 use super::outlet::Outlet;
-use crate::commands::{Blocking, Call, Failure, Output, Replies};
+use crate::commands::{Call, Failure, Output, Replies, Wait};
 use crate::resp::session::{Session, Unblock};
 use crate::service::{Consistency, Error, Waiter};
 
@@ -28,18 +29,32 @@ const STOPPING: Failure = Failure::of("UNBLOCKED the node is stopping: connect t
 /// Runs a blocking command. Returns its reply; `None` if the wait ended without an element.
 pub(super) async fn run(
     session: &mut Session,
-    (call, blocking): (Call<'_>, Blocking),
+    call: Call<'_>,
     output: &Output,
     outlet: &mut Outlet<'_>,
 ) -> Result<Option<Replies>, Failure> {
-    let Ok(timeout) = blocking.timeout(&call.request) else {
+    let Some(mut wait) = call.spec.wait(&call.request) else {
         // The handler rejects the command, with the first of its errors.
         return Ok(Some(evaluate::pipeline(session, &[call], output.protocol).await?));
     };
+    if wait.unresolved.is_empty() {
+        return repeat(session, (call, wait), output, outlet).await;
+    }
+    let ids = session.shared.gate.kv()?.last_ids(&session.principal(), &wait.unresolved_keys()).await?;
+    let resolved = wait.resolve(&call.request, &ids);
+    let request = resolved.iter().next().ok_or(Failure::INTERNAL)?.in_database(call.request.database);
+    repeat(session, (Call { request, ..call }, wait), output, outlet).await
+}
+
+async fn repeat(
+    session: &mut Session,
+    (call, Wait { timeout, demands, .. }): (Call<'_>, Wait),
+    output: &Output,
+    outlet: &mut Outlet<'_>,
+) -> Result<Option<Replies>, Failure> {
     let (shared, stopping) = (Arc::clone(&session.shared), session.stopping.clone());
     let kv = shared.gate.kv()?;
-    let positions = call.spec.declared_keys().take(1).flat_map(|keys| keys.positions(&call.request));
-    let mut waiter = kv.waiter(positions.filter_map(|at| call.request.key(at).ok()), blocking.kind);
+    let mut waiter = kv.waiter(demands);
     let deadline = timeout.and_then(|timeout| Instant::now().checked_add(timeout));
     if waiter.has_predecessors() {
         // This node must know of every push that they may take.
@@ -52,7 +67,7 @@ pub(super) async fn run(
     loop {
         if !waiter.is_due() {
             waiter.park();
-        } else if shared.pause.left(|| true).is_none() {
+        } else if shared.pause.left(|| call.spec.writes()).is_none() {
             let has_waited = sender.is_none();
             if has_waited && outlet.closed().now_or_never().is_some() {
                 break;

@@ -34,9 +34,9 @@ pub(crate) async fn execute(
                 batch.finish(session, output, outlet).await?;
                 refuse(session, &request, &failure, output);
             }
-            Ok(spec) if runs_alone(session, spec) => {
+            Ok(spec) if runs_alone(session, spec) || spec.may_block(&request) => {
                 batch.finish(session, output, outlet).await?;
-                let blocks = spec.blocking.is_some() && session.queue.is_none();
+                let blocks = spec.may_block(&request) && session.queue.is_none();
                 if blocks {
                     outlet.send(session, output).await?;
                 }
@@ -73,7 +73,6 @@ pub(crate) async fn execute(
 /// Whether a command cannot join a batch.
 fn runs_alone(session: &Session, spec: &Spec) -> bool {
     spec.control.is_some()
-        || spec.blocking.is_some()
         || session.queue.is_some()
         || session.replies != Replies::On
         || pause(session, spec).is_some()
@@ -218,8 +217,8 @@ async fn carry_out(
     outlet: &mut Outlet<'_>,
 ) -> Result<(), Failure> {
     let Call { spec, request } = call;
-    if let Some(how) = spec.blocking {
-        let replies = blocking::run(session, (call, how), output, outlet).await?;
+    if spec.may_block(&request) {
+        let replies = blocking::run(session, call, output, outlet).await?;
         // The wait is no latency of the node.
         let begun = Instant::now();
         match replies {

@@ -11,14 +11,16 @@ use crate::commands::{Failure, Spec, all};
 use crate::service::{Code, Gate, Traffic};
 
 /// The first words of error replies. Others count as the first one here.
-const ERRORS: [&str; 15] = [
+const ERRORS: [&str; 17] = [
     "ERR",
+    "BUSYGROUP",
     "CLUSTERDOWN",
     "EXECABORT",
     "INVALIDOBJ",
     "LOADING",
     "MISCONF",
     "NOAUTH",
+    "NOGROUP",
     "NOPERM",
     "NOPROTO",
     "OOM",

@@ -60,8 +60,8 @@ impl Collection {
     fn accepts(&self, edit: &Edit) -> bool {
         match edit {
             Edit::Insert { .. } | Edit::Replace { .. } => self.kind == Kind::List,
-            Edit::Put(_) | Edit::Remove(_) => matches!(self.kind, Kind::Set | Kind::Hash | Kind::SortedSet),
-            Edit::RemoveRanges(_) => matches!(self.kind, Kind::List | Kind::SortedSet),
+            Edit::Put(_) | Edit::Remove(_) => !matches!(self.kind, Kind::String | Kind::List),
+            Edit::RemoveRanges(_) => matches!(self.kind, Kind::List | Kind::SortedSet | Kind::Stream),
         }
     }
 
@@ -95,8 +95,8 @@ impl Collection {
         if let Some(old) = old {
             measure.subtract(Measure::element(self.kind, (name, old)));
         }
-        if self.index.is_none() && (measure.bytes > SMALL_BYTES || self.len() - ranks.len() >= LEAF_ELEMENTS)
-        {
+        let is_small = self.index.is_none() && self.kind != Kind::Stream;
+        if is_small && (measure.bytes > SMALL_BYTES || self.len() - ranks.len() >= LEAF_ELEMENTS) {
             self.enlarge();
             return self.put((name, value));
         }
@@ -198,7 +198,7 @@ impl Collection {
     fn splice_sequence(&mut self, ranks: Range<usize>, run: &Run) {
         let leaf_bytes = match (self.kind, &self.index) {
             (Kind::List, _) => LIST_LEAF_BYTES,
-            (_, Some(_)) => KEYED_LEAF_BYTES,
+            (Kind::Stream, _) | (_, Some(_)) => KEYED_LEAF_BYTES,
             (_, None) => SMALL_BYTES,
         };
         self.retained += self.sequence.splice(ranks, run, leaf_bytes);

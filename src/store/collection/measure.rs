@@ -10,6 +10,7 @@
 //! bytes          sum of the encoded sizes in the small form, where a score is part of the name
 //! cost           list        bytes + 1 an element
 //!                set, hash   bytes + 8 an element
+//!                stream      bytes + 8 an element
 //!                sorted set  2 * bytes + 8 an element
 //! member hash    the high 32 bits of xxh3(member)
 //! ```
@@ -77,7 +78,7 @@ pub(super) fn cost(kind: Kind, bytes: usize, count: usize) -> u64 {
     let (bytes, count) = (bytes as u64, count as u64);
     match kind {
         Kind::String | Kind::List => bytes + count,
-        Kind::Set | Kind::Hash => bytes + 8 * count,
+        Kind::Set | Kind::Hash | Kind::Stream => bytes + 8 * count,
         Kind::SortedSet => 2 * bytes + 8 * count,
     }
 }

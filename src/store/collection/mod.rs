@@ -1,4 +1,4 @@
-//! The value of a list, set, hash or sorted set in memory.
+//! The value of a list, set, hash, sorted set or stream in memory.
 //!
 //! All types use one counted, copy-on-write B+ tree, so a clone costs O(1).
 //!
@@ -9,6 +9,7 @@
 //! large set or hash    empty                       member hash + name -> value
 //! small sorted set     score + member              none
 //! large sorted set     score + member              member hash + member -> score
+//! stream               name -> value, by name      none
 //! ```
 //!
 //! A small set, hash or sorted set is one leaf. It becomes large when it outgrows that leaf, and stays large.
@@ -19,10 +20,12 @@ mod iter;
 mod measure;
 mod packed;
 mod splice;
+mod stream;
 #[cfg(test)]
 mod tests;
 mod tree;
 mod value;
 
 pub(crate) use packed::Packed;
+pub(crate) use stream::Stream;
 pub(crate) use value::Collection;

@@ -10,7 +10,7 @@ use super::value::SMALL_BYTES;
 use super::{Collection, Packed};
 use crate::model::{Edit, Elements, Kind, Pairs, Score};
 
-const KINDS: [Kind; 4] = [Kind::List, Kind::Set, Kind::Hash, Kind::SortedSet];
+const KINDS: [Kind; 5] = [Kind::List, Kind::Set, Kind::Hash, Kind::SortedSet, Kind::Stream];
 
 type Element = (Vec<u8>, Vec<u8>);
 
@@ -53,7 +53,7 @@ impl Random {
             (Kind::List, 0..6) => Edit::Insert { rank, elements: self.elements(kind, choices) },
             (Kind::List, 6..8) => Edit::Replace { rank, elements: self.elements(kind, choices) },
             (_, 0..8) => Edit::Put(self.elements(kind, choices)),
-            (Kind::List, _) | (Kind::SortedSet, 8..12) => {
+            (Kind::List, _) | (Kind::SortedSet | Kind::Stream, 8..12) => {
                 let most = if !grows && self.below(8) == 0 { len + 1 } else { 4 };
                 let ranges = (0..=self.below(3)).map(|_| {
                     let start = self.below(len + 1).saturating_sub(most / 2);
@@ -88,7 +88,7 @@ impl Model {
     }
 
     fn apply(&mut self, edit: &Edit) {
-        let has_values = matches!(self.kind, Kind::Hash | Kind::SortedSet);
+        let has_values = matches!(self.kind, Kind::Hash | Kind::SortedSet | Kind::Stream);
         let pairs = edit.elements().into_iter().flat_map(Elements::iter);
         let new =
             pairs.map(|(name, value)| (name.to_vec(), if has_values { value.to_vec() } else { vec![] }));
@@ -168,10 +168,14 @@ fn leaves(tree: &Tree, limit: usize) -> Vec<&[u8]> {
 
 fn check_trees(collection: &Collection) {
     let Some(index) = &collection.index else {
-        let is_list = collection.kind() == Kind::List;
-        let leaves = leaves(&collection.sequence, if is_list { LIST_LEAF_BYTES } else { SMALL_BYTES });
+        let limit = match collection.kind() {
+            Kind::List => LIST_LEAF_BYTES,
+            Kind::Stream => KEYED_LEAF_BYTES,
+            _ => SMALL_BYTES,
+        };
+        let leaves = leaves(&collection.sequence, limit);
         assert_eq!(leaves.concat().len(), collection.measure.bytes);
-        return assert!(is_list || collection.is_small());
+        return assert!(limit != SMALL_BYTES || collection.is_small());
     };
     let sorted = if collection.kind() == Kind::SortedSet { collection.len() } else { 0 };
     for (tree, len) in [(index, collection.len()), (&collection.sequence, sorted)] {
@@ -275,9 +279,10 @@ fn deep_trees_survive_range_removals() {
 #[test]
 fn hashes_and_costs_are_pinned() {
     let facts = KINDS.map(|kind| filled(kind, numbered(0..3))).map(|it| (it.hash(), it.cost()));
-    let hashes = [0x9d30_4738_0362_9760, 0xab3f_a949_e29e_3ba4, 0x5271_eb2e_2b44_b0b3, 0x5271_eb2e_2b44_b0b3];
+    let of_pairs = 0x5271_eb2e_2b44_b0b3;
+    let hashes = [0x9d30_4738_0362_9760, 0xab3f_a949_e29e_3ba4, of_pairs, of_pairs, of_pairs];
     assert_eq!(facts.map(|fact| fact.0), hashes);
-    assert_eq!(facts.map(|fact| fact.1), [30, 51, 78, 126]);
+    assert_eq!(facts.map(|fact| fact.1), [30, 51, 78, 126, 78]);
     assert_eq!(member_hash(b""), 0x2d06_8005);
 }
 
@@ -365,12 +370,12 @@ fn invalid_edits_are_tolerated() {
     let overlong = Elements::decode(vec![0x83, 0, b'x', 0].into()).unwrap();
     let backwards = Range { start: 9, end: 2 };
     for kind in Kind::ALL {
-        let ranked = matches!(kind, Kind::List | Kind::SortedSet);
+        let ranked = matches!(kind, Kind::List | Kind::SortedSet | Kind::Stream);
         let edits = [
             (Edit::Replace { rank: MAX, elements: numbered(0..2) }, 0),
             (Edit::Insert { rank: 0, elements: Elements::default() }, 0),
             (Edit::Insert { rank: MAX, elements: overlong.clone() }, usize::from(kind == Kind::List)),
-            (Edit::Put(overlong.clone()), usize::from(matches!(kind, Kind::Set | Kind::Hash))),
+            (Edit::Put(overlong.clone()), usize::from(matches!(kind, Kind::Set | Kind::Hash | Kind::Stream))),
             (Edit::RemoveRanges(vec![backwards.clone(), MAX..MAX, 400..MAX]), 0),
             (Edit::RemoveRanges(Vec::new()), 0),
             (Edit::remove_range(backwards.clone()), 0),
@@ -404,7 +409,7 @@ fn work_counts_the_smaller_side_of_a_removal() {
 /// A leaf counts as retained once, and only while a clone shares it.
 #[test]
 fn shared_leaves_count_as_retained() {
-    for kind in [Kind::List, Kind::SortedSet] {
+    for kind in [Kind::List, Kind::SortedSet, Kind::Stream] {
         let mut collection = filled(kind, numbered(0..5000));
         collection.apply(&Edit::remove_range(100..300));
         assert_eq!(collection.take_retained(), 0);

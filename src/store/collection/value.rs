@@ -11,7 +11,7 @@ use crate::model::{Kind, Score};
 /// The maximum size of the one leaf of a small collection.
 pub(super) const SMALL_BYTES: usize = 8 * 1024;
 
-/// A list, set, hash or sorted set. A clone costs O(1). `Debug` prints no elements: values never reach logs.
+/// A list, set, hash, sorted set or stream. A clone costs O(1). `Debug` prints no elements: values never reach logs.
 ///
 /// Elements are pairs of name and value, as in [`Elements`](crate::model::Elements).
 #[derive(Clone)]
@@ -58,7 +58,7 @@ impl Collection {
         self.small_leaf().is_some()
     }
 
-    /// The value of a name in a hash, set or sorted set.
+    /// The value of a name in any type but a list.
     pub(crate) fn get(&self, name: &[u8]) -> Option<&[u8]> {
         self.find(name).1
     }
@@ -150,11 +150,12 @@ impl Collection {
     }
 
     /// The rank of a name and its value: in the index if there is one, else in the sequence.
-    /// An absent name gets the rank at which a hash or set inserts it.
+    /// An absent name gets the rank at which a hash, set or stream inserts it.
     pub(super) fn find(&self, name: &[u8]) -> (usize, Option<&[u8]>) {
         match &self.index {
             Some(index) => index.find(&Probe::new(&member_hash(name).to_be_bytes(), name)),
             None if self.kind == Kind::List => (self.len(), None),
+            None if self.kind == Kind::Stream => self.sequence.find(&Probe::new(&[], name)),
             None => {
                 let found = self.iter().enumerate().find(|(_, pair)| pair.0 == name);
                 found.map_or((self.len(), None), |(rank, (_, value))| (rank, Some(value)))

@@ -49,7 +49,7 @@ pub(super) fn path(key: &Key, ttl_ms: Option<u64>) -> String {
     link(&path, &[("database", database.as_bytes()), ("ttl_ms", ttl_ms.as_bytes())])
 }
 
-/// The command that reads a collection: these ranks of a list or a sorted set, or the first page of a scan.
+/// The command that reads a collection: these ranks of a list or a sorted set, or else its first page.
 pub(super) fn reading(server: Server<'_>, key: &Key, kind: Kind, ranks: Range<usize>) -> Vec<ShellCommand> {
     let Some(name) = quoted(key.as_bytes()) else { return Vec::new() };
     let (first, last) = (ranks.start, ranks.end - 1);
@@ -59,6 +59,7 @@ pub(super) fn reading(server: Server<'_>, key: &Key, kind: Kind, ranks: Range<us
         Kind::Set => format!("SSCAN {name} 0 COUNT {}", ranks.len()),
         Kind::SortedSet => format!("ZRANGE {name} {first} {last} WITHSCORES"),
         Kind::Hash => format!("HSCAN {name} 0 COUNT {}", ranks.len()),
+        Kind::Stream => format!("XRANGE {name} - + COUNT {}", ranks.len()),
     };
     vec![match redis_cli(server, key.database()) {
         Some(program) => ShellCommand { title: "Read with redis-cli", text: format!("{program} {command}") },

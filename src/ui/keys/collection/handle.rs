@@ -54,6 +54,8 @@ impl Handle {
     ) -> Option<Element<'a>> {
         let elements: &Collection = &entry.elements;
         let pair = match self {
+            // The entries of a stream cannot be edited.
+            _ if elements.kind() == Kind::Stream => return None,
             Handle::Name(name) => (name.as_slice(), elements.get(name)?),
             Handle::Index(index) => window.element(elements, *index)?,
         };

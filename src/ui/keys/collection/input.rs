@@ -9,20 +9,22 @@ pub(in crate::ui::keys) struct Nouns {
     pub(in crate::ui::keys) title: &'static str,
     /// One of its elements.
     pub(in crate::ui::keys) element: &'static str,
+    pub(in crate::ui::keys) elements: &'static str,
     /// The label of the text field.
     pub(in crate::ui::keys) value: &'static str,
 }
 
 impl Nouns {
     pub(in crate::ui::keys) fn of(kind: Kind) -> Nouns {
-        let (title, element, value) = match kind {
-            Kind::String => ("String", "value", "Value"),
-            Kind::List => ("List", "element", "Element"),
-            Kind::Set => ("Set", "member", "Member"),
-            Kind::SortedSet => ("Sorted set", "member", "Member"),
-            Kind::Hash => ("Hash", "field", "Value"),
+        let (title, element, elements, value) = match kind {
+            Kind::String => ("String", "value", "values", "Value"),
+            Kind::List => ("List", "element", "elements", "Element"),
+            Kind::Set => ("Set", "member", "members", "Member"),
+            Kind::SortedSet => ("Sorted set", "member", "members", "Member"),
+            Kind::Hash => ("Hash", "field", "fields", "Value"),
+            Kind::Stream => ("Stream", "entry", "entries", "Value"),
         };
-        Nouns { title, element, value }
+        Nouns { title, element, elements, value }
     }
 }
 
@@ -74,6 +76,7 @@ impl Input {
             Kind::Set => vec![b"sadd", key, value],
             Kind::SortedSet => vec![b"zadd", key, b"nx", self.score.as_bytes(), value],
             Kind::Hash => vec![b"hsetnx", key, self.field.as_bytes(), value],
+            Kind::Stream => vec![b"xadd", key, b"*", self.field.as_bytes(), value],
         }
     }
 }

@@ -1,8 +1,9 @@
-//! The panel of a hash, list, set or sorted set.
+//! The panel of a hash, list, set, sorted set or stream.
 //!
 //! ```text
 //! Panel    the key's facts, and either a page of elements or the form of one element
 //! Form     one element as a person edits it
+//! stream   the rows of entries and of consumer groups
 //! Window   the page of elements that an address names
 //! Handle   the element that an address names
 //! Input    the type of a form, and its fields beside the value
@@ -15,6 +16,7 @@ mod form;
 mod handle;
 mod input;
 mod panel;
+mod stream;
 mod window;
 
 pub(super) use form::Form;

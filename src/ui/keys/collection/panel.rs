@@ -3,9 +3,10 @@
 use super::form::Form;
 use super::handle::{Element, Handle};
 use super::input::{Input, Nouns};
-use super::window::{Page, ROWS, Window, is_ranked};
+use super::stream::StreamRows;
+use super::window::{Page, ROWS, Window, is_ranked, ranks};
 use crate::model::{Key, Kind};
-use crate::service::CollectionEntry;
+use crate::service::{CollectionEntry, Stream};
 use crate::ui::context::Context;
 use crate::ui::keys::commands::{Server, ShellCommand, reading};
 use crate::ui::keys::draft::Draft;
@@ -14,7 +15,7 @@ use crate::ui::keys::place::Place;
 use crate::ui::life::Life;
 use crate::ui::notice::Notice;
 use crate::ui::visit::Visit;
-use crate::ui::words::{count, excerpt, line, number, size};
+use crate::ui::words::{excerpt, line, number, size};
 
 /// Shown bytes of a name or a value in a row.
 const SHOWN_BYTES: usize = 120;
@@ -56,6 +57,8 @@ pub(in crate::ui::keys) struct Panel {
     pub(in crate::ui::keys) size: String,
     pub(in crate::ui::keys) version: String,
     pub(in crate::ui::keys) rows: Vec<Row>,
+    /// Replaces the rows in a stream.
+    pub(in crate::ui::keys) stream: Option<StreamRows>,
     /// The part of the collection that the rows are. Empty if they are all of it.
     pub(in crate::ui::keys) summary: String,
     /// The titles and addresses of other pages.
@@ -100,12 +103,14 @@ impl Panel {
         address: &Address,
         entry: &CollectionEntry,
     ) -> Panel {
-        let (kind, length) = (entry.elements.kind(), entry.elements.len());
+        let (kind, length) = (entry.elements.kind(), ranks(&entry.elements).len());
         let nouns = Nouns::of(kind);
         let page = address.window.page(&entry.elements);
         let address = address.moved(page.window.clone());
         let (at, shown) = (address.window.at, page.elements.len());
-        let rows = page.elements.iter().zip(at..).map(|(pair, at)| {
+        let stream = (kind == Kind::Stream)
+            .then(|| StreamRows::new(&Stream::new(entry.elements.clone()), &page.elements));
+        let rows = page.elements.iter().zip(at..).filter(|_| kind != Kind::Stream).map(|(pair, at)| {
             let element = Element::new(entry, *pair);
             Row {
                 href: address.element("/keys", &Handle::of_row(kind, at, element.name)),
@@ -120,11 +125,16 @@ impl Panel {
             name: line(address.key.as_bytes()),
             kind,
             nouns,
-            length: count(length as u64, nouns.element),
+            length: format!(
+                "{} {}",
+                number(length as u64),
+                if length == 1 { nouns.element } else { nouns.elements }
+            ),
             left: entry.ttl_ms.map(Left::new),
             size: size(entry.elements.cost()),
             version: number(entry.version.0),
             rows: rows.collect(),
+            stream,
             summary: match is_ranked(kind) {
                 _ if shown == length => String::new(),
                 true => format!("{} to {}", number(at as u64), number((at + shown - 1) as u64)),
@@ -144,6 +154,9 @@ impl Panel {
 
     /// Opens the form that the address asks for, if any.
     pub(in crate::ui::keys) fn opened(mut self, visit: &Visit, entry: &CollectionEntry) -> Panel {
+        if self.stream.is_some() {
+            return self;
+        }
         if let Some(handle) = Handle::of(&visit.query) {
             let element = handle.find(entry, &self.address.window);
             self.form = element.map(|element| Form::of(self.kind, &handle, element));

@@ -1,12 +1,13 @@
 //! The page of elements that an address names.
 //!
-//! Lists and sorted sets have one run of elements, in which a page starts at a rank. Hashes and sets have a run for
-//! each scan cursor. A run is longer than a page if the collection is small, because a scan then returns all of it.
+//! Lists, sorted sets and streams have one run of elements, in which a page starts at a rank. Hashes and sets have a
+//! run for each scan cursor. A run is longer than a page if the collection is small, because a scan then returns all
+//! of it.
 
 use std::ops::Range;
 
 use crate::model::Kind;
-use crate::service::Collection;
+use crate::service::{Collection, Stream};
 use crate::ui::fields::Fields;
 use crate::ui::keys::place::Cursor;
 
@@ -96,7 +97,9 @@ impl Window {
 
     fn slice<'a>(&self, collection: &'a Collection, range: Range<usize>) -> Slice<'a> {
         if is_ranked(collection.kind()) {
-            return Slice { elements: collection.range(range).collect(), length: collection.len(), next: 0 };
+            let run = ranks(collection);
+            let range = run.start.saturating_add(range.start)..run.start.saturating_add(range.end);
+            return Slice { elements: collection.range(range).collect(), length: run.len(), next: 0 };
         }
         let (run, next) = collection.scan(self.cursor.from, ROWS);
         let mut run: Vec<Pair<'a>> = run.collect();
@@ -108,5 +111,14 @@ impl Window {
 
 /// Whether the elements of a type have an order.
 pub(super) fn is_ranked(kind: Kind) -> bool {
-    matches!(kind, Kind::List | Kind::SortedSet)
+    matches!(kind, Kind::List | Kind::SortedSet | Kind::Stream)
+}
+
+/// The ranks of the elements that pages show. Those of a stream are its entries, which come last.
+pub(super) fn ranks(collection: &Collection) -> Range<usize> {
+    if collection.kind() == Kind::Stream {
+        Stream::new(collection.clone()).all()
+    } else {
+        0..collection.len()
+    }
 }

@@ -1,0 +1,163 @@
+//! Commands that give pending entries to another consumer. A pending entry that was deleted is dropped instead.
+
+use super::draft::{Draft, Member};
+use super::{reply, syntax};
+use crate::commands::protocol::{Args, Failure, Output, Request, integer};
+use crate::commands::spec::{Family, row};
+use crate::model::{Delivery, Group, Level, StreamId, Timestamp};
+use crate::store::View;
+
+#[rustfmt::skip]
+pub(crate) const COMMANDS: Family = Family::new("stream", &[
+    row("xautoclaim", -6, "key group consumer min-idle-time first [COUNT count] [JUSTID]", "6.2.0", "write fast stream")
+        .summary("Scans the pending entries, and gives idle ones to a consumer").key(1, "RW delete").run(xautoclaim),
+    row("xclaim", -6, "key group consumer min-idle-time id [id ...] [IDLE milliseconds] [TIME unix-time-milliseconds] \
+        [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID last-id]", "5.0.0", "write fast stream")
+        .summary("Gives pending entries to a consumer, if they are idle").key(1, "RW update").run(xclaim),
+]).needs(Level::TYPES);
+
+/// XAUTOCLAIM claims this many entries without COUNT, and visits this many for each that it may claim.
+const DEFAULT_COUNT: usize = 100;
+const VISITS_PER_CLAIM: usize = 10;
+
+/// The greatest COUNT that Redis accepts.
+const MAX_COUNT: i64 = i64::MAX / 16;
+
+/// The options of a claim, and its results so far.
+struct Claim<'a> {
+    member: Member<'a>,
+    min_idle_ms: u64,
+    delivered_at: Timestamp,
+    /// Replaces the number of deliveries.
+    deliveries: Option<i64>,
+    /// Whether an entry that is not pending becomes so.
+    is_forced: bool,
+    /// Whether the reply has only ids. Such a claim counts as no delivery.
+    has_only_ids: bool,
+    claimed: Vec<StreamId>,
+    dropped: Vec<StreamId>,
+}
+
+impl<'a> Claim<'a> {
+    fn new(request: &Request<'a>, command: &str, now: Timestamp) -> Result<Claim<'a>, Failure> {
+        let invalid = || Failure::new(format!("ERR Invalid min-idle-time argument for {command}"));
+        Ok(Claim {
+            member: Member { group: request.word(2), consumer: request.word(3) },
+            min_idle_ms: integer(request.word(4)).ok_or_else(invalid)?.max(0) as u64,
+            delivered_at: now,
+            deliveries: None,
+            is_forced: false,
+            has_only_ids: false,
+            claimed: Vec::new(),
+            dropped: Vec::new(),
+        })
+    }
+
+    /// Reads the options of XCLAIM. Returns the id of LASTID, or `0-0`.
+    fn read_options(&mut self, mut args: Args<'_>, now: Timestamp) -> Result<StreamId, Failure> {
+        let number = |args: &mut Args<'_>, option: &str| {
+            args.integer()
+                .map_err(|_| Failure::new(format!("ERR Invalid {option} option argument for XCLAIM")))
+        };
+        // The clock of a client may be wrong, so an impossible time is no error.
+        let past = |millis: i64| u64::try_from(millis).map_or(now, |millis| now.min(Timestamp(millis)));
+        let mut last_id = StreamId::MIN;
+        while !args.is_empty() {
+            if args.flag("FORCE") {
+                self.is_forced = true;
+            } else if args.flag("JUSTID") {
+                self.has_only_ids = true;
+            } else if args.option("IDLE", 1) {
+                self.delivered_at = past((now.0 as i64).saturating_sub(number(&mut args, "IDLE")?));
+            } else if args.option("TIME", 1) {
+                self.delivered_at = past(number(&mut args, "TIME")?);
+            } else if args.option("RETRYCOUNT", 1) {
+                self.deliveries = Some(number(&mut args, "RETRYCOUNT")?).filter(|count| *count >= 0);
+            } else if args.option("LASTID", 1) {
+                last_id = syntax::id(args.word()?)?;
+            } else {
+                let option = String::from_utf8_lossy(args.word()?);
+                return Err(Failure::new(format!("ERR Unrecognized XCLAIM option '{option}'")));
+            }
+        }
+        Ok(last_id)
+    }
+
+    fn attempt(&mut self, draft: &mut Draft<'_, '_>, id: StreamId) -> Result<(), Failure> {
+        let group = self.member.group;
+        reply::visit(draft.view, group.len())?;
+        if draft.stream.entry(id).is_none() {
+            self.dropped.extend(draft.release(group, id)?.then_some(id));
+            return Ok(());
+        }
+        let earlier = match draft.delivery(group, id) {
+            Some((last, _)) if draft.view.now().millis_since(last.at) >= self.min_idle_ms => last.count,
+            None if self.is_forced => 1,
+            _ => return Ok(()),
+        };
+        let count = self.deliveries.unwrap_or(earlier.saturating_add(i64::from(!self.has_only_ids)));
+        self.claimed.push(id);
+        draft.assign(self.member, id, Delivery { at: self.delivered_at, count })
+    }
+
+    /// Writes the claimed entries, and the changes.
+    fn finish(&self, mut draft: Draft<'_, '_>, output: &mut Output) -> Result<(), Failure> {
+        if self.has_only_ids {
+            reply::ids(&self.claimed, output);
+        } else {
+            reply::entries(self.claimed.iter().map(|id| (*id, draft.stream.entry(*id))), draft.view, output)?;
+        }
+        draft.note_attempt(self.member, !self.claimed.is_empty());
+        draft.commit()
+    }
+}
+
+fn find_group(draft: &Draft<'_, '_>, request: &Request<'_>) -> Result<Group, Failure> {
+    draft
+        .stream
+        .group(request.word(2))
+        .ok_or_else(|| syntax::no_key_or_group(request.word(1), request.word(2), ""))
+}
+
+fn xclaim(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
+    let now = view.now();
+    let mut draft = Draft::open(request, 1, view)?;
+    let group = find_group(&draft, request)?;
+    let mut claim = Claim::new(request, "XCLAIM", now)?;
+    let ids: Vec<_> = request.words(5).map_while(|word| syntax::id(word).ok()).collect();
+    let last_id = claim.read_options(request.args(5 + ids.len()), now)?.max(group.last_id);
+    draft.set_group(claim.member.group, Group { last_id, ..group });
+    ids.into_iter().try_for_each(|id| claim.attempt(&mut draft, id))?;
+    claim.finish(draft, output)
+}
+
+fn xautoclaim(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
+    let mut claim = Claim::new(request, "XAUTOCLAIM", view.now())?;
+    let start = syntax::start(request.word(5))?;
+    let (mut args, mut count) = (request.args(6), DEFAULT_COUNT);
+    while !args.is_empty() {
+        if args.option("COUNT", 1) {
+            let wanted = integer(args.word()?).filter(|count| (1..=MAX_COUNT).contains(count));
+            count = wanted.ok_or(Failure::of("ERR COUNT must be > 0"))? as usize;
+        } else if args.flag("JUSTID") {
+            claim.has_only_ids = true;
+        } else {
+            return Err(Failure::SYNTAX);
+        }
+    }
+    let mut draft = Draft::open(request, 1, view)?;
+    find_group(&draft, request)?;
+    let stream = draft.stream.clone();
+    let mut ids = stream.pending(claim.member.group, None, start..=StreamId::MAX).map(|(id, ..)| id);
+    for id in ids.by_ref().take(count * VISITS_PER_CLAIM) {
+        claim.attempt(&mut draft, id)?;
+        if claim.claimed.len() + claim.dropped.len() == count {
+            break;
+        }
+    }
+    output.array(3);
+    reply::id(ids.next().unwrap_or(StreamId::MIN), output);
+    claim.finish(draft, output)?;
+    reply::ids(&claim.dropped, output);
+    Ok(())
+}

@@ -1,0 +1,32 @@
+//! Commands on streams. `model::stream` has their encoding, and `store::Stream` reads it.
+//!
+//! ```text
+//! syntax    reads ids and intervals
+//! reply     writes ids and entries
+//! draft     collects the changes of a command to one stream
+//! trim      the options MAXLEN and MINID
+//! entries   adds, lists and removes entries
+//! read      XREAD and XREADGROUP
+//! group     XGROUP
+//! pending   lists and acknowledges pending entries
+//! claim     gives pending entries to another consumer
+//! info      XINFO
+//! ```
+
+mod claim;
+mod draft;
+mod entries;
+mod group;
+mod info;
+mod pending;
+mod read;
+mod reply;
+mod syntax;
+mod trim;
+
+pub(super) use claim::COMMANDS as CLAIM_COMMANDS;
+pub(super) use entries::COMMANDS as ENTRY_COMMANDS;
+pub(super) use group::COMMANDS as GROUP_COMMANDS;
+pub(super) use info::COMMANDS as INFO_COMMANDS;
+pub(super) use pending::COMMANDS as PENDING_COMMANDS;
+pub(super) use read::COMMANDS as READ_COMMANDS;

@@ -1,0 +1,54 @@
+//! The rows of a stream: its entries, which are read-only, and its consumer groups.
+
+use super::window::{Pair, ROWS};
+use crate::model::{Pairs, Section};
+use crate::service::Stream;
+use crate::ui::words::{excerpt, number};
+
+/// Shown fields of an entry.
+const SHOWN_FIELDS: usize = 8;
+
+/// Shown bytes of a name or a value.
+const SHOWN_BYTES: usize = 120;
+
+/// A page of a stream.
+pub(in crate::ui::keys) struct StreamRows {
+    pub(in crate::ui::keys) entries: Vec<EntryRow>,
+    /// The first groups by name.
+    pub(in crate::ui::keys) groups: Vec<GroupRow>,
+    pub(in crate::ui::keys) hidden_groups: usize,
+}
+
+pub(in crate::ui::keys) struct EntryRow {
+    pub(in crate::ui::keys) id: String,
+    pub(in crate::ui::keys) fields: Vec<(String, String)>,
+    pub(in crate::ui::keys) has_more: bool,
+}
+
+pub(in crate::ui::keys) struct GroupRow {
+    pub(in crate::ui::keys) name: String,
+    /// Consumers, pending entries, and entries that are not delivered yet.
+    pub(in crate::ui::keys) counts: [String; 3],
+}
+
+impl StreamRows {
+    /// `elements` are the entries of the page.
+    pub(super) fn new(stream: &Stream, elements: &[Pair<'_>]) -> StreamRows {
+        let shown = |bytes: &[u8]| excerpt(bytes, SHOWN_BYTES);
+        let entries = elements.iter().map(|(name, fields)| EntryRow {
+            id: Section::entries().id_of(name).to_string(),
+            fields: Pairs(fields)
+                .take(SHOWN_FIELDS)
+                .map(|(field, value)| (shown(field), shown(value)))
+                .collect(),
+            has_more: Pairs(fields).nth(SHOWN_FIELDS).is_some(),
+        });
+        let groups = stream.groups().take(ROWS).map(|(name, group)| {
+            let pending = stream.section(&Section::pending(name));
+            let counts = [stream.consumers(name).len(), pending.len(), stream.after(group.last_id).len()];
+            GroupRow { name: shown(name), counts: counts.map(|count| number(count as u64)) }
+        });
+        let hidden_groups = stream.groups().len().saturating_sub(ROWS);
+        StreamRows { entries: entries.collect(), groups: groups.collect(), hidden_groups }
+    }
+}
