@@ -11,7 +11,7 @@ use crate::harness::shim::{self, SlowDisk};
 use crate::harness::{Node, eventually};
 
 /// A client that waits in `command`, behind those that wait on the node already.
-fn blocked(node: &mut Node, command: &str) -> Link {
+pub(super) fn blocked(node: &mut Node, command: &str) -> Link {
     let mut link = Link::to_node(node);
     let id = link.call("CLIENT ID");
     link.begin(&[command]);

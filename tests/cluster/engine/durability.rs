@@ -23,6 +23,7 @@ fn fill(link: &mut Link, database: u8, name: &str, count: usize) {
         format!("HSET {name}-hash {}", words(count, |n| format!("f{n} {}", member(n)))),
         format!("SADD {name}-set {}", words(count, member)),
         format!("ZADD {name}-sorted {}", words(count, |n| format!("{}.1 {}", n % 7, member(n)))),
+        format!("XGROUP CREATE {name}-stream late $ MKSTREAM"),
         format!("APPEND {name}-string {database}"),
         format!("LSET {name}-list 2 changed"),
         format!("LMOVE {name}-list {name}-list LEFT RIGHT"),
@@ -30,9 +31,17 @@ fn fill(link: &mut Link, database: u8, name: &str, count: usize) {
         format!("SPOP {name}-set 2"),
         format!("ZINCRBY {name}-sorted 0.2 {}", member(1)),
         format!("EXPIRE {name}-hash 100000"),
+    ];
+    let entries = (0..count).map(|n| format!("XADD {name}-stream * field {}", member(n)));
+    let deliveries = [
+        format!("XGROUP CREATE {name}-stream g{count} 0"),
+        format!("XREADGROUP GROUP g{count} a COUNT {} STREAMS {name}-stream >", count / 2),
+        format!("XTRIM {name}-stream MAXLEN {}", count - 1),
+        format!("XAUTOCLAIM {name}-stream g{count} b 0 - COUNT 2"),
+        format!("XGROUP DESTROY {name}-stream late"),
         "SELECT 0".to_owned(),
     ];
-    let replies = link.calls(&lines);
+    let replies = link.calls(&lines.into_iter().chain(entries).chain(deliveries).collect::<Vec<_>>());
     assert!(!replies.iter().any(|reply| is_error(reply)), "{replies:?}");
 }
 
@@ -47,6 +56,7 @@ fn contents(node: &mut Node) -> Vec<String> {
                 "hash" => format!("HGETALL {key}"),
                 "set" => format!("SMEMBERS {key}"),
                 "zset" => format!("ZRANGE {key} 0 -1 WITHSCORES"),
+                "stream" => format!("XINFO STREAM {key} FULL COUNT 0"),
                 _ => format!("GET {key}"),
             };
             let replies = link.calls(&[format!("PEXPIRETIME {key}"), read]);
@@ -92,7 +102,7 @@ fn collections_survive_kills_snapshots_and_restores() {
     DATABASES.into_iter().for_each(|database| fill(&mut link, database, "small", 5));
     fill(&mut link, 0, "large", LARGE);
     let expected = contents(&mut nodes[0]);
-    assert_eq!(expected.len(), 4 * 5);
+    assert_eq!(expected.len(), 4 * 6);
     let mut fields = Vec::new();
     let mut cursor = scan(&mut nodes[0], "0", &mut fields);
 

@@ -6,6 +6,7 @@
 //! | `forwarding` | order, size and cost of commands that a follower sends to the leader |
 //! | `failures` | replies of a leader that is cut off or killed |
 //! | `blocking` | clients that wait for elements |
+//! | `streams` | clients that wait for the entries of a stream |
 //! | `durability` | collections and databases in logs, snapshots and backups |
 //! | `access` | grants and feature levels |
 
@@ -14,4 +15,5 @@ mod blocking;
 mod durability;
 mod failures;
 mod forwarding;
+mod streams;
 mod trio;

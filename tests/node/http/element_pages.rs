@@ -277,3 +277,25 @@ fn any_bytes_are_safe() {
     assert_eq!(stage.ask_bytes(&[b"ZRANK", b"z", &member(2)]), b":0\r\n");
     assert_eq!(stage.ask("ZCARD z"), "2");
 }
+
+/// Goal: the pages of a stream show its entries and groups, and none of the elements that encode those.
+#[test]
+fn a_stream_is_paged_by_id() {
+    let mut stage = Stage::new(&[]);
+    stage.ask("XGROUP CREATE s workers 0 MKSTREAM");
+    assert!(stage.page("/keys?key=s").contains("<b>0 entries</b>"));
+    (1..=30).for_each(|n| drop(stage.ask(&format!("XADD s {n} job <{n}>"))));
+    stage.ask("XREADGROUP GROUP workers a COUNT 4 STREAMS s >");
+    let ids = |page: &str| between(page, "<th scope=\"row\" class=\"mono\">", "<");
+    let first = stage.page("/keys?key=s&index=0");
+    assert_eq!(ids(&first), (1..=25).map(|n| format!("{n}-0")).collect::<Vec<_>>());
+    assert!(first.contains("<b>30 entries</b>") && first.contains("job</span> &#60;7&#62;"));
+    assert_eq!(
+        between(&between(&first, "class=\"groups\"", "</table>")[0], "<td class=\"num\">", "<"),
+        ["1", "4", "26"]
+    );
+    let last = stage.page(&pager(&first, "next").expect("a second page"));
+    assert_eq!((ids(&last).len(), pager(&last, "next")), (5, None));
+    stage.post("/keys/collection/delete?key=s", "type=stream&sure=1");
+    assert_eq!(stage.ask("EXISTS s"), "0");
+}

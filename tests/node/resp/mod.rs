@@ -11,3 +11,4 @@ mod page;
 mod program;
 mod rounds;
 mod space;
+mod streams;

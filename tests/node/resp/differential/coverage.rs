@@ -9,10 +9,19 @@ use super::reply::{Outcome, ask};
 use crate::harness::link::{Link, Words};
 
 /// Commands and options that cannot be compared: Redis 7.2 lacks them, or they show its internals.
-const EXEMPT: &[&str] = &["DELIFEQ", "SET IFEQ", "OBJECT FREQ", "OBJECT HELP", "PFDEBUG", "PFSELFTEST"];
+const EXEMPT: &[&str] = &[
+    "DELIFEQ",
+    "SET IFEQ",
+    "OBJECT FREQ",
+    "OBJECT HELP",
+    "PFDEBUG",
+    "PFSELFTEST",
+    "XGROUP HELP",
+    "XINFO HELP",
+];
 
 /// The families of which Kvorum has every command, as ACL categories.
-const FAMILIES: &[&str] = &["string", "hash", "list", "set", "sortedset", "bitmap", "hyperloglog"];
+const FAMILIES: &[&str] = &["string", "hash", "list", "set", "sortedset", "bitmap", "hyperloglog", "stream"];
 
 /// Alone, pipelined and in a transaction, each in both protocols.
 const MODES: usize = 6;
@@ -34,7 +43,7 @@ impl Coverage {
     pub(super) fn record(&mut self, command: &Words, outcome: &Outcome, protocol: u64, is_pipelined: bool) {
         let upper = |word: &Vec<u8>| String::from_utf8_lossy(word).to_uppercase();
         let name = match (upper(&command[0]), command.get(1)) {
-            (name, Some(subcommand)) if name == "OBJECT" || name == "MEMORY" => {
+            (name, Some(subcommand)) if matches!(name.as_str(), "OBJECT" | "MEMORY" | "XGROUP" | "XINFO") => {
                 format!("{name} {}", upper(subcommand))
             }
             (name, _) => name,

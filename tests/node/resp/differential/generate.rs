@@ -3,7 +3,7 @@
 use super::pools::{Luck, draw, member};
 use super::templates::{
     BITMAPS, BLOCKING, CONNECTION, CONSTANTS, HASHES, HYPERLOGLOGS, KEYS, LISTS, OBJECTS, SETS, SORT,
-    SORTED_SETS,
+    SORTED_SETS, STREAMS,
 };
 use crate::harness::link::Words;
 
@@ -15,7 +15,7 @@ const SMALL: &[usize] = &[1, 2, 3, 5, 8, 8, 8, 20];
 const LARGE: &[usize] = &[126, 127, 127, 128, 128, 128, 129, 129, 129, 130, 140, 520];
 
 /// The keys that start with a collection. The first letter is the type.
-const COLLECTIONS: &[&str] = &["h1", "h2", "l1", "l2", "s1", "s2", "z1", "z2"];
+const COLLECTIONS: &[&str] = &["h1", "h2", "l1", "l2", "s1", "s2", "z1", "z2", "x1", "x2"];
 
 /// Replacements in commands on a watched key. Only Redis aborts a transaction after a rotation, a trim or an increment
 /// that changes nothing.
@@ -151,6 +151,7 @@ impl Generator {
             "s1" | "s2" => "SADD",
             "z1" | "z2" | "lex" => "ZADD",
             "hll1" => "PFADD",
+            "x1" | "x2" => return self.fill_stream(key),
             _ => return self.script(&format!("SET {key} $v")),
         };
         let size = match self.luck.one_in(4) {
@@ -179,15 +180,38 @@ impl Generator {
         }
     }
 
+    /// Replaces a key with a stream that has two groups, one of them with pending entries.
+    fn fill_stream(&mut self, key: &str) {
+        self.script(&format!("DEL {key};XGROUP CREATE {key} g1 0 MKSTREAM"));
+        for number in 1..=self.luck.of(&[0, 1, 3, 5, 5, 8, 8, 60]) {
+            self.script(&format!("XADD {key} {}-* $m $v", if number == 6 { 5 } else { number }));
+        }
+        self.script(&format!("XGROUP CREATE {key} g2 $after"));
+        for consumer in ["c1", "c2"] {
+            let count = self.luck.of(&[1, 2, 2, 25]);
+            self.script(&format!("XREADGROUP GROUP g1 {consumer} COUNT {count} STREAMS {key} >"));
+        }
+    }
+
     /// Adds the next template, sometimes with too few or too many arguments.
     fn command(&mut self) {
         if self.unused.is_empty() {
             self.unused = match self.scope {
                 Scope::Strings => [KEYS, CONNECTION].concat(),
-                Scope::AllTypes => {
-                    [KEYS, HASHES, LISTS, SETS, SORTED_SETS, BLOCKING, SORT, BITMAPS, HYPERLOGLOGS, OBJECTS]
-                        .concat()
-                }
+                Scope::AllTypes => [
+                    KEYS,
+                    HASHES,
+                    LISTS,
+                    SETS,
+                    SORTED_SETS,
+                    BLOCKING,
+                    SORT,
+                    BITMAPS,
+                    HYPERLOGLOGS,
+                    OBJECTS,
+                    STREAMS,
+                ]
+                .concat(),
             };
         }
         let template = self.unused.swap_remove(self.luck.below(self.unused.len()));

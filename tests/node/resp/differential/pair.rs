@@ -86,6 +86,7 @@ impl Pair {
                     "list" => (format!("LRANGE {key} 0 -1"), None),
                     "set" => (format!("SMEMBERS {key}"), Some("SSCAN")),
                     "zset" => (format!("ZRANGE {key} 0 -1 WITHSCORES"), Some("ZSCAN")),
+                    "stream" => (format!("XINFO STREAM {key} FULL COUNT 0"), None),
                     _ if key.starts_with("hll") => (format!("PFCOUNT {key}"), None),
                     _ => (format!("GET {key}"), None),
                 };

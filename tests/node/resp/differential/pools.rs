@@ -21,7 +21,7 @@ impl Luck {
     }
 }
 
-const ANY_KEY: &str = "a,b,c,num,{x}y,missing,dst,h1,h2,l1,l2,s1,s2,z1,z2";
+const ANY_KEY: &str = "a,b,c,num,{x}y,missing,dst,h1,h2,l1,l2,s1,s2,z1,z2,x1";
 const VALUES: &str = ",0,1,-5,10,007,3.14,5.0e3,hello,a b\r\nc,9223372036854775807,ohmytext,mynewtext,\
     -9223372036854775808,0.1,a longer value that is no number and has more than forty-four bytes";
 const NUMBERS: &str =
@@ -31,6 +31,8 @@ const ODD_MEMBERS: &str = ",-1,007,1.5,a b\r\nc,é,M1,9223372036854775807,\
 const ODD_SCORES: &str =
     "inf,-inf,+inf,nan,x,, 1,1 ,1e308,1e400,1e-7,1e17,1e21,0x10,.5,5.,-0,(1,123456789.125";
 const ODD_BOUNDS: &str = "(inf,(-inf,inf,-inf,nan,x,(,,[1,((1, 1,1e400";
+const ODD_IDS: &str = "0,0-0,-,+,$,>,*,,x,1-,-1,1-x,1-*,1-2-3,01,+2, 3,(,(-,(0-0,(1,18446744073709551616,\
+    18446744073709551615,18446744073709551615-18446744073709551615,(18446744073709551615-18446744073709551615";
 const ODD_NAMES: &str = "-,+,[,(,m1,,-x,+x";
 
 /// A pool: its name, its usual words, and the words that take their place one time in eight.
@@ -42,6 +44,25 @@ const POOLS: &[(&str, &str, &str)] = &[
     ("l", "l1,l2", ANY_KEY),
     ("s", "s1,s2", ANY_KEY),
     ("z", "z1,z2", ANY_KEY),
+    ("x", "x1,x1,x1,x2", ANY_KEY),
+    ("g", "g1,g1,g2", "g3,,G1"),
+    ("c", "c1,c2", "c3,,c"),
+    ("id", "1,1,2,2-1,3,3-0,4,5,8,20,50", ODD_IDS),
+    (
+        "newid",
+        "70-*,70-*,71,71-5,80-*,100-*,600,600-*",
+        "0-0,0-*,1,1-*,1-2-*,-*,x,+,18446744073709551615-18446744073709551615",
+    ),
+    ("after", "0,0,1,2-1,4,50,$,$", ODD_IDS),
+    ("unread", ">,>,>,0,0,2", ODD_IDS),
+    ("first", "-,-,0,2,(2,2-1,(2-1,5", ODD_IDS),
+    ("final", "+,+,2,(3,(3-0,5,50", ODD_IDS),
+    ("last", "$", "$"),
+    ("ms", "1,2", "-1,x,1.5,9223372036854775807"),
+    // Idle times are far apart, so that no reply depends on the speed of a server.
+    ("idle", "0,0,3600000", "-1,x"),
+    ("ago", "0,7200000", "-7200000,x,9000000000000000"),
+    ("time", "1000,33177117420000", "-1,-5,x"),
     ("zs", "z1,z2,z1,z2,s1", ANY_KEY),
     ("sortable", "l1,l2,s1,s2,z1,z2", ANY_KEY),
     ("lex", "lex", "none,text,ids"),
@@ -53,7 +74,7 @@ const POOLS: &[(&str, &str, &str)] = &[
     ("by", "w_*,o_*->f", "w_*"),
     ("get", "#,w_*,o_*->f,o_*->g", "o_*,w_*->f,o_*->,text,*"),
     ("db", "0,1,2,15", "16,-1,x,4294967296"),
-    ("type", "string,hash,list,set,zset", "ZSET,stream,x"),
+    ("type", "string,hash,list,set,zset,stream", "ZSET,x"),
     ("v", VALUES, VALUES),
     ("n", NUMBERS, "1,2"),
     ("i", "0,0,1,1,2,3,5,-1,-1,-2,-4,64,127,128,129,-128,-129,200,-200", NUMBERS),

@@ -23,7 +23,9 @@ pub(super) enum Rule {
     Time {
         unit_ms: i64,
     },
-    /// A figure about the server's own memory: only the type of the reply is the same.
+    /// XINFO and XPENDING: equal but for times, and for the figures of the radix tree of Redis.
+    Report,
+    /// A generated id, or a figure about the server's own memory: only the type of the reply is the same.
     Shape,
     /// As many elements as Redis returns, all from the reply to `all`, and distinct unless the count is negative.
     Random {
@@ -50,6 +52,8 @@ impl Rule {
             b"RANDOMKEY" => Rule::Random { all: "KEYS *", width: 1 },
             _ if command.len() == 1 => Rule::Equal,
             b"OBJECT" | b"MEMORY" if command[1] != b"ENCODING" => Rule::Shape,
+            b"XADD" if command[1] == b"auto" => Rule::Shape,
+            b"XINFO" | b"XPENDING" => Rule::Report,
             b"SRANDMEMBER" => Rule::Random { all: "SMEMBERS $", width: 1 },
             b"HRANDFIELD" if command.len() > 3 => Rule::Random { all: "HGETALL $", width: 2 },
             b"HRANDFIELD" => Rule::Random { all: "HKEYS $", width: 1 },
@@ -95,6 +99,7 @@ impl Rule {
                 let is_close = |(a, b): (i64, i64)| (a - b).abs() < SLOWER_MS / unit_ms;
                 shape(ours) == shape(theirs) && number(ours).zip(number(theirs)).is_some_and(is_close)
             }
+            (Rule::Report, [theirs]) => is_same_report(ours, theirs),
             (Rule::Shape, [theirs]) => shape(ours) == shape(theirs),
             (Rule::Random { width, .. }, [theirs, all]) => {
                 let chosen = groups(&ours.map(&unsigned_zero), width);
@@ -118,6 +123,24 @@ impl Rule {
             _ => false,
         }
     }
+}
+
+fn is_same_report(ours: &Reply, theirs: &Reply) -> bool {
+    let (Reply::Aggregate(_, items), true) = (ours, shape(ours) == shape(theirs)) else {
+        return ours == theirs;
+    };
+    // A pending entry ends with a time and a count.
+    let is_pending =
+        matches!(items.as_slice(), [_, .., time, count] if [time.kind(), count.kind()] == *b"::");
+    items.iter().zip(theirs.items()).enumerate().all(|(at, (ours, theirs))| {
+        let label = if at % 2 == 1 && ours.kind() == b':' { items[at - 1].text() } else { String::new() };
+        let is_time = matches!(label.as_str(), "idle" | "inactive" | "seen-time" | "active-time");
+        if is_time || (is_pending && at == items.len() - 2) {
+            let [ours, theirs] = [ours, theirs].map(|time| time.text().parse::<i64>().expect("a time"));
+            return (ours < 0) == (theirs < 0) && (ours - theirs).abs() < SLOWER_MS;
+        }
+        label.starts_with("radix-tree") || is_same_report(ours, theirs)
+    })
 }
 
 fn unsigned_zero(text: &[u8]) -> Vec<u8> {

@@ -1,0 +1,114 @@
+//! The behaviour of streams that the comparison with Redis cannot check.
+
+use crate::harness::Node;
+use crate::harness::link::Link;
+
+fn with_link(test: impl FnOnce(&mut Link, &Node)) {
+    let directory = tempfile::tempdir().expect("a directory");
+    let settings = [("resp.listen", "127.0.0.1:0"), ("store.max_value_bytes", "1MiB")];
+    let mut node = Node::start_with(directory.path(), &settings);
+    test(&mut Link::to_node(&mut node), &node);
+}
+
+fn fill(link: &mut Link, key: &str, count: usize, value: &str) {
+    for ids in (1..=count).collect::<Vec<_>>().chunks(500) {
+        link.calls(&ids.iter().map(|id| format!("XADD {key} {id} f {value}")).collect::<Vec<_>>());
+    }
+}
+
+/// Goal: generated ids ascend, also after the last entry is gone and if the clock is behind the last id.
+#[test]
+fn generated_ids_never_repeat() {
+    with_link(|link, _| {
+        let parse =
+            |id: &String| id.split('-').map(|half| half.parse().expect("an id")).collect::<Vec<u64>>();
+        let ids: Vec<_> = link.calls(&["XADD s MAXLEN 0 * f v"; 50]).iter().map(parse).collect();
+        assert!(ids.is_sorted_by(|a, b| a < b) && ids[0][0] > 1_700_000_000_000, "{ids:?}");
+        link.check(&[
+            ("XSETID s 99999999999999-18446744073709551615", "OK"),
+            ("XADD s * f v", "100000000000000-0"),
+            ("XADD s * f v", "100000000000000-1"),
+        ]);
+    });
+}
+
+/// Goal: `~` removes whole steps, which are shorter for large entries. An exact trim may be large.
+#[test]
+fn trims_take_steps() {
+    with_link(|link, _| {
+        fill(link, "s", 3_000, "v");
+        fill(link, "large", 5, &"v".repeat(5_000));
+        link.check(&[
+            ("XTRIM s MAXLEN ~ 2901", "0"),
+            ("XTRIM s MAXLEN ~ 2750", "200"),
+            ("XTRIM s MINID ~ 1000 LIMIT 350", "300"),
+            ("XADD s MINID 1701 3001 f v", "3001-0"),
+            ("XLEN s", "1301"),
+            ("XRANGE s - + COUNT 1", "[[1701-0 [f v]]]"),
+            ("XTRIM large MAXLEN ~ 2", "3"),
+        ]);
+    });
+}
+
+/// Goal: a consumer without COUNT gets a backlog in parts, although all of it would pass the limit on changes. An entry
+/// that is too large changes nothing.
+#[test]
+fn limits_stop_no_consumer() {
+    with_link(|link, _| {
+        fill(link, "s", 1_100, "v");
+        let name = "c".repeat(8 << 10);
+        let (read, too_large) = (
+            format!("XREADGROUP GROUP g {name} STREAMS s >"),
+            format!("XADD s MAXLEN 0 * f {}", "v".repeat(1 << 20)),
+        );
+        link.check(&[("XGROUP CREATE s g 0", "OK"), (&too_large, "-ERR string exceeds")]);
+        let counts = [(); 4].map(|()| link.call(&read).matches("[f v]").count());
+        assert_eq!((counts.iter().sum::<usize>(), counts[3]), (1_100, 0), "{counts:?}");
+        link.check(&[
+            (&format!("XGROUP DELCONSUMER s g {name}"), "1100"),
+            ("XPENDING s g", "[0 nil nil nil]"),
+        ]);
+    });
+}
+
+/// Goal: removing a group or a consumer frees all its elements, and none of a neighbour with a similar name.
+#[test]
+fn removed_groups_leave_nothing() {
+    with_link(|link, _| {
+        fill(link, "s", 200, "v");
+        link.calls(&["XGROUP CREATE s gg 0", "XREADGROUP GROUP gg cc COUNT 50 STREAMS s >"]);
+        let reads = ["MEMORY USAGE s", "XPENDING s gg"];
+        let before = link.calls(&reads);
+        link.calls(&[
+            "XGROUP CREATE s g 0",
+            "XREADGROUP GROUP g c STREAMS s >",
+            "XREADGROUP GROUP gg c STREAMS s >",
+            "XCLAIM s g d 0 7 9",
+        ]);
+        link.check(&[("XGROUP DESTROY s g", "1"), ("XGROUP DELCONSUMER s gg c", "150")]);
+        assert_eq!(link.calls(&reads), before);
+    });
+}
+
+/// Goal: clients find the keys of reads, and HTTP runs the reads that do not block.
+#[test]
+fn reads_declare_their_keys() {
+    with_link(|link, node| {
+        link.check(&[
+            ("COMMAND GETKEYS XREAD COUNT 1 STREAMS a b 0 0", "[a b]"),
+            ("COMMAND GETKEYS XREADGROUP GROUP streams streams STREAMS streams >", "[streams]"),
+            ("COMMAND GETKEYS XREAD COUNT 1 BLOCK 1", "-ERR Invalid arguments"),
+            ("XADD s 1 f v", "1-0"),
+        ]);
+        let search = "begin_search [type keyword spec [keyword STREAMS startfrom 1]] \
+                      find_keys [type range spec [lastkey -1 keystep 1 limit 2]]";
+        assert!(link.call("COMMAND INFO xread").contains(search));
+        let post = |words: &str| {
+            let body = serde_json::json!({ "command": words.split(' ').collect::<Vec<_>>() }).to_string();
+            node.send("POST", "/v1/command", &[("Content-Type", "application/json")], body.as_bytes())
+        };
+        let read: serde_json::Value = serde_json::from_slice(&post("XREAD STREAMS s 0").body).expect("JSON");
+        assert_eq!(read["result"], serde_json::json!({ "s": [["1-0", ["f", "v"]]] }));
+        assert_eq!(post("XREAD BLOCK 1 STREAMS s 0").status, 400);
+    });
+}
