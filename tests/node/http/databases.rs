@@ -110,7 +110,7 @@ fn collections_are_listed_expired_replaced_and_deleted() {
     }
     assert_eq!(listed(&node, "").as_array().map(Vec::len), Some(5));
     assert_eq!(listed(&node, "type=string"), json!([["string", "string", "v"]]));
-    node.get("/v1/kv?type=stream").problem(400, "invalid-argument");
+    node.get("/v1/kv?type=queue").problem(400, "invalid-argument");
     for name in ["hash", "list", "set", "zset"] {
         assert_eq!(listed(&node, &format!("type={name}")), json!([[name, name, null]]));
         node.get(&format!("/v1/kv/{name}")).problem(409, "wrong-type");

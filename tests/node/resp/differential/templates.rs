@@ -16,7 +16,7 @@ pub(super) const KEYS: &[&str] = &[
     "GETDEL $k",
     "GETEX $k|PERSIST|EX $t|PX $t|EXAT $at|PXAT $atms|NX|GET",
     "GETEX $b EX $t;GETEX $b PX $t;GETEX $b EXAT $fut;GETEX $b PXAT $futms;GETEX $b PERSIST",
-    "SET $b $v EX $t;SET $b $v PX $t;SET $b $v EXAT $fut;SET $b $v PXAT $futms;SET $b $v KEEPTTL",
+    "SET $b $v EX $t;SET $b $v PX $t;SET $b $v EXAT $fut;SET $b $v PXAT $futms;SET $b $v KEEPTTL GET",
     "MGET $k $k $k",
     "MSET $k $v $k $v",
     "MSET $k $v $k",
