@@ -12,6 +12,7 @@ pub mod network;
 mod node;
 pub mod ports;
 pub mod queue;
+pub mod redis;
 pub mod replies;
 pub mod require;
 pub mod shim;

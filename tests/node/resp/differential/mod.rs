@@ -6,7 +6,6 @@
 mod coverage;
 mod generate;
 mod pair;
-mod peer;
 mod pools;
 mod reply;
 mod rule;
@@ -15,7 +14,7 @@ mod templates;
 use self::coverage::Coverage;
 use self::generate::{Generator, Scope};
 use self::pair::{Difference, Pair, history};
-use self::peer::Redis;
+use crate::harness::redis::Redis;
 use crate::harness::require::skip;
 
 /// Each protocol alone and pipelined, with and without transactions.

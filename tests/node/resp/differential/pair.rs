@@ -5,11 +5,11 @@ use std::path::Path;
 use tempfile::TempDir;
 
 use super::generate::words;
-use super::peer::Redis;
 use super::reply::{Outcome, Reply, ask, play};
 use super::rule::Rule;
 use crate::harness::Node;
 use crate::harness::link::{Link, Words};
+use crate::harness::redis::Redis;
 
 const DATABASES: usize = 16;
 

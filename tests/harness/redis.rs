@@ -1,4 +1,4 @@
-//! The redis-server that Kvorum is compared with.
+//! A real redis-server, to compare Kvorum with and to import from.
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -7,14 +7,14 @@ use crate::harness::eventually;
 use crate::harness::link::Link;
 
 /// A running redis-server.
-pub(super) struct Redis {
+pub(crate) struct Redis {
     child: Child,
     socket: PathBuf,
 }
 
 impl Redis {
     /// Finds a redis-server whose version starts with `version`, among the tools of `.ci/run tools` or in `PATH`.
-    pub(super) fn find(version: &str) -> Option<PathBuf> {
+    pub(crate) fn find(version: &str) -> Option<PathBuf> {
         let variable = |name| std::env::var_os(name).map(PathBuf::from);
         let cache = variable("XDG_CACHE_HOME").or_else(|| Some(variable("HOME")?.join(".cache")));
         let tools = cache.and_then(|cache| std::fs::read_dir(cache.join("kvorum/conda")).ok());
@@ -30,11 +30,17 @@ impl Redis {
     }
 
     /// Starts a server with values as long as ours, that sorts by bytes and notices short timeouts soon.
-    pub(super) fn start(program: &Path, directory: &Path) -> Redis {
+    pub(crate) fn start(program: &Path, directory: &Path) -> Redis {
+        Redis::start_with(program, directory, &["--proto-max-bulk-len", "1048576"])
+    }
+
+    /// Starts a server with further options, which override the defaults.
+    pub(crate) fn start_with(program: &Path, directory: &Path, options: &[&str]) -> Redis {
         let socket = directory.join("redis.sock");
         let child = Command::new(program)
             .args(["--port", "0", "--save", "", "--appendonly", "no", "--hz", "500"])
-            .args(["--proto-max-bulk-len", "1048576", "--unixsocket"])
+            .args(options)
+            .arg("--unixsocket")
             .arg(&socket)
             .env("LC_ALL", "C")
             .current_dir(directory)
@@ -46,7 +52,7 @@ impl Redis {
         Redis { child, socket }
     }
 
-    pub(super) fn connect(&self) -> Link {
+    pub(crate) fn connect(&self) -> Link {
         Link::to_socket(&self.socket)
     }
 }
