@@ -31,6 +31,11 @@ pub(crate) fn text(text: &str) -> String {
     if is_plain { text.to_owned() } else { format!("{BASE64}{}", STANDARD.encode(text)) }
 }
 
+/// Any bytes, written like a key.
+pub(crate) fn bytes(bytes: &[u8]) -> String {
+    str::from_utf8(bytes).map_or_else(|_| format!("{BASE64}{}", STANDARD.encode(bytes)), text)
+}
+
 /// The type of an item or a change, to follow its key on a terminal. Empty for a string.
 pub(crate) fn type_suffix(item: &Value) -> String {
     let kind = item["type"].as_str().filter(|kind| *kind != "string");

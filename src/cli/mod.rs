@@ -5,7 +5,7 @@
 //! | status | meaning |
 //! |---|---|
 //! | 0 | success |
-//! | 1 | negative result: key not found, null reply, node not ready |
+//! | 1 | negative result: key not found, null reply, node not ready, import incomplete |
 //! | 2 | invalid command-line usage |
 //! | 3 | write precondition failed |
 //! | 4 | server unreachable |
@@ -34,6 +34,7 @@ mod bench;
 mod client;
 mod commands;
 mod exit;
+mod import;
 mod key;
 mod load;
 mod run;

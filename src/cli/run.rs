@@ -7,13 +7,13 @@ use clap::builder::{PathBufValueParser, Resettable, TypedValueParser};
 use clap::{CommandFactory, FromArgMatches};
 
 use super::arguments::root::{Arguments, Command};
-use super::bench;
 use super::commands::{
     accounts, backup, cluster, command, files, generate, keys, lifecycle, many, node, secret, serve,
     settings, watch,
 };
 use super::exit::{Exit, Failure};
 use super::terminal::output;
+use super::{bench, import};
 use crate::disk::Real;
 use crate::text::{trim, trim_path};
 
@@ -89,6 +89,7 @@ fn dispatch(arguments: Arguments) -> Result<Exit, Failure> {
         Some(Command::Compact(server)) => node::compact(&server),
         Some(Command::Bench(options)) => bench::run(&options),
         Some(Command::Backup(backup)) => backup::backup(&backup),
+        Some(Command::Import(arguments)) => import::run(&arguments),
         Some(Command::Restore(restore)) => backup::restore(&restore),
         Some(Command::Recover(recover)) => backup::recover(&recover),
         Some(Command::Maintenance(settings)) => serve::maintenance(&settings),

@@ -34,6 +34,11 @@ struct Material {
 }
 
 impl Tls {
+    /// The files of a second server, which has options of its own.
+    pub(crate) fn new(ca: Option<PathBuf>, cert: Option<PathBuf>, key: Option<PathBuf>) -> Tls {
+        Tls { ca, cert, key }
+    }
+
     /// TLS settings for single requests.
     pub(crate) fn for_requests(&self) -> Result<TlsConfig, Failure> {
         let Material { authorities, own } = self.read()?;

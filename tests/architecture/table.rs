@@ -63,7 +63,7 @@ pub(crate) const FLOORS: &[Layer] = &[
         "snapshot error member config status options proposal types time peer log apply datadir outbound propose \
          read cluster bootstrap inbound node",
     ),
-    ("cli", "exit time key tls load arguments terminal client commands bench run"),
+    ("cli", "exit time key tls load arguments terminal client commands bench import run"),
     ("http", "codec documents api openapi server probe"),
     ("resp", "wire session control execute server"),
     ("commands", "glob decimal protocol lua spec control data table page batch evaluate"),

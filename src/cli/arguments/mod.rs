@@ -5,6 +5,7 @@ pub(super) mod cluster;
 pub(super) mod database;
 pub(super) mod generate;
 pub(super) mod home;
+pub(super) mod import;
 pub(super) mod root;
 pub(super) mod server;
 pub(super) mod watch;

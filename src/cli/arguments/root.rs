@@ -11,6 +11,7 @@ use super::database::{DataCommand, Database};
 use super::generate::{Completions, Generate, Man};
 use super::home::Home;
 pub(crate) use super::home::Settings;
+use super::import::{self, Import};
 pub(crate) use super::server::Server;
 use super::watch::Watch;
 use crate::cli::key;
@@ -111,6 +112,9 @@ pub(crate) enum Command {
     Bench(Bench),
     /// Save a backup to a file and verify it
     Backup(Backup),
+    /// Copy the keys of a running Redis or Valkey server, and compare the result
+    #[command(after_help = import::EXAMPLES)]
+    Import(Import),
     /// Create a new cluster from a backup
     Restore(Restore),
     /// Force a new single-node cluster after a permanent loss of quorum

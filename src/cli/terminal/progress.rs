@@ -12,9 +12,13 @@ const SHORT: Duration = Duration::from_secs(1);
 /// The look of the bar: no colours, and widths that suit any terminal.
 const LOOK: &str = "{prefix} [{bar:30}] {bytes} of {total_bytes}, {binary_bytes_per_sec}, {eta} left";
 
-/// The progress of work on a known number of bytes. Dropping it removes the bar.
+/// The look for work that is counted in keys.
+const KEYS_LOOK: &str = "{prefix} [{bar:30}] {human_pos} of {human_len} keys, {eta} left";
+
+/// The progress of work on a known number of bytes or keys. Dropping it removes the bar.
 pub(crate) struct Progress {
     what: &'static str,
+    look: &'static str,
     begun: Stopwatch,
     bar: Option<ProgressBar>,
 }
@@ -22,14 +26,19 @@ pub(crate) struct Progress {
 impl Progress {
     /// Starts with nothing done.
     pub(crate) fn new(what: &'static str) -> Progress {
-        Progress { what, begun: Stopwatch::start(), bar: None }
+        Progress { what, look: LOOK, begun: Stopwatch::start(), bar: None }
     }
 
-    /// Shows that `done` bytes of `of` are done.
+    /// Counts keys instead of bytes.
+    pub(crate) fn of_keys(what: &'static str) -> Progress {
+        Progress { what, look: KEYS_LOOK, begun: Stopwatch::start(), bar: None }
+    }
+
+    /// Shows that `done` of `of` are done.
     pub(crate) fn at(&mut self, done: u64, of: u64) {
         if self.bar.is_none() && self.begun.elapsed() >= SHORT {
             let bar = ProgressBar::with_draw_target(Some(of), ProgressDrawTarget::stderr());
-            bar.set_style(ProgressStyle::with_template(LOOK).expect("the template above is well-formed"));
+            bar.set_style(ProgressStyle::with_template(self.look).expect("the templates are well-formed"));
             bar.set_prefix(self.what);
             self.bar = Some(bar);
         }

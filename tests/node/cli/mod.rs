@@ -4,6 +4,7 @@ mod backup;
 mod bench;
 mod commands;
 mod databases;
+mod import;
 mod local_administration;
 mod maintenance;
 mod many;

@@ -1,0 +1,181 @@
+//! A connection that sends pipelines of Redis commands.
+
+use std::io::{self, Read, Write};
+use std::net::{TcpStream, ToSocketAddrs};
+use std::sync::Arc;
+use std::time::Duration;
+
+use redis::{Cmd, Parser, Value};
+use rustls::pki_types::ServerName;
+use rustls::{ClientConfig, ClientConnection, StreamOwned};
+
+use crate::cli::exit::{Exit, Failure};
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Longest silence of a server that owes a reply.
+const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The advice after a failure that may pass.
+const REPEAT: &str = "run the import again: it skips the keys that are copied";
+
+/// A value, or the text of an error that concerns only its command.
+pub(super) type Reply = Result<Value, String>;
+
+/// Why a key was not read or written.
+pub(super) enum Error {
+    /// The import lists the key with this reason, and continues.
+    Key(String),
+    /// The import ends.
+    Stop(Failure),
+}
+
+impl From<Failure> for Error {
+    fn from(failure: Failure) -> Error {
+        Error::Stop(failure)
+    }
+}
+
+impl From<String> for Error {
+    fn from(reason: String) -> Error {
+        Error::Key(reason)
+    }
+}
+
+trait Transport: Read + Write {}
+
+impl<T: Read + Write> Transport for T {}
+
+/// A connection in RESP2.
+pub(super) struct Link {
+    /// `source` or `target`.
+    pub(super) role: &'static str,
+    /// Host and port, for messages.
+    pub(super) address: String,
+    transport: Box<dyn Transport>,
+    parser: Parser,
+}
+
+impl Link {
+    pub(super) fn open(
+        role: &'static str,
+        (host, port): (&str, u16),
+        tls: Option<Arc<ClientConfig>>,
+    ) -> Result<Link, Failure> {
+        let address = if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") };
+        let transport = transport(host, port, tls).map_err(|error| {
+            Failure::new(Exit::Unreachable, format!("cannot connect to the {role} {address}: {error}"))
+        })?;
+        Ok(Link { role, address, transport, parser: Parser::new() })
+    }
+
+    /// Sends commands at once, and returns a reply for each. An error about the whole server is a failure.
+    pub(super) fn pipeline(&mut self, commands: &[Cmd]) -> Result<Vec<Reply>, Failure> {
+        let values = self.exchange(commands).map_err(|error| {
+            let Link { role, address, .. } = self;
+            Failure::new(Exit::Unreachable, format!("no reply from the {role} {address}: {error}; {REPEAT}"))
+        })?;
+        values.into_iter().map(|value| self.judge(value)).collect()
+    }
+
+    /// Runs commands for one key, and returns the last reply.
+    pub(super) fn all(&mut self, commands: &[Cmd]) -> Result<Value, Error> {
+        Ok(self.pipeline(commands)?.into_iter().try_fold(Value::Nil, |_, reply| reply)?)
+    }
+
+    pub(super) fn call(&mut self, command: &Cmd) -> Result<Value, Error> {
+        self.all(std::slice::from_ref(command))
+    }
+
+    /// Runs a command that the import cannot do without.
+    pub(super) fn require(&mut self, command: &Cmd) -> Result<Value, Failure> {
+        self.call(command).map_err(|error| match error {
+            Error::Key(reason) => Failure::new(Exit::Refused, reason),
+            Error::Stop(failure) => failure,
+        })
+    }
+
+    fn exchange(&mut self, commands: &[Cmd]) -> io::Result<Vec<Value>> {
+        let mut bytes = Vec::new();
+        commands.iter().for_each(|command| command.write_packed_command(&mut bytes));
+        self.transport.write_all(&bytes)?;
+        self.transport.flush()?;
+        commands
+            .iter()
+            .map(|_| self.parser.parse_value(&mut self.transport).map_err(io::Error::other))
+            .collect()
+    }
+
+    fn judge(&self, value: Value) -> Result<Reply, Failure> {
+        let Value::ServerError(error) = value else { return Ok(Ok(value)) };
+        let details = error.details().unwrap_or_default().replace(char::is_control, " ");
+        let reason = format!("the {} replied {} {}", self.role, error.code(), details.trim_end_matches('.'));
+        let (exit, advice) = match error.code() {
+            "OOM" => {
+                (Exit::Refused, "raise its limit with `kvorum cluster settings`, and run the import again")
+            }
+            "NOAUTH" if self.role == "source" => (Exit::Refused, "use --source-password-file"),
+            "NOAUTH" => (Exit::Refused, "use --token-file or KVORUM_TOKEN"),
+            "UNKNOWN" => (Exit::UnknownOutcome, REPEAT),
+            "BUSY" | "CLUSTERDOWN" | "LOADING" | "MASTERDOWN" | "MISCONF" | "READONLY" | "TRYAGAIN" => {
+                (Exit::Refused, REPEAT)
+            }
+            _ => return Ok(Err(reason)),
+        };
+        Err(Failure::new(exit, format!("{reason}; {advice}")))
+    }
+}
+
+fn transport(host: &str, port: u16, tls: Option<Arc<ClientConfig>>) -> io::Result<Box<dyn Transport>> {
+    let mut socket = Err(io::Error::other("the host has no address"));
+    for address in (host, port).to_socket_addrs()? {
+        socket = socket.or_else(|_| TcpStream::connect_timeout(&address, CONNECT_TIMEOUT));
+    }
+    let mut socket = socket?;
+    socket.set_nodelay(true)?;
+    socket.set_read_timeout(Some(REPLY_TIMEOUT))?;
+    socket.set_write_timeout(Some(REPLY_TIMEOUT))?;
+    let Some(tls) = tls else { return Ok(Box::new(socket)) };
+    let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
+    let mut connection = ClientConnection::new(tls, name).map_err(io::Error::other)?;
+    connection.complete_io(&mut socket)?;
+    Ok(Box::new(StreamOwned::new(connection, socket)))
+}
+
+/// The bytes of a string or an integer. Empty for other replies.
+pub(super) fn bytes(value: Value) -> Vec<u8> {
+    match value {
+        Value::BulkString(bytes) => bytes,
+        Value::SimpleString(text) => text.into_bytes(),
+        Value::Int(number) => number.to_string().into_bytes(),
+        _ => Vec::new(),
+    }
+}
+
+pub(super) fn text(value: Value) -> String {
+    String::from_utf8_lossy(&bytes(value)).into_owned()
+}
+
+/// An integer that is not negative.
+pub(super) fn count(value: &Value) -> Option<u64> {
+    if let Value::Int(number) = value { u64::try_from(*number).ok() } else { None }
+}
+
+/// The items of an array. Null has none, and any other reply is its only item.
+pub(super) fn items(value: Value) -> Vec<Value> {
+    match value {
+        Value::Array(items) => items,
+        Value::Nil => Vec::new(),
+        other => vec![other],
+    }
+}
+
+/// The first items of an array, filled up with nulls.
+pub(super) fn tuple<const N: usize>(value: Value) -> [Value; N] {
+    let mut items = items(value).into_iter();
+    std::array::from_fn(|_| items.next().unwrap_or_default())
+}
+
+pub(super) fn words(value: Value) -> Vec<Vec<u8>> {
+    items(value).into_iter().map(bytes).collect()
+}

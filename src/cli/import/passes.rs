@@ -1,0 +1,288 @@
+//! The two passes over the keys of a database: the copy, and the comparison.
+
+use std::collections::HashMap;
+
+use redis::{Cmd, Value, cmd};
+
+use super::link::{Error, Reply};
+use super::report::{Omission, Report};
+use super::store::{PART_BYTES, Store, now_ms, part_elements};
+use super::value::{Entry, Kind, Words, hash};
+use super::{stream, write};
+use crate::cli::exit::Failure;
+use crate::cli::key;
+use crate::model::limits::MAX_KEY_BYTES;
+
+/// Deadlines this close to the present, or to a deadline that is computed from a TTL, count as the same time.
+const CLOCK_TOLERANCE_MS: u64 = 2_000;
+
+const CONFLICT: &str = "the target has another value or TTL; --overwrite replaces it";
+const CHANGED: &str = "changed during the import; stop the writers, and run it again with --overwrite";
+const DELETED: &str = "deleted from the source during the import, but still in the target";
+
+/// The last step for a key.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum State {
+    Visited,
+    Compared,
+    Listed,
+}
+
+/// A key of the source, and its entries on both sides.
+struct Pair {
+    key: Vec<u8>,
+    source: Entry,
+    target: Option<Entry>,
+}
+
+/// A running import.
+pub(super) struct Passes {
+    pub(super) source: Store,
+    pub(super) target: Store,
+    pub(super) report: Report,
+    overwrite: bool,
+    database: u32,
+    /// The start of temporary keys. It names the source, so that imports of several shards can run together.
+    prefix: String,
+    /// The start time and a counter make the names of temporary keys unique.
+    started_ms: u64,
+    copies: u64,
+    /// By a 128-bit hash of database and key, so that memory does not grow with the length of keys.
+    states: HashMap<[u64; 2], State>,
+}
+
+impl Passes {
+    pub(super) fn new(source: Store, target: Store, overwrite: bool) -> Passes {
+        Passes {
+            prefix: format!("kvorum-import:{:016x}:", hash(&source.link.address)),
+            source,
+            target,
+            report: Report::default(),
+            overwrite,
+            database: 0,
+            started_ms: now_ms(),
+            copies: 0,
+            states: HashMap::new(),
+        }
+    }
+
+    /// Selects a database on both sides.
+    pub(super) fn select(&mut self, database: u32) -> Result<(), Error> {
+        if database != self.database {
+            self.target.link.call(cmd("SELECT").arg(database))?;
+            self.source.link.require(cmd("SELECT").arg(database))?;
+            self.database = database;
+        }
+        Ok(())
+    }
+
+    /// Deletes the temporary keys of this run and of interrupted ones.
+    pub(super) fn remove_temporary_keys(&mut self) -> Result<(), Failure> {
+        let mut cursor = Some("0".to_owned());
+        while let Some(keys) = self.target.scan(&mut cursor, &format!("{}*", self.prefix))? {
+            if !keys.is_empty() {
+                self.target.link.require(cmd("UNLINK").arg(keys))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Copies a page of keys: the small ones in one pipeline, the large ones one by one.
+    pub(super) fn copy(&mut self, mut keys: Words) -> Result<(), Failure> {
+        keys.retain(|key| self.advance(key, State::Visited));
+        let mut commands = Vec::new();
+        let mut small = Vec::new();
+        for pair in self.pairs(keys)? {
+            match self.plan(&pair) {
+                Ok(own) if own.is_empty() => {}
+                Ok(own) => {
+                    small.push((pair.key, own.len()));
+                    commands.extend(own);
+                }
+                Err(error) => self.list_or_stop(&pair.key, error)?,
+            }
+        }
+        let mut replies = self.target.link.pipeline(&commands)?.into_iter();
+        for (key, length) in small {
+            self.settle(&key, replies.by_ref().take(length).collect());
+        }
+        Ok(())
+    }
+
+    /// Returns the commands that write a small key. Handles any other key at once.
+    fn plan(&mut self, pair: &Pair) -> Result<Vec<Cmd>, Error> {
+        let Pair { key, source, target } = pair;
+        if self.is_equal(pair)? {
+            self.report.skipped += 1;
+            return Ok(Vec::new());
+        }
+        if target.is_some() && !self.overwrite {
+            return Err(Error::Key(CONFLICT.to_owned()));
+        }
+        self.copies += 1;
+        let copy = format!("{}{}:{}", self.prefix, self.started_ms, self.copies).into_bytes();
+        let publication = write::publication(&copy, key, source, self.overwrite);
+        let last = match (&source.words, source.kind) {
+            (Some(value), Kind::String) => return Ok(vec![write::set(key, source, value, self.overwrite)]),
+            // A single command adds all elements. If it fails, the rename finds no key.
+            (Some(words), kind) => {
+                return Ok([write::additions(&copy, kind, words, usize::MAX), publication].concat());
+            }
+            (None, Kind::String) => self.read_long_string(key, source)?,
+            (None, _) => {
+                if let Err(error) = self.copy_in_parts(key, source, &copy) {
+                    self.target.link.call(cmd("UNLINK").arg(&copy))?;
+                    return Err(error);
+                }
+                publication
+            }
+        };
+        let replies = self.target.link.pipeline(&last)?;
+        self.settle(key, replies);
+        Ok(Vec::new())
+    }
+
+    /// Returns the command that writes the string, or none if the key is gone.
+    fn read_long_string(&mut self, key: &[u8], entry: &Entry) -> Result<Vec<Cmd>, Error> {
+        write::check_size(entry.length)?;
+        let mut commands = Vec::new();
+        self.source.parts(key, entry, |value| {
+            commands.extend((!value.is_empty()).then(|| write::set(key, entry, &value, self.overwrite)));
+            Ok(write::check_sizes(&value)?)
+        })?;
+        Ok(commands)
+    }
+
+    /// Fills `copy`, and checks it: the parts of a value that changes meanwhile may not fit together.
+    fn copy_in_parts(&mut self, key: &[u8], entry: &Entry, copy: &[u8]) -> Result<(), Error> {
+        let target = &mut self.target.link;
+        if entry.kind == Kind::Stream {
+            stream::copy(&mut self.source.link, key, part_elements(entry), target, copy)?;
+        } else {
+            self.source.parts(key, entry, |words| {
+                write::check_sizes(&words)?;
+                let commands = write::additions(copy, entry.kind, &words, PART_BYTES);
+                commands.iter().try_for_each(|command| target.call(command).map(drop))
+            })?;
+        }
+        let is_same = self.source.fingerprint(key, entry)? == self.target.fingerprint(copy, entry)?;
+        if is_same { Ok(()) } else { Err(Error::Key(CHANGED.to_owned())) }
+    }
+
+    /// Counts or lists a key, by the replies to the commands that write it.
+    fn settle(&mut self, key: &[u8], replies: Vec<Reply>) {
+        match replies.into_iter().try_fold(None, |_, reply| reply.map(Some)) {
+            Ok(None) => {}
+            Ok(Some(Value::Nil | Value::Int(0))) => self.list(key, CONFLICT),
+            Ok(Some(_)) => self.report.copied += 1,
+            // The deadline has passed before the rename.
+            Err(reason) if reason.ends_with("no such key") => {}
+            Err(reason) => self.list(key, &reason),
+        }
+    }
+
+    /// Compares a page of the keys of the source.
+    pub(super) fn compare(&mut self, mut keys: Words) -> Result<(), Failure> {
+        keys.retain(|key| matches!(self.state(key), None | Some(State::Visited)));
+        for pair in self.pairs(keys)? {
+            if !self.advance(&pair.key, State::Compared) {
+                continue;
+            }
+            match self.is_equal(&pair) {
+                Ok(true) => self.report.verified += 1,
+                Ok(false) | Err(Error::Key(_)) if expires_now(&pair.source) => {}
+                Ok(false) => self.list(&pair.key, CHANGED),
+                Err(error) => self.list_or_stop(&pair.key, error)?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Counts the keys that only the target has, and lists those that the source had during the copy.
+    pub(super) fn find_surplus(&mut self) -> Result<(), Failure> {
+        let mut cursor = Some("0".to_owned());
+        while let Some(mut keys) = self.target.scan(&mut cursor, "*")? {
+            self.report.only_in_target += keys.iter().filter(|key| self.state(key).is_none()).count() as u64;
+            keys.retain(|key| self.state(key) == Some(State::Visited));
+            for (key, found) in keys.iter().zip(self.target.look(&keys)?) {
+                if found.is_ok_and(|entry| entry.is_some_and(|entry| !expires_now(&entry))) {
+                    self.list(key, DELETED);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads keys on both sides. Lists those that cannot be read, and drops those that the source no longer has.
+    fn pairs(&mut self, keys: Words) -> Result<Vec<Pair>, Failure> {
+        let (keys, invalid): (Words, Words) =
+            keys.into_iter().partition(|key| (1..=MAX_KEY_BYTES).contains(&key.len()));
+        for key in invalid {
+            self.list(&key, &format!("the key has {} bytes; Kvorum allows 1 to {MAX_KEY_BYTES}", key.len()));
+        }
+        let sides = self.source.look(&keys)?.into_iter().zip(self.target.look(&keys)?);
+        let mut pairs = Vec::new();
+        for (key, sides) in keys.into_iter().zip(sides) {
+            match sides {
+                (Ok(None), _) => {}
+                (Err(reason), _) | (_, Err(reason)) => self.list(&key, &reason),
+                (Ok(Some(source)), Ok(target)) => pairs.push(Pair { key, source, target }),
+            }
+        }
+        Ok(pairs)
+    }
+
+    fn is_equal(&mut self, Pair { key, source, target }: &Pair) -> Result<bool, Error> {
+        let Some(target) = target else { return Ok(false) };
+        let tolerance_ms = if self.source.has_deadlines { 0 } else { CLOCK_TOLERANCE_MS };
+        let has_same_deadline = match (source.deadline_ms, target.deadline_ms) {
+            (Some(one), Some(other)) => one.abs_diff(other) <= tolerance_ms,
+            (one, other) => one == other,
+        };
+        Ok(has_same_deadline
+            && (source.kind, source.length) == (target.kind, target.length)
+            && self.source.fingerprint(key, source)? == self.target.fingerprint(key, target)?)
+    }
+
+    fn list_or_stop(&mut self, key: &[u8], error: Error) -> Result<(), Failure> {
+        match error {
+            Error::Key(reason) => self.list(key, &reason),
+            Error::Stop(failure) => return Err(failure),
+        }
+        Ok(())
+    }
+
+    fn list(&mut self, key: &[u8], reason: &str) {
+        if self.advance(key, State::Listed) {
+            // The error of a node names the setting as Redis does.
+            let reason = reason.replace("proto-max-bulk-len", "store.max_value_bytes");
+            self.report.omissions.push(Omission {
+                database: Some(self.database),
+                key: Some(key::bytes(key)),
+                reason,
+            });
+        }
+    }
+
+    /// Returns false if the key has this state already, or is listed: SCAN may return a key twice.
+    fn advance(&mut self, key: &[u8], state: State) -> bool {
+        let is_new = self.state(key).is_none_or(|present| present != state && present != State::Listed);
+        if is_new {
+            self.states.insert(self.id(key), state);
+        }
+        is_new
+    }
+
+    fn state(&self, key: &[u8]) -> Option<State> {
+        self.states.get(&self.id(key)).copied()
+    }
+
+    fn id(&self, key: &[u8]) -> [u64; 2] {
+        [0_u8, 1].map(|half| hash((half, self.database, key)))
+    }
+}
+
+/// Whether one side may have expired the key before the other.
+fn expires_now(entry: &Entry) -> bool {
+    entry.deadline_ms.is_some_and(|deadline_ms| deadline_ms <= now_ms() + CLOCK_TOLERANCE_MS)
+}

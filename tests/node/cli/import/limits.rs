@@ -1,0 +1,83 @@
+//! The keys and servers that an import refuses, and its advice.
+
+use super::servers::{Servers, counts, reason};
+use crate::harness::eventually;
+use crate::harness::ports::free_port;
+use crate::harness::replies::words;
+
+/// Goal: each part of the source that Kvorum cannot hold is listed, and the rest is copied.
+#[test]
+fn omissions_are_listed() {
+    let Some(mut servers) = Servers::start(&["--databases", "32"], &[("store.max_value_bytes", "1KiB")])
+    else {
+        return;
+    };
+    let (long_key, value) = ("k".repeat(4_097), "v".repeat(2_000));
+    servers.source.calls(&[
+        &format!("MSET fits 1 {long_key} 1  1 value {value}"),
+        &format!("RPUSH list a {value}"),
+        &format!("RPUSH large {} {value}", words(2_000, |n| format!("{n:040}"))),
+        "SETRANGE huge 40000000 x",
+        "SELECT 16",
+        "SET far 1",
+    ]);
+    servers.source.ask(&["FUNCTION", "LOAD", "#!lua name=own\nredis.register_function('f', function() end)"]);
+
+    let report = servers.import("--json", 1);
+    assert_eq!(counts(&report), [1, 0, 1]);
+    for (key, expected) in [
+        (long_key.as_str(), "4097 bytes"),
+        ("", "0 bytes"),
+        ("value", "max_value_bytes"),
+        ("list", "max_value_bytes"),
+        ("large", "max_value_bytes"),
+        ("huge", "40000001 bytes"),
+    ] {
+        assert!(reason(&report, key).contains(expected), "{}", reason(&report, key));
+    }
+    assert!(report.contains("databases 0 to 15") && report.contains("has functions"), "{report}");
+    assert_eq!(servers.target.call("KEYS *"), "[fits]");
+}
+
+/// Goal: an import into its own source, or from a part of a cluster, does not start without a clear request.
+#[test]
+fn wrong_servers_are_explained() {
+    let bus = free_port().port().to_string();
+    let Some(servers) = Servers::start(&["--cluster-enabled", "yes", "--cluster-port", &bus], &[]) else {
+        return;
+    };
+    assert!(servers.import("", 2).contains("--shard once for each primary"));
+    assert!(servers.run(&format!("redis://{}", servers.target_address), 2).contains("the same store"));
+    let source = format!("redis://{}", servers.source_address);
+    assert!(servers.workspace.run(&format!("import {source} --url {source}"), 2).contains("the same store"));
+    assert!(servers.workspace.run(&format!("import {source} --data-dir data"), 2).contains("--url redis://"));
+}
+
+/// Goal: with `--shard`, the keys of a cluster node are copied.
+#[test]
+fn a_shard_is_copied() {
+    let bus = free_port().port().to_string();
+    let Some(mut servers) = Servers::start(&["--cluster-enabled", "yes", "--cluster-port", &bus], &[]) else {
+        return;
+    };
+    servers.source.call("CLUSTER ADDSLOTSRANGE 0 16383");
+    eventually("the cluster serves", || (servers.source.call("SET a 1") == "OK").then_some(()));
+    servers.source.call("RPUSH b 1");
+    assert_eq!(counts(&servers.import("--shard --json", 0)), [2, 0, 2]);
+}
+
+/// Goal: a full target ends the import with advice, whether it evicts or rejects writes.
+#[test]
+fn a_full_target_ends_the_import() {
+    let Some(mut servers) = Servers::start(&[], &[("store.max_bytes", "1MiB")]) else { return };
+    servers.source.call(&format!("MSET {}", words(600, |n| format!("{n} {n:03000}"))));
+    assert!(servers.import("", 5).contains("has evicted keys: raise its limit"));
+    let configure = |options: &str| {
+        servers.workspace.run(&format!("cluster settings {options} --url {}", servers.node.url()), 0);
+    };
+    configure("--eviction noeviction");
+    assert!(servers.import("", 5).contains("raise its limit"));
+    configure("--eviction lru --max-bytes 8MiB");
+    assert!(servers.import("", 0).contains("--eviction noeviction"));
+    assert_eq!(servers.same("DBSIZE"), "600");
+}
