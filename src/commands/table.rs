@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use super::control::{accounts, cluster, connection, generic, server, transactions};
+use super::control::{accounts, cluster, connection, generic, sentinel, server, transactions};
 use super::data;
 use super::protocol::{Failure, Request};
 use super::spec::{Family, Spec};
@@ -27,6 +27,7 @@ static TABLE: LazyLock<Table> = LazyLock::new(|| {
         accounts::COMMANDS,
         server::COMMANDS,
         cluster::COMMANDS,
+        sentinel::COMMANDS,
     ];
     let families = [data::FAMILIES, &control].concat();
     let mut specs: Vec<Spec> = families.iter().flat_map(Family::specs).collect();

@@ -101,12 +101,17 @@ pub const KEYS: &[Key] = &[
     key(
         "resp.advertise",
         "",
-        "Host and port announced to Redis Cluster clients, such as a published port; empty uses the listen address",
+        "Host and port announced to Redis Cluster and Sentinel clients, such as a published port; empty uses the listen address",
     ),
     key(
         "resp.cluster_mode",
         "false",
         "Report cluster mode in INFO and HELLO, which some Redis Cluster clients require",
+    ),
+    switchable(
+        "resp.sentinel_names",
+        "mymaster",
+        "Comma-separated master names that `SENTINEL MASTERS` lists; empty disables `SENTINEL`",
     ),
     key(
         "resp.quorum_timeout_ms",

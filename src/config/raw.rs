@@ -62,6 +62,8 @@ pub(super) struct Resp {
     pub(super) advertise: String,
     #[serde(deserialize_with = "switch")]
     pub(super) cluster_mode: bool,
+    #[serde(deserialize_with = "list")]
+    pub(super) sentinel_names: String,
     #[serde(deserialize_with = "whole")]
     pub(super) quorum_timeout_ms: u64,
     pub(super) default_consistency: String,

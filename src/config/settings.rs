@@ -313,10 +313,12 @@ fn resp_of(raw: &super::raw::Resp) -> Result<resp::Config, Invalid> {
         raft::check_address(address)
             .map_err(|what| invalid("resp.advertise", format!("{address} {what}")))?;
     }
+    let names = raw.sentinel_names.split(',').map(str::trim).filter(|name| !name.is_empty());
     Ok(resp::Config {
         listen,
         advertise,
         cluster_mode: raw.cluster_mode,
+        sentinel_names: names.map(str::to_owned).collect(),
         quorum_timeout: Duration::from_millis(raw.quorum_timeout_ms),
         may_be_taken,
         default_consistency,

@@ -64,6 +64,27 @@ fn members_learn_each_others_addresses() {
     nodes.iter_mut().for_each(|node| wait_for_addresses(node, &[&a, &b]));
 }
 
+/// Goal: the other members are the sentinels, but only for a client that may know them.
+#[test]
+fn the_other_members_are_sentinels() {
+    let places = places(3);
+    let mut nodes = places.start_all();
+    let ports = [0, 1, 2].map(|n| format!("port {} ", nodes[n].redis_address().port()));
+    let mut link = Link::to_node(&mut nodes[0]);
+    eventually("two sentinels", || {
+        let reply = link.call("SENTINEL SENTINELS mymaster");
+        (ports.each_ref().map(|port| reply.contains(port)) == [false, true, true]).then_some(())
+    });
+    assert!(link.call("SENTINEL MASTERS").contains("num-other-sentinels 2 quorum 2"));
+
+    let user = br#"{"name": "ada", "password": "correct horse"}"#;
+    let added = nodes[0].send("POST", "/v1/auth/register", &[("Content-Type", "application/json")], user);
+    assert_eq!(added.status, 200);
+    link.check(&[("GET key", "-NOAUTH"), ("SENTINEL SENTINELS mymaster", "[]")]);
+    let masters = link.call("SENTINEL MASTERS");
+    assert!(masters.contains(&ports[0]) && masters.contains("num-other-sentinels 0 quorum 1"), "{masters}");
+}
+
 #[test]
 fn an_unusable_advertised_address_is_rejected() {
     for address in ["cache", "redis://cache:6379", "0.0.0.0:6379", "[::]:6379", "a b:1"] {
@@ -110,6 +131,12 @@ fn cut_off(offset: usize) {
         let reply = ask(&mut node, command);
         assert!(reply.starts_with("-CLUSTERDOWN"), "{command}: {reply}");
     }
+    Link::to_node(&mut node).check(&[
+        ("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster", "nil"),
+        ("SENTINEL MASTERS", "[]"),
+        ("SENTINEL MASTER mymaster", "-NOQUORUM"),
+        ("SENTINEL CKQUORUM mymaster", "-NOQUORUM"),
+    ]);
     let info = ask(&mut node, "INFO") + &ask(&mut node, "CLUSTER INFO");
     for field in ["connected_slaves:0", "raft_leader:none", "cluster_state:fail", "cluster_slots_ok:0"] {
         assert!(info.contains(field), "{field}: {info}");

@@ -4,5 +4,6 @@ pub(super) mod accounts;
 pub(super) mod cluster;
 pub(super) mod connection;
 pub(super) mod generic;
+pub(super) mod sentinel;
 pub(super) mod server;
 pub(super) mod transactions;

@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use tokio::time::Instant;
 
 use super::connection::{checked, ok};
+use super::sentinel;
 use super::version::{REDIS, SERVER};
 use crate::auth::Presented;
 use crate::commands::{Failure, Flags, Output, Protocol, Request, Spec};
@@ -25,7 +26,7 @@ const HELLO_FIRST: Failure = Failure::of(
 /// Checks whether the client may call a command. It refuses only strangers and commands for admins: the store checks
 /// keys.
 pub(crate) fn admit(session: &Session, spec: &Spec) -> Result<(), Failure> {
-    if spec.flags.has(Flags::NO_AUTH) {
+    if spec.flags.has(Flags::NO_AUTH) || sentinel::is_handshake(session, spec) {
         return Ok(());
     }
     let is_for_admins = spec.flags.has(Flags::ADMIN);
@@ -126,7 +127,8 @@ pub(super) async fn hello(
     if let Some((user, password)) = login {
         log_in(session, Some(user), password).await?;
     }
-    if session.is_stranger() {
+    // Clients of Sentinel choose the protocol before they ask for the master, often without a password.
+    if session.is_stranger() && !sentinel::is_enabled(session) {
         return Err(HELLO_FIRST);
     }
     if let Some(name) = name {

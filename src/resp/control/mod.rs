@@ -12,6 +12,7 @@ mod keyspace;
 mod login;
 mod members;
 mod run;
+mod sentinel;
 mod server;
 mod syntax;
 mod topology;

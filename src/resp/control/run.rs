@@ -1,6 +1,8 @@
 //! Runs commands that are no functions of keys and values.
 
-use super::{acl, client, command, configuration, connection, help, info, keyspace, login, members, server};
+use super::{
+    acl, client, command, configuration, connection, help, info, keyspace, login, members, sentinel, server,
+};
 use crate::commands::{Control, Failure, Output, Request};
 use crate::resp::session::Session;
 
@@ -116,6 +118,12 @@ async fn on_node(
         Control::ClusterKeyslot => members::key_slot(request, output),
         Control::ClusterCountkeysinslot => members::count_keys_in_slot(session, request, output).await,
         Control::ClusterGetkeysinslot => members::keys_in_slot(session, request, output).await,
+        Control::SentinelAddress => sentinel::address(session, output),
+        Control::SentinelCkquorum => sentinel::check_quorum(session, output),
+        Control::SentinelMaster => sentinel::master(session, request, output).await,
+        Control::SentinelMasters => sentinel::masters(session, output).await,
+        Control::SentinelReplicas => sentinel::replicas(session, output),
+        Control::SentinelSentinels => sentinel::sentinels(session, output).await,
         Control::SlowlogGet => server::slow_log(session, request, output).await,
         Control::SlowlogLen => server::slow_log_length(session, output).await,
         Control::SlowlogReset => server::slow_log_reset(session, output),

@@ -21,6 +21,8 @@ pub struct Config {
     pub advertise: Option<String>,
     /// Whether INFO, HELLO and CONFIG GET report cluster mode.
     pub cluster_mode: bool,
+    /// The master names in SENTINEL MASTERS. Without any, SENTINEL is disabled.
+    pub sentinel_names: Vec<String>,
     /// A command fails after this time if the node has lost its leader or quorum.
     pub quorum_timeout: Duration,
     /// Consistency of reads, unless a client sends READONLY.
@@ -42,6 +44,7 @@ impl Default for Config {
             may_be_taken: true,
             advertise: None,
             cluster_mode: false,
+            sentinel_names: vec!["mymaster".to_owned()],
             // go-redis sends a command again after three seconds without a reply.
             quorum_timeout: Duration::from_millis(2_500),
             default_consistency: Consistency::Linearizable,

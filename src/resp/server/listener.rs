@@ -76,6 +76,7 @@ impl Resp {
             advertise: config.advertise.clone(),
             neighbours,
             cluster_mode: config.cluster_mode,
+            sentinel_names: config.sentinel_names.clone(),
             consistency: config.default_consistency,
             max_connections: config.max_connections,
             idle_timeout: config.idle_timeout,

@@ -27,6 +27,8 @@ pub(crate) struct Shared {
     pub(crate) neighbours: Neighbours,
     /// Whether the node reports cluster mode.
     pub(crate) cluster_mode: bool,
+    /// The master names in SENTINEL MASTERS. Without any, SENTINEL is disabled.
+    pub(crate) sentinel_names: Vec<String>,
     /// Consistency of reads, unless a client sends READONLY.
     pub(crate) consistency: Consistency,
     /// Most connections at a time.

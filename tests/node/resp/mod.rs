@@ -10,4 +10,5 @@ mod limits;
 mod page;
 mod program;
 mod rounds;
+mod sentinel;
 mod space;

@@ -1,0 +1,74 @@
+//! SENTINEL on a single node.
+
+use crate::harness::Node;
+use crate::harness::link::Link;
+
+fn node(settings: &[(&str, &str)]) -> (Node, Link, tempfile::TempDir) {
+    let directory = tempfile::tempdir().unwrap();
+    let mut node =
+        Node::start_with(directory.path(), &[&[("resp.listen", "127.0.0.1:0")], settings].concat());
+    let link = Link::to_node(&mut node);
+    (node, link, directory)
+}
+
+/// Goal: the node is the master of every name, at its advertised address, and lists the configured names.
+#[test]
+fn the_node_names_itself() {
+    let (_node, mut link, _directory) =
+        node(&[("resp.sentinel_names", "a, b"), ("resp.advertise", "cache:7")]);
+    let id = link.call("SENTINEL MYID");
+    let master = |name: &str| {
+        format!(
+            "[name {name} ip cache port 7 runid {id} flags master role-reported master config-epoch 0 num-slaves 0 \
+             num-other-sentinels 0 quorum 1]"
+        )
+    };
+    link.check(&[
+        ("sentinel get-master-addr-by-name any", "[cache 7]"),
+        ("SENTINEL MASTER any", &master("any")),
+        ("SENTINEL MASTERS", &format!("[{} {}]", master("a"), master("b"))),
+        ("SENTINEL REPLICAS a", "[]"),
+        ("SENTINEL SLAVES a", "[]"),
+        ("SENTINEL SENTINELS a", "[]"),
+        ("SENTINEL CKQUORUM a", "OK this node reaches a majority of the voters"),
+        ("SENTINEL FAILOVER a", "-ERR unknown subcommand 'FAILOVER'. Try SENTINEL HELP."),
+    ]);
+    assert_eq!(id.len(), 40);
+    assert!(link.call("SENTINEL HELP").contains("GET-MASTER-ADDR-BY-NAME"));
+    link.ask(&["HELLO", "3"]);
+    assert!(link.ask(&["SENTINEL", "MASTERS"]).starts_with(b"*2\r\n%10\r\n"));
+}
+
+/// Goal: a client without a login gets through its handshake and learns the node's address, but no more.
+#[test]
+fn discovery_needs_no_login() {
+    let (mut node, mut link, _directory) = node(&[("auth.enabled", "true")]);
+    let port = node.redis_address().port();
+    link.check(&[
+        ("CLIENT SETINFO LIB-NAME redis-py", "OK"),
+        ("CLIENT SETNAME app", "OK"),
+        ("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster", &format!("[127.0.0.1 {port}]")),
+        ("SENTINEL SENTINELS mymaster", "[]"),
+        ("SENTINEL MYID", "-NOAUTH"),
+        ("SENTINEL CKQUORUM mymaster", "-NOAUTH"),
+    ]);
+    let masters = link.call("SENTINEL MASTERS");
+    assert!(
+        masters.starts_with(&format!("[[name mymaster ip 127.0.0.1 port {port} runid  flags")),
+        "{masters}"
+    );
+    assert!(link.ask(&["HELLO", "3"]).starts_with(b"%7"));
+    link.check(&[("GET key", "-NOAUTH"), ("INFO", "-NOAUTH"), ("CLIENT LIST", "-NOAUTH")]);
+}
+
+/// Goal: without names, a client without a login learns nothing.
+#[test]
+fn an_empty_setting_disables_discovery() {
+    let (_node, mut link, _directory) = node(&[("auth.enabled", "true"), ("resp.sentinel_names", "")]);
+    link.check(&[
+        ("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster", "-ERR SENTINEL is disabled"),
+        ("SENTINEL MASTERS", "-ERR SENTINEL is disabled"),
+        ("HELLO 3", "-NOAUTH"),
+        ("CLIENT SETINFO LIB-NAME redis-py", "-NOAUTH"),
+    ]);
+}
