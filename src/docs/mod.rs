@@ -67,6 +67,10 @@ pub mod memory {}
 pub mod metrics {}
 
 #[doc = include_str!("links.txt")]
+#[doc = include_str!("migration.md")]
+pub mod migration {}
+
+#[doc = include_str!("links.txt")]
 #[doc = include_str!("operations.md")]
 pub mod operations {}
 
