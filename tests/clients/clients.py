@@ -21,6 +21,8 @@ import redis.asyncio
 import redis.backoff
 import redis.retry
 
+from programs import bullmq_jobs, rq_jobs, script_lock, sentinel_client
+
 
 def every_node(ports):
     """redis-py, both protocols, on leader and followers: one store, transactions, pages of keys."""
@@ -85,7 +87,7 @@ def lock(ports):
     held = first.lock("lock", timeout=60)
     assert held.acquire(blocking=False) and held.owned()
     assert not second.lock("lock", timeout=60).acquire(blocking=False)
-    # `release` of redis-py is a script, which Kvorum does not run. One command does the same.
+    # One command does the same as the script of `release`.
     assert first.execute_command("DELIFEQ", "lock", held.local.token) == 1
     assert first.set("lock", "one", nx=True, px=60_000)
     assert not second.set("lock", "two", nx=True, px=60_000)
@@ -280,6 +282,10 @@ CHECKS = [
     asynchronous,
     cluster_client,
     lock,
+    script_lock,
+    sentinel_client,
+    rq_jobs,
+    bullmq_jobs,
     glide,
     django,
     flask,
