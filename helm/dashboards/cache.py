@@ -121,11 +121,42 @@ def dashboard():
             legend="table",
         ).links([slow_traces("100ms")]),
     ]
+    queues = [
+        graph(
+            "Scripts",
+            "Lua scripts per second, and those that were stopped at a limit or killed. Writes wait while a script runs.",
+            {
+                "run": 'sum(rate(kvorum_commands_total{cluster, command=~"eval.*"}[$rate]))',
+                "stopped": "sum(rate(kvorum_scripts_stopped_total{cluster}[$rate]))",
+            },
+            "ops",
+        ),
+        graph(
+            "Waiting clients",
+            "Redis clients that wait in a blocking command, subscribe to channels, or track keys.",
+            {
+                "blocked": "sum(kvorum_blocked_clients{cluster})",
+                "subscribed": "sum(kvorum_subscribers{cluster})",
+                "tracking": "sum(kvorum_tracking_clients{cluster})",
+            },
+            "short",
+        ),
+        graph(
+            "Pushes",
+            "Messages and invalidations per second, and clients that were disconnected because they read too slowly.",
+            {
+                "pushes": "sum(rate(kvorum_pushes_total{cluster}[$rate]))",
+                "slow clients": "sum(rate(kvorum_slow_subscribers_total{cluster}[$rate]))",
+            },
+            "ops",
+        ),
+    ]
     sections = [
         (None, state),
         ("Reads", reads),
         ("Memory", memory),
         ("Expiry and eviction", removals),
         ("Commands", commands),
+        ("Scripts, blocked clients and subscribers", queues),
     ]
     return board("kvorum-cache", "Cache and keys", "Hits, memory, expiry and eviction.", sections, nodes=False)

@@ -160,6 +160,7 @@ async fn run((loaded, reread): (Loaded, Reread), config: Config, raft: Handle) -
     let past = StatsHistory::new(history.clone(), Arc::new(SystemClock), config.history.slow);
     let kv = Kv::new(node.clone(), config.service, Some(past))
         .with_quorum_timeout(config.resp.quorum_timeout)
+        .with_scripts(config.scripts)
         .with_watch(config.watch);
     let admin = config.first_admin.clone().filter(|_| !node.has_users());
     if admin.is_some() {

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use super::protocol::{Protocol, Request, Requests};
+use super::protocol::{Failure, Output, Protocol, Request, Requests};
 use super::spec::{Flags, Spec};
 use super::table::Lookup;
 use crate::model::{Command, Database, Key, Mutation, Principal, Version};
@@ -33,6 +33,8 @@ pub(crate) struct Terms {
     pub(crate) reply_bytes: usize,
     /// The accounted bytes that the commands may add before a node runs out of memory.
     pub(crate) free_bytes: u64,
+    /// The [origin](crate::model::Signal::Origin) of its writes.
+    pub(crate) origin: u64,
 }
 
 /// Commands on their way to the leader.
@@ -92,6 +94,7 @@ impl Call<'_> {
     /// Whether its work is bounded by its own size, whatever its keys hold. A pop is fast only without a count.
     pub(crate) fn is_quick(&self) -> bool {
         self.spec.flags.has(Flags::FAST)
+            && self.spec.name != "xautoclaim"
             && !(self.request.len() == 3 && self.spec.syntax.ends_with("[count]"))
     }
 
@@ -133,6 +136,17 @@ impl Batch {
         self.iter().map(|request| Some(Call { spec: lookup.find(&request).ok()?, request })).collect()
     }
 
+    /// Whether it may need the interpreter. Cheaper than [`Batch::calls`].
+    pub(crate) fn has_script(&self) -> bool {
+        let begins = |name: &[u8], start: &[u8]| {
+            name.get(..start.len()).is_some_and(|name| name.eq_ignore_ascii_case(start))
+        };
+        self.requests
+            .iter()
+            .map(|request| request.word(0))
+            .any(|name| begins(name, b"eval") || begins(name, b"script"))
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.databases.len()
     }
@@ -149,6 +163,19 @@ impl Status {
 }
 
 impl Replies {
+    /// The replies to a batch that has changed nothing, because of `failure`.
+    pub(crate) fn rejected(batch: &Batch, failure: &Failure) -> Replies {
+        let (count, status) =
+            if batch.terms.is_atomic { (1, Status::Aborted) } else { (batch.len(), Status::Done) };
+        let mut output = Output::new(batch.terms.protocol);
+        let reject = |_| {
+            output.error(failure.text());
+            output.end() as u32
+        };
+        let ends = (0..count).map(reject).collect();
+        Replies { status, ends, bytes: output.into_bytes(), ..Replies::default() }
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.ends.len()
     }
@@ -174,6 +201,7 @@ impl Counts {
             Mutation::Command(Command::Expire { .. }) => &mut self.expires,
             Mutation::Command(Command::Add { .. }) => &mut self.increments,
             Mutation::Clear(_) => &mut self.clears,
+            Mutation::Registry(_) | Mutation::Signal(_) => return,
             _ => &mut self.sets,
         } += 1;
     }

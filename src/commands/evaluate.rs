@@ -5,11 +5,18 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use tokio::time::{Duration, Instant};
+
 use super::batch::{Call, Counts, Replies, Status, Terms};
+use super::dispatch::dispatch;
+use super::leader::Leader;
 use super::protocol::{Failure, Output};
-use super::spec::Plan;
+use super::script;
 use crate::model::limits::MAX_READ_BYTES;
 use crate::store::{Fault, Lookups, View};
+
+/// A script stops this long before its client's deadline, so that the error still reaches the client.
+const REPLY_TIME: Duration = Duration::from_millis(200);
 
 /// Whether more commands may run on a view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,15 +45,17 @@ impl From<Fault> for Setback {
 struct Evaluation<'a, 'v> {
     view: &'a mut View<'v>,
     terms: &'a Terms,
+    leader: Option<&'a Leader<'a>>,
     pace: &'a dyn Fn(&View<'_>) -> Pace,
     output: Output,
     ends: Vec<u32>,
     counts: Counts,
 }
 
-/// Runs `calls` with the rights that the view has. `pace` is asked between two commands.
+/// Runs `calls` with the rights that the view has. `pace` is asked between two commands. Only a round has a `leader`.
 pub(crate) fn evaluate(
     view: &mut View<'_>,
+    leader: Option<&Leader<'_>>,
     calls: &[Call<'_>],
     terms: &Terms,
     pace: &dyn Fn(&View<'_>) -> Pace,
@@ -54,7 +63,7 @@ pub(crate) fn evaluate(
     view.is_touching = terms.is_touching;
     let output = Output::bounded(terms.protocol, terms.reply_bytes);
     let ends = Vec::with_capacity(calls.len());
-    let mut evaluation = Evaluation { view, terms, pace, output, ends, counts: Counts::default() };
+    let mut evaluation = Evaluation { view, terms, leader, pace, output, ends, counts: Counts::default() };
     let mut replies = Replies::default();
     let ended = if terms.is_atomic {
         evaluation.transaction(calls, &mut replies)
@@ -116,6 +125,10 @@ impl Evaluation<'_, '_> {
         let (start, replies, counts) = (self.output.end(), self.ends.len(), self.counts);
         let mutations = self.view.mutations().len();
         self.view.begin();
+        let scripted = self.leader.filter(|_| calls.iter().any(|call| call.spec.scripting.is_some()));
+        let _armed = scripted.map(|leader| {
+            leader.watchdog.arm((Instant::now() + leader.scripts.max_time).min(leader.deadline - REPLY_TIME))
+        });
         let ended = catch_unwind(AssertUnwindSafe(|| self.run_all(calls, start)));
         let ended = ended.unwrap_or(Err(Setback::Failed(Failure::INTERNAL)));
         if ended.is_ok() {
@@ -130,6 +143,10 @@ impl Evaluation<'_, '_> {
     }
 
     fn run_all(&mut self, calls: &[Call<'_>], start: usize) -> Result<(), Setback> {
+        let has_origin = self.terms.origin != 0 && self.leader.is_some();
+        if has_origin {
+            self.view.begin_origin(self.terms.origin);
+        }
         for (n, call) in calls.iter().enumerate() {
             if n > 0 && (self.pace)(self.view) == Pace::Stop {
                 return Err(Setback::Failed(Failure::of(
@@ -140,6 +157,9 @@ impl Evaluation<'_, '_> {
             if (self.output.wanted_bytes() - start) as u64 > MAX_READ_BYTES {
                 return Err(Fault::TooMuchWork.into());
             }
+        }
+        if has_origin {
+            self.view.end_origin();
         }
         self.view.check_space(self.terms.free_bytes)?;
         if self.output.is_overfull() {
@@ -152,7 +172,10 @@ impl Evaluation<'_, '_> {
         let (start, wanted_bytes) = (self.output.end(), self.output.wanted_bytes());
         let mutations = self.view.mutations().len();
         self.view.lookups = Lookups::default();
-        let result = dispatch(call, self.view, &mut self.output);
+        let result = match call.spec.scripting {
+            Some(scripting) => script::run((call, scripting), self.view, self.leader, &mut self.output),
+            None => dispatch(call, self.view, self.leader, &mut self.output),
+        };
         self.view.check()?;
         if let Err(failure) = result {
             if self.view.mutations().len() > mutations {
@@ -169,26 +192,4 @@ impl Evaluation<'_, '_> {
         self.ends.push(self.output.end() as u32);
         Ok(())
     }
-}
-
-fn dispatch(
-    Call { spec, request }: &Call<'_>,
-    view: &mut View<'_>,
-    output: &mut Output,
-) -> Result<(), Failure> {
-    if spec.level > view.level() {
-        return Err(Failure::level(&format!("the '{}' command", spec.name)));
-    }
-    // The view checks each access too, but a command may need a right that it happens not to use.
-    for keys in spec.declared_keys() {
-        keys.positions(request).try_for_each(|at| view.authorize(keys.right(), request.word(at)))?;
-    }
-    if let Some(planner) = spec.planner {
-        let mut plan = Plan::new(view.max_value_bytes(), view.level());
-        if let Some(shape) = planner(request, &mut plan)? {
-            shape.render(&mut plan.run(view)?, output);
-            return Ok(());
-        }
-    }
-    spec.handler.ok_or(Failure::of("ERR command not allowed in this context"))?(request, view, output)
 }

@@ -2,10 +2,14 @@
 //!
 //! ```text
 //! evaluate   runs a batch on a view: rights, limits, and what happens when a command does not fit
+//! script     runs Lua scripts, whose calls come back to `dispatch`
+//! dispatch   runs one command; `notify` names its keyspace notifications
 //! table      finds commands by name
 //! data       one file for each family: its rows of the table, and their handlers
-//! control    the rows of commands that a connection runs by itself
+//! control    the commands that are not about values; a connection runs most of them by itself
 //! spec       the properties of a command
+//! leader     the state that only the leader has: subscriber counts, and the watchdog of scripts
+//! lua        the sandboxed interpreter
 //! protocol   requests, arguments, replies and errors
 //! ```
 //!
@@ -22,17 +26,29 @@ mod batch;
 mod control;
 mod data;
 mod decimal;
+mod dispatch;
 mod evaluate;
 pub(crate) mod glob;
+mod leader;
+mod lua;
+mod notify;
 mod page;
 mod protocol;
+mod script;
 mod spec;
 mod table;
 
 pub(crate) use batch::{Batch, Call, Counts, Replies, Status, Terms};
+pub(crate) use control::connection::pong;
+pub(crate) use control::pubsub::check_channel;
+pub(crate) use control::search::ScanOptions;
+pub(crate) use control::server::write_time;
 pub(crate) use evaluate::{Pace, evaluate};
+pub use leader::ScriptConfig;
+pub(crate) use leader::{Census, Leader, REPORT_INTERVAL, Report, ScriptStops, Watchdog};
+pub(crate) use lua::Stop;
 pub use page::command_table;
 pub(crate) use protocol::{Failure, Output, Protocol, Span, error_code};
 pub use protocol::{Request, Requests, integer};
-pub(crate) use spec::{Blocking, Control, Flags, Keys, Plan, Results, Shape, Spec};
+pub(crate) use spec::{Control, Flags, Keys, Plan, Results, Shape, Spec, Wait};
 pub(crate) use table::{Lookup, all, commands, find, named, subcommands};

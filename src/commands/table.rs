@@ -2,7 +2,9 @@
 
 use std::sync::LazyLock;
 
-use super::control::{accounts, cluster, connection, generic, server, transactions};
+use super::control::{
+    accounts, cluster, connection, generic, pubsub, scripting, sentinel, server, transactions,
+};
 use super::data;
 use super::protocol::{Failure, Request};
 use super::spec::{Family, Spec};
@@ -24,9 +26,12 @@ static TABLE: LazyLock<Table> = LazyLock::new(|| {
         generic::COMMANDS,
         connection::COMMANDS,
         transactions::COMMANDS,
+        scripting::COMMANDS,
+        pubsub::COMMANDS,
         accounts::COMMANDS,
         server::COMMANDS,
         cluster::COMMANDS,
+        sentinel::COMMANDS,
     ];
     let families = [data::FAMILIES, &control].concat();
     let mut specs: Vec<Spec> = families.iter().flat_map(Family::specs).collect();

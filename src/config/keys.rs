@@ -101,12 +101,22 @@ pub const KEYS: &[Key] = &[
     key(
         "resp.advertise",
         "",
-        "Host and port announced to Redis Cluster clients, such as a published port; empty uses the listen address",
+        "Host and port announced to Redis Cluster and Sentinel clients, such as a published port; empty uses the listen address",
     ),
     key(
         "resp.cluster_mode",
         "false",
         "Report cluster mode in INFO and HELLO, which some Redis Cluster clients require",
+    ),
+    switchable(
+        "resp.sentinel_names",
+        "mymaster",
+        "Comma-separated master names that `SENTINEL MASTERS` lists; empty disables `SENTINEL`",
+    ),
+    key(
+        "resp.anonymous_handshake",
+        "false",
+        "Allow `HELLO`, `CLIENT SETINFO` and `CLIENT SETNAME` without a login, for Sentinel clients that have no password",
     ),
     key(
         "resp.quorum_timeout_ms",
@@ -262,6 +272,8 @@ pub const KEYS: &[Key] = &[
         "100",
         "Record requests that take at least this long in the slow log; 0 disables it",
     ),
+    key("scripts.max_time_ms", "2000", "Maximum time of a Lua script; writes wait while a script runs"),
+    key("scripts.max_memory_bytes", "64MiB", "Maximum memory of a Lua script"),
     key("watch.buffer_bytes", "16MiB", "Memory for recent events, from which watchers resume or catch up"),
     key("watch.max_watchers", "8000", "Maximum number of watches on this node"),
     key(

@@ -20,6 +20,7 @@ pub(super) struct Raw {
     pub(super) snapshot: Snapshot,
     pub(super) raft: Raft,
     pub(super) history: History,
+    pub(super) scripts: Scripts,
     pub(super) watch: Watch,
     pub(super) runtime: Runtime,
     pub(super) lifecycle: Lifecycle,
@@ -62,6 +63,10 @@ pub(super) struct Resp {
     pub(super) advertise: String,
     #[serde(deserialize_with = "switch")]
     pub(super) cluster_mode: bool,
+    #[serde(deserialize_with = "list")]
+    pub(super) sentinel_names: String,
+    #[serde(deserialize_with = "switch")]
+    pub(super) anonymous_handshake: bool,
     #[serde(deserialize_with = "whole")]
     pub(super) quorum_timeout_ms: u64,
     pub(super) default_consistency: String,
@@ -180,6 +185,14 @@ pub(super) struct History {
     pub(super) sample_s: u64,
     #[serde(deserialize_with = "whole")]
     pub(super) slow_ms: u64,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Scripts {
+    #[serde(deserialize_with = "whole")]
+    pub(super) max_time_ms: u64,
+    pub(super) max_memory_bytes: Size,
 }
 
 #[derive(Debug, Deserialize)]

@@ -54,6 +54,8 @@ pub struct Config {
     pub raft: raft::Config,
     /// How the node's own history is kept.
     pub history: history::Config,
+    /// The limits of Lua scripts.
+    pub scripts: service::ScriptConfig,
     /// The limits of watches.
     pub watch: service::WatchConfig,
     /// How many threads the process has.
@@ -136,6 +138,10 @@ impl Config {
                 sample: Duration::from_secs(raw.history.sample_s),
                 slow: Duration::from_millis(raw.history.slow_ms),
             },
+            scripts: service::ScriptConfig {
+                max_time: Duration::from_millis(raw.scripts.max_time_ms),
+                max_memory_bytes: usize::try_from(raw.scripts.max_memory_bytes.0).unwrap_or(usize::MAX),
+            },
             watch: service::WatchConfig {
                 buffer_bytes: raw.watch.buffer_bytes.0,
                 max_watchers: usize::try_from(raw.watch.max_watchers).unwrap_or(usize::MAX),
@@ -181,6 +187,7 @@ impl Config {
         self.snapshot.validate()?;
         self.raft.validate()?;
         self.history.validate()?;
+        self.scripts.validate()?;
         self.watch.validate()?;
         self.shutdown.validate()?;
         if self.lifecycle_wait > MAX_LIFECYCLE_WAIT {
@@ -313,10 +320,13 @@ fn resp_of(raw: &super::raw::Resp) -> Result<resp::Config, Invalid> {
         raft::check_address(address)
             .map_err(|what| invalid("resp.advertise", format!("{address} {what}")))?;
     }
+    let names = raw.sentinel_names.split(',').map(str::trim).filter(|name| !name.is_empty());
     Ok(resp::Config {
         listen,
         advertise,
         cluster_mode: raw.cluster_mode,
+        sentinel_names: names.map(str::to_owned).collect(),
+        anonymous_handshake: raw.anonymous_handshake,
         quorum_timeout: Duration::from_millis(raw.quorum_timeout_ms),
         may_be_taken,
         default_consistency,

@@ -67,8 +67,16 @@ pub mod memory {}
 pub mod metrics {}
 
 #[doc = include_str!("links.txt")]
+#[doc = include_str!("migration.md")]
+pub mod migration {}
+
+#[doc = include_str!("links.txt")]
 #[doc = include_str!("operations.md")]
 pub mod operations {}
+
+#[doc = include_str!("links.txt")]
+#[doc = include_str!("pubsub.md")]
+pub mod pubsub {}
 
 #[doc = include_str!("links.txt")]
 #[doc = include_str!("redis.md")]
@@ -77,6 +85,10 @@ pub mod redis {}
 #[doc = include_str!("links.txt")]
 #[doc = include_str!("runbooks.md")]
 pub mod runbooks {}
+
+#[doc = include_str!("links.txt")]
+#[doc = include_str!("scripts.md")]
+pub mod scripts {}
 
 #[doc = include_str!("links.txt")]
 #[doc = include_str!("security.md")]

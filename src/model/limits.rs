@@ -34,6 +34,12 @@ pub const MAX_SCAN_BYTES: usize = 1 << 20;
 /// Most slots that one page of a scan visits, under one hold of the lock.
 pub const MAX_SCAN_SLOTS: usize = 10_000;
 
+/// Longest channel or pattern: the notification channel of the longest key fits.
+pub(crate) const MAX_CHANNEL_BYTES: usize = MAX_KEY_BYTES + 64;
+
+/// Longest script.
+pub(crate) const MAX_SCRIPT_BYTES: usize = 1 << 20;
+
 /// Longest name of a user.
 pub const MAX_NAME_BYTES: usize = 128;
 

@@ -18,10 +18,13 @@ mod event;
 mod ids;
 mod key;
 pub mod limits;
+mod message;
 mod mutation;
 mod outcome;
 mod query;
+mod registry;
 mod settings;
+mod stream;
 mod time;
 
 pub use account::{
@@ -37,9 +40,12 @@ pub use entry::{LogEntry, Touch};
 pub(crate) use event::{Cause, InvalidPosition, Position};
 pub use ids::{Level, NodeId, Recency, Slot, Version};
 pub use key::{Key, KeyError};
+pub(crate) use message::{Message, Notifications, Scope, Signal};
 pub(crate) use mutation::{Edit, Mutation, Patch, Round};
 pub use outcome::{FailedCheck, Outcome, Reason};
-pub(crate) use query::Listing;
 pub use query::{Answer, Found, Item, Page, Query};
+pub(crate) use query::{Demand, Listing};
+pub(crate) use registry::{RegistryChange, sha1_hex};
 pub use settings::{Eviction, Settings, SettingsChange, UnknownEviction};
+pub(crate) use stream::{Consumer, Delivery, Group, Section, StreamHeader, StreamId};
 pub use time::{Timestamp, Ttl, TtlError};

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use bytes::Bytes;
 
-use super::{Command, Database, Elements, Key, Kind};
+use super::{Command, Database, Elements, Key, Kind, RegistryChange, Signal};
 
 /// An upper bound for the encoding of a mutation without its keys and contents.
 const MUTATION_BYTES: usize = 32;
@@ -27,17 +27,36 @@ pub(crate) enum Mutation {
     /// A command about one key.
     Command(Command),
     /// Overwrites parts of a string. An absent key counts as empty, and gaps are filled with zeros.
-    Splice { key: Key, patches: Vec<Patch> },
+    Splice {
+        key: Key,
+        patches: Vec<Patch>,
+    },
     /// Changes a collection. An absent key counts as empty, and an empty collection is removed.
-    Edit { key: Key, kind: Kind, edit: Edit },
+    Edit {
+        key: Key,
+        kind: Kind,
+        edit: Edit,
+    },
     /// Replaces a key by a new collection without a deadline.
-    Store { key: Key, kind: Kind, elements: Elements },
+    Store {
+        key: Key,
+        kind: Kind,
+        elements: Elements,
+    },
     /// Gives `to` the value and the deadline of `from`.
-    Copy { from: Key, to: Key },
+    Copy {
+        from: Key,
+        to: Key,
+    },
     /// As `Copy`, and deletes `from`.
-    Move { from: Key, to: Key },
+    Move {
+        from: Key,
+        to: Key,
+    },
     /// Removes all keys of a database.
     Clear(Database),
+    Registry(RegistryChange),
+    Signal(Signal),
 }
 
 /// New bytes for a part of a string. `Debug` prints their length only: values never reach logs.
@@ -47,23 +66,24 @@ pub(crate) struct Patch {
     pub(crate) bytes: Bytes,
 }
 
-/// A change of a collection. Ranks count from 0: in a list from its head, in a sorted set from the lowest score.
+/// A change of a collection. Ranks count from 0: in a list from its head, in a sorted set from the lowest score,
+/// in a stream from the lowest name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Edit {
     /// Inserts elements into a list, in their order. The first one gets this rank.
     Insert { rank: usize, elements: Elements },
     /// Overwrites the elements of a list from this rank on.
     Replace { rank: usize, elements: Elements },
-    /// Adds elements to a hash, set or sorted set, one after the other. An existing name gets the new value.
+    /// Adds elements to any type but a list, one after the other. An existing name gets the new value.
     Put(Elements),
-    /// Removes elements by name from a hash, set or sorted set.
+    /// Removes elements by name from any type but a list.
     Remove(Elements),
-    /// Removes elements by rank from a list or sorted set. The ranges ascend and do not overlap.
+    /// Removes elements by rank from a list, sorted set or stream. The ranges ascend and do not overlap.
     RemoveRanges(Vec<Range<usize>>),
 }
 
 impl Mutation {
-    /// The keys that it names.
+    /// The keys that it reads or writes.
     pub(crate) fn keys(&self) -> impl Iterator<Item = &Key> + Clone {
         let keys = match self {
             Mutation::Command(command) => [command.key(), None],
@@ -71,7 +91,7 @@ impl Mutation {
                 [Some(key), None]
             }
             Mutation::Copy { from, to } | Mutation::Move { from, to } => [Some(from), Some(to)],
-            Mutation::Clear(_) => [None, None],
+            Mutation::Clear(_) | Mutation::Registry(_) | Mutation::Signal(_) => [None, None],
         };
         keys.into_iter().flatten()
     }
@@ -86,6 +106,10 @@ impl Mutation {
             Mutation::Edit { edit: Edit::RemoveRanges(ranges), .. } => ranges.len() * PART_BYTES,
             Mutation::Edit { edit, .. } => edit.elements().map_or(0, |elements| elements.as_bytes().len()),
             Mutation::Store { elements, .. } => elements.as_bytes().len(),
+            Mutation::Registry(change) => change.size(),
+            Mutation::Signal(Signal::Publish(message)) => message.channel.len() + message.payload.len(),
+            Mutation::Signal(Signal::Notify { key, event }) => key.as_bytes().len() + event.len(),
+            Mutation::Signal(Signal::Origin(_)) => 0,
             Mutation::Command(_) | Mutation::Copy { .. } | Mutation::Move { .. } | Mutation::Clear(_) => 0,
         };
         MUTATION_BYTES + self.keys().map(|key| key.as_bytes().len()).sum::<usize>() + content

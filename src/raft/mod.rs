@@ -63,9 +63,11 @@ pub use peer::transport::{Connection, Incoming, Transport};
 pub use proposal::Reply;
 pub use status::{Compaction, Figures, LeaderFigures, Status, StoreStatus, Taken};
 
+pub(crate) use crate::store::{
+    AccountTotals, Collection, Events, Fault, KeyScan, Permit, Stream, Value, View,
+};
 /// The accounts in the store, and the rights of a principal.
 pub use crate::store::{Accounts, Rights};
-pub(crate) use crate::store::{Collection, Fault, KeyScan, Value, View};
 
 /// Bytes that an entry counts toward `max_bytes`, from the lengths of its key and value.
 pub use crate::store::cost as entry_bytes;

@@ -20,7 +20,7 @@ pub(crate) enum Token {
     Map(usize),
 }
 
-/// Reads replies in RESP3. It ends early at an error reply.
+/// Reads replies in RESP3.
 #[derive(Clone, Debug)]
 pub(crate) struct Tokens(pub(super) Bytes);
 
@@ -49,16 +49,21 @@ impl Iterator for Tokens {
 
     fn next(&mut self) -> Option<Token> {
         let line = self.line(self.0.iter().position(|byte| *byte == b'\r')?)?;
+        // Only a script makes these: a boolean, a big number, an error inside an array, or a status of any bytes.
+        match &line[..] {
+            b"#t" | b"#f" => return Some(Token::Integer(i64::from(line.ends_with(b"t")))),
+            [b'+' | b'(' | b'-', ..] => return Some(Token::Status(line.slice(1..))),
+            _ => {}
+        }
         let text = str::from_utf8(line.get(1..)?).ok()?;
         Some(match line.first()? {
             b'_' => Token::Null,
             b':' => Token::Integer(text.parse().ok()?),
             b',' => Token::Double(text.parse().ok()?),
-            b'+' => Token::Status(line.slice(1..)),
             b'$' => Token::String(self.line(text.parse().ok()?)?),
             b'=' => {
                 let text = self.line(text.parse().ok()?)?;
-                Token::String(text.slice_ref(text.strip_prefix(b"txt:")?))
+                Token::String(text.slice_ref(text.get("txt:".len()..)?))
             }
             b'*' | b'~' => Token::Array(text.parse().ok()?),
             b'%' => Token::Map(text.parse().ok()?),
@@ -87,7 +92,7 @@ mod tests {
         let map = [Token::Map(1), string("a\r\n"), Token::Array(1), string("")];
         let wanted = [&[Token::Array(6)][..], &scalars, &map].concat();
         assert_eq!(Tokens(NESTED.into()).collect::<Vec<_>>(), wanted);
-        for broken in ["", "\r\n", "-ERR\r\n", "$3\r\nab\r\n", ":x\r\n"] {
+        for broken in ["", "\r\n", "?\r\n", "$3\r\nab\r\n", ":x\r\n"] {
             assert_eq!(Tokens(broken.into()).next(), None, "{broken:?}");
         }
     }

@@ -10,6 +10,7 @@
 //! replies. A command that would pass it does not run, and is sent again once the client's share has grown.
 
 use std::pin::pin;
+use std::sync::Arc;
 
 use tokio::time::Instant;
 
@@ -21,8 +22,8 @@ use super::memory::{Part, Share};
 use super::pipeline::{Edit, Edited};
 use super::read_limit;
 use crate::commands::{Batch, Call, Counts, Failure, Pace, Replies, Terms, evaluate};
-use crate::model::{Database, Key, Kind, Level, Principal};
-use crate::raft::{Consistency, View, Waiter};
+use crate::model::{Database, Demand, Key, Kind, Level, Principal, StreamId};
+use crate::raft::{Consistency, Stream, View, Waiter};
 
 /// Memory for replies that every batch has, and that each of its commands adds. Neither needs the budget.
 const BATCH_REPLY_BYTES: usize = 16 << 10;
@@ -51,7 +52,7 @@ impl Kv {
         let free_reply_bytes = BATCH_REPLY_BYTES + calls.len() * COMMAND_REPLY_BYTES;
         let granted = if Share::try_grow(Part::Values, terms.reply_bytes) { terms.reply_bytes } else { 0 };
         terms.reply_bytes = free_reply_bytes + granted;
-        let mut is_local = !calls.iter().any(|call| call.spec.writes());
+        let mut is_local = !calls.iter().any(|call| call.spec.needs_leader());
         loop {
             let replies = match is_local {
                 true => self.read_locally(calls, &mut terms, consistency, &timed).await?,
@@ -92,8 +93,26 @@ impl Kv {
     }
 
     /// Lines up for elements of these keys, behind the clients of this node that already wait for them.
-    pub(crate) fn waiter(&self, keys: impl Iterator<Item = Key>, kind: Kind) -> Waiter {
-        self.node.waiter(keys, kind)
+    pub(crate) fn waiter(&self, demands: Vec<(Key, Demand)>) -> Waiter {
+        self.node.waiter(demands)
+    }
+
+    /// The last id of each stream, after a read barrier. An absent key has `0-0`.
+    pub(crate) async fn last_ids(
+        &self,
+        principal: &Principal,
+        keys: &[Key],
+    ) -> Result<Vec<StreamId>, Failure> {
+        let consistency = Consistency::Linearizable;
+        let view = pin!(self.view(principal, || keys.iter().cloned(), consistency, self.patience()));
+        let mut view = self.read_with_quorum(Instant::now(), consistency, view).await?;
+        let last_id = |key| Ok(Stream::new(view.collection(key, Kind::Stream)?.clone()).header().last_id);
+        keys.iter().map(last_id).collect()
+    }
+
+    /// Counts a client as blocked while the result lives.
+    pub(crate) fn count_blocked(&self) -> impl Send + use<> {
+        Arc::clone(&self.blocked)
     }
 
     /// A view with these keys.
@@ -123,7 +142,7 @@ impl Kv {
                 self.read_with_quorum(timed.started(), consistency, view).await?
             };
             terms.reply_bytes = granted.max(READ_REPLY_BYTES);
-            let replies = evaluate(&mut view, calls, terms, &|view| pace(view, deadline));
+            let replies = evaluate(&mut view, None, calls, terms, &|view| pace(view, deadline));
             terms.reply_bytes = granted;
             if !view.take_missing().is_empty() {
                 return Ok(None);
@@ -159,7 +178,11 @@ impl Kv {
             return Box::pin(self.audited_clear(terms.principal, write, |replies| replies.counts.clears > 0))
                 .await;
         }
-        write.await
+        write.await.inspect(|replies| {
+            if replies.counts.clears > 0 {
+                self.note_clear(terms.principal);
+            }
+        })
     }
 
     /// `None` if the level turns out to have rounds.
@@ -173,7 +196,8 @@ impl Kv {
         let edit = Edit { operation: "", watched: &[], attempts };
         let deadline = self.deadline(timed);
         let task = |Draft { view, .. }: &mut Draft| {
-            (view.level() < Level::TYPES).then(|| evaluate(view, calls, terms, &|view| pace(view, deadline)))
+            (view.level() < Level::TYPES)
+                .then(|| evaluate(view, None, calls, terms, &|view| pace(view, deadline)))
         };
         let edited =
             self.edit_keys(&terms.principal, edit, keys(calls, terms).collect(), timed, task).await?;

@@ -1,5 +1,6 @@
 //! The node's figures as metrics.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use super::kv::Kv;
@@ -7,13 +8,14 @@ use super::logins::Logins;
 use crate::model::Timestamp;
 use crate::raft::{Figures, LeaderFigures, Status, StoreStatus};
 use crate::telemetry::metrics::{
-    BACKUP_LAST_SUCCESS, CERTIFICATE_EXPIRY, CLOCK_OFFSET, DISK_FREE, DISK_SIZE, EVICTION_POLICY, EVICTIONS,
-    EXPIRATIONS, FORWARDED, HISTORY_DROPPED, HITS, KEYS, LEVEL, LOGINS, MISSES, NODE, RAFT_APPLIED_INDEX,
-    RAFT_BARRIER_ROUNDS, RAFT_COMMIT_INDEX, RAFT_ELECTIONS, RAFT_HAS_LEADER, RAFT_IS_LEADER,
-    RAFT_LEADER_CHANGES, RAFT_MISMATCHES, RAFT_PEER_LAG, RAFT_PROPOSALS_PENDING, RAFT_REFUSED_PEERS,
-    RAFT_TERM, RAFT_VOTERS, RAFT_VOTERS_REACHABLE, READY, SNAPSHOT_DURATION, STORE_BYTES, STORE_LIMIT_BYTES,
-    STORE_LIMIT_KEYS, Sheet, WAL_APPENDED, WAL_BATCH_ENTRIES, WAL_BYTES, WAL_FSYNC_DURATION, WAL_POISONED,
-    WAL_SEGMENTS, WAL_TORN_ENDS, WAL_TRUNCATIONS, WATCH_BUFFER, WATCHERS,
+    BACKUP_LAST_SUCCESS, BLOCKED_CLIENTS, CERTIFICATE_EXPIRY, CLOCK_OFFSET, DISK_FREE, DISK_SIZE,
+    EVICTION_POLICY, EVICTIONS, EXPIRATIONS, FORWARDED, HISTORY_DROPPED, HITS, KEYS, LEVEL, LOGINS, MISSES,
+    NODE, PUSHES, RAFT_APPLIED_INDEX, RAFT_BARRIER_ROUNDS, RAFT_COMMIT_INDEX, RAFT_ELECTIONS,
+    RAFT_HAS_LEADER, RAFT_IS_LEADER, RAFT_LEADER_CHANGES, RAFT_MISMATCHES, RAFT_PEER_LAG,
+    RAFT_PROPOSALS_PENDING, RAFT_REFUSED_PEERS, RAFT_TERM, RAFT_VOTERS, RAFT_VOTERS_REACHABLE, READY,
+    SCRIPTS, SCRIPTS_STOPPED, SLOW_SUBSCRIBERS, SNAPSHOT_DURATION, STORE_BYTES, STORE_LIMIT_BYTES,
+    STORE_LIMIT_KEYS, SUBSCRIBERS, Sheet, TRACKING_CLIENTS, WAL_APPENDED, WAL_BATCH_ENTRIES, WAL_BYTES,
+    WAL_FSYNC_DURATION, WAL_POISONED, WAL_SEGMENTS, WAL_TORN_ENDS, WAL_TRUNCATIONS, WATCH_BUFFER, WATCHERS,
 };
 
 /// Microseconds and milliseconds in a second.
@@ -28,12 +30,26 @@ impl Kv {
         sheet.count(&NODE, &[self.node.name()], 1);
         self.write_reads(sheet);
         self.write_logins(sheet);
+        self.write_redis_clients(sheet);
         sheet.count(&WATCHERS, &[], self.watchers.count());
         sheet.count(&WATCH_BUFFER, &[], self.node.feed_bytes());
         write_store(sheet, &self.node.store_status(), &status);
         write_log(sheet, &status);
         write_place(sheet, &status);
         write_rest(sheet, &self.node.figures());
+    }
+
+    fn write_redis_clients(&self, sheet: &mut Sheet) {
+        let pubsub = self.pubsub_stats();
+        sheet.count(&BLOCKED_CLIENTS, &[], Arc::strong_count(&self.blocked) as u64 - 1);
+        sheet.count(&SUBSCRIBERS, &[], pubsub.subscribers as u64);
+        sheet.count(&TRACKING_CLIENTS, &[], pubsub.trackers as u64);
+        sheet.count(&PUSHES, &[], pubsub.pushes);
+        sheet.count(&SLOW_SUBSCRIBERS, &[], pubsub.slow_clients);
+        sheet.count(&SCRIPTS, &[], self.scripts().0 as u64);
+        for (reason, count) in self.node.script_stops().by_reason() {
+            sheet.count(&SCRIPTS_STOPPED, &[reason], count);
+        }
     }
 
     fn write_logins(&self, sheet: &mut Sheet) {

@@ -15,6 +15,7 @@ use super::edit_locks::EditLocks;
 use super::error::Error;
 use super::history::{NO_HISTORY, Series, StatsHistory, Timed};
 use super::logins::{AccountsConfig, Logins};
+use super::pubsub::Hub;
 use super::request::{
     Countdown, Delete, Describe, Entry, Expire, Get, Incr, Page, Precondition, Put, Removal, Scan, Sum,
     Written, remaining,
@@ -60,6 +61,9 @@ pub struct Kv {
     pub(super) logins: Arc<Logins>,
     pub(super) quorum_timeout: Duration,
     pub(super) watchers: Watchers,
+    pub(super) hub: Arc<Hub>,
+    /// Each blocked client holds a clone.
+    pub(super) blocked: Arc<()>,
     past: Option<StatsHistory>,
     started: Instant,
 }
@@ -76,6 +80,8 @@ impl Kv {
             logins,
             quorum_timeout: Duration::MAX,
             watchers: Watchers::new(WatchConfig::default()),
+            hub: Arc::default(),
+            blocked: Arc::default(),
             past,
             started: Instant::now(),
         }

@@ -35,14 +35,17 @@ mod figures;
 mod gate;
 mod history;
 mod kv;
+mod listen;
 mod logins;
 mod memory;
 mod percentiles;
 mod pipeline;
 mod prefix;
+mod pubsub;
 mod quorum;
 mod read_limit;
 mod request;
+mod scripts;
 mod startup;
 mod stats;
 mod traffic;
@@ -75,6 +78,7 @@ pub use memory::{MemoryBudget, Reservation};
 pub use percentiles::Percentiles;
 pub use pipeline::{Edit, Edited};
 pub use prefix::Tally;
+pub(crate) use pubsub::{Listener, Mailbox, PubSubStats, Push, PushKind};
 pub use request::{
     Consistencies, Countdown, Delete, Describe, Entry, Expire, Get, Incr, Page, Precondition, Put, Removal,
     Scan, Sum, Written, remaining,
@@ -85,10 +89,10 @@ pub use traffic::{Connected, Traffic, failure};
 pub(crate) use watch::{Event, EventStream, Update, Watch, WatchKeys, Watcher};
 pub use watchers::WatchConfig;
 
-pub use crate::commands::integer;
+pub use crate::commands::{ScriptConfig, integer};
 pub use crate::history::{Audit, FIGURES, Kind, Sample, Slow};
 pub use crate::raft::{
     Cluster, Compaction, Consistency, Gone, MemberStatus, Read, Reply, Status, StoreStatus, Taken,
     entry_bytes,
 };
-pub(crate) use crate::raft::{Collection, KeyScan, Waiter};
+pub(crate) use crate::raft::{Collection, KeyScan, Stream, Waiter};

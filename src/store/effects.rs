@@ -1,6 +1,6 @@
 //! The effects of log entries.
 
-use crate::model::{Answer, Database, FailedCheck, Kind, Outcome, Reason, Version};
+use crate::model::{Answer, Database, FailedCheck, Kind, Notifications, Outcome, Reason, Signal, Version};
 use crate::store::Side;
 use crate::store::events::EventBuffer;
 use crate::store::keyspace::{Keyspace, Record, Shared};
@@ -198,6 +198,26 @@ impl Effects {
         self.arena.extend_from_slice(key);
         let key_end = self.arena.len();
         self.removals.push(Entry { database, key_end, version, reason, position: self.position });
+    }
+
+    /// Adds the notification of an event, if the setting has its class.
+    pub(super) fn notify(
+        &mut self,
+        setting: Notifications,
+        (class, event): (Notifications, &str),
+        key: (Database, &[u8]),
+    ) {
+        if setting.sends(class)
+            && let Some(events) = &mut self.events
+        {
+            events.push_notification(setting, key, event.as_bytes());
+        }
+    }
+
+    pub(super) fn push_signal(&mut self, setting: Notifications, signal: &Signal) {
+        if let Some(events) = &mut self.events {
+            events.push_signal(setting, signal);
+        }
     }
 
     pub(super) fn discard_value(&mut self, value: Option<Shared>) {

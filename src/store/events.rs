@@ -1,8 +1,9 @@
-//! The events of one log entry: every change of a key, in the order of apply. They are equal on all replicas.
+//! The events of one log entry: every change of a key and every message, in the order of apply. They are equal on all
+//! replicas.
 
 use bytes::Bytes;
 
-use crate::model::{Cause, Database, Kind, Timestamp, Version};
+use crate::model::{Cause, Database, Kind, Message, Notifications, Signal, Timestamp, Version};
 use crate::store::keyspace::Record;
 
 /// Bytes of each buffer that are kept for the next entry.
@@ -16,6 +17,9 @@ pub(crate) struct EventBuffer {
     arena: Vec<u8>,
     /// Large values, which the store shares.
     shared: Vec<Bytes>,
+    messages: Vec<(Message, Option<Bytes>)>,
+    /// Each origin, with the number of its first header.
+    origins: Vec<(usize, u64)>,
 }
 
 /// The events of an applied entry.
@@ -23,6 +27,8 @@ pub(crate) struct Events {
     headers: Box<[Header]>,
     arena: Bytes,
     shared: Box<[Bytes]>,
+    messages: Box<[(Message, Option<Bytes>)]>,
+    origins: Box<[(usize, u64)]>,
 }
 
 /// An event without its key and value.
@@ -81,6 +87,31 @@ impl EventBuffer {
         self.headers.push(header);
     }
 
+    pub(super) fn push_signal(&mut self, setting: Notifications, signal: &Signal) {
+        match signal {
+            Signal::Publish(Message { is_sharded, channel, payload }) => {
+                // Copies, because the message shares the memory of the whole log entry.
+                let (channel, payload) = (Bytes::copy_from_slice(channel), Bytes::copy_from_slice(payload));
+                self.messages.push((Message { is_sharded: *is_sharded, channel, payload }, None));
+            }
+            Signal::Notify { key, event } => {
+                self.push_notification(setting, (key.database(), key.as_bytes()), event)
+            }
+            Signal::Origin(origin) => self.origins.push((self.headers.len(), *origin)),
+        }
+    }
+
+    pub(super) fn push_notification(
+        &mut self,
+        setting: Notifications,
+        (database, key): (Database, &[u8]),
+        event: &[u8],
+    ) {
+        let key = Bytes::copy_from_slice(key);
+        let messages = setting.messages(database.number(), &key, event);
+        self.messages.extend(messages.map(|message| (message, Some(key.clone()))));
+    }
+
     /// Adds the key of an event, and returns a header without deadline and value.
     fn push(
         &mut self,
@@ -114,13 +145,16 @@ impl EventBuffer {
 
     /// Takes the events, if there are any.
     pub(crate) fn take(&mut self) -> Option<Events> {
-        if self.headers.is_empty() {
+        let origins = std::mem::take(&mut self.origins).into();
+        if self.headers.is_empty() && self.messages.is_empty() {
             return None;
         }
         let events = Events {
             headers: self.headers.as_slice().into(),
             arena: Bytes::copy_from_slice(&self.arena),
             shared: self.shared.drain(..).collect(),
+            messages: std::mem::take(&mut self.messages).into(),
+            origins,
         };
         self.headers.clear();
         self.headers.shrink_to(KEPT_BYTES / size_of::<Header>());
@@ -133,6 +167,17 @@ impl EventBuffer {
 impl Events {
     pub(crate) fn headers(&self) -> &[Header] {
         &self.headers
+    }
+
+    /// The messages. A keyspace notification comes with its key.
+    pub(crate) fn messages(&self) -> &[(Message, Option<Bytes>)] {
+        &self.messages
+    }
+
+    /// The [origin](Signal::Origin) of the header with this number.
+    pub(crate) fn origin(&self, number: usize) -> u64 {
+        let begun = self.origins.partition_point(|(first, _)| *first <= number);
+        self.origins[..begun].last().map_or(0, |(_, origin)| *origin)
     }
 
     /// The key of an event; empty for a clear.
@@ -158,6 +203,9 @@ impl Events {
     /// The memory of the events. A shared value counts too, because the store may drop it.
     pub(crate) fn bytes(&self) -> usize {
         let shared: usize = self.shared.iter().map(|value| size_of::<Bytes>() + value.len()).sum();
-        size_of::<Events>() + size_of_val(&*self.headers) + self.arena.len() + shared
+        let texts: usize =
+            self.messages.iter().map(|(message, _)| message.channel.len() + message.payload.len()).sum();
+        let messages = size_of_val(&*self.messages) + size_of_val(&*self.origins) + texts;
+        size_of::<Events>() + size_of_val(&*self.headers) + self.arena.len() + shared + messages
     }
 }

@@ -55,12 +55,25 @@ impl Store {
                 (Verdict::Refuse(_, Some((at, outcome))), None) if *at == n => *outcome,
                 (Verdict::Refuse(outcome, _), None) => *outcome,
             };
+            if self.registry.notifications().is_enabled() {
+                self.notify(command, outcome, effects);
+            }
             effects.push_outcome(outcome);
         }
         effects.answers.extend(reads.map(|(_, query)| self.read_for(principal, self.now, query)));
         self.guard.disarm(&mut self.databases);
         if !matches!(verdict, Verdict::Single) {
             self.assert_within_limits(before);
+        }
+    }
+
+    /// Sends the notifications of a command of a transaction. A round carries those of its commands.
+    fn notify(&self, command: &Command, outcome: Outcome, effects: &mut Effects) {
+        let has_changed =
+            matches!(outcome, Outcome::Written { .. } | Outcome::Number { .. } | Outcome::Deleted);
+        let Some(key) = command.key().filter(|_| has_changed) else { return };
+        for event in command.notifications(self.now) {
+            effects.notify(self.registry.notifications(), *event, (key.database(), key.as_bytes()));
         }
     }
 

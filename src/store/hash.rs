@@ -12,7 +12,7 @@ use crate::model::{Database, Kind, Slot, Timestamp};
 /// Hash of everything replicated. Equal at equal log indexes on all replicas.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct StateHash {
-    /// Sum over entries of H(key, value, version, deadline).
+    /// Sum over entries of H(key, value, version, deadline), plus the hash of the scripts and the notification setting.
     pub contents: u64,
     /// Sum over entries of H(slot, recency).
     pub order: u64,

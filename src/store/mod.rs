@@ -35,6 +35,7 @@ mod keyspace;
 mod level;
 mod limits;
 mod read;
+mod registry;
 mod round;
 mod state;
 #[cfg(test)]
@@ -44,8 +45,9 @@ mod verdict;
 mod view;
 mod write;
 
+pub(crate) use accounts::Permit;
 pub use accounts::{AccountTotals, Accounts, Rights};
-pub(crate) use collection::Collection;
+pub(crate) use collection::{Collection, Stream};
 pub(crate) use copy::{Assembler, parts};
 pub use copy::{CutActive, Invalid, Loader, RecordRef, Side, Tally, Walk};
 pub use effects::{Changes, Effects, Garbage, Removal};
@@ -55,6 +57,7 @@ pub use hash::StateHash;
 pub use level::cost;
 pub use limits::Limits;
 pub(crate) use read::KeyScan;
+pub(crate) use registry::{MAX_PINNED_BYTES, MAX_PINNED_SCRIPTS, Registry};
 pub(crate) use round::Prebuilt;
 pub use state::{Counters, Store};
 pub(crate) use view::{Entry, Fault, Lookups, Value, View};

@@ -8,6 +8,7 @@
 //! skipped, on all replicas alike.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use super::effects::Effects;
 use super::hash::words;
@@ -74,7 +75,10 @@ impl Store {
                 Eviction::NoEviction => some_expired(keyspace, now.max(self.now)),
             };
         }
-        View::new((self.now, now), (self.level, self.settings.max_value_bytes), space, Some(source))
+        let mut view =
+            View::new((self.now, now), (self.level, self.settings.max_value_bytes), space, Some(source));
+        view.share_registry(&self.registry);
+        view
     }
 
     fn space(&self) -> Space {
@@ -167,6 +171,8 @@ impl Store {
                 }
             }
             Mutation::Clear(database) => _ = self.clear(*database, effects),
+            Mutation::Registry(change) => Arc::make_mut(&mut self.registry).apply(change),
+            Mutation::Signal(signal) => effects.push_signal(self.registry.notifications(), signal),
         }
     }
 

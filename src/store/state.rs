@@ -1,5 +1,7 @@
 //! The store: the keyspaces and the other replicated state.
 
+use std::sync::Arc;
+
 use super::accounts::{Accounts, Records};
 use super::copy::{Cut, CutActive, Invalid, Loader, RecordRef, Side, Walk, lend};
 use super::effects::Effects;
@@ -7,7 +9,10 @@ use super::globals::Globals;
 use super::hash::StateHash;
 use super::level::{CREDENTIAL_STEPS, LIMIT_STEPS, SWEEP_STEPS};
 use super::limits::{Limits, Need};
-use crate::model::{Database, Eviction, Key, Kind, Level, Reason, Settings, Slot, Timestamp, Touch, Version};
+use super::registry::Registry;
+use crate::model::{
+    Database, Eviction, Key, Kind, Level, Notifications, Reason, Settings, Slot, Timestamp, Touch, Version,
+};
 use crate::store::collection::Collection;
 use crate::store::keyspace::{Databases, Keyspace, Place, WINDOW};
 use crate::store::transaction::{Guard, Stage};
@@ -28,6 +33,8 @@ pub struct Store {
     expirations: u64,
     pub(super) databases: Databases,
     pub(super) accounts: Accounts,
+    /// Views and cuts share it.
+    pub(super) registry: Arc<Registry>,
     cut: Option<Box<Cut>>,
     /// Scratch memory of transactions; empty between them.
     pub(super) guard: Guard,
@@ -55,6 +62,7 @@ impl Store {
             expirations: 0,
             databases: Databases::new(0, 0),
             accounts: Accounts::default(),
+            registry: Arc::default(),
             cut: None,
             guard: Guard::default(),
             stage: Stage::default(),
@@ -66,7 +74,7 @@ impl Store {
     /// # Errors
     /// The sums do not match the records, or a record is invalid.
     pub fn load(loader: Loader) -> Result<Store, Invalid> {
-        let (globals, databases, accounts) = loader.into_parts()?;
+        let (globals, databases, accounts, registry) = loader.into_parts()?;
         let store = Store {
             now: globals.now,
             revision: globals.revision,
@@ -79,6 +87,7 @@ impl Store {
             expirations: globals.expirations,
             databases,
             accounts,
+            registry: Arc::new(registry),
             ..Store::new()
         };
         if store.len() != globals.keys {
@@ -154,6 +163,10 @@ impl Store {
         &self.accounts
     }
 
+    pub(crate) fn registry(&self) -> &Arc<Registry> {
+        &self.registry
+    }
+
     /// Entries, those expired but not yet removed included.
     pub fn len(&self) -> u64 {
         self.databases.totals().keys
@@ -214,7 +227,8 @@ impl Store {
             state_hash: StateHash::default(),
         };
         let sum = |part: fn(&Keyspace) -> u64| self.databases.iter().map(part).fold(0, u64::wrapping_add);
-        let (contents, order) = (sum(|keyspace| keyspace.contents), sum(|keyspace| keyspace.order));
+        let contents = sum(|keyspace| keyspace.contents).wrapping_add(self.registry.hash());
+        let order = sum(|keyspace| keyspace.order);
         globals.state_hash = StateHash { contents, order, globals: globals.hash() };
         globals
     }
@@ -227,8 +241,8 @@ impl Store {
             return Err(CutActive);
         }
         let globals = self.globals();
-        self.cut =
-            Some(Box::new(Cut::new(&globals, &self.databases, side_budget_bytes, self.accounts.records())));
+        let tables = (self.accounts.records(), Arc::clone(&self.registry));
+        self.cut = Some(Box::new(Cut::new(&globals, &self.databases, side_budget_bytes, tables)));
         Ok(globals)
     }
 
@@ -256,9 +270,9 @@ impl Store {
         }
     }
 
-    /// The accounts of the cut. `None` if there is none.
-    pub(crate) fn cut_accounts(&self) -> Option<Records> {
-        self.cut.as_ref().map(|cut| cut.accounts().clone())
+    /// The accounts and the registry of the cut. `None` if there is none.
+    pub(crate) fn cut_tables(&self) -> Option<(Records, Arc<Registry>)> {
+        self.cut.as_ref().map(|cut| cut.tables.clone())
     }
 
     /// Takes the entries that writers displaced so far; their order among walked ones does not matter. `None`
@@ -398,9 +412,16 @@ impl Store {
             Version(record.version()),
             reason,
         );
+        let (setting, key) = (self.registry.notifications(), (place.database, record.key()));
         match reason {
-            Reason::Expired => self.expirations += 1,
-            Reason::Evicted => self.evictions += 1,
+            Reason::Expired => {
+                self.expirations += 1;
+                effects.notify(setting, (Notifications::EXPIRED, "expired"), key);
+            }
+            Reason::Evicted => {
+                self.evictions += 1;
+                effects.notify(setting, (Notifications::EVICTED, "evicted"), key);
+            }
             Reason::Deleted | Reason::Cleared => {}
         }
         let hash = self.databases.hash(record.key());

@@ -40,7 +40,7 @@ fn all_keys() -> Vec<Key> {
 
 fn elements(kind: Kind, from: usize, count: usize) -> Elements {
     Elements::from_pairs((from..from + count).map(|n| match kind {
-        Kind::Hash => (n.to_string(), vec![b'v'; (n + count) % 20]),
+        Kind::Hash | Kind::Stream => (n.to_string(), vec![b'v'; (n + count) % 20]),
         Kind::SortedSet => (n.to_string(), Score::new(((n + count) % 7) as f64).0.to_vec()),
         _ => (n.to_string(), Vec::new()),
     }))
@@ -238,6 +238,20 @@ proptest! {
     }
 }
 
+/// Goal: a heavy edit is built ahead from the stored collection, so it must not be used after another edit of its key.
+#[test]
+fn a_heavy_edit_keeps_earlier_edits_of_its_round() {
+    let mut store = new_store(Settings::default());
+    let add = |from, count| Step::Add(key(0, "a"), Kind::Set, from, count);
+    write(&mut store, &[add(0, 1)]);
+    let (round, shown) = evaluate(&store, store.now(), &[vec![add(1, 1), add(2, view::HEAVY_ELEMENTS + 1)]]);
+    let mut prebuilt = store.prebuild(&round);
+    prebuilt.build(&round);
+    assert!(!prebuilt.is_empty());
+    assert!(store.apply_round((store.now(), &[]), &round, prebuilt, &mut Effects::new()));
+    assert_eq!(contents(&store), shown);
+}
+
 #[test]
 fn a_round_of_another_state_changes_no_key() {
     let mut store = new_store(Settings::default());
@@ -286,9 +300,9 @@ fn a_cut_pays_only_for_the_nodes_that_edits_copy() {
         store.apply_round((store.now(), &[]), &round, Prebuilt::default(), &mut Effects::new());
     };
     (0..1_000).for_each(|_| pop(&mut store, 1));
-    assert!(store.cut_accounts().is_some(), "the cut goes on");
+    assert!(store.cut_tables().is_some(), "the cut goes on");
     (0..20).for_each(|_| pop(&mut store, 500));
-    assert!(store.cut_accounts().is_none(), "the cut alone keeps the popped elements alive");
+    assert!(store.cut_tables().is_none(), "the cut alone keeps the popped elements alive");
 }
 
 #[test]

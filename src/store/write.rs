@@ -2,7 +2,7 @@
 
 use super::effects::Effects;
 use super::state::Store;
-use crate::model::{Key, Reason, Timestamp, Version};
+use crate::model::{Key, Notifications, Reason, Timestamp, Version};
 use crate::store::collection::Collection;
 use crate::store::keyspace::{Payload, Place, Stamp};
 
@@ -36,7 +36,11 @@ impl Store {
     ) -> Version {
         let (database, stamp) = (key.database(), self.next_stamp(deadline));
         let address = match found {
-            None => self.databases.open(database).insert(hash, key.as_bytes(), value, stamp),
+            None => {
+                let setting = self.registry.notifications();
+                effects.notify(setting, (Notifications::NEW, "new"), (database, key.as_bytes()));
+                self.databases.open(database).insert(hash, key.as_bytes(), value, stamp)
+            }
             Some(place) => {
                 self.displace(place, effects);
                 let (address, old) =

@@ -42,7 +42,7 @@ impl Server {
         let mut client = Client::connect(address);
         let [read, write, blocking] = ["read", "write", "blocking"].map(|name| client.category(name));
         let session = SESSION.map(|name| name.as_bytes().to_vec());
-        let allowed = read.into_iter().chain(write).chain(session).collect();
+        let allowed = read.into_iter().chain(write).chain(session).chain([b"eval".to_vec()]).collect();
         Server { address, allowed, blocking, _runtime: runtime }
     }
 }

@@ -59,6 +59,15 @@ impl Link {
         bytes
     }
 
+    /// Reads until the server closes the connection, and returns what it has sent.
+    pub(crate) fn rest(&mut self) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        if let Err(error) = self.reader.read_to_end(&mut bytes) {
+            assert_eq!(error.kind(), std::io::ErrorKind::ConnectionReset, "the connection stays open");
+        }
+        bytes
+    }
+
     /// Sends a command and reads its reply.
     pub(crate) fn ask(&mut self, words: &[&str]) -> Vec<u8> {
         self.send(&[words.iter().map(|word| word.as_bytes().to_vec()).collect()]);

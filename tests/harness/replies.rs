@@ -20,6 +20,22 @@ impl Link {
         self.text()
     }
 
+    /// Sends a script. `rest` has the number of keys, the keys and the arguments.
+    pub(crate) fn begin_script(&mut self, script: &str, rest: &str) {
+        self.send(&[["EVAL", script].into_iter().chain(rest.split(' ')).map(Vec::from).collect()]);
+    }
+
+    pub(crate) fn eval(&mut self, script: &str, rest: &str) -> String {
+        self.begin_script(script, rest);
+        self.text()
+    }
+
+    /// Loads a script, and returns its name.
+    pub(crate) fn load(&mut self, script: &str) -> String {
+        self.send(&[["SCRIPT", "LOAD", script].map(Vec::from).into()]);
+        self.text()
+    }
+
     /// Runs a pipeline.
     pub(crate) fn calls(&mut self, lines: &[impl AsRef<str>]) -> Vec<String> {
         self.begin(lines);
@@ -72,7 +88,7 @@ pub(crate) fn words(count: usize, group: impl Fn(usize) -> String) -> String {
     (0..count).map(group).collect::<Vec<_>>().join(" ")
 }
 
-/// Takes one reply of RESP2 from the front of `bytes`.
+/// Takes one reply from the front of `bytes`. A push begins with `>`.
 fn flatten(bytes: &mut &[u8]) -> String {
     let end = bytes.iter().position(|byte| *byte == b'\r').expect("a line");
     let (kind, line) = (bytes[0], String::from_utf8_lossy(&bytes[1..end]).into_owned());
@@ -83,10 +99,12 @@ fn flatten(bytes: &mut &[u8]) -> String {
             *bytes = &bytes[length + 2..];
             text
         }
-        (b'*', Ok(count)) => {
-            format!("[{}]", (0..count).map(|_| flatten(bytes)).collect::<Vec<_>>().join(" "))
+        (b'*' | b'~' | b'%' | b'>', Ok(count)) => {
+            let elements: Vec<_> =
+                (0..count * if kind == b'%' { 2 } else { 1 }).map(|_| flatten(bytes)).collect();
+            format!("{}[{}]", if kind == b'>' { ">" } else { "" }, elements.join(" "))
         }
-        (b'$' | b'*', Err(_)) => "nil".to_owned(),
+        (b'$' | b'*' | b'_', Err(_)) => "nil".to_owned(),
         (b'-', _) => format!("-{line}"),
         _ => line,
     }

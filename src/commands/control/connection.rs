@@ -1,12 +1,19 @@
 //! Commands on the connection.
 
+use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Control, Family, row};
+use crate::model::Level;
+use crate::store::View;
 
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("connection", &[
     row("auth", -2, "[username] password", "1.0.0", "noscript loading stale fast no_auth allow_busy connection")
         .summary("Authenticates the connection").control(Control::Auth),
     row("client", -2, "", "2.4.0", "").summary("Manages client connections").control(Control::Container),
+    row("client|caching", 3, "<YES | NO>", "6.0.0", "noscript loading stale connection")
+        .summary("Controls whether the keys of the next command are tracked").control(Control::ClientCaching),
+    row("client|getredir", 2, "", "6.0.0", "noscript loading stale connection")
+        .summary("Returns the ID of the connection that receives the invalidations").control(Control::ClientGetredir),
     row("client|getname", 2, "", "2.6.9", "noscript loading stale connection")
         .summary("Returns the name of this connection").control(Control::ClientGetname),
     row("client|help", 2, "", "5.0.0", "loading stale connection")
@@ -31,22 +38,45 @@ pub(crate) const COMMANDS: Family = Family::new("connection", &[
         .summary("Sets the client library name or version").control(Control::ClientSetinfo),
     row("client|setname", 3, "connection-name", "2.6.9", "noscript loading stale connection")
         .summary("Sets the name of this connection").control(Control::ClientSetname),
+    row("client|tracking", -3, "<ON | OFF> [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]", "6.0.0", "noscript loading stale connection")
+        .summary("Turns invalidations for client-side caching on or off").needs(Level::TYPES).control(Control::ClientTracking),
     row("client|trackinginfo", 2, "", "6.2.0", "noscript loading stale connection")
-        .summary("Reports that client-side tracking is off").control(Control::ClientTrackinginfo),
+        .summary("Returns the tracking state of this connection").control(Control::ClientTrackinginfo),
     row("client|unblock", -3, "client-id [TIMEOUT | ERROR]", "5.0.0", "admin noscript loading stale connection")
         .summary("Ends the wait of a blocked client of this node").control(Control::ClientUnblock),
     row("client|unpause", 2, "", "6.2.0", "admin noscript loading stale connection")
         .summary("Resumes command processing after CLIENT PAUSE").control(Control::ClientUnpause),
     row("echo", 2, "message", "1.0.0", "loading stale fast connection")
-        .summary("Returns its argument").control(Control::Echo),
+        .summary("Returns its argument").control(Control::Echo).run(echo),
     row("hello", -1, "[protover [AUTH username password] [SETNAME clientname]]", "6.0.0", "noscript loading stale fast no_auth allow_busy connection")
         .summary("Selects the protocol version, authenticates and returns server information").control(Control::Hello),
     row("ping", -1, "[message]", "1.0.0", "fast connection")
-        .summary("Returns PONG or the given message").control(Control::Ping),
+        .summary("Returns PONG or the given message").control(Control::Ping).run(ping),
     row("quit", -1, "", "1.0.0", "noscript loading stale fast no_auth allow_busy connection")
         .summary("Closes the connection").control(Control::Quit),
     row("reset", 1, "", "6.2.0", "noscript loading stale fast no_auth allow_busy connection")
         .summary("Resets the connection state").control(Control::Reset),
     row("select", 2, "index", "1.0.0", "loading stale fast connection")
-        .summary("Selects a database; only 0 exists").control(Control::Select),
+        .summary("Selects a database").control(Control::Select),
 ]);
+
+/// ECHO inside a script.
+fn echo(request: &Request<'_>, _: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
+    output.bulk(request.word(1));
+    Ok(())
+}
+
+/// PING inside a script.
+fn ping(request: &Request<'_>, _: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
+    pong(request, output)
+}
+
+/// Writes the reply to PING.
+pub(crate) fn pong(request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
+    match request.len() {
+        1 => output.simple("PONG"),
+        2 => output.value(&request.share(1)),
+        _ => return Err(Failure::arity("ping")),
+    }
+    Ok(())
+}

@@ -1,6 +1,10 @@
 //! Commands on the node.
 
+use crate::commands::leader::Leader;
+use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Control, Family, row};
+use crate::model::{Notifications, RegistryChange, Role, Timestamp};
+use crate::store::{Fault, View};
 
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("server", &[
@@ -29,7 +33,7 @@ pub(crate) const COMMANDS: Family = Family::new("server", &[
     row("config|rewrite", 2, "", "2.8.0", "admin noscript loading stale")
         .summary("Always fails: cluster settings are stored in the Raft log, node settings in the node's file").control(Control::ConfigRewrite),
     row("config|set", -4, "parameter value [parameter value ...]", "2.0.0", "admin noscript loading stale")
-        .summary("Changes cluster settings").control(Control::ConfigSet),
+        .summary("Changes cluster settings").control(Control::ConfigSet).on_leader(set_notifications),
     row("info", -1, "[section [section ...]]", "1.0.0", "loading stale dangerous")
         .summary("Returns node and cluster information and statistics").control(Control::Info),
     row("latency", -2, "", "2.8.13", "").summary("Reports latency statistics").control(Control::Container),
@@ -62,5 +66,33 @@ pub(crate) const COMMANDS: Family = Family::new("server", &[
     row("slowlog|reset", 2, "", "2.2.12", "admin loading stale")
         .summary("Hides the existing entries from SLOWLOG").control(Control::SlowlogReset),
     row("time", 1, "", "2.6.0", "loading stale fast")
-        .summary("Returns the current time of this node").control(Control::Time),
+        .summary("Returns the current time of this node").control(Control::Time).run(time),
 ]);
+
+/// `CONFIG SET notify-keyspace-events`, as the connection passes it on. The setting is part of the registry.
+fn set_notifications(
+    request: &Request<'_>,
+    view: &mut View<'_>,
+    _: &Leader<'_>,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    view.rights().as_role(Role::Admin).map_err(Fault::Denied)?;
+    view.change_registry(RegistryChange::Notifications(
+        Notifications::parse(request.word(3)).ok_or(Failure::SYNTAX)?,
+    ));
+    output.simple("OK");
+    Ok(())
+}
+
+/// TIME inside a script: the cluster time of its round, from which its TTLs count.
+fn time(_: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
+    write_time(view.now(), output);
+    Ok(())
+}
+
+/// Writes the reply to TIME.
+pub(crate) fn write_time(now: Timestamp, output: &mut Output) {
+    output.array(2);
+    output.bulk((now.0 / 1_000).to_string().as_bytes());
+    output.bulk((now.0 % 1_000 * 1_000).to_string().as_bytes());
+}

@@ -37,6 +37,8 @@ impl Failure {
     /// The store is full.
     pub(crate) const OUT_OF_MEMORY: Failure =
         Failure::of("OOM command not allowed when used memory > 'maxmemory'.");
+    /// The command cannot run where it was called.
+    pub(crate) const NOT_HERE: Failure = Failure::of("ERR command not allowed in this context");
     /// A defect.
     pub(crate) const INTERNAL: Failure = Failure::of("ERR internal error: see the node's log");
 

@@ -1,5 +1,7 @@
 //! Commands that the connection or the node runs by itself.
 
+use crate::model::Scope;
+
 /// A command that is no function of keys and values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Control {
@@ -9,7 +11,9 @@ pub(crate) enum Control {
     AclUsers,
     AclWhoami,
     Auth,
+    ClientCaching,
     ClientGetname,
+    ClientGetredir,
     ClientId,
     ClientInfo,
     ClientKill,
@@ -20,6 +24,7 @@ pub(crate) enum Control {
     ClientReply,
     ClientSetinfo,
     ClientSetname,
+    ClientTracking,
     ClientTrackinginfo,
     ClientUnblock,
     ClientUnpause,
@@ -72,11 +77,20 @@ pub(crate) enum Control {
     Reset,
     Role,
     Scan,
+    ScriptKill,
     Select,
+    SentinelAddress,
+    SentinelCkquorum,
+    SentinelMaster,
+    SentinelMasters,
+    SentinelReplicas,
+    SentinelSentinels,
     SlowlogGet,
     SlowlogLen,
     SlowlogReset,
+    Subscribe(Scope),
     Time,
+    Unsubscribe(Scope),
     Unwatch,
     Wait,
     Waitaof,

@@ -1,11 +1,12 @@
 //! The flags and categories of commands, with the names that Redis has for them.
 
 /// Flags, in the order in which Redis lists them.
-const FLAGS: [&str; 13] = [
+const FLAGS: [&str; 14] = [
     "write",
     "readonly",
     "denyoom",
     "admin",
+    "pubsub",
     "noscript",
     "blocking",
     "loading",
@@ -18,7 +19,7 @@ const FLAGS: [&str; 13] = [
 ];
 
 /// Categories that follow from no flag.
-const CATEGORIES: [&str; 11] = [
+const CATEGORIES: [&str; 13] = [
     "keyspace",
     "set",
     "sortedset",
@@ -27,13 +28,15 @@ const CATEGORIES: [&str; 11] = [
     "string",
     "bitmap",
     "hyperloglog",
+    "stream",
     "dangerous",
     "connection",
     "transaction",
+    "scripting",
 ];
 
 /// All categories in the order of Redis, each with the flag or category that it follows from.
-const LISTED: [(&str, &str); 17] = [
+const LISTED: [(&str, &str); 20] = [
     ("keyspace", "keyspace"),
     ("read", "readonly"),
     ("write", "write"),
@@ -44,6 +47,8 @@ const LISTED: [(&str, &str); 17] = [
     ("string", "string"),
     ("bitmap", "bitmap"),
     ("hyperloglog", "hyperloglog"),
+    ("stream", "stream"),
+    ("pubsub", "pubsub"),
     ("admin", "admin"),
     ("fast", "fast"),
     ("slow", "fast"),
@@ -51,14 +56,17 @@ const LISTED: [(&str, &str); 17] = [
     ("dangerous", "dangerous"),
     ("connection", "connection"),
     ("transaction", "transaction"),
+    ("scripting", "scripting"),
 ];
 
 /// A set of flags and categories.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Flags(u32);
+pub(crate) struct Flags(u64);
 
 impl Flags {
     pub(crate) const WRITE: Flags = Flags::parse("write");
+    pub(crate) const READ_ONLY: Flags = Flags::parse("readonly");
+    pub(crate) const NO_SCRIPT: Flags = Flags::parse("noscript");
     pub(crate) const ADMIN: Flags = Flags::parse("admin");
     pub(crate) const FAST: Flags = Flags::parse("fast");
     /// The command needs no login.
@@ -100,7 +108,7 @@ impl Flags {
     }
 }
 
-const fn bit(name: &[u8]) -> u32 {
+const fn bit(name: &[u8]) -> u64 {
     let mut at = 0;
     loop {
         let known = if at < FLAGS.len() { FLAGS[at] } else { CATEGORIES[at - FLAGS.len()] };

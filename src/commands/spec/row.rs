@@ -6,8 +6,10 @@ use super::control::Control;
 use super::flags::Flags;
 use super::keys::Keys;
 use super::plan::{Plan, Shape};
+use super::wait::Wait;
+use crate::commands::leader::Leader;
 use crate::commands::protocol::{Failure, Output, Request};
-use crate::model::{Kind, Level};
+use crate::model::{Demand, Kind, Level};
 use crate::store::View;
 
 /// Turns a request into queries and commands of the store. `None`: with these options the command needs its handler.
@@ -15,6 +17,18 @@ pub(crate) type Planner = fn(&Request<'_>, &mut Plan) -> Result<Option<Shape>, F
 
 /// Runs a command on a view, and writes one reply. After an error the reply so far is discarded.
 pub(crate) type Handler = fn(&Request<'_>, &mut View<'_>, &mut Output) -> Result<(), Failure>;
+
+/// As [`Handler`], for a command that runs only in a round.
+pub(crate) type LeaderHandler =
+    fn(&Request<'_>, &mut View<'_>, &Leader<'_>, &mut Output) -> Result<(), Failure>;
+
+/// The ways in which a command needs the Lua interpreter.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Scripting {
+    BySource,
+    BySha,
+    Load,
+}
 
 /// Commands that share a chapter of the documentation.
 #[derive(Clone, Copy)]
@@ -44,7 +58,9 @@ pub(crate) struct Spec {
     keys: [Option<Keys>; 2],
     pub(crate) planner: Option<Planner>,
     pub(crate) handler: Option<Handler>,
-    /// Set if the connection runs it.
+    pub(crate) leader_handler: Option<LeaderHandler>,
+    pub(crate) scripting: Option<Scripting>,
+    /// Set if the connection runs it. A handler beside it serves scripts.
     pub(crate) control: Option<Control>,
     pub(crate) blocking: Option<Blocking>,
     /// Its place in the table.
@@ -54,11 +70,11 @@ pub(crate) struct Spec {
 /// How a command waits. Its handler does not wait: it replies with a null, and the connection runs it again once one of
 /// its first keys has elements.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Blocking {
-    /// The type of these keys.
-    pub(crate) kind: Kind,
-    /// Position of the timeout; negative from the end of the command.
-    pub(crate) timeout_at: isize,
+pub(crate) enum Blocking {
+    /// It waits for keys of this type. A negative position of the timeout counts from the end of the command.
+    Always { kind: Kind, timeout_at: isize },
+    /// Its options decide whether it waits.
+    Optional(fn(&Request<'_>) -> Option<Wait>),
 }
 
 /// Begins a row. `flags` has the flags and categories, separated by spaces.
@@ -81,6 +97,8 @@ pub(crate) const fn row(
         keys: [None; 2],
         planner: None,
         handler: None,
+        leader_handler: None,
+        scripting: None,
         control: None,
         blocking: None,
         number: 0,
@@ -118,16 +136,25 @@ impl Spec {
 
     /// Adds a range of keys. A negative `last` counts from the end of the command.
     pub(crate) const fn keys(self, first: i64, last: i64, step: i64, access: &'static str) -> Spec {
-        self.with_keys(Keys { first, last: Some(last), step, access })
+        self.with_keys(Keys { first, last: Some(last), step, access, are_streams: false })
     }
 
     /// Adds the keys that follow their number, which stands at this position.
     pub(crate) const fn counted_keys(self, at: i64, access: &'static str) -> Spec {
-        self.with_keys(Keys { first: at, last: None, step: 1, access })
+        self.with_keys(Keys { first: at, last: None, step: 1, access, are_streams: false })
+    }
+
+    /// Adds the keys that follow the word STREAMS, which stands at this position or later.
+    pub(crate) const fn stream_keys(self, from: i64, access: &'static str) -> Spec {
+        self.with_keys(Keys { first: from, last: None, step: 1, access, are_streams: true })
+    }
+
+    pub(crate) const fn blocks_if(self, wait: fn(&Request<'_>) -> Option<Wait>) -> Spec {
+        Spec { blocking: Some(Blocking::Optional(wait)), ..self }
     }
 
     pub(crate) const fn blocks(self, kind: Kind, timeout_at: isize) -> Spec {
-        Spec { blocking: Some(Blocking { kind, timeout_at }), ..self }
+        Spec { blocking: Some(Blocking::Always { kind, timeout_at }), ..self }
     }
 
     pub(crate) const fn plan(self, planner: Planner) -> Spec {
@@ -136,6 +163,14 @@ impl Spec {
 
     pub(crate) const fn run(self, handler: Handler) -> Spec {
         Spec { handler: Some(handler), ..self }
+    }
+
+    pub(crate) const fn on_leader(self, handler: LeaderHandler) -> Spec {
+        Spec { leader_handler: Some(handler), ..self }
+    }
+
+    pub(crate) const fn script(self, scripting: Scripting) -> Spec {
+        Spec { scripting: Some(scripting), ..self }
     }
 
     pub(crate) const fn control(self, control: Control) -> Spec {
@@ -166,15 +201,40 @@ impl Spec {
     pub(crate) fn writes(&self) -> bool {
         self.flags.has(Flags::WRITE)
     }
+
+    /// Whether no other node can evaluate it.
+    pub(crate) fn needs_leader(&self) -> bool {
+        self.writes() || self.leader_handler.is_some() || self.scripting.is_some()
+    }
+
+    /// Whether a client's call may add to the log.
+    pub(crate) fn may_write(&self) -> bool {
+        self.control.is_none() && self.needs_leader() && !self.flags.has(Flags::READ_ONLY)
+    }
+
+    /// Whether a request needs a connection that can wait.
+    pub(crate) fn may_block(&self, request: &Request<'_>) -> bool {
+        match self.blocking {
+            Some(Blocking::Optional(wait)) => wait(request).is_some(),
+            blocking => blocking.is_some(),
+        }
+    }
+
+    /// The wait of a request. `None` if its handler replies at once, whatever its keys hold.
+    pub(crate) fn wait(&self, request: &Request<'_>) -> Option<Wait> {
+        let (kind, timeout_at) = match self.blocking? {
+            Blocking::Always { kind, timeout_at } => (kind, timeout_at),
+            Blocking::Optional(wait) => return wait(request),
+        };
+        let at = if timeout_at < 0 { request.len() } else { 0 }.saturating_add_signed(timeout_at);
+        let timeout = Blocking::parse_timeout(request.word(at)).ok()?;
+        let positions = self.declared_keys().take(1).flat_map(|keys| keys.positions(request));
+        let demands = positions.filter_map(|at| Some((request.key(at).ok()?, Demand::Elements(kind))));
+        Some(Wait { timeout, demands: demands.collect(), unresolved: Vec::new() })
+    }
 }
 
 impl Blocking {
-    /// The timeout of a request; `None` waits for ever.
-    pub(crate) fn timeout(&self, request: &Request<'_>) -> Result<Option<Duration>, Failure> {
-        let at = if self.timeout_at < 0 { request.len() } else { 0 }.saturating_add_signed(self.timeout_at);
-        Blocking::parse_timeout(request.word(at))
-    }
-
     /// Reads seconds, and rounds them up to milliseconds.
     pub(crate) fn parse_timeout(word: &[u8]) -> Result<Option<Duration>, Failure> {
         let seconds = str::from_utf8(word).ok().and_then(|word| word.parse::<f64>().ok());

@@ -32,6 +32,11 @@ pub(super) const OP_REPLACE: u8 = 23;
 pub(super) const OP_PUT: u8 = 24;
 pub(super) const OP_REMOVE: u8 = 25;
 pub(super) const OP_REMOVE_RANGES: u8 = 26;
+pub(super) const OP_REGISTRY: u8 = 27;
+pub(super) const OP_PUBLISH: u8 = 28;
+pub(super) const OP_PUBLISH_SHARDED: u8 = 29;
+pub(super) const OP_NOTIFY: u8 = 30;
+pub(super) const OP_ORIGIN: u8 = 31;
 
 pub(super) const RECORD_USER: u8 = 1;
 pub(super) const RECORD_CREDENTIAL: u8 = 2;

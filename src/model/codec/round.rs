@@ -13,6 +13,11 @@
 //!            [24, key, type, elements]                                 Put
 //!            [25, key, type, elements]                                 Remove
 //!            [26, key, type, [start, end, start, end, ...]]            RemoveRanges
+//!            [27, change]                                        Registry, as `model::registry` encodes it
+//!            [28, channel, payload]                              Signal: Publish
+//!            [29, channel, payload]                                      Publish, sharded
+//!            [30, key, event]                                            Notify
+//!            [31, origin]                                                Origin
 //! type       1 list, 2 set, 3 sorted set, 4 hash
 //! elements   binary, as `model::elements` encodes them
 //! ```
@@ -20,13 +25,17 @@
 use bytes::Bytes;
 
 use super::codes::{
-    FORMAT_ROUND, OP_ADD, OP_CLEAR_DATABASE, OP_COPY, OP_INSERT, OP_MOVE, OP_PUT, OP_REMOVE,
-    OP_REMOVE_RANGES, OP_REPLACE, OP_SET, OP_SPLICE, OP_STORE,
+    FORMAT_ROUND, OP_ADD, OP_CLEAR_DATABASE, OP_COPY, OP_INSERT, OP_MOVE, OP_NOTIFY, OP_ORIGIN, OP_PUBLISH,
+    OP_PUBLISH_SHARDED, OP_PUT, OP_REGISTRY, OP_REMOVE, OP_REMOVE_RANGES, OP_REPLACE, OP_SET, OP_SPLICE,
+    OP_STORE,
 };
 use super::decode::{DecodeError, Reader, decode, unknown};
 use super::encode::Writer;
 use crate::model::limits::MAX_VALUE_BYTES;
-use crate::model::{Edit, Elements, Key, Kind, Level, LogEntry, Mutation, Patch, Round, Timestamp, Touch};
+use crate::model::{
+    Edit, Elements, Key, Kind, Level, LogEntry, Message, Mutation, Patch, RegistryChange, Round, Signal,
+    Timestamp, Touch,
+};
 
 /// Encodes an entry that has a round instead of transactions.
 pub(crate) fn encode_round(level: Level, at: Timestamp, touches: &[Touch], round: &Round) -> Bytes {
@@ -92,6 +101,30 @@ impl Writer {
                 self.uint(u64::from(database.number()));
             }
             Mutation::Edit { key, kind, edit } => self.edit((key, *kind), edit),
+            Mutation::Registry(change) => {
+                self.operation(OP_REGISTRY, 2);
+                self.binary(&change.encode());
+            }
+            Mutation::Signal(signal) => self.signal(signal),
+        }
+    }
+
+    fn signal(&mut self, signal: &Signal) {
+        match signal {
+            Signal::Publish(Message { is_sharded, channel, payload }) => {
+                self.operation(if *is_sharded { OP_PUBLISH_SHARDED } else { OP_PUBLISH }, 3);
+                self.binary(channel);
+                self.binary(payload);
+            }
+            Signal::Notify { key, event } => {
+                self.operation(OP_NOTIFY, 3);
+                self.key(key);
+                self.binary(event);
+            }
+            Signal::Origin(origin) => {
+                self.operation(OP_ORIGIN, 2);
+                self.uint(*origin);
+            }
         }
     }
 
@@ -146,7 +179,20 @@ impl Reader<'_> {
                 kind: self.collection_kind()?,
                 edit: self.edit(operation)?,
             },
-            (OP_SPLICE..=OP_REMOVE_RANGES, _) => return Err(self.malformed("the parts of its operation")),
+            (OP_REGISTRY, 2) => {
+                let change = RegistryChange::decode(&self.binary("a change of the registry")?);
+                Mutation::Registry(change.ok_or_else(|| self.malformed("a change of the registry"))?)
+            }
+            (OP_PUBLISH | OP_PUBLISH_SHARDED, 3) => Mutation::Signal(Signal::Publish(Message {
+                is_sharded: operation == OP_PUBLISH_SHARDED,
+                channel: self.binary("a channel")?,
+                payload: self.binary("a message")?,
+            })),
+            (OP_NOTIFY, 3) => {
+                Mutation::Signal(Signal::Notify { key: self.key()?, event: self.binary("an event")? })
+            }
+            (OP_ORIGIN, 2) => Mutation::Signal(Signal::Origin(self.uint("an origin")?)),
+            (OP_SPLICE..=OP_ORIGIN, _) => return Err(self.malformed("the parts of its operation")),
             _ => return Err(unknown("mutation", operation)),
         })
     }
@@ -192,7 +238,7 @@ impl Reader<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{Command, Condition, Database, Expiry, Score, Slot, Version};
+    use crate::model::{Command, Condition, Database, Expiry, Notifications, Score, Slot, Version};
 
     fn samples() -> Vec<Mutation> {
         let key = Key::new("k").unwrap();
@@ -200,6 +246,13 @@ mod tests {
         let other = key.clone().in_database(database);
         let names = Elements::from_names(["a", ""]);
         let edit = |kind, edit| Mutation::Edit { key: key.clone(), kind, edit };
+        let publish = |is_sharded| {
+            Mutation::Signal(Signal::Publish(Message {
+                is_sharded,
+                channel: "c".into(),
+                payload: "m".into(),
+            }))
+        };
         vec![
             Mutation::Command(Command::Set {
                 key: other.clone(),
@@ -219,6 +272,14 @@ mod tests {
             edit(Kind::SortedSet, Edit::Put(Elements::from_pairs([("m", Score::new(-1.5))]))),
             edit(Kind::Set, Edit::Remove(names)),
             edit(Kind::List, Edit::RemoveRanges(vec![0..1, 5..200])),
+            Mutation::Registry(RegistryChange::AddScript { source: "s".into(), is_pinned: false }),
+            Mutation::Registry(RegistryChange::AddScript { source: "s".into(), is_pinned: true }),
+            Mutation::Registry(RegistryChange::FlushScripts),
+            Mutation::Registry(RegistryChange::Notifications(Notifications::parse(b"Ex").unwrap())),
+            publish(false),
+            publish(true),
+            Mutation::Signal(Signal::Notify { key: key.clone(), event: "set".into() }),
+            Mutation::Signal(Signal::Origin(300)),
         ]
     }
 

@@ -239,6 +239,13 @@ impl MemberHandles {
             PeerRequest::StatsRequest(request) => {
                 PeerResponse::StatsReply(self.members.local_stats(request).await)
             }
+            PeerRequest::Subscribers(counts) => {
+                let is_accepted = self.barrier.leader.batcher.record_subscribers(from, &counts.into());
+                PeerResponse::Accepted(message::Accepted { is_accepted })
+            }
+            PeerRequest::KillScript(_) => PeerResponse::Accepted(message::Accepted {
+                is_accepted: self.barrier.leader.batcher.scripts.kill(),
+            }),
             PeerRequest::Diverged(diverged) => {
                 self.members.has_diverged(&diverged);
                 PeerResponse::Received(message::Received {})

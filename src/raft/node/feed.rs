@@ -6,7 +6,8 @@ use bytes::Bytes;
 
 use super::handle::Node;
 use crate::model::Position;
-use crate::raft::apply::FeedReader;
+use crate::raft::apply::{Compacted, FeedReader};
+use crate::store::Events;
 
 impl Node {
     /// The position after the last entry that this node has applied.
@@ -17,6 +18,16 @@ impl Node {
     /// A reader of the events after `position`, which waits only for keys with `prefix`.
     pub(crate) fn feed_reader(&self, prefix: Bytes, position: Position) -> FeedReader {
         FeedReader::new(Arc::clone(&self.group.replica.feed), prefix, position)
+    }
+
+    /// Moves `index` to the next entry with events and returns them, or else to the end of the feed.
+    pub(crate) fn feed_seek(&self, index: &mut u64) -> Result<Option<Arc<Events>>, Compacted> {
+        self.group.replica.feed.seek(index)
+    }
+
+    /// Waits until the feed has the entry at `index`.
+    pub(crate) async fn feed_reached(&self, index: u64) {
+        self.group.replica.reached(index).await;
     }
 
     /// The memory of the events that this node keeps.

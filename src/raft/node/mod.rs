@@ -28,6 +28,7 @@ mod operations;
 mod peer_setup;
 mod removal_watch;
 mod scan;
+mod scripts;
 mod start;
 mod status;
 

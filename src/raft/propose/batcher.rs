@@ -20,8 +20,9 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::disks::{DiskSpace, Disks, SPACE_CHECK_INTERVAL};
 use super::queue::{Content, Next, Parcel, Phase, Queue, QueuedTransaction};
-use super::rounds::{self, Evaluation, Waiting};
-use crate::commands;
+use super::rounds::{self, Evaluation, Plan, Waiting};
+use super::script_thread::ScriptThread;
+use crate::commands::{self, Census};
 use crate::model::limits::MAX_ROUND_BYTES;
 use crate::model::{Command, LogEntry, Query, Transaction, codec};
 use crate::raft::apply::{LruSample, MemoryLimit, Raft, Replica};
@@ -51,6 +52,9 @@ pub(crate) struct Batcher {
     flight: InFlight,
     touches: Arc<LruSample>,
     pub(crate) disks: DiskSpace,
+    pub(crate) scripts: ScriptThread,
+    /// The subscribers of all nodes, while this node leads.
+    census: Arc<Census>,
     /// Transactions that were accepted and not answered yet.
     pub(super) pending: AtomicU64,
 }
@@ -79,6 +83,8 @@ impl Batcher {
             memory: OnceLock::new(),
             touches,
             disks: DiskSpace::new(wal),
+            scripts: ScriptThread::default(),
+            census: Arc::default(),
             pending: AtomicU64::new(0),
         }
     }
@@ -180,6 +186,7 @@ impl Batcher {
     pub(crate) fn follow(&self) {
         self.leads.store(0, Ordering::Release);
         self.disks.set_quorum_full(false);
+        self.census.clear();
         let mut queue = self.queue.lock();
         queue.phase = Phase::Follows;
         queue.tick = false;
@@ -189,6 +196,11 @@ impl Batcher {
     /// The term in which this node leads and accepts transactions; `None` if it does not.
     pub(crate) fn term(&self) -> Option<u64> {
         Some(self.leads.load(Ordering::Acquire)).filter(|term| *term > 0)
+    }
+
+    /// Takes the subscriber counts of a node. Returns `false` if the node has to report all of them again.
+    pub(crate) fn record_subscribers(&self, node: u64, report: &commands::Report) -> bool {
+        self.term().is_some() && self.census.record(node, report)
     }
 
     /// Requests an entry soon, even if no transaction waits.
@@ -251,7 +263,7 @@ impl Batcher {
         while let Some(Next { content, term, place }) = self.next().await {
             let entry = match content {
                 Content::Parcel(parcel) => self.parcel_entry(parcel, place, &time, &replica),
-                Content::Round(batches) => self.round_entry(batches, (term, place), &time, &replica),
+                Content::Round(batches) => self.round_entry(batches, (term, place), &time, &replica).await,
             };
             let Some((bytes, batch)) = entry else { continue };
             let is_empty = batch.callers.is_empty() && batch.held.is_empty();
@@ -304,20 +316,22 @@ impl Batcher {
     }
 
     /// Evaluates a round, and encodes its entry if it needs one.
-    fn round_entry(
+    async fn round_entry(
         &self,
         mut batches: VecDeque<Waiting>,
         (term, place): (u64, InFlightSlot),
         time: &ClusterTime,
-        replica: &Replica,
+        replica: &Arc<Replica>,
     ) -> Option<(Bytes, Batch)> {
         if let Disks::Closed(error) = self.disks.state() {
             batches.into_iter().for_each(|waiting| waiting.fail(error));
             return None;
         }
         let at = time.now();
+        let census = Arc::clone(&self.census);
+        let plan = Plan { replica: Arc::clone(replica), census, at, free_bytes: self.free_bytes() };
         let Evaluation { round, held, mut stages, touches } =
-            rounds::run(replica, at, &mut batches, self.free_bytes());
+            rounds::run(plan, &mut batches, &self.scripts).await;
         self.requeue(batches);
         touches.into_iter().for_each(|touch| self.touches.note(touch));
         let Some(round) = round else {

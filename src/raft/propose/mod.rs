@@ -8,6 +8,7 @@ mod forwarded;
 mod forwarder;
 mod queue;
 mod rounds;
+mod script_thread;
 
 pub(crate) use batcher::Batcher;
 pub(crate) use forwardable::Write;

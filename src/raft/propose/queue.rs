@@ -125,3 +125,57 @@ pub(super) struct Parcel {
     /// An entry is wanted even without transactions.
     pub(super) tick: bool,
 }
+
+#[cfg(test)]
+mod tests {
+    use tokio::sync::oneshot;
+    use tokio::time::{Duration, Instant};
+
+    use super::*;
+    use crate::commands::{Batch, Terms};
+    use crate::model::Command;
+    use crate::raft::proposal::{Budget, BudgetShare, ReplySender};
+
+    async fn share() -> BudgetShare {
+        Budget::new().admit(1, Instant::now() + Duration::from_secs(60)).await.unwrap()
+    }
+
+    async fn push_write(queue: &mut Queue) {
+        let sender = ReplySender::Own(oneshot::channel().0);
+        let caller = Caller { reads: Vec::new(), sender, budget: share().await, stages: None };
+        let transaction = Arc::new(Transaction::single(Command::Clear));
+        // So many commands fill a parcel, which never waits for more.
+        queue.packing.push(QueuedTransaction { transaction, caller }, 1_000, 1);
+    }
+
+    async fn push_batch(queue: &mut Queue) {
+        queue.batches.push_back(Waiting {
+            batch: Arc::new(Batch::new(&[], Terms::default())),
+            deadline: Instant::now(),
+            is_claimed: Arc::default(),
+            sender: oneshot::channel().0,
+            budget: share().await,
+            stages: None,
+        });
+    }
+
+    /// Goal: while both always wait, and each entry is still in flight when the next is chosen, neither starves.
+    #[tokio::test]
+    async fn rounds_and_writes_take_turns() {
+        let flight = InFlight::new(Arc::default());
+        let mut queue = Queue { phase: Phase::Leads(1), ..Queue::default() };
+        let (mut previous, mut order) = (None, String::new());
+        for _ in 0..12 {
+            push_write(&mut queue).await;
+            push_batch(&mut queue).await;
+            let next = queue.take(&flight, false);
+            order.push(match next.as_ref().map(|next| &next.content) {
+                Some(Content::Parcel(_)) => 'w',
+                Some(Content::Round(_)) => 'R',
+                None => '.',
+            });
+            drop(std::mem::replace(&mut previous, next));
+        }
+        assert_eq!(order, "Rwwww.Rwwww.");
+    }
+}

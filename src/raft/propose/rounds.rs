@@ -11,20 +11,25 @@
 //! * Its time is read after its last batch has arrived.
 //! * No reply leaves before the round's entry is applied or, if it has none, before a quorum confirms the leader.
 //! * A round that has seen a key expire has an entry, which makes the expiry final.
+//!
+//! A round with a script runs on the [script thread](super::script_thread).
 
 use std::collections::VecDeque;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use bytes::Bytes;
 use tokio::time::{Duration, Instant};
 
-use crate::commands::{Batch, Call, Pace, Terms, evaluate};
-use crate::model::{Key, Level, Round, Timestamp, Touch, codec};
+use super::script_thread::{Lost, ScriptThread};
+use crate::commands::{
+    Batch, Call, Census, Leader, Pace, Replies, ScriptConfig, Stop, Terms, Watchdog, evaluate,
+};
+use crate::model::{Key, Level, Principal, Round, Timestamp, Touch, codec};
 use crate::raft::apply::Replica;
 use crate::raft::proposal::{BudgetShare, Held, RoundSender};
 use crate::raft::{WriteError, run_long};
-use crate::store::View;
+use crate::store::{KeyScan, View};
 use crate::telemetry::trace::Stages;
 
 /// A round begins no further command after this time, or at one of these sizes.
@@ -47,6 +52,31 @@ pub(super) struct Waiting {
     pub(super) stages: Option<Box<Stages>>,
 }
 
+/// The input of a round. It has no way to answer a caller, so the thread that runs it can be abandoned.
+pub(super) struct Plan {
+    pub(super) replica: Arc<Replica>,
+    pub(super) census: Arc<Census>,
+    pub(super) at: Timestamp,
+    /// The memory of this node.
+    pub(super) free_bytes: u64,
+}
+
+/// The parts of a [`Waiting`] that its evaluation needs.
+struct Job {
+    batch: Arc<Batch>,
+    deadline: Instant,
+    is_claimed: Arc<AtomicBool>,
+}
+
+/// The result of a [`Plan`].
+#[derive(Default)]
+struct Outcome {
+    round: Option<Round>,
+    /// For each of the first jobs: its replies, and whether it has written.
+    results: Vec<Result<(Replies, bool), WriteError>>,
+    touches: Vec<Touch>,
+}
+
 /// An evaluated round.
 pub(super) struct Evaluation {
     /// `None` if it needs no entry.
@@ -61,72 +91,128 @@ impl Waiting {
         // The caller may have gone away.
         let _ = self.sender.send(Err(error));
     }
-}
 
-/// Evaluates batches from the front of `waiting` at the time `at`, and leaves those that need the next round.
-/// `free_bytes` is the memory of this node.
-pub(super) fn run(
-    replica: &Replica,
-    at: Timestamp,
-    waiting: &mut VecDeque<Waiting>,
-    free_bytes: u64,
-) -> Evaluation {
-    let batches: Vec<_> = waiting.iter().map(|waiting| Arc::clone(&waiting.batch)).collect();
-    let is_short = batches.iter().map(|batch| batch.requests.spans.len()).sum::<usize>() <= LONG_ROUND_WORDS;
-    let look_up = || batches.iter().map(|batch| batch.calls()).collect::<Vec<_>>();
-    let calls = if is_short { look_up() } else { run_long(look_up) };
-    let is_quick = is_short && calls.iter().flatten().flatten().all(Call::is_quick);
-    let mut work = || evaluate_all(replica, at, waiting, &calls, free_bytes);
-    if is_quick { work() } else { run_long(work) }
-}
-
-fn evaluate_all(
-    replica: &Replica,
-    at: Timestamp,
-    waiting: &mut VecDeque<Waiting>,
-    calls: &[Option<Vec<Call<'_>>>],
-    free_bytes: u64,
-) -> Evaluation {
-    let source = |key: &Key| replica.store.read().fetch(key);
-    let store = replica.store.read();
-    let (mut view, base) = (store.round_view(at, &source), store.base());
-    drop(store);
-    let end = Instant::now() + ROUND_TIME;
-    let (mut held, mut stages) = (Vec::with_capacity(calls.len()), Vec::new());
-    for calls in calls {
-        let Some(next) = waiting.pop_front_if(|_| held.is_empty() || !is_full(&view, end)) else { break };
-        let Some(calls) = calls else {
-            next.fail(WriteError::Unavailable);
-            continue;
-        };
-        let is_late = Instant::now() >= next.deadline || next.sender.is_closed();
-        if is_late || next.is_claimed.swap(true, Ordering::AcqRel) {
-            next.fail(WriteError::Overloaded);
-            continue;
+    fn job(&self) -> Job {
+        Job {
+            batch: Arc::clone(&self.batch),
+            deadline: self.deadline,
+            is_claimed: Arc::clone(&self.is_claimed),
         }
-        let terms =
-            Terms { free_bytes: free_bytes.min(next.batch.terms.free_bytes), ..next.batch.terms.clone() };
-        view.act_as(replica.store.read().accounts().rights(&terms.principal, view.now()).permit());
-        let mutations = view.mutations().len();
-        let pace = |view: &View<'_>| match is_full(view, end.min(next.deadline)) {
-            false => Pace::Go,
-            true if Instant::now() < next.deadline => Pace::Yield,
-            true => Pace::Stop,
-        };
-        let replies = evaluate(&mut view, calls, &terms, &pace);
-        if replies.is_deferred() {
-            next.is_claimed.store(false, Ordering::Release);
-            waiting.push_front(next);
-            break;
-        }
-        let has_written = view.mutations().len() > mutations;
-        held.push(Held { replies, has_written, sender: next.sender, budget: next.budget });
-        stages.extend(next.stages.map(Some));
     }
-    let touches = view.take_touches();
-    let needs_entry = !view.mutations().is_empty() || view.passed_deadline().is_some();
-    let round = needs_entry.then(|| Round { base, mutations: view.into_mutations() });
+}
+
+/// Evaluates batches from the front of `waiting`, and leaves those that need the next round.
+pub(super) async fn run(plan: Plan, waiting: &mut VecDeque<Waiting>, scripts: &ScriptThread) -> Evaluation {
+    waiting.retain(|waiting| !waiting.sender.is_closed());
+    let jobs: Vec<_> = waiting.iter().map(Waiting::job).collect();
+    let (config, current) = (*scripts.config.lock(), Arc::<AtomicUsize>::default());
+    if !jobs.iter().any(|job| job.batch.has_script()) {
+        let is_short =
+            jobs.iter().map(|job| job.batch.requests.spans.len()).sum::<usize>() <= LONG_ROUND_WORDS;
+        let calls = if is_short { look_up(&jobs) } else { run_long(|| look_up(&jobs)) };
+        let is_quick = is_short && calls.iter().flatten().flatten().all(Call::is_quick);
+        let work = || plan.evaluate((&jobs, &calls), (config, &Watchdog::default()), &current);
+        return settle(if is_quick { work() } else { run_long(work) }, waiting);
+    }
+    let progress = Arc::clone(&current);
+    let work =
+        move |watchdog: &Watchdog| plan.evaluate((&jobs, &look_up(&jobs)), (config, watchdog), &progress);
+    match scripts.run(work).await {
+        Ok(outcome) => return settle(outcome, waiting),
+        Err(Lost::Abandoned) => abandon(waiting, current.load(Ordering::Acquire), config),
+        Err(Lost::NoThread) => {
+            let (scripted, others): (VecDeque<_>, _) =
+                waiting.drain(..).partition(|next| next.batch.has_script());
+            scripted.into_iter().for_each(|next| next.fail(WriteError::Overloaded));
+            *waiting = others;
+        }
+    }
+    settle(Outcome::default(), waiting)
+}
+
+fn look_up(jobs: &[Job]) -> Vec<Option<Vec<Call<'_>>>> {
+    jobs.iter().map(|job| job.batch.calls()).collect()
+}
+
+/// Takes the batches that have a result out of `waiting`.
+fn settle(Outcome { round, results, touches }: Outcome, waiting: &mut VecDeque<Waiting>) -> Evaluation {
+    let (mut held, mut stages) = (Vec::with_capacity(results.len()), Vec::new());
+    for (next, result) in waiting.drain(..results.len()).zip(results) {
+        match result {
+            Ok((replies, has_written)) => {
+                held.push(Held { replies, has_written, sender: next.sender, budget: next.budget });
+                stages.extend(next.stages.map(Some));
+            }
+            Err(error) => next.fail(error),
+        }
+    }
     Evaluation { round, held, stages, touches }
+}
+
+/// Rejects the batch whose script is stuck. Those before it run again.
+fn abandon(waiting: &mut VecDeque<Waiting>, stuck: usize, config: ScriptConfig) {
+    waiting.iter().take(stuck).for_each(|earlier| earlier.is_claimed.store(false, Ordering::Release));
+    if let Some(Waiting { batch, sender, budget, .. }) = waiting.remove(stuck) {
+        let replies = Replies::rejected(&batch, &config.failure(Stop::Time));
+        Held { replies, has_written: false, sender, budget }.release(None);
+    }
+}
+
+impl Plan {
+    /// `current` is set to the number of the job that runs.
+    fn evaluate(
+        &self,
+        (jobs, calls): (&[Job], &[Option<Vec<Call<'_>>>]),
+        (scripts, watchdog): (ScriptConfig, &Watchdog),
+        current: &AtomicUsize,
+    ) -> Outcome {
+        let Plan { replica, census, at, free_bytes } = self;
+        let source = |key: &Key| replica.store.read().fetch(key);
+        let list = |scan: &KeyScan| {
+            let store = replica.store.read();
+            store.list(&Principal::Node, store.now(), scan).unwrap_or_default()
+        };
+        let store = replica.store.read();
+        let (mut view, base) = (store.round_view(*at, &source), store.base());
+        drop(store);
+        let (end, mut results) = (Instant::now() + ROUND_TIME, Vec::with_capacity(jobs.len()));
+        for (next, calls) in jobs.iter().zip(calls) {
+            if !results.is_empty() && is_full(&view, end) {
+                break;
+            }
+            current.store(results.len(), Ordering::Release);
+            let Some(calls) = calls else {
+                results.push(Err(WriteError::Unavailable));
+                continue;
+            };
+            if Instant::now() >= next.deadline || next.is_claimed.swap(true, Ordering::AcqRel) {
+                results.push(Err(WriteError::Overloaded));
+                continue;
+            }
+            let terms = Terms {
+                free_bytes: next.batch.terms.free_bytes.min(*free_bytes),
+                ..next.batch.terms.clone()
+            };
+            view.act_as(replica.store.read().accounts().rights(&terms.principal, view.now()).permit());
+            let mutations = view.mutations().len();
+            let pace = |view: &View<'_>| match is_full(view, end.min(next.deadline)) {
+                false => Pace::Go,
+                true if Instant::now() < next.deadline => Pace::Yield,
+                true => Pace::Stop,
+            };
+            let leader = Leader { list: &list, census, watchdog, scripts, deadline: next.deadline };
+            let replies = evaluate(&mut view, Some(&leader), calls, &terms, &pace);
+            if replies.is_deferred() {
+                next.is_claimed.store(false, Ordering::Release);
+                break;
+            }
+            results.push(Ok((replies, view.mutations().len() > mutations)));
+        }
+        let touches = view.take_touches();
+        let needs_entry = !view.mutations().is_empty() || view.passed_deadline().is_some();
+        let round = needs_entry.then(|| Round { base, mutations: view.into_mutations() });
+        Outcome { round, results, touches }
+    }
 }
 
 /// Encodes the entry of a round.

@@ -2,7 +2,8 @@
 //!
 //! ```text
 //! byte  size
-//!    0     1  kind: 1 walked records, 2 displaced records, 3 the end, 4 accounts, 5 parts of collections
+//!    0     1  kind: 1 walked records, 2 displaced records, 3 the end, 4 accounts, 5 parts of collections,
+//!             6 a change of the registry
 //!    1     1  codec: 0 raw, 1 LZ4 block
 //!    2     2  zero
 //!    4     4  number of records; 0 in the end
@@ -22,6 +23,7 @@
 use lz4_flex::block::{compress_into, decompress_into, get_maximum_output_size};
 
 use super::wire::{Cursor, MAX_VARINT_BYTES};
+use crate::model::RegistryChange;
 use crate::model::limits::MAX_ROUND_BYTES;
 
 /// Most content of a block with more than one record. 64 KiB are compressed and written within a fraction of
@@ -52,6 +54,8 @@ pub(super) enum Kind {
     /// Records whose values are parts of collections, in any order of slots. Since
     /// [`Level::TYPES`](crate::model::Level::TYPES).
     Parts,
+    /// One change of the registry, as `model::registry` encodes it. Since [`Level::TYPES`](crate::model::Level::TYPES).
+    Registry,
 }
 
 impl Kind {
@@ -62,13 +66,19 @@ impl Kind {
             Kind::End => 3,
             Kind::Accounts => 4,
             Kind::Parts => 5,
+            Kind::Registry => 6,
         }
     }
 
     fn of(code: u8) -> Option<Kind> {
-        let all = [Kind::Walked, Kind::Displaced, Kind::End, Kind::Accounts, Kind::Parts];
+        let all = [Kind::Walked, Kind::Displaced, Kind::End, Kind::Accounts, Kind::Parts, Kind::Registry];
         all.into_iter().find(|kind| kind.code() == code)
     }
+}
+
+/// Decodes the content of a block of the registry.
+pub(super) fn registry_change(content: &[u8]) -> Result<RegistryChange, &'static str> {
+    RegistryChange::decode(content).ok_or("a change of the registry does not decode")
 }
 
 /// The start value of both CRCs of the block at `offset`. `header` is the CRC of the file's header.

@@ -23,7 +23,7 @@ use std::time::Duration;
 use parking_lot::{RwLock, RwLockReadGuard};
 
 use super::account;
-use super::block::Kind;
+use super::block::{HEAD_BYTES, Kind};
 use super::error::Error;
 use super::folder::Folder;
 use super::header::{Header, Meta};
@@ -106,9 +106,15 @@ pub fn build(
     let time = Stopwatch::start();
     let mut cut = Cut { store, is_mine: true };
     let accounts = globals.accounts.users + globals.accounts.credentials;
+    let registry = Arc::clone(store.read().registry());
+    let scripts = (registry.script_bytes() + registry.script_count() * (HEAD_BYTES + 1)) as u64;
     // The accounted overhead of an entry is larger than its numbers and its share of a block's head.
     folder.reserve(
-        FRAME_OVERHEAD_BYTES + globals.bytes + accounts * ACCOUNT_BYTES + meta.membership.len() as u64,
+        FRAME_OVERHEAD_BYTES
+            + globals.bytes
+            + accounts * ACCOUNT_BYTES
+            + scripts
+            + meta.membership.len() as u64,
     )?;
     let temporary = folder.temporary()?;
     let header = Header { meta: meta.clone(), globals };
@@ -116,7 +122,7 @@ pub fn build(
     let (walked, displaced) = (Packer::new(Kind::Walked), Packer::new(Kind::Displaced));
     let parts = Packer::new(Kind::Parts);
     let mut copy = Copy { writer, walked, displaced, parts, progress, pace: Pace::gentle() };
-    copy.accounts(&cut)?;
+    copy.tables(&cut)?;
     copy.walk(&mut cut)?;
     // The cut lasts until its collections are written, so that it pays for the nodes that they keep alive.
     copy.side(&cut.side()?)?;
@@ -199,10 +205,11 @@ fn take(record: RecordRef<'_>, collection: Option<Collection>, packer: &mut Pack
 }
 
 impl Copy<'_> {
-    /// Writes the accounts as they were at the cut.
-    fn accounts(&mut self, cut: &Cut<'_>) -> Result<(), Error> {
-        let accounts = cut.store.read().cut_accounts().ok_or(Error::Abandoned)?;
-        account::pack(accounts.iter(), |count, content| self.writer.block(Kind::Accounts, count, content))
+    /// Writes the accounts and the registry as they were at the cut.
+    fn tables(&mut self, cut: &Cut<'_>) -> Result<(), Error> {
+        let (accounts, registry) = cut.store.read().cut_tables().ok_or(Error::Abandoned)?;
+        account::pack(accounts.iter(), |count, content| self.writer.block(Kind::Accounts, count, content))?;
+        registry.changes().try_for_each(|change| self.writer.block(Kind::Registry, 1, &change.encode()))
     }
 
     /// Writes all records that the walk finds, and those that writes displace meanwhile.

@@ -22,7 +22,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::account;
-use super::block::Kind;
+use super::block::{Kind, registry_change};
 use super::error::Error;
 use super::folder::{Folder, Found};
 use super::header::{Header, Meta};
@@ -30,6 +30,7 @@ use super::reader::{Block, Reader};
 use super::record::{Packer, Records};
 use super::writer::Writer;
 use crate::disk::Disk;
+use crate::model::RegistryChange;
 use crate::model::codec::AccountRecord;
 use crate::model::limits::MAX_DEADLINE_MS;
 use crate::model::{Slot, Timestamp, Version};
@@ -118,6 +119,11 @@ impl Rewrite {
                     accounts.iter().filter(stays).for_each(|account| becomes.add_account(account));
                     return Ok(());
                 }
+                Content::Registry(change) => {
+                    was.add_registry(&change);
+                    becomes.add_registry(&change);
+                    return Ok(());
+                }
             };
             for record in records {
                 let record = record?;
@@ -190,6 +196,10 @@ impl Rewrite {
                     let accounts = accounts.into_iter().filter(|account| stays(&account));
                     copy.accounts(accounts.inspect(|account| tally.add_account(account)))
                 }
+                Content::Registry(change) => {
+                    tally.add_registry(&change);
+                    copy.writer.block(Kind::Registry, 1, &change.encode())
+                }
             };
             written.map_err(|error| {
                 failed = Some(error);
@@ -232,6 +242,7 @@ fn stays(account: &&AccountRecord) -> bool {
 enum Content<'a> {
     Records(Kind, Records<'a>),
     Accounts(Vec<AccountRecord>),
+    Registry(RegistryChange),
 }
 
 /// Passes the content of each block to `visit`, up to the verified end.
@@ -244,6 +255,7 @@ fn each_block(
     while let Some(Block { kind, records, offset }) = reader.next(&mut content)? {
         let block = match kind {
             Kind::Accounts => account::unpack(records, &content).map(Content::Accounts),
+            Kind::Registry => registry_change(&content).map(Content::Registry),
             kind => Records::new(kind, records, &content).map(|records| Content::Records(kind, records)),
         };
         block.and_then(&mut *visit).map_err(|what| reader.corrupt(offset, what))?;

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::account;
-use super::block::Kind;
+use super::block::{Kind, registry_change};
 use super::error::Error;
 use super::header::Meta;
 use super::pace::Pace;
@@ -87,6 +87,9 @@ fn next(
     if block.kind == Kind::Accounts {
         *accounts += account::unpack(block.records, content).map_err(corrupt)?.len() as u64;
         return Ok(true);
+    }
+    if block.kind == Kind::Registry {
+        return registry_change(content).map(|_| true).map_err(corrupt);
     }
     for record in Records::new(block.kind, block.records, content).map_err(corrupt)? {
         let record = record.map_err(corrupt)?;

@@ -47,18 +47,6 @@ pub(super) fn info(session: &Session, output: &mut Output) -> Result<(), Failure
     Ok(())
 }
 
-pub(super) fn tracking_info(output: &mut Output) -> Result<(), Failure> {
-    output.map(3);
-    output.bulk(b"flags");
-    output.set(1);
-    output.bulk(b"off");
-    output.bulk(b"redirect");
-    output.integer(-1);
-    output.bulk(b"prefixes");
-    output.array(0);
-    Ok(())
-}
-
 /// Reads `ON` or `OFF`.
 fn switch(request: &Request<'_>) -> Result<bool, Failure> {
     let is_on = request.is(2, "ON");
@@ -134,9 +122,8 @@ pub(super) fn list(session: &Session, request: &Request<'_>, output: &mut Output
     match request.len() {
         2 => {}
         4 if request.is(2, "TYPE") => {
-            if !is_normal(request.word(3))? {
-                clients.clear();
-            }
+            let is_of_type = client_type(request.word(3))?;
+            clients.retain(|client| is_of_type(client));
         }
         4.. if request.is(2, "ID") => {
             let ids = (3..request.len())
@@ -151,12 +138,13 @@ pub(super) fn list(session: &Session, request: &Request<'_>, output: &mut Output
     Ok(())
 }
 
-/// Whether a type of connections is `normal`, the only one here.
-fn is_normal(kind: &[u8]) -> Result<bool, Failure> {
+/// The test for a type of connections.
+fn client_type(kind: &[u8]) -> Result<fn(&Client) -> bool, Failure> {
     let kind = String::from_utf8_lossy(kind).to_lowercase();
     match kind.as_str() {
-        "normal" => Ok(true),
-        "master" | "replica" | "slave" | "pubsub" => Ok(false),
+        "normal" => Ok(|client| !client.is_subscribed()),
+        "pubsub" => Ok(Client::is_subscribed),
+        "master" | "replica" | "slave" => Ok(|_| false),
         _ => Err(Failure::new(format!("ERR Unknown client type '{kind}'"))),
     }
 }
@@ -168,7 +156,7 @@ struct Choice {
     remote: Option<String>,
     local: Option<String>,
     user: Option<String>,
-    is_other_kind: bool,
+    is_of_type: Option<fn(&Client) -> bool>,
     with_me: bool,
 }
 
@@ -195,7 +183,7 @@ impl Choice {
             }
             () if request.is(at, "ADDR") => self.remote = text(),
             () if request.is(at, "LADDR") => self.local = text(),
-            () if request.is(at, "TYPE") => self.is_other_kind = !is_normal(value)?,
+            () if request.is(at, "TYPE") => self.is_of_type = Some(client_type(value)?),
             () if request.is(at, "USER") => self.user = text(),
             () if request.is(at, "SKIPME") && request.is(at + 1, "YES") => self.with_me = false,
             () if request.is(at, "SKIPME") && request.is(at + 1, "NO") => self.with_me = true,
@@ -209,7 +197,7 @@ impl Choice {
             wanted.as_ref().is_none_or(|wanted| address.is_some_and(|address| address.to_string() == *wanted))
         };
         let user = client.labels.lock().user.clone();
-        !self.is_other_kind
+        self.is_of_type.is_none_or(|is_of_type| is_of_type(client))
             && self.user.as_deref().is_none_or(|wanted| wanted == user.as_deref().unwrap_or(DEFAULT_USER))
             && self.id.is_none_or(|id| id == client.id)
             && is(&self.remote, client.remote)

@@ -3,7 +3,7 @@
 use super::connection::ok;
 use super::info::policy;
 use crate::commands::{Failure, Output, Request, glob};
-use crate::model::{Database, Eviction, Level, SettingsChange};
+use crate::model::{Database, Eviction, Level, Notifications, SettingsChange};
 use crate::net::KEEP_ALIVE;
 use crate::resp::session::Session;
 use crate::resp::wire::MAX_BULK_BYTES;
@@ -12,6 +12,8 @@ const NO_SIZE: &str = "argument must be a memory value";
 
 const NO_POLICY: &str =
     "argument(s) must be one of the following: volatile-lru, volatile-ttl, allkeys-lru, noeviction";
+
+const NO_CLASS: &str = "Invalid event class character. Use 'Ag$lshzxeKEtdn'.";
 
 /// All settings with their values.
 async fn parameters(session: &Session) -> Result<Vec<(&'static str, String)>, Failure> {
@@ -30,7 +32,7 @@ async fn parameters(session: &Session) -> Result<Vec<(&'static str, String)>, Fa
         ("maxmemory", settings.max_bytes.to_string()),
         ("maxmemory-policy", own(policy(settings.eviction))),
         ("latency-monitor-threshold", own("0")),
-        ("notify-keyspace-events", String::new()),
+        ("notify-keyspace-events", kv.notifications().to_string()),
         ("port", address.port().to_string()),
         ("proto-max-bulk-len", settings.max_value_bytes.min(MAX_BULK_BYTES as u64).to_string()),
         ("requirepass", String::new()),
@@ -68,7 +70,7 @@ pub(super) async fn set(
     if !request.len().is_multiple_of(2) {
         return Err(Failure::SYNTAX);
     }
-    let mut change = SettingsChange::default();
+    let (mut change, mut notifications) = (SettingsChange::default(), None);
     let kv = session.shared.gate.kv()?;
     let (present, mut seen) = (parameters(session).await?, Vec::new());
     for at in (2..request.len()).step_by(2) {
@@ -84,6 +86,10 @@ pub(super) async fn set(
                 let eviction =
                     Eviction::ALL.into_iter().find(|eviction| value.eq_ignore_ascii_case(policy(*eviction)));
                 change.eviction = Some(eviction.ok_or_else(|| refused(&name, NO_POLICY))?);
+            }
+            "notify-keyspace-events" => {
+                notifications =
+                    Some(Notifications::parse(value.as_bytes()).ok_or_else(|| refused(&name, NO_CLASS))?);
             }
             "proto-max-bulk-len" => {
                 let bytes = bytes(&value).ok_or_else(|| refused(&name, NO_SIZE))?;
@@ -102,6 +108,9 @@ pub(super) async fn set(
     }
     if change != SettingsChange::default() {
         kv.configure(&session.caller(), change).await?;
+    }
+    if let Some(setting) = notifications.filter(|setting| *setting != kv.notifications()) {
+        Box::pin(kv.set_notifications(&session.caller(), setting)).await?;
     }
     ok(output)
 }

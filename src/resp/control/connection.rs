@@ -1,6 +1,6 @@
 //! PING and other commands on the connection itself.
 
-use crate::commands::{Failure, Output, Request};
+use crate::commands::{Failure, Output, Request, pong};
 use crate::model::Database;
 use crate::resp::session::Session;
 use crate::service::Consistency;
@@ -25,11 +25,12 @@ pub(super) fn ok(output: &mut Output) -> Result<(), Failure> {
 
 pub(super) fn ping(session: &Session, request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
     session.shared.gate.loaded()?;
-    match request.len() {
-        1 => output.simple("PONG"),
-        2 => output.value(&request.share(1)),
-        _ => return Err(Failure::arity("ping")),
+    if !session.is_subscriber() || request.len() > 2 {
+        return pong(request, output);
     }
+    output.array(2);
+    output.bulk(b"pong");
+    output.bulk(request.word(1));
     Ok(())
 }
 

@@ -3,12 +3,12 @@
 use std::fmt::{Display, Write as _};
 use std::sync::atomic::Ordering::Relaxed;
 
-use super::topology::{Other, member_id, replicas};
+use super::cluster::topology::{Other, member_id, replicas};
 use super::version::REDIS;
 use crate::commands::{Failure, Output, Request, all};
 use crate::model::Eviction;
 use crate::resp::session::Session;
-use crate::service::{ClusterView, Stats};
+use crate::service::{ClusterView, Kv, PubSubStats, Stats};
 
 /// The sections in their order, and whether INFO without arguments shows them.
 const SECTIONS: [(&str, bool); 12] = [
@@ -128,7 +128,13 @@ fn clients(session: &Session, lines: &mut Lines) {
         "blocked_clients",
         session.shared.clients.list().iter().filter(|client| client.is_blocked()).count(),
     );
-    lines.add("tracking_clients", 0);
+    let pubsub = pubsub(session);
+    lines.add("tracking_clients", pubsub.trackers);
+    lines.add("pubsub_clients", pubsub.subscribers);
+}
+
+fn pubsub(session: &Session) -> PubSubStats {
+    session.shared.gate.kv().map(Kv::pubsub_stats).unwrap_or_default()
 }
 
 /// A size as people read it.
@@ -167,6 +173,9 @@ fn memory(session: &Session, stats: &Stats, lines: &mut Lines) {
     let ratio = usage.resident_bytes as f64 / store.bytes.max(1) as f64;
     lines.add("mem_fragmentation_ratio", format!("{ratio:.2}"));
     lines.add("mem_allocator", "mimalloc");
+    let (scripts, script_bytes) = session.shared.gate.kv().map(Kv::scripts).unwrap_or_default();
+    lines.add("number_of_cached_scripts", scripts);
+    lines.add("used_memory_scripts", script_bytes);
 }
 
 fn persistence(stats: &Stats, lines: &mut Lines) {
@@ -197,8 +206,12 @@ fn counters(session: &Session, stats: &Stats, lines: &mut Lines) {
     lines.add("evicted_keys", stats.store.evictions);
     lines.add("keyspace_hits", stats.operations.hits);
     lines.add("keyspace_misses", stats.operations.misses);
-    lines.add("pubsub_channels", 0);
-    lines.add("pubsub_patterns", 0);
+    let PubSubStats { names: [channels, patterns, shards], tracked_keys, slow_clients, .. } = pubsub(session);
+    lines.add("pubsub_channels", channels);
+    lines.add("pubsub_patterns", patterns);
+    lines.add("pubsubshard_channels", shards);
+    lines.add("tracking_total_keys", tracked_keys);
+    lines.add("client_output_buffer_limit_disconnections", slow_clients);
     lines.add("total_error_replies", figures.errors().map(|(_, count)| count).sum::<u64>());
 }
 

@@ -4,7 +4,7 @@ use std::pin::pin;
 
 use tokio::time::Instant;
 
-use crate::commands::{Failure, Output, Request, glob};
+use crate::commands::{Failure, Output, Request, ScanOptions, glob};
 use crate::model::limits::{MAX_READ_BYTES, MAX_SCAN_ITEMS};
 use crate::model::{Answer, Item, Kind, Listing, Query};
 use crate::resp::session::Session;
@@ -103,24 +103,9 @@ pub(super) async fn scan(
     request: &Request<'_>,
     output: &mut Output,
 ) -> Result<(), Failure> {
-    let cursor: Option<u64> = str::from_utf8(request.word(1)).ok().and_then(|text| text.parse().ok());
-    let cursor = cursor.ok_or(Failure::of("ERR invalid cursor"))?;
-    let (mut args, mut pattern, mut count, mut kind) = (request.args(2), &b"*"[..], 10, None);
-    while !args.is_empty() {
-        if args.option("MATCH", 1) {
-            pattern = args.word()?;
-        } else if args.option("COUNT", 1) {
-            count = Some(args.integer()?).filter(|count| *count >= 1).ok_or(Failure::SYNTAX)?;
-        } else if args.option("TYPE", 1) {
-            // An unknown type matches no key.
-            kind = Some(Kind::named(args.word()?));
-        } else {
-            return Err(Failure::SYNTAX);
-        }
-    }
-    let count = usize::try_from(count).unwrap_or(usize::MAX).min(MAX_SCAN_ITEMS);
+    let options @ ScanOptions { cursor, pattern, count, .. } = ScanOptions::parse(request)?;
     let mut page = page(session, cursor, count, glob::prefix(pattern)).await?;
-    page.items.retain(|(_, found)| kind.is_none_or(|kind| kind == Some(*found)));
+    page.items.retain(|(_, found)| options.wants(*found));
     let found = matching(pattern, page.items).await;
     output.array(2);
     output.bulk(page.cursor.unwrap_or(0).to_string().as_bytes());

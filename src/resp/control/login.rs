@@ -5,10 +5,11 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use tokio::time::Instant;
 
+use super::cluster::sentinel;
 use super::connection::{checked, ok};
-use super::version::{REDIS, SERVER};
+use super::version::{HELLO_VERSION, SERVER};
 use crate::auth::Presented;
-use crate::commands::{Failure, Flags, Output, Protocol, Request, Spec};
+use crate::commands::{Control, Failure, Flags, Output, Protocol, Request, Spec};
 use crate::resp::session::{DEFAULT_USER, Session};
 use crate::service::{Code, Consistency, Error};
 
@@ -22,10 +23,20 @@ const HELLO_FIRST: Failure = Failure::of(
      option can be used to authenticate the client and select the RESP protocol version at the same time",
 );
 
-/// Checks whether the client may call a command. It refuses only strangers and commands for admins: the store checks
-/// keys.
+/// Checks whether the client may call a command. It rejects strangers, commands for admins, and most commands of a
+/// subscriber in RESP2. The store checks keys.
 pub(crate) fn admit(session: &Session, spec: &Spec) -> Result<(), Failure> {
-    if spec.flags.has(Flags::NO_AUTH) {
+    if session.is_subscriber() {
+        use Control::{Ping, Quit, Reset, Subscribe, Unsubscribe};
+        if !matches!(spec.control, Some(Subscribe(_) | Unsubscribe(_) | Ping | Quit | Reset)) {
+            return Err(Failure::new(format!(
+                "ERR Can't execute '{}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in \
+                 this context",
+                spec.name
+            )));
+        }
+    }
+    if spec.flags.has(Flags::NO_AUTH) || sentinel::is_handshake(session, spec) {
         return Ok(());
     }
     let is_for_admins = spec.flags.has(Flags::ADMIN);
@@ -78,6 +89,7 @@ async fn authenticate(session: &mut Session, user: Option<&[u8]>, password: &[u8
     let principal = kv.read_with_quorum(Instant::now(), Consistency::Linearizable, check).await?;
     session.client.labels.lock().user = kv.name_of(&principal);
     session.login = Some(principal);
+    session.listening.iter().for_each(|own| own.listener.act_as(principal));
     Ok(())
 }
 
@@ -126,7 +138,8 @@ pub(super) async fn hello(
     if let Some((user, password)) = login {
         log_in(session, Some(user), password).await?;
     }
-    if session.is_stranger() {
+    // Clients of Sentinel choose the protocol before they ask for the master, often without a password.
+    if session.is_stranger() && !session.shared.anonymous_handshake {
         return Err(HELLO_FIRST);
     }
     if let Some(name) = name {
@@ -137,7 +150,7 @@ pub(super) async fn hello(
     output.bulk(b"server");
     output.bulk(SERVER.as_bytes());
     output.bulk(b"version");
-    output.bulk(REDIS.as_bytes());
+    output.bulk(HELLO_VERSION.as_bytes());
     output.bulk(b"proto");
     output.integer(i64::from(session.client.protocol.load(Relaxed)));
     output.bulk(b"id");

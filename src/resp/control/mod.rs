@@ -2,19 +2,17 @@
 
 mod acl;
 mod client;
-mod command;
+mod cluster;
 mod configuration;
 mod connection;
-
-mod help;
+mod describe;
 mod info;
 mod keyspace;
 mod login;
-mod members;
+mod pubsub;
 mod run;
 mod server;
-mod syntax;
-mod topology;
+mod tracking;
 mod version;
 
 pub(crate) use connection::selected;

@@ -1,6 +1,8 @@
 //! Runs commands that are no functions of keys and values.
 
-use super::{acl, client, command, configuration, connection, help, info, keyspace, login, members, server};
+use super::cluster::{members, sentinel};
+use super::describe::{command, help};
+use super::{acl, client, configuration, connection, info, keyspace, login, pubsub, server, tracking};
 use crate::commands::{Control, Failure, Output, Request};
 use crate::resp::session::Session;
 
@@ -18,6 +20,9 @@ pub(crate) async fn run(
         Control::Auth => return login::auth(session, &request, output).await,
         Control::Select => return connection::select(session, &request, output).await,
         Control::Hello => return login::hello(session, &request, output).await,
+        Control::Subscribe(scope) => return pubsub::subscribe(session, scope, &request, output).await,
+        Control::Unsubscribe(scope) => return pubsub::unsubscribe(session, scope, &request, output).await,
+        Control::ClientTracking => return tracking::switch(session, &request, output).await,
         Control::Keys
         | Control::Scan
         | Control::ConfigGet
@@ -56,6 +61,8 @@ fn on_connection(
         Control::Unwatch | Control::Ok | Control::MemoryPurge => connection::ok(output),
         Control::AclCat => acl::categories(request, output),
         Control::AclWhoami => acl::who_am_i(session, output),
+        Control::ClientCaching => tracking::caching(session, request, output),
+        Control::ClientGetredir => tracking::redirection(session, output),
         Control::ClientGetname => client::name(session, output),
         Control::ClientId => client::id(session, output),
         Control::ClientInfo => client::info(session, output),
@@ -67,7 +74,7 @@ fn on_connection(
         Control::ClientReply => client::reply(session, request, output),
         Control::ClientSetinfo => client::set_info(session, request, output),
         Control::ClientSetname => client::set_name(session, request, output),
-        Control::ClientTrackinginfo => client::tracking_info(output),
+        Control::ClientTrackinginfo => tracking::info(session, output),
         Control::ClientUnblock => client::unblock(session, request, output),
         Control::ClientUnpause => client::unpause(session, output),
         Control::Command => command::every(output),
@@ -116,6 +123,13 @@ async fn on_node(
         Control::ClusterKeyslot => members::key_slot(request, output),
         Control::ClusterCountkeysinslot => members::count_keys_in_slot(session, request, output).await,
         Control::ClusterGetkeysinslot => members::keys_in_slot(session, request, output).await,
+        Control::ScriptKill => server::kill_script(session, output).await,
+        Control::SentinelAddress => sentinel::address(session, output),
+        Control::SentinelCkquorum => sentinel::check_quorum(session, output),
+        Control::SentinelMaster => sentinel::master(session, request, output).await,
+        Control::SentinelMasters => sentinel::masters(session, output).await,
+        Control::SentinelReplicas => sentinel::replicas(session, output),
+        Control::SentinelSentinels => sentinel::sentinels(session, output).await,
         Control::SlowlogGet => server::slow_log(session, request, output).await,
         Control::SlowlogLen => server::slow_log_length(session, output).await,
         Control::SlowlogReset => server::slow_log_reset(session, output),
@@ -126,6 +140,6 @@ async fn on_node(
         Control::MemoryDoctor => server::memory_doctor(session, output),
         Control::MemoryStats => server::memory_stats(session, output),
         // Commands of transactions run elsewhere. A container never runs.
-        _ => Err(Failure::of("ERR command not allowed in this context")),
+        _ => Err(Failure::NOT_HERE),
     }
 }

@@ -12,10 +12,15 @@ use crate::service::Slow;
 const SLOW_REQUESTS: i64 = 10;
 
 pub(super) fn time(output: &mut Output) -> Result<(), Failure> {
-    let now_ms = SystemClock.wall().0;
-    output.array(2);
-    output.bulk((now_ms / 1_000).to_string().as_bytes());
-    output.bulk((now_ms % 1_000 * 1_000).to_string().as_bytes());
+    crate::commands::write_time(SystemClock.wall(), output);
+    Ok(())
+}
+
+pub(super) async fn kill_script(session: &Session, output: &mut Output) -> Result<(), Failure> {
+    if !session.shared.gate.kv()?.kill_script(&session.caller()).await? {
+        return Err(Failure::of("NOTBUSY No scripts in execution right now."));
+    }
+    output.simple("OK");
     Ok(())
 }
 

@@ -37,7 +37,7 @@ pub(super) struct Batch<'a> {
     calls: Vec<Call<'a>>,
     /// One for each call, as long as all of them have a plan.
     shapes: Vec<Shape>,
-    /// Whether the commands must report changes of watched keys, which no plan does.
+    /// Whether the commands must report changes of watched keys or name their origin, which no plan does.
     is_watching: bool,
     /// Queries that fill the batch.
     max_queries: usize,
@@ -63,7 +63,7 @@ pub(super) fn new_plan(session: &Session) -> Plan {
 impl<'a> Batch<'a> {
     pub(super) fn new(session: &Session) -> Batch<'a> {
         let (calls, shapes) = Default::default();
-        let is_watching = session.watched.has_absent;
+        let is_watching = session.watched.has_absent || session.origin_of_writes() != 0;
         Batch { plan: new_plan(session), bytes: 0, calls, shapes, is_watching, max_queries: FIRST_QUERIES }
     }
 

@@ -40,7 +40,14 @@ pub(super) async fn pipeline(
 pub(super) fn terms(session: &Session, protocol: Protocol) -> Terms {
     let (principal, is_touching, reply_bytes) =
         (session.principal(), session.uses_keys(), session.reply_bytes);
-    Terms { principal, protocol, is_touching, reply_bytes, ..Terms::default() }
+    Terms {
+        principal,
+        protocol,
+        is_touching,
+        reply_bytes,
+        origin: session.origin_of_writes(),
+        ..Terms::default()
+    }
 }
 
 pub(super) async fn execute(

@@ -50,6 +50,19 @@ impl Outlet<'_> {
         if output.len() < MAX_OUTPUT_BYTES { self.count(output) } else { self.send(session, output).await }
     }
 
+    /// Sends the replies, and the pushes that wait now.
+    pub(crate) async fn send_pushes(&mut self, session: &Session, output: &mut Output) -> io::Result<()> {
+        if session.tracking().is_some_and(|tracking| tracking.redirect.is_some()) {
+            // An invalidation on the other connection must not overtake the reply to its read.
+            self.send(session, output).await?;
+        }
+        for _ in 0..session.client.mailbox.backlog().div_ceil(MAX_OUTPUT_BYTES).max(1) {
+            session.write_pushes(MAX_OUTPUT_BYTES, output);
+            self.send(session, output).await?;
+        }
+        Ok(())
+    }
+
     /// Returns when the client has gone. Requests that arrive meanwhile become read-ahead. Cancel safe.
     pub(super) async fn closed(&mut self) {
         while !self.input.is_far_ahead() {

@@ -27,16 +27,28 @@ pub(crate) async fn execute(
 ) -> io::Result<()> {
     let mut batch = Batch::new(session);
     batch.reserve(requests.iter().size_hint().0);
+    let mut has_written = false;
     for request in requests.iter() {
         let request = request.in_database(session.database);
-        match session.lookup.find(&request) {
+        let found = session.lookup.find(&request);
+        if let (Ok(spec), Some(_)) = (&found, &session.listening) {
+            has_written |= spec.may_write() || spec.control == Some(Control::Exec);
+            // EXEC tracks the reads of a transaction. CLIENT CACHING reaches across these commands.
+            if session.queue.is_none()
+                && spec.control != Some(Control::Multi)
+                && !spec.name.starts_with("client|")
+            {
+                session.track(&[Call { spec, request }]);
+            }
+        }
+        match found {
             Err(failure) => {
                 batch.finish(session, output, outlet).await?;
                 refuse(session, &request, &failure, output);
             }
-            Ok(spec) if runs_alone(session, spec) => {
+            Ok(spec) if runs_alone(session, spec) || spec.may_block(&request) => {
                 batch.finish(session, output, outlet).await?;
-                let blocks = spec.blocking.is_some() && session.queue.is_none();
+                let blocks = spec.may_block(&request) && session.queue.is_none();
                 if blocks {
                     outlet.send(session, output).await?;
                 }
@@ -67,15 +79,31 @@ pub(crate) async fn execute(
         consume_budget().await;
     }
     batch.finish(session, output, outlet).await?;
-    outlet.send(session, output).await
+    if session.listening.is_none() {
+        return outlet.send(session, output).await;
+    }
+    if has_written {
+        Box::pin(await_own_pushes(session)).await;
+    }
+    Box::pin(outlet.send_pushes(session, output)).await
+}
+
+/// Waits until the pushes that the client's own writes cause are queued. They then leave with the replies, so a client
+/// does not find its old value in its cache.
+async fn await_own_pushes(session: &Session) {
+    let (Ok(kv), Some(own)) = (session.shared.gate.kv(), &session.listening) else { return };
+    // After a failure they come later, or the hub closes the connection.
+    if kv.prepare_listening(&session.principal()).await.is_ok() {
+        own.listener.catch_up().await;
+    }
 }
 
 /// Whether a command cannot join a batch.
 fn runs_alone(session: &Session, spec: &Spec) -> bool {
     spec.control.is_some()
-        || spec.blocking.is_some()
         || session.queue.is_some()
         || session.replies != Replies::On
+        || session.is_subscriber()
         || pause(session, spec).is_some()
 }
 
@@ -165,8 +193,8 @@ fn fail(session: &Session, spec: &'static Spec, (failure, begun): (&Failure, Ins
 /// How long a command has to wait (CLIENT PAUSE).
 fn pause(session: &Session, spec: &Spec) -> Option<Duration> {
     session.shared.pause.left(|| match (&session.queue, spec.control) {
-        (Some(queue), Some(Control::Exec)) => queue.specs.iter().any(|spec| spec.writes()),
-        _ => spec.writes(),
+        (Some(queue), Some(Control::Exec)) => queue.specs.iter().any(|spec| spec.may_write()),
+        _ => spec.may_write(),
     })
 }
 
@@ -203,6 +231,10 @@ async fn single(session: &mut Session, call: Call<'_>, output: &mut Output, outl
             Ok(()) => {}
         }
     }
+    if matches!(spec.control, Some(Control::Unsubscribe(_))) {
+        // No message follows the acknowledgement.
+        session.write_pushes(usize::MAX, output);
+    }
     output.protocol = reply.protocol;
     if replies == Replies::SkipNext && session.replies == Replies::SkipNext {
         session.replies = Replies::On;
@@ -218,8 +250,8 @@ async fn carry_out(
     outlet: &mut Outlet<'_>,
 ) -> Result<(), Failure> {
     let Call { spec, request } = call;
-    if let Some(how) = spec.blocking {
-        let replies = blocking::run(session, (call, how), output, outlet).await?;
+    if spec.may_block(&request) {
+        let replies = blocking::run(session, call, output, outlet).await?;
         // The wait is no latency of the node.
         let begun = Instant::now();
         match replies {

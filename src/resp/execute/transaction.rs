@@ -39,10 +39,11 @@ pub(super) fn is_immediate(spec: &Spec) -> bool {
     matches!(spec.control, Some(Exec | Discard | Multi | Watch | Quit | Reset))
 }
 
-/// The memory of the queued commands and the watched keys.
+/// The memory of the queued commands, the watched keys and the subscriptions.
 pub(crate) fn session_bytes(session: &Session) -> usize {
     let watched: usize = session.watched.versions.keys().map(|key| key.as_bytes().len() + WORD_BYTES).sum();
-    watched + session.queue.as_ref().map_or(0, |queue| queue.bytes)
+    let listening = session.listening.as_ref().map_or(0, |own| own.listener.bytes());
+    watched + listening + session.queue.as_ref().map_or(0, |queue| queue.bytes)
 }
 
 /// Adds a command to the transaction.
@@ -72,6 +73,10 @@ pub(super) fn begin(session: &mut Session, output: &mut Output) -> Result<(), Fa
         return Err(Failure::of("ERR MULTI calls can not be nested"));
     }
     session.queue = Some(Queue::default());
+    if let Some(tracking) = session.tracking_mut() {
+        // If the transaction were discarded, an opt-out would leave a later read untracked.
+        tracking.caching.take_if(|is_cached| !*is_cached);
+    }
     note(&session.client.queued, 0);
     output.simple("OK");
     Ok(())
@@ -152,6 +157,7 @@ pub(super) async fn commit(session: &mut Session, output: &mut Output) -> Result
         calls.push(Call { spec, request: request.in_database(database) });
     }
     let on_keys: Vec<_> = calls.iter().copied().filter(|call| call.spec.control.is_none()).collect();
+    session.track(&on_keys);
     let begun = Instant::now();
     let replies =
         match carry_out(session, watched.versions.into_iter().collect(), &on_keys, output.protocol).await {
@@ -225,7 +231,7 @@ async fn carry_out(
     let shapes: Option<Vec<Result<Shape, Failure>>> = calls.iter().map(planned).collect();
     // Only a round takes more commands than a transaction of the log.
     let fits = plan.commands.len() + watched.len() <= MAX_TRANSACTION_COMMANDS || plan.level < Level::TYPES;
-    let Some(shapes) = shapes.filter(|_| fits) else {
+    let Some(shapes) = shapes.filter(|_| fits && session.origin_of_writes() == 0) else {
         drop(plan);
         let terms = Terms { is_atomic: true, watched, ..evaluate::terms(session, protocol) };
         return evaluate::execute(session, "exec", calls, terms).await;

@@ -93,14 +93,28 @@ impl<S: Stream> Connection<S> {
         };
         let waiting = [now.boxed(), soon.boxed()].into_iter().collect();
         let mut ends = Ends { waiting, is_soon: false };
+        let mailbox = Arc::clone(&self.session.client.mailbox);
         loop {
             let is_open = tokio::select! {
                 biased;
-                is_open = self.read() => is_open?,
-                () = poll_fn(|context| ends.poll(context)) => false,
+                is_open = self.read() => Some(is_open?),
+                () = poll_fn(|context| ends.poll(context)) => Some(false),
+                () = poll_fn(|context| mailbox.poll(context)) => None,
             };
-            if !is_open {
-                return Ok(());
+            match is_open {
+                Some(true) => {}
+                Some(false) => return Ok(()),
+                None => {
+                    tokio::select! {
+                        biased;
+                        sent = Box::pin(self.push()) => sent?,
+                        () = ends.now() => return Ok(()),
+                    }
+                    // Requests that arrived while the pushes waited are no longer in the socket.
+                    if !self.input.has_ahead() {
+                        continue;
+                    }
+                }
             }
             let busy = watch.begin(false);
             let answered = tokio::select! {
@@ -131,6 +145,12 @@ impl<S: Stream> Connection<S> {
         let read = input.share.unless_stalled(stream.read_buf(&mut input.buffer)).await??;
         input.share.progress(read);
         Ok(read > 0)
+    }
+
+    /// Sends the pushes that wait.
+    async fn push(&mut self) -> io::Result<()> {
+        let Connection { stream, session, watch, input, output, .. } = self;
+        Outlet { stream, watch, input }.send_pushes(session, output).await
     }
 
     /// Answers the requests that have arrived, and those that are read ahead meanwhile. `false`: the connection is to end.

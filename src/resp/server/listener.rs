@@ -76,6 +76,8 @@ impl Resp {
             advertise: config.advertise.clone(),
             neighbours,
             cluster_mode: config.cluster_mode,
+            anonymous_handshake: config.anonymous_handshake,
+            sentinel_names: config.sentinel_names.clone(),
             consistency: config.default_consistency,
             max_connections: config.max_connections,
             idle_timeout: config.idle_timeout,

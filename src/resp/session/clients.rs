@@ -11,6 +11,7 @@ use tokio::time::Instant;
 
 use crate::commands::{Spec, all};
 use crate::net::Watch;
+use crate::service::Mailbox;
 
 /// The name that Redis gives to clients without a login.
 pub(crate) const DEFAULT_USER: &str = "default";
@@ -41,6 +42,11 @@ pub(crate) struct Client {
     pub(crate) database: AtomicU8,
     /// Ends its wait, while it is blocked.
     pub(crate) unblock: Mutex<Option<oneshot::Sender<Unblock>>>,
+    /// The number of its subscriptions, by [`Scope`](crate::model::Scope).
+    pub(super) subscriptions: [AtomicUsize; 3],
+    /// The connection that gets its invalidations: 0 for itself, and -1 without tracking.
+    pub(crate) redirect: AtomicI64,
+    pub(crate) mailbox: Arc<Mailbox>,
     /// Ends the connection.
     pub(crate) watch: Arc<Watch>,
 }
@@ -77,6 +83,10 @@ impl Client {
         self.unblock.lock().as_ref().is_some_and(|waiting| !waiting.is_closed())
     }
 
+    pub(crate) fn is_subscribed(&self) -> bool {
+        self.subscriptions.iter().any(|count| count.load(Relaxed) > 0)
+    }
+
     /// The line of CLIENT LIST. Buffer sizes are not tracked, but client libraries require their fields.
     pub(crate) fn describe(&self) -> String {
         let Labels { name, library, version, user } = self.labels.lock().clone();
@@ -85,21 +95,20 @@ impl Client {
         let age = self.since.elapsed().as_secs();
         let idle = age.saturating_sub(self.active_s.load(Relaxed));
         let queued = self.queued.load(Relaxed);
-        let flags = if queued >= 0 {
-            "x"
-        } else if self.is_blocked() {
-            "b"
-        } else {
-            "N"
-        };
+        let redirect = self.redirect.load(Relaxed);
+        let states =
+            [('P', self.is_subscribed()), ('x', queued >= 0), ('b', self.is_blocked()), ('t', redirect >= 0)];
+        let flags: String = states.into_iter().filter_map(|(flag, is_set)| is_set.then_some(flag)).collect();
+        let flags = if flags.is_empty() { "N" } else { &flags };
+        let [channels, patterns, shards] = self.subscriptions.each_ref().map(|count| count.load(Relaxed));
         let database = self.database.load(Relaxed);
         let command = all().get(self.command.load(Relaxed)).map_or("NULL", |spec| spec.name);
         let protocol = self.protocol.load(Relaxed);
         format!(
-            "id={} addr={remote} laddr={} fd=-1 name={name} age={age} idle={idle} flags={flags} db={database} sub=0 psub=0 \
-             ssub=0 multi={queued} qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 \
-             tot-mem=0 events=r cmd={command} user={user} redir=-1 resp={protocol} lib-name={library} \
-             lib-ver={version}",
+            "id={} addr={remote} laddr={} fd=-1 name={name} age={age} idle={idle} flags={flags} db={database} \
+             sub={channels} psub={patterns} ssub={shards} multi={queued} qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 \
+             rbp=0 obl=0 oll=0 omem=0 tot-mem=0 events=r cmd={command} user={user} redir={redirect} resp={protocol} \
+             lib-name={library} lib-ver={version}",
             self.id, self.local
         )
     }
@@ -119,6 +128,7 @@ impl Clients {
         (remote, local): (Option<SocketAddr>, SocketAddr),
         watch: Arc<Watch>,
     ) -> Listed {
+        let ending = Arc::clone(&watch);
         let client = Arc::new(Client {
             id: self.next.fetch_add(1, Relaxed) + 1,
             remote,
@@ -132,6 +142,9 @@ impl Clients {
             no_touch: AtomicBool::new(false),
             database: AtomicU8::new(0),
             unblock: Mutex::new(None),
+            subscriptions: Default::default(),
+            redirect: AtomicI64::new(-1),
+            mailbox: Arc::new(Mailbox::new(move || ending.close())),
             watch,
         });
         self.all.lock().insert(client.id, Arc::clone(&client));

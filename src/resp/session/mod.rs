@@ -2,13 +2,16 @@
 
 mod clients;
 mod figures;
+mod listening;
 mod pace;
 mod pause;
+mod pushes;
 mod replies;
 mod state;
 
 pub(crate) use clients::{Client, Clients, DEFAULT_USER, Unblock};
 pub(crate) use figures::Figures;
+pub(crate) use listening::{Tracking, TrackingMode};
 pub(crate) use pause::Pause;
 pub(crate) use replies::Replies;
 pub(crate) use state::{Queue, Session, Shared, Watched, note};

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use super::clients::{Client, Clients, Listed};
 use super::figures::Figures;
+use super::listening::Listening;
 use super::pause::Pause;
 use super::replies::Replies;
 use crate::commands::{Lookup, Output, Protocol, Request, Requests, Span, Spec};
@@ -27,6 +28,10 @@ pub(crate) struct Shared {
     pub(crate) neighbours: Neighbours,
     /// Whether the node reports cluster mode.
     pub(crate) cluster_mode: bool,
+    /// The master names in SENTINEL MASTERS. Without any, SENTINEL is disabled.
+    pub(crate) sentinel_names: Vec<String>,
+    /// Whether HELLO, CLIENT SETINFO and CLIENT SETNAME need no login.
+    pub(crate) anonymous_handshake: bool,
     /// Consistency of reads, unless a client sends READONLY.
     pub(crate) consistency: Consistency,
     /// Most connections at a time.
@@ -133,6 +138,8 @@ pub(crate) struct Session {
     pub(crate) queue: Option<Queue>,
     /// The keys of WATCH.
     pub(crate) watched: Watched,
+    /// Set while it subscribes or tracks keys.
+    pub(crate) listening: Option<Box<Listening>>,
     /// The replies that it wants.
     pub(crate) replies: Replies,
     /// Whether it ends after the replies so far.
@@ -162,6 +169,7 @@ impl Session {
             stopping: Stopping::default(),
             queue: None,
             watched: Watched::default(),
+            listening: None,
             replies: Replies::On,
             is_closing: false,
             lookup: Lookup::default(),
@@ -204,6 +212,9 @@ impl Session {
     /// Resets the session, as RESET does.
     pub(crate) fn reset(&mut self, output: &mut Output) {
         self.end_transaction();
+        self.listening = None;
+        self.note_listening();
+        drop(self.client.mailbox.take(usize::MAX));
         self.consistency = self.shared.consistency;
         self.replies = Replies::On;
         self.client.no_touch.store(false, Relaxed);

@@ -82,6 +82,11 @@ impl Kv {
         Ok(reply)
     }
 
+    /// Notes a clear that a script has made. Only its result shows it.
+    pub(in crate::service) fn note_clear(&self, principal: Principal) {
+        self.note(&Caller { principal, origin: Origin::current() }, "clear", "");
+    }
+
     /// As [`Kv::note_of`], but equal entries are written once in ten minutes: a connection pool must not flood the trail.
     pub(super) fn note_once(&self, user: &str, action: &str, about: &str, origin: &Origin) {
         if self.logins.is_first((action, user, about), origin.address) {

@@ -92,6 +92,10 @@ impl MemoryBudget {
         self.0.pool.lock().is_under_pressure = resident_bytes >= process_bytes / 4 * 3;
     }
 
+    pub(crate) fn limit_bytes(&self) -> u64 {
+        self.0.pool.lock().limit
+    }
+
     /// The bytes that clients hold.
     pub(crate) fn held_bytes(&self) -> u64 {
         let pool = self.0.pool.lock();

@@ -34,7 +34,7 @@ pub(crate) struct Watchers {
 pub(in crate::service) struct Registration {
     is_behind: watch::Receiver<bool>,
     _signal: Arc<Signal>,
-    _slot: OwnedSemaphorePermit,
+    _slot: Option<OwnedSemaphorePermit>,
 }
 
 impl Watchers {
@@ -55,6 +55,11 @@ impl Watchers {
     ) -> Result<Registration, Error> {
         let full = |_| Error::Unavailable("this node has reached watch.max_watchers");
         let slot = Arc::clone(&self.slots).try_acquire_owned().map_err(full)?;
+        Ok(Registration { _slot: Some(slot), ..self.monitor(node, max_stale) })
+    }
+
+    /// As [`Watchers::register`], without a slot.
+    pub(in crate::service) fn monitor(&self, node: &Node, max_stale: Duration) -> Registration {
         let mut current = self.signal.lock();
         let signal = current.upgrade().filter(|signal| !*signal.borrow()).unwrap_or_else(|| {
             let signal = Arc::new(Signal::new(false));
@@ -62,7 +67,7 @@ impl Watchers {
             tokio::spawn(monitor(node.clone(), max_stale.max(MIN_STALE), Weak::clone(&current)));
             signal
         });
-        Ok(Registration { is_behind: signal.subscribe(), _signal: signal, _slot: slot })
+        Registration { is_behind: signal.subscribe(), _signal: signal, _slot: None }
     }
 }
 

@@ -20,6 +20,7 @@
 //! The side is bounded by bytes; a cut that would pass the bound is given up.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use bytes::Bytes;
@@ -29,6 +30,7 @@ use crate::store::Globals;
 use crate::store::accounts::Records;
 use crate::store::collection::Collection;
 use crate::store::keyspace::{Databases, Keyspace, Record};
+use crate::store::registry::Registry;
 
 const CHUNK_BYTES: usize = 256 << 10;
 /// Cost of a displaced recency toward the side's bound: a map's share.
@@ -77,11 +79,17 @@ pub(crate) struct Cut {
     side: Side,
     recencies: BTreeMap<Slot, u64>,
     frozen: [Option<Box<Keyspace>>; Database::COUNT],
-    accounts: Records,
+    /// The accounts and the registry as they were.
+    pub(crate) tables: (Records, Arc<Registry>),
 }
 
 impl Cut {
-    pub(crate) fn new(globals: &Globals, databases: &Databases, budget: usize, accounts: Records) -> Cut {
+    pub(crate) fn new(
+        globals: &Globals,
+        databases: &Databases,
+        budget: usize,
+        tables: (Records, Arc<Registry>),
+    ) -> Cut {
         Cut {
             revision: globals.revision,
             recency: globals.recency,
@@ -91,13 +99,8 @@ impl Cut {
             side: Side::default(),
             recencies: BTreeMap::new(),
             frozen: Default::default(),
-            accounts,
+            tables,
         }
-    }
-
-    /// The accounts as they were.
-    pub(crate) fn accounts(&self) -> &Records {
-        &self.accounts
     }
 
     /// Hands over an entry that is about to be changed or removed. `false` if the side is past its bound.

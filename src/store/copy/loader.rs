@@ -7,11 +7,12 @@ use super::invalid::Invalid;
 use super::parts::Assembler;
 use crate::model::codec::AccountRecord;
 use crate::model::limits::{MAX_DEADLINE_MS, MAX_KEY_BYTES, MAX_VALUE_BYTES};
-use crate::model::{Database, Level, Slot};
+use crate::model::{Database, Level, RegistryChange, Slot};
 use crate::store::Globals;
 use crate::store::accounts::Accounts;
 use crate::store::hash::key_hash;
 use crate::store::keyspace::{Address, Databases, Keyspace, Payload, Stamp, WINDOW};
+use crate::store::registry::Registry;
 
 /// Most keys for which the index is prepared before any is seen.
 const MAX_PREPARED_KEYS: u64 = 1 << 24;
@@ -29,6 +30,7 @@ pub struct Loader {
     /// Records not yet in the index: entered a window at a time, so that their cache misses overlap.
     pending: Vec<(u64, Address)>,
     accounts: Accounts,
+    registry: Registry,
 }
 
 impl Loader {
@@ -45,12 +47,17 @@ impl Loader {
             database: Database::DEFAULT,
             pending: Vec::with_capacity(WINDOW),
             accounts: Accounts::restored(globals.accounts.last_id),
+            registry: Registry::default(),
         }
     }
 
     /// Adds an account: users before their sessions and tokens.
     pub fn push_account(&mut self, record: AccountRecord) -> Result<(), Invalid> {
         if self.accounts.put(record) { Ok(()) } else { Err(Invalid::Accounts) }
+    }
+
+    pub(crate) fn push_registry(&mut self, change: &RegistryChange) {
+        self.registry.apply(change);
     }
 
     /// Adds a record.
@@ -87,7 +94,7 @@ impl Loader {
     }
 
     /// Makes the checks that need no store, and hands over the parts.
-    pub(crate) fn into_parts(mut self) -> Result<(Globals, Databases, Accounts), Invalid> {
+    pub(crate) fn into_parts(mut self) -> Result<(Globals, Databases, Accounts, Registry), Invalid> {
         if self.globals.level > Level::LATEST {
             return Err(Invalid::Level(self.globals.level));
         }
@@ -97,7 +104,7 @@ impl Loader {
             link(keyspace, order)?;
             keyspace.deadlines.restore_order();
         }
-        Ok((self.globals, self.databases, self.accounts))
+        Ok((self.globals, self.databases, self.accounts, self.registry))
     }
 
     fn enter_pending(&mut self) -> Result<(), Invalid> {

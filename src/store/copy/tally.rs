@@ -6,9 +6,11 @@ use super::cut::RecordRef;
 use super::invalid::Invalid;
 use super::loader::validate;
 use super::parts::Assembler;
+use crate::model::RegistryChange;
 use crate::model::codec::{AccountRecord, encode_account};
 use crate::store::hash::{account_hash, collection_hash, content_hash, key_hash, order_hash, value_hash};
 use crate::store::level::cost;
+use crate::store::registry::Registry;
 use crate::store::{AccountTotals, Globals, StateHash};
 
 /// The sum over some records. Only a [`Loader`](super::Loader) notices two records with the same key, slot or recency.
@@ -16,6 +18,7 @@ use crate::store::{AccountTotals, Globals, StateHash};
 pub struct Tally {
     globals: Globals,
     assembler: Assembler,
+    registry: Registry,
 }
 
 impl Tally {
@@ -26,6 +29,7 @@ impl Tally {
         Tally {
             globals: Globals { keys: 0, bytes: 0, accounts, state_hash, ..globals },
             assembler: Assembler::default(),
+            registry: Registry::default(),
         }
     }
 
@@ -37,6 +41,10 @@ impl Tally {
             AccountRecord::Credential(_) => credentials,
         } += 1;
         *hash = hash.wrapping_add(account_hash(&encode_account(record)));
+    }
+
+    pub(crate) fn add_registry(&mut self, change: &RegistryChange) {
+        self.registry.apply(change);
     }
 
     /// Adds a record.
@@ -68,7 +76,8 @@ impl Tally {
 
     /// The globals of a store that holds these records.
     pub fn total(&self) -> Globals {
-        let state_hash = StateHash { globals: self.globals.hash(), ..self.globals.state_hash };
+        let contents = self.globals.state_hash.contents.wrapping_add(self.registry.hash());
+        let state_hash = StateHash { contents, globals: self.globals.hash(), ..self.globals.state_hash };
         Globals { state_hash, ..self.globals }
     }
 }

@@ -15,6 +15,7 @@
 
 mod entry;
 mod read;
+mod signals;
 mod space;
 mod state;
 mod unit;

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 use super::entry::{Entry, Fault, Value};
-use super::state::{View, opened};
+use super::state::{Opened, View, opened};
 use crate::model::{
     Access, Answer, Database, Found, Item, Key, Kind, Page, Query, Role, Slot, Touch, Version,
 };
@@ -61,6 +61,18 @@ impl View<'_> {
     pub(crate) fn len(&mut self, database: Database) -> Result<u64, Fault> {
         self.permit.rights().as_role(Role::Reader).map_err(|denial| self.fail(Fault::Denied(denial)))?;
         Ok(self.space.totals[database.index()].keys)
+    }
+
+    /// The keys of a database that the view has written and a scan of the store does not find. They may be absent.
+    pub(crate) fn created(&self, database: Database) -> impl Iterator<Item = &Key> {
+        let is_new = |opened: &Opened| {
+            opened.written.is_some()
+                && opened.stored.as_ref().is_none_or(|stored| stored.entry.is_expired(self.store_now))
+        };
+        self.keys
+            .iter()
+            .filter(move |(key, opened)| key.database() == database && is_new(opened))
+            .map(|(key, _)| key)
     }
 
     /// Answers a query about single keys as the store would, but without versions and slots.

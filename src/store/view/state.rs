@@ -1,6 +1,7 @@
 //! The state of a view, and how it opens keys.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use super::entry::{Entry, Fault, Stored};
 use super::space::Space;
@@ -8,6 +9,7 @@ use crate::model::limits::MAX_READ_BYTES;
 use crate::model::{Access, Database, Denial, Key, Kind, Level, Mutation, Timestamp, Touch};
 use crate::store::accounts::Permit;
 use crate::store::collection::Collection;
+use crate::store::registry::Registry;
 
 /// Loading a value copies at most about this many bytes. The store shares larger ones.
 const COPIED_BYTES: usize = 8 << 10;
@@ -54,7 +56,7 @@ pub(super) struct Mark {
 pub(crate) struct View<'a> {
     pub(super) now: Timestamp,
     /// The time of the store, which may be before `now`.
-    store_now: Timestamp,
+    pub(super) store_now: Timestamp,
     pub(super) level: Level,
     pub(super) max_value_bytes: u64,
     source: Option<Source<'a>>,
@@ -62,6 +64,8 @@ pub(crate) struct View<'a> {
     pub(super) cleared: [bool; Database::COUNT],
     pub(super) space: Space,
     pub(super) stored_space: Space,
+    pub(super) registry: Option<Arc<Registry>>,
+    pub(super) stored_registry: Option<Arc<Registry>>,
     pub(super) permit: Permit,
     /// Stands for an absent collection.
     pub(super) empty: Collection,
@@ -106,6 +110,8 @@ impl<'a> View<'a> {
             cleared: Default::default(),
             stored_space: space.clone(),
             space,
+            registry: None,
+            stored_registry: None,
             permit: Permit::None(Denial::Unauthenticated),
             empty: Collection::new(Kind::List),
             mutations: Vec::new(),

@@ -49,6 +49,7 @@ impl View<'_> {
             (opened.written, opened.is_protected) = (None, false);
         }
         (self.cleared, self.space, self.log_bytes) = (Default::default(), self.stored_space.clone(), 0);
+        self.registry.clone_from(&self.stored_registry);
         mutations.into_iter().for_each(|mutation| self.mutate(mutation));
         assert_eq!(self.log_bytes, self.mark.log_bytes, "a replay gives the same mutations");
         self.mark.store_bytes = None;

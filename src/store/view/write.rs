@@ -1,5 +1,7 @@
 //! Writes to a view. Each is checked first, then applied to the open keys and kept as a mutation.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 
 use super::entry::{Entry, Fault, Value};
@@ -190,6 +192,10 @@ impl View<'_> {
                 self.cleared[database.index()] = true;
                 self.space.clear(*database);
             }
+            Mutation::Registry(change) => {
+                self.registry.iter_mut().for_each(|registry| Arc::make_mut(registry).apply(change));
+            }
+            Mutation::Signal(_) => {}
         }
         self.log_bytes += mutation.size();
         self.mutations.push(mutation);

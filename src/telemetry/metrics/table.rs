@@ -156,6 +156,20 @@ metrics! {
         "Open watches.";
     WATCH_BUFFER: Gauge "kvorum_watch_buffer_bytes" [] Node
         "Bytes of recent events that the node keeps for watchers.";
+    BLOCKED_CLIENTS: Gauge "kvorum_blocked_clients" [] Node
+        "Redis clients that wait in a blocking command.";
+    SUBSCRIBERS: Gauge "kvorum_subscribers" [] Node
+        "Redis clients that subscribe to a channel or a pattern.";
+    TRACKING_CLIENTS: Gauge "kvorum_tracking_clients" [] Node
+        "Redis clients that have tracking turned on.";
+    PUSHES: Counter "kvorum_pushes_total" [] Node
+        "Messages and invalidations queued for Redis clients.";
+    SLOW_SUBSCRIBERS: Counter "kvorum_slow_subscribers_total" [] Node
+        "Subscribers and tracking clients disconnected because they read too slowly.";
+    SCRIPTS: Gauge "kvorum_scripts" [] Node
+        "Stored Lua scripts.";
+    SCRIPTS_STOPPED: Counter "kvorum_scripts_stopped_total" ["reason"] Node
+        "Scripts that this node stopped as the leader: at the time limit, at the memory limit, or killed.";
     CLIENT_MEMORY: Gauge "kvorum_client_memory_bytes" [] Node
         "Bytes of requests, read-ahead and replies charged to the client memory budget.";
     CLIENT_MEMORY_WAITING: Gauge "kvorum_client_memory_waiting" [] Node

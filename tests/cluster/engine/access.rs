@@ -23,18 +23,65 @@ fn log_in(node: &mut Node, name: &str) -> Link {
     link
 }
 
+/// Adds the admin `ada`, and `bob`, who writes `app:` and reads `shared:`. Returns the cookie of `ada`.
+fn add_users(leader: &Node) -> String {
+    let ada = json!({ "name": "ada", "password": PASSWORD });
+    let registered = send(leader, ("POST", "/v1/auth/register"), "", &ada);
+    let cookie =
+        registered.header("set-cookie").and_then(|cookie| cookie.split(';').next()).expect("a session");
+    let grants = json!([{ "prefix": "app:", "access": "write" }, { "prefix": "shared:", "access": "read" }]);
+    let bob = json!({ "name": "bob", "password": PASSWORD, "role": "editor", "grants": grants });
+    send(leader, ("POST", "/v1/users"), cookie, &bob);
+    cookie.to_owned()
+}
+
+/// Goal: grants hold for every call of a script, and for channels, notifications and invalidations. A revoked login
+/// loses its subscriptions.
+#[test]
+fn grants_hold_for_scripts_and_pushes() {
+    let places = places();
+    let [leader, mut follower, _other] = by_role(places.start_all());
+    let cookie = &add_users(&leader);
+    Link::to_node(&mut follower).check(&[("EVAL return(1) 0", "-NOAUTH"), ("PUBSUB NUMPAT", "-NOAUTH")]);
+    let [mut admin, mut bob, mut listener] = ["ada", "bob", "bob"].map(|name| log_in(&mut follower, name));
+    admin.check(&[("MSET secret:a 1 shared:a 1", "OK"), ("CONFIG SET notify-keyspace-events E$", "OK")]);
+    for call in ["'get', 'secret:a'", "'del', 'shared:a'", "'publish', 'secret:c', 'm'", "'flushall'"] {
+        let reply = bob.eval(&format!("redis.call('set', 'app:a', 1) return redis.pcall({call})"), "0");
+        assert!(reply.starts_with("-NOPERM"), "{call}: {reply}");
+    }
+    assert_eq!(bob.eval("return redis.call('keys', '*')", "0"), "[shared:a]");
+    for denied in [
+        "SCRIPT FLUSH",
+        "SCRIPT KILL",
+        "PUBLISH shared:c m",
+        "SUBSCRIBE app:c secret:c",
+        "PUBSUB NUMSUB secret:c",
+    ] {
+        bob.check(&[(denied, "-NOPERM")]);
+    }
+    bob.check(&[("CONFIG SET notify-keyspace-events KEA", "-NOPERM")]);
+
+    listener.call("HELLO 3");
+    listener.check(&[("CLIENT TRACKING ON BCAST", "OK"), ("PSUBSCRIBE *", ">[psubscribe * 1]")]);
+    admin.calls(&["PUBLISH secret:c m", "SET secret:a 2"]);
+    admin.check(&[("SET shared:a 2", "OK")]);
+    bob.check(&[("PUBLISH app:c m", "1")]);
+    for push in
+        [">[invalidate [shared:a]]", ">[pmessage * __keyevent@0__:set shared:a]", ">[pmessage * app:c m]"]
+    {
+        assert_eq!(listener.text(), push);
+    }
+    assert!(leader.send("DELETE", "/v1/users/bob", &[("Cookie", cookie)], b"").status < 300);
+    admin.call("PUBLISH app:c late");
+    assert!(listener.rest().is_empty());
+}
+
 /// Goal: the leader evaluates a follower's commands with the rights of their client, for every key that they open.
 #[test]
 fn grants_hold_for_collections_in_every_database() {
     let places = places();
     let [leader, mut follower, _other] = by_role(places.start_all());
-    let ada = json!({ "name": "ada", "password": PASSWORD });
-    let registered = send(&leader, ("POST", "/v1/auth/register"), "", &ada);
-    let cookie =
-        registered.header("set-cookie").and_then(|cookie| cookie.split(';').next()).expect("a session");
-    let grants = json!([{ "prefix": "app:", "access": "write" }, { "prefix": "shared:", "access": "read" }]);
-    let bob = json!({ "name": "bob", "password": PASSWORD, "role": "editor", "grants": grants });
-    send(&leader, ("POST", "/v1/users"), cookie, &bob);
+    let cookie = &add_users(&leader);
     let [mut admin, mut bob] = ["ada", "bob"].map(|name| log_in(&mut follower, name));
     for select in ["SELECT 0", "SELECT 7"] {
         admin.check(&[(select, "OK"), ("RPUSH shared:q 1", "1"), ("RPUSH secret:q 1", "1")]);
@@ -94,9 +141,20 @@ fn new_commands_wait_for_the_feature_level() {
     roles(&nodes);
     for node in &mut nodes {
         let mut link = Link::to_node(node);
-        for command in
-            ["RPUSH q a", "HGET h f", "SADD s a", "ZADD z 1 a", "BLPOP q 0", "SELECT 1", "MOVE k 1"]
-        {
+        for command in [
+            "RPUSH q a",
+            "HGET h f",
+            "SADD s a",
+            "ZADD z 1 a",
+            "BLPOP q 0",
+            "SELECT 1",
+            "MOVE k 1",
+            "EVAL return(1) 0",
+            "PUBLISH c m",
+            "SUBSCRIBE c",
+            "CLIENT TRACKING ON",
+            "CONFIG SET notify-keyspace-events KEA",
+        ] {
             let reply = link.call(command);
             assert!(
                 reply.starts_with("-ERR") && reply.contains("kvorum cluster level raise"),

@@ -14,6 +14,12 @@ const DATABASES: [u8; 3] = [0, 1, 15];
 const LARGE: usize = 1_000;
 const MAX_VALUE_BYTES: &str = "64KiB";
 
+/// A script that is loaded, and one that is only cached.
+const SCRIPTS: [(&str, &str); 2] = [
+    ("return 1", "e0e1f9fabfc9d4800c877a703b823ac0578ff8db"),
+    ("return 2", "7f923f79fe76194c868d7e1d0820de36700eb649"),
+];
+
 /// Writes a collection of each type with `count` elements and a string, and edits them in random and inexact ways.
 fn fill(link: &mut Link, database: u8, name: &str, count: usize) {
     let member = |n: usize| format!("{n:0200}");
@@ -23,6 +29,7 @@ fn fill(link: &mut Link, database: u8, name: &str, count: usize) {
         format!("HSET {name}-hash {}", words(count, |n| format!("f{n} {}", member(n)))),
         format!("SADD {name}-set {}", words(count, member)),
         format!("ZADD {name}-sorted {}", words(count, |n| format!("{}.1 {}", n % 7, member(n)))),
+        format!("XGROUP CREATE {name}-stream late $ MKSTREAM"),
         format!("APPEND {name}-string {database}"),
         format!("LSET {name}-list 2 changed"),
         format!("LMOVE {name}-list {name}-list LEFT RIGHT"),
@@ -30,9 +37,17 @@ fn fill(link: &mut Link, database: u8, name: &str, count: usize) {
         format!("SPOP {name}-set 2"),
         format!("ZINCRBY {name}-sorted 0.2 {}", member(1)),
         format!("EXPIRE {name}-hash 100000"),
+    ];
+    let entries = (0..count).map(|n| format!("XADD {name}-stream * field {}", member(n)));
+    let deliveries = [
+        format!("XGROUP CREATE {name}-stream g{count} 0"),
+        format!("XREADGROUP GROUP g{count} a COUNT {} STREAMS {name}-stream >", count / 2),
+        format!("XTRIM {name}-stream MAXLEN {}", count - 1),
+        format!("XAUTOCLAIM {name}-stream g{count} b 0 - COUNT 2"),
+        format!("XGROUP DESTROY {name}-stream late"),
         "SELECT 0".to_owned(),
     ];
-    let replies = link.calls(&lines);
+    let replies = link.calls(&lines.into_iter().chain(entries).chain(deliveries).collect::<Vec<_>>());
     assert!(!replies.iter().any(|reply| is_error(reply)), "{replies:?}");
 }
 
@@ -47,6 +62,7 @@ fn contents(node: &mut Node) -> Vec<String> {
                 "hash" => format!("HGETALL {key}"),
                 "set" => format!("SMEMBERS {key}"),
                 "zset" => format!("ZRANGE {key} 0 -1 WITHSCORES"),
+                "stream" => format!("XINFO STREAM {key} FULL COUNT 0"),
                 _ => format!("GET {key}"),
             };
             let replies = link.calls(&[format!("PEXPIRETIME {key}"), read]);
@@ -64,6 +80,10 @@ fn all_have(nodes: &mut [Node], expected: &[String]) {
     for node in nodes.iter_mut() {
         let found = contents(node);
         assert_eq!(found.len(), expected.len());
+        Link::to_node(node).check(&[
+            ("CONFIG GET notify-keyspace-events", "[notify-keyspace-events xE]"),
+            (&format!("SCRIPT EXISTS {}", SCRIPTS.map(|(_, sha)| sha).join(" ")), "[1 1]"),
+        ]);
         for (found, expected) in found.iter().zip(expected) {
             assert!(found == expected, "{found:.100} is not {expected:.100}");
         }
@@ -82,7 +102,8 @@ fn scan(node: &mut Node, cursor: &str, fields: &mut Vec<String>) -> String {
     next
 }
 
-/// Goal: every way to rebuild a store gives the same collections, deadlines and databases. A cursor outlasts them.
+/// Goal: every way to rebuild a store gives the same collections, deadlines, databases and scripts. A cursor outlasts
+/// them.
 #[test]
 fn collections_survive_kills_snapshots_and_restores() {
     let limited = || places().with("store.max_value_bytes", MAX_VALUE_BYTES);
@@ -91,8 +112,10 @@ fn collections_survive_kills_snapshots_and_restores() {
     let mut link = Link::to_node(&mut nodes[1]);
     DATABASES.into_iter().for_each(|database| fill(&mut link, database, "small", 5));
     fill(&mut link, 0, "large", LARGE);
+    assert_eq!([link.load(SCRIPTS[0].0), link.eval(SCRIPTS[1].0, "0")], [SCRIPTS[0].1, "2"]);
+    link.check(&[("CONFIG SET notify-keyspace-events Ex", "OK")]);
     let expected = contents(&mut nodes[0]);
-    assert_eq!(expected.len(), 4 * 5);
+    assert_eq!(expected.len(), 4 * 6);
     let mut fields = Vec::new();
     let mut cursor = scan(&mut nodes[0], "0", &mut fields);
 

@@ -135,8 +135,9 @@ fn clearing_all_keys_is_audited() {
     link.pipeline(&["FLUSHALL"]);
     link.pipeline(&["MULTI", "FLUSHDB", "EXEC"]);
     link.pipeline(&["MULTI", "APPEND k v", "FLUSHALL", "EXEC"]);
+    link.eval("redis.call('flushdb')", "0");
     link.pipeline(&["SET k 1", "WATCH k", "SET k changed", "MULTI", "FLUSHALL", "EXEC"]);
-    let mut expected = vec!["clear|ada||127.0.0.1"; 5];
+    let mut expected = vec!["clear|ada||127.0.0.1"; 6];
     expected.push("clear-failed|ada|(aborted)|127.0.0.1");
     assert_eq!(trail(&node, &admin, "clear"), expected);
 }

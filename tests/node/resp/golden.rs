@@ -22,9 +22,12 @@ fn stories() -> Vec<PathBuf> {
     stories
 }
 
-/// The files are recorded with one database, and level 4 has 16.
-fn with_databases(story: &str) -> String {
-    story.replace("\nSELECT 1\n", "\nSELECT 16\n").replace("\ndatabases\n$1\n1\n", "\ndatabases\n$2\n16\n")
+/// The files are recorded with one database and without client tracking, for which HELLO must report 7.4.
+fn with_new_features(story: &str) -> String {
+    let story = story
+        .replace("\nSELECT 1\n", "\nSELECT 16\n")
+        .replace("\nversion\n$5\n7.2.4\n", "\nversion\n$5\n7.4.0\n");
+    story.replace("\ndatabases\n$1\n1\n", "\ndatabases\n$2\n16\n")
 }
 
 /// The bytes that a block stands for.
@@ -109,7 +112,7 @@ fn exchanges_go_as_they_are_written() {
     let stories = stories();
     assert!(stories.len() >= 5, "the stories are there: {stories:?}");
     for path in stories {
-        let story = with_databases(&std::fs::read_to_string(&path).expect("a story"));
+        let story = with_new_features(&std::fs::read_to_string(&path).expect("a story"));
         let told = told(&story, address);
         if std::env::var_os("UPDATE_GOLDEN").is_some() {
             std::fs::write(&path, &told).expect("the golden file is writable");

@@ -9,5 +9,8 @@ mod golden;
 mod limits;
 mod page;
 mod program;
+mod pushes;
 mod rounds;
+mod sentinel;
 mod space;
+mod streams;

@@ -23,5 +23,5 @@ mod ring;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use reader::{Compacted, FeedReader};
-pub(crate) use ring::{DEFAULT_FEED_BYTES, Feed};
+pub(crate) use reader::FeedReader;
+pub(crate) use ring::{Compacted, DEFAULT_FEED_BYTES, Feed};

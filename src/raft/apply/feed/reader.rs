@@ -5,13 +5,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use tokio::sync::oneshot::{self, Receiver};
 
-use super::ring::Feed;
+use super::ring::{Compacted, Feed};
 use crate::model::Position;
 use crate::store::Events;
-
-/// The feed does not have the events after a position.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Compacted;
 
 /// Reads the feed in order. It may skip entries that have no key with its prefix.
 pub(crate) struct FeedReader {
@@ -45,15 +41,12 @@ impl FeedReader {
             };
             (self.position, self.parked) = (Position::before(cluster, index), None);
         }
-        if !(ring.floor..=ring.end).contains(&self.position.index) {
-            return Err(Compacted);
-        }
-        let next = ring.entries.partition_point(|(index, _)| *index < self.position.index);
-        if let Some((index, events)) = ring.entries.get(next) {
-            if *index > self.position.index {
-                self.position = Position::before(cluster, *index);
+        let mut index = self.position.index;
+        if let Some(events) = ring.seek(&mut index)? {
+            if index > self.position.index {
+                self.position = Position::before(cluster, index);
             }
-            return Ok(Some(Arc::clone(events)));
+            return Ok(Some(events));
         }
         let (sender, wakeup) = oneshot::channel();
         self.parked = Some((ring.parked.insert(self.prefix.clone(), sender), wakeup));

@@ -15,6 +15,10 @@ pub(crate) const DEFAULT_FEED_BYTES: u64 = 16 << 20;
 /// Memory of an entry beside its events: the place in the ring, and the headers of its allocations.
 const ENTRY_OVERHEAD_BYTES: usize = 128;
 
+/// The feed does not have the events after a position.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Compacted;
+
 /// The event feed of a replica.
 pub(crate) struct Feed(pub(super) Mutex<Ring>);
 
@@ -28,6 +32,18 @@ pub(super) struct Ring {
     pub(super) parked: Parked,
     bytes: u64,
     max_bytes: u64,
+}
+
+impl Ring {
+    /// Moves `index` to the next entry with events and returns them, or else to the end.
+    pub(super) fn seek(&self, index: &mut u64) -> Result<Option<Arc<Events>>, Compacted> {
+        if !(self.floor..=self.end).contains(index) {
+            return Err(Compacted);
+        }
+        let next = self.entries.get(self.entries.partition_point(|(found, _)| found < index));
+        *index = next.map_or(self.end, |(found, _)| *found);
+        Ok(next.map(|(_, events)| Arc::clone(events)))
+    }
 }
 
 impl Feed {
@@ -51,6 +67,11 @@ impl Feed {
     /// The index after the last applied entry.
     pub(crate) fn end(&self) -> u64 {
         self.0.lock().end
+    }
+
+    /// As [`Ring::seek`], for a reader of all events that waits by itself.
+    pub(crate) fn seek(&self, index: &mut u64) -> Result<Option<Arc<Events>>, Compacted> {
+        self.0.lock().seek(index)
     }
 
     /// Adds an applied entry. The newest events stay, even if they are larger than the ring.

@@ -27,6 +27,8 @@ pub(crate) struct BatchMessage {
     reply_bytes: u64,
     #[prost(uint64, tag = "8")]
     free_bytes: u64,
+    #[prost(uint64, tag = "9")]
+    origin: u64,
 }
 
 impl BatchMessage {
@@ -51,6 +53,7 @@ impl BatchMessage {
             is_touching: terms.is_touching,
             reply_bytes: terms.reply_bytes as u64,
             free_bytes: terms.free_bytes,
+            origin: terms.origin,
         };
         (transaction, message)
     }
@@ -75,6 +78,7 @@ impl BatchMessage {
             watched: watched.collect::<Option<_>>()?,
             reply_bytes: usize::try_from(self.reply_bytes).ok()?,
             free_bytes: self.free_bytes,
+            origin: self.origin,
         };
         Some(Batch {
             requests: Requests { spans: spans.collect(), bytes: self.words, ends },

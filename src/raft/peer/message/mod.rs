@@ -17,6 +17,7 @@
 mod batch;
 mod envelope;
 mod forward;
+mod leader;
 mod membership;
 mod replication;
 mod replies;
@@ -25,6 +26,7 @@ mod stats;
 pub(crate) use batch::*;
 pub(crate) use envelope::*;
 pub(crate) use forward::*;
+pub(crate) use leader::*;
 pub(crate) use membership::*;
 pub(crate) use replication::*;
 pub(crate) use replies::*;

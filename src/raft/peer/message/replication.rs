@@ -5,6 +5,7 @@ use bytes::Bytes;
 
 use super::envelope::Id;
 use super::forward::{Forward, Forwarded};
+use super::leader::{Accepted, KillScript, Subscribers};
 use super::membership::{
     AdminReply, AdminRequest, Diverged, Hello, HelloReply, Invite, Join, Joined, MembershipQuery,
     MembershipReply, OverviewReply, OverviewRequest, Promise, Promised,
@@ -253,7 +254,7 @@ pub(crate) struct Received {}
 /// The message of a call.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct Request {
-    #[prost(oneof = "PeerRequest", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16")]
+    #[prost(oneof = "PeerRequest", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18")]
     pub(crate) body: Option<PeerRequest>,
 }
 
@@ -292,12 +293,16 @@ pub(crate) enum PeerRequest {
     Diverged(Diverged),
     #[prost(message, tag = "16")]
     StatsRequest(StatsRequest),
+    #[prost(message, tag = "17")]
+    Subscribers(Subscribers),
+    #[prost(message, tag = "18")]
+    KillScript(KillScript),
 }
 
 /// The answer to a call.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct Response {
-    #[prost(oneof = "PeerResponse", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13")]
+    #[prost(oneof = "PeerResponse", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14")]
     pub(crate) body: Option<PeerResponse>,
 }
 
@@ -330,6 +335,8 @@ pub(crate) enum PeerResponse {
     OverviewReply(OverviewReply),
     #[prost(message, tag = "13")]
     StatsReply(StatsReply),
+    #[prost(message, tag = "14")]
+    Accepted(Accepted),
 }
 
 /// A request on a stream of many. It has either `request` or `forward`.

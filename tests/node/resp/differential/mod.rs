@@ -5,17 +5,18 @@
 
 mod coverage;
 mod generate;
+mod messages;
 mod pair;
-mod peer;
 mod pools;
 mod reply;
 mod rule;
+mod scripts;
 mod templates;
 
 use self::coverage::Coverage;
 use self::generate::{Generator, Scope};
 use self::pair::{Difference, Pair, history};
-use self::peer::Redis;
+use crate::harness::redis::Redis;
 use crate::harness::require::skip;
 
 /// Each protocol alone and pipelined, with and without transactions.
@@ -58,10 +59,7 @@ fn strings_behave_as_in_redis() {
 /// Goal: the same holds for every data command and option, on keys of every type and in every database.
 #[test]
 fn all_types_behave_as_in_redis() {
-    let Some(program) = Redis::find("7.2") else {
-        return skip("redis-server 7.2 is not installed; `.ci/run tools` installs it");
-    };
-    let mut pair = Pair::start(&program);
+    let Some(mut pair) = Pair::with_redis_7_2() else { return };
     let coverage = compare(&mut pair, Scope::AllTypes, 64);
     let gaps = coverage.gaps(&mut pair.ours, &mut pair.theirs);
     assert!(gaps.is_empty(), "these commands and options need a template: {gaps:?}");

@@ -5,11 +5,12 @@ use std::path::Path;
 use tempfile::TempDir;
 
 use super::generate::words;
-use super::peer::Redis;
 use super::reply::{Outcome, Reply, ask, play};
 use super::rule::Rule;
 use crate::harness::Node;
 use crate::harness::link::{Link, Words};
+use crate::harness::redis::Redis;
+use crate::harness::require::skip;
 
 const DATABASES: usize = 16;
 
@@ -20,7 +21,7 @@ const SHOWN: usize = 400;
 pub(super) struct Pair {
     pub(super) ours: Link,
     pub(super) theirs: Link,
-    _servers: (Node, Redis, TempDir),
+    servers: (Node, Redis, TempDir),
 }
 
 impl Pair {
@@ -33,7 +34,21 @@ impl Pair {
             ("wal.durability", "interval"),
         ];
         let mut node = Node::start_with(&directory.path().join("data"), &settings);
-        Pair { ours: Link::to_node(&mut node), theirs: redis.connect(), _servers: (node, redis, directory) }
+        Pair { ours: Link::to_node(&mut node), theirs: redis.connect(), servers: (node, redis, directory) }
+    }
+
+    /// Starts both servers, if Redis 7.2 is installed.
+    pub(super) fn with_redis_7_2() -> Option<Pair> {
+        let program = Redis::find("7.2");
+        if program.is_none() {
+            skip("redis-server 7.2 is not installed; `.ci/run tools` installs it");
+        }
+        Some(Pair::start(&program?))
+    }
+
+    /// A further connection to each server.
+    pub(super) fn connect(&mut self) -> [Link; 2] {
+        [Link::to_node(&mut self.servers.0), self.servers.1.connect()]
     }
 
     pub(super) fn set_protocol(&mut self, protocol: u64) {
@@ -86,6 +101,7 @@ impl Pair {
                     "list" => (format!("LRANGE {key} 0 -1"), None),
                     "set" => (format!("SMEMBERS {key}"), Some("SSCAN")),
                     "zset" => (format!("ZRANGE {key} 0 -1 WITHSCORES"), Some("ZSCAN")),
+                    "stream" => (format!("XINFO STREAM {key} FULL COUNT 0"), None),
                     _ if key.starts_with("hll") => (format!("PFCOUNT {key}"), None),
                     _ => (format!("GET {key}"), None),
                 };

@@ -5,13 +5,13 @@ use crate::commands::{
     Failure, Keys, Output, Request, Requests, Spec, all, commands, find, glob, named, subcommands,
 };
 
-pub(super) fn every(output: &mut Output) -> Result<(), Failure> {
+pub(in crate::resp::control) fn every(output: &mut Output) -> Result<(), Failure> {
     output.array(commands().count());
     commands().for_each(|spec| describe(spec, output));
     Ok(())
 }
 
-pub(super) fn count(output: &mut Output) -> Result<(), Failure> {
+pub(in crate::resp::control) fn count(output: &mut Output) -> Result<(), Failure> {
     output.count(commands().count());
     Ok(())
 }
@@ -22,7 +22,7 @@ fn by_name(name: &[u8]) -> Option<&'static Spec> {
     named(&name).or_else(|| all().iter().find(|spec| spec.name.as_bytes() == name))
 }
 
-pub(super) fn info(request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
+pub(in crate::resp::control) fn info(request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
     if request.len() == 2 {
         return every(output);
     }
@@ -77,6 +77,15 @@ fn describe_keys(keys: &Keys, output: &mut Output) {
     output.set(keys.access.split(' ').count());
     keys.access.split(' ').for_each(|flag| output.simple(flag));
     output.bulk(b"begin_search");
+    if keys.are_streams {
+        output.map(2);
+        ["type", "keyword", "spec"].iter().for_each(|word| output.bulk(word.as_bytes()));
+        output.map(2);
+        ["keyword", "STREAMS", "startfrom"].iter().for_each(|word| output.bulk(word.as_bytes()));
+        output.integer(keys.first);
+        output.bulk(b"find_keys");
+        return step("range", &[("lastkey", -1), ("keystep", keys.step), ("limit", 2)], output);
+    }
     step("index", &[("index", keys.first)], output);
     output.bulk(b"find_keys");
     let Some(last) = keys.last else {
@@ -87,7 +96,7 @@ fn describe_keys(keys: &Keys, output: &mut Output) {
     step("range", &[("lastkey", last), ("keystep", keys.step), ("limit", 0)], output);
 }
 
-pub(super) fn docs(request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
+pub(in crate::resp::control) fn docs(request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
     let wanted: Vec<_> = match request.len() {
         2 => commands().collect(),
         _ => request.words(2).filter_map(by_name).collect(),
@@ -143,7 +152,7 @@ fn document_argument(argument: &Argument, output: &mut Output) {
     }
 }
 
-pub(super) fn list(request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
+pub(in crate::resp::control) fn list(request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
     let names = all().iter();
     let word = request.word(4);
     let names: Vec<_> = match request.len() {
@@ -164,7 +173,11 @@ pub(super) fn list(request: &Request<'_>, output: &mut Output) -> Result<(), Fai
 }
 
 /// The keys of the command in the arguments.
-pub(super) fn keys(request: &Request<'_>, with_flags: bool, output: &mut Output) -> Result<(), Failure> {
+pub(in crate::resp::control) fn keys(
+    request: &Request<'_>,
+    with_flags: bool,
+    output: &mut Output,
+) -> Result<(), Failure> {
     let inner = Requests::of(&request.words(2).collect::<Vec<_>>());
     let Some(inner) = inner.iter().next() else { return Err(Failure::SYNTAX) };
     let spec = find(&inner).map_err(|_| Failure::of("ERR Invalid command specified"))?;

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
 
-use super::keyspace::{list, visit};
 use super::topology::{Other, member_id, others, own_address, replicas};
 use crate::commands::{Failure, Output, Request};
 use crate::model::NodeId;
+use crate::resp::control::keyspace::{list, visit};
 use crate::resp::session::Session;
 use crate::service::ClusterView;
 
@@ -49,7 +49,7 @@ async fn copied(session: &Session, wanted: i64, timeout_ms: i64) -> Result<i64, 
     }
 }
 
-pub(super) async fn wait(
+pub(in crate::resp::control) async fn wait(
     session: &Session,
     request: &Request<'_>,
     output: &mut Output,
@@ -61,7 +61,7 @@ pub(super) async fn wait(
     Ok(())
 }
 
-pub(super) async fn wait_for_disks(
+pub(in crate::resp::control) async fn wait_for_disks(
     session: &Session,
     request: &Request<'_>,
     output: &mut Output,
@@ -81,7 +81,7 @@ pub(super) async fn wait_for_disks(
     Ok(())
 }
 
-pub(super) async fn role(session: &Session, output: &mut Output) -> Result<(), Failure> {
+pub(in crate::resp::control) async fn role(session: &Session, output: &mut Output) -> Result<(), Failure> {
     let view = session.shared.gate.kv()?.cluster(&session.principal()).await?;
     let others = replicas(session, &view);
     output.array(3);
@@ -97,7 +97,10 @@ pub(super) async fn role(session: &Session, output: &mut Output) -> Result<(), F
     Ok(())
 }
 
-pub(super) async fn cluster_info(session: &Session, output: &mut Output) -> Result<(), Failure> {
+pub(in crate::resp::control) async fn cluster_info(
+    session: &Session,
+    output: &mut Output,
+) -> Result<(), Failure> {
     let view = session.shared.gate.kv()?.cluster(&session.principal()).await?;
     let (state, served) = if view.node.leader.is_some() { ("ok", SLOTS) } else { ("fail", 0) };
     let (members, term) = (view.cluster.members.len(), view.node.term);
@@ -110,14 +113,14 @@ pub(super) async fn cluster_info(session: &Session, output: &mut Output) -> Resu
     Ok(())
 }
 
-pub(super) fn my_id(session: &Session, output: &mut Output) -> Result<(), Failure> {
+pub(in crate::resp::control) fn my_id(session: &Session, output: &mut Output) -> Result<(), Failure> {
     let node = session.shared.gate.kv()?.stats(&session.principal())?.node;
     output.bulk(member_id(&node, node.node).as_bytes());
     Ok(())
 }
 
 /// All nodes belong to one shard.
-pub(super) fn shard_id(session: &Session, output: &mut Output) -> Result<(), Failure> {
+pub(in crate::resp::control) fn shard_id(session: &Session, output: &mut Output) -> Result<(), Failure> {
     let node = session.shared.gate.kv()?.stats(&session.principal())?.node;
     output.bulk(member_id(&node, NodeId(0)).as_bytes());
     Ok(())
@@ -153,7 +156,7 @@ async fn shard(session: &Session) -> Result<Vec<Place>, Failure> {
     Ok(shard)
 }
 
-pub(super) async fn nodes(session: &Session, output: &mut Output) -> Result<(), Failure> {
+pub(in crate::resp::control) async fn nodes(session: &Session, output: &mut Output) -> Result<(), Failure> {
     let (shard, last) = (shard(session).await?, SLOTS - 1);
     let master = shard.first().map_or("-", |first| first.id.as_str());
     let line = |(n, Place { id, host, port, .. }): (usize, &Place)| match n {
@@ -164,7 +167,7 @@ pub(super) async fn nodes(session: &Session, output: &mut Output) -> Result<(), 
     Ok(())
 }
 
-pub(super) async fn slots(session: &Session, output: &mut Output) -> Result<(), Failure> {
+pub(in crate::resp::control) async fn slots(session: &Session, output: &mut Output) -> Result<(), Failure> {
     let shard = shard(session).await?;
     output.array(1);
     output.array(2 + shard.len());
@@ -180,7 +183,7 @@ pub(super) async fn slots(session: &Session, output: &mut Output) -> Result<(), 
     Ok(())
 }
 
-pub(super) async fn shards(session: &Session, output: &mut Output) -> Result<(), Failure> {
+pub(in crate::resp::control) async fn shards(session: &Session, output: &mut Output) -> Result<(), Failure> {
     let shard = shard(session).await?;
     output.array(1);
     output.map(2);
@@ -222,7 +225,7 @@ fn slot(key: &[u8]) -> u16 {
     crc % SLOTS
 }
 
-pub(super) fn key_slot(request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
+pub(in crate::resp::control) fn key_slot(request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
     output.integer(i64::from(slot(request.word(2))));
     Ok(())
 }
@@ -232,7 +235,7 @@ fn asked_slot(request: &Request<'_>) -> Result<u16, Failure> {
     slot.ok_or(Failure::of("ERR Invalid or out of range slot"))
 }
 
-pub(super) async fn count_keys_in_slot(
+pub(in crate::resp::control) async fn count_keys_in_slot(
     session: &Session,
     request: &Request<'_>,
     output: &mut Output,
@@ -243,7 +246,7 @@ pub(super) async fn count_keys_in_slot(
     Ok(())
 }
 
-pub(super) async fn keys_in_slot(
+pub(in crate::resp::control) async fn keys_in_slot(
     session: &Session,
     request: &Request<'_>,
     output: &mut Output,

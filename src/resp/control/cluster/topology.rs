@@ -7,11 +7,11 @@ use crate::resp::session::Session;
 use crate::service::{ClusterView, MemberStatus, Status};
 
 /// Another member.
-pub(super) struct Other<'a> {
-    pub(super) member: &'a MemberStatus,
-    pub(super) host: String,
+pub(in crate::resp::control) struct Other<'a> {
+    pub(in crate::resp::control) member: &'a MemberStatus,
+    pub(in crate::resp::control) host: String,
     /// Its port for Redis clients; 0 if it has none, or this node does not know it.
-    pub(super) port: u16,
+    pub(in crate::resp::control) port: u16,
 }
 
 impl Other<'_> {
@@ -21,13 +21,13 @@ impl Other<'_> {
     }
 
     /// Whether clients can be sent to it.
-    pub(super) fn is_reachable(&self) -> bool {
+    pub(in crate::resp::control) fn is_reachable(&self) -> bool {
         self.port > 0 && !self.is_silent()
     }
 }
 
 /// The other members.
-pub(super) fn others<'a>(session: &Session, view: &'a ClusterView) -> Vec<Other<'a>> {
+pub(in crate::resp::control) fn others<'a>(session: &Session, view: &'a ClusterView) -> Vec<Other<'a>> {
     let members = &view.cluster.members;
     let places = places(members.iter().map(|member| member.name.as_str()), session.client.local);
     let others = members.iter().zip(places).filter(|(member, _)| member.node != view.node.node);
@@ -42,14 +42,14 @@ pub(super) fn others<'a>(session: &Session, view: &'a ClusterView) -> Vec<Other<
 }
 
 /// The other members that are known to respond to the leader.
-pub(super) fn replicas<'a>(session: &Session, view: &'a ClusterView) -> Vec<Other<'a>> {
+pub(in crate::resp::control) fn replicas<'a>(session: &Session, view: &'a ClusterView) -> Vec<Other<'a>> {
     let mut others = others(session, view);
     others.retain(|other| other.member.silent.is_some() && !other.is_silent());
     others
 }
 
 /// Host and port at which the client reaches this node.
-pub(super) fn own_address(session: &Session) -> (String, u16) {
+pub(in crate::resp::control) fn own_address(session: &Session) -> (String, u16) {
     let local = session.client.local;
     match session.shared.advertise.as_deref().and_then(|address| usable(session, address)) {
         Some((host, port)) => (host.to_owned(), port),
@@ -83,7 +83,7 @@ fn places<'a>(names: impl Iterator<Item = &'a str>, own: SocketAddr) -> Vec<(&'a
 }
 
 /// Forty digits that identify a member of the cluster of `node`.
-pub(super) fn member_id(node: &Status, member: NodeId) -> String {
+pub(in crate::resp::control) fn member_id(node: &Status, member: NodeId) -> String {
     format!("{:032x}{:08x}", node.cluster, member.0)
 }
 

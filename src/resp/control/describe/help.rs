@@ -2,7 +2,7 @@
 
 use crate::commands::{Failure, Output, Request, named, subcommands};
 
-pub(super) fn help(request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
+pub(in crate::resp::control) fn help(request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
     let Some(container) = named(request.word(0)) else { return Err(Failure::SYNTAX) };
     let name = container.name.to_uppercase();
     let mut lines = vec![format!("{name} <subcommand> [<arg> [value] [opt] ...]. Subcommands are:")];

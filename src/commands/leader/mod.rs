@@ -1,0 +1,10 @@
+//! The state that only the leader has, for the commands that need it. None of it is replicated.
+
+mod census;
+mod context;
+mod watchdog;
+
+pub(crate) use census::{Census, REPORT_INTERVAL, Report};
+pub(crate) use context::Leader;
+pub use watchdog::ScriptConfig;
+pub(crate) use watchdog::{ScriptStops, Watchdog};

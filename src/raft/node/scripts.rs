@@ -1,0 +1,51 @@
+//! Scripts and pub/sub: the registry, and the requests to the leader that bypass the log.
+
+use std::sync::Arc;
+
+use tokio::time::Instant;
+
+use super::handle::Node;
+use crate::commands::{Report, ScriptConfig, ScriptStops};
+use crate::raft::peer::message::{KillScript, PeerRequest, PeerResponse};
+use crate::raft::read::Route;
+use crate::store::Registry;
+
+impl Node {
+    /// The registry as this node has it: the latest changes may be missing.
+    pub(crate) fn registry(&self) -> Arc<Registry> {
+        Arc::clone(self.group.replica.store.read().registry())
+    }
+
+    pub(crate) fn configure_scripts(&self, config: ScriptConfig) {
+        *self.group.batcher.scripts.config.lock() = config;
+    }
+
+    pub(crate) fn script_stops(&self) -> &ScriptStops {
+        &self.group.batcher.scripts.stops
+    }
+
+    /// Stops the script that runs on the leader. Returns whether there was one; `None` without an answer.
+    pub(crate) async fn kill_script(&self, deadline: Instant) -> Option<bool> {
+        match self.group.leader.find(deadline).await? {
+            Route::Here(_) => Some(self.group.batcher.scripts.kill()),
+            there => ask(there, PeerRequest::KillScript(KillScript {}), deadline).await,
+        }
+    }
+
+    /// Reports this node's subscribers. Returns whether the leader has taken the report.
+    pub(crate) async fn report_subscribers(&self, report: Report, deadline: Instant) -> bool {
+        match self.group.leader.find(deadline).await {
+            None => false,
+            Some(Route::Here(_)) => self.group.batcher.record_subscribers(self.group.leader.node, &report),
+            Some(there) => ask(there, PeerRequest::Subscribers(report.into()), deadline).await == Some(true),
+        }
+    }
+}
+
+async fn ask(route: Route, request: PeerRequest, deadline: Instant) -> Option<bool> {
+    let Route::There(_, leader) = route else { return None };
+    match leader.call(request, deadline.saturating_duration_since(Instant::now())).await {
+        Ok(PeerResponse::Accepted(accepted)) => Some(accepted.is_accepted),
+        _ => None,
+    }
+}

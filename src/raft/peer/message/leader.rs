@@ -1,0 +1,53 @@
+//! Requests about state that only the leader has, and that is not in the log. From level 4 on.
+
+use bytes::Bytes;
+
+use crate::commands::Report;
+use crate::model::Scope;
+
+/// A [`Report`] of the sender's subscribers.
+#[derive(Clone, PartialEq, prost::Message)]
+pub(crate) struct Subscribers {
+    #[prost(uint64, tag = "1")]
+    sequence: u64,
+    #[prost(message, repeated, tag = "2")]
+    counts: Vec<SubscriberCount>,
+}
+
+#[derive(Clone, PartialEq, prost::Message)]
+struct SubscriberCount {
+    #[prost(uint32, tag = "1")]
+    scope: u32,
+    #[prost(bytes = "bytes", tag = "2")]
+    name: Bytes,
+    #[prost(uint64, tag = "3")]
+    count: u64,
+}
+
+/// Stops the running script.
+#[derive(Clone, Copy, PartialEq, prost::Message)]
+pub(crate) struct KillScript {}
+
+/// Whether a request had its effect.
+#[derive(Clone, Copy, PartialEq, prost::Message)]
+pub(crate) struct Accepted {
+    #[prost(bool, tag = "1")]
+    pub(crate) is_accepted: bool,
+}
+
+impl From<Report> for Subscribers {
+    fn from(report: Report) -> Subscribers {
+        let count =
+            |(scope, name, count): (Scope, Bytes, u64)| SubscriberCount { scope: scope as u32, name, count };
+        Subscribers { sequence: report.sequence, counts: report.counts.into_iter().map(count).collect() }
+    }
+}
+
+impl From<Subscribers> for Report {
+    /// Skips the scopes that this version does not know.
+    fn from(message: Subscribers) -> Report {
+        let count =
+            |SubscriberCount { scope, name, count }| Some((*Scope::ALL.get(scope as usize)?, name, count));
+        Report { sequence: message.sequence, counts: message.counts.into_iter().filter_map(count).collect() }
+    }
+}

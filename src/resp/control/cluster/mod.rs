@@ -1,0 +1,5 @@
+//! The members of the cluster, as clients of Redis Cluster and Sentinel see them.
+
+pub(super) mod members;
+pub(super) mod sentinel;
+pub(super) mod topology;

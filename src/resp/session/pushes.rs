@@ -1,0 +1,117 @@
+//! The subscriptions and the tracking of a connection, and the pushes that they cause.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+
+use super::listening::{Listening, Tracking, TrackingMode};
+use super::state::Session;
+use crate::commands::{Call, Flags, Output, Protocol};
+use crate::model::Scope;
+use crate::service::{Error, Push, PushKind};
+
+impl Session {
+    /// Passes a read barrier, and joins the hub unless the connection has already.
+    pub(crate) async fn listen(&mut self) -> Result<&mut Listening, Error> {
+        let (kv, principal) = (self.shared.gate.kv()?, self.principal());
+        kv.prepare_listening(&principal).await?;
+        let (client, budget) = (&self.client, self.shared.gate.memory());
+        Ok(self.listening.get_or_insert_with(|| {
+            let listener = kv.listen(principal, Arc::clone(&client.mailbox), budget);
+            Box::new(Listening { listener, tracking: None, _busy: client.watch.begin(false) })
+        }))
+    }
+
+    /// Publishes the state for CLIENT LIST, and leaves the hub if nothing is left.
+    pub(crate) fn note_listening(&mut self) {
+        let counts =
+            Scope::ALL.map(|scope| self.listening.as_ref().map_or(0, |own| own.listener.names(scope).len()));
+        self.client.subscriptions.iter().zip(counts).for_each(|(shown, count)| shown.store(count, Relaxed));
+        let redirect = self.tracking().map_or(-1, |tracking| tracking.redirect.unwrap_or(0) as i64);
+        self.client.redirect.store(redirect, Relaxed);
+        if counts == [0; 3] && redirect < 0 {
+            self.listening = None;
+        }
+    }
+
+    /// Whether the connection takes only the commands of subscribers.
+    pub(crate) fn is_subscriber(&self) -> bool {
+        self.listening.is_some() && self.client.is_subscribed() && self.client.protocol.load(Relaxed) == 2
+    }
+
+    pub(crate) fn tracking(&self) -> Option<&Tracking> {
+        self.listening.as_ref()?.tracking.as_ref()
+    }
+
+    pub(crate) fn tracking_mut(&mut self) -> Option<&mut Tracking> {
+        self.listening.as_mut()?.tracking.as_mut()
+    }
+
+    /// The origin of its writes, or 0.
+    pub(crate) fn origin_of_writes(&self) -> u64 {
+        self.tracking().and_then(|tracking| tracking.origin).unwrap_or(0)
+    }
+
+    /// Tracks the keys that these commands are about to read. For a script, these are its declared keys.
+    pub(crate) fn track(&mut self, calls: &[Call<'_>]) {
+        let Some(Listening { listener, tracking: Some(tracking), .. }) = self.listening.as_deref_mut() else {
+            return;
+        };
+        let is_wanted = match (tracking.mode, tracking.caching.take()) {
+            (TrackingMode::Broadcast, _) => false,
+            (mode, caching) => caching.unwrap_or(mode != TrackingMode::OptIn),
+        };
+        let reads = |call: &&Call<'_>| call.spec.flags.has(Flags::READ_ONLY) || call.spec.scripting.is_some();
+        for Call { spec, request } in calls.iter().filter(|_| is_wanted).filter(reads) {
+            let positions = spec.declared_keys().flat_map(|keys| keys.positions(request));
+            listener.track(positions.map(|at| request.word(at)));
+        }
+    }
+
+    /// Writes the oldest pushes, until they have `max_bytes`. Call it only between two replies.
+    pub(crate) fn write_pushes(&self, max_bytes: usize, output: &mut Output) {
+        for push in self.client.mailbox.take(max_bytes) {
+            match (push.kind, self.tracking().and_then(|tracking| tracking.redirect)) {
+                (PushKind::Message(elements), _) => {
+                    output.push(usize::from(elements));
+                    output.encoded(push.bytes().clone());
+                }
+                (_, Some(target)) if !push.is_redirected => self.redirect(push, target, output),
+                _ => self.write_invalidation(&push, output),
+            }
+        }
+    }
+
+    fn redirect(&self, mut push: Push, target: u64, output: &mut Output) {
+        push.is_redirected = true;
+        match self.shared.clients.get(target) {
+            Some(client) => _ = client.mailbox.push(push),
+            None if output.protocol == Protocol::Three => {
+                output.push(2);
+                output.bulk(b"tracking-redir-broken");
+                output.integer(target as i64);
+            }
+            None => {}
+        }
+    }
+
+    fn write_invalidation(&self, push: &Push, output: &mut Output) {
+        match output.protocol {
+            Protocol::Three => {
+                output.push(2);
+                output.bulk(b"invalidate");
+            }
+            Protocol::Two if push.is_redirected && self.is_subscriber() => {
+                output.push(3);
+                output.bulk(b"message");
+                output.bulk(b"__redis__:invalidate");
+            }
+            // RESP2 has no other way to send it.
+            Protocol::Two => return,
+        }
+        if push.kind == PushKind::Flush {
+            return output.null();
+        }
+        output.array(1);
+        output.bulk(push.bytes());
+    }
+}

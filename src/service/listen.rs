@@ -1,0 +1,52 @@
+//! Lets connections join the [hub](super::pubsub).
+
+use std::pin::pin;
+use std::sync::Arc;
+
+use tokio::time::Instant;
+
+use super::error::Error;
+use super::kv::Kv;
+use super::memory::MemoryBudget;
+use super::pubsub::{Listener, Mailbox, PubSubStats};
+use crate::model::{Access, Notifications, Principal, Scope};
+use crate::raft::Consistency;
+
+impl Kv {
+    /// Passes a read barrier. A subscription that follows gets no message that was acknowledged before.
+    pub(crate) async fn prepare_listening(&self, principal: &Principal) -> Result<(), Error> {
+        let barrier = pin!(self.settle(principal, Consistency::Linearizable));
+        self.read_with_quorum(Instant::now(), Consistency::Linearizable, barrier).await
+    }
+
+    /// Adds a connection to the hub, after [`Kv::prepare_listening`]. All pushes together may take half as much memory as
+    /// `budget` has.
+    pub(crate) fn listen(
+        &self,
+        principal: Principal,
+        mailbox: Arc<Mailbox>,
+        budget: &MemoryBudget,
+    ) -> Listener {
+        let monitor = || self.watchers.monitor(&self.node, self.config.accounts.max_stale);
+        let max_queued_bytes = (budget.limit_bytes() / 2) as usize;
+        Listener::new(
+            (Arc::clone(&self.hub), self.node.clone()),
+            (principal, mailbox),
+            max_queued_bytes,
+            monitor,
+        )
+    }
+
+    /// Checks the right to subscribe. Patterns and notifications need none, because each message is checked.
+    pub(crate) fn may_subscribe(&self, principal: &Principal, scope: Scope, name: &[u8]) -> bool {
+        scope == Scope::Pattern
+            || Notifications::is_channel(name)
+            || self.node.known_accounts(|accounts, now| {
+                accounts.rights(principal, now).on_key(Access::Read, name).is_ok()
+            })
+    }
+
+    pub(crate) fn pubsub_stats(&self) -> PubSubStats {
+        self.hub.stats()
+    }
+}

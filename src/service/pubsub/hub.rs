@@ -1,0 +1,192 @@
+//! The hub of a node: follows the event feed and reports to the leader, for as long as it has clients.
+
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use tokio::sync::Notify;
+use tokio::time::{Duration, Instant, sleep, timeout_at};
+
+use super::routes::{Client, PubSubStats, Routes};
+use crate::commands::{REPORT_INTERVAL, Report};
+use crate::model::Role;
+use crate::raft::{AccountTotals, Node};
+use crate::service::watchers::Registration;
+
+/// How often the hub looks for a new leader, which has no counts yet.
+const LEADER_CHECK_INTERVAL: Duration = Duration::from_millis(100);
+
+/// A report is given up after this time.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The subscribers and tracking clients of a node.
+#[derive(Default)]
+pub(crate) struct Hub {
+    pub(super) state: Mutex<State>,
+    /// The sequence number of the next report; 0 if the leader may lack earlier ones.
+    sequence: tokio::sync::Mutex<u64>,
+    /// Notified when counts change and nobody reports them.
+    pub(super) changed: Notify,
+}
+
+#[derive(Default)]
+pub(super) struct State {
+    pub(super) routes: Routes,
+    /// The index of the next entry to dispatch; `None` while the task does not run.
+    next_index: Option<u64>,
+    /// The accounts from which the permits of the clients come.
+    accounts: Option<AccountTotals>,
+    last_id: u64,
+}
+
+impl Hub {
+    pub(in crate::service) fn stats(&self) -> PubSubStats {
+        self.state.lock().routes.stats()
+    }
+
+    /// Adds a client that has just passed a barrier, and returns its ID.
+    pub(super) fn join(
+        self: &Arc<Hub>,
+        node: &Node,
+        client: Client,
+        monitor: impl FnOnce() -> Registration,
+    ) -> u64 {
+        let mut state = self.state.lock();
+        if state.next_index.is_none() {
+            state.next_index = Some(node.feed_end().index);
+            tokio::spawn(Arc::clone(self).run(node.clone(), monitor()));
+        }
+        state.last_id += 1;
+        let id = state.last_id;
+        state.routes.clients.insert(id, client);
+        id
+    }
+
+    /// Dispatches all entries that this node has applied. Returns the index of the next one.
+    pub(super) async fn catch_up(&self, node: &Node) -> u64 {
+        let end = node.feed_end().index;
+        loop {
+            match self.state.lock().dispatch_next(node) {
+                Some(next) if next < end => {}
+                next => return next.unwrap_or(end),
+            }
+            tokio::task::coop::consume_budget().await;
+        }
+    }
+
+    /// Sends the changed counts to the leader. A heartbeat goes without any. A failure is made up for later.
+    pub(super) async fn report(&self, node: &Node, is_heartbeat: bool) {
+        let deadline = Instant::now() + REPORT_TIMEOUT;
+        let Ok(mut next) = timeout_at(deadline, self.sequence.lock()).await else { return };
+        let mut is_due = is_heartbeat;
+        loop {
+            // It stays 0 if the report fails or is cancelled.
+            let (sequence, counts) = {
+                let routes = &mut self.state.lock().routes;
+                if !is_due && !routes.has_unreported() {
+                    return;
+                }
+                if *next == 0 {
+                    routes.unreport_all();
+                }
+                (std::mem::take(&mut *next), routes.take_unreported())
+            };
+            is_due = !node.report_subscribers(Report { sequence, counts }, deadline).await;
+            if !is_due {
+                *next = sequence + 1;
+            }
+            if (is_due && sequence == 0) || Instant::now() >= deadline {
+                return;
+            }
+        }
+    }
+
+    async fn run(self: Arc<Hub>, node: Node, mut monitor: Registration) {
+        tokio::select! {
+            () = self.follow(&node, &mut monitor) => {}
+            () = self.keep_reporting(&node) => {}
+        }
+    }
+
+    /// Returns once the node has fallen behind.
+    async fn follow(&self, node: &Node, monitor: &mut Registration) {
+        while !monitor.is_behind() {
+            let next = self.catch_up(node).await;
+            tokio::select! {
+                () = node.feed_reached(next) => {}
+                () = monitor.changed() => {}
+            }
+        }
+        let mut state = self.state.lock();
+        state.routes.retain(|_| false);
+        state.stop();
+    }
+
+    /// Returns once there are no clients, and the leader knows it.
+    async fn keep_reporting(&self, node: &Node) {
+        let (mut leader, mut reported) = (node.contact().leader(), Instant::now());
+        loop {
+            tokio::select! {
+                () = self.changed.notified() => {}
+                () = sleep(LEADER_CHECK_INTERVAL) => {}
+            }
+            let is_new = std::mem::replace(&mut leader, node.contact().leader()) != leader;
+            // A leader that was just elected may reject the first report.
+            let has_failed = self.sequence.try_lock().is_ok_and(|next| *next == 0);
+            let is_due = is_new || has_failed || reported.elapsed() >= REPORT_INTERVAL;
+            let is_heartbeat = is_due && self.state.lock().routes.has_subscriptions();
+            self.report(node, is_heartbeat).await;
+            if is_due {
+                reported = Instant::now();
+            }
+            let mut state = self.state.lock();
+            let routes = &state.routes;
+            if routes.clients.is_empty() && !routes.has_subscriptions() && !routes.has_unreported() {
+                return state.stop();
+            }
+        }
+    }
+}
+
+impl State {
+    /// Dispatches the next entry that has events, if there is one. Returns the index after it.
+    fn dispatch_next(&mut self, node: &Node) -> Option<u64> {
+        let mut index = self.next_index?;
+        let found = node.feed_seek(&mut index);
+        self.refresh_permits(node);
+        match found {
+            Ok(Some(events)) => {
+                self.routes.dispatch(index, &events);
+                index += 1;
+            }
+            Ok(None) => {}
+            Err(_) => {
+                tracing::warn!(
+                    "this node has missed events, so it closes its subscribers and tracking clients"
+                );
+                self.routes.retain(|_| false);
+                index = node.feed_end().index;
+            }
+        }
+        self.next_index = Some(index);
+        self.next_index
+    }
+
+    fn refresh_permits(&mut self, node: &Node) {
+        if !node.has_users() && self.accounts.is_none() {
+            return;
+        }
+        node.known_accounts(|accounts, now| {
+            if self.accounts.replace(accounts.totals()) != Some(accounts.totals()) {
+                self.routes.retain(|client| {
+                    client.permit = accounts.rights(&client.principal, now).permit();
+                    client.permit.rights().as_role(Role::Reader).is_ok()
+                });
+            }
+        });
+    }
+
+    fn stop(&mut self) {
+        self.routes.tracked.clear_keys();
+        self.next_index = None;
+    }
+}

@@ -1,0 +1,135 @@
+//! The handle through which one connection subscribes and tracks keys.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use bytes::Bytes;
+
+use super::hub::Hub;
+use super::mailbox::Mailbox;
+use super::routes::Client;
+use crate::model::{Principal, Scope};
+use crate::raft::Node;
+use crate::service::watchers::Registration;
+
+/// The memory of a subscription or a prefix beside its name.
+const NAME_BYTES: usize = 400;
+
+/// A connection's place in the hub. Dropping it ends all its subscriptions and its tracking.
+pub(crate) struct Listener {
+    hub: Arc<Hub>,
+    node: Node,
+    id: u64,
+    names: [BTreeSet<Bytes>; Scope::ALL.len()],
+    prefixes: Vec<Bytes>,
+    bytes: usize,
+}
+
+impl Listener {
+    /// Joins the hub. `monitor` is called if the hub has to start its task.
+    pub(in crate::service) fn new(
+        (hub, node): (Arc<Hub>, Node),
+        (principal, mailbox): (Principal, Arc<Mailbox>),
+        max_queued_bytes: usize,
+        monitor: impl FnOnce() -> Registration,
+    ) -> Listener {
+        hub.state.lock().routes.max_queued_bytes = max_queued_bytes;
+        let permit = node.known_accounts(|accounts, now| accounts.rights(&principal, now).permit());
+        let id = hub.join(&node, Client { mailbox, principal, permit, tracking: None }, monitor);
+        Listener { hub, node, id, names: Default::default(), prefixes: Vec::new(), bytes: 0 }
+    }
+
+    pub(crate) fn names(&self, scope: Scope) -> &BTreeSet<Bytes> {
+        &self.names[scope as usize]
+    }
+
+    pub(crate) fn prefixes(&self) -> &[Bytes] {
+        &self.prefixes
+    }
+
+    /// The memory of its subscriptions and prefixes.
+    pub(crate) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// Delivers the messages of all entries that this node applies from now on.
+    pub(crate) fn subscribe(&mut self, scope: Scope, name: &[u8]) {
+        let name = Bytes::copy_from_slice(name);
+        if self.names[scope as usize].insert(name.clone()) {
+            self.bytes += NAME_BYTES + name.len();
+            let mut state = self.hub.state.lock();
+            // Under the lock, so that no later entry has been dispatched yet.
+            let from_index = self.node.feed_end().index;
+            state.routes.subscribe(self.id, (scope, &name), from_index);
+        }
+    }
+
+    pub(crate) fn unsubscribe(&mut self, scope: Scope, name: &[u8]) {
+        if let Some(name) = self.names[scope as usize].take(name) {
+            self.bytes -= NAME_BYTES + name.len();
+            self.hub.state.lock().routes.unsubscribe(self.id, (scope, &name));
+        }
+    }
+
+    /// Tells the leader about the changed subscriptions, so that PUBLISH and PUBSUB count them.
+    pub(crate) async fn report(&self) {
+        self.hub.report(&self.node, false).await;
+    }
+
+    /// Queues the pushes for all entries that this node has applied.
+    pub(crate) async fn catch_up(&self) {
+        self.hub.catch_up(&self.node).await;
+    }
+
+    /// Changes the login whose grants filter the pushes.
+    pub(crate) fn act_as(&self, principal: Principal) {
+        self.change(|client| {
+            client.principal = principal;
+            client.permit =
+                self.node.known_accounts(|accounts, now| accounts.rights(&principal, now).permit());
+        });
+    }
+
+    /// Turns tracking on, and adds prefixes. Writes with the origin `muted` invalidate nothing for this client.
+    pub(crate) fn start_tracking(&mut self, prefixes: Vec<Bytes>, muted: Option<u64>) {
+        self.change(|client| client.tracking = Some(muted));
+        let mut state = self.hub.state.lock();
+        for prefix in prefixes {
+            state.routes.tracked.add_prefix(&prefix, self.id);
+            self.bytes += NAME_BYTES + prefix.len();
+            self.prefixes.push(prefix);
+        }
+    }
+
+    pub(crate) fn stop_tracking(&mut self) {
+        self.change(|client| client.tracking = None);
+        let mut state = self.hub.state.lock();
+        for prefix in self.prefixes.drain(..) {
+            state.routes.tracked.remove_prefix(&prefix, self.id);
+            self.bytes -= NAME_BYTES + prefix.len();
+        }
+    }
+
+    /// Asks for one invalidation of each key. Call it before the keys are read.
+    pub(crate) fn track<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) {
+        let routes = &mut self.hub.state.lock().routes;
+        keys.for_each(|key| routes.tracked.add_key(key, self.id));
+        routes.shed_tracked_keys();
+    }
+
+    fn change(&self, change: impl FnOnce(&mut Client)) {
+        self.hub.state.lock().routes.clients.get_mut(&self.id).map(change);
+    }
+}
+
+impl Drop for Listener {
+    fn drop(&mut self) {
+        self.stop_tracking();
+        let routes = &mut self.hub.state.lock().routes;
+        routes.clients.remove(&self.id);
+        for scope in Scope::ALL {
+            self.names(scope).iter().for_each(|name| routes.unsubscribe(self.id, (scope, name)));
+        }
+        self.hub.changed.notify_one();
+    }
+}

@@ -1,0 +1,135 @@
+//! The pushes that wait for one connection.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::task::{Context, Poll};
+
+use bytes::Bytes;
+use futures_util::task::AtomicWaker;
+use parking_lot::Mutex;
+
+/// A client is closed when this many bytes wait for it. Redis has the same limit.
+const MAX_BACKLOG_BYTES: usize = 32 << 20;
+
+/// The memory of a push beside its bytes.
+const PUSH_BYTES: usize = 96;
+
+/// The content of a [`Push`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum PushKind {
+    /// This many encoded elements.
+    Message(u8),
+    /// The name of a key that has changed.
+    Invalidation,
+    /// All keys have changed.
+    Flush,
+}
+
+/// One push. Its receivers share its memory.
+#[derive(Clone)]
+pub(crate) struct Push {
+    pub(crate) kind: PushKind,
+    /// Whether another connection has passed this invalidation on.
+    pub(crate) is_redirected: bool,
+    content: Arc<Content>,
+}
+
+/// Bytes that count toward a total for as long as they exist.
+struct Content {
+    bytes: Bytes,
+    charged: usize,
+    total: Arc<AtomicUsize>,
+}
+
+/// The queue of a connection.
+pub(crate) struct Mailbox {
+    queue: Mutex<VecDeque<Push>>,
+    /// The bytes of the queue. Changes under its lock.
+    bytes: AtomicUsize,
+    waker: AtomicWaker,
+    /// Ends the connection.
+    close: Box<dyn Fn() + Send + Sync>,
+}
+
+impl Push {
+    pub(super) fn new(kind: PushKind, bytes: Bytes, receivers: usize, total: &Arc<AtomicUsize>) -> Push {
+        let charged = PUSH_BYTES + bytes.len() + receivers * size_of::<Push>();
+        total.fetch_add(charged, Ordering::Relaxed);
+        Push {
+            kind,
+            is_redirected: false,
+            content: Arc::new(Content { bytes, charged, total: Arc::clone(total) }),
+        }
+    }
+
+    pub(crate) fn bytes(&self) -> &Bytes {
+        &self.content.bytes
+    }
+
+    fn cost(&self) -> usize {
+        PUSH_BYTES + self.bytes().len()
+    }
+}
+
+impl Drop for Content {
+    fn drop(&mut self) {
+        self.total.fetch_sub(self.charged, Ordering::Relaxed);
+    }
+}
+
+impl Mailbox {
+    pub(crate) fn new(close: impl Fn() + Send + Sync + 'static) -> Mailbox {
+        let (queue, bytes, waker) = Default::default();
+        Mailbox { queue, bytes, waker, close: Box::new(close) }
+    }
+
+    /// Queues a push. Closes the connection and returns `false` if too much waits already.
+    pub(crate) fn push(&self, push: Push) -> bool {
+        let mut queue = self.queue.lock();
+        let backlog = self.bytes.fetch_add(push.cost(), Ordering::AcqRel);
+        queue.push_back(push);
+        drop(queue);
+        match backlog {
+            0 => self.waker.wake(),
+            1..MAX_BACKLOG_BYTES => {}
+            _ => self.close(),
+        }
+        backlog < MAX_BACKLOG_BYTES
+    }
+
+    /// The bytes that wait.
+    pub(crate) fn backlog(&self) -> usize {
+        self.bytes.load(Ordering::Acquire)
+    }
+
+    /// Ready while a push waits.
+    pub(crate) fn poll(&self, context: &mut Context<'_>) -> Poll<()> {
+        self.waker.register(context.waker());
+        if self.backlog() > 0 { Poll::Ready(()) } else { Poll::Pending }
+    }
+
+    /// Takes the oldest pushes, until they have `max_bytes`.
+    pub(crate) fn take(&self, max_bytes: usize) -> VecDeque<Push> {
+        let mut queue = self.queue.lock();
+        if self.backlog() <= max_bytes {
+            self.bytes.store(0, Ordering::Release);
+            return std::mem::take(&mut queue);
+        }
+        let (mut taken, mut bytes) = (VecDeque::new(), 0);
+        while bytes < max_bytes
+            && let Some(push) = queue.pop_front()
+        {
+            bytes += push.cost();
+            taken.push_back(push);
+        }
+        self.bytes.fetch_sub(bytes, Ordering::AcqRel);
+        taken
+    }
+
+    /// Ends the connection, and frees the pushes.
+    pub(super) fn close(&self) {
+        (self.close)();
+        drop(self.take(usize::MAX));
+    }
+}

@@ -1,0 +1,219 @@
+//! The clients of this node with their subscriptions, and the dispatch of one entry's events to them.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use bytes::Bytes;
+
+use super::mailbox::{Mailbox, Push, PushKind};
+use super::tracking::Tracked;
+use crate::commands::{Output, Protocol, glob};
+use crate::model::{Access, Cause, Message, Principal, Scope};
+use crate::raft::{Events, Permit};
+
+/// A report ends with the name at which it reaches this size.
+const REPORT_BYTES: usize = 256 << 10;
+
+/// A connection that subscribes or tracks.
+pub(super) struct Client {
+    pub(super) mailbox: Arc<Mailbox>,
+    pub(super) principal: Principal,
+    pub(super) permit: Permit,
+    /// `Some` while it tracks keys, with the origin of its own writes if it wants no invalidations for them.
+    pub(super) tracking: Option<Option<u64>>,
+}
+
+/// Counts of this node.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct PubSubStats {
+    /// Names that have subscribers, by [`Scope`].
+    pub(crate) names: [usize; Scope::ALL.len()],
+    pub(crate) subscribers: usize,
+    pub(crate) trackers: usize,
+    pub(crate) tracked_keys: usize,
+    /// Messages and invalidations that were queued for a client.
+    pub(crate) pushes: u64,
+    /// Clients that were closed because they read too slowly.
+    pub(crate) slow_clients: u64,
+}
+
+/// The subscribers of a name, each with the log index from which it gets messages.
+type Subscribers = BTreeMap<u64, u64>;
+
+/// Everything that decides who gets a push.
+#[derive(Default)]
+pub(super) struct Routes {
+    pub(super) clients: HashMap<u64, Client>,
+    pub(super) tracked: Tracked,
+    subscriptions: [HashMap<Bytes, Subscribers>; Scope::ALL.len()],
+    /// The names whose counts the leader does not have.
+    unreported: BTreeSet<(Scope, Bytes)>,
+    queued_bytes: Arc<AtomicUsize>,
+    /// Memory for the pushes of all clients. Beyond it, the client with the largest backlog is closed.
+    pub(super) max_queued_bytes: usize,
+    pushes: u64,
+    slow_clients: u64,
+}
+
+impl Routes {
+    pub(super) fn subscribe(&mut self, client: u64, (scope, name): (Scope, &Bytes), from_index: u64) {
+        self.subscriptions[scope as usize].entry(name.clone()).or_default().insert(client, from_index);
+        self.unreported.insert((scope, name.clone()));
+    }
+
+    pub(super) fn unsubscribe(&mut self, client: u64, (scope, name): (Scope, &Bytes)) {
+        let names = &mut self.subscriptions[scope as usize];
+        let Some(subscribers) = names.get_mut(name) else { return };
+        subscribers.remove(&client);
+        if subscribers.is_empty() {
+            names.remove(name);
+        }
+        self.unreported.insert((scope, name.clone()));
+    }
+
+    pub(super) fn has_subscriptions(&self) -> bool {
+        self.subscriptions.iter().any(|names| !names.is_empty())
+    }
+
+    pub(super) fn has_unreported(&self) -> bool {
+        !self.unreported.is_empty()
+    }
+
+    /// Starts the reports anew.
+    pub(super) fn unreport_all(&mut self) {
+        let names =
+            |scope: Scope| self.subscriptions[scope as usize].keys().map(move |name| (scope, name.clone()));
+        self.unreported = Scope::ALL.into_iter().flat_map(names).collect();
+    }
+
+    /// The counts for the next report.
+    pub(super) fn take_unreported(&mut self) -> Vec<(Scope, Bytes, u64)> {
+        let (mut counts, mut bytes) = (Vec::new(), 0);
+        while bytes < REPORT_BYTES
+            && let Some((scope, name)) = self.unreported.pop_first()
+        {
+            bytes += name.len() + size_of::<(Scope, Bytes, u64)>();
+            let count = self.subscriptions[scope as usize].get(&name).map_or(0, Subscribers::len);
+            counts.push((scope, name, count as u64));
+        }
+        counts
+    }
+
+    pub(super) fn stats(&self) -> PubSubStats {
+        let subscribers = self.subscriptions.iter().flat_map(HashMap::values).flat_map(Subscribers::keys);
+        PubSubStats {
+            names: self.subscriptions.each_ref().map(HashMap::len),
+            subscribers: subscribers.collect::<BTreeSet<_>>().len(),
+            trackers: self.clients.values().filter(|client| client.tracking.is_some()).count(),
+            tracked_keys: self.tracked.key_count(),
+            pushes: self.pushes,
+            slow_clients: self.slow_clients,
+        }
+    }
+
+    /// Closes the clients for which `is_kept` is false. They get no further push.
+    pub(super) fn retain(&mut self, mut is_kept: impl FnMut(&mut Client) -> bool) {
+        self.clients.extract_if(|_, client| !is_kept(client)).for_each(|(_, client)| client.mailbox.close());
+    }
+
+    /// Queues the pushes for the entry at `index`.
+    pub(super) fn dispatch(&mut self, index: u64, events: &Events) {
+        for (number, header) in events.headers().iter().enumerate() {
+            if header.cause == Cause::Clear {
+                self.flush();
+            } else {
+                let key = events.key(header);
+                let mut clients = self.tracked.take_key(key);
+                clients.extend(self.tracked.broadcast(key));
+                self.invalidate(key, &clients, events.origin(number));
+            }
+        }
+        for (message, key) in events.messages() {
+            self.publish(index, message, key.as_ref().unwrap_or(&message.channel));
+        }
+    }
+
+    /// Invalidates keys until the others fit into their memory.
+    pub(super) fn shed_tracked_keys(&mut self) {
+        while let Some(key) = self.tracked.excess() {
+            let clients = self.tracked.take_key(&key);
+            self.invalidate(&key, &clients, 0);
+        }
+    }
+
+    fn invalidate(&mut self, key: &[u8], clients: &BTreeSet<u64>, origin: u64) {
+        if !clients.is_empty() {
+            let wants = |client: &Client| {
+                client.tracking.is_some_and(|own| own != Some(origin)) && client.may_read(key)
+            };
+            let ids: Vec<_> = clients.iter().copied().collect();
+            self.send((PushKind::Invalidation, Bytes::copy_from_slice(key)), &ids, wants);
+        }
+    }
+
+    fn flush(&mut self) {
+        self.tracked.clear_keys();
+        let ids: Vec<_> = self.clients.keys().copied().collect();
+        self.send((PushKind::Flush, Bytes::new()), &ids, |client| client.tracking.is_some());
+    }
+
+    /// A receiver needs the right to read `subject`.
+    fn publish(&mut self, index: u64, message: &Message, subject: &[u8]) {
+        let Message { is_sharded, channel, payload } = message;
+        let due = |subscribers: &Subscribers| -> Vec<u64> {
+            subscribers.iter().filter(|(_, from)| **from <= index).map(|(id, _)| *id).collect()
+        };
+        let (scope, kind) =
+            if *is_sharded { (Scope::Shard, "smessage") } else { (Scope::Channel, "message") };
+        let direct = self.subscriptions[scope as usize].get(channel);
+        let mut groups = Vec::from_iter(direct.map(|subscribers| (None, due(subscribers))));
+        if !is_sharded {
+            let patterns = self.subscriptions[Scope::Pattern as usize].iter();
+            let matching = patterns.filter(|(pattern, _)| glob::matches(pattern, channel));
+            groups.extend(matching.map(|(pattern, subscribers)| (Some(pattern.clone()), due(subscribers))));
+        }
+        for (pattern, ids) in groups {
+            let content = match &pattern {
+                Some(pattern) => encode(&[b"pmessage", pattern, channel, payload]),
+                None => encode(&[kind.as_bytes(), channel, payload]),
+            };
+            self.send(content, &ids, |client| client.may_read(subject));
+        }
+    }
+
+    fn send(&mut self, (kind, bytes): (PushKind, Bytes), ids: &[u64], wants: impl Fn(&Client) -> bool) {
+        let push = Push::new(kind, bytes, ids.len(), &self.queued_bytes);
+        for id in ids {
+            let Some(client) = self.clients.get(id).filter(|client| wants(client)) else { continue };
+            self.pushes += 1;
+            if !client.mailbox.push(push.clone()) {
+                self.close_slow(*id);
+            }
+        }
+        drop(push);
+        while self.queued_bytes.load(Ordering::Relaxed) > self.max_queued_bytes {
+            let backlogs = self.clients.iter().map(|(id, client)| (client.mailbox.backlog(), *id));
+            let Some((1.., slowest)) = backlogs.max() else { break };
+            self.close_slow(slowest);
+        }
+    }
+
+    fn close_slow(&mut self, id: u64) {
+        self.clients.remove(&id).into_iter().for_each(|client| client.mailbox.close());
+        self.slow_clients += 1;
+    }
+}
+
+impl Client {
+    fn may_read(&self, name: &[u8]) -> bool {
+        self.permit.rights().on_key(Access::Read, name).is_ok()
+    }
+}
+
+/// Encodes the elements of a message. They are the same in both protocols.
+fn encode(elements: &[&[u8]]) -> (PushKind, Bytes) {
+    let mut output = Output::new(Protocol::Two);
+    elements.iter().for_each(|element| output.bulk(element));
+    (PushKind::Message(elements.len() as u8), output.into_bytes())
+}

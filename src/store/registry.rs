@@ -1,0 +1,165 @@
+//! The registry: the scripts of a cluster, and its notification setting.
+//!
+//! Pinned scripts stay until a flush, so the leader rejects one that does not fit. Cached scripts leave in the order
+//! of their arrival. Clients send a script again after `NOSCRIPT`.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+
+use bytes::Bytes;
+
+use super::hash::{value_hash, words};
+use crate::model::{Notifications, RegistryChange, sha1_hex};
+
+/// Limits of the pinned scripts.
+pub(crate) const MAX_PINNED_SCRIPTS: usize = 20_000;
+pub(crate) const MAX_PINNED_BYTES: usize = 32 << 20;
+
+/// Limits of the cached scripts. Replicas must agree on them.
+const MAX_CACHED_SCRIPTS: usize = 1_000;
+const MAX_CACHED_BYTES: usize = 8 << 20;
+
+/// Replicated state that is neither a key nor an account.
+#[derive(Clone, Default)]
+pub(crate) struct Registry {
+    scripts: BTreeMap<Arc<str>, Script>,
+    /// The names of the cached scripts, oldest first.
+    cached: VecDeque<Arc<str>>,
+    /// The bytes of the cached scripts, and of the pinned ones.
+    bytes: [usize; 2],
+    /// The sum of the hashes of the scripts.
+    hash: u64,
+    notifications: Notifications,
+}
+
+#[derive(Clone)]
+pub(crate) struct Script {
+    pub(crate) source: Bytes,
+    pub(crate) is_pinned: bool,
+}
+
+impl Script {
+    fn hash(&self) -> u64 {
+        words([value_hash(&self.source), u64::from(self.is_pinned)])
+    }
+}
+
+impl Registry {
+    /// The script with this SHA-1 in lower-case digits.
+    pub(crate) fn script(&self, sha: &str) -> Option<&Script> {
+        self.scripts.get(sha)
+    }
+
+    pub(crate) fn script_count(&self) -> usize {
+        self.scripts.len()
+    }
+
+    pub(crate) fn script_bytes(&self) -> usize {
+        self.bytes.iter().sum()
+    }
+
+    /// Whether a further script of this length can be pinned.
+    pub(crate) fn can_pin(&self, bytes: usize) -> bool {
+        self.scripts.len() - self.cached.len() < MAX_PINNED_SCRIPTS
+            && self.bytes[1] + bytes <= MAX_PINNED_BYTES
+    }
+
+    pub(crate) fn notifications(&self) -> Notifications {
+        self.notifications
+    }
+
+    /// Its part of the state hash. That of an empty registry is 0, as at the feature levels that have none.
+    pub(super) fn hash(&self) -> u64 {
+        let setting = Some(self.notifications).filter(|setting| *setting != Notifications::default());
+        self.hash.wrapping_add(setting.map_or(0, |setting| value_hash(setting.to_string().as_bytes())))
+    }
+
+    pub(super) fn apply(&mut self, change: &RegistryChange) {
+        match change {
+            RegistryChange::AddScript { source, is_pinned } => self.add(source, *is_pinned),
+            RegistryChange::FlushScripts => {
+                *self = Registry { notifications: self.notifications, ..Registry::default() }
+            }
+            RegistryChange::Notifications(setting) => self.notifications = *setting,
+        }
+    }
+
+    /// The changes that make this registry from an empty one.
+    pub(crate) fn changes(&self) -> impl Iterator<Item = RegistryChange> {
+        let pinned = self.scripts.values().filter(|script| script.is_pinned);
+        let scripts = pinned.chain(self.cached.iter().filter_map(|sha| self.script(sha)));
+        let setting = Some(self.notifications).filter(|setting| *setting != Notifications::default());
+        scripts
+            .map(|script| RegistryChange::AddScript {
+                source: script.source.clone(),
+                is_pinned: script.is_pinned,
+            })
+            .chain(setting.map(RegistryChange::Notifications))
+    }
+
+    fn add(&mut self, source: &[u8], is_pinned: bool) {
+        let sha = Arc::<str>::from(sha1_hex(source));
+        match self.script(&sha) {
+            Some(known) if known.is_pinned || !is_pinned => return,
+            Some(_) => self.remove_cached(&sha),
+            None => {}
+        }
+        // A copy, because the source shares the memory of a whole request.
+        let script = Script { source: Bytes::copy_from_slice(source), is_pinned };
+        self.hash = self.hash.wrapping_add(script.hash());
+        self.bytes[usize::from(is_pinned)] += source.len();
+        self.cached.extend((!is_pinned).then(|| Arc::clone(&sha)));
+        self.scripts.insert(sha, script);
+        while (self.cached.len() > MAX_CACHED_SCRIPTS || self.bytes[0] > MAX_CACHED_BYTES)
+            && let Some(oldest) = self.cached.front().cloned()
+        {
+            self.remove_cached(&oldest);
+        }
+    }
+
+    fn remove_cached(&mut self, sha: &str) {
+        let Some(script) = self.scripts.remove(sha) else { return };
+        let position = self.cached.iter().position(|cached| **cached == *sha);
+        self.cached.remove(position.expect("a cached script is in the queue"));
+        self.hash = self.hash.wrapping_sub(script.hash());
+        self.bytes[0] -= script.source.len();
+    }
+}
+
+impl std::fmt::Debug for Registry {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "Registry({} scripts)", self.scripts.len())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn add(registry: &mut Registry, number: usize, is_pinned: bool) {
+        registry.apply(&RegistryChange::AddScript { source: format!("return {number}").into(), is_pinned });
+    }
+
+    fn has(registry: &Registry, number: usize) -> bool {
+        registry.script(&sha1_hex(format!("return {number}").as_bytes())).is_some()
+    }
+
+    /// Goal: a flood of cached scripts displaces no pinned one, and a restored registry displaces the same ones.
+    #[test]
+    fn only_the_oldest_cached_scripts_are_displaced() {
+        let mut registry = Registry::default();
+        (0..MAX_CACHED_SCRIPTS).for_each(|number| add(&mut registry, number, false));
+        add(&mut registry, 0, true);
+        add(&mut registry, 0, false);
+        let mut restored = Registry::default();
+        registry.changes().for_each(|change| restored.apply(&change));
+        for registry in [&mut registry, &mut restored] {
+            (5_000..5_003).for_each(|number| add(registry, number, false));
+            assert_eq!([0, 1, 2, 3].map(|number| has(registry, number)), [true, false, false, true]);
+            assert_eq!(registry.script_count(), MAX_CACHED_SCRIPTS + 1);
+        }
+        assert_eq!(registry.hash(), restored.hash());
+        registry.apply(&RegistryChange::FlushScripts);
+        assert_eq!((registry.hash(), registry.script_bytes()), (0, 0));
+    }
+}

@@ -1,0 +1,61 @@
+//! The parts of a view beside its keys: the registry, messages and notifications. Only a round has them.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+
+use super::entry::Fault;
+use super::state::View;
+use crate::model::{Access, Key, Message, Mutation, Notifications, RegistryChange, Signal};
+use crate::store::accounts::Rights;
+use crate::store::registry::Registry;
+
+impl View<'_> {
+    pub(in crate::store) fn share_registry(&mut self, registry: &Arc<Registry>) {
+        self.stored_registry = Some(Arc::clone(registry));
+        self.registry = Some(Arc::clone(registry));
+    }
+
+    /// The rights of the acting principal.
+    pub(crate) fn rights(&self) -> Rights<'_> {
+        self.permit.rights()
+    }
+
+    pub(crate) fn registry(&self) -> &Registry {
+        self.registry.as_ref().expect("the view is that of a round")
+    }
+
+    /// The notification setting. It is off outside a round.
+    pub(crate) fn notifications(&self) -> Notifications {
+        self.registry.as_ref().map(|registry| registry.notifications()).unwrap_or_default()
+    }
+
+    /// The caller checks rights and limits.
+    pub(crate) fn change_registry(&mut self, change: RegistryChange) {
+        self.mutate(Mutation::Registry(change));
+    }
+
+    /// Grants cover a channel as they cover the key of that name.
+    pub(crate) fn publish(&mut self, message: Message) -> Result<(), Fault> {
+        self.authorize(Access::Write, &message.channel)?;
+        self.mutate(Mutation::Signal(Signal::Publish(message)));
+        Ok(())
+    }
+
+    pub(crate) fn notify(&mut self, key: Key, event: &'static str) {
+        self.mutate(Mutation::Signal(Signal::Notify { key, event: Bytes::from_static(event.as_bytes()) }));
+    }
+
+    /// Names the origin of the mutations up to [`View::end_origin`].
+    pub(crate) fn begin_origin(&mut self, origin: u64) {
+        self.mutate(Mutation::Signal(Signal::Origin(origin)));
+    }
+
+    /// Leaves no trace if there were no mutations.
+    pub(crate) fn end_origin(&mut self) {
+        match self.mutations.pop_if(|last| matches!(last, Mutation::Signal(Signal::Origin(_)))) {
+            Some(unused) => self.log_bytes -= unused.size(),
+            None => self.mutate(Mutation::Signal(Signal::Origin(0))),
+        }
+    }
+}
