@@ -65,14 +65,20 @@ fn connections_to_a_failing_member_back_off() {
     const ATTEMPTS: usize = 40;
     // Entries and heartbeats each wait at least 250 ms from their fifth failure on.
     const MINIMUM: Duration = Duration::from_secs(3);
+    // A heartbeat whose connection breaks counts as unanswered, and those are not delayed at first.
+    const UNDELAYED: Duration = Duration::from_secs(2);
     let mut group = Group::at(Cluster::of(3, 3));
     group.start_all(0..3);
     let away = group.roles().1[0];
     group.kill(away);
     group.write();
-    let started = Instant::now();
+    let bound = Instant::now();
     let listener = TcpListener::bind(group.places.peers[away]).expect("its port is free");
     listener.set_nonblocking(true).expect("a socket");
+    while bound.elapsed() < UNDELAYED {
+        eventually("the leader connects", || listener.accept().ok());
+    }
+    let started = Instant::now();
     for _ in 0..ATTEMPTS {
         eventually("the leader connects", || listener.accept().ok());
     }
