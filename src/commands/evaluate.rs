@@ -147,13 +147,14 @@ impl Evaluation<'_, '_> {
         if has_origin {
             self.view.begin_origin(self.terms.origin);
         }
+        let mut drains = true;
         for (n, call) in calls.iter().enumerate() {
             if n > 0 && (self.pace)(self.view) == Pace::Stop {
                 return Err(Setback::Failed(Failure::of(
                     "ERR the transaction timed out and changed nothing",
                 )));
             }
-            self.run(call)?;
+            drains &= self.run(call)?;
             if (self.output.wanted_bytes() - start) as u64 > MAX_READ_BYTES {
                 return Err(Fault::TooMuchWork.into());
             }
@@ -161,22 +162,24 @@ impl Evaluation<'_, '_> {
         if has_origin {
             self.view.end_origin();
         }
-        self.view.check_space(self.terms.free_bytes)?;
+        self.view.check_space(self.terms.free_bytes, drains)?;
         if self.output.is_overfull() {
             return Err(Setback::Memory(self.output.wanted_bytes() - start));
         }
         Ok(())
     }
 
-    fn run(&mut self, call: &Call<'_>) -> Result<(), Setback> {
+    /// Returns whether the command may use the reserve of a full store.
+    fn run(&mut self, call: &Call<'_>) -> Result<bool, Setback> {
         let (start, wanted_bytes) = (self.output.end(), self.output.wanted_bytes());
         let mutations = self.view.mutations().len();
         self.view.lookups = Lookups::default();
         let result = match call.spec.scripting {
             Some(scripting) => script::run((call, scripting), self.view, self.leader, &mut self.output),
-            None => dispatch(call, self.view, self.leader, &mut self.output),
+            None => dispatch(call, self.view, self.leader, &mut self.output).map(|()| call.spec.drains()),
         };
         self.view.check()?;
+        let drains = !matches!(result, Ok(false));
         if let Err(failure) = result {
             if self.view.mutations().len() > mutations {
                 // A command that fails has no effect.
@@ -190,6 +193,6 @@ impl Evaluation<'_, '_> {
             self.counts.misses += self.view.lookups.misses;
         }
         self.ends.push(self.output.end() as u32);
-        Ok(())
+        Ok(drains)
     }
 }

@@ -27,23 +27,26 @@ struct Server<'a, 'v> {
     leader: &'a Leader<'a>,
     database: Database,
     is_read_only: bool,
+    /// Whether the script may use the reserve of a full store. As in Redis, its first write decides.
+    drains: Option<bool>,
     /// The reason for [`Stop::Host`].
     failure: Option<Failure>,
 }
 
+/// Returns whether the script may use the reserve of a full store.
 pub(super) fn run(
     (call, scripting): (&Call<'_>, Scripting),
     view: &mut View<'_>,
     leader: Option<&Leader<'_>>,
     output: &mut Output,
-) -> Result<(), Failure> {
+) -> Result<bool, Failure> {
     admit(call, view)?;
     let (request, leader) = (&call.request, leader.ok_or(Failure::NOT_HERE)?);
     view.rights().as_role(Role::Reader).map_err(Fault::Denied)?;
     if scripting == Scripting::Load {
         let is_pinned = view.rights().as_role(Role::Editor).is_ok();
         output.bulk(add(request.share(2), is_pinned, view, leader)?.as_bytes());
-        return Ok(());
+        return Ok(true);
     }
     let is_named = scripting == Scripting::BySha;
     if is_named && request.word(1).len() != 40 {
@@ -58,11 +61,14 @@ pub(super) fn run(
     } else {
         (add(request.share(1), false, view, leader)?, request.share(1))
     };
-    let is_read_only = call.spec.flags.has(Flags::READ_ONLY) || lua::header(&source)?.no_writes;
-    let mut server = Server { view, leader, database: request.database, is_read_only, failure: None };
+    let header = lua::header(&source)?;
+    let is_read_only = call.spec.flags.has(Flags::READ_ONLY) || header.no_writes;
+    let drains = header.allow_oom.then_some(true);
+    let mut server = Server { view, leader, database: request.database, is_read_only, drains, failure: None };
     let script = Invocation { sha: &sha, source: &source, keys, arguments };
     let ended = lua::run(&script, leader.scripts.max_memory_bytes, &mut server, output);
-    ended.map_err(|stop| server.failure.take().unwrap_or_else(|| stopped(stop, leader)))
+    ended.map_err(|stop| server.failure.take().unwrap_or_else(|| stopped(stop, leader)))?;
+    Ok(server.drains.unwrap_or(true))
 }
 
 fn key_count(request: &Request<'_>) -> Result<usize, Failure> {
@@ -123,7 +129,12 @@ impl Server<'_, '_> {
             output.simple("OK");
             return Ok(());
         }
-        dispatch(&Call { spec, request }, self.view, Some(self.leader), output)
+        let mutations = self.view.mutations().len();
+        dispatch(&Call { spec, request }, self.view, Some(self.leader), output)?;
+        if spec.writes() && self.view.mutations().len() > mutations {
+            self.drains.get_or_insert(spec.drains());
+        }
+        Ok(())
     }
 
     fn stop(&mut self, failure: Failure) -> Stop {

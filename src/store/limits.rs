@@ -4,6 +4,9 @@ use super::level::MAX_KEYS;
 use crate::model::Settings;
 use crate::store::keyspace::Totals;
 
+/// The reserve for draining a full store is this fraction of each limit. Only the leader reads it, so it needs no level.
+const RESERVE_DIVISOR: u64 = 16;
+
 /// Limits on the store as a whole.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
@@ -21,6 +24,17 @@ impl Limits {
             max_bytes: or(settings.max_bytes, u64::MAX),
             max_keys: or(settings.max_keys, MAX_KEYS).min(MAX_KEYS),
         }
+    }
+
+    /// The limits for commands that drain a `noeviction` store. Taking a job adds data before finishing it frees more.
+    pub(super) fn with_reserve(self) -> Limits {
+        let raise = |limit: u64| limit.saturating_add(limit.div_ceil(RESERVE_DIVISOR));
+        Limits { max_bytes: raise(self.max_bytes), max_keys: raise(self.max_keys).min(MAX_KEYS) }
+    }
+
+    /// Raises the limits to `totals`, so that a store above them may stay as large as it is.
+    pub(super) fn at_least(self, totals: Totals) -> Limits {
+        Limits { max_bytes: self.max_bytes.max(totals.bytes), max_keys: self.max_keys.max(totals.keys) }
     }
 }
 

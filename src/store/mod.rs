@@ -13,7 +13,8 @@
 //! 2. An entry is in exactly one slot of its database, in the index and in one of the two lists. It is in the order of deadlines if and
 //!    only if it has a deadline (except while a search for victims has set it aside). Only `keyspace` changes these.
 //! 3. Versions, recencies and slots of entries are unique. Revision and recency never fall.
-//! 4. Accounted bytes and keys never exceed the effective limits when a transaction ends (asserted).
+//! 4. Accounted bytes and keys never exceed the effective limits when a transaction ends (asserted). Only a round that
+//!    drains a `noeviction` store can raise these limits, by a bounded reserve.
 //! 5. An entry whose deadline is at or before `now` is absent to every command and read.
 //! 6. No call does more than a constant amount of work beyond its own commands, touches and the evictions that its
 //!    own bytes need.

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use super::effects::Effects;
 use super::hash::words;
 use super::level::SWEEP_STEPS;
-use super::limits::Need;
+use super::limits::{Limits, Need};
 use super::state::Store;
 use super::view::{Fault, HEAVY_ELEMENTS, Source, Space, Stored, Value, View};
 use super::write::Target;
@@ -67,7 +67,11 @@ impl Store {
 
     /// The view of a round at `now`. The store must not change until the round is proposed.
     pub(crate) fn round_view<'a>(&self, now: Timestamp, source: Source<'a>) -> View<'a> {
-        let mut space = Space { limits: Some(self.limits(&self.settings)), ..self.space() };
+        let limits = match self.settings.eviction {
+            Eviction::NoEviction => Limits::targets(&self.settings),
+            _ => self.limits(&self.settings),
+        };
+        let mut space = Space { limits: Some(limits), ..self.space() };
         for keyspace in self.databases.iter() {
             space.evictable[keyspace.database.index()] = match self.settings.eviction {
                 Eviction::Lru => keyspace.totals,

@@ -364,11 +364,7 @@ impl Store {
     /// The limits in force under `settings`. While the totals are above a lowered target, they are the limit. It sinks
     /// with them, and rises only with the target.
     pub(super) fn limits(&self, settings: &Settings) -> Limits {
-        let targets = Limits::targets(settings);
-        Limits {
-            max_bytes: targets.max_bytes.max(self.databases.totals().bytes),
-            max_keys: targets.max_keys.max(self.databases.totals().keys),
-        }
+        Limits::targets(settings).at_least(self.databases.totals())
     }
 
     /// The entry whose deadline comes first, if it is past.

@@ -138,7 +138,7 @@ fn evaluate(store: &Store, at: Timestamp, units: &[Vec<Step>]) -> (Round, BTreeM
         let before = show(&mut view);
         view.begin();
         unit.iter().for_each(|step| _ = run(&mut view, step));
-        if view.check().and_then(|()| view.check_space(u64::MAX)).is_err() {
+        if view.check().and_then(|()| view.check_space(u64::MAX, false)).is_err() {
             view.roll_back();
             assert_eq!(show(&mut view), before, "a rollback leaves nothing");
         }

@@ -16,6 +16,8 @@ const BYTECODE_MARK: u8 = 0x1b;
 pub(crate) struct Header {
     /// The script may only read.
     pub(crate) no_writes: bool,
+    /// The script may use the reserve of a full store, whatever it writes first.
+    pub(crate) allow_oom: bool,
 }
 
 /// Reads the `#!lua` line of a script, if it has one.
@@ -33,7 +35,8 @@ pub(crate) fn header(source: &[u8]) -> Result<Header, Failure> {
         for flag in flags.split(',').filter(|_| !flags.is_empty()) {
             match flag {
                 "no-writes" => header.no_writes = true,
-                "allow-oom" | "allow-stale" | "no-cluster" | "allow-cross-slot-keys" => {}
+                "allow-oom" => header.allow_oom = true,
+                "allow-stale" | "no-cluster" | "allow-cross-slot-keys" => {}
                 _ => return Err(Failure::new(format!("ERR Unexpected flag in script shebang: {flag}"))),
             }
         }

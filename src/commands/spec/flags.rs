@@ -66,6 +66,8 @@ pub(crate) struct Flags(u64);
 impl Flags {
     pub(crate) const WRITE: Flags = Flags::parse("write");
     pub(crate) const READ_ONLY: Flags = Flags::parse("readonly");
+    /// A full store rejects the command in Redis.
+    pub(crate) const DENY_OOM: Flags = Flags::parse("denyoom");
     pub(crate) const NO_SCRIPT: Flags = Flags::parse("noscript");
     pub(crate) const ADMIN: Flags = Flags::parse("admin");
     pub(crate) const FAST: Flags = Flags::parse("fast");

@@ -202,6 +202,13 @@ impl Spec {
         self.flags.has(Flags::WRITE)
     }
 
+    /// Whether it may use the reserve of a full store. Redis exempts the same commands from its limit, except for the
+    /// moves between lists, with which many queues take a job.
+    pub(crate) fn drains(&self) -> bool {
+        !self.flags.has(Flags::DENY_OOM)
+            || matches!(self.name, "lmove" | "blmove" | "rpoplpush" | "brpoplpush")
+    }
+
     /// Whether no other node can evaluate it.
     pub(crate) fn needs_leader(&self) -> bool {
         self.writes() || self.leader_handler.is_some() || self.scripting.is_some()

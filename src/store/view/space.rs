@@ -48,9 +48,27 @@ impl Space {
         self.evictable[database.index()] = Totals::default();
     }
 
-    pub(super) fn fits(&self) -> bool {
+    /// The totals that remain if apply removes every entry that it may.
+    pub(super) fn kept(&self) -> Totals {
+        let all: Totals = self.totals.into_iter().sum();
+        let evictable: Totals = self.evictable.into_iter().sum();
+        Totals {
+            bytes: all.bytes.saturating_sub(evictable.bytes),
+            keys: all.keys.saturating_sub(evictable.keys),
+        }
+    }
+
+    /// Whether the store has space for a unit. `before` is [`Space::kept`] at the start of the unit.
+    ///
+    /// Under `noeviction` each unit is measured against its own start, and not against the start of the round.
+    /// Otherwise producers would take the space that workers free in the same round, until the reserve is gone.
+    pub(super) fn fits(&self, before: Totals, drains: bool) -> bool {
         let Some(limits) = self.limits else { return true };
-        let need = Need::over(self.totals.into_iter().sum(), limits);
-        !need.is_some() || need.is_within(self.evictable.into_iter().sum())
+        let limits = match self.eviction {
+            Eviction::NoEviction if drains => limits.with_reserve().at_least(before),
+            Eviction::NoEviction => limits.at_least(before),
+            _ => limits,
+        };
+        !Need::over(self.kept(), limits).is_some()
     }
 }

@@ -9,6 +9,7 @@ use crate::model::limits::MAX_READ_BYTES;
 use crate::model::{Access, Database, Denial, Key, Kind, Level, Mutation, Timestamp, Touch};
 use crate::store::accounts::Permit;
 use crate::store::collection::Collection;
+use crate::store::keyspace::Totals;
 use crate::store::registry::Registry;
 
 /// Loading a value copies at most about this many bytes. The store shares larger ones.
@@ -50,6 +51,8 @@ pub(super) struct Mark {
     pub(super) spent_bytes: u64,
     /// The accounted bytes, noted at the unit's first write.
     pub(super) store_bytes: Option<u64>,
+    /// The totals that no eviction can lower, noted at the same time.
+    pub(super) kept: Totals,
 }
 
 /// The keys that commands read and write.

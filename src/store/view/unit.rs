@@ -11,7 +11,7 @@ impl View<'_> {
     /// Begins a command of a pipeline, or a transaction.
     pub(crate) fn begin(&mut self) {
         let (mutations, log_bytes, spent_bytes) = (self.mutations.len(), self.log_bytes, self.spent_bytes);
-        self.mark = Mark { mutations, log_bytes, spent_bytes, store_bytes: None };
+        self.mark = Mark { mutations, log_bytes, spent_bytes, ..Mark::default() };
         self.abort = None;
     }
 
@@ -25,12 +25,13 @@ impl View<'_> {
     }
 
     /// Checks that the finished unit fits into the store, and that the view adds at most `free_bytes` to it. A unit
-    /// that adds nothing needs no memory.
-    pub(crate) fn check_space(&self, free_bytes: u64) -> Result<(), Fault> {
+    /// that adds nothing needs no memory. One that `drains` the store may use the reserve above its limits.
+    pub(crate) fn check_space(&self, free_bytes: u64, drains: bool) -> Result<(), Fault> {
         let Some(before) = self.mark.store_bytes else { return Ok(()) };
         let bytes = self.space.bytes();
         let has_memory = bytes <= before || bytes.saturating_sub(self.stored_space.bytes()) <= free_bytes;
-        if has_memory && self.space.fits() { Ok(()) } else { Err(self.unless_deferred(Fault::OutOfMemory)) }
+        let fits = has_memory && self.space.fits(self.mark.kept, drains);
+        if fits { Ok(()) } else { Err(self.unless_deferred(Fault::OutOfMemory)) }
     }
 
     /// A unit fails for its size only if it does so alone.

@@ -164,6 +164,7 @@ impl View<'_> {
     pub(super) fn mutate(&mut self, mut mutation: Mutation) {
         if self.mark.store_bytes.is_none() {
             self.mark.store_bytes = Some(self.space.bytes());
+            self.mark.kept = self.space.kept();
         }
         match &mutation {
             Mutation::Command(command) => self.apply_command(command),

@@ -1,9 +1,11 @@
-//! Limits, eviction and expiry, for collections and across databases.
+//! Limits, eviction and expiry, for collections and across databases. A full disk.
 
 use kvorum::model::limits::MAX_READ_BYTES;
 
 use super::rounds::start;
+use crate::harness::link::Link;
 use crate::harness::replies::words;
+use crate::harness::tmpfs::Tmpfs;
 use crate::harness::{Node, eventually};
 
 /// The reason why a key of database 0 is gone, if the node knows one.
@@ -55,6 +57,77 @@ fn a_full_store_without_eviction_takes_commands_that_free_memory() {
     assert!(replies[1].starts_with("-OOM"), "{replies:?}");
     assert_eq!([&replies[0], &replies[2], &replies[3]], ["c", "d", "[b]"]);
     assert_eq!(link.info("stats", "evicted_keys"), 0);
+}
+
+/// Sets the limit to the accounted bytes, and returns it.
+fn limit_to_contents(link: &mut Link) -> u64 {
+    let used = link.info("memory", "used_memory");
+    link.check(&[(&format!("CONFIG SET maxmemory {used}"), "OK")]);
+    used
+}
+
+/// Goal: a consumer group empties a full store, although each delivery and claim adds data first.
+#[test]
+fn a_consumer_group_drains_a_full_store() {
+    let (_directory, _node, mut link) = start(&[("store.eviction", "noeviction")]);
+    let job = "j".repeat(1_000);
+    link.calls(&(1..=20).map(|id| format!("XADD s {id} f {job}")).collect::<Vec<_>>());
+    link.check(&[("XGROUP CREATE s g 0", "OK")]);
+    let limit = limit_to_contents(&mut link);
+    for id in 1..=20 {
+        link.check(&[
+            ("XREADGROUP GROUP g first COUNT 1 STREAMS s >", &format!("[[s [[{id}-0 [f {job}]]]]]")),
+            (&format!("XCLAIM s g second 0 {id} JUSTID"), &format!("[{id}-0]")),
+        ]);
+        if id == 1 {
+            assert!(link.info("memory", "used_memory") > limit);
+            link.check(&[("XADD s * f v", "-OOM"), ("SET k v", "-OOM")]);
+        }
+        link.check(&[(&format!("XACK s g {id}"), "1"), (&format!("XDEL s {id}"), "1")]);
+    }
+    link.check(&[("XLEN s", "0"), ("XADD s 21 f v", "21-0")]);
+}
+
+/// Goal: the first write of a script decides whether it may use the reserve, and the reserve has an end.
+#[test]
+fn the_reserve_is_for_workers_and_bounded() {
+    const TAKE: &str = "redis.call('RPOPLPUSH', 'wait', 'active') return redis.call('SET', 'lock', ARGV[1])";
+    const ADD: &str = "redis.call('DEL', 'absent') return redis.call('RPUSH', 'wait', ARGV[1])";
+    let (_directory, _node, mut link) = start(&[("store.eviction", "noeviction")]);
+    link.check(&[(&format!("RPUSH wait {}", words(16, |_| "j".repeat(1_000))), "16")]);
+    let limit = limit_to_contents(&mut link);
+    let too_large = format!("0 {}", "x".repeat(limit as usize / 16));
+    for (script, rest) in [(ADD, "0 job"), (TAKE, &too_large)] {
+        let reply = link.eval(script, rest);
+        assert!(reply.starts_with("-OOM"), "{script}: {reply}");
+    }
+    let replies = link.calls(&["MULTI", "LMOVE wait active LEFT LEFT", "SET lock token", "EXEC"]);
+    assert!(replies[3].contains("OOM"), "every command of a transaction counts: {replies:?}");
+    assert_eq!(link.info("memory", "used_memory"), limit);
+    assert_eq!(link.eval(TAKE, "0 token"), "OK");
+    assert_eq!(link.eval(&format!("#!lua flags=allow-oom\n{ADD}"), "0 job"), "16");
+    link.check(&[("LLEN active", "1"), ("GET lock", "token")]);
+}
+
+/// Goal: producers get no space that a worker frees above the limit, even in the same round.
+#[test]
+fn producers_do_not_keep_the_reserve_filled() {
+    let (_directory, _node, mut link) = start(&[("store.eviction", "noeviction")]);
+    link.check(&[(&format!("RPUSH wait {} {}", "j".repeat(4_000), "a".repeat(20)), "2")]);
+    link.check(&[("RPUSH wait b", "3")]);
+    limit_to_contents(&mut link);
+    link.check(&[("RPOPLPUSH wait active", "b")]);
+    let replies = link.calls(&["RPOP wait", "RPUSH wait c"]);
+    assert!(replies[0] == "a".repeat(20) && replies[1].starts_with("-OOM"), "{replies:?}");
+}
+
+/// Goal: an evicting store has no reserve. It would evict the queue itself to return to its limit.
+#[test]
+fn only_a_store_without_eviction_has_a_reserve() {
+    let (_directory, _node, mut link) = start(&[("store.eviction", "lru")]);
+    link.check(&[(&format!("RPUSH wait {} a", "j".repeat(4_000)), "2")]);
+    limit_to_contents(&mut link);
+    link.check(&[("RPOPLPUSH wait active", "-OOM"), ("LLEN wait", "2")]);
 }
 
 /// Goal: all databases share one limit and one LRU order, and a collection is evicted as a whole.
@@ -160,4 +233,43 @@ fn collections_expire_and_the_node_knows_why_they_are_gone() {
     link.check(&[("RPUSH drained a", "1"), ("TTL drained", "-1"), ("COPY drained kept DB 1", "1")]);
     link.check(&[("FLUSHDB", "OK"), ("SELECT 1", "OK"), ("LLEN kept", "1")]);
     assert_eq!(reason(&node, "drained").as_deref(), Some("cleared"));
+}
+
+/// Goal: on a full disk, scripts, messages and stream writes get a clear error and change nothing, also after a restart.
+#[test]
+fn a_full_disk_rejects_scripts_messages_and_stream_writes() {
+    const SCRIPT: &str = "redis.call('PUBLISH', 'news', 'script') return redis.call('INCR', 'count')";
+    const UNCHANGED: [(&str, &str); 3] =
+        [("GET count", "1"), ("XRANGE s - +", "[[1-0 [f v]]]"), ("XPENDING s g - + 9", "[]")];
+    let directory = tempfile::tempdir().expect("a directory");
+    let Some(small) = Tmpfs::mount(directory.path(), 64 << 20) else { return };
+    let settings = [("resp.listen", "127.0.0.1:0"), ("wal.segment_bytes", "4MiB")];
+    let mut node = Node::start_with(&small.path().join("data"), &settings);
+    let (mut link, mut subscriber) = (Link::to_node(&mut node), Link::to_node(&mut node));
+    assert_eq!(link.eval(SCRIPT, "0"), "1");
+    link.check(&[("XADD s 1 f v", "1-0"), ("XGROUP CREATE s g 0", "OK")]);
+    subscriber.check(&[("SUBSCRIBE news", "[subscribe news 1]")]);
+    small.fill();
+    // The log has space of its own left, and compaction frees some more.
+    let mut count = 0;
+    eventually("the disk stays full", || {
+        count += 1;
+        link.call(&format!("SET filler{count} {}", "x".repeat(50_000)));
+        (node.get("/readyz").json()["disk"] == "full" && link.call("SET probe 1").starts_with("-MISCONF"))
+            .then_some(())
+    });
+    let reply = link.eval(SCRIPT, "0");
+    assert!(reply.starts_with("-MISCONF") && reply.contains("disk"), "{reply}");
+    link.check(&[
+        ("PUBLISH news rejected", "-MISCONF"),
+        ("XADD s 2 f v", "-MISCONF"),
+        ("XREADGROUP GROUP g c STREAMS s >", "-MISCONF"),
+    ]);
+    link.check(&UNCHANGED);
+    small.clear();
+    eventually("writes resume", || (link.call("PUBLISH news accepted") == "1").then_some(()));
+    assert_eq!(subscriber.text(), "[message news accepted]", "no rejected message came before it");
+    node.kill();
+    let mut node = Node::start_with(&small.path().join("data"), &settings);
+    Link::to_node(&mut node).check(&UNCHANGED);
 }
