@@ -32,6 +32,26 @@ fn generated_ids_never_repeat() {
     });
 }
 
+/// Goal: `+` reads the newest entry that exists, as in Redis 7.4, and waits only if there is none.
+#[test]
+fn plus_reads_the_newest_entry() {
+    let (_directory, mut node, mut link) = super::rounds::start(&[]);
+    fill(&mut link, "s", 3, "v");
+    link.check(&[
+        ("XGROUP CREATE empty g 0 MKSTREAM", "OK"),
+        ("XREAD COUNT 5 STREAMS absent empty s + + +", "[[s [[3-0 [f v]]]]]"),
+        ("XDEL s 3", "1"),
+        ("XREAD BLOCK 0 STREAMS s +", "[[s [[2-0 [f v]]]]]"),
+        ("XREAD STREAMS empty +", "nil"),
+        ("XREADGROUP GROUP g c STREAMS empty +", "-ERR Invalid stream ID"),
+    ]);
+    let mut waiter = Link::to_node(&mut node);
+    waiter.begin(&["XREAD BLOCK 0 STREAMS empty +"]);
+    link.wait_for_blocked(1);
+    link.check(&[("XADD empty 7 f v", "7-0")]);
+    assert_eq!(waiter.text(), "[[empty [[7-0 [f v]]]]]");
+}
+
 /// Goal: `~` removes whole steps, which are shorter for large entries. An exact trim may be large.
 #[test]
 fn trims_take_steps() {

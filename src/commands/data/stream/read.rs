@@ -43,6 +43,8 @@ struct Options<'a> {
 enum Start {
     /// `$`
     Last,
+    /// `+`
+    Newest,
     /// `>`
     Undelivered,
     After(StreamId),
@@ -99,6 +101,7 @@ impl<'a> Options<'a> {
     fn start(&self, request: &Request<'_>, at: usize) -> Result<Start, Failure> {
         match (request.word(at + self.keys.len()), self.member.is_some()) {
             (b"$", false) => Ok(Start::Last),
+            (b"+", false) => Ok(Start::Newest),
             (b">", true) => Ok(Start::Undelivered),
             (b"$", true) => Err(Failure::of(
                 "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this \
@@ -135,6 +138,7 @@ fn wait(request: &Request<'_>) -> Option<Wait> {
         let demand = match (options.start(request, at).ok()?, &group) {
             (Start::Undelivered, Some(group)) => Demand::Undelivered(Arc::clone(group)),
             (Start::After(id), None) => Demand::After(id),
+            (Start::Newest, None) => Demand::After(StreamId::MIN),
             (Start::Last, None) => {
                 wait.unresolved.push((wait.demands.len(), at + options.keys.len()));
                 Demand::After(StreamId::MAX)
@@ -166,6 +170,10 @@ fn read(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Resu
             (Start::After(id), Some(member)) => redeliver(&mut draft, member, id, options.count)?,
             (_, Some(member)) => deliver(&mut draft, member, &options, &mut free_bytes)?,
             (Start::After(id), None) => Selection::Ranks(draft.stream.after(id)),
+            (Start::Newest, None) => {
+                let all = draft.stream.all();
+                Selection::Ranks(all.end.saturating_sub(1).max(all.start)..all.end)
+            }
             (_, None) => continue,
         };
         if !matches!(&selection, Selection::Ranks(ranks) if ranks.is_empty()) {
