@@ -14,6 +14,8 @@ pub(crate) enum Token {
     String(Bytes),
     /// A short word, such as `OK`.
     Status(Bytes),
+    /// An error inside an array or a map, which only a script can return.
+    Error(Bytes),
     /// An array or a set: this many elements follow.
     Array(usize),
     /// This many pairs of a key and a value follow.
@@ -52,7 +54,8 @@ impl Iterator for Tokens {
         // Only a script makes these: a boolean, a big number, an error inside an array, or a status of any bytes.
         match &line[..] {
             b"#t" | b"#f" => return Some(Token::Integer(i64::from(line.ends_with(b"t")))),
-            [b'+' | b'(' | b'-', ..] => return Some(Token::Status(line.slice(1..))),
+            [b'+' | b'(', ..] => return Some(Token::Status(line.slice(1..))),
+            [b'-', ..] => return Some(Token::Error(line.slice(1..))),
             _ => {}
         }
         let text = str::from_utf8(line.get(1..)?).ok()?;

@@ -19,6 +19,9 @@ use crate::service::{Token, Tokens};
 /// A piece of the response ends with the element in which it reaches this size.
 const PIECE_BYTES: usize = 256 << 10;
 
+/// The only field of an object that stands for an error inside a reply.
+const ERROR_FIELD: &str = "error_reply";
+
 /// The markers of MessagePack for an array and a map with a length of 32 bits.
 const ARRAY_32: u8 = 0xDD;
 const MAP_32: u8 = 0xDF;
@@ -29,8 +32,9 @@ const MAP_32: u8 = 0xDF;
 struct ResultBody {
     /// The reply as in RESP3: null, a number, a string, a list, or an object for a map. An infinite score is
     /// the string `inf` or `-inf`. Bytes that are not valid UTF-8 are `{"value_base64": "..."}` in JSON and
-    /// `bin` in MessagePack. A map with such a key, or with the only key `value_base64`, is a list of
-    /// `[key, value]` pairs.
+    /// `bin` in MessagePack. An error inside the reply of a script is `{"error_reply": "..."}`. A map with a key
+    /// that is not valid UTF-8, or with the only key `value_base64` or `error_reply`, is a list of `[key, value]`
+    /// pairs.
     result: Value,
 }
 
@@ -101,6 +105,7 @@ impl CommandResult {
             Token::Double(number) if number.is_finite() => self.write(number.into()),
             Token::Double(number) => self.write(number.to_string().into()),
             Token::String(bytes) | Token::Status(bytes) => self.string(&bytes),
+            Token::Error(text) => self.write(json!({ ERROR_FIELD: String::from_utf8_lossy(&text) })),
             Token::Array(length) => self.begin(Shape::List, length),
             Token::Map(pairs) if is_object(self.tokens.clone(), pairs) => self.begin(Shape::Object, pairs),
             Token::Map(pairs) => self.begin(Shape::Pairs, pairs),
@@ -139,12 +144,12 @@ impl CommandResult {
     }
 }
 
-/// Whether the keys of a map are text, and no client can take the map for bytes.
+/// Whether the keys of a map are text, and no client can take the map for bytes or an error.
 fn is_object(mut tokens: Tokens, pairs: usize) -> bool {
     (0..pairs).all(|_| {
         let Some(Token::String(key) | Token::Status(key)) = tokens.next() else { return false };
         tokens.skip_reply();
-        str::from_utf8(&key).is_ok_and(|key| pairs > 1 || key != BYTES_FIELD)
+        str::from_utf8(&key).is_ok_and(|key| pairs > 1 || ![BYTES_FIELD, ERROR_FIELD].contains(&key))
     })
 }
 

@@ -77,6 +77,18 @@ fn binary_data_survives() {
     assert_eq!(run(&node, 0, json!(["HGETALL", "alike"])), json!([["value_base64", "/wA="]]));
 }
 
+/// Goal: an error inside the reply of a script differs from a string, and no map looks like an error.
+#[test]
+fn a_nested_error_is_an_object() {
+    let (_directory, node) = start(&[]);
+    let script = "return {'ERR no', redis.error_reply('ERR no'), 1}";
+    assert_eq!(run(&node, 0, json!(["EVAL", script, 0])), json!(["ERR no", { "error_reply": "ERR no" }, 1]));
+    let error = Packed::Map(vec![("error_reply".into(), "ERR no".into())]);
+    assert_eq!(packed(&node, vec!["EVAL".into(), script.into(), 0.into()])[1], error);
+    run(&node, 0, json!(["HSET", "alike", "error_reply", "ERR no"]));
+    assert_eq!(run(&node, 0, json!(["HGETALL", "alike"])), json!([["error_reply", "ERR no"]]));
+}
+
 /// Goal: a reply of many pieces arrives whole, and a write with such a reply is applied once.
 #[test]
 fn a_large_reply_arrives_whole() {
