@@ -12,7 +12,7 @@ from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect
 
 PLACES = ["/keys", "/keys?prefix=session:&key=session:1", "/keys?key=gone", "/keys/clear?prefix=session:", "/stats", "/cluster", "/cluster/remove?node=3", "/slow"]
-PLACES += ["/keys?key=user:1", "/keys?key=jobs", "/keys?key=tags", "/keys?key=scores", "/keys?key=scores&element=ada", "/keys?key=jobs&add=1"]
+PLACES += ["/keys?key=user:1", "/keys?key=jobs", "/keys?key=tags", "/keys?key=scores", "/keys?key=scores&element=ada", "/keys?key=jobs&add=1", "/keys?key=orders"]
 ADMIN_PLACES = ["/account", "/users", "/users/remove?name=ada", "/audit"]
 PASSWORD = "correct horse battery"
 PICTURES = Path(__file__).resolve().parents[2] / "src/docs/pictures"
@@ -66,6 +66,9 @@ def _collections(cluster):
     client.rpush("jobs", *('{"id":%d,"task":"send-mail","to":"user%d@example.com","attempts":0}' % (n, n) for n in range(1_200)))
     client.sadd("tags", *(f"tag:{n}" for n in range(2_000)))
     client.zadd("scores", {"ada": 1815.5, "grace": 1906, "alan": 1912, "edsger": float("inf")})
+    for number in range(5):
+        client.xadd("orders", {"item": "book", "customer": f"user:{number}"})
+    client.xgroup_create("orders", "packers", "0")
 
 
 def a_key_runs_out(pages, cluster):
