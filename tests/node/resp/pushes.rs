@@ -81,3 +81,19 @@ fn names_and_counts_have_limits() {
         link.load(&" ".repeat((1 << 20) + 1)).starts_with("-ERR a script may have at most 1048576 bytes")
     );
 }
+
+/// Goal: a key is tracked before it is read, so no write can fall between the two. A script holds the read back.
+#[test]
+fn a_key_is_tracked_before_its_read() {
+    let (_directory, mut node, mut admin) = start(&[("scripts.max_time_ms", "20000")]);
+    let mut cache = Link::to_node(&mut node);
+    cache.call("HELLO 3");
+    cache.check(&[("CLIENT TRACKING ON", "OK")]);
+    cache.begin(&["EVAL repeat\tuntil(false) 0", "GET k"]);
+    eventually("the key is tracked", || (admin.info("stats", "tracking_total_keys") == 1).then_some(()));
+    eventually("the script still runs", || (admin.call("SCRIPT KILL") == "OK").then_some(()));
+    assert!(cache.text().starts_with("-ERR"));
+    assert_eq!(cache.text(), "nil");
+    admin.check(&[("SET k 1", "OK")]);
+    assert_eq!(cache.text(), ">[invalidate [k]]");
+}
