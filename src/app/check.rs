@@ -15,7 +15,7 @@ use crate::clock::SystemClock;
 use crate::config::Config;
 use crate::disk::{Disk, Real};
 use crate::net::ServerTls;
-use crate::{raft, text};
+use crate::{raft, resp, text};
 
 /// The key of a setting, and the reason why it is rejected.
 type Rejection = (&'static str, String);
@@ -26,8 +26,14 @@ pub(crate) fn check(config: &Config) -> Result<(), Rejection> {
     let disk: Arc<dyn Disk> = Arc::new(Real);
     raft::check_files(&disk, &config.peer, config.restore_from.as_ref())?;
     if let Some(restore) = &config.restore_from {
-        raft::snapshot::verify(&Real, &restore.file)
+        let backup = raft::snapshot::verify_backup(&Real, &restore.file)
             .map_err(|error| ("cluster.restore_from", error.to_string()))?;
+        if let Some(shard) = config.restore_shard.filter(|shard| !backup.has_shard(*shard)) {
+            return Err((
+                "cluster.restore_shard",
+                format!("{} has no shard {shard}", restore.file.display()),
+            ));
+        }
     }
     let resp_tls = config.resp.listen.and(config.resp.tls.as_ref());
     for (key, files) in [("http.tls_*", config.http.tls.as_ref()), ("resp.tls_*", resp_tls)] {
@@ -66,11 +72,17 @@ pub(super) fn admin_password(path: &Path) -> Result<Hidden<String>, String> {
 
 /// Rejects two listeners on one port.
 fn check_listeners(config: &Config) -> Result<(), Rejection> {
+    // A cluster without shards never binds the default cluster port.
+    let default_cluster = config.resp.listen.map(resp::Config::default_cluster_listen);
     let listeners = [
         ("http.listen", Some(config.http.listen)),
         ("ops.listen", config.http.ops_listen),
         ("resp.listen", config.resp.listen.filter(|_| !config.resp.may_be_taken)),
         ("peer.listen", config.peer.listen),
+        (
+            "resp.cluster_listen",
+            config.resp.cluster_listen.filter(|address| Some(*address) != default_cluster),
+        ),
     ];
     let mut taken = Vec::new();
     for (key, address) in listeners {

@@ -142,7 +142,7 @@ async fn run((loaded, reread): (Loaded, Reread), config: Config, raft: Handle) -
     let gate = Arc::new(Gate::new());
     let tasks = Tasks::new();
     tasks.spawn("hang-ups", follow_hang_ups(HangUps::listen()?, loaded, reread, tasks.stopped()));
-    let redis = listen(&config, &gate, &tasks).await?;
+    let (redis, cluster_port) = listen(&config, &gate, &tasks).await?;
     let disk: Arc<dyn Disk> = Arc::new(Real);
     let mut opening = open(&config, &raft, &disk);
     let node = tokio::select! {
@@ -171,6 +171,11 @@ async fn run((loaded, reread): (Loaded, Reread), config: Config, raft: Handle) -
     tasks.spawn("memory", super::memory::watch(&gate, node.clone(), raft, tasks.stopped()));
     gate.open(kv);
     gate.share_stats();
+    if let Some(port) = cluster_port {
+        let peer = config.peer.advertise.clone().or(config.peer.listen.map(|listen| listen.to_string()));
+        tasks.spawn("resp-cluster", port.serve(peer, tasks.stopped(), config.shutdown.deadline));
+    }
+    tasks.spawn("shards", Arc::clone(&gate).serve_shards(tasks.stopped()));
     if let Some(admin) = admin {
         tasks.spawn("first-admin", make_admin(Arc::clone(&gate), admin, tasks.stopped()));
     }
@@ -267,8 +272,13 @@ async fn sample(gate: Arc<Gate>, every: Duration, stopped: impl Future<Output = 
     }
 }
 
-/// Binds the listeners; they answer from now on. Returns the address for Redis clients, if there is one.
-async fn listen(config: &Config, gate: &Arc<Gate>, tasks: &Tasks) -> Result<Option<String>, Error> {
+/// Binds the listeners; they answer from now on. Returns the address for Redis clients and the cluster port, which opens
+/// later, if the node serves such clients.
+async fn listen(
+    config: &Config,
+    gate: &Arc<Gate>,
+    tasks: &Tasks,
+) -> Result<(Option<String>, Option<resp::ClusterPort>), Error> {
     let address = config.http.listen;
     let mut http = config.http.clone();
     // The machine's own name is safe to allow: no page of another site can have it.
@@ -282,7 +292,7 @@ async fn listen(config: &Config, gate: &Arc<Gate>, tasks: &Tasks) -> Result<Opti
     tracing::info!(address = %server.address(), version = env!("CARGO_PKG_VERSION"), "http listens");
     listen_to_probes(config, gate, tasks).await?;
     // The pages offer commands for Redis clients only if this node has the port.
-    let redis = listen_to_redis_clients(config, gate, tasks).await?;
+    let (redis, cluster_port) = listen_to_redis_clients(config, gate, tasks).await?.unzip();
     let bound = redis.as_ref().map(|redis| redis.address.to_string());
     let server = server.with_pages(ui::Pages::endpoint(Arc::clone(gate), redis));
     let http::Config { default_consistency, body_timeout, max_connections, .. } = config.http;
@@ -290,7 +300,7 @@ async fn listen(config: &Config, gate: &Arc<Gate>, tasks: &Tasks) -> Result<Opti
     let server = server.with_grpc(Grpc::endpoint(gate, &grpc));
     let (gate, stopped, patience) = (Arc::clone(gate), tasks.stopped(), config.shutdown.deadline);
     tasks.spawn("http", server.serve(gate, stopped, patience));
-    Ok(bound.map(|bound| config.resp.advertise.clone().unwrap_or(bound)))
+    Ok((bound.map(|bound| config.resp.advertise.clone().unwrap_or(bound)), cluster_port))
 }
 
 /// Reads the certificate of a listener, if it has one, and keeps up with changes of its files.
@@ -309,12 +319,12 @@ fn certify(
     Ok(Some(tls))
 }
 
-/// Returns the listener's address for the pages; `None` if there is no listener.
+/// Returns the listener's address for the pages, and the cluster port; `None` if there is no listener.
 async fn listen_to_redis_clients(
     config: &Config,
     gate: &Arc<Gate>,
     tasks: &Tasks,
-) -> Result<Option<ui::Redis>, Error> {
+) -> Result<Option<(ui::Redis, resp::ClusterPort)>, Error> {
     let Some(address) = config.resp.listen else { return Ok(None) };
     let tls = certify("resp", config.resp.tls.as_ref(), &[], (gate, tasks))?;
     let resp = resp::Server::bind(address, config.resp.clone(), tls, Box::new(|| usage(&Real))).await;
@@ -328,8 +338,9 @@ async fn listen_to_redis_clients(
     tracing::info!(address = %resp.address(), "resp listens");
     let redis = ui::Redis { address: resp.address(), is_encrypted: config.resp.tls.is_some() };
     let (gate, stopped, patience) = (Arc::clone(gate), tasks.stopped(), config.shutdown.deadline);
-    tasks.spawn("resp", resp.with_neighbours(Neighbours::read(&Real)).serve(gate, stopped, patience));
-    Ok(Some(redis))
+    let (plain, cluster_port) = resp.with_neighbours(Neighbours::read(&Real)).split(gate, stopped, patience);
+    tasks.spawn("resp", plain);
+    Ok(Some((redis, cluster_port)))
 }
 
 async fn listen_to_probes(config: &Config, gate: &Arc<Gate>, tasks: &Tasks) -> Result<(), Error> {
@@ -370,6 +381,7 @@ fn open(config: &Config, raft: &Handle, disk: &Arc<dyn Disk>) -> JoinHandle<Resu
         state_hash_every: config.state_hash_every,
         seed: config.seed,
         restore_from: config.restore_from.clone(),
+        restore_shard: config.restore_shard,
         ..Options::new(&config.data_dir, Arc::clone(disk), Arc::new(SystemClock))
     }))
 }

@@ -9,7 +9,7 @@ use clap::{CommandFactory, FromArgMatches};
 use super::arguments::root::{Arguments, Command};
 use super::commands::{
     accounts, backup, cluster, command, files, generate, keys, lifecycle, many, node, secret, serve,
-    settings, watch,
+    settings, shard, watch,
 };
 use super::exit::{Exit, Failure};
 use super::terminal::output;
@@ -85,6 +85,7 @@ fn dispatch(arguments: Arguments) -> Result<Exit, Failure> {
         Some(Command::Audit(audit)) => accounts::audit(&audit),
         Some(Command::Stats(server)) => node::stats(&server),
         Some(Command::Cluster(command)) => cluster::run(&command),
+        Some(Command::Shard(command)) => shard::run(&command),
         Some(Command::Lifecycle(command)) => lifecycle::pre_stop(&command),
         Some(Command::Compact(server)) => node::compact(&server),
         Some(Command::Bench(options)) => bench::run(&options),

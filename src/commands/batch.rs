@@ -1,11 +1,13 @@
 //! The commands that one client runs together, and their replies.
 
+use std::ops::AddAssign;
+
 use bytes::Bytes;
 
 use super::protocol::{Failure, Output, Protocol, Request, Requests};
 use super::spec::{Flags, Spec};
 use super::table::Lookup;
-use crate::model::{Command, Database, Key, Mutation, Principal, Version};
+use crate::model::{Command, Database, HashSlot, Key, Mutation, Principal, Version};
 
 /// An upper bound for the encoding of a word, or of a watched key, without its bytes.
 const WORD_BYTES: usize = 4;
@@ -35,6 +37,8 @@ pub(crate) struct Terms {
     pub(crate) free_bytes: u64,
     /// The [origin](crate::model::Signal::Origin) of its writes.
     pub(crate) origin: u64,
+    /// If not 0, the commands concern all keys of a shard, whose hash slots must have this digest.
+    pub(crate) digest: u64,
 }
 
 /// Commands on their way to the leader.
@@ -69,6 +73,8 @@ pub(crate) struct Replies {
     pub(crate) wanted_bytes: usize,
     /// Whether a watched key has changed. A transaction has then not run, and has no replies.
     pub(crate) saw_change: bool,
+    /// Set if the shard does not serve the next command: with the hash slot that it needs, if that is a single one.
+    pub(crate) misrouted: Option<Option<HashSlot>>,
     pub(crate) counts: Counts,
 }
 
@@ -89,6 +95,12 @@ impl Call<'_> {
     pub(crate) fn keys(&self) -> impl Iterator<Item = Key> {
         let positions = self.spec.declared_keys().flat_map(|keys| keys.positions(&self.request));
         positions.filter_map(|at| self.request.key(at).ok())
+    }
+
+    /// The words that the table declares as keys.
+    pub(crate) fn key_names(&self) -> impl Iterator<Item = &[u8]> {
+        let positions = self.spec.declared_keys().flat_map(|keys| keys.positions(&self.request));
+        positions.map(|at| self.request.word(at))
     }
 
     /// Whether its work is bounded by its own size, whatever its keys hold. A pop is fast only without a count.
@@ -176,6 +188,11 @@ impl Replies {
         Replies { status, ends, bytes: output.into_bytes(), ..Replies::default() }
     }
 
+    /// One encoded reply.
+    pub(crate) fn only(bytes: Bytes) -> Replies {
+        Replies { ends: vec![bytes.len() as u32], bytes, ..Replies::default() }
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.ends.len()
     }
@@ -190,18 +207,40 @@ impl Replies {
 
     /// Whether the batch has to wait for the next round as a whole.
     pub(crate) fn is_deferred(&self) -> bool {
-        self.status == Status::Partial && self.ends.is_empty() && self.wanted_bytes == 0
+        self.status == Status::Partial
+            && self.ends.is_empty()
+            && self.wanted_bytes == 0
+            && self.misrouted.is_none()
+    }
+}
+
+impl AddAssign for Counts {
+    fn add_assign(&mut self, other: Counts) {
+        self.hits += other.hits;
+        self.misses += other.misses;
+        self.sets += other.sets;
+        self.deletes += other.deletes;
+        self.expires += other.expires;
+        self.increments += other.increments;
+        self.clears += other.clears;
     }
 }
 
 impl Counts {
     pub(super) fn add(&mut self, mutation: &Mutation) {
-        *match mutation {
-            Mutation::Command(Command::Delete { .. }) => &mut self.deletes,
-            Mutation::Command(Command::Expire { .. }) => &mut self.expires,
-            Mutation::Command(Command::Add { .. }) => &mut self.increments,
-            Mutation::Clear(_) => &mut self.clears,
-            Mutation::Registry(_) | Mutation::Signal(_) => return,
+        match mutation {
+            Mutation::Command(command) => self.add_command(command),
+            Mutation::Clear(_) => self.clears += 1,
+            Mutation::Registry(_) | Mutation::Signal(_) => {}
+            _ => self.sets += 1,
+        }
+    }
+
+    pub(crate) fn add_command(&mut self, command: &Command) {
+        *match command {
+            Command::Delete { .. } => &mut self.deletes,
+            Command::Expire { .. } => &mut self.expires,
+            Command::Add { .. } => &mut self.increments,
             _ => &mut self.sets,
         } += 1;
     }

@@ -14,7 +14,10 @@ pub(super) fn admit(Call { spec, request }: &Call<'_>, view: &mut View<'_>) -> R
     }
     // The view checks each access too, but a command may need a right that it happens not to use.
     for keys in spec.declared_keys() {
-        keys.positions(request).try_for_each(|at| view.authorize(keys.right(), request.word(at)))?;
+        for key in keys.positions(request).map(|at| request.word(at)) {
+            view.authorize(keys.right(), key)?;
+            view.locate(key)?;
+        }
     }
     Ok(())
 }

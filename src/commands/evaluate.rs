@@ -12,8 +12,10 @@ use super::dispatch::dispatch;
 use super::leader::Leader;
 use super::protocol::{Failure, Output};
 use super::script;
+use super::spec::Spread;
+use crate::model::HashSlot;
 use crate::model::limits::MAX_READ_BYTES;
-use crate::store::{Fault, Lookups, View};
+use crate::store::{Fault, Lookups, Reach, View};
 
 /// A script stops this long before its client's deadline, so that the error still reaches the client.
 const REPLY_TIME: Duration = Duration::from_millis(200);
@@ -33,12 +35,17 @@ enum Setback {
     Deferred,
     /// Its replies need this many bytes.
     Memory(usize),
+    Misrouted(Option<HashSlot>),
     Failed(Failure),
 }
 
 impl From<Fault> for Setback {
     fn from(fault: Fault) -> Setback {
-        if fault == Fault::Deferred { Setback::Deferred } else { Setback::Failed(fault.into()) }
+        match fault {
+            Fault::Deferred => Setback::Deferred,
+            Fault::Misrouted(slot) => Setback::Misrouted(slot),
+            _ => Setback::Failed(fault.into()),
+        }
     }
 }
 
@@ -74,6 +81,7 @@ pub(crate) fn evaluate(
         Ok(()) => {}
         Err(Setback::Deferred) => replies.status = Status::Partial,
         Err(Setback::Memory(bytes)) => (replies.status, replies.wanted_bytes) = (Status::Partial, bytes),
+        Err(Setback::Misrouted(slot)) => (replies.status, replies.misrouted) = (Status::Partial, Some(slot)),
         Err(Setback::Failed(failure)) => {
             evaluation.reject(&failure);
             replies.status = Status::Aborted;
@@ -108,6 +116,7 @@ impl Evaluation<'_, '_> {
     }
 
     fn has_watched_change(&mut self) -> Result<bool, Fault> {
+        self.view.confine(Reach::Any);
         let mut has_change = false;
         for (key, version) in &self.terms.watched {
             has_change |= !self.view.is_at(key, *version)?;
@@ -125,6 +134,15 @@ impl Evaluation<'_, '_> {
         let (start, replies, counts) = (self.output.end(), self.ends.len(), self.counts);
         let mutations = self.view.mutations().len();
         self.view.begin();
+        self.view.confine(match calls {
+            _ if self.terms.digest != 0 => Reach::All(self.terms.digest),
+            [call]
+                if matches!(call.spec.spread, Spread::Keys | Spread::Keyspace) && !self.terms.is_atomic =>
+            {
+                Reach::Any
+            }
+            _ => Reach::ONE,
+        });
         let scripted = self.leader.filter(|_| calls.iter().any(|call| call.spec.scripting.is_some()));
         let _armed = scripted.map(|leader| {
             leader.watchdog.arm((Instant::now() + leader.scripts.max_time).min(leader.deadline - REPLY_TIME))

@@ -50,5 +50,5 @@ pub(crate) use lua::Stop;
 pub use page::command_table;
 pub(crate) use protocol::{Failure, Output, Protocol, Span, error_code};
 pub use protocol::{Request, Requests, integer};
-pub(crate) use spec::{Control, Flags, Keys, Plan, Results, Shape, Spec, Wait};
+pub(crate) use spec::{Control, Flags, Keys, Plan, Results, Shape, Spec, Spread, Wait};
 pub(crate) use table::{Lookup, all, commands, find, named, subcommands};

@@ -103,6 +103,16 @@ pub const KEYS: &[Key] = &[
         "",
         "Host and port announced to Redis Cluster and Sentinel clients, such as a published port; empty uses the listen address",
     ),
+    switchable(
+        "resp.cluster_listen",
+        "auto",
+        "Listen address for Redis Cluster clients, opened once there are shards; `auto` adds 10000 to the port of `resp.listen`; empty disables the listener",
+    ),
+    key(
+        "resp.cluster_advertise",
+        "",
+        "Host and port of `resp.cluster_listen` as announced to clients; empty uses the host of `resp.advertise`, of the listener or of `peer.advertise`, with the listener's port",
+    ),
     key(
         "resp.cluster_mode",
         "false",
@@ -231,6 +241,11 @@ pub const KEYS: &[Key] = &[
         "cluster.restore_ttl",
         "deadline",
         "How to restore TTLs: `deadline` keeps the original expiry times; `remaining` gives each key the TTL it had when the backup was taken",
+    ),
+    seed(
+        "cluster.restore_shard",
+        "",
+        "The only shard of the backup to restore; it serves nothing until `kvorum shard add` readmits it; empty merges all shards into one cluster",
     ),
     key(
         "wal.durability",

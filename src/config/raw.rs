@@ -61,6 +61,8 @@ pub(super) struct Http {
 pub(super) struct Resp {
     pub(super) listen: String,
     pub(super) advertise: String,
+    pub(super) cluster_listen: String,
+    pub(super) cluster_advertise: String,
     #[serde(deserialize_with = "switch")]
     pub(super) cluster_mode: bool,
     #[serde(deserialize_with = "list")]
@@ -134,6 +136,7 @@ pub(super) struct Cluster {
     pub(super) state_hash_every: u64,
     pub(super) restore_from: String,
     pub(super) restore_ttl: String,
+    pub(super) restore_shard: String,
 }
 
 #[derive(Debug, Deserialize)]

@@ -44,6 +44,8 @@ pub struct Config {
     pub state_hash_every: u64,
     /// The backup that a new cluster begins with, if any.
     pub restore_from: Option<raft::Restore>,
+    /// The only shard of that backup to restore, if any.
+    pub restore_shard: Option<u8>,
     /// The log on disk.
     pub wal: wal::Config,
     /// Bytes of log kept behind the older snapshot.
@@ -120,6 +122,7 @@ impl Config {
             peer: peer_of(&raw.peer, &raw.cluster)?,
             max_level: max_level_of(raw.cluster.max_level)?,
             state_hash_every: raw.cluster.state_hash_every,
+            restore_shard: restore_shard_of(&raw.cluster.restore_shard)?,
             restore_from: restore_from_of(raw.cluster)?,
             wal: wal_of(&raw.wal)?,
             wal_keep_bytes: raw.wal.keep_bytes.0,
@@ -199,7 +202,8 @@ impl Config {
         }
         self.telemetry.validate().map_err(|reason| invalid("log.level", reason))?;
         self.check_reach("http.listen", Some(self.http.listen))?;
-        self.check_reach("resp.listen", self.resp.listen)
+        self.check_reach("resp.listen", self.resp.listen)?;
+        self.check_reach("resp.cluster_listen", self.resp.cluster_listen)
     }
 
     /// Without accounts no other machine may reach a listener, unless that is allowed.
@@ -315,15 +319,17 @@ fn resp_of(raw: &super::raw::Resp) -> Result<resp::Config, Invalid> {
     };
     let default_consistency = Consistencies::named(&raw.default_consistency)
         .ok_or_else(|| invalid("resp.default_consistency", "expected linearizable, lease or stale"))?;
-    let advertise = Some(raw.advertise.clone()).filter(|address| !address.is_empty());
-    if let Some(address) = &advertise {
-        raft::check_address(address)
-            .map_err(|what| invalid("resp.advertise", format!("{address} {what}")))?;
-    }
+    let cluster_listen = match raw.cluster_listen.as_str() {
+        "" => None,
+        "auto" => listen.map(resp::Config::default_cluster_listen),
+        address => listen.and(Some(address_of("resp.cluster_listen", address)?)),
+    };
     let names = raw.sentinel_names.split(',').map(str::trim).filter(|name| !name.is_empty());
     Ok(resp::Config {
         listen,
-        advertise,
+        advertise: advertised_of("resp.advertise", &raw.advertise)?,
+        cluster_listen,
+        cluster_advertise: advertised_of("resp.cluster_advertise", &raw.cluster_advertise)?,
         cluster_mode: raw.cluster_mode,
         sentinel_names: names.map(str::to_owned).collect(),
         anonymous_handshake: raw.anonymous_handshake,
@@ -338,6 +344,14 @@ fn resp_of(raw: &super::raw::Resp) -> Result<resp::Config, Invalid> {
             [&raw.tls_cert_file, &raw.tls_key_file, &raw.tls_client_ca_file],
         )?,
     })
+}
+
+fn advertised_of(key: &'static str, address: &str) -> Result<Option<String>, Invalid> {
+    if address.is_empty() {
+        return Ok(None);
+    }
+    raft::check_address(address).map_err(|what| invalid(key, format!("{address} {what}")))?;
+    Ok(Some(address.to_owned()))
 }
 
 /// The files of a listener for clients: certificate, key, authorities of clients. `cert` is the setting for the first.
@@ -433,6 +447,11 @@ fn restore_from_of(raw: super::raw::Cluster) -> Result<Option<raft::Restore>, In
         .ok_or_else(|| invalid("cluster.restore_ttl", "expected deadline or remaining"))?;
     let file = PathBuf::from(raw.restore_from);
     Ok((!file.as_os_str().is_empty()).then_some(raft::Restore { file, lifetimes }))
+}
+
+fn restore_shard_of(text: &str) -> Result<Option<u8>, Invalid> {
+    let shard = (!text.is_empty()).then(|| text.parse()).transpose();
+    shard.map_err(|_| invalid("cluster.restore_shard", "expected a number from 0 to 255"))
 }
 
 fn wal_of(raw: &super::raw::Wal) -> Result<wal::Config, Invalid> {

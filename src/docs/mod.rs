@@ -95,6 +95,10 @@ pub mod scripts {}
 pub mod security {}
 
 #[doc = include_str!("links.txt")]
+#[doc = include_str!("sharding.md")]
+pub mod sharding {}
+
+#[doc = include_str!("links.txt")]
 #[doc = include_str!("testing.md")]
 pub mod testing {}
 

@@ -107,7 +107,7 @@ fn describe(error: &Error, add: &mut impl FnMut(&str, String)) {
 
 fn status_code(code: Code) -> tonic::Code {
     match code {
-        Code::InvalidArgument | Code::KeyTooLarge => tonic::Code::InvalidArgument,
+        Code::InvalidArgument | Code::KeyTooLarge | Code::CrossSlot => tonic::Code::InvalidArgument,
         Code::Unauthenticated => tonic::Code::Unauthenticated,
         Code::Forbidden | Code::Misdirected => tonic::Code::PermissionDenied,
         Code::NotFound => tonic::Code::NotFound,

@@ -5,6 +5,8 @@ use std::fmt;
 use bytes::Bytes;
 
 use super::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS};
+use super::message::Notifications;
+use super::shard::{Operation, ShardChange};
 use super::{
     AccountChange, Database, Key, Level, Principal, Settings, SettingsChange, Timestamp, Ttl, Version,
 };
@@ -111,6 +113,8 @@ pub enum Command {
     Raise(Level),
     /// Changes accounts. `Outcome::Accounted`. Since [`Level::ACCOUNTS`].
     Account(AccountChange),
+    /// Changes the state of a shard. Since [`Level::TYPES`].
+    Shard(ShardChange),
 }
 
 impl fmt::Debug for Command {
@@ -129,6 +133,7 @@ impl fmt::Debug for Command {
             Command::Initialize { settings, .. } => write!(f, "Initialize({settings:?})"),
             Command::Raise(level) => write!(f, "Raise({level})"),
             Command::Account(change) => write!(f, "Account({change:?})"),
+            Command::Shard(change) => change.fmt(f),
         }
     }
 }
@@ -145,22 +150,56 @@ impl Command {
             | Command::Configure(_)
             | Command::Initialize { .. }
             | Command::Raise(_)
-            | Command::Account(_) => None,
+            | Command::Account(_)
+            | Command::Shard(_) => None,
         }
     }
 
     /// Whether this command may need memory for a value.
     pub(crate) fn stores_value(&self) -> bool {
-        matches!(self, Command::Set { .. } | Command::Add { .. })
+        match self {
+            Command::Shard(change) => matches!(*change.0, Operation::Chunk { .. }),
+            _ => matches!(self, Command::Set { .. } | Command::Add { .. }),
+        }
     }
 
     /// Bytes of keys and values, for the limits on transactions and queues.
     pub fn size(&self) -> usize {
         let value = match self {
             Command::Set { value, .. } => value.len(),
+            Command::Shard(change) => change.size(),
             _ => 0,
         };
         self.key().map_or(0, |key| key.as_bytes().len()) + value
+    }
+}
+
+impl Command {
+    /// The classes and names of its notifications, if it has changed its key at `now`. A deadline in the past has none:
+    /// the store reports the key as expired.
+    pub(crate) fn notifications(&self, now: Timestamp) -> &'static [(Notifications, &'static str)] {
+        const SET: (Notifications, &str) = (Notifications::STRING, "set");
+        const EXPIRE: (Notifications, &str) = (Notifications::GENERIC, "expire");
+        match self {
+            Command::Set { expiry: Expiry::At(at), .. } | Command::Expire { expiry: Expiry::At(at), .. }
+                if *at <= now =>
+            {
+                &[]
+            }
+            Command::Set { expiry: Expiry::Never | Expiry::Keep, .. } => &[SET],
+            Command::Set { .. } => &[SET, EXPIRE],
+            Command::Expire { expiry: Expiry::Never, .. } => &[(Notifications::GENERIC, "persist")],
+            Command::Expire { expiry: Expiry::After(_) | Expiry::At(_), .. } => &[EXPIRE],
+            Command::Delete { .. } => &[(Notifications::GENERIC, "del")],
+            Command::Add { .. } => &[(Notifications::STRING, "incrby")],
+            _ => &[],
+        }
+    }
+}
+
+impl From<Operation> for Command {
+    fn from(operation: Operation) -> Command {
+        Command::Shard(ShardChange(operation.into()))
     }
 }
 
@@ -222,14 +261,14 @@ impl Transaction {
         checks + self.commands.iter().map(Command::size).sum::<usize>()
     }
 
+    /// The keys of its commands and checks.
+    pub(crate) fn keys(&self) -> impl Iterator<Item = &Key> {
+        self.commands.iter().filter_map(Command::key).chain(self.checks.iter().map(|check| &check.key))
+    }
+
     /// Whether it names a key outside the default database.
     pub(crate) fn has_other_database(&self) -> bool {
-        let checked = self.checks.iter().map(|check| &check.key);
-        self.commands
-            .iter()
-            .filter_map(Command::key)
-            .chain(checked)
-            .any(|key| key.database() != Database::DEFAULT)
+        self.keys().any(|key| key.database() != Database::DEFAULT)
     }
 
     /// Whether the transaction is within the limits.

@@ -2,10 +2,11 @@
 
 use std::fmt;
 use std::str::FromStr;
+use std::sync::Arc;
 
 use super::outcome::Reason;
 
-/// Why a key changed.
+/// Why a key changed. The numbers are part of the messages between shards.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Cause {
     /// Its value or its deadline was written.
@@ -18,6 +19,8 @@ pub(crate) enum Cause {
 }
 
 impl Cause {
+    pub(crate) const ALL: [Cause; 5] = [Cause::Put, Cause::Delete, Cause::Expire, Cause::Evict, Cause::Clear];
+
     /// The name that clients see.
     pub(crate) fn name(self) -> &'static str {
         match self {
@@ -43,7 +46,7 @@ impl From<Reason> for Cause {
 
 /// A place between two events, the same on every node of a cluster.
 ///
-/// Clients get it as an opaque token, `<cluster in hex>-<index>-<ordinal>`, which later versions must go on accepting.
+/// Its token is `<cluster in hex>-<index>-<ordinal>`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Position {
     pub(crate) cluster: u128,
@@ -51,6 +54,19 @@ pub(crate) struct Position {
     pub(crate) index: u64,
     /// So do this many events of the entry at `index`.
     pub(crate) ordinal: usize,
+}
+
+/// A position in each shard that owns hash slots.
+///
+/// Clients get it as an opaque token, which later versions must go on accepting: the tokens of the positions joined by
+/// dots, and then `~<layout>` unless that is 0.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Bookmark {
+    pub(crate) first: Position,
+    /// The positions in the other shards. The events of an update share them.
+    pub(crate) others: Option<Arc<[Position]>>,
+    /// The [layout](super::Catalog::layout) in which it holds.
+    pub(crate) layout: u64,
 }
 
 /// A text is not the token of a position.
@@ -91,6 +107,43 @@ impl FromStr for Position {
             Some(Position { cluster, index: index.parse().ok()?, ordinal: ordinal.parse().ok()? })
         };
         parse().filter(|position| position.to_string() == token).ok_or(InvalidPosition)
+    }
+}
+
+impl Bookmark {
+    /// `None` without positions.
+    pub(crate) fn new(layout: u64, positions: &[Position]) -> Option<Bookmark> {
+        let (first, others) = positions.split_first()?;
+        Some(Bookmark { first: *first, others: (!others.is_empty()).then(|| others.into()), layout })
+    }
+
+    pub(crate) fn positions(&self) -> impl Iterator<Item = Position> {
+        std::iter::once(self.first).chain(self.others.iter().flat_map(|others| others.iter().copied()))
+    }
+}
+
+impl From<Position> for Bookmark {
+    fn from(first: Position) -> Bookmark {
+        Bookmark { first, others: None, layout: 0 }
+    }
+}
+
+impl fmt::Display for Bookmark {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.first.fmt(f)?;
+        self.positions().skip(1).try_for_each(|position| write!(f, ".{position}"))?;
+        if self.layout > 0 { write!(f, "~{}", self.layout) } else { Ok(()) }
+    }
+}
+
+impl FromStr for Bookmark {
+    type Err = InvalidPosition;
+
+    fn from_str(token: &str) -> Result<Bookmark, InvalidPosition> {
+        let (positions, layout) = token.split_once('~').unwrap_or((token, "0"));
+        let positions = positions.split('.').map(str::parse).collect::<Result<Vec<_>, _>>()?;
+        let bookmark = Bookmark::new(layout.parse().map_err(|_| InvalidPosition)?, &positions);
+        bookmark.filter(|bookmark| bookmark.to_string() == token).ok_or(InvalidPosition)
     }
 }
 

@@ -4,7 +4,7 @@ use std::fmt;
 
 use bytes::Bytes;
 
-use super::{Command, Expiry, Key, Timestamp};
+use super::Key;
 
 /// The namespace of a subscription. The numbers are part of peer messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -122,28 +122,5 @@ impl fmt::Display for Notifications {
         }
         let mut letters = LETTERS.iter().enumerate().filter(|(at, _)| bits >> at & 1 == 1);
         letters.try_for_each(|(_, letter)| write!(f, "{}", char::from(*letter)))
-    }
-}
-
-impl Command {
-    /// The classes and names of its notifications, if it has changed its key at `now`. A deadline in the past has none:
-    /// the store reports the key as expired.
-    pub(crate) fn notifications(&self, now: Timestamp) -> &'static [(Notifications, &'static str)] {
-        const SET: (Notifications, &str) = (Notifications::STRING, "set");
-        const EXPIRE: (Notifications, &str) = (Notifications::GENERIC, "expire");
-        match self {
-            Command::Set { expiry: Expiry::At(at), .. } | Command::Expire { expiry: Expiry::At(at), .. }
-                if *at <= now =>
-            {
-                &[]
-            }
-            Command::Set { expiry: Expiry::Never | Expiry::Keep, .. } => &[SET],
-            Command::Set { .. } => &[SET, EXPIRE],
-            Command::Expire { expiry: Expiry::Never, .. } => &[(Notifications::GENERIC, "persist")],
-            Command::Expire { expiry: Expiry::After(_) | Expiry::At(_), .. } => &[EXPIRE],
-            Command::Delete { .. } => &[(Notifications::GENERIC, "del")],
-            Command::Add { .. } => &[(Notifications::STRING, "incrby")],
-            _ => &[],
-        }
     }
 }

@@ -24,6 +24,7 @@ mod outcome;
 mod query;
 mod registry;
 mod settings;
+mod shard;
 mod stream;
 mod time;
 
@@ -37,7 +38,7 @@ pub use command::{Check, Command, Condition, Expiry, Mode, Transaction, Transact
 pub(crate) use database::{Database, InvalidDatabase, Kind};
 pub(crate) use elements::{Elements, Pairs, Score, element_bytes, encode_element};
 pub use entry::{LogEntry, Touch};
-pub(crate) use event::{Cause, InvalidPosition, Position};
+pub(crate) use event::{Bookmark, Cause, InvalidPosition, Position};
 pub use ids::{Level, NodeId, Recency, Slot, Version};
 pub use key::{Key, KeyError};
 pub(crate) use message::{Message, Notifications, Scope, Signal};
@@ -47,5 +48,10 @@ pub use query::{Answer, Found, Item, Page, Query};
 pub(crate) use query::{Demand, Listing};
 pub(crate) use registry::{RegistryChange, sha1_hex};
 pub use settings::{Eviction, Settings, SettingsChange, UnknownEviction};
+pub use shard::ShardChange;
+pub(crate) use shard::{
+    AccountsCopy, Address, Attempt, Catalog, HashSlot, Import, Imported, Move, Operation, Phase, Shard,
+    ShardId, ShardState, SlotRange, SlotSet, Transfer,
+};
 pub(crate) use stream::{Consumer, Delivery, Group, Section, StreamHeader, StreamId};
 pub use time::{Timestamp, Ttl, TtlError};

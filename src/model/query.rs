@@ -29,6 +29,17 @@ pub enum Query {
     Many(Vec<Query>),
 }
 
+impl Query {
+    /// Whether `holds` is true of all its keys. It stops at the first key of which it is not.
+    pub(crate) fn all_keys<'a>(&'a self, holds: &mut impl FnMut(&'a Key) -> bool) -> bool {
+        match self {
+            Query::Get(key) | Query::Describe(key) => holds(key),
+            Query::Scan { .. } => true,
+            Query::Many(queries) => queries.iter().all(|query| query.all_keys(holds)),
+        }
+    }
+}
+
 /// The answer to a [`Query`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Answer {
@@ -57,6 +68,11 @@ pub struct Found {
     pub deadline: Option<Timestamp>,
     /// Its slot, for a touch.
     pub slot: Slot,
+}
+
+impl Found {
+    /// The slot of a value that does not come from the store of this node.
+    pub(crate) const ELSEWHERE: Slot = Slot(u32::MAX);
 }
 
 impl fmt::Debug for Found {

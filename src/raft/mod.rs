@@ -51,20 +51,22 @@ pub(crate) use apply::{Compacted, DEFAULT_FEED_BYTES, FeedReader, Waiter};
 pub use apply::{Gone, Noted, Removals};
 pub use cluster::{Cluster, MemberStatus};
 pub use config::{Config, PeerConfig, SnapshotConfig, TlsFiles};
-pub(crate) use datadir::check_identity;
 pub use datadir::{ADMIN_SOCKET, Restored, check_files, recover, restore};
+pub(crate) use datadir::{Created, check_identity, recover_shard, restore_shard};
 pub use error::{AdminError, ClusterError, Failure, OpenError, ReadError, Retired, WriteError};
 pub use member::check_address;
 pub use node::{Backup, Consistency, Node, Read};
 pub(crate) use options::run_long;
 pub use options::{Cooperative, Lifetimes, Options, Pause, Restore, YieldPolicy};
+pub(crate) use peer::message;
 pub(crate) use peer::message::{StatsReply, StatsRequest, StatsSample};
 pub use peer::transport::{Connection, Incoming, Transport};
+pub(crate) use peer::{CallError, Link, Rejection};
 pub use proposal::Reply;
 pub use status::{Compaction, Figures, LeaderFigures, Status, StoreStatus, Taken};
 
 pub(crate) use crate::store::{
-    AccountTotals, Collection, Events, Fault, KeyScan, Permit, Stream, Value, View,
+    AccountTotals, Assembler, Collection, Events, Fault, KeyScan, Permit, Stored, Stream, Value, View, parts,
 };
 /// The accounts in the store, and the rights of a principal.
 pub use crate::store::{Accounts, Rights};

@@ -35,6 +35,8 @@ pub struct Options {
     pub seed: Settings,
     /// The backup from which a new cluster begins, if any.
     pub restore_from: Option<Restore>,
+    /// The only shard of that backup to restore. Without it the shards are merged.
+    pub restore_shard: Option<u8>,
     /// The highest level that this node may use: at most [`Level::LATEST`].
     pub max_level: Level,
     /// Number of entries between two hashes of the state, which members compare.
@@ -59,6 +61,7 @@ impl Options {
             peer: PeerConfig::default(),
             seed: Settings::default(),
             restore_from: None,
+            restore_shard: None,
             max_level: Level::LATEST,
             state_hash_every: 4_096,
             clock,

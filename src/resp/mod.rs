@@ -23,6 +23,7 @@ mod session;
 
 mod wire;
 
+pub(crate) use server::ClusterPort;
 pub use server::{Config, Server, serve_connection};
 pub use session::{ReadUsage, Usage};
 pub use wire::{Parser, Violation};

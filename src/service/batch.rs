@@ -58,6 +58,16 @@ pub enum Step {
 }
 
 impl Step {
+    pub(super) fn key(&self) -> &Key {
+        let (Step::Set { key, .. }
+        | Step::Get(key)
+        | Step::Delete { key, .. }
+        | Step::Incr { key, .. }
+        | Step::Expire { key, .. }
+        | Step::Check(Check { key, .. })) = self;
+        key
+    }
+
     /// The same step for the key of that name in a database.
     pub(crate) fn in_database(mut self, database: Database) -> Step {
         let (Step::Set { key, .. }

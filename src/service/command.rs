@@ -1,11 +1,12 @@
 //! Single Redis commands, for front-ends that have no Redis connection.
 
+use super::code::Code;
 use super::command_reply::{Token, Tokens};
-use super::error::{Code, Error};
+use super::error::Error;
 use super::kv::Kv;
 use crate::commands::{self, Call, Failure, Lookup, Protocol, Replies, Request, Requests, Terms};
 use crate::model::{Database, Level, Principal};
-use crate::raft::Consistency;
+use crate::raft::{Consistency, Fault};
 
 /// Most bytes of an unknown name in an error.
 const SHOWN_BYTES: usize = 64;
@@ -33,6 +34,9 @@ impl Kv {
     ) -> Result<u64, Error> {
         if database == Database::DEFAULT {
             return self.clear(principal).await;
+        }
+        if self.node.is_sharded() {
+            return Box::pin(self.clear_shards(principal, database)).await;
         }
         let requests = Requests { ends: vec![1, 2], ..Requests::of(&[b"dbsize", b"flushdb"]) };
         let mut replies = self.run(principal, database, &requests, Consistency::Linearizable).await?;
@@ -62,6 +66,10 @@ impl Kv {
         self.admits(principal)?;
         let calls = requests.iter().map(|request| call(request.in_database(database)));
         let calls = calls.collect::<Result<Vec<_>, _>>()?;
+        calls
+            .iter()
+            .filter(|call| call.spec.joins_keys())
+            .try_for_each(|call| self.check_slots(call.key_names()))?;
         self.require_database(database).await?;
         let terms = Terms {
             principal: *principal,
@@ -105,6 +113,7 @@ pub(super) fn error(text: &str) -> Error {
     let detail = text.strip_prefix("ERR ").unwrap_or(text).to_owned();
     match Code::from_reply(word.as_bytes()) {
         Code::WrongType => Error::WrongType,
+        Code::CrossSlot => Error::CrossSlot,
         Code::Unauthenticated => Error::Unauthenticated,
         Code::Forbidden => Error::Forbidden,
         Code::OutOfMemory => Error::OutOfMemory,
@@ -112,6 +121,11 @@ pub(super) fn error(text: &str) -> Error {
         _ if text.ends_with(&Level::TYPES.requirement("")) => Error::Conflict(detail.into()),
         _ => Error::InvalidArgument(detail),
     }
+}
+
+/// The error that a fault of a view stands for.
+pub(super) fn fault(fault: Fault) -> Error {
+    if matches!(fault, Fault::Misrouted(_)) { Error::Misrouted } else { error(Failure::from(fault).text()) }
 }
 
 #[cfg(test)]

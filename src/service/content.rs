@@ -3,13 +3,14 @@
 
 use std::iter::once;
 
-use super::command::{call, check, error};
+use super::command::{call, check, error, fault};
 use super::error::Error;
 use super::kv::Kv;
-use super::request::{Entry, remaining};
+use super::request::{Entry, Removal, remaining};
 use crate::commands::{Failure, Requests, Terms};
-use crate::model::{Access, Key, Level, Principal, Query, Role, Version};
+use crate::model::{Access, Key, Level, Principal, Query, Role, Timestamp, Version};
 use crate::raft::{Collection, Consistency, Value};
+use tokio::time::Instant;
 
 /// A key of any type.
 pub(crate) enum Content {
@@ -24,6 +25,13 @@ pub(crate) struct CollectionEntry {
     pub(crate) ttl_ms: Option<u64>,
 }
 
+/// The value of a key that is present.
+pub(super) struct Versioned {
+    pub(super) value: Value,
+    pub(super) version: Version,
+    pub(super) ttl_ms: Option<u64>,
+}
+
 impl Kv {
     /// Reads a key of any type. [`Error::NotFound`] if there is none.
     pub(crate) async fn content(
@@ -34,19 +42,57 @@ impl Kv {
     ) -> Result<Content, Error> {
         let timed = self.begin(&self.counters.get, "get");
         self.require_database(key.database()).await?;
-        let mut view = self.view(principal, || once(key.clone()), consistency, self.deadline(&timed)).await?;
-        view.is_touching = true;
-        let failed = |fault| error(Failure::from(fault).text());
-        let version = view.version(key).map_err(failed)?;
-        let entry = view.get(key).map_err(failed)?.cloned();
-        self.node.note_touches(view.take_touches());
-        self.counters.looked_up(entry.is_some());
-        let entry = entry.ok_or_else(|| self.absent(&Query::Get(key.clone()), view.now()))?;
-        let ttl_ms = remaining(entry.deadline, view.now());
-        Ok(match entry.value {
+        let deadline = self.deadline(&timed);
+        let held = match self.node.is_sharded() {
+            true => Box::pin(self.content_routed(principal, key, consistency, deadline)).await?,
+            false => self.content_here(principal, key, consistency, deadline).await?,
+        };
+        self.counters.looked_up(held.is_some());
+        let Some(Versioned { value, version, ttl_ms }) = held else {
+            return Err(self.absent(&Query::Get(key.clone()), Timestamp(0)).await);
+        };
+        Ok(match value {
             Value::String(value) => Content::String(Entry { value, version, ttl_ms }),
             Value::Collection(elements) => Content::Collection(CollectionEntry { elements, version, ttl_ms }),
         })
+    }
+
+    /// Reads a key of this shard.
+    pub(super) async fn content_here(
+        &self,
+        principal: &Principal,
+        key: &Key,
+        consistency: Consistency,
+        deadline: Instant,
+    ) -> Result<Option<Versioned>, Error> {
+        let mut view = self.view(principal, || once(key.clone()), consistency, deadline).await?;
+        view.is_touching = true;
+        let version = view.version(key).map_err(fault)?;
+        let entry = view.get(key).map_err(fault)?.cloned();
+        self.node.note_touches(view.take_touches());
+        Ok(entry.map(|entry| Versioned {
+            value: entry.value,
+            version,
+            ttl_ms: remaining(entry.deadline, view.now()),
+        }))
+    }
+
+    /// The error for the key of a query that has found nothing at `now`.
+    pub(super) async fn absent(&self, query: &Query, now: Timestamp) -> Error {
+        match query {
+            Query::Get(key) | Query::Describe(key) if self.node.is_sharded() => {
+                Error::NotFound(Box::pin(self.removal_routed(key)).await)
+            }
+            Query::Get(key) | Query::Describe(key) => Error::NotFound(self.removal(key, now)),
+            Query::Scan { .. } | Query::Many(_) => Error::unexpected("a question that finds nothing"),
+        }
+    }
+
+    /// Why a key of this shard is gone, if this node remembers.
+    pub(super) fn removal(&self, key: &Key, now: Timestamp) -> Option<Removal> {
+        // The time in the store stands still while nobody writes.
+        let now = now.max(self.node.now());
+        self.node.gone(key).map(|gone| Removal { ago_ms: now.millis_since(gone.at), gone })
     }
 
     /// Runs commands in the database of `key` as one transaction. Returns `false`, and runs nothing, if there is a

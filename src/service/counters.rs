@@ -142,7 +142,8 @@ impl Counters {
                 Command::Configure(_)
                 | Command::Initialize { .. }
                 | Command::Raise(_)
-                | Command::Account(_) => continue,
+                | Command::Account(_)
+                | Command::Shard(_) => continue,
             });
         }
     }

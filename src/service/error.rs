@@ -2,10 +2,11 @@
 
 use std::borrow::Cow;
 
+use super::code::Code;
 use super::request::Removal;
 use crate::model::limits::MAX_KEY_BYTES;
 use crate::model::{Denial, InvalidDatabase, InvalidPosition, KeyError, PermissionError, Version};
-use crate::raft;
+use crate::raft::{self, AdminError};
 
 /// Why a request was not served.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -110,6 +111,26 @@ pub enum Error {
     /// The operation does not work on the type that the key holds.
     #[error("the key holds another type of value than this operation needs")]
     WrongType,
+    /// An atomic request needs more than one hash slot, and there are several shards.
+    #[error("the keys of an atomic request must share a hash slot: give them one {{tag}}")]
+    CrossSlot,
+    /// No shard has served the key in time, because its hash slot is moving.
+    #[error("the hash slot is moving to another shard: try again")]
+    Misrouted,
+    /// Another shard owns the key, and the client wants to be redirected.
+    #[error("hash slot {slot} is served at {address}")]
+    Moved {
+        /// The hash slot.
+        slot: u16,
+        /// The address of the owner for Redis Cluster clients.
+        address: String,
+    },
+    /// The shard with this id does not respond.
+    #[error("shard {0} is not reachable or has no leader")]
+    ShardDown(u8),
+    /// Some shards have applied the write, and others may not have. The text names them.
+    #[error("{0}")]
+    Unconfirmed(String),
 }
 
 /// An error of a request that did not reach the service. The HTTP listener attaches one to a gRPC call that it rejects.
@@ -158,8 +179,13 @@ impl Error {
             Error::OutOfDisk => Code::OutOfDisk,
             Error::NoLeader => Code::NoLeader,
             Error::Overloaded => Code::Overloaded,
-            Error::UnknownOutcome => Code::UnknownOutcome,
-            Error::Unavailable(_) | Error::Unreachable(_) => Code::Unavailable,
+            Error::UnknownOutcome | Error::Unconfirmed(_) => Code::UnknownOutcome,
+            Error::Unavailable(_)
+            | Error::Unreachable(_)
+            | Error::Misrouted
+            | Error::Moved { .. }
+            | Error::ShardDown(_) => Code::Unavailable,
+            Error::CrossSlot => Code::CrossSlot,
             Error::Internal => Code::Internal,
             Error::Compacted => Code::Compacted,
             Error::WrongType => Code::WrongType,
@@ -175,7 +201,7 @@ impl Error {
     /// Whether the write that failed with this may have happened.
     pub fn applied(&self) -> Applied {
         match self {
-            Error::UnknownOutcome | Error::Internal => Applied::Unknown,
+            Error::UnknownOutcome | Error::Unconfirmed(_) | Error::Internal => Applied::Unknown,
             Error::Step { error, .. } => error.applied(),
             _ => Applied::No,
         }
@@ -224,6 +250,7 @@ impl From<Denial> for Error {
         match denial {
             Denial::Unauthenticated => Error::Unauthenticated,
             Denial::Forbidden => Error::Forbidden,
+            Denial::Misrouted => Error::Misrouted,
         }
     }
 }
@@ -268,184 +295,18 @@ impl From<raft::ClusterError> for Error {
     }
 }
 
-/// The stable name of an error: one list for problem documents, RESP, metrics and documentation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Code {
-    /// The request makes no sense.
-    InvalidArgument,
-    /// No such key, or no such path.
-    NotFound,
-    /// The path exists, but not with this method.
-    MethodNotAllowed,
-    /// The client accepts no format that the node has.
-    NotAcceptable,
-    /// The body has a coding that is not understood.
-    UnsupportedMediaType,
-    /// A part of the request did not arrive in time.
-    RequestTimeout,
-    /// The head of the request is too long.
-    HeadTooLarge,
-    /// A login is needed.
-    Unauthenticated,
-    /// No permission, or a request from another site's page.
-    Forbidden,
-    /// The request names another server.
-    Misdirected,
-    /// The node does not know the transfer coding.
-    NotImplemented,
-    /// The request's condition does not hold.
-    PreconditionFailed,
-    /// Something else excludes this request.
-    Conflict,
-    /// The key is too long.
-    KeyTooLarge,
-    /// The value is too long.
-    ValueTooLarge,
-    /// The body is too long.
-    BodyTooLarge,
-    /// The value is no integer.
-    NotAnInteger,
-    /// The store is full.
-    OutOfMemory,
-    /// The disk is full.
-    OutOfDisk,
-    /// No leader is known.
-    NoLeader,
-    /// Too many wrong passwords.
-    RateLimited,
-    /// Too many requests wait.
-    Overloaded,
-    /// The outcome of a write is not known.
-    UnknownOutcome,
-    /// The node cannot serve this now.
-    Unavailable,
-    /// A defect.
-    Internal,
-    /// The events after a position are gone.
-    Compacted,
-    /// The key holds another type.
-    WrongType,
-}
-
-impl Code {
-    /// Every code.
-    pub const ALL: [Code; 27] = [
-        Code::InvalidArgument,
-        Code::NotFound,
-        Code::MethodNotAllowed,
-        Code::NotAcceptable,
-        Code::UnsupportedMediaType,
-        Code::RequestTimeout,
-        Code::HeadTooLarge,
-        Code::Unauthenticated,
-        Code::Forbidden,
-        Code::Misdirected,
-        Code::NotImplemented,
-        Code::PreconditionFailed,
-        Code::Conflict,
-        Code::KeyTooLarge,
-        Code::ValueTooLarge,
-        Code::BodyTooLarge,
-        Code::NotAnInteger,
-        Code::OutOfMemory,
-        Code::OutOfDisk,
-        Code::NoLeader,
-        Code::RateLimited,
-        Code::Overloaded,
-        Code::UnknownOutcome,
-        Code::Unavailable,
-        Code::Internal,
-        Code::Compacted,
-        Code::WrongType,
-    ];
-
-    /// The name that clients see. Never changes.
-    pub fn name(self) -> &'static str {
-        match self {
-            Code::InvalidArgument => "invalid-argument",
-            Code::NotFound => "not-found",
-            Code::MethodNotAllowed => "method-not-allowed",
-            Code::NotAcceptable => "not-acceptable",
-            Code::UnsupportedMediaType => "unsupported-media-type",
-            Code::RequestTimeout => "request-timeout",
-            Code::HeadTooLarge => "head-too-large",
-            Code::Unauthenticated => "unauthenticated",
-            Code::Forbidden => "forbidden",
-            Code::Misdirected => "misdirected",
-            Code::NotImplemented => "not-implemented",
-            Code::PreconditionFailed => "precondition-failed",
-            Code::Conflict => "conflict",
-            Code::KeyTooLarge => "key-too-large",
-            Code::ValueTooLarge => "value-too-large",
-            Code::BodyTooLarge => "body-too-large",
-            Code::NotAnInteger => "not-an-integer",
-            Code::OutOfMemory => "out-of-memory",
-            Code::OutOfDisk => "out-of-disk",
-            Code::NoLeader => "no-leader",
-            Code::RateLimited => "rate-limited",
-            Code::Overloaded => "overloaded",
-            Code::UnknownOutcome => "timeout-unknown-outcome",
-            Code::Unavailable => "unavailable",
-            Code::Internal => "internal",
-            Code::Compacted => "compacted",
-            Code::WrongType => "wrong-type",
+/// Maps the error of an admin task.
+pub(super) fn administration(task: &'static str, error: AdminError) -> Error {
+    match error {
+        AdminError::Busy => Error::Conflict("a compaction or snapshot is already in progress".into()),
+        AdminError::OutOfDisk => Error::OutOfDisk,
+        AdminError::Outrun => {
+            Error::Unavailable("concurrent writes overflowed snapshot.side_buffer_bytes: try again")
         }
-    }
-
-    /// A one-line explanation, for titles and tables.
-    pub fn summary(self) -> &'static str {
-        match self {
-            Code::InvalidArgument => "Invalid argument",
-            Code::NotFound => "Not found",
-            Code::MethodNotAllowed => "Method not allowed",
-            Code::NotAcceptable => "No acceptable response format",
-            Code::UnsupportedMediaType => "Unsupported media type or content encoding",
-            Code::RequestTimeout => "Request timeout",
-            Code::HeadTooLarge => "Request headers too large",
-            Code::Unauthenticated => "Authentication required",
-            Code::Forbidden => "Permission denied, or cross-site request",
-            Code::Misdirected => "Host name not allowed",
-            Code::NotImplemented => "Unsupported transfer encoding",
-            Code::Compacted => "Position compacted",
-            Code::WrongType => "Wrong type of value",
-            Code::PreconditionFailed => "Precondition failed",
-            Code::Conflict => "Conflict with the current state",
-            Code::KeyTooLarge => "Key too large",
-            Code::ValueTooLarge => "Value too large",
-            Code::BodyTooLarge => "Request body too large",
-            Code::NotAnInteger => "Not a 64-bit integer, or overflow",
-            Code::OutOfMemory => "The store is full",
-            Code::OutOfDisk => "The disk is full",
-            Code::NoLeader => "The cluster has no leader",
-            Code::RateLimited => "Too many failed logins",
-            Code::Overloaded => "Too many requests are waiting",
-            Code::UnknownOutcome => "The outcome of the write is unknown",
-            Code::Unavailable => "Service unavailable",
-            Code::Internal => "Internal error",
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::collections::BTreeSet;
-
-    use super::*;
-
-    #[test]
-    fn codes_have_distinct_names() {
-        let names: BTreeSet<_> = Code::ALL.into_iter().map(Code::name).collect();
-        assert_eq!(names.len(), Code::ALL.len());
-    }
-
-    #[test]
-    fn only_an_unknown_outcome_and_a_defect_may_have_been_applied() {
-        assert_eq!(Error::UnknownOutcome.applied(), Applied::Unknown);
-        assert_eq!(Error::Internal.applied(), Applied::Unknown);
-        for error in
-            [Error::NoLeader, Error::Overloaded, Error::OutOfDisk, Error::OutOfMemory, Error::NotFound(None)]
-        {
-            assert_eq!(error.applied(), Applied::No, "{error}");
+        AdminError::Unavailable => Error::Unavailable("the node is not available"),
+        AdminError::Failed(reason) => {
+            tracing::error!(task, reason, "an administrative task failed");
+            Error::Internal
         }
     }
 }

@@ -14,16 +14,17 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
+use super::code::Code;
+use super::command::fault;
 use super::draft::Draft;
-use super::error::{Code, Error};
-use super::history::Timed;
+use super::error::Error;
 use super::kv::Kv;
 use super::memory::{Part, Share};
 use super::pipeline::{Edit, Edited};
 use super::read_limit;
 use crate::commands::{Batch, Call, Counts, Failure, Pace, Replies, Terms, evaluate};
-use crate::model::{Database, Demand, Key, Kind, Level, Principal, StreamId};
-use crate::raft::{Consistency, Stream, View, Waiter};
+use crate::model::{Database, Key, Kind, Level, Principal, StreamId};
+use crate::raft::{Consistency, Stream, View};
 
 /// Memory for replies that every batch has, and that each of its commands adds. Neither needs the budget.
 const BATCH_REPLY_BYTES: usize = 16 << 10;
@@ -45,31 +46,48 @@ impl Kv {
         &self,
         operation: &'static str,
         calls: &[Call<'_>],
-        mut terms: Terms,
+        terms: Terms,
         consistency: Consistency,
     ) -> Result<Replies, Error> {
         let timed = self.time(operation);
+        let deadline = self.deadline(&timed);
+        let replies = match self.node.is_sharded() {
+            true => Box::pin(self.execute_routed(calls, &terms, (consistency, deadline))).await?,
+            false => self.execute_here(calls, terms, consistency, (timed.started(), deadline)).await?,
+        };
+        if replies.ends.is_empty() && replies.misrouted.is_some() {
+            return Err(Error::Misrouted);
+        }
+        self.counters.evaluated(&replies.counts);
+        Ok(replies)
+    }
+
+    /// Runs commands on this shard. `times` are the start of the request and its deadline.
+    pub(super) async fn execute_here(
+        &self,
+        calls: &[Call<'_>],
+        mut terms: Terms,
+        consistency: Consistency,
+        times: (Instant, Instant),
+    ) -> Result<Replies, Error> {
         let free_reply_bytes = BATCH_REPLY_BYTES + calls.len() * COMMAND_REPLY_BYTES;
         let granted = if Share::try_grow(Part::Values, terms.reply_bytes) { terms.reply_bytes } else { 0 };
         terms.reply_bytes = free_reply_bytes + granted;
         let mut is_local = !calls.iter().any(|call| call.spec.needs_leader());
         loop {
             let replies = match is_local {
-                true => self.read_locally(calls, &mut terms, consistency, &timed).await?,
+                true => self.read_locally(calls, &mut terms, consistency, times).await?,
                 // Boxed, so that a read does not move the far larger future of a write.
-                false => Some(Box::pin(self.write_commands(calls, &mut terms, &timed)).await?),
+                false => Some(Box::pin(self.write_commands(calls, &mut terms, times)).await?),
             };
             match replies {
                 None => is_local = false,
                 Some(replies) if replies.ends.is_empty() && replies.wanted_bytes > 0 => {
                     let wanted = replies.wanted_bytes + replies.wanted_bytes / 4;
-                    Share::grow(Part::Values, wanted, self.deadline(&timed)).await?;
+                    Share::grow(Part::Values, wanted, times.1).await?;
                     terms.reply_bytes = free_reply_bytes + wanted;
                 }
-                Some(replies) => {
-                    self.counters.evaluated(&replies.counts);
-                    return Ok(replies);
-                }
+                Some(replies) => return Ok(replies),
             }
         }
     }
@@ -92,21 +110,25 @@ impl Kv {
         Ok(self.node.databases())
     }
 
-    /// Lines up for elements of these keys, behind the clients of this node that already wait for them.
-    pub(crate) fn waiter(&self, demands: Vec<(Key, Demand)>) -> Waiter {
-        self.node.waiter(demands)
+    /// The last id of each stream, after a read barrier. An absent key has `0-0`.
+    pub(crate) async fn last_ids(&self, principal: &Principal, keys: &[Key]) -> Result<Vec<StreamId>, Error> {
+        match self.node.is_sharded() {
+            true => Box::pin(self.last_ids_routed(principal, keys)).await,
+            false => self.last_ids_here(principal, keys).await,
+        }
     }
 
-    /// The last id of each stream, after a read barrier. An absent key has `0-0`.
-    pub(crate) async fn last_ids(
+    pub(super) async fn last_ids_here(
         &self,
         principal: &Principal,
         keys: &[Key],
-    ) -> Result<Vec<StreamId>, Failure> {
+    ) -> Result<Vec<StreamId>, Error> {
         let consistency = Consistency::Linearizable;
         let view = pin!(self.view(principal, || keys.iter().cloned(), consistency, self.patience()));
         let mut view = self.read_with_quorum(Instant::now(), consistency, view).await?;
-        let last_id = |key| Ok(Stream::new(view.collection(key, Kind::Stream)?.clone()).header().last_id);
+        let last_id = |key| {
+            Ok(Stream::new(view.collection(key, Kind::Stream).map_err(fault)?.clone()).header().last_id)
+        };
         keys.iter().map(last_id).collect()
     }
 
@@ -133,13 +155,13 @@ impl Kv {
         calls: &[Call<'_>],
         terms: &mut Terms,
         consistency: Consistency,
-        timed: &Timed<'_>,
+        (started, deadline): (Instant, Instant),
     ) -> Result<Option<Replies>, Error> {
-        let (deadline, granted) = (self.deadline(timed), terms.reply_bytes);
+        let granted = terms.reply_bytes;
         loop {
             let mut view = {
                 let view = pin!(self.view(&terms.principal, || keys(calls, terms), consistency, deadline));
-                self.read_with_quorum(timed.started(), consistency, view).await?
+                self.read_with_quorum(started, consistency, view).await?
             };
             terms.reply_bytes = granted.max(READ_REPLY_BYTES);
             let replies = evaluate(&mut view, None, calls, terms, &|view| pace(view, deadline));
@@ -161,19 +183,18 @@ impl Kv {
         &self,
         calls: &[Call<'_>],
         terms: &mut Terms,
-        timed: &Timed<'_>,
+        (started, deadline): (Instant, Instant),
     ) -> Result<Replies, Error> {
         self.admits(&terms.principal)?;
         terms.free_bytes = self.node.free_bytes();
         if self.node.level() < Level::TYPES
-            && let Some(replies) = Box::pin(self.write_with_checks(calls, terms, timed)).await?
+            && let Some(replies) = Box::pin(self.write_with_checks(calls, terms, (started, deadline))).await?
         {
             return Ok(replies);
         }
-        let evaluate =
-            async { Ok(self.node.evaluate(Batch::new(calls, terms.clone()), self.deadline(timed)).await?) };
+        let evaluate = async { Ok(self.node.evaluate(Batch::new(calls, terms.clone()), deadline).await?) };
         let evaluate = pin!(evaluate);
-        let write = self.write_with_quorum(timed.started(), evaluate);
+        let write = self.write_with_quorum(started, evaluate);
         if calls.iter().any(|call| matches!(call.spec.name, "flushall" | "flushdb")) {
             return Box::pin(self.audited_clear(terms.principal, write, |replies| replies.counts.clears > 0))
                 .await;
@@ -190,17 +211,17 @@ impl Kv {
         &self,
         calls: &[Call<'_>],
         terms: &Terms,
-        timed: &Timed<'_>,
+        (started, deadline): (Instant, Instant),
     ) -> Result<Option<Replies>, Error> {
         let attempts = (calls.len() > 1 && !terms.is_atomic).then_some(PIPELINE_ATTEMPTS);
         let edit = Edit { operation: "", watched: &[], attempts };
-        let deadline = self.deadline(timed);
         let task = |Draft { view, .. }: &mut Draft| {
             (view.level() < Level::TYPES)
                 .then(|| evaluate(view, None, calls, terms, &|view| pace(view, deadline)))
         };
-        let edited =
-            self.edit_keys(&terms.principal, edit, keys(calls, terms).collect(), timed, task).await?;
+        let edited = self
+            .edit_keys(&terms.principal, edit, keys(calls, terms).collect(), (started, deadline), task)
+            .await?;
         let Edited::Done(Some(replies)) = edited else { return Ok(None) };
         // The edit has counted the writes.
         let counts = Counts { hits: replies.counts.hits, misses: replies.counts.misses, ..Counts::default() };
@@ -235,6 +256,7 @@ impl Code {
             b"NOAUTH" | b"WRONGPASS" => Code::Unauthenticated,
             b"NOPERM" => Code::Forbidden,
             b"WRONGTYPE" => Code::WrongType,
+            b"CROSSSLOT" => Code::CrossSlot,
             _ => Code::InvalidArgument,
         }
     }
@@ -243,9 +265,15 @@ impl Code {
 impl From<Error> for Failure {
     /// Uses the codes on which clients retry (`TRYAGAIN`, `CLUSTERDOWN`, `LOADING`) only if nothing was changed.
     fn from(error: Error) -> Failure {
+        if let Error::Moved { slot, address } = &error {
+            // Redis sends an IPv6 address without brackets, and some clients would take them for a part of the host.
+            return Failure::new(format!("MOVED {slot} {}", address.replace(['[', ']'], "")));
+        }
         let code = match error.code() {
             _ if error == Error::WrongPassword => return Failure::WRONG_PASSWORD,
-            _ if error == Error::CUT_OFF => "CLUSTERDOWN",
+            _ if error == Error::CUT_OFF || matches!(error, Error::ShardDown(_)) => "CLUSTERDOWN",
+            _ if error == Error::Misrouted => "TRYAGAIN",
+            Code::CrossSlot => return Failure::CROSS_SLOT,
             Code::Unauthenticated => return Failure::NO_LOGIN,
             Code::Forbidden => return Failure::NO_ACCESS,
             Code::OutOfMemory => return Failure::OUT_OF_MEMORY,

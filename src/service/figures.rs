@@ -8,14 +8,16 @@ use super::logins::Logins;
 use crate::model::Timestamp;
 use crate::raft::{Figures, LeaderFigures, Status, StoreStatus};
 use crate::telemetry::metrics::{
-    BACKUP_LAST_SUCCESS, BLOCKED_CLIENTS, CERTIFICATE_EXPIRY, CLOCK_OFFSET, DISK_FREE, DISK_SIZE,
-    EVICTION_POLICY, EVICTIONS, EXPIRATIONS, FORWARDED, HISTORY_DROPPED, HITS, KEYS, LEVEL, LOGINS, MISSES,
-    NODE, PUSHES, RAFT_APPLIED_INDEX, RAFT_BARRIER_ROUNDS, RAFT_COMMIT_INDEX, RAFT_ELECTIONS,
+    BACKUP_LAST_SUCCESS, BLOCKED_CLIENTS, CERTIFICATE_EXPIRY, CLOCK_OFFSET, CROSS_SLOT_REQUESTS, DISK_FREE,
+    DISK_SIZE, EVICTION_POLICY, EVICTIONS, EXPIRATIONS, FORWARDED, HISTORY_DROPPED, HITS, KEYS, LEVEL,
+    LOGINS, MISSES, NODE, PUSHES, RAFT_APPLIED_INDEX, RAFT_BARRIER_ROUNDS, RAFT_COMMIT_INDEX, RAFT_ELECTIONS,
     RAFT_HAS_LEADER, RAFT_IS_LEADER, RAFT_LEADER_CHANGES, RAFT_MISMATCHES, RAFT_PEER_LAG,
     RAFT_PROPOSALS_PENDING, RAFT_REFUSED_PEERS, RAFT_TERM, RAFT_VOTERS, RAFT_VOTERS_REACHABLE, READY,
-    SCRIPTS, SCRIPTS_STOPPED, SLOW_SUBSCRIBERS, SNAPSHOT_DURATION, STORE_BYTES, STORE_LIMIT_BYTES,
-    STORE_LIMIT_KEYS, SUBSCRIBERS, Sheet, TRACKING_CLIENTS, WAL_APPENDED, WAL_BATCH_ENTRIES, WAL_BYTES,
-    WAL_FSYNC_DURATION, WAL_POISONED, WAL_SEGMENTS, WAL_TORN_ENDS, WAL_TRUNCATIONS, WATCH_BUFFER, WATCHERS,
+    SCRIPTS, SCRIPTS_STOPPED, SHARD_DETACHED, SHARD_ID, SHARD_MOVE_FAILED, SHARD_MOVE_REMAINING,
+    SHARD_MOVES_PENDING, SHARD_REQUESTS, SHARD_SLOTS, SHARD_UP, SHARDS, SLOW_SUBSCRIBERS, SNAPSHOT_DURATION,
+    STORE_BYTES, STORE_LIMIT_BYTES, STORE_LIMIT_KEYS, SUBSCRIBERS, Sheet, TRACKING_CLIENTS, WAL_APPENDED,
+    WAL_BATCH_ENTRIES, WAL_BYTES, WAL_FSYNC_DURATION, WAL_POISONED, WAL_SEGMENTS, WAL_TORN_ENDS,
+    WAL_TRUNCATIONS, WATCH_BUFFER, WATCHERS,
 };
 
 /// Microseconds and milliseconds in a second.
@@ -27,10 +29,14 @@ impl Kv {
     pub(super) fn write_figures(&self, sheet: &mut Sheet) {
         let status = self.node.status();
         sheet.identify(&format!("{:032x}", status.cluster), status.node.0);
+        if self.is_sharded() {
+            sheet.identify_shard(self.shard_id().0);
+        }
         sheet.count(&NODE, &[self.node.name()], 1);
         self.write_reads(sheet);
         self.write_logins(sheet);
         self.write_redis_clients(sheet);
+        self.write_shards(sheet);
         sheet.count(&WATCHERS, &[], self.watchers.count());
         sheet.count(&WATCH_BUFFER, &[], self.node.feed_bytes());
         write_store(sheet, &self.node.store_status(), &status);
@@ -50,6 +56,29 @@ impl Kv {
         for (reason, count) in self.node.script_stops().by_reason() {
             sheet.count(&SCRIPTS_STOPPED, &[reason], count);
         }
+    }
+
+    fn write_shards(&self, sheet: &mut Sheet) {
+        let (sent, cross_slot) = self.shard_counts();
+        sheet.count(&CROSS_SLOT_REQUESTS, &[], cross_slot);
+        if !self.is_sharded() {
+            return;
+        }
+        let view = self.known_shards();
+        let own = view.shards.iter().find(|shard| shard.is_own);
+        sheet.count(&SHARD_ID, &[], view.own.0.into());
+        sheet.count(&SHARDS, &[], view.shards.len() as u64);
+        sheet.count(&SHARD_SLOTS, &[], own.map_or(0, |own| own.slot_count().into()));
+        for other in view.shards.iter().filter(|shard| !shard.is_own) {
+            sheet.count(&SHARD_UP, &[&other.id.to_string()], other.status.is_some().into());
+        }
+        // The catalog of a restored shard lists its former cluster, so the view does not have this state.
+        sheet.count(&SHARD_DETACHED, &[], self.node.shard().is_some_and(|state| state.is_detached).into());
+        let remaining = view.moves.iter().map(|planned| planned.bytes - planned.copied_bytes);
+        sheet.count(&SHARD_MOVES_PENDING, &[], view.moves.len() as u64);
+        sheet.count(&SHARD_MOVE_REMAINING, &[], remaining.sum());
+        sheet.count(&SHARD_MOVE_FAILED, &[], view.failure.is_some().into());
+        sheet.count(&SHARD_REQUESTS, &[], sent);
     }
 
     fn write_logins(&self, sheet: &mut Sheet) {

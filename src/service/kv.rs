@@ -7,28 +7,29 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::time::Instant;
 
-use super::backup::Backup;
-use super::batch::{Guesses, NOT_AN_INTEGER, OVERFLOW, Planned, Step, StepDone};
+use super::backup::{Backup, Backups};
+use super::batch::{NOT_AN_INTEGER, OVERFLOW};
 use super::caller::{Caller, within_deadline};
 use super::counters::{Counters, Operations};
 use super::edit_locks::EditLocks;
-use super::error::Error;
+use super::error::{Error, administration};
 use super::history::{NO_HISTORY, Series, StatsHistory, Timed};
 use super::logins::{AccountsConfig, Logins};
 use super::pubsub::Hub;
 use super::request::{
-    Countdown, Delete, Describe, Entry, Expire, Get, Incr, Page, Precondition, Put, Removal, Scan, Sum,
-    Written, remaining,
+    Countdown, Delete, Describe, Entry, Expire, Get, Incr, Page, Precondition, Put, Scan, Sum, Written,
+    remaining,
 };
+use super::shards::Shards;
 use super::stats::{Log, Stats};
 use super::watchers::{WatchConfig, Watchers};
 use crate::history::{Durations, Sample, Slow};
 use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{
-    Answer, Check, Command, Condition, Expiry, Level, Mode, Outcome, Principal, Query, Timestamp,
+    Answer, Check, Command, Condition, Database, Expiry, Mode, Outcome, Principal, Query, Timestamp,
     Transaction, Version,
 };
-use crate::raft::{AdminError, Compaction, Consistency, Gone, Node, Reply, Taken};
+use crate::raft::{Compaction, Node, Reply, Taken};
 use crate::telemetry;
 
 /// How requests are served.
@@ -62,6 +63,8 @@ pub struct Kv {
     pub(super) quorum_timeout: Duration,
     pub(super) watchers: Watchers,
     pub(super) hub: Arc<Hub>,
+    pub(super) shards: Arc<Shards>,
+    pub(super) backups: Backups,
     /// Each blocked client holds a clone.
     pub(super) blocked: Arc<()>,
     past: Option<StatsHistory>,
@@ -72,7 +75,9 @@ impl Kv {
     /// Serves the keys of `node`, and keeps its history in `past`.
     pub fn new(node: Node, config: Config, past: Option<StatsHistory>) -> Kv {
         let (counters, edits, logins) = Default::default();
+        let shards = Arc::new(Shards::new(node.clone()));
         Kv {
+            backups: Backups::new(node.clone(), Arc::clone(&shards)),
             node,
             config,
             counters,
@@ -80,7 +85,8 @@ impl Kv {
             logins,
             quorum_timeout: Duration::MAX,
             watchers: Watchers::new(WatchConfig::default()),
-            hub: Arc::default(),
+            hub: Arc::new(Hub::new(Arc::clone(&shards))),
+            shards,
             blocked: Arc::default(),
             past,
             started: Instant::now(),
@@ -104,7 +110,7 @@ impl Kv {
             _ => return Err(Error::unexpected("the answer to a get")),
         };
         self.counters.looked_up(found.is_some());
-        let found = found.ok_or_else(|| self.absent(&query, read.now))?;
+        let Some(found) = found else { return Err(self.absent(&query, read.now).await) };
         timed.bytes = found.value.len() as u64;
         Ok(Entry { value: found.value, version: found.version, ttl_ms: remaining(found.deadline, read.now) })
     }
@@ -115,7 +121,7 @@ impl Kv {
         let query = Query::Describe(request.key);
         let read = self.look(principal, &query, request.consistency, self.deadline(&timed)).await?;
         let Answer::Item(item) = read.answer else { return Err(Error::unexpected("the answer to a ttl")) };
-        let item = item.ok_or_else(|| self.absent(&query, read.now))?;
+        let Some(item) = item else { return Err(self.absent(&query, read.now).await) };
         Ok(Countdown {
             ttl_ms: remaining(item.deadline, read.now),
             expires_at: item.deadline,
@@ -222,76 +228,13 @@ impl Kv {
     /// Removes every key of database 0. Returns how many there were.
     pub async fn clear(&self, principal: &Principal) -> Result<u64, Error> {
         let timed = self.begin(&self.counters.clear, "clear");
+        if self.node.is_sharded() {
+            return Box::pin(self.clear_shards(principal, Database::DEFAULT)).await;
+        }
         let reply = self.transact(&timed, single(principal, Command::Clear)).await?;
         match only(reply.outcomes)? {
             Outcome::Cleared { keys } => Ok(keys),
             _ => Err(Error::unexpected("the outcome of a clear")),
-        }
-    }
-
-    /// Does all steps or none. A batch that only reads is one linearizable read.
-    pub async fn batch(&self, principal: &Principal, mut steps: Vec<Step>) -> Result<Vec<StepDone>, Error> {
-        let timed = self.begin(&self.counters.batch, "batch");
-        let mut guesses = self.guess(principal, &steps, self.deadline(&timed)).await?;
-        let (plan, reply) = loop {
-            let kept = if guesses.is_empty() { Vec::new() } else { steps.clone() };
-            let mut planned = Planned::new(principal, steps, &guesses)?;
-            if self.node.level() >= Level::TYPES {
-                planned.require_strings();
-            }
-            let only_reads = planned.only_reads();
-            let Planned { plan, transaction, reads } = planned;
-            let reply = if only_reads {
-                let query = Query::Many(reads.into_iter().map(|(_, query)| query).collect());
-                let answers =
-                    self.many(principal, &query, Consistency::Linearizable, self.deadline(&timed)).await?;
-                Reply { outcomes: Vec::new(), answers: answers.0, failed_check: None, now: answers.1 }
-            } else {
-                self.write(transaction, reads, self.deadline(&timed)).await?
-            };
-            // A wrong guess changed nothing: try the corrected one.
-            if !plan.corrects(&reply, &mut guesses) {
-                break (plan, reply);
-            }
-            steps = kept;
-        };
-        for answer in &reply.answers {
-            self.counters.looked_up(!matches!(answer, Answer::Value(None)));
-        }
-        plan.results(reply, self.max_value_bytes())
-    }
-
-    /// Guesses which keys of additions with a time to live are present, from this node's state.
-    async fn guess(
-        &self,
-        principal: &Principal,
-        steps: &[Step],
-        deadline: Instant,
-    ) -> Result<Guesses, Error> {
-        let counters = steps.iter().enumerate().filter_map(|(at, step)| match step {
-            Step::Incr { key, ttl: Some(_), .. } => Some((at, Query::Describe(key.clone()))),
-            _ => None,
-        });
-        let (places, queries): (Vec<_>, Vec<_>) = counters.unzip();
-        if places.is_empty() {
-            return Ok(Guesses::new());
-        }
-        let (answers, _) = self.many(principal, &Query::Many(queries), Consistency::Stale, deadline).await?;
-        let is_there = answers.iter().map(|answer| !matches!(answer, Answer::Item(None)));
-        Ok(places.into_iter().zip(is_there).collect())
-    }
-
-    async fn many(
-        &self,
-        principal: &Principal,
-        query: &Query,
-        consistency: Consistency,
-        deadline: Instant,
-    ) -> Result<(Vec<Answer>, Timestamp), Error> {
-        let read = self.read(principal, query, consistency, deadline, true).await?;
-        match read.answer {
-            Answer::Many(answers) => Ok((answers, read.now)),
-            _ => Err(Error::unexpected("the answer to a batch")),
         }
     }
 
@@ -309,17 +252,10 @@ impl Kv {
         self.as_admin(caller, "snapshot", "", snapshot).await
     }
 
-    /// Takes a snapshot to be read, while writes go on. Not bound to the request's deadline.
+    /// Takes a snapshot of every shard to be read, while writes go on. Not bound to the request's deadline.
     pub async fn backup(&self, caller: &Caller) -> Result<Backup, Error> {
         // A backup has all keys, and hashes of passwords and tokens.
-        let backup = async {
-            match self.node.backup().await {
-                Ok(backup) => Ok(Backup::begin(backup)),
-                Err(AdminError::Busy) => Err(Error::Conflict("too many backups are in progress".into())),
-                Err(error) => Err(administration("backup", error)),
-            }
-        };
-        self.as_admin(caller, "backup", "", backup).await
+        self.as_admin(caller, "backup", "", Box::pin(self.backups.take())).await
     }
 
     /// Changes this node's log level until it stops. Returns the old level.
@@ -400,18 +336,6 @@ impl Kv {
         self.node.max_value_bytes().min(MAX_VALUE_BYTES)
     }
 
-    pub(super) fn absent(&self, query: &Query, now: Timestamp) -> Error {
-        match query {
-            Query::Get(key) | Query::Describe(key) => {
-                // The time in the store stands still while nobody writes.
-                let now = now.max(self.node.now());
-                let removal = |gone: Gone| Removal { ago_ms: now.millis_since(gone.at), gone };
-                Error::NotFound(self.node.gone(key).map(removal))
-            }
-            Query::Scan { .. } | Query::Many(_) => Error::unexpected("a question that finds nothing"),
-        }
-    }
-
     /// Counts a request and times it.
     pub(super) fn begin(&self, counter: &AtomicU64, operation: &'static str) -> Timed<'_> {
         Counters::bump(counter);
@@ -469,21 +393,5 @@ fn only(mut outcomes: Vec<Outcome>) -> Result<Outcome, Error> {
         (Some(Outcome::Denied(denial)), 0) => Err(denial.into()),
         (Some(outcome), 0) => Ok(outcome),
         _ => Err(Error::unexpected("the number of outcomes")),
-    }
-}
-
-/// Maps the error of an admin task.
-fn administration(task: &'static str, error: AdminError) -> Error {
-    match error {
-        AdminError::Busy => Error::Conflict("a compaction or snapshot is already in progress".into()),
-        AdminError::OutOfDisk => Error::OutOfDisk,
-        AdminError::Outrun => {
-            Error::Unavailable("concurrent writes overflowed snapshot.side_buffer_bytes: try again")
-        }
-        AdminError::Unavailable => Error::Unavailable("the node is not available"),
-        AdminError::Failed(reason) => {
-            tracing::error!(task, reason, "an administrative task failed");
-            Error::Internal
-        }
     }
 }

@@ -3,6 +3,7 @@
 use std::pin::pin;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use tokio::time::Instant;
 
 use super::error::Error;
@@ -13,10 +14,14 @@ use crate::model::{Access, Notifications, Principal, Scope};
 use crate::raft::Consistency;
 
 impl Kv {
-    /// Passes a read barrier. A subscription that follows gets no message that was acknowledged before.
+    /// Passes a read barrier of every shard. A subscription that follows gets no message that was acknowledged before.
     pub(crate) async fn prepare_listening(&self, principal: &Principal) -> Result<(), Error> {
         let barrier = pin!(self.settle(principal, Consistency::Linearizable));
-        self.read_with_quorum(Instant::now(), Consistency::Linearizable, barrier).await
+        self.read_with_quorum(Instant::now(), Consistency::Linearizable, barrier).await?;
+        if self.node.is_sharded() {
+            Box::pin(self.hub.catch_up_shards(self.patience())).await?;
+        }
+        Ok(())
     }
 
     /// Adds a connection to the hub, after [`Kv::prepare_listening`]. All pushes together may take half as much memory as
@@ -44,6 +49,26 @@ impl Kv {
             || self.node.known_accounts(|accounts, now| {
                 accounts.rights(principal, now).on_key(Access::Read, name).is_ok()
             })
+    }
+
+    /// The channels that have subscribers on this node, and that `principal` may read.
+    pub(crate) fn local_channels(&self, principal: &Principal, scope: Scope) -> Vec<Bytes> {
+        let permit = self.node.known_accounts(|accounts, now| accounts.rights(principal, now).permit());
+        let mut names = self.hub.names(scope);
+        names.retain(|name| permit.rights().on_key(Access::Read, name).is_ok());
+        names
+    }
+
+    /// The number of subscribers of a channel on this node, if `principal` may read the channel.
+    pub(crate) fn local_subscribers(
+        &self,
+        principal: &Principal,
+        scope: Scope,
+        name: &[u8],
+    ) -> Result<usize, Error> {
+        self.node
+            .known_accounts(|accounts, now| accounts.rights(principal, now).on_key(Access::Read, name))?;
+        Ok(self.hub.count(scope, name))
     }
 
     pub(crate) fn pubsub_stats(&self) -> PubSubStats {

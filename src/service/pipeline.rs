@@ -12,7 +12,6 @@ use tokio::time::Instant;
 use super::counters::Counters;
 use super::draft::Draft;
 use super::error::Error;
-use super::history::Timed;
 use super::kv::Kv;
 use super::memory::{Part, Share};
 use super::read_limit;
@@ -76,6 +75,20 @@ impl Kv {
         self.require_database(scan.database).await?;
         Counters::bump(&self.counters.scan);
         let deadline = self.deadline(&timed);
+        match self.node.is_sharded() {
+            true => Box::pin(self.list_routed(principal, scan, consistency, deadline)).await,
+            false => self.list_here(principal, scan, consistency, deadline).await,
+        }
+    }
+
+    /// A page of the keys of this shard.
+    pub(super) async fn list_here(
+        &self,
+        principal: &Principal,
+        scan: &KeyScan,
+        consistency: Consistency,
+        deadline: Instant,
+    ) -> Result<(Listing, Timestamp), Error> {
         loop {
             self.check_staleness(consistency)?;
             let (page, now) = self.node.list(principal, scan, consistency, deadline).await?;
@@ -129,7 +142,8 @@ impl Kv {
         edit: Edit<'_>,
         task: impl FnMut(&mut Draft) -> T + Send,
     ) -> Result<Edited<T>, Error> {
-        self.edit_keys(principal, edit, Vec::new(), &self.time(edit.operation), task).await
+        let timed = self.time(edit.operation);
+        self.edit_keys(principal, edit, Vec::new(), (timed.started(), self.deadline(&timed)), task).await
     }
 
     /// As [`Kv::edit`], for a task that is known to need `keys`.
@@ -138,10 +152,9 @@ impl Kv {
         principal: &Principal,
         Edit { watched, attempts, .. }: Edit<'_>,
         mut keys: Vec<Key>,
-        timed: &Timed<'_>,
+        (started, deadline): (Instant, Instant),
         mut task: impl FnMut(&mut Draft) -> T + Send,
     ) -> Result<Edited<T>, Error> {
-        let deadline = self.deadline(timed);
         let mut lost = 0;
         while Instant::now() < deadline {
             if Some(lost) == attempts {
@@ -152,7 +165,7 @@ impl Kv {
             let held = self.edits.hold(&keys).await;
             let (mut draft, is_unchanged) = {
                 let read = pin!(self.read_draft(principal, &keys, watched, deadline));
-                self.read_with_quorum(timed.started(), Consistency::Linearizable, read).await?
+                self.read_with_quorum(started, Consistency::Linearizable, read).await?
             };
             let result = task(&mut draft);
             self.check_draft(&draft)?;
@@ -180,7 +193,7 @@ impl Kv {
             if draft.view.mutations().is_empty() {
                 return Ok(Edited::Done(result));
             }
-            match self.propose(principal, watched, draft, timed).await? {
+            match self.propose(principal, watched, draft, (started, deadline)).await? {
                 Some(edited) => return Ok(if edited { Edited::Done(result) } else { Edited::Changed }),
                 None => lost += 1,
             }
@@ -210,6 +223,7 @@ impl Kv {
     fn check_draft(&self, draft: &Draft) -> Result<(), Error> {
         match draft.view.check() {
             Err(Fault::Denied(denial)) => Err(denial.into()),
+            Err(Fault::Misrouted(_)) => Err(Error::Misrouted),
             _ if draft.is_overspent() => Err(read_limit::exceeded()),
             _ if draft.has_long_value => Err(Error::ValueTooLarge { limit_bytes: self.max_value_bytes() }),
             _ => Ok(()),
@@ -222,7 +236,7 @@ impl Kv {
         principal: &Principal,
         watched: &[Check],
         draft: Draft,
-        timed: &Timed<'_>,
+        (started, deadline): (Instant, Instant),
     ) -> Result<Option<bool>, Error> {
         let (checks, commands) = draft.view.into_commands();
         self.counters.wanted(&commands);
@@ -232,8 +246,8 @@ impl Kv {
             checks: watched.iter().cloned().chain(checks).collect(),
             commands,
         };
-        let write = pin!(self.write(transaction, Vec::new(), self.deadline(timed)));
-        let reply = self.write_with_quorum(timed.started(), write).await?;
+        let write = pin!(self.write(transaction, Vec::new(), deadline));
+        let reply = self.write_with_quorum(started, write).await?;
         if let Some(failed) = reply.failed_check {
             return Ok((failed.at < watched.len()).then_some(false));
         }

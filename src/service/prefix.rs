@@ -103,7 +103,9 @@ impl Kv {
         limit: usize,
     ) -> Result<Listing, Error> {
         // The first page waits for every acknowledged write. This node's state only moves forward from there.
-        let consistency = if cursor == 0 { Consistency::Linearizable } else { Consistency::Stale };
+        // With several shards, any page may be the first of its shard.
+        let consistency =
+            if cursor == 0 || self.is_split() { Consistency::Linearizable } else { Consistency::Stale };
         let scan = KeyScan { database, prefix: prefix.clone(), cursor, limit, values: false };
         Ok(self.list(principal, &scan, consistency).await?.0)
     }

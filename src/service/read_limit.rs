@@ -39,7 +39,7 @@ impl Kv {
         is_use: bool,
     ) -> Result<Read, Error> {
         loop {
-            let read = self.peek(principal, query, consistency, deadline).await?;
+            let read = self.peek(principal, query, consistency, deadline, is_use).await?;
             let bytes = answer_bytes(&read.answer);
             if Share::try_grow(Part::Values, bytes) {
                 if is_use {

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use crate::model::{Condition, Expiry, Item, Key, Kind, Position, Timestamp, Ttl, Version};
+use crate::model::{Bookmark, Condition, Expiry, Item, Key, Kind, Timestamp, Ttl, Version};
 use crate::raft::{Consistency, Gone, KeyScan};
 
 /// Reads a value.
@@ -190,7 +190,7 @@ pub(crate) struct KeyPage {
     /// Cluster time from which remaining times to live count.
     pub(crate) now: Timestamp,
     /// A watch from here misses no change of this page or of later ones.
-    pub(crate) position: Position,
+    pub(crate) position: Bookmark,
 }
 
 /// Milliseconds that are left at `now`.

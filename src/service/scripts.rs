@@ -9,6 +9,8 @@ use super::kv::Kv;
 use crate::commands::{Call, Lookup, Requests, ScriptConfig, Terms};
 use crate::model::Notifications;
 use crate::raft::Consistency;
+use crate::raft::message::{ShardCall, ShardReply};
+use futures_util::future::join_all;
 
 impl Kv {
     /// Applies the settings of scripts.
@@ -25,7 +27,21 @@ impl Kv {
 
     /// Stops the running script. Returns whether there was one.
     pub(crate) async fn kill_script(&self, caller: &Caller) -> Result<bool, Error> {
-        let kill = async { self.node.kill_script(self.patience()).await.ok_or(Error::NoLeader) };
+        let kill = async {
+            let Some(map) = self.shards.known() else {
+                return self.node.kill_script(self.patience()).await.ok_or(Error::NoLeader);
+            };
+            let kills = map
+                .catalog
+                .shards
+                .iter()
+                .map(|shard| self.call_shard(shard, ShardCall::KillScript(()), self.patience()));
+            let replies = join_all(kills).await;
+            if replies.contains(&Ok(ShardReply::Flag(true))) {
+                return Ok(true);
+            }
+            replies.into_iter().try_fold(false, |_, reply| reply.map(|_| false))
+        };
         self.as_admin(caller, "kill-script", "", kill).await
     }
 

@@ -9,6 +9,7 @@
 //!
 //! * A watcher gets every event after its position exactly once and in order, or [`Error::Compacted`].
 //! * The events of one transaction come in one update, up to a limit on its size.
+//! * With shards, only the events of one shard have an order, and every move ends a watch with [`Error::Compacted`].
 //! * Events are filtered by the grants at the time of delivery.
 //! * A watch ends when its login is revoked, when the node stops, and when no barrier completes for
 //!   `auth.max_stale_ms`. A silent watch therefore means that nothing has changed.
@@ -16,88 +17,29 @@
 //! A watcher holds no events while it waits. The listener counts each update in the memory budget: see [`EventStream`].
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{Stream, stream};
-use tokio::time::{Duration, Instant, sleep_until};
+use tokio::time::{Instant, sleep_until};
 
 use super::caller::with_deadline;
 use super::error::Error;
+use super::events::{Event, Update, Watch, WatchKeys};
 use super::gate::Gate;
 use super::kv::Kv;
 use super::request::{KeyPage, ListKeys};
+use super::routing::Polls;
 use super::watchers::Registration;
 use crate::model::limits::MAX_KEY_BYTES;
-use crate::model::{
-    Access, Cause, Database, Key, Kind, Listing, Position, Principal, Query, Role, Timestamp, Version,
-};
-use crate::raft::{Compacted, Consistency, FeedReader};
+use crate::model::{Bookmark, Listing, Principal, Query, SlotSet};
+use crate::raft::{Consistency, FeedReader};
 
 /// A watcher without events gets a progress mark after this time.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 
-/// An update ends with the transaction in which it reaches this size.
-const UPDATE_BYTES: usize = 128 << 10;
-
-/// An update ends at this size even within a transaction. Only changed deadlines and removals can add up to it.
-const MAX_UPDATE_BYTES: usize = 32 << 20;
-
-/// The approximate encoded size of an event without its key and value.
-const EVENT_BYTES: usize = 128;
-
-/// A watcher yields to other tasks after it has looked at this many events.
-const YIELD_EVENTS: usize = 8_192;
-
 const BEHIND: Error =
     Error::Unavailable("this node could not confirm its state for auth.max_stale_ms: resume on another node");
-
-/// The keys of a watch.
-#[derive(Clone, Debug)]
-pub(crate) enum WatchKeys {
-    /// All keys with this prefix; it may be empty.
-    Prefix(Bytes),
-    Key(Key),
-}
-
-/// Starts a watch.
-#[derive(Clone, Debug)]
-pub(crate) struct Watch {
-    pub(crate) database: Database,
-    pub(crate) keys: WatchKeys,
-    /// `None` starts after the last write that was acknowledged before the request.
-    pub(crate) after: Option<Position>,
-    /// Whether puts carry their values.
-    pub(crate) values: bool,
-}
-
-/// A change of a key.
-#[derive(Clone, Debug)]
-pub(crate) struct Event {
-    /// The position after this event.
-    pub(crate) position: Position,
-    pub(crate) cause: Cause,
-    pub(crate) database: Database,
-    /// The type of the key; `None` for a clear.
-    pub(crate) kind: Option<Kind>,
-    /// Empty for a clear.
-    pub(crate) key: Bytes,
-    /// The new version of a written key, the last version of a removed one, or the revision after a clear.
-    pub(crate) version: Version,
-    /// The value of a put of a string, if the watch asked for values.
-    pub(crate) value: Option<Bytes>,
-    /// The deadline of a put, in cluster time.
-    pub(crate) deadline: Option<Timestamp>,
-    /// Whether the next event belongs to the same transaction.
-    pub(crate) more: bool,
-}
-
-/// The next events of a watch. Without events it is a progress mark.
-#[derive(Clone, Debug)]
-pub(crate) struct Update {
-    pub(crate) events: Vec<Event>,
-    /// The position at which to resume.
-    pub(crate) position: Position,
-}
 
 /// An extension of an HTTP response whose body is a watch. The listener counts each frame of it in the memory budget,
 /// and drops a client that does not read.
@@ -109,11 +51,17 @@ pub(crate) struct Watcher {
     gate: Arc<Gate>,
     principal: Principal,
     request: Watch,
-    reader: FeedReader,
+    source: Source,
     registration: Registration,
     /// When the next progress mark is due; `None` before the acknowledgement.
     progress_due: Option<Instant>,
     is_stopped: bool,
+}
+
+enum Source {
+    /// The feed of this node, in a cluster without shards.
+    Feed(FeedReader),
+    Shards(Box<Polls>),
 }
 
 impl Gate {
@@ -127,28 +75,33 @@ impl Gate {
         request: Watch,
     ) -> Result<Watcher, Error> {
         let kv = self.kv()?;
-        let (prefix, query) = match &request.keys {
+        let query = match &request.keys {
             WatchKeys::Prefix(prefix) if prefix.len() > MAX_KEY_BYTES => {
                 return Err(Error::KeyTooLarge(prefix.len()));
             }
-            WatchKeys::Prefix(prefix) => (&prefix[..], Query::Many(Vec::new())),
-            WatchKeys::Key(key) => (key.as_bytes(), Query::Describe(key.clone())),
+            WatchKeys::Prefix(_) => Query::Many(Vec::new()),
+            WatchKeys::Key(key) => Query::Describe(key.clone()),
         };
-        kv.peek(&principal, &query, Consistency::Linearizable, kv.patience()).await?;
+        kv.peek(&principal, &query, Consistency::Linearizable, kv.patience(), false).await?;
         kv.require_database(request.database).await?;
-        let end = kv.node.feed_end();
-        let start = request.after.unwrap_or(end);
-        if start.cluster != end.cluster {
-            return Err(Error::Compacted);
-        }
-        let mut reader = kv.node.feed_reader(Bytes::copy_from_slice(prefix), start);
-        reader.peek()?;
+        let source = if kv.node.is_sharded() {
+            Source::Shards(Box::new(Box::pin(Polls::start(self, principal, &request)).await?))
+        } else {
+            let end = kv.node.feed_end();
+            let start = request.after.clone().unwrap_or(end.into());
+            if start != start.first.into() || start.first.cluster != end.cluster {
+                return Err(Error::Compacted);
+            }
+            let mut reader = kv.node.feed_reader(Bytes::copy_from_slice(&request.keys.prefix()), start.first);
+            reader.peek()?;
+            Source::Feed(reader)
+        };
         let registration = kv.watchers.register(&kv.node, kv.config.accounts.max_stale)?;
         Ok(Watcher {
             gate: Arc::clone(self),
             principal,
             request,
-            reader,
+            source,
             registration,
             progress_due: None,
             is_stopped: false,
@@ -158,8 +111,8 @@ impl Gate {
 
 impl Kv {
     /// A position from which a watch misses no change that later reads on this node do not see.
-    pub(crate) fn position(&self) -> Position {
-        self.node.feed_end()
+    pub(crate) fn position(&self) -> Bookmark {
+        self.known_bookmark().unwrap_or_else(|| self.node.feed_end().into())
     }
 
     /// A page of keys, with a position for a watch. A filter by type may leave the page short or empty.
@@ -174,7 +127,10 @@ impl Kv {
             self.admits(principal)?;
             self.node.barrier(consistency, deadline).await?;
         }
-        let position = self.node.feed_end();
+        let position = match scan.cursor == 0 && self.node.is_sharded() {
+            true => Box::pin(self.fresh_bookmark(consistency, deadline)).await?,
+            false => self.position(),
+        };
         let (Listing { mut items, cursor }, now) =
             with_deadline(Some(deadline), self.list(principal, &scan, consistency)).await?;
         items.retain(|(_, found)| kind.is_none_or(|kind| kind == *found));
@@ -196,8 +152,7 @@ impl Watcher {
                 return Err(BEHIND);
             }
             let Some(progress_due) = self.progress_due else { return Ok(self.update(Vec::new())) };
-            let mut events = self.read()?;
-            self.authorize(&mut events)?;
+            let events = self.read()?;
             // A last update lets an idle watcher resume elsewhere from a recent position.
             self.is_stopped = self.gate.is_draining();
             if !events.is_empty() || self.is_stopped || Instant::now() >= progress_due {
@@ -205,7 +160,7 @@ impl Watcher {
             }
             tokio::select! {
                 biased;
-                () = self.reader.readable() => {}
+                () = self.source.readable() => {}
                 () = self.registration.changed() => {}
                 () = self.gate.drained() => {}
                 () = sleep_until(progress_due) => {}
@@ -225,86 +180,39 @@ impl Watcher {
 
     fn update(&mut self, events: Vec<Event>) -> Update {
         self.progress_due = Some(Instant::now() + PROGRESS_INTERVAL);
-        Update { events, position: self.reader.position() }
+        let position = match &self.source {
+            Source::Feed(reader) => reader.position().into(),
+            Source::Shards(polls) => polls.bookmark(),
+        };
+        Update { events, position }
     }
 
-    /// Takes the next matching events from the feed.
-    fn read(&mut self) -> Result<Vec<Event>, Compacted> {
-        let (mut selected, mut bytes, mut seen) = (Vec::<Event>::new(), 0, 0);
-        while bytes < UPDATE_BYTES
-            && seen < YIELD_EVENTS
-            && let Some(events) = self.reader.peek()?
-        {
-            let start = self.reader.position();
-            let mut count = usize::MAX;
-            for (ordinal, header) in events.headers().iter().enumerate().skip(start.ordinal) {
-                seen += 1;
-                let is_selected =
-                    header.cause == Cause::Clear || self.request.keys.contains(events.key(header));
-                if is_selected && header.database == self.request.database {
-                    if bytes >= MAX_UPDATE_BYTES {
-                        count = ordinal;
-                        break;
-                    }
-                    let value = self.request.values.then(|| events.value(header)).flatten();
-                    bytes += EVENT_BYTES + events.key(header).len() + value.as_ref().map_or(0, Bytes::len);
-                    selected.push(Event {
-                        position: start.after(ordinal + 1, events.headers().len()),
-                        cause: header.cause,
-                        database: header.database,
-                        kind: (header.cause != Cause::Clear).then_some(header.kind),
-                        key: events.shared_key(header),
-                        version: header.version,
-                        value,
-                        deadline: header.deadline,
-                        more: true,
-                    });
-                }
-                if header.ends_transaction {
-                    selected.last_mut().into_iter().for_each(|last| last.more = false);
-                    if bytes >= UPDATE_BYTES {
-                        count = ordinal + 1;
-                        break;
-                    }
-                }
+    fn read(&mut self) -> Result<Vec<Event>, Error> {
+        let node = &self.gate.kv()?.node;
+        let mut events = match &mut self.source {
+            Source::Shards(polls) => polls.take()?,
+            // The feed has all keys until the first move.
+            Source::Feed(_)
+                if node.is_sharded()
+                    && node
+                        .shard()
+                        .is_some_and(|shard| shard.catalog.layout > 0 || shard.owned != SlotSet::all()) =>
+            {
+                return Err(Error::Compacted);
             }
-            self.reader.advance(&events, count);
-        }
-        Ok(selected)
-    }
-
-    /// Checks the login, and removes the events that it may not read.
-    fn authorize(&self, events: &mut Vec<Event>) -> Result<(), Error> {
-        let kv = self.gate.kv()?;
-        if self.principal == Principal::Anonymous && !kv.node.has_users() {
-            return Ok(());
-        }
-        kv.node.known_accounts(|accounts, now| {
-            let rights = accounts.rights(&self.principal, now);
-            match &self.request.keys {
-                WatchKeys::Prefix(_) => rights.as_role(Role::Reader)?,
-                WatchKeys::Key(key) => rights.on_key(Access::Read, key.as_bytes())?,
-            }
-            if rights.on_all_keys(Access::Read).is_ok() {
-                return Ok(());
-            }
-            for event in std::mem::take(events) {
-                if event.cause == Cause::Clear || rights.on_key(Access::Read, &event.key).is_ok() {
-                    events.push(event);
-                } else if let Some(last) = events.last_mut() {
-                    last.more &= event.more;
-                }
-            }
-            Ok(())
-        })
+            Source::Feed(reader) => self.request.read(reader)?,
+        };
+        self.request.authorize(node, &self.principal, &mut events)?;
+        Ok(events)
     }
 }
 
-impl WatchKeys {
-    fn contains(&self, key: &[u8]) -> bool {
+impl Source {
+    /// Waits until there may be events. Cancel safe.
+    async fn readable(&mut self) {
         match self {
-            WatchKeys::Prefix(prefix) => key.starts_with(prefix),
-            WatchKeys::Key(watched) => watched.as_bytes() == key,
+            Source::Feed(reader) => reader.readable().await,
+            Source::Shards(polls) => polls.readable().await,
         }
     }
 }

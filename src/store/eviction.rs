@@ -3,7 +3,7 @@
 //! Order of victims: first expired entries, by (deadline, slot); then by policy: `lru` the entry with the smallest
 //! recency (the oldest of the lists' tails), `volatile-lru` the same among those with a deadline, `volatile-ttl` by
 //! (deadline, slot). The keys of the running transaction or round are never victims. From level 4 on, a pipeline
-//! protects only the key of its running command.
+//! protects only the key of its running command. The keys of a transfer between shards are never victims either.
 //!
 //! The store checks that it can make room before the first eviction (except expired entries under `noeviction`). So a
 //! refused write evicts nothing.
@@ -59,6 +59,11 @@ impl Store {
                     None => break,
                 },
             };
+            if self.is_pinned(victim) {
+                // It goes to the recent end, so that later searches need not pass it.
+                self.refresh(victim, effects);
+                continue;
+            }
             need = need.less(cost_of(&self.databases.at(victim)));
             self.release(victim, reason, effects);
         }
@@ -88,10 +93,16 @@ impl Store {
     }
 
     fn first_to_expire(&mut self) -> Option<Place> {
-        let Store { databases, guard, .. } = self;
         loop {
-            let place =
-                databases.in_slot(databases.first_deadline()?.1).expect("a deadline belongs to an entry");
+            let place = self
+                .databases
+                .in_slot(self.databases.first_deadline()?.1)
+                .expect("a deadline belongs to an entry");
+            if self.is_pinned(place) {
+                self.park(place);
+                continue;
+            }
+            let Store { databases, guard, .. } = self;
             let record = databases.at(place);
             if !guard.protects(place.database, &record) {
                 return Some(place);

@@ -15,7 +15,8 @@ use super::state::Store;
 use super::verdict::Verdict;
 use super::write::Target;
 use crate::model::{
-    Command, Database, Key, Level, Outcome, Query, Reason, Settings, Timestamp, Transaction, Version,
+    Command, Database, Denial, Key, Level, Outcome, Query, Reason, Settings, ShardId, Timestamp, Transaction,
+    Version,
 };
 use crate::store::keyspace::{Totals, WINDOW, cost_of};
 use crate::store::transaction::{Current, Decision, decide};
@@ -23,8 +24,15 @@ use crate::store::transaction::{Current, Decision, decide};
 impl Store {
     /// Applies a transaction. Outcomes go to `effects` in the order of commands, and answers in the order of `reads`. A
     /// read `(n, query)` sees the effects of the first `n` commands. `reads` are sorted by `n`. Mode `each` ignores
-    /// checks.
+    /// checks. A shard rejects a transaction as a whole if it does not serve one of its keys.
     pub fn transact(&mut self, transaction: &Transaction, reads: &[(usize, Query)], effects: &mut Effects) {
+        if !self.serves_transaction(transaction) {
+            // One outcome at least, so that a transaction of checks alone learns it too.
+            (0..transaction.commands.len().max(1))
+                .for_each(|_| effects.push_outcome(Outcome::Denied(Denial::Misrouted)));
+            effects.failed_check = None;
+            return;
+        }
         let before = self.databases.totals();
         let principal = &transaction.principal;
         let is_free = self.accounts.allow_all(transaction, self.now);
@@ -132,7 +140,11 @@ impl Store {
                 self.level = self.level.max(*level);
                 Outcome::Configured
             }
+            Command::Account(_) if self.shard().is_some_and(|shard| shard.id != ShardId::FIRST) => {
+                Outcome::Denied(Denial::Misrouted)
+            }
             Command::Account(change) => Outcome::Accounted(self.accounts.change(change, self.now)),
+            Command::Shard(change) => self.change_shard(&change.0, effects),
             Command::Set { key, .. }
             | Command::Delete { key, .. }
             | Command::Expire { key, .. }

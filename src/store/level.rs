@@ -13,8 +13,11 @@ pub(super) const SWEEP_STEPS: usize = 1_024;
 /// Most evictions that the opening of one log entry makes on the way to a lowered limit.
 pub(super) const LIMIT_STEPS: usize = 1_024;
 
+/// Slots that one purge of keys of other shards visits.
+pub(super) const PURGE_SLOTS: u32 = 8_192;
+
 /// Most keys under any settings: slots stay below 2^27.
-pub(super) const MAX_KEYS: u64 = 1 << 27;
+pub(crate) const MAX_KEYS: u64 = 1 << 27;
 
 /// Most users.
 pub(super) const MAX_USERS: u64 = 100_000;

@@ -12,7 +12,8 @@
 //!    or time.
 //! 2. An entry is in exactly one slot of its database, in the index and in one of the two lists. It is in the order of deadlines if and
 //!    only if it has a deadline (except while a search for victims has set it aside). Only `keyspace` changes these.
-//! 3. Versions, recencies and slots of entries are unique. Revision and recency never fall.
+//! 3. Recencies and slots of entries are unique, and so are versions unless keys came from another shard. Revision and
+//!    recency never fall.
 //! 4. Accounted bytes and keys never exceed the effective limits when a transaction ends (asserted). Only a round that
 //!    drains a `noeviction` store can raise these limits, by a bounded reserve.
 //! 5. An entry whose deadline is at or before `now` is absent to every command and read.
@@ -35,9 +36,11 @@ mod hash;
 mod keyspace;
 mod level;
 mod limits;
+mod ownership;
 mod read;
 mod registry;
 mod round;
+mod shard;
 mod state;
 #[cfg(test)]
 mod tests;
@@ -55,10 +58,12 @@ pub use effects::{Changes, Effects, Garbage, Removal};
 pub(crate) use events::Events;
 pub use globals::Globals;
 pub use hash::StateHash;
+
+pub(crate) use level::MAX_KEYS;
 pub use level::cost;
 pub use limits::Limits;
 pub(crate) use read::KeyScan;
 pub(crate) use registry::{MAX_PINNED_BYTES, MAX_PINNED_SCRIPTS, Registry};
 pub(crate) use round::Prebuilt;
 pub use state::{Counters, Store};
-pub(crate) use view::{Entry, Fault, Lookups, Value, View};
+pub(crate) use view::{Entry, Fault, Lookups, Reach, Stored, Value, View};

@@ -56,6 +56,9 @@ impl Store {
 
     /// Answers a query as far as `principal` may read. A denied part is [`Answer::Denied`]; scans omit hidden keys.
     pub fn read_for(&self, principal: &Principal, now: Timestamp, query: &Query) -> Answer {
+        if !self.serves_query(query) {
+            return Answer::Denied(Denial::Misrouted);
+        }
         let rights = self.accounts.rights(principal, now);
         match (rights.on_all_keys(Access::Read), &rights) {
             (Ok(()), _) => self.read(now, query),
@@ -135,7 +138,7 @@ impl Store {
     fn scan(&self, rights: &Rights<'_>, now: Timestamp, scan: &KeyScan) -> Listing {
         let KeyScan { database, cursor, limit, ref prefix, values } = *scan;
         let Some(keyspace) = self.databases.get(database) else { return Listing::default() };
-        let may_see = |key: &[u8]| rights.on_key(Access::Read, key).is_ok();
+        let may_see = |key: &[u8]| rights.on_key(Access::Read, key).is_ok() && self.owns(key);
         let slots = &keyspace.slots;
         let end = slots.end();
         let mut at = u32::try_from(cursor).unwrap_or(u32::MAX).min(end);

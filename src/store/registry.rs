@@ -1,4 +1,4 @@
-//! The registry: the scripts of a cluster, and its notification setting.
+//! The registry: the scripts of a cluster, its notification setting, and its state as a shard.
 //!
 //! Pinned scripts stay until a flush, so the leader rejects one that does not fit. Cached scripts leave in the order
 //! of their arrival. Clients send a script again after `NOSCRIPT`.
@@ -9,7 +9,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::hash::{value_hash, words};
-use crate::model::{Notifications, RegistryChange, sha1_hex};
+use crate::model::codec::encode_shard_state;
+use crate::model::{Notifications, RegistryChange, ShardState, sha1_hex};
 
 /// Limits of the pinned scripts.
 pub(crate) const MAX_PINNED_SCRIPTS: usize = 20_000;
@@ -30,6 +31,8 @@ pub(crate) struct Registry {
     /// The sum of the hashes of the scripts.
     hash: u64,
     notifications: Notifications,
+    /// The state as a shard, and its hash.
+    shard: Option<(Arc<ShardState>, u64)>,
 }
 
 #[derive(Clone)]
@@ -68,23 +71,37 @@ impl Registry {
         self.notifications
     }
 
+    pub(crate) fn shard(&self) -> Option<&Arc<ShardState>> {
+        self.shard.as_ref().map(|(state, _)| state)
+    }
+
+    pub(super) fn set_shard(&mut self, state: Arc<ShardState>) {
+        let hash = value_hash(&encode_shard_state(&state));
+        self.shard = Some((state, hash));
+    }
+
     /// Its part of the state hash. That of an empty registry is 0, as at the feature levels that have none.
     pub(super) fn hash(&self) -> u64 {
         let setting = Some(self.notifications).filter(|setting| *setting != Notifications::default());
-        self.hash.wrapping_add(setting.map_or(0, |setting| value_hash(setting.to_string().as_bytes())))
+        let setting = setting.map_or(0, |setting| value_hash(setting.to_string().as_bytes()));
+        self.hash.wrapping_add(setting).wrapping_add(self.shard.as_ref().map_or(0, |(_, hash)| *hash))
     }
 
     pub(super) fn apply(&mut self, change: &RegistryChange) {
         match change {
             RegistryChange::AddScript { source, is_pinned } => self.add(source, *is_pinned),
             RegistryChange::FlushScripts => {
-                *self = Registry { notifications: self.notifications, ..Registry::default() }
+                *self = Registry {
+                    notifications: self.notifications,
+                    shard: self.shard.take(),
+                    ..Registry::default()
+                }
             }
             RegistryChange::Notifications(setting) => self.notifications = *setting,
         }
     }
 
-    /// The changes that make this registry from an empty one.
+    /// The changes that make its scripts and its setting from an empty registry.
     pub(crate) fn changes(&self) -> impl Iterator<Item = RegistryChange> {
         let pinned = self.scripts.values().filter(|script| script.is_pinned);
         let scripts = pinned.chain(self.cached.iter().filter_map(|sha| self.script(sha)));

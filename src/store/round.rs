@@ -58,6 +58,7 @@ impl Store {
         let mut view =
             View::new((self.now, now), (self.level, self.settings.max_value_bytes), self.space(), None);
         view.act_as(self.accounts.rights(principal, view.now()).permit());
+        view.shard = self.shard().cloned();
         for key in keys {
             view.load(key, |key| self.fetch(key));
             view.spend(0)?;
@@ -74,21 +75,32 @@ impl Store {
         let mut space = Space { limits: Some(limits), ..self.space() };
         for keyspace in self.databases.iter() {
             space.evictable[keyspace.database.index()] = match self.settings.eviction {
-                Eviction::Lru => keyspace.totals,
-                Eviction::VolatileLru | Eviction::VolatileTtl => keyspace.volatile_totals,
+                Eviction::Lru => keyspace.unpinned().0,
+                Eviction::VolatileLru | Eviction::VolatileTtl => keyspace.unpinned().1,
+                Eviction::NoEviction if keyspace.tallies.pinned.keys > 0 => Totals::default(),
                 Eviction::NoEviction => some_expired(keyspace, now.max(self.now)),
             };
         }
         let mut view =
             View::new((self.now, now), (self.level, self.settings.max_value_bytes), space, Some(source));
         view.share_registry(&self.registry);
+        view.shard = self.shard().cloned();
         view
     }
 
     fn space(&self) -> Space {
-        let mut totals = [Totals::default(); Database::COUNT];
-        self.databases.iter().for_each(|keyspace| totals[keyspace.database.index()] = keyspace.totals);
-        Space { totals, evictable: Default::default(), eviction: self.settings.eviction, limits: None }
+        let (mut totals, mut hidden_keys) = ([Totals::default(); Database::COUNT], [0; Database::COUNT]);
+        for keyspace in self.databases.iter() {
+            totals[keyspace.database.index()] = keyspace.totals;
+            hidden_keys[keyspace.database.index()] = keyspace.tallies.hidden.keys;
+        }
+        Space {
+            totals,
+            hidden_keys,
+            evictable: Default::default(),
+            eviction: self.settings.eviction,
+            limits: None,
+        }
     }
 
     /// Copies a key out, even if it has expired.

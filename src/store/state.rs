@@ -36,6 +36,8 @@ pub struct Store {
     /// Views and cuts share it.
     pub(super) registry: Arc<Registry>,
     cut: Option<Box<Cut>>,
+    /// Pinned entries that the sweep or an eviction has taken out of the order of deadlines.
+    pub(super) parked: Vec<(Database, Slot)>,
     /// Scratch memory of transactions; empty between them.
     pub(super) guard: Guard,
     pub(super) stage: Stage,
@@ -64,6 +66,7 @@ impl Store {
             accounts: Accounts::default(),
             registry: Arc::default(),
             cut: None,
+            parked: Vec::new(),
             guard: Guard::default(),
             stage: Stage::default(),
         }
@@ -175,12 +178,6 @@ impl Store {
     /// Of those, entries with a deadline.
     pub fn expiring(&self) -> u64 {
         self.databases.volatile_totals().keys
-    }
-
-    /// Each database that has keys, with their number and the number of those with a deadline.
-    pub(crate) fn databases(&self) -> impl Iterator<Item = (Database, u64, u64)> {
-        let used = self.databases.iter().filter(|keyspace| keyspace.totals.keys > 0);
-        used.map(|keyspace| (keyspace.database, keyspace.totals.keys, keyspace.volatile_totals.keys))
     }
 
     /// Whether there is no entry.
@@ -316,11 +313,15 @@ impl Store {
     fn touch(&mut self, touch: Touch, effects: &mut Effects) {
         let Some(place) = self.databases.in_slot(touch.slot) else { return };
         let record = self.databases.at(place);
-        if record.version() != touch.version.0 || record.is_expired(self.now) {
-            return;
+        if record.version() == touch.version.0 && !record.is_expired(self.now) {
+            self.refresh(place, effects);
         }
+    }
+
+    /// Makes an entry the most recent one.
+    pub(super) fn refresh(&mut self, place: Place, effects: &mut Effects) {
         if let Some(cut) = &mut self.cut
-            && !cut.displace_recency(place.database, &record)
+            && !cut.displace_recency(place.database, &self.databases.at(place))
         {
             self.abandon_cut(effects);
         }
@@ -341,8 +342,8 @@ impl Store {
         is_over
             && match self.settings.eviction {
                 Eviction::NoEviction => false,
-                Eviction::Lru => self.databases.totals().keys > 0,
-                Eviction::VolatileLru | Eviction::VolatileTtl => self.databases.first_deadline().is_some(),
+                Eviction::Lru => self.databases.unpinned().0.keys > 0,
+                Eviction::VolatileLru | Eviction::VolatileTtl => self.databases.unpinned().1.keys > 0,
             }
     }
 
@@ -365,15 +366,6 @@ impl Store {
     /// with them, and rises only with the target.
     pub(super) fn limits(&self, settings: &Settings) -> Limits {
         Limits::targets(settings).at_least(self.databases.totals())
-    }
-
-    /// The entry whose deadline comes first, if it is past.
-    pub(super) fn first_expired(&self) -> Option<Place> {
-        let (deadline, slot) = self.databases.first_deadline()?;
-        if deadline > self.now {
-            return None;
-        }
-        Some(self.databases.in_slot(slot).expect("a deadline belongs to an entry"))
     }
 
     /// Gives the cut an entry that is about to change.
@@ -400,8 +392,10 @@ impl Store {
 
     /// Removes an entry: one place for deletion, expiry and eviction.
     pub(super) fn remove(&mut self, place: Place, reason: Reason, effects: &mut Effects) {
-        self.displace(place, effects);
         let record = self.databases.at(place);
+        if !self.owns(record.key()) {
+            return self.discard(place, effects);
+        }
         effects.push_removal(
             (place.database, record.key()),
             record.kind(),
@@ -420,7 +414,13 @@ impl Store {
             }
             Reason::Deleted | Reason::Cleared => {}
         }
-        let hash = self.databases.hash(record.key());
+        self.discard(place, effects);
+    }
+
+    /// Removes an entry without an event.
+    pub(super) fn discard(&mut self, place: Place, effects: &mut Effects) {
+        self.displace(place, effects);
+        let hash = self.databases.hash(self.databases.at(place).key());
         let given_up = self.databases[place.database].remove(place.address, hash);
         effects.discard_value(given_up);
     }
@@ -438,10 +438,11 @@ impl Store {
 
     /// Replaces a keyspace by an empty one, in O(1) whatever its size. Returns how many keys there were.
     pub(super) fn clear(&mut self, database: Database, effects: &mut Effects) -> u64 {
+        self.abort_staging();
         self.revision += 1;
         effects.push_removal((database, &[]), Kind::String, Version(self.revision), Reason::Cleared);
         let Some(old) = self.databases.take(database) else { return 0 };
-        let keys = old.totals.keys;
+        let keys = old.totals.keys - u64::from(old.tallies.hidden.keys);
         effects.changes.cleared += keys;
         match &mut self.cut {
             Some(cut) if cut.needs(database) => cut.freeze(old),
@@ -460,6 +461,7 @@ impl Store {
     pub(super) fn reseed(&mut self, hash_seed: u128) {
         self.hash_seed = hash_seed;
         self.databases = Databases::new(hash_seed, 0);
+        self.databases.follow(self.registry.shard());
         self.guard.forget();
     }
 

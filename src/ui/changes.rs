@@ -11,7 +11,7 @@ use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::visit::Visit;
-use crate::model::{Key, Position, Principal};
+use crate::model::{Bookmark, Key, Principal};
 use crate::service::{Error, Gate, Watch, WatchKeys};
 
 /// Delay after a watch has failed, for example without a leader.
@@ -37,12 +37,12 @@ impl Changes {
     pub(super) fn new(gate: &Arc<Gate>, visit: &Visit) -> Result<Changes, Error> {
         let mut changes = Changes { gate: Arc::clone(gate), principal: visit.principal, parts: Vec::new() };
         let Some(after) = visit.query.text("after") else { return Ok(changes) };
-        let after: Position = after.parse()?;
+        let after: Bookmark = after.parse()?;
         let list = WatchKeys::Prefix(visit.query.bytes("prefix").unwrap_or_default().to_owned().into());
         let key = visit.query.bytes("key").map(|key| Key::new(key.to_owned())).transpose()?;
         let database = visit.query.database()?;
         for (id, keys) in [("list", list)].into_iter().chain(key.map(|key| ("detail", WatchKeys::Key(key)))) {
-            let watch = Watch { database, keys, after: Some(after), values: false };
+            let watch = Watch { database, keys, after: Some(after.clone()), values: false };
             let task = follow(gate, visit.principal, &watch);
             changes.parts.push(Part { id, watch, task });
         }

@@ -11,7 +11,7 @@ use tokio::time::timeout;
 
 use super::fields::Fields;
 use super::notice::Notice;
-use crate::model::{Position, Principal};
+use crate::model::{Bookmark, Principal};
 use crate::net::Watch;
 use crate::service::{Caller, Error, Forwarded, Gate, Kv, MemoryBudget, Reservation};
 
@@ -66,7 +66,7 @@ pub(super) struct Visit {
     /// The same as [`Caller::principal`].
     pub(super) principal: Principal,
     /// The position before the request reads anything; `None` while the node starts.
-    pub(super) position: Option<Position>,
+    pub(super) position: Option<Bookmark>,
 }
 
 impl Visit {

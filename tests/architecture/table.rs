@@ -73,7 +73,7 @@ pub(crate) const FLOORS: &[Layer] = &[
     (
         "store",
         "level hash registry accounts globals collection keyspace limits transaction view copy events effects state write read \
-         eviction verdict execute round",
+         ownership eviction shard verdict execute round",
     ),
 ];
 

@@ -96,7 +96,13 @@ def filter_case(context, case):
         return case.body["max_value_bytes"] >= 8 << 20
     if isinstance(case.body, dict) and "address" in case.body:
         return is_address(case.body["address"])
+    if isinstance(case.body, dict) and isinstance(case.body.get("rate_bytes"), int):
+        # A rate is 0 for no limit, or at least 64 KiB.
+        return not 0 < case.body["rate_bytes"] < 64 << 10
     query, headers = case.query or {}, case.headers or {}
+    if len(str(query.get("cursor", ""))) > 10:
+        # Only a cluster with shards has such cursors.
+        return False
     if "ttl_ms" in query and str(query.get("keep_ttl")).lower() == "true":
         return False
     conditions = [str(headers[name]) for name in ("If-Match", "If-None-Match") if name in headers]

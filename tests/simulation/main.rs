@@ -44,6 +44,7 @@ mod random;
 mod reading;
 mod redis;
 mod run;
+mod shards;
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, mpsc};

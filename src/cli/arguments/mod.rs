@@ -8,4 +8,5 @@ pub(super) mod home;
 pub(super) mod import;
 pub(super) mod root;
 pub(super) mod server;
+pub(super) mod shard;
 pub(super) mod watch;

@@ -13,6 +13,7 @@ use super::home::Home;
 pub(crate) use super::home::Settings;
 use super::import::{self, Import};
 pub(crate) use super::server::Server;
+use super::shard::Shard;
 use super::watch::Watch;
 use crate::cli::key;
 use crate::cli::load::{Lengths, Mix, Time};
@@ -103,6 +104,9 @@ pub(crate) enum Command {
     /// Manage the cluster
     #[command(subcommand)]
     Cluster(Cluster),
+    /// Add, remove and rebalance shards
+    #[command(subcommand)]
+    Shard(Shard),
     /// Run lifecycle hooks for orchestrators
     #[command(subcommand)]
     Lifecycle(Lifecycle),
@@ -386,6 +390,9 @@ pub(crate) struct Restore {
     /// How to restore TTLs
     #[arg(long, value_enum, default_value_t)]
     pub(crate) ttl: RestoredTtl,
+    /// Restore only this shard, instead of merging all shards into one cluster
+    #[arg(long, value_name = "N")]
+    pub(crate) shard: Option<u8>,
     /// Print output as JSON
     #[arg(long)]
     pub(crate) json: bool,

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::runtime::Builder;
-use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 use tokio_util::sync::CancellationToken;
@@ -19,6 +18,7 @@ use super::target::{Target, retry_lost};
 use super::worker::{Phase, Source, Worker};
 use crate::cli::arguments::root::Bench;
 use crate::cli::exit::{Exit, Failure};
+use crate::cli::terminal::interrupt::Interrupt;
 use crate::cli::terminal::output;
 use crate::clock::Stopwatch;
 
@@ -37,23 +37,6 @@ struct Measured {
     elapsed: Duration,
     longest_gap: Duration,
     cut_short: Option<&'static str>,
-}
-
-/// Ctrl-C and SIGTERM. One listener serves all phases, so that no signal is lost between two of them.
-struct Interrupt([Signal; 2]);
-
-impl Interrupt {
-    fn listen() -> std::io::Result<Interrupt> {
-        Ok(Interrupt([signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?]))
-    }
-
-    async fn recv(&mut self) {
-        let [interrupt, terminate] = &mut self.0;
-        tokio::select! {
-            _ = interrupt.recv() => {}
-            _ = terminate.recv() => {}
-        }
-    }
 }
 
 /// Runs the load and prints the results.

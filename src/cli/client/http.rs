@@ -6,6 +6,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 use std::time::Duration;
 
+use serde_json::Value;
 use ureq::http::{Request, Response};
 use ureq::{Body, BodyReader};
 
@@ -29,6 +30,19 @@ const MAX_ANSWER_BYTES: u64 = 64 << 20;
 pub(crate) fn call(server: &Server, call: &Call<'_>) -> Result<Answer, Failure> {
     let (url, response) = send(server, call)?;
     answer(&url, call, response)
+}
+
+/// Sends a request with an optional JSON body, and returns the JSON of a successful response.
+pub(crate) fn document(
+    server: &Server,
+    method: &'static str,
+    path: &str,
+    body: Option<&Value>,
+) -> Result<Value, Failure> {
+    let bytes = body.map(|body| body.to_string().into_bytes()).unwrap_or_default();
+    let headers = body.map(|_| ("Content-Type", "application/json".to_owned())).into_iter().collect();
+    let request = Call { method, path: path.to_owned(), headers, body: &bytes, ..Call::default() };
+    call(server, &request)?.success()?.json()
 }
 
 /// As [`call`], to the node that runs in `directory`. The node may be silent for `timeout`.

@@ -24,6 +24,7 @@ use crate::cli::terminal::progress::Progress;
 use crate::cli::terminal::{input, output};
 use crate::clock::{Clock, SystemClock};
 use crate::disk::{Disk, File, Real, TEMPORARY, is_full};
+use crate::model::ShardId;
 use crate::raft::{self, snapshot};
 use crate::text::shell_word;
 
@@ -124,10 +125,10 @@ impl Arriving {
     }
 
     /// Verifies what has arrived and gives it its name, durably.
-    fn keep(mut self, path: &Path) -> Result<snapshot::Summary, Failure> {
+    fn keep(mut self, path: &Path) -> Result<snapshot::Verified, Failure> {
         self.file.sync_all().map_err(|error| failed(&self.path, &error))?;
-        let summary =
-            snapshot::verify(&Real, &self.path).map_err(|error| Failure::of(of_snapshot(&error), &error))?;
+        let summary = snapshot::verify_backup(&Real, &self.path)
+            .map_err(|error| Failure::of(of_snapshot(&error), &error))?;
         Real.rename(&self.path, path).map_err(|error| failed(path, &error))?;
         self.kept = true;
         let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
@@ -147,16 +148,23 @@ impl Drop for Arriving {
 
 /// Creates a new cluster from a backup.
 pub(crate) fn restore(restore: &Restore) -> Result<Exit, Failure> {
-    let Restore { file, home, ttl, json } = restore;
+    let Restore { file, home, ttl, shard, json } = restore;
     let file = find(file)?;
     input::expect_regular(&file)?;
     let config = loaded(&home.settings())?.config;
     let what = raft::Restore { file, lifetimes: (*ttl).into() };
+    let what = (&what, shard.map(ShardId));
     let mut progress = Progress::new("restore");
-    let restored =
-        raft::restore(Arc::new(Real), &config.data_dir, config.wal, &SystemClock, &what, &mut |done, of| {
+    let restored = raft::restore_shard(
+        Arc::new(Real),
+        &config.data_dir,
+        config.wal,
+        &SystemClock,
+        what,
+        &mut |done, of| {
             progress.at(done, of);
-        });
+        },
+    );
     drop(progress);
     tell(restored, &config.data_dir, *json)
 }
@@ -195,7 +203,7 @@ pub(crate) fn recover(recover: &Recover) -> Result<Exit, Failure> {
     }
     let mut progress = Progress::new("recover");
     let recovered =
-        raft::recover(Arc::new(Real), &config.data_dir, config.wal, &SystemClock, &mut |done, of| {
+        raft::recover_shard(Arc::new(Real), &config.data_dir, config.wal, &SystemClock, &mut |done, of| {
             progress.at(done, of);
         });
     drop(progress);
@@ -203,31 +211,47 @@ pub(crate) fn recover(recover: &Recover) -> Result<Exit, Failure> {
 }
 
 fn tell(
-    restored: Result<raft::Restored, raft::OpenError>,
+    restored: Result<raft::Created, raft::OpenError>,
     data_dir: &Path,
     json: bool,
 ) -> Result<Exit, Failure> {
-    let restored = restored.map_err(|error| Failure::of(of_open(&error), &error))?;
+    let (restored, detached) = restored.map_err(|error| Failure::of(of_open(&error), &error))?;
     let directory = data_dir.display().to_string();
     let cluster = format!("{:032x}", restored.cluster);
     if json {
-        return output::line(
-            &json!({
-                "data_dir": directory,
-                "cluster": cluster,
-                "index": restored.index,
-                "keys": restored.keys,
-                "revision": restored.revision,
-            })
-            .to_string(),
-        );
+        let mut document = json!({
+            "data_dir": directory,
+            "cluster": cluster,
+            "index": restored.index,
+            "keys": restored.keys,
+            "revision": restored.revision,
+        });
+        if let Some(ShardId(shard)) = detached {
+            document["detached_shard"] = shard.into();
+        }
+        return output::line(&document.to_string());
     }
     output::line(&format!(
-        "{directory}: a new cluster {cluster}; {} keys, revision {}. Start it: kvorum serve --data-dir {}",
+        "{directory}: a new cluster {cluster}; {} keys, revision {}. Start it: kvorum serve --data-dir {}{}",
         restored.keys,
         restored.revision,
         shell_word(data_dir),
+        detached.map(readmission_hint).unwrap_or_default(),
     ))
+}
+
+/// A further line that explains how a detached shard gets its hash slots back.
+fn readmission_hint(shard: ShardId) -> String {
+    let (server, order) = match shard {
+        ShardId::FIRST => {
+            ("the new node", "If other shards are lost too, add `--force`, and readmit them afterwards.")
+        }
+        _ => ("a node of shard 0", "If shard 0 is restored too, readmit it first."),
+    };
+    format!(
+        "\nIt is shard {shard}, and serves nothing until it is readmitted. Stop the old nodes of the shard for good, then \
+         run `kvorum shard add PEER_ADDRESS` against {server}, with the new node's peer address. {order}"
+    )
 }
 
 /// The system refused something about a file.

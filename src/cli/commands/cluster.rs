@@ -4,9 +4,9 @@ use serde_json::{Map, Value, json};
 
 use crate::cli::arguments::cluster::{Cluster, ClusterSettings, LevelAction, OfMember};
 use crate::cli::arguments::server::Server;
-use crate::cli::client::exchange::Call;
-use crate::cli::client::http::call;
+use crate::cli::client::http::document;
 use crate::cli::exit::{Exit, Failure};
+use crate::cli::terminal::figures;
 use crate::cli::terminal::output::{self, Table};
 
 /// Runs a `cluster` command.
@@ -57,16 +57,7 @@ fn level_text(level: &Value) -> String {
 }
 
 fn ask(server: &Server, method: &'static str, below: &str, body: Option<&Value>) -> Result<Value, Failure> {
-    let bytes = body.map(|body| body.to_string().into_bytes()).unwrap_or_default();
-    let headers = body.map(|_| ("Content-Type", "application/json".to_owned()));
-    let request = Call {
-        method,
-        path: format!("/v1/cluster{below}"),
-        headers: headers.into_iter().collect(),
-        body: &bytes,
-        ..Call::default()
-    };
-    call(server, &request)?.success()?.json()
+    document(server, method, &format!("/v1/cluster{below}"), body)
 }
 
 fn told(server: &Server, done: &Value, text: &str) -> Result<Exit, Failure> {
@@ -79,6 +70,9 @@ fn status(server: &Server) -> Result<Exit, Failure> {
         return output::line(&cluster.to_string());
     }
     output::title(&health(&cluster))?;
+    if let Some(scope) = figures::shard_scope(&cluster) {
+        output::line(&scope)?;
+    }
     let leader =
         cluster["leader"].as_u64().map_or_else(|| "none known".to_owned(), |id| format!("member {id}"));
     let voters = match cluster["wanted_voters"].as_u64() {

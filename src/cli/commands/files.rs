@@ -29,41 +29,52 @@ pub(crate) fn snapshot(snapshot: &Snapshot) -> Result<Exit, Failure> {
         SnapshotAction::Take(server) => node::snapshot(server),
         SnapshotAction::Verify(files) => {
             input::expect_regular(&files.path)?;
-            let summary = snapshot::verify(&Real, &files.path);
+            let summary = snapshot::verify_backup(&Real, &files.path);
             let summary = summary.map_err(|error| Failure::of(of_snapshot(&error), &error))?;
             about_snapshot(&files.path, &summary, "whole", files.json)
         }
     }
 }
 
-/// Prints the content of a verified snapshot. `is` tells the result of the command, such as `whole`.
+/// Prints the content of a verified snapshot or backup. `is` tells the result of the command, such as `whole`.
 pub(crate) fn about_snapshot(
     path: &Path,
-    summary: &snapshot::Summary,
+    snapshot::Verified { total: summary, shards }: &snapshot::Verified,
     is: &str,
     json: bool,
 ) -> Result<Exit, Failure> {
     let (meta, globals) = (&summary.meta, &summary.globals);
     if json {
-        return output::line(
-            &json!({
-                "file": path.display().to_string(),
-                "bytes": summary.bytes,
-                "content_bytes": summary.content_bytes,
-                "blocks": summary.blocks,
-                "cluster": format!("{:032x}", meta.cluster),
-                "index": meta.last_log.index,
-                "term": meta.last_log.term,
-                "level": globals.level.0,
-                "keys": globals.keys,
-                "revision": globals.revision,
-                "at": globals.now.0,
-                "state_hash": globals.state_hash.to_string(),
+        let mut document = json!({
+            "file": path.display().to_string(),
+            "bytes": summary.bytes,
+            "content_bytes": summary.content_bytes,
+            "blocks": summary.blocks,
+            "cluster": format!("{:032x}", meta.cluster),
+            "index": meta.last_log.index,
+            "term": meta.last_log.term,
+            "level": globals.level.0,
+            "keys": globals.keys,
+            "revision": globals.revision,
+            "at": globals.now.0,
+            "state_hash": globals.state_hash.to_string(),
+        });
+        let described = shards.iter().map(|shard| {
+            json!({
+                "shard": shard.id.0,
+                "cluster": format!("{:032x}", shard.cluster),
+                "index": shard.index,
+                "revision": shard.revision,
+                "slots": shard.slots,
+                "keys": shard.keys,
             })
-            .to_string(),
-        );
+        });
+        if !shards.is_empty() {
+            document["shards"] = described.collect();
+        }
+        return output::line(&document.to_string());
     }
-    output::line(&format!(
+    let total = format!(
         "{}: {is}; cluster {:032x}, up to index {} of term {}; {} keys, revision {}; {} bytes in {} blocks",
         path.display(),
         meta.cluster,
@@ -73,7 +84,14 @@ pub(crate) fn about_snapshot(
         globals.revision,
         summary.bytes,
         summary.blocks,
-    ))
+    );
+    let described = shards.iter().map(|shard| {
+        format!(
+            "  shard {}: cluster {:032x}, up to index {}; {} hash slots, {} keys, revision {}",
+            shard.id, shard.cluster, shard.index, shard.slots, shard.keys, shard.revision,
+        )
+    });
+    output::line(&std::iter::once(total).chain(described).collect::<Vec<_>>().join("\n"))
 }
 
 fn inspect(files: &Files) -> Result<Exit, Failure> {

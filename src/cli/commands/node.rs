@@ -15,12 +15,19 @@ pub(crate) fn stats(server: &Server) -> Result<Exit, Failure> {
     if server.json {
         return output::line(&stats.to_string());
     }
+    let scope = figures::shard_scope(&stats);
     if !output::is_terminal() {
         // Programs rely on a fixed set of lines.
-        stats.as_object_mut().map(|fields| fields.remove("databases"));
+        if let Some(fields) = stats.as_object_mut() {
+            fields.retain(|name, _| name != "databases" && name != "shards");
+        }
         let mut rows = Vec::new();
         flatten("", &stats, &mut rows);
+        rows.extend(scope.map(|scope| ("shards".to_owned(), scope)));
         return output::table(&rows);
+    }
+    if let Some(scope) = scope {
+        output::line(&scope)?;
     }
     for (title, rows) in figures::sections(&stats) {
         output::title(title)?;

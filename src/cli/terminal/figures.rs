@@ -98,6 +98,19 @@ pub(crate) fn sections(stats: &Value) -> impl Iterator<Item = (&'static str, Vec
     })
 }
 
+/// If there are several shards: names the shard that a document describes, and the shards that are down.
+pub(crate) fn shard_scope(document: &Value) -> Option<String> {
+    let shards = document.get("shards")?;
+    let (keys, bytes) = (shown(&shards["keys"], Unit::Count), shown(&shards["bytes"], Unit::Bytes));
+    let down: Vec<_> = shards["down"].as_array().into_iter().flatten().map(Value::to_string).collect();
+    let rest = match down.as_slice() {
+        [] => format!("all shards hold {keys} keys and {bytes}"),
+        [id] => format!("shard {id} is down"),
+        ids => format!("shards {} are down", ids.join(", ")),
+    };
+    Some(format!("this is shard {} ({} in all); {rest}", shards["shard"], shards["count"]))
+}
+
 /// A figure with its unit.
 pub(crate) fn shown(value: &Value, unit: Unit) -> String {
     let number = value.as_u64();

@@ -2,6 +2,7 @@
 
 pub(super) mod figures;
 pub(super) mod input;
+pub(super) mod interrupt;
 pub(super) mod output;
 pub(super) mod password;
 pub(super) mod progress;

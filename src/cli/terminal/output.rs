@@ -22,6 +22,12 @@ pub(crate) fn line(text: &str) -> Result<Exit, Failure> {
     print(&format!("{text}\n"))
 }
 
+/// Writes a line that is no result to standard error.
+#[expect(clippy::print_stderr, reason = "a notice is no result")]
+pub(crate) fn notice(text: &str) {
+    eprintln!("kvorum: {text}");
+}
+
 /// Writes a value byte for byte. On a terminal it adds a line end, and quotes a value that is no plain text: the
 /// terminal would obey control characters.
 #[expect(clippy::print_stderr, reason = "a hint is no result")]

@@ -4,7 +4,7 @@ use crate::commands::spec::{Control, Family, row};
 
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("cluster", &[
-    row("asking", 1, "", "3.0.0", "fast connection").summary("Has no effect: slots never migrate").control(Control::Ok),
+    row("asking", 1, "", "3.0.0", "fast connection").summary("Has no effect: no node replies with ASK").control(Control::Ok),
     row("cluster", -2, "", "3.0.0", "").summary("Reports the cluster topology").control(Control::Container),
     row("cluster|countkeysinslot", 3, "slot", "3.0.0", "stale")
         .summary("Returns the number of keys in a hash slot").control(Control::ClusterCountkeysinslot),
@@ -16,10 +16,10 @@ pub(crate) const COMMANDS: Family = Family::new("cluster", &[
         .summary("Returns the hash slot of a key").control(Control::ClusterKeyslot),
     row("cluster|myid", 2, "", "3.0.0", "stale").summary("Returns the ID of this node").control(Control::ClusterMyid),
     row("cluster|myshardid", 2, "", "7.2.0", "stale")
-        .summary("Returns the ID of the only shard").control(Control::ClusterMyshardid),
-    row("cluster|nodes", 2, "", "3.0.0", "stale").summary("Lists the cluster members").control(Control::ClusterNodes),
+        .summary("Returns the ID of this node's shard").control(Control::ClusterMyshardid),
+    row("cluster|nodes", 2, "", "3.0.0", "stale").summary("Lists the members of all shards").control(Control::ClusterNodes),
     row("cluster|shards", 2, "", "7.0.0", "stale")
-        .summary("Returns the only shard and its members").control(Control::ClusterShards),
+        .summary("Lists the shards with their hash slots and members").control(Control::ClusterShards),
     row("cluster|slots", 2, "", "3.0.0", "stale")
         .summary("Returns the mapping of hash slots to members").control(Control::ClusterSlots),
     row("readonly", 1, "", "3.0.0", "loading stale fast connection")

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use crate::commands::glob;
 use crate::commands::leader::Leader;
 use crate::commands::protocol::{Failure, Output, Request};
-use crate::commands::spec::{Control, Family, row};
+use crate::commands::spec::{Control, Family, Spread, row};
 use crate::model::limits::MAX_CHANNEL_BYTES;
 use crate::model::{Access, Level, Message, Scope};
 use crate::store::{Fault, View};
@@ -20,7 +20,7 @@ pub(crate) const COMMANDS: Family = Family::new("pubsub", &[
     row("psubscribe", -2, "pattern [pattern ...]", "2.0.0", SUBSCRIPTION)
         .summary("Subscribes to the channels that match patterns").control(Control::Subscribe(Scope::Pattern)),
     row("publish", 3, "channel message", "2.0.0", "pubsub loading stale fast")
-        .summary("Sends a message to the subscribers on all nodes").on_leader(publish),
+        .summary("Sends a message to the subscribers on all nodes").spread(Spread::Channel).on_leader(publish),
     row("pubsub", -2, "", "2.8.0", "").summary("Inspects subscriptions").control(Control::Container),
     row("pubsub|channels", -2, "[pattern]", "2.8.0", "pubsub loading stale")
         .summary("Lists the channels that have subscribers").on_leader(channels),

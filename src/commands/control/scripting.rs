@@ -2,7 +2,7 @@
 
 use crate::commands::leader::Leader;
 use crate::commands::protocol::{Failure, Output, Request};
-use crate::commands::spec::{Control, Family, Scripting, row};
+use crate::commands::spec::{Control, Family, Scripting, Spread, row};
 use crate::model::{Access, Level, RegistryChange};
 use crate::store::{Fault, View};
 
@@ -21,14 +21,14 @@ pub(crate) const COMMANDS: Family = Family::new("scripting", &[
         .summary("Runs a stored script that only reads").counted_keys(2, "RO access").script(Scripting::BySha),
     row("script", -2, "", "2.6.0", "").summary("Manages scripts").control(Control::Container),
     row("script|exists", -3, "sha1 [sha1 ...]", "2.6.0", "noscript scripting")
-        .summary("Reports which scripts are stored").on_leader(exists),
+        .summary("Reports which scripts are stored").spread(Spread::Shards).on_leader(exists),
     row("script|flush", -2, "[ASYNC | SYNC]", "2.6.0", "noscript scripting")
-        .summary("Removes all scripts from the cluster").on_leader(flush),
+        .summary("Removes all scripts from the cluster").spread(Spread::Shards).on_leader(flush),
     row("script|help", 2, "", "5.0.0", "loading stale scripting").summary("Lists the subcommands").control(Control::Help),
     row("script|kill", 2, "", "2.6.0", "admin noscript allow_busy scripting")
         .summary("Stops the running script, which then changes nothing").control(Control::ScriptKill),
     row("script|load", 3, "script", "2.6.0", "noscript stale scripting")
-        .summary("Stores a script on all nodes").script(Scripting::Load),
+        .summary("Stores a script on all nodes").spread(Spread::Shards).script(Scripting::Load),
 ]).needs(Level::TYPES);
 
 fn exists(

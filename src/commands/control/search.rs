@@ -112,6 +112,7 @@ fn page(
     view: &mut View<'_>,
     leader: &Leader<'_>,
 ) -> Result<(Vec<Key>, Option<u64>), Failure> {
+    view.locate_all()?;
     let prefix = glob::prefix(options.pattern).to_vec().into();
     let scan = KeyScan { database, cursor: options.cursor, limit: options.count, prefix, values: false };
     let listing = (leader.list)(&scan);

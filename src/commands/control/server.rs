@@ -2,7 +2,7 @@
 
 use crate::commands::leader::Leader;
 use crate::commands::protocol::{Failure, Output, Request};
-use crate::commands::spec::{Control, Family, row};
+use crate::commands::spec::{Control, Family, Spread, row};
 use crate::model::{Notifications, RegistryChange, Role, Timestamp};
 use crate::store::{Fault, View};
 
@@ -33,7 +33,7 @@ pub(crate) const COMMANDS: Family = Family::new("server", &[
     row("config|rewrite", 2, "", "2.8.0", "admin noscript loading stale")
         .summary("Always fails: cluster settings are stored in the Raft log, node settings in the node's file").control(Control::ConfigRewrite),
     row("config|set", -4, "parameter value [parameter value ...]", "2.0.0", "admin noscript loading stale")
-        .summary("Changes cluster settings").control(Control::ConfigSet).on_leader(set_notifications),
+        .summary("Changes cluster settings").spread(Spread::Shards).control(Control::ConfigSet).on_leader(set_notifications),
     row("info", -1, "[section [section ...]]", "1.0.0", "loading stale dangerous")
         .summary("Returns node and cluster information and statistics").control(Control::Info),
     row("latency", -2, "", "2.8.13", "").summary("Reports latency statistics").control(Control::Container),

@@ -1,17 +1,17 @@
 //! Commands on whole databases.
 
 use crate::commands::protocol::{Failure, Output, Request};
-use crate::commands::spec::{Family, Plan, Shape, row};
+use crate::commands::spec::{Family, Plan, Shape, Spread, row};
 use crate::model::{Command, Database, Level};
 use crate::store::View;
 
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("server", &[
-    row("dbsize", 1, "", "1.0.0", "readonly fast keyspace").summary("Returns the number of keys in the database").run(dbsize),
+    row("dbsize", 1, "", "1.0.0", "readonly fast keyspace").summary("Returns the number of keys in the database").spread(Spread::Keyspace).run(dbsize),
     row("flushall", -1, "[ASYNC | SYNC]", "1.0.0", "write keyspace dangerous")
-        .summary("Deletes the keys of all databases").plan(plan_flushall).run(flushall),
+        .summary("Deletes the keys of all databases").spread(Spread::Keyspace).plan(plan_flushall).run(flushall),
     row("flushdb", -1, "[ASYNC | SYNC]", "1.0.0", "write keyspace dangerous")
-        .summary("Deletes the keys of the database").plan(plan_flushdb).run(flushdb),
+        .summary("Deletes the keys of the database").spread(Spread::Keyspace).plan(plan_flushdb).run(flushdb),
 ]);
 
 fn dbsize(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {

@@ -1,7 +1,7 @@
 //! Commands on keys, whatever they hold.
 
 use crate::commands::protocol::{Failure, Output, Request};
-use crate::commands::spec::{Family, Plan, Results, Shape, row};
+use crate::commands::spec::{Family, Plan, Results, Shape, Spread, row};
 use crate::model::{Command, Condition, Key, Level, Outcome, Query};
 use crate::store::View;
 
@@ -10,9 +10,9 @@ pub(crate) const COMMANDS: Family = Family::new("generic", &[
     row("copy", -3, "source destination [DB destination-db] [REPLACE]", "6.2.0", "write denyoom keyspace")
         .summary("Copies a key and its TTL").key(1, "RO access").key(2, "OW update").run(copy),
     row("del", -2, "key [key ...]", "1.0.0", "write keyspace")
-        .summary("Deletes one or more keys").keys(1, -1, 1, "RM delete").plan(del),
+        .summary("Deletes one or more keys").spread(Spread::Keys).keys(1, -1, 1, "RM delete").plan(del),
     row("exists", -2, "key [key ...]", "1.0.0", "readonly fast keyspace")
-        .summary("Counts the keys that exist").keys(1, -1, 1, "RO").plan(exists),
+        .summary("Counts the keys that exist").spread(Spread::Keys).keys(1, -1, 1, "RO").plan(exists),
     row("move", 3, "key db", "1.0.0", "write fast keyspace").summary("Moves a key to another database")
         .key(1, "RW access update").needs(Level::TYPES).run(move_key),
     row("rename", 3, "key newkey", "1.0.0", "write keyspace")
@@ -20,11 +20,11 @@ pub(crate) const COMMANDS: Family = Family::new("generic", &[
     row("renamenx", 3, "key newkey", "1.0.0", "write fast keyspace")
         .summary("Renames a key if the new name does not exist").key(1, "RW access delete").key(2, "OW insert").run(renamenx),
     row("touch", -2, "key [key ...]", "3.2.1", "readonly fast keyspace")
-        .summary("Marks keys as recently used and counts those that exist").keys(1, -1, 1, "RO").plan(touch),
+        .summary("Marks keys as recently used and counts those that exist").spread(Spread::Keys).keys(1, -1, 1, "RO").plan(touch),
     row("type", 2, "key", "1.0.0", "readonly fast keyspace")
         .summary("Returns the type of a key").key(1, "RO").run(kind),
     row("unlink", -2, "key [key ...]", "4.0.0", "write fast keyspace")
-        .summary("Deletes one or more keys").keys(1, -1, 1, "RM delete").plan(del),
+        .summary("Deletes one or more keys").spread(Spread::Keys).keys(1, -1, 1, "RM delete").plan(del),
 ]);
 
 const SAME_KEY: Failure = Failure::of("ERR source and destination objects are the same");

@@ -39,6 +39,10 @@ impl Failure {
         Failure::of("OOM command not allowed when used memory > 'maxmemory'.");
     /// The command cannot run where it was called.
     pub(crate) const NOT_HERE: Failure = Failure::of("ERR command not allowed in this context");
+    /// An atomic request needs more than one hash slot.
+    pub(crate) const CROSS_SLOT: Failure =
+        Failure::of("CROSSSLOT Keys in request don't hash to the same slot");
+
     /// A defect.
     pub(crate) const INTERNAL: Failure = Failure::of("ERR internal error: see the node's log");
 
@@ -117,6 +121,10 @@ impl From<Fault> for Failure {
                 "ERR a command or transaction may write at most {MAX_TRANSACTION_BYTES} bytes"
             )),
             Fault::OutOfMemory => Failure::OUT_OF_MEMORY,
+            Fault::CrossSlot => Failure::CROSS_SLOT,
+            Fault::Misrouted(_) | Fault::Denied(Denial::Misrouted) => {
+                Failure::of("TRYAGAIN the hash slot is moving to another shard")
+            }
             // No client sees this: the command runs again.
             Fault::Deferred => Failure::INTERNAL,
         }

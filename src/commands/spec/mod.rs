@@ -11,5 +11,5 @@ pub(crate) use control::Control;
 pub(crate) use flags::Flags;
 pub(crate) use keys::Keys;
 pub(crate) use plan::{Plan, Results, Shape};
-pub(crate) use row::{Blocking, Family, Scripting, Spec, row};
+pub(crate) use row::{Blocking, Family, Scripting, Spec, Spread, row};
 pub(crate) use wait::Wait;

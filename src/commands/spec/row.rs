@@ -30,6 +30,21 @@ pub(crate) enum Scripting {
     Load,
 }
 
+/// How a command runs when there are several shards.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Spread {
+    /// On the shard of its keys, which must share a hash slot.
+    Slot,
+    /// On the shards of its keys, which are all its arguments.
+    Keys,
+    /// On the shard of its channel.
+    Channel,
+    /// On every shard that owns hash slots.
+    Keyspace,
+    /// On every shard.
+    Shards,
+}
+
 /// Commands that share a chapter of the documentation.
 #[derive(Clone, Copy)]
 pub(crate) struct Family {
@@ -63,6 +78,7 @@ pub(crate) struct Spec {
     /// Set if the connection runs it. A handler beside it serves scripts.
     pub(crate) control: Option<Control>,
     pub(crate) blocking: Option<Blocking>,
+    pub(crate) spread: Spread,
     /// Its place in the table.
     pub(crate) number: usize,
 }
@@ -101,6 +117,7 @@ pub(crate) const fn row(
         scripting: None,
         control: None,
         blocking: None,
+        spread: Spread::Slot,
         number: 0,
     }
 }
@@ -157,6 +174,10 @@ impl Spec {
         Spec { blocking: Some(Blocking::Always { kind, timeout_at }), ..self }
     }
 
+    pub(crate) const fn spread(self, spread: Spread) -> Spec {
+        Spec { spread, ..self }
+    }
+
     pub(crate) const fn plan(self, planner: Planner) -> Spec {
         Spec { planner: Some(planner), ..self }
     }
@@ -185,6 +206,12 @@ impl Spec {
     /// The keys that the table knows. A handler may open others too.
     pub(crate) fn declared_keys(&self) -> impl Iterator<Item = &Keys> {
         self.keys.iter().flatten()
+    }
+
+    /// Whether it is atomic on keys that may be more than one.
+    pub(crate) fn joins_keys(&self) -> bool {
+        self.spread == Spread::Slot
+            && matches!(self.keys, [Some(keys), second] if second.is_some() || keys.last != Some(keys.first))
     }
 
     /// Whether the command takes this number of words.

@@ -12,12 +12,14 @@ use super::keys::Keys;
 use super::many::Many;
 use super::node::Node;
 use super::probes::Probes;
+use super::shards::Shards;
 use super::users::Users;
 use super::watch::Watches;
 use crate::service::{Consistency, Gate};
 
 /// Every operation of one node.
-pub(crate) type Api = (Keys, Deadlines, Many, Watches, Cluster, Accounts, Users, Node, Backups, Probes);
+pub(crate) type Api =
+    (Keys, Deadlines, Many, Watches, Cluster, Shards, Accounts, Users, Node, Backups, Probes);
 
 /// The operations on the service behind `gate`.
 pub(crate) fn api(gate: Arc<Gate>, default_consistency: Consistency, body_timeout: Duration) -> Api {
@@ -29,6 +31,7 @@ pub(crate) fn api(gate: Arc<Gate>, default_consistency: Consistency, body_timeou
         Many(context()),
         Watches(context()),
         Cluster(context()),
+        Shards(context()),
         Accounts(context()),
         Users(context()),
         Node(context()),

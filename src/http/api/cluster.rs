@@ -35,7 +35,8 @@ impl Cluster {
         caller: Caller,
         coding: Coding,
     ) -> Result<Encoded<ClusterBody>, Failure<GetCluster>> {
-        Ok(Encoded(coding, self.0.kv()?.cluster(&caller.principal).await?.into()))
+        let kv = self.0.kv()?;
+        Ok(Encoded(coding, ClusterBody::new(kv.cluster(&caller.principal).await?, kv.several_shards())))
     }
 
     /// Add a member

@@ -60,7 +60,7 @@ impl Many {
         let scan = KeyScan {
             database: database.0,
             prefix: prefix.0.0.into(),
-            cursor: cursor.0.0,
+            cursor: cursor.0.checked(self.0.kv()?.is_sharded())?,
             limit: limit.0.0,
             values: values.0,
         };

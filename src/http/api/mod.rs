@@ -11,6 +11,7 @@ mod many;
 mod node;
 pub(super) mod operations;
 mod probes;
+mod shards;
 mod users;
 mod watch;
 

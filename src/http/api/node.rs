@@ -46,7 +46,11 @@ impl Node {
     #[oai(path = "/v1/stats", method = "get", operation_id = "getStats", tag = "Group::Node")]
     async fn get_stats(&self, caller: Caller) -> Result<Json<Stats>, Failure<GetStats>> {
         let kv = self.0.kv()?;
-        Ok(Json(Stats::new(kv.stats(&caller.principal)?, kv.databases(&caller.principal)?)))
+        Ok(Json(Stats::new(
+            kv.stats(&caller.principal)?,
+            kv.databases(&caller.principal)?,
+            kv.several_shards(),
+        )))
     }
 
     /// Compact the log

@@ -96,12 +96,12 @@ operations! {
     /// Does several steps or none.
     Batch, "batch", true,
         [InvalidArgument, Unauthenticated, KeyTooLarge, ValueTooLarge, BodyTooLarge, NotAnInteger, PreconditionFailed,
-         UnsupportedMediaType, RequestTimeout, NotAcceptable, OutOfMemory, OutOfDisk, Conflict, WrongType, NoLeader,
-         Overloaded, Unavailable, UnknownOutcome];
+         UnsupportedMediaType, RequestTimeout, NotAcceptable, OutOfMemory, OutOfDisk, Conflict, WrongType, CrossSlot,
+         NoLeader, Overloaded, Unavailable, UnknownOutcome];
     /// Runs a Redis command.
     RunCommand, "runCommand", true,
         [InvalidArgument, Unauthenticated, BodyTooLarge, UnsupportedMediaType, RequestTimeout, NotAcceptable,
-         OutOfMemory, OutOfDisk, Conflict, WrongType, NoLeader, Overloaded, Unavailable, UnknownOutcome];
+         OutOfMemory, OutOfDisk, Conflict, WrongType, CrossSlot, NoLeader, Overloaded, Unavailable, UnknownOutcome];
     /// Reports figures of the node.
     GetStats, "getStats", false, [InvalidArgument, Unauthenticated, Unavailable];
     /// Compacts the log.
@@ -120,6 +120,23 @@ operations! {
         [InvalidArgument, Unauthenticated, BodyTooLarge, UnsupportedMediaType, RequestTimeout, NotAcceptable, Overloaded, Unavailable];
     /// Reads the state of the cluster.
     GetCluster, "getCluster", false, [InvalidArgument, Unauthenticated, NotAcceptable, Unavailable];
+    /// Lists the shards.
+    GetShards, "getShards", false, [InvalidArgument, Unauthenticated, NotAcceptable, Unavailable];
+    /// Adds a shard.
+    AddShard, "addShard", true,
+        [InvalidArgument, Unauthenticated, BodyTooLarge, UnsupportedMediaType, RequestTimeout, NotAcceptable, Conflict,
+         OutOfDisk, NoLeader, Overloaded, Unavailable, UnknownOutcome];
+    /// Plans a rebalance.
+    Rebalance, "rebalance", true,
+        [InvalidArgument, Unauthenticated, BodyTooLarge, UnsupportedMediaType, RequestTimeout, NotAcceptable, Conflict,
+         OutOfDisk, NoLeader, Overloaded, Unavailable, UnknownOutcome];
+    /// Plans the removal of a shard.
+    RemoveShard, "removeShard", true,
+        [InvalidArgument, Unauthenticated, BodyTooLarge, UnsupportedMediaType, RequestTimeout, NotAcceptable, Conflict,
+         OutOfDisk, NoLeader, Overloaded, Unavailable, UnknownOutcome];
+    /// Cancels the moves.
+    CancelMoves, "cancelMoves", true,
+        [InvalidArgument, Unauthenticated, NotAcceptable, OutOfDisk, NoLeader, Overloaded, Unavailable, UnknownOutcome];
     /// Adds a member.
     AddMember, "addMember", true,
         [InvalidArgument, Unauthenticated, Conflict, BodyTooLarge, UnsupportedMediaType, RequestTimeout, NotAcceptable, NoLeader, Overloaded,

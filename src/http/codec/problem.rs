@@ -251,7 +251,7 @@ pub(crate) fn problem(code: Code, detail: String, applied: Option<Applied>) -> P
 /// The status that a code is sent with.
 pub(crate) fn status(code: Code) -> StatusCode {
     match code {
-        Code::InvalidArgument | Code::KeyTooLarge => StatusCode::BAD_REQUEST,
+        Code::InvalidArgument | Code::KeyTooLarge | Code::CrossSlot => StatusCode::BAD_REQUEST,
         Code::Unauthenticated => StatusCode::UNAUTHORIZED,
         Code::Forbidden => StatusCode::FORBIDDEN,
         Code::NotFound => StatusCode::NOT_FOUND,

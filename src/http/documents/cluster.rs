@@ -4,10 +4,11 @@ use poem::Request;
 use poem_openapi::Object;
 use poem_openapi::registry::{MetaParamIn, MetaSchema};
 
+use super::shards::ShardTotals;
 use crate::http::codec::{Parameter, Refusal, number};
 use crate::model::limits::{MAX_DEADLINE_MS, MAX_VALUE_BYTES};
 use crate::model::{Eviction, NodeId, Settings, SettingsChange};
-use crate::service::{ClusterView, MAX_VOTERS, MemberState, MemberStatus};
+use crate::service::{ClusterView, MAX_VOTERS, MemberState, MemberStatus, ShardsView};
 
 /// Where the paths of single members begin.
 const MEMBERS: &str = "/v1/cluster/members/";
@@ -46,6 +47,9 @@ pub(crate) struct ClusterBody {
     state_hash_mismatches: u64,
     /// Cluster members.
     members: Vec<Member>,
+    /// Present if there are several shards. The other fields describe the shard of the responding node.
+    #[oai(skip_serializing_if_is_none)]
+    shards: Option<ShardTotals>,
 }
 
 /// Hash of the replicated state at a log index.
@@ -88,8 +92,8 @@ struct Member {
     free_disk_bytes: Option<u64>,
 }
 
-impl From<ClusterView> for ClusterBody {
-    fn from(view: ClusterView) -> ClusterBody {
+impl ClusterBody {
+    pub(crate) fn new(view: ClusterView, shards: Option<ShardsView>) -> ClusterBody {
         let ClusterView { node, cluster } = view;
         let leader = node.leader.map(|leader| leader.0);
         let last = cluster.last_log_index;
@@ -109,6 +113,7 @@ impl From<ClusterView> for ClusterBody {
             state_hash: cluster.checkpoint.map(|(index, hash)| StateHash { index, hash: hash.to_string() }),
             state_hash_mismatches: cluster.mismatches,
             members: cluster.members.into_iter().map(|member| shown(member, leader, last)).collect(),
+            shards: shards.map(ShardTotals::from),
         }
     }
 }

@@ -20,7 +20,7 @@ use poem_openapi::{ApiResponse, Object};
 
 use super::keys::text_or_base64;
 use crate::http::codec::{EVENTS, Parameter, Refusal, problem, query, query_bytes};
-use crate::model::{Cause, Key, Kind, Position};
+use crate::model::{Bookmark, Cause, Key, Kind};
 use crate::service::{Error, Event, EventStream, Update, Watcher};
 
 /// Change of a key: the `data` of an unnamed server-sent event. The event's `id` is its position.
@@ -115,7 +115,7 @@ impl ApiResponse for Events {
 /// JSON escapes line breaks, so no key or value can end its `data` line.
 fn frame(update: Result<Update, Error>) -> Bytes {
     let change = |event: Event| {
-        let position = event.position;
+        let position = event.position.to_string();
         format!("id: {position}\ndata: {}\n\n", EventBody::from(event).to_json_string())
     };
     let text = match update {
@@ -148,7 +148,7 @@ impl Parameter for WatchedKey {
 }
 
 /// `after` of a watch.
-pub(crate) struct After(pub(crate) Option<Position>);
+pub(crate) struct After(pub(crate) Option<Bookmark>);
 
 impl Parameter for After {
     const IN: MetaParamIn = MetaParamIn::Query;
@@ -163,7 +163,7 @@ impl Parameter for After {
 }
 
 /// The header with which a browser resumes. An empty one means that the client has seen no event.
-pub(crate) struct LastEventId(pub(crate) Option<Position>);
+pub(crate) struct LastEventId(pub(crate) Option<Bookmark>);
 
 impl Parameter for LastEventId {
     const IN: MetaParamIn = MetaParamIn::Header;
@@ -179,6 +179,6 @@ impl Parameter for LastEventId {
     }
 }
 
-fn position(name: &str, token: &str) -> Result<Position, Refusal> {
+fn position(name: &str, token: &str) -> Result<Bookmark, Refusal> {
     token.parse().map_err(|error| Refusal::invalid(format!("{name}: {error}")))
 }

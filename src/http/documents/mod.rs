@@ -12,6 +12,7 @@ mod history;
 mod keys;
 mod pages;
 mod results;
+mod shards;
 mod stats;
 mod users;
 
@@ -32,5 +33,6 @@ pub(crate) use history::{HistoryBody, Since, SlowBody, Step};
 pub(crate) use keys::{Cleared, CountdownBody, Found, GetResult, Removed, Stored, SumBody};
 pub(crate) use pages::{ConfirmAll, Cursor, Limit, PageBody, Prefix};
 pub(crate) use results::Results;
+pub(crate) use shards::{AdmissionBody, NewShard, PlanBody, RebalanceBody, RemovalBody, ShardsBody};
 pub(crate) use stats::{Compaction, Stats};
 pub(crate) use users::{AuditTrail, NewUserBody, UserBody, UserChangeBody, UsersBody};

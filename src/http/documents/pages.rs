@@ -104,18 +104,29 @@ impl Parameter for Prefix {
 /// `cursor` of a scan.
 pub(crate) struct Cursor(pub(crate) u64);
 
+impl Cursor {
+    /// Only the cursors of a sharded cluster have more than ten digits.
+    pub(crate) fn checked(self, is_sharded: bool) -> Result<u64, Refusal> {
+        if is_sharded || self.0 < 10_000_000_000 { Ok(self.0) } else { Err(Cursor::rejection()) }
+    }
+
+    fn rejection() -> Refusal {
+        Refusal::invalid("cursor must come from a previous page".to_owned())
+    }
+}
+
 impl Parameter for Cursor {
     const IN: MetaParamIn = MetaParamIn::Query;
 
     fn schema() -> MetaSchema {
-        let pattern = Some("^[0-9]{1,10}$".to_owned());
+        let pattern = Some("^[0-9]{1,16}$".to_owned());
         MetaSchema { pattern, ..MetaSchema::new("string") }
     }
 
     fn parse(request: &Request, name: &str) -> Result<Cursor, Refusal> {
         let Some(text) = query(request, name)? else { return Ok(Cursor(0)) };
-        let cursor = if text.len() <= 10 { number(&text) } else { None };
-        cursor.map(Cursor).ok_or_else(|| Refusal::invalid(format!("{name} must come from a previous page")))
+        let cursor = if text.len() <= 16 { number(&text) } else { None };
+        cursor.map(Cursor).ok_or_else(Cursor::rejection)
     }
 }
 

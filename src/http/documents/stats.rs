@@ -2,6 +2,7 @@
 
 use poem_openapi::Object;
 
+use super::shards::ShardTotals;
 use crate::model::Database;
 use crate::service;
 
@@ -38,6 +39,9 @@ pub(crate) struct Stats {
     wal: Wal,
     /// Raft status.
     raft: Raft,
+    /// Present if there are several shards. The other fields describe the shard of the responding node.
+    #[oai(skip_serializing_if_is_none)]
+    shards: Option<ShardTotals>,
 }
 
 /// Size and limits of the store.
@@ -153,7 +157,11 @@ pub(crate) struct Compaction {
 }
 
 impl Stats {
-    pub(crate) fn new(stats: service::Stats, databases: Vec<(Database, u64, u64)>) -> Stats {
+    pub(crate) fn new(
+        stats: service::Stats,
+        databases: Vec<(Database, u64, u64)>,
+        shards: Option<service::ShardsView>,
+    ) -> Stats {
         let service::Stats { node, log, store, operations, uptime } = stats;
         let database = |(database, keys, keys_with_ttl)| DatabaseStats {
             database: Database::number(database),
@@ -191,6 +199,7 @@ impl Stats {
                 durability: log.durability,
             },
             raft: node.into(),
+            shards: shards.map(ShardTotals::from),
         }
     }
 }

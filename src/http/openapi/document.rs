@@ -193,6 +193,7 @@ fn sample(code: Code) -> Option<Error> {
         Code::NotAnInteger => Error::NotAnInteger("the value is not a 64-bit decimal integer"),
         Code::Compacted => Error::Compacted,
         Code::WrongType => Error::WrongType,
+        Code::CrossSlot => Error::CrossSlot,
         Code::PreconditionFailed => Error::PreconditionFailed { version: Version(7) },
         Code::Conflict => Error::Conflict("a compaction or snapshot is already in progress".into()),
         Code::Unauthenticated => Error::Unauthenticated,

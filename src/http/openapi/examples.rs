@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 /// An example of each schema that is sent as a whole.
-pub(super) fn examples() -> [(&'static str, Value); 27] {
+pub(super) fn examples() -> [(&'static str, Value); 33] {
     [
         ("Entry", json!({ "key": "greeting", "value": "hello", "version": 7, "ttl_ms": 59_874 })),
         ("Written", json!({ "key": "greeting", "version": 7, "created": true })),
@@ -20,6 +20,12 @@ pub(super) fn examples() -> [(&'static str, Value); 27] {
         ("Transfer", json!({ "to": 2 })),
         ("Level", json!({ "level": 2, "max_level": 2 })),
         ("WantedLevel", json!({ "level": 2 })),
+        ("Shards", shards()),
+        ("NewShard", json!({ "address": "10.0.1.1:7000", "dry_run": true })),
+        ("Admission", json!({ "shard": 1, "readmitted": false, "cross_slot_requests": 0 })),
+        ("Rebalance", json!({ "rate_bytes": 20_971_520, "dry_run": true })),
+        ("ShardRemoval", json!({ "shard": 1, "dry_run": true })),
+        ("Plan", json!({ "moves": [planned_move(0)] })),
         (
             "Settings",
             json!({ "max_bytes": 1_073_741_824, "max_keys": 0, "eviction": "lru", "max_value_bytes": 8_388_608, "voters": 0 }),
@@ -198,6 +204,36 @@ fn cluster() -> Value {
         "state_hash_mismatches": 0,
         "members": [member(1, "leader"), member(2, "voter"), member(3, "voter")],
     })
+}
+
+fn shards() -> Value {
+    let shard = |id: u8, cluster: &str, (first, last): (u16, u16), keys: u64| {
+        json!({
+            "id": id,
+            "cluster": cluster,
+            "state": "ok",
+            "slots": last - first + 1,
+            "ranges": [{ "first": first, "last": last }],
+            "leader": 1,
+            "keys": keys,
+            "bytes": 136 * keys,
+            "max_bytes": 1_073_741_824,
+            "members": [{ "node": 1, "address": format!("10.0.{id}.1:7000"), "redis_address": null }],
+        })
+    };
+    json!({
+        "shard": 0,
+        "shards": [
+            shard(0, "df7f769354385397264cb15fc684211f", (0, 12_287), 750_000),
+            shard(1, "9b1c1f0e6d3c4b7f8a2d5e6f70819203", (12_288, 16_383), 250_000),
+        ],
+        "moves": [planned_move(12_582_912)],
+        "rate_bytes": 20_971_520,
+    })
+}
+
+fn planned_move(copied_bytes: u64) -> Value {
+    json!({ "from": 0, "to": 1, "first": 8_192, "last": 12_287, "bytes": 34_000_000, "copied_bytes": copied_bytes })
 }
 
 fn compaction() -> Value {

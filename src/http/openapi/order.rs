@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::http::codec::{OCTETS, TEXT};
 
 /// Names that stand before all others of their object, in this order. The others follow by the alphabet.
-const FIRST: [&str; 30] = [
+const FIRST: [&str; 34] = [
     "openapi",
     "info",
     "servers",
@@ -29,6 +29,10 @@ const FIRST: [&str; 30] = [
     "/v1/cluster/level",
     "/v1/cluster/stop",
     "/v1/cluster/leave",
+    "/v1/shards",
+    "/v1/shards/rebalance",
+    "/v1/shards/remove",
+    "/v1/shards/moves",
     "/v1/stats",
     "/v1/stats/history",
     "/v1/stats/slow",

@@ -9,7 +9,7 @@ use crate::model::Eviction;
 use crate::service::MAX_VOTERS;
 
 /// Fields of answers that may be null.
-const NULLABLE: [(&str, &str); 24] = [
+const NULLABLE: [(&str, &str); 31] = [
     ("CommandResult", "result"),
     ("Credential", "ends_at"),
     ("Me", "credential"),
@@ -34,10 +34,17 @@ const NULLABLE: [(&str, &str); 24] = [
     ("Member", "max_level"),
     ("Member", "agreed_index"),
     ("Member", "free_disk_bytes"),
+    ("Shards", "failure"),
+    ("Shard", "leader"),
+    ("Shard", "keys"),
+    ("Shard", "bytes"),
+    ("Shard", "max_bytes"),
+    ("ShardMember", "redis_address"),
+    ("Admission", "cross_slot_requests"),
 ];
 
 /// Objects in requests that allow no other fields.
-const CLOSED: [&str; 15] = [
+const CLOSED: [&str; 18] = [
     "Addition",
     "Batch",
     "Command",
@@ -46,10 +53,13 @@ const CLOSED: [&str; 15] = [
     "LogLevel",
     "Login",
     "NewMember",
+    "NewShard",
     "NewToken",
     "NewUser",
     "PasswordChange",
+    "Rebalance",
     "SettingsChange",
+    "ShardRemoval",
     "Transfer",
     "UserChange",
     "WantedLevel",
@@ -70,6 +80,13 @@ const AT_MOST_ONE_OF: (&str, [&str; 3]) = ("Step_SetStep", ["ttl_ms", "expires_a
 /// Fields that take every whole number of 64 bits.
 const WHOLE: [(&str, &str); 2] = [("Addition", "by"), ("Step_IncrStep", "by")];
 
+/// Fields of requests that take the whole numbers from 0 to a maximum.
+const UNSIGNED: [(&str, &str, u64); 3] = [
+    ("Rebalance", "rate_bytes", u64::MAX),
+    ("ShardRemoval", "rate_bytes", u64::MAX),
+    ("ShardRemoval", "shard", u8::MAX as u64),
+];
+
 /// Completes `components.schemas`.
 pub(super) fn complete(schemas: &mut Value) {
     close_unions(schemas);
@@ -88,6 +105,10 @@ pub(super) fn complete(schemas: &mut Value) {
     for (schema, field) in WHOLE {
         schemas[schema]["properties"][field]["minimum"] = json!(i64::MIN);
         schemas[schema]["properties"][field]["maximum"] = json!(i64::MAX);
+    }
+    for (schema, field, maximum) in UNSIGNED {
+        schemas[schema]["properties"][field]["minimum"] = json!(0);
+        schemas[schema]["properties"][field]["maximum"] = json!(maximum);
     }
     for (field, lowest, highest) in SettingsChangeBody::BOUNDS {
         let field = &mut schemas["SettingsChange"]["properties"][field];

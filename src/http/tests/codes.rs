@@ -30,6 +30,7 @@ const ELSEWHERE: &[(Code, &str)] = &[
     (Code::Overloaded, "a race: tests/storage/raft/write_outcomes.rs has it on a disk that does not answer"),
     (Code::UnknownOutcome, "the same"),
     (Code::RateLimited, "it takes many wrong passwords: tests/node/accounts has it"),
+    (Code::CrossSlot, "it takes a second shard: tests/cluster/shard_commands.rs"),
 ];
 
 /// The same for single operations.
@@ -53,6 +54,11 @@ const ELSEWHERE_OF: &[(&str, Code, &str)] = &[
     ("deleteSession", Code::Conflict, "likewise"),
     ("deleteToken", Code::Conflict, "likewise"),
     ("createToken", Code::Conflict, "likewise, or as many tokens as there can be"),
+    ("rebalance", Code::Conflict, "it takes a running move: tests/cluster/shard_commands.rs"),
+    ("addShard", Code::OutOfDisk, "it takes a second shard; the catalog is written as putSettings writes"),
+    ("rebalance", Code::OutOfDisk, "as addShard"),
+    ("removeShard", Code::OutOfDisk, "as addShard"),
+    ("cancelMoves", Code::OutOfDisk, "as addShard"),
 ];
 
 /// The user of these tests, an admin.
@@ -107,6 +113,11 @@ impl Asked {
             "putSettings" => (Method::PUT, "/v1/cluster/settings", Some(r#"{"max_keys":0}"#)),
             "getLevel" => (Method::GET, "/v1/cluster/level", None),
             "raiseLevel" => (Method::POST, "/v1/cluster/level", Some(r#"{"level":1}"#)),
+            "getShards" => (Method::GET, "/v1/shards", None),
+            "addShard" => (Method::POST, "/v1/shards", Some(r#"{"address":"127.0.0.1:1"}"#)),
+            "rebalance" => (Method::POST, "/v1/shards/rebalance", Some("{}")),
+            "removeShard" => (Method::POST, "/v1/shards/remove", Some(r#"{"shard":1}"#)),
+            "cancelMoves" => (Method::DELETE, "/v1/shards/moves", None),
             "login" => (Method::POST, "/v1/auth/login", Some(r#"{"name":"ada","password":"correct horse"}"#)),
             "register" => {
                 (Method::POST, "/v1/auth/register", Some(r#"{"name":"new","password":"correct horse"}"#))

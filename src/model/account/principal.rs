@@ -37,4 +37,6 @@ pub enum Denial {
     Unauthenticated,
     /// The permissions forbid it.
     Forbidden,
+    /// This shard does not serve the key now. The service sends the request to the right one.
+    Misrouted,
 }

@@ -25,6 +25,16 @@ pub enum AccountRecord {
     Credential(Arc<Credential>),
 }
 
+impl AccountRecord {
+    /// Users, sessions and tokens take their ids from one counter.
+    pub(crate) fn id(&self) -> u64 {
+        match self {
+            AccountRecord::User(user) => user.id.0,
+            AccountRecord::Credential(held) => held.id.0,
+        }
+    }
+}
+
 /// Encodes an account record.
 pub fn encode_account(record: &AccountRecord) -> Vec<u8> {
     let mut out = Writer(Vec::with_capacity(256), Level::ACCOUNTS);
@@ -288,7 +298,7 @@ impl Reader<'_> {
         Ok(self.optional("a session")?.map(CredentialId))
     }
 
-    fn text(&mut self, what: &'static str) -> Result<String, DecodeError> {
+    pub(super) fn text(&mut self, what: &'static str) -> Result<String, DecodeError> {
         let bytes = self.binary(what)?;
         String::from_utf8(bytes.to_vec()).map_err(|_| self.malformed(what))
     }

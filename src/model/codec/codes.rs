@@ -37,6 +37,7 @@ pub(super) const OP_PUBLISH: u8 = 28;
 pub(super) const OP_PUBLISH_SHARDED: u8 = 29;
 pub(super) const OP_NOTIFY: u8 = 30;
 pub(super) const OP_ORIGIN: u8 = 31;
+pub(super) const OP_SHARD: u8 = 32;
 
 pub(super) const RECORD_USER: u8 = 1;
 pub(super) const RECORD_CREDENTIAL: u8 = 2;

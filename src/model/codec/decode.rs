@@ -7,7 +7,7 @@ use super::codes::{
     CONDITION_ABSENT, CONDITION_ABSENT_OR_STRING, CONDITION_ALWAYS, CONDITION_PERSISTENT, CONDITION_PRESENT,
     CONDITION_STRING, CONDITION_VERSION, CONDITION_VOLATILE, EXPIRY_AFTER, EXPIRY_AT, EXPIRY_KEEP,
     EXPIRY_NEVER, FORMAT, MODE_ALL, MODE_EACH, MODE_MULTI, OP_ADD, OP_CLEAR, OP_CONFIGURE, OP_DELETE,
-    OP_EXPIRE, OP_INITIALIZE, OP_RAISE, OP_SET,
+    OP_EXPIRE, OP_INITIALIZE, OP_RAISE, OP_SET, OP_SHARD,
 };
 use crate::model::{
     Check, Command, Condition, Database, Eviction, Expiry, Key, Level, LogEntry, Mode, Settings,
@@ -199,6 +199,7 @@ impl Reader<'_> {
             OP_ADD => 3,
             OP_DELETE => 4,
             OP_RAISE => 2,
+            OP_SHARD if self.level >= Level::TYPES => 2,
             OP_CONFIGURE => 1 + self.settings_parts(),
             OP_EXPIRE => 6,
             OP_SET => 7,
@@ -233,6 +234,7 @@ impl Reader<'_> {
                 Command::Initialize { hash_seed: high << 64 | low, settings }
             }
             OP_RAISE => Command::Raise(self.level()?),
+            OP_SHARD => self.shard_change()?.into(),
             code => Command::Account(self.account_change(code)?),
         })
     }

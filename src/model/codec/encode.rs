@@ -9,7 +9,7 @@ use super::codes::{
     CONDITION_ABSENT, CONDITION_ABSENT_OR_STRING, CONDITION_ALWAYS, CONDITION_PERSISTENT, CONDITION_PRESENT,
     CONDITION_STRING, CONDITION_VERSION, CONDITION_VOLATILE, EXPIRY_AFTER, EXPIRY_AT, EXPIRY_KEEP,
     EXPIRY_NEVER, FORMAT, MODE_ALL, MODE_EACH, MODE_MULTI, OP_ADD, OP_CLEAR, OP_CONFIGURE, OP_DELETE,
-    OP_EXPIRE, OP_INITIALIZE, OP_RAISE, OP_SET,
+    OP_EXPIRE, OP_INITIALIZE, OP_RAISE, OP_SET, OP_SHARD,
 };
 use crate::model::{
     Check, Command, Condition, Database, Eviction, Expiry, Key, Level, LogEntry, Mode, Settings,
@@ -148,6 +148,10 @@ impl Writer {
             }
             Command::Initialize { hash_seed, settings } => self.initialize(*hash_seed, *settings),
             Command::Account(change) => self.account_change(change),
+            Command::Shard(change) => {
+                self.operation(OP_SHARD, 2);
+                self.shard_change(&change.0);
+            }
         }
     }
 

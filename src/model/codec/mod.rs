@@ -32,7 +32,7 @@
 //! mode         0 each, 1 multi, 2 all        eviction  0 lru, 1 volatile-lru, 2 volatile-ttl, 3 noeviction
 //! ```
 //!
-//! `round` has the encoding of an entry with mutations.
+//! `round` has the encoding of an entry with mutations, and `shard` that of command 32.
 //!
 //! Texts and secrets are binary. Settings that the level of the entry does not have yet are left out.
 //!
@@ -53,6 +53,7 @@ mod codes;
 mod decode;
 mod encode;
 mod round;
+mod shard;
 #[cfg(test)]
 mod tests;
 
@@ -60,3 +61,6 @@ pub use accounts::{AccountRecord, decode_account, encode_account};
 pub use decode::{DecodeError, decode};
 pub use encode::encode;
 pub(crate) use round::{decode_any, encode_round};
+pub(crate) use shard::{
+    decode_catalog, decode_import, decode_shard_state, encode_catalog, encode_import, encode_shard_state,
+};

@@ -207,7 +207,10 @@ impl Reader<'_> {
         })
     }
 
-    fn pairs<T>(&mut self, pair: fn(&mut Self) -> Result<T, DecodeError>) -> Result<Vec<T>, DecodeError> {
+    pub(super) fn pairs<T>(
+        &mut self,
+        pair: fn(&mut Self) -> Result<T, DecodeError>,
+    ) -> Result<Vec<T>, DecodeError> {
         let parts = self.array("pairs")?;
         if parts % 2 != 0 {
             return Err(self.malformed("pairs"));
@@ -230,7 +233,7 @@ impl Reader<'_> {
         Kind::from_code(code).filter(|kind| *kind != Kind::String).ok_or(unknown("type", code))
     }
 
-    fn elements(&mut self) -> Result<Elements, DecodeError> {
+    pub(super) fn elements(&mut self) -> Result<Elements, DecodeError> {
         Elements::decode(self.binary("elements")?).ok_or_else(|| self.malformed("elements"))
     }
 }

@@ -23,7 +23,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use parking_lot::{Mutex, RwLock, RwLockReadGuard, RwLockWriteGuard};
-use tokio::sync::{Notify, OwnedMutexGuard};
+use tokio::sync::{Notify, OwnedMutexGuard, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::applied_index::AppliedIndex;
@@ -32,7 +32,7 @@ use super::feed::Feed;
 use super::removals::{Noted, Removals};
 use super::state_hash::Checkpoints;
 use crate::model::codec::{self, DecodeError};
-use crate::model::{Command, Level, LogEntry, Round, Timestamp};
+use crate::model::{Command, Level, LogEntry, Round, ShardState, Timestamp};
 use crate::raft::log::{EntryTraces, GroupLog};
 use crate::raft::proposal::{Batch, Pending, Proposal};
 use crate::raft::types::{LogId, StoredMembership};
@@ -105,6 +105,10 @@ pub(crate) struct Replica {
     level: Arc<AtomicU16>,
     /// Whether there are users. A copy that needs no lock.
     has_users: AtomicBool,
+    /// The state as a shard. A copy that needs no lock of the store, and tells of its changes.
+    pub(crate) shard: watch::Sender<Option<Arc<ShardState>>>,
+    /// Whether there is such a state.
+    pub(crate) is_sharded: AtomicBool,
     /// The longest value that the store takes. A copy that needs no lock.
     max_value_bytes: AtomicU64,
     /// Accounted bytes; `u64::MAX` if `max_bytes` limits them. A copy that needs no lock.
@@ -140,6 +144,8 @@ impl Replica {
         let has_users = AtomicBool::new(!store.accounts().is_empty());
         let max_value_bytes = AtomicU64::new(store.settings().max_value_bytes);
         let unlimited_bytes = AtomicU64::new(unlimited_bytes(&store));
+        let (shard, is_sharded) =
+            (watch::Sender::new(store.shard().cloned()), store.shard().is_some().into());
         let (store, applied) = (RwLock::new(store), Mutex::new(applied));
         let (refusal, state_machine_gone, progress) =
             (OnceLock::new(), CancellationToken::new(), Notify::new());
@@ -160,6 +166,8 @@ impl Replica {
             now_ms,
             level,
             has_users,
+            shard,
+            is_sharded,
             max_value_bytes,
             unlimited_bytes,
             max_level,
@@ -391,6 +399,10 @@ impl Replica {
         self.level.store(store.level().0, Ordering::Release);
         self.unlimited_bytes.store(unlimited_bytes(store), Ordering::Release);
         self.has_users.store(!store.accounts().is_empty(), Ordering::Release);
+        if store.shard().map(Arc::as_ptr) != self.shard.borrow().as_ref().map(Arc::as_ptr) {
+            self.shard.send_replace(store.shard().cloned());
+            self.is_sharded.store(store.shard().is_some(), Ordering::Release);
+        }
         self.max_value_bytes.store(store.settings().max_value_bytes, Ordering::Release);
     }
 

@@ -19,7 +19,7 @@ use openraft::EntryPayload;
 use parking_lot::RwLock;
 
 use super::identity::{ADMIN_SOCKET, Directory, GROUP, RECOVERY};
-use super::restore::{Restored, create};
+use super::restore::{Created, Restored, create};
 use crate::clock::Clock;
 use crate::disk::Disk;
 use crate::model::codec;
@@ -56,6 +56,17 @@ pub fn recover(
     clock: &dyn Clock,
     progress: &mut dyn FnMut(u64, u64),
 ) -> Result<Restored, OpenError> {
+    Ok(recover_shard(disk, data_dir, wal, clock, progress)?.0)
+}
+
+/// As [`recover`], and reports whether the new cluster is a shard.
+pub(crate) fn recover_shard(
+    disk: Arc<dyn Disk>,
+    data_dir: &Path,
+    wal: wal::Config,
+    clock: &dyn Clock,
+    progress: &mut dyn FnMut(u64, u64),
+) -> Result<Created, OpenError> {
     let directory = Directory::new(disk, data_dir);
     let _lock = directory.lock()?;
     let (file, aside) = match unfinished_run(&directory)? {
@@ -70,7 +81,7 @@ pub fn recover(
     };
     directory.set_aside(&aside, &KEPT_IN_PLACE)?;
     let what = Restore { file, lifetimes: Lifetimes::Deadline };
-    let restored = create(&directory, (wal, clock), &what, &BTreeMap::new(), progress)?;
+    let restored = create(&directory, (wal, clock), (&what, None), &BTreeMap::new(), progress)?;
     let recovery = directory.root().join(RECOVERY);
     directory.disk().remove_dir_all(&recovery).map_err(|error| OpenError::io(recovery, error))?;
     Ok(restored)

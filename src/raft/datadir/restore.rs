@@ -25,7 +25,7 @@ use openraft::Membership;
 use super::identity::{ADMIN_SOCKET, Directory, GROUP};
 use crate::clock::Clock;
 use crate::disk::Disk;
-use crate::model::Level;
+use crate::model::{Level, ShardId};
 use crate::raft::log::GroupLog;
 use crate::raft::member::{Member, random_id};
 use crate::raft::snapshot::{self, Change, Deadlines, Folder, Rewrite};
@@ -52,8 +52,12 @@ pub struct Restored {
     pub keys: u64,
 }
 
+/// A new cluster, and its id as a shard if it must be readmitted.
+pub(crate) type Created = (Restored, Option<ShardId>);
+
 /// Turns `data_dir`, which must be empty or missing, into the sole voter of a new cluster with the content of
-/// a backup. Calls `progress` now and then with the amount that is done and the total.
+/// a backup. The shards in a backup are merged. Calls `progress` now and then with the amount that is done and
+/// the total.
 ///
 /// # Errors
 /// [`OpenError::NotEmpty`] and [`OpenError::Locked`] for the directory, [`OpenError::Damaged`] and
@@ -67,6 +71,18 @@ pub fn restore(
     what: &Restore,
     progress: &mut dyn FnMut(u64, u64),
 ) -> Result<Restored, OpenError> {
+    Ok(restore_shard(disk, data_dir, wal, clock, (what, None), progress)?.0)
+}
+
+/// As [`restore`]. With a shard, it restores only that one.
+pub(crate) fn restore_shard(
+    disk: Arc<dyn Disk>,
+    data_dir: &Path,
+    wal: wal::Config,
+    clock: &dyn Clock,
+    what: (&Restore, Option<ShardId>),
+    progress: &mut dyn FnMut(u64, u64),
+) -> Result<Created, OpenError> {
     let directory = Directory::new(disk, data_dir);
     let _lock = directory.lock()?;
     expect_empty(&directory)?;
@@ -77,6 +93,8 @@ pub fn restore(
 #[derive(Clone)]
 pub(crate) struct Beginning {
     pub(crate) what: Restore,
+    /// The only shard to restore, if any.
+    pub(crate) shard: Option<ShardId>,
     pub(crate) wal: wal::Config,
     pub(crate) clock: Arc<dyn Clock>,
 }
@@ -95,11 +113,14 @@ impl Beginning {
         founders: &BTreeMap<u64, Member>,
     ) -> Result<(), OpenError> {
         let (wal, clock, what) = (self.wal, self.clock.as_ref(), &self.what);
-        let Restored { cluster, index, keys, .. } =
-            create(directory, (wal, clock), what, founders, &mut |_, _| {})?;
+        let (Restored { cluster, index, keys, .. }, detached) =
+            create(directory, (wal, clock), (what, self.shard), founders, &mut |_, _| {})?;
         let file = what.file.display();
         let cluster = format!("{cluster:032x}");
         tracing::info!(%file, cluster, index, keys, "this node has restored a backup");
+        if let Some(ShardId(shard)) = detached {
+            tracing::warn!(shard, "the restored shard serves nothing until `kvorum shard add` readmits it");
+        }
         Ok(())
     }
 }
@@ -144,17 +165,18 @@ fn is_blank(directory: &Directory) -> Result<bool, OpenError> {
 pub(super) fn create(
     directory: &Directory,
     (wal, clock): (wal::Config, &dyn Clock),
-    what: &Restore,
+    (what, shard): (&Restore, Option<ShardId>),
     founders: &BTreeMap<u64, Member>,
     progress: &mut dyn FnMut(u64, u64),
-) -> Result<Restored, OpenError> {
+) -> Result<Created, OpenError> {
     let deadlines = match what.lifetimes {
         Lifetimes::Deadline => Deadlines::Kept,
         Lifetimes::Remaining => Deadlines::From(clock.wall()),
     };
     let change = Change { hash_seed: random_id(), revisions: REVISION_STEP, deadlines };
     let disk = directory.disk();
-    let rewrite = Rewrite::survey(&**disk, &what.file, change, &mut |done, of| progress(done, 2 * of))?;
+    let rewrite =
+        Rewrite::survey_shard(&**disk, &what.file, shard, change, &mut |done, of| progress(done, 2 * of))?;
     directory.begin_restore()?;
     let identity = directory.first_identity()?;
     let folder = Folder::open(Arc::clone(disk), &directory.snapshots())?;
@@ -165,7 +187,9 @@ pub(super) fn create(
     directory.finish_restore()?;
     let index = rewrite.last_log().index;
     let globals = rewrite.globals();
-    Ok(Restored { cluster: identity.cluster, index, revision: globals.revision, keys: globals.keys })
+    let restored =
+        Restored { cluster: identity.cluster, index, revision: globals.revision, keys: globals.keys };
+    Ok((restored, rewrite.detached_shard()))
 }
 
 /// The membership with all founders as voters. Without founders this node is the only voter.

@@ -14,16 +14,17 @@ use parking_lot::Mutex;
 use tokio::time::{Duration, Instant};
 use tonic::{Status, Streaming};
 
+use super::shards::{self, ShardHandler};
 use crate::model::{LogEntry, Slot, Timestamp, Touch, Version, codec};
 use crate::raft::apply::{LruSample, Raft, Snapshots};
 use crate::raft::bootstrap::BootstrapState;
 use crate::raft::cluster::{Members, overview};
 use crate::raft::outbound::{Roster, clocks_message, convert};
-use crate::raft::peer::Rejection;
 use crate::raft::peer::message::{
     self, Envelope, Forward, Forwarded, PeerRequest, PeerResponse, ReadAt, StreamedRequest, StreamedResponse,
     TransactionTrace, frames, reply_frames, together,
 };
+use crate::raft::peer::{Rejection, SHARD_GROUP};
 use crate::raft::propose::ForwardedWrite;
 use crate::raft::read::ReadBarrier;
 use crate::telemetry::trace::{Context, Stages};
@@ -39,6 +40,7 @@ const MAX_FRAMES_PER_MESSAGE: usize = 512;
 pub(crate) struct Dispatcher {
     bootstrap: Arc<BootstrapState>,
     handles: OnceLock<MemberHandles>,
+    pub(crate) shards: OnceLock<ShardHandler>,
     refused: Mutex<BTreeMap<&'static str, u64>>,
 }
 
@@ -62,7 +64,7 @@ pub(crate) struct MemberHandles {
 
 impl Dispatcher {
     pub(crate) fn new(bootstrap: Arc<BootstrapState>) -> Dispatcher {
-        Dispatcher { bootstrap, handles: OnceLock::new(), refused: Mutex::default() }
+        Dispatcher { bootstrap, handles: OnceLock::new(), shards: OnceLock::new(), refused: Mutex::default() }
     }
 
     /// Starts to answer as a member.
@@ -156,10 +158,12 @@ impl Dispatcher {
         let dispatcher = Arc::clone(self);
         let asked = asked.take_while(|asked| std::future::ready(asked.is_ok()));
         let asked = asked.filter_map(|asked| std::future::ready(asked.ok()));
-        asked
-            .flat_map_unordered(MAX_CONCURRENT_REQUESTS, move |asked| dispatcher.answers(envelope, asked))
-            .map(Ok)
-            .boxed()
+        let limit = if envelope.group == SHARD_GROUP {
+            shards::MAX_CONCURRENT_REQUESTS
+        } else {
+            MAX_CONCURRENT_REQUESTS
+        };
+        asked.flat_map_unordered(limit, move |asked| dispatcher.answers(envelope, asked)).map(Ok).boxed()
     }
 
     /// The answer to one request, in parts.
@@ -168,12 +172,20 @@ impl Dispatcher {
         envelope: Envelope,
         asked: StreamedRequest,
     ) -> BoxStream<'static, StreamedResponse> {
-        let StreamedRequest { number, request, forward } = asked;
+        let StreamedRequest { number, request, forward, shard } = asked;
         let part = move || StreamedResponse { number, ..StreamedResponse::default() };
         let refused = move |refusal: Rejection, dispatcher: &Dispatcher| {
             dispatcher.count(refusal);
             StreamedResponse { refused: refusal.name().to_owned(), last: true, ..part() }
         };
+        if let Some(request) = shard {
+            return match self.shards.get() {
+                Some(handler) => shards::answer(number, handler(request)),
+                None => {
+                    stream::iter([refused(self.member().err().unwrap_or(Rejection::Starting), self)]).boxed()
+                }
+            };
+        }
         if let Some(forward) = forward {
             let frames = self.admit(&envelope).and_then(|handles| handles.forward(forward));
             return match frames {
@@ -240,6 +252,7 @@ impl MemberHandles {
                 PeerResponse::StatsReply(self.members.local_stats(request).await)
             }
             PeerRequest::Subscribers(counts) => {
+                let from = if counts.reporter == 0 { from } else { counts.reporter };
                 let is_accepted = self.barrier.leader.batcher.record_subscribers(from, &counts.into());
                 PeerResponse::Accepted(message::Accepted { is_accepted })
             }

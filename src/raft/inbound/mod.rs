@@ -3,6 +3,8 @@
 mod appends;
 mod dispatcher;
 mod server;
+mod shards;
 
 pub(crate) use dispatcher::{Dispatcher, MemberHandles};
 pub(crate) use server::Listener;
+pub(crate) use shards::ShardHandler;

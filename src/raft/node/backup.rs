@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::clock::Clock;
-use crate::model::Timestamp;
+use crate::model::{ShardState, Timestamp};
 use crate::raft::snapshot::{Error, Sending};
 use crate::raft::status::Taken;
 
@@ -84,8 +84,18 @@ impl Backup {
     pub fn next(&mut self, most: usize) -> Result<Vec<u8>, Error> {
         let piece = self.sending.next(most)?;
         if piece.is_empty() {
-            self.slot.finished_ms.store(self.slot.clock.wall().0, Ordering::Relaxed);
+            self.note_finished();
         }
         Ok(piece)
+    }
+
+    /// Counts this as the last complete download.
+    pub(crate) fn note_finished(&self) {
+        self.slot.finished_ms.store(self.slot.clock.wall().0, Ordering::Relaxed);
+    }
+
+    /// The state as a shard in the snapshot, if it has one. Blocks.
+    pub(crate) fn shard_state(&self) -> Result<Option<ShardState>, Error> {
+        self.sending.shard_state()
     }
 }

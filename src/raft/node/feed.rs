@@ -25,6 +25,11 @@ impl Node {
         self.group.replica.feed.seek(index)
     }
 
+    /// The first index from which the feed lacks no event.
+    pub(crate) fn feed_floor(&self) -> u64 {
+        self.group.replica.feed.floor()
+    }
+
     /// Waits until the feed has the entry at `index`.
     pub(crate) async fn feed_reached(&self, index: u64) {
         self.group.replica.reached(index).await;

@@ -109,6 +109,16 @@ impl Node {
         reads: Vec<(usize, Query)>,
         deadline: Instant,
     ) -> Result<Reply, WriteError> {
+        self.transact_shared(Arc::new(transaction), reads, deadline).await
+    }
+
+    /// As [`Node::transact`], for a caller that may have to send the transaction elsewhere afterwards.
+    pub(crate) async fn transact_shared(
+        &self,
+        transaction: Arc<Transaction>,
+        reads: Vec<(usize, Query)>,
+        deadline: Instant,
+    ) -> Result<Reply, WriteError> {
         let reply = self.propose(transaction, reads, deadline).await?;
         reply.answers.iter().for_each(|answer| self.note_use(answer));
         Ok(reply)
@@ -117,13 +127,12 @@ impl Node {
     /// Proposes the transaction on this node if it leads, and through the leader otherwise.
     async fn propose(
         &self,
-        transaction: Transaction,
+        transaction: Arc<Transaction>,
         reads: Vec<(usize, Query)>,
         deadline: Instant,
     ) -> Result<Reply, WriteError> {
         let Group { batcher, leader, forwarder, .. } = &*self.group;
-        // Shared, so that each attempt costs no copy.
-        let transaction = Arc::new(transaction);
+
         if leader.is_alone() && !self.group.replica.diverged.load(Ordering::Relaxed) {
             return batcher.write(transaction, reads, deadline).await;
         }
@@ -311,11 +320,11 @@ impl Node {
     /// Notes the use of the values in an answer, for the LRU order.
     pub fn note_use(&self, answer: &Answer) {
         match answer {
-            Answer::Value(Some(found)) | Answer::Collection(found) => {
+            Answer::Value(Some(found)) | Answer::Collection(found) if found.slot != Found::ELSEWHERE => {
                 self.group.touches.note(Touch { slot: found.slot, version: found.version });
             }
             Answer::Many(answers) => answers.iter().for_each(|answer| self.note_use(answer)),
-            Answer::Value(None) | Answer::Item(_) | Answer::Page(_) | Answer::Denied(_) => {}
+            _ => {}
         }
     }
 

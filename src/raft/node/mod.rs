@@ -29,6 +29,7 @@ mod peer_setup;
 mod removal_watch;
 mod scan;
 mod scripts;
+mod shard;
 mod start;
 mod status;
 

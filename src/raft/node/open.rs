@@ -16,6 +16,7 @@ use super::handle::Node;
 use super::host::Host;
 use super::peer_setup::PeerSetup;
 use super::start::FAILED_START_TIMEOUT;
+use crate::model::ShardId;
 use crate::raft::bootstrap::Formation;
 use crate::raft::datadir::{Beginning, Claimed, Recovered, claim, recover_node};
 use crate::raft::{OpenError, Options, Transport};
@@ -99,7 +100,8 @@ async fn form(
 /// The backup from which a new cluster begins, if one is configured.
 fn beginning(options: &Options) -> Option<Beginning> {
     let what = options.restore_from.clone()?;
-    Some(Beginning { what, wal: options.wal, clock: Arc::clone(&options.clock) })
+    let shard = options.restore_shard.map(ShardId);
+    Some(Beginning { what, shard, wal: options.wal, clock: Arc::clone(&options.clock) })
 }
 
 /// Runs `work`, which waits for a disk, on a thread for blocking work.

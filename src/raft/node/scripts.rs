@@ -5,8 +5,8 @@ use std::sync::Arc;
 use tokio::time::Instant;
 
 use super::handle::Node;
-use crate::commands::{Report, ScriptConfig, ScriptStops};
-use crate::raft::peer::message::{KillScript, PeerRequest, PeerResponse};
+use crate::commands::{ScriptConfig, ScriptStops};
+use crate::raft::peer::message::{KillScript, PeerRequest, PeerResponse, Subscribers};
 use crate::raft::read::Route;
 use crate::store::Registry;
 
@@ -32,12 +32,13 @@ impl Node {
         }
     }
 
-    /// Reports this node's subscribers. Returns whether the leader has taken the report.
-    pub(crate) async fn report_subscribers(&self, report: Report, deadline: Instant) -> bool {
+    /// Reports the subscribers of a node. Returns whether the leader has taken the report.
+    pub(crate) async fn report_subscribers(&self, report: Subscribers, deadline: Instant) -> bool {
+        let node = if report.reporter == 0 { self.group.leader.node } else { report.reporter };
         match self.group.leader.find(deadline).await {
             None => false,
-            Some(Route::Here(_)) => self.group.batcher.record_subscribers(self.group.leader.node, &report),
-            Some(there) => ask(there, PeerRequest::Subscribers(report.into()), deadline).await == Some(true),
+            Some(Route::Here(_)) => self.group.batcher.record_subscribers(node, &report.into()),
+            Some(there) => ask(there, PeerRequest::Subscribers(report), deadline).await == Some(true),
         }
     }
 }

@@ -28,9 +28,13 @@ use super::multiplex::{Answers, MultiplexedStream};
 use super::secret::Secret;
 use super::transport::{Connection, Transport};
 use crate::raft::peer::message::{self, Envelope, Forward, StreamedRequest, StreamedResponse};
+use bytes::Bytes;
 
 /// Longest message: a transaction of the largest size, and its envelope.
 pub(crate) const MAX_MESSAGE_BYTES: usize = 17 << 20;
+
+/// The group in the envelope of a stream between shards. No raft group has this number.
+pub(crate) const SHARD_GROUP: u32 = u32::MAX;
 
 /// How long a connection may take to open.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
@@ -143,6 +147,31 @@ impl Link {
         let question = StreamedRequest { forward: Some(forward), ..StreamedRequest::default() };
         let open = |questions| self.converse(&self.0.writes, envelope, questions);
         self.0.forwards.ask(envelope, open, question).await
+    }
+
+    /// Sends a request to a node of another shard, and waits for the response.
+    pub(crate) async fn ask_shard(&self, request: Bytes) -> Result<Bytes, CallError> {
+        let envelope = Envelope { group: SHARD_GROUP, ..Envelope::default() };
+        let question = StreamedRequest { shard: Some(request), ..StreamedRequest::default() };
+        let open = |questions| self.converse(&self.0.writes, &envelope, questions);
+        // No request is sent before its stream is open.
+        let mut answers =
+            self.0.forwards.ask(&envelope, open, question).await.map_err(|error| match error {
+                CallError::Lost(reason) => CallError::Unsent(reason),
+                error => error,
+            })?;
+        let mut response = Vec::new();
+        loop {
+            let part = answers.next().await.ok_or_else(|| CallError::Lost("the connection broke".into()))?;
+            match Rejection::named(&part.refused) {
+                Some(refusal) => return Err(CallError::Refused(refusal)),
+                None if part.last && response.is_empty() => return Ok(part.shard),
+                None => response.extend_from_slice(&part.shard),
+            }
+            if part.last {
+                return Ok(response.into());
+            }
+        }
     }
 
     /// Opens a stream of requests.

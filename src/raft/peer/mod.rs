@@ -26,7 +26,7 @@ pub(crate) use error::{CallError, refused};
 pub(crate) use guard::{Guard, LocalIdentity, Rejection};
 pub(crate) use link::{
     APPEND_PATH, CALL_PATH, CONVERSE_PATH, ENVELOPE_HEADER, INSTALL_PATH, KEEP_ALIVE_TIMEOUT, Link,
-    MAX_MESSAGE_BYTES, SECRET_HEADER,
+    MAX_MESSAGE_BYTES, SECRET_HEADER, SHARD_GROUP,
 };
 pub(crate) use secret::Secret;
 pub(crate) use tls::Tls;

@@ -23,8 +23,9 @@
 use lz4_flex::block::{compress_into, decompress_into, get_maximum_output_size};
 
 use super::wire::{Cursor, MAX_VARINT_BYTES};
-use crate::model::RegistryChange;
+use crate::model::codec::decode_shard_state;
 use crate::model::limits::MAX_ROUND_BYTES;
+use crate::model::{RegistryChange, ShardState};
 
 /// Most content of a block with more than one record. 64 KiB are compressed and written within a fraction of
 /// a millisecond, so that no other thread is delayed for longer.
@@ -56,6 +57,8 @@ pub(super) enum Kind {
     Parts,
     /// One change of the registry, as `model::registry` encodes it. Since [`Level::TYPES`](crate::model::Level::TYPES).
     Registry,
+    /// The state as a shard, as `model::codec` encodes it. It stands before all records.
+    Shard,
 }
 
 impl Kind {
@@ -67,11 +70,20 @@ impl Kind {
             Kind::Accounts => 4,
             Kind::Parts => 5,
             Kind::Registry => 6,
+            Kind::Shard => 7,
         }
     }
 
     fn of(code: u8) -> Option<Kind> {
-        let all = [Kind::Walked, Kind::Displaced, Kind::End, Kind::Accounts, Kind::Parts, Kind::Registry];
+        let all = [
+            Kind::Walked,
+            Kind::Displaced,
+            Kind::End,
+            Kind::Accounts,
+            Kind::Parts,
+            Kind::Registry,
+            Kind::Shard,
+        ];
         all.into_iter().find(|kind| kind.code() == code)
     }
 }
@@ -79,6 +91,11 @@ impl Kind {
 /// Decodes the content of a block of the registry.
 pub(super) fn registry_change(content: &[u8]) -> Result<RegistryChange, &'static str> {
     RegistryChange::decode(content).ok_or("a change of the registry does not decode")
+}
+
+/// Decodes the content of the block with the state as a shard.
+pub(super) fn shard_state(content: &[u8]) -> Result<ShardState, &'static str> {
+    decode_shard_state(&content.to_vec().into()).map_err(|_| "the state of the shard does not decode")
 }
 
 /// The start value of both CRCs of the block at `offset`. `header` is the CRC of the file's header.

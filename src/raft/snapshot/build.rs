@@ -31,6 +31,7 @@ use super::pace::Pace;
 use super::record::Packer;
 use super::writer::Writer;
 use crate::clock::Stopwatch;
+use crate::model::codec::encode_shard_state;
 use crate::store::{Collection, Effects, Globals, RecordRef, Side, Store, Walk, parts};
 
 /// Most slots and bytes of keys and values copied under one hold of the lock.
@@ -107,7 +108,8 @@ pub fn build(
     let mut cut = Cut { store, is_mine: true };
     let accounts = globals.accounts.users + globals.accounts.credentials;
     let registry = Arc::clone(store.read().registry());
-    let scripts = (registry.script_bytes() + registry.script_count() * (HEAD_BYTES + 1)) as u64;
+    let shard = registry.shard().map_or(0, |shard| HEAD_BYTES + encode_shard_state(shard).len());
+    let scripts = (shard + registry.script_bytes() + registry.script_count() * (HEAD_BYTES + 1)) as u64;
     // The accounted overhead of an entry is larger than its numbers and its share of a block's head.
     folder.reserve(
         FRAME_OVERHEAD_BYTES
@@ -209,6 +211,9 @@ impl Copy<'_> {
     fn tables(&mut self, cut: &Cut<'_>) -> Result<(), Error> {
         let (accounts, registry) = cut.store.read().cut_tables().ok_or(Error::Abandoned)?;
         account::pack(accounts.iter(), |count, content| self.writer.block(Kind::Accounts, count, content))?;
+        if let Some(shard) = registry.shard() {
+            self.writer.block(Kind::Shard, 1, &encode_shard_state(shard))?;
+        }
         registry.changes().try_for_each(|change| self.writer.block(Kind::Registry, 1, &change.encode()))
     }
 

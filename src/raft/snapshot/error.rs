@@ -74,6 +74,11 @@ impl Error {
         move |source| Error::Io { doing, file: file.to_owned(), source }
     }
 
+    /// A valid backup cannot be restored in the way that was asked for.
+    pub(super) fn unfit(file: &Path, why: String) -> Error {
+        Error::io("restoring", file)(io::Error::new(io::ErrorKind::InvalidInput, why))
+    }
+
     /// An error about damage in a file.
     pub(crate) fn corrupt(file: &Path, offset: u64, what: impl Into<String>) -> Error {
         Error::Corrupt { file: file.to_owned(), offset, what: what.into() }

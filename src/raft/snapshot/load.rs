@@ -9,7 +9,7 @@ use std::sync::mpsc::{Receiver, Sender, SyncSender, channel, sync_channel};
 use std::{fmt, thread};
 
 use super::account;
-use super::block::{Kind, registry_change};
+use super::block::{Kind, registry_change, shard_state};
 use super::error::Error;
 use super::header::{Header, Meta};
 use super::reader::{Block, Reader};
@@ -97,6 +97,10 @@ fn push(
             for account in accounts {
                 loader.push_account(account).map_err(|invalid| corrupt(invalid.to_string()))?;
             }
+            continue;
+        }
+        if block.kind == Kind::Shard {
+            loader.push_shard(shard_state(&content).map_err(|what| corrupt(what.into()))?);
             continue;
         }
         if block.kind == Kind::Registry {

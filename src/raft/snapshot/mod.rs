@@ -12,7 +12,8 @@
 //!   `- cluster, log position, membership, all replicated state but the entries; two CRCs
 //! ```
 //!
-//! The layouts are drawn in `header`, `block`, `account`, `record` and `end`.
+//! The layouts are drawn in `header`, `block`, `account`, `record` and `end`. The backup of several shards
+//! is an `archive` of their snapshots.
 //!
 //! ```text
 //!              build: walk, displaced entries         load_newest: the newest valid one
@@ -37,6 +38,7 @@
 //! send one to another node (`outbound` does), and does not log.
 
 mod account;
+mod archive;
 mod block;
 mod build;
 mod end;
@@ -54,6 +56,7 @@ mod verify;
 mod wire;
 mod writer;
 
+pub(crate) use archive::{Listing, archive_header, is_partition};
 pub use build::{Built, Progress, build};
 pub use error::Error;
 pub use folder::{Folder, Found};
@@ -61,5 +64,5 @@ pub use header::Meta;
 pub use load::Loaded;
 pub use rewrite::{Change, Deadlines, Rewrite};
 pub use transfer::{Receiving, Sending};
-pub(crate) use verify::time;
 pub use verify::{Summary, level, verify};
+pub(crate) use verify::{Verified, time, verify_backup};

@@ -4,16 +4,18 @@
 //! has its own. A checksum in the end covers everything before it, and no byte may follow the end. So a
 //! flipped bit or a truncation is always found, at the latest when [`Reader::next`] reaches the end.
 
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use xxhash_rust::xxh3::Xxh3;
 
-use super::block::{HEAD_BYTES, Head, Kind};
+use super::block::{HEAD_BYTES, Head, Kind, shard_state};
 use super::end::{MARK, Totals};
 use super::error::Error;
 use super::header::{Header, PREFIX_BYTES, Prefix};
 use crate::disk::{Disk, File};
+use crate::model::{Level, ShardState};
 
 /// A snapshot that is being read.
 pub(super) struct Reader {
@@ -39,10 +41,21 @@ pub(super) struct Block {
 impl Reader {
     /// Opens a snapshot and reads its header.
     pub(super) fn open(disk: &dyn Disk, path: &Path) -> Result<Reader, Error> {
-        let mut source = Source::open(disk, path)?;
+        let file = disk.open_read(path).map_err(Error::io("opening", path))?;
+        let length = file.len().map_err(Error::io("reading", path))?;
+        Reader::within(file, path, 0..length)
+    }
+
+    /// Opens the snapshot in a part of a file. Positions count from its start; errors name the offset in the file.
+    pub(super) fn within(file: Arc<dyn File>, path: &Path, part: Range<u64>) -> Result<Reader, Error> {
+        let (start, length) = (part.start, part.end - part.start);
+        let mut source = Source { file, path: path.to_owned(), start, length, at: 0 };
         let mut prefix = [0; PREFIX_BYTES];
         source.read(&mut prefix, 0)?;
-        let claimed = Prefix::decode(&prefix, path)?;
+        let claimed = Prefix::decode(&prefix, path).map_err(|error| match error {
+            Error::Corrupt { offset, what, .. } => source.corrupt(offset, what),
+            error => error,
+        })?;
         source.holds(claimed.body_bytes, 0)?;
         let mut body = vec![0; claimed.body_bytes];
         source.read(&mut body, 0)?;
@@ -58,7 +71,7 @@ impl Reader {
         &self.header
     }
 
-    /// The length of the file in bytes.
+    /// The length of the snapshot in bytes.
     pub(super) fn length(&self) -> u64 {
         self.source.length
     }
@@ -106,6 +119,23 @@ impl Reader {
         Ok(Some(Block { kind: head.kind, records: head.records, offset }))
     }
 
+    /// Reads up to the state as a shard, if the snapshot has one. Only accounts come before it.
+    pub(super) fn find_shard_state(&mut self) -> Result<Option<ShardState>, Error> {
+        let mut content = Vec::new();
+        while self.header.globals.level >= Level::TYPES
+            && let Some(Block { kind, offset, .. }) = self.next(&mut content)?
+        {
+            match kind {
+                Kind::Accounts => {}
+                Kind::Shard => {
+                    return shard_state(&content).map(Some).map_err(|what| self.corrupt(offset, what));
+                }
+                _ => break,
+            }
+        }
+        Ok(None)
+    }
+
     fn end(&mut self, content: &[u8], offset: u64) -> Result<(), Error> {
         let wrong = match Totals::decode(content) {
             None => Some("the trailer does not decode"),
@@ -133,23 +163,18 @@ impl Reader {
     }
 }
 
-/// Reads a file from front to back.
+/// Reads a part of a file from front to back.
 struct Source {
     file: Arc<dyn File>,
     path: PathBuf,
+    start: u64,
     length: u64,
     at: u64,
 }
 
 impl Source {
-    fn open(disk: &dyn Disk, path: &Path) -> Result<Source, Error> {
-        let file = disk.open_read(path).map_err(Error::io("opening", path))?;
-        let length = file.len().map_err(Error::io("reading", path))?;
-        Ok(Source { file, path: path.to_owned(), length, at: 0 })
-    }
-
     fn corrupt(&self, offset: u64, what: impl Into<String>) -> Error {
-        Error::corrupt(&self.path, offset, what)
+        Error::corrupt(&self.path, self.start + offset, what)
     }
 
     /// Checks that `length` bytes are left. If not, the error names the part of the file that begins at
@@ -163,7 +188,7 @@ impl Source {
 
     fn read(&mut self, buffer: &mut [u8], part: u64) -> Result<(), Error> {
         self.holds(buffer.len(), part)?;
-        self.file.read_exact_at(self.at, buffer).map_err(Error::io("reading", &self.path))?;
+        self.file.read_exact_at(self.start + self.at, buffer).map_err(Error::io("reading", &self.path))?;
         self.at += buffer.len() as u64;
         Ok(())
     }

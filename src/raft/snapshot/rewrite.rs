@@ -13,8 +13,14 @@
 //! Users and tokens stay, so that services go on after a restore. Sessions end: a browser that was logged in to
 //! the old cluster is not logged in to the new one.
 //!
-//! Invariants: every version grows by the same number, so versions keep their order and stay unique. Slots,
-//! recencies and the position in the log stay the same. The source is only read.
+//! A shard keeps only the keys that it owns, and serves nothing until it is readmitted. If it was the only shard, it
+//! becomes a cluster without shards.
+//!
+//! The shards of an archive merge into one cluster without shards. It has the owned keys and the scripts of all, and
+//! the accounts, the settings and the position in the log of shard 0. Its limits are the sums of theirs.
+//!
+//! Invariants: every version grows by the same number, so the versions of a shard keep their order and stay unique.
+//! Slots and recencies change only in a merge. The position in the log stays the same. The source is only read.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -22,7 +28,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::account;
-use super::block::{Kind, registry_change};
+use super::archive::{Archive, Numbering, Section};
+use super::block::{Kind, registry_change, shard_state};
 use super::error::Error;
 use super::folder::{Folder, Found};
 use super::header::{Header, Meta};
@@ -30,15 +37,18 @@ use super::reader::{Block, Reader};
 use super::record::{Packer, Records};
 use super::writer::Writer;
 use crate::disk::Disk;
-use crate::model::RegistryChange;
-use crate::model::codec::AccountRecord;
+use crate::model::codec::{AccountRecord, encode_shard_state};
 use crate::model::limits::MAX_DEADLINE_MS;
+use crate::model::{HashSlot, RegistryChange, Settings, ShardId, ShardState, SlotSet};
 use crate::model::{Slot, Timestamp, Version};
-use crate::store::{Globals, RecordRef, Tally};
+use crate::store::{Globals, MAX_KEYS, RecordRef, Tally};
 use crate::wal::LogId;
 
 /// Upper bound for the growth of a version's varint.
 const MAX_VERSION_GROWTH_BYTES: u64 = 10;
+
+/// Upper bound for the growth of the varints of a slot and a recency in a merge.
+const MAX_NUMBERING_GROWTH_BYTES: u64 = 15;
 
 /// How the deadlines of keys change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,12 +79,25 @@ pub struct Rewrite {
     last_log: LogId,
     globals: Globals,
     revisions: u64,
+    /// One, or the shards that merge.
+    sources: Vec<Source>,
+    /// The numbering before the first record, if shards merge.
+    numbering: Option<Numbering>,
+    /// The new state as a shard.
+    shard: Option<ShardState>,
+}
+
+/// One snapshot that is read.
+#[derive(Debug)]
+struct Source {
+    section: Section,
+    state: Option<ShardState>,
     shift_ms: u64,
 }
 
 impl Rewrite {
     /// Reads and verifies the whole source. Calls `progress` after each block with the number of bytes read
-    /// and the total.
+    /// and the total. The backup of several shards becomes one cluster.
     ///
     /// # Errors
     /// [`Error::Corrupt`] with file and offset, [`Error::LevelTooHigh`], [`Error::Io`].
@@ -84,59 +107,111 @@ impl Rewrite {
         change: Change,
         progress: &mut dyn FnMut(u64, u64),
     ) -> Result<Rewrite, Error> {
-        let mut reader = Reader::open(disk, path)?;
-        let Header { meta, globals: old } = reader.header().clone();
-        let Some(revision) = old.revision.checked_add(change.revisions) else {
-            return Err(reader.corrupt(0, "its revision is out of bounds"));
+        Rewrite::survey_shard(disk, path, None, change, progress)
+    }
+
+    /// As [`Rewrite::survey`]. With `only`, it reads just the snapshot of that shard.
+    pub(crate) fn survey_shard(
+        disk: &dyn Disk,
+        path: &Path,
+        only: Option<ShardId>,
+        change: Change,
+        progress: &mut dyn FnMut(u64, u64),
+    ) -> Result<Rewrite, Error> {
+        let archive = Archive::open(disk, path)?;
+        let mut rewrite = Rewrite::plan(&archive, path, only, change)?;
+        let (mut becomes, mut numbering) = (Tally::new(rewrite.globals), rewrite.numbering.clone());
+        for (place, source) in rewrite.sources.iter().enumerate() {
+            let mut reader = archive.reader(&source.section)?;
+            let old = reader.header().globals;
+            let mut was = Tally::new(old);
+            each_block(&mut reader, &mut rewrite.progress_of(place, progress), &mut |block| {
+                match block {
+                    Content::Records(kind, records) => {
+                        for record in records {
+                            let record = record?;
+                            add(&mut was, kind, &record)?;
+                            let changed = rewrite.changed(&mut numbering, place, kind, record);
+                            changed.iter().try_for_each(|record| add(&mut becomes, kind, record))?;
+                        }
+                    }
+                    Content::Accounts(accounts) => {
+                        accounts.iter().for_each(|account| was.add_account(account));
+                        let kept = accounts.iter().filter(|account| stays(place, account));
+                        kept.for_each(|account| becomes.add_account(account));
+                    }
+                    Content::Registry(change) => {
+                        was.add_registry(&change);
+                        if applies(place, &change) {
+                            becomes.add_registry(&change);
+                        }
+                    }
+                    Content::Shard(state) if source.state.as_ref() == Some(&state) => {
+                        was.add_shard(&state);
+                        rewrite.shard.iter().for_each(|state| becomes.add_shard(state));
+                    }
+                    Content::Shard(_) => return Err("the state of the shard is out of place"),
+                }
+                Ok(())
+            })?;
+            if was.total() != old {
+                return Err(reader.corrupt(0, "its records do not match the totals in its header"));
+            }
+        }
+        rewrite.globals = becomes.total();
+        Ok(rewrite)
+    }
+
+    /// Chooses the sources, and derives from their headers all that does not depend on their records.
+    fn plan(archive: &Archive, path: &Path, only: Option<ShardId>, change: Change) -> Result<Rewrite, Error> {
+        let chosen = match only.map(|shard| archive.section(shard)).transpose()? {
+            Some(section) => vec![(section, archive.state(section)?)],
+            None => archive.sections.iter().zip(archive.states()?).collect(),
         };
-        let shift_ms = match change.deadlines {
-            Deadlines::Kept => 0,
-            Deadlines::From(moment) => moment.0.saturating_sub(old.now.0),
-        };
+        let Header { meta, .. } = archive.reader(chosen[0].0)?.header().clone();
+        let (mut sources, mut all) = (Vec::new(), Vec::new());
+        for (section, state) in chosen {
+            let reader = archive.reader(section)?;
+            let old = reader.header().globals;
+            let Some(revision) = old.revision.checked_add(change.revisions) else {
+                return Err(reader.corrupt(0, "its revision is out of bounds"));
+            };
+            let shift_ms = match change.deadlines {
+                Deadlines::Kept => 0,
+                Deadlines::From(moment) => moment.0.saturating_sub(old.now.0),
+            };
+            all.push(Globals { now: Timestamp(old.now.0.saturating_add(shift_ms)), revision, ..old });
+            sources.push(Source { section: section.clone(), state, shift_ms });
+        }
+        let numbering = (only.is_none() && !archive.is_plain()).then(|| Numbering::new(&all));
+        let base = all[1..].iter().fold(all[0], merged);
+        if numbering.is_some() && base.keys > MAX_KEYS {
+            let why = format!("one cluster holds at most {MAX_KEYS} keys: restore the shards one by one");
+            return Err(Error::unfit(path, why));
+        }
         let globals = Globals {
-            now: Timestamp(old.now.0.saturating_add(shift_ms)),
-            revision,
+            recency: numbering.as_ref().map_or(base.recency, |numbering| numbering.recency),
             hash_seed: change.hash_seed,
             // These count since the cluster began.
             evictions: 0,
             expirations: 0,
-            ..old
+            ..base
         };
-        let mut rewrite = Rewrite {
+        Ok(Rewrite {
             path: path.to_owned(),
-            bytes: reader.length(),
+            bytes: sources.iter().map(Source::bytes).sum(),
             last_log: meta.last_log,
             globals,
             revisions: change.revisions,
-            shift_ms,
-        };
-        let (mut was, mut becomes) = (Tally::new(old), Tally::new(globals));
-        each_block(&mut reader, progress, &mut |block| {
-            let (kind, records) = match block {
-                Content::Records(kind, records) => (kind, records),
-                Content::Accounts(accounts) => {
-                    accounts.iter().for_each(|account| was.add_account(account));
-                    accounts.iter().filter(stays).for_each(|account| becomes.add_account(account));
-                    return Ok(());
-                }
-                Content::Registry(change) => {
-                    was.add_registry(&change);
-                    becomes.add_registry(&change);
-                    return Ok(());
-                }
-            };
-            for record in records {
-                let record = record?;
-                add(&mut was, kind, &record)?;
-                add(&mut becomes, kind, &rewrite.changed(record))?;
-            }
-            Ok(())
-        })?;
-        if was.total() != old {
-            return Err(reader.corrupt(0, "its records do not match the totals in its header"));
-        }
-        rewrite.globals = becomes.total();
-        Ok(rewrite)
+            shard: sources[0].state.clone().filter(|_| numbering.is_none()).and_then(detached),
+            sources,
+            numbering,
+        })
+    }
+
+    /// The shard that the new cluster is, if it must be readmitted.
+    pub(crate) fn detached_shard(&self) -> Option<ShardId> {
+        self.shard.as_ref().map(|state| state.id)
     }
 
     /// The last entry that the snapshot includes. Its position is the same in the old log and the new one.
@@ -161,7 +236,9 @@ impl Rewrite {
         (cluster, membership): (u128, Bytes),
         progress: &mut dyn FnMut(u64, u64),
     ) -> Result<Found, Error> {
-        folder.reserve(self.bytes + self.globals.keys.saturating_mul(MAX_VERSION_GROWTH_BYTES))?;
+        let renumbered = if self.numbering.is_some() { MAX_NUMBERING_GROWTH_BYTES } else { 0 };
+        folder
+            .reserve(self.bytes + self.globals.keys.saturating_mul(MAX_VERSION_GROWTH_BYTES + renumbered))?;
         let temporary = folder.temporary()?;
         let last_log = self.last_log;
         let meta = Meta { cluster, last_log, membership, membership_log: Some(last_log) };
@@ -169,59 +246,122 @@ impl Rewrite {
         let file = Arc::clone(temporary.file());
         let path = temporary.path().to_owned();
         let mut copy = Copy::new(Writer::begin(file, path, &header)?);
-        self.copy(&mut Reader::open(disk, &self.path)?, &mut copy, progress)?;
+        let archive = Archive::open(disk, &self.path)?;
+        let (mut tally, mut numbering) = (Tally::new(self.globals), self.numbering.clone());
+        for (place, source) in self.sources.iter().enumerate() {
+            let mut reader = archive.reader(&source.section)?;
+            let sums = (&mut tally, &mut numbering);
+            self.copy((place, &mut reader), &mut copy, sums, &mut self.progress_of(place, progress))?;
+        }
+        if tally.total() != self.globals {
+            return Err(Error::corrupt(&self.path, 0, "it changed while it was read"));
+        }
         copy.finish()?;
         folder.publish_loaded(temporary, cluster)
     }
 
     fn copy(
         &self,
-        reader: &mut Reader,
+        (place, reader): (usize, &mut Reader),
         copy: &mut Copy,
-        progress: &mut dyn FnMut(u64, u64),
+        (tally, numbering): (&mut Tally, &mut Option<Numbering>),
+        progress: &mut dyn FnMut(u64),
     ) -> Result<(), Error> {
-        let mut tally = Tally::new(self.globals);
         let mut failed = None;
         let read = each_block(reader, progress, &mut |block| {
             let written = match block {
                 Content::Records(kind, records) => {
                     for record in records {
-                        let record = self.changed(record?);
-                        add(&mut tally, kind, &record)?;
+                        let Some(record) = self.changed(numbering, place, kind, record?) else { continue };
+                        add(tally, kind, &record)?;
                         copy.push(kind, &record);
                     }
                     copy.write()
                 }
                 Content::Accounts(accounts) => {
-                    let accounts = accounts.into_iter().filter(|account| stays(&account));
+                    let accounts = accounts.into_iter().filter(|account| stays(place, account));
                     copy.accounts(accounts.inspect(|account| tally.add_account(account)))
                 }
+                Content::Registry(change) if !applies(place, &change) => Ok(()),
                 Content::Registry(change) => {
                     tally.add_registry(&change);
                     copy.writer.block(Kind::Registry, 1, &change.encode())
                 }
+                Content::Shard(_) => self.shard.iter().try_for_each(|state| {
+                    tally.add_shard(state);
+                    copy.writer.block(Kind::Shard, 1, &encode_shard_state(state))
+                }),
             };
             written.map_err(|error| {
                 failed = Some(error);
                 "the copy could not be written"
             })
         });
-        failed.map_or(read, Err)?;
-        if tally.total() == self.globals {
-            return Ok(());
-        }
-        Err(reader.corrupt(0, "it changed while it was read"))
+        failed.map_or(read, Err)
     }
 
-    fn changed<'a>(&self, record: RecordRef<'a>) -> RecordRef<'a> {
+    /// Reports a position in the source at `place` as one in all sources.
+    fn progress_of<'a>(
+        &self,
+        place: usize,
+        progress: &'a mut dyn FnMut(u64, u64),
+    ) -> impl FnMut(u64) + use<'a> {
+        let (before, total) = (self.sources[..place].iter().map(Source::bytes).sum::<u64>(), self.bytes);
+        move |position| progress(before + position, total)
+    }
+
+    /// A record from the source at `place`, as the new cluster has it. `None` for a key of another shard.
+    fn changed<'a>(
+        &self,
+        numbering: &mut Option<Numbering>,
+        place: usize,
+        kind: Kind,
+        mut record: RecordRef<'a>,
+    ) -> Option<RecordRef<'a>> {
+        let Source { state, shift_ms, .. } = &self.sources[place];
+        if state.as_ref().is_some_and(|state| !state.owned.contains(HashSlot::of(record.key))) {
+            return None;
+        }
+        if let Some(numbering) = numbering {
+            numbering.renumber(place, kind, &mut record);
+        }
         let moved =
-            |deadline: Timestamp| Timestamp(deadline.0.saturating_add(self.shift_ms).min(MAX_DEADLINE_MS));
-        RecordRef {
+            |deadline: Timestamp| Timestamp(deadline.0.saturating_add(*shift_ms).min(MAX_DEADLINE_MS));
+        Some(RecordRef {
             version: Version(record.version.0.saturating_add(self.revisions)),
             deadline: record.deadline.map(moved),
             ..record
-        }
+        })
     }
+}
+
+impl Source {
+    fn bytes(&self) -> u64 {
+        self.section.range.end - self.section.range.start
+    }
+}
+
+/// Adds the globals of a further shard. The limits add up, so that the merge evicts nothing.
+fn merged(sum: Globals, shard: &Globals) -> Globals {
+    let add = |sum: u64, limit: u64| if sum == 0 || limit == 0 { 0 } else { sum.saturating_add(limit) };
+    Globals {
+        now: sum.now.max(shard.now),
+        revision: sum.revision.max(shard.revision),
+        level: sum.level.max(shard.level),
+        keys: sum.keys.saturating_add(shard.keys),
+        settings: Settings {
+            max_bytes: add(sum.settings.max_bytes, shard.settings.max_bytes),
+            max_keys: add(sum.settings.max_keys, shard.settings.max_keys),
+            ..sum.settings
+        },
+        ..sum
+    }
+}
+
+/// The state of a shard in the new cluster.
+fn detached(state: ShardState) -> Option<ShardState> {
+    let is_alone = !state.is_split() && state.owned == SlotSet::all();
+    (!is_alone).then_some(ShardState { is_detached: true, transfer: None, ..state })
 }
 
 /// Adds a record from a block of this kind.
@@ -230,12 +370,17 @@ fn add(tally: &mut Tally, kind: Kind, record: &RecordRef<'_>) -> Result<(), &'st
     added.map_err(|_| "a record is out of bounds")
 }
 
-/// Whether the new cluster keeps an account.
-fn stays(account: &&AccountRecord) -> bool {
+/// Whether the new cluster keeps an account of the source at `place`. Other shards only have copies of shard 0's.
+fn stays(place: usize, account: &AccountRecord) -> bool {
     match account {
-        AccountRecord::User(_) => true,
-        AccountRecord::Credential(held) => !held.kind.is_session(),
+        AccountRecord::User(_) => place == 0,
+        AccountRecord::Credential(held) => place == 0 && !held.kind.is_session(),
     }
+}
+
+/// Whether the new cluster keeps a script or a setting of the source at `place`.
+fn applies(place: usize, change: &RegistryChange) -> bool {
+    place == 0 || matches!(change, RegistryChange::AddScript { .. })
 }
 
 /// The content of a block.
@@ -243,12 +388,13 @@ enum Content<'a> {
     Records(Kind, Records<'a>),
     Accounts(Vec<AccountRecord>),
     Registry(RegistryChange),
+    Shard(ShardState),
 }
 
 /// Passes the content of each block to `visit`, up to the verified end.
 fn each_block(
     reader: &mut Reader,
-    progress: &mut dyn FnMut(u64, u64),
+    progress: &mut dyn FnMut(u64),
     visit: &mut dyn FnMut(Content<'_>) -> Result<(), &'static str>,
 ) -> Result<(), Error> {
     let mut content = Vec::new();
@@ -256,10 +402,11 @@ fn each_block(
         let block = match kind {
             Kind::Accounts => account::unpack(records, &content).map(Content::Accounts),
             Kind::Registry => registry_change(&content).map(Content::Registry),
+            Kind::Shard => shard_state(&content).map(Content::Shard),
             kind => Records::new(kind, records, &content).map(|records| Content::Records(kind, records)),
         };
         block.and_then(&mut *visit).map_err(|what| reader.corrupt(offset, what))?;
-        progress(reader.position(), reader.length());
+        progress(reader.position());
     }
     Ok(())
 }

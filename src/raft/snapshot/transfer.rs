@@ -12,6 +12,7 @@ use super::header::Meta;
 use super::reader::Reader;
 use super::temporary::Temporary;
 use crate::disk::{Disk, File};
+use crate::model::ShardState;
 use crate::store::Globals;
 
 /// A received snapshot is synced after this many bytes, so that the log never waits for a large sync.
@@ -52,6 +53,11 @@ impl Sending {
     /// The length of the file.
     pub fn bytes(&self) -> u64 {
         self.bytes
+    }
+
+    /// Its state as a shard, if it has one. Blocks.
+    pub(crate) fn shard_state(&self) -> Result<Option<ShardState>, Error> {
+        Reader::within(Arc::clone(&self.file), &self.path, 0..self.bytes)?.find_shard_state()
     }
 
     /// Reads the next piece: `most` bytes, or fewer at the end of the file. An empty piece marks the end.

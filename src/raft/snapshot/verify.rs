@@ -3,14 +3,15 @@
 use std::path::Path;
 
 use super::account;
-use super::block::{Kind, registry_change};
+use super::archive::Archive;
+use super::block::{Kind, registry_change, shard_state};
 use super::error::Error;
 use super::header::Meta;
 use super::pace::Pace;
 use super::reader::Reader;
 use super::record::Records;
 use crate::disk::Disk;
-use crate::model::{Level, Timestamp};
+use crate::model::{HashSlot, Level, ShardId, ShardState, Timestamp};
 use crate::store::{Assembler, Globals};
 
 /// The content of a valid snapshot.
@@ -32,35 +33,108 @@ pub struct Summary {
     pub content_bytes: u64,
 }
 
+/// The content of a valid backup.
+#[derive(Clone, Debug)]
+pub(crate) struct Verified {
+    /// For an archive: the summary of shard 0 with the highest revision, and with the sums of keys and sizes.
+    pub(crate) total: Summary,
+    /// The shards of an archive, or the shard of a snapshot. Empty for a cluster without shards.
+    pub(crate) shards: Vec<ShardSummary>,
+}
+
+/// One shard in a valid backup.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ShardSummary {
+    pub(crate) id: ShardId,
+    pub(crate) cluster: u128,
+    pub(crate) index: u64,
+    pub(crate) revision: u64,
+    /// The number of hash slots that it owns, and of the keys in them.
+    pub(crate) slots: usize,
+    pub(crate) keys: u64,
+}
+
+impl Verified {
+    /// Whether the backup holds this shard. A cluster without shards is shard 0.
+    pub(crate) fn has_shard(&self, id: u8) -> bool {
+        self.shards.iter().any(|shard| shard.id.0 == id) || (self.shards.is_empty() && id == 0)
+    }
+}
+
+/// The sums over the blocks of one snapshot.
+#[derive(Default)]
+struct Counts {
+    accounts: u64,
+    collections: u64,
+    shard: Option<ShardState>,
+    /// The keys that the shard owns.
+    owned: u64,
+}
+
 /// Reads a whole snapshot and checks everything that can be checked without a store: its structure, its
 /// checksums, each record and account, and their numbers. Memory is bounded by the largest block.
+///
+/// The backup of several shards is checked shard by shard. Its summary has the cluster and the position of shard 0, the
+/// highest revision, and the sums of keys and sizes.
 ///
 /// # Errors
 /// [`Error::Corrupt`] with file and offset, [`Error::LevelTooHigh`], [`Error::Io`].
 pub fn verify(disk: &dyn Disk, path: &Path) -> Result<Summary, Error> {
-    verify_at(disk, path, &mut Pace::full())
+    Ok(verify_backup(disk, path)?.total)
 }
 
-/// The level of the store in a snapshot, from its header.
+/// As [`verify`], with the shards.
+pub(crate) fn verify_backup(disk: &dyn Disk, path: &Path) -> Result<Verified, Error> {
+    let archive = Archive::open(disk, path)?;
+    let check = |section| verify_reader(archive.reader(section)?, &mut Pace::full());
+    let (mut total, first) = check(&archive.sections[0])?;
+    let mut shards = Vec::from_iter(first);
+    for section in &archive.sections[1..] {
+        let (summary, shard) = check(section)?;
+        total.blocks += summary.blocks;
+        total.walked += summary.walked;
+        total.displaced += summary.displaced;
+        total.content_bytes += summary.content_bytes;
+        total.globals.revision = total.globals.revision.max(summary.globals.revision);
+        total.bytes = section.range.end;
+        shards.extend(shard);
+    }
+    if !archive.is_plain() {
+        archive.states()?;
+        total.bytes = total.bytes.max(archive.sections[0].range.end);
+        total.globals.keys = shards.iter().map(|shard| shard.keys).sum();
+    }
+    Ok(Verified { total, shards })
+}
+
+/// The level of the store in a snapshot, from its header. For the backup of several shards it is the highest one.
 ///
 /// # Errors
 /// Those of [`verify`], for the header.
 pub fn level(disk: &dyn Disk, path: &Path) -> Result<Level, Error> {
-    Ok(Reader::open(disk, path)?.header().globals.level)
+    let archive = Archive::open(disk, path)?;
+    let mut levels =
+        archive.sections.iter().map(|section| Ok(archive.reader(section)?.header().globals.level));
+    levels.try_fold(Level(0), |highest, level: Result<Level, Error>| Ok(highest.max(level?)))
 }
 
 /// The cluster time of the state in a snapshot, from its header.
 pub(crate) fn time(disk: &dyn Disk, path: &Path) -> Result<Timestamp, Error> {
-    Ok(Reader::open(disk, path)?.header().globals.now)
+    let archive = Archive::open(disk, path)?;
+    Ok(archive.reader(&archive.sections[0])?.header().globals.now)
 }
 
-/// As [`verify`], at the given pace.
+/// As [`verify`], at the given pace. Accepts no archive.
 pub(super) fn verify_at(disk: &dyn Disk, path: &Path, pace: &mut Pace) -> Result<Summary, Error> {
-    let mut reader = Reader::open(disk, path)?;
-    let (mut content, mut accounts, mut collections) = (Vec::new(), 0, 0);
-    while pace.work(|| next(&mut reader, &mut content, (&mut accounts, &mut collections)))? {
+    Ok(verify_reader(Reader::open(disk, path)?, pace)?.0)
+}
+
+fn verify_reader(mut reader: Reader, pace: &mut Pace) -> Result<(Summary, Option<ShardSummary>), Error> {
+    let (mut content, mut counts) = (Vec::new(), Counts::default());
+    while pace.work(|| next(&mut reader, &mut content, &mut counts))? {
         pace.rest();
     }
+    let Counts { accounts, collections, shard, owned } = counts;
     let header = reader.header();
     let meta = header.meta.clone();
     let globals = header.globals;
@@ -73,19 +147,27 @@ pub(super) fn verify_at(disk: &dyn Disk, path: &Path, pace: &mut Pace) -> Result
         return Err(reader.corrupt(0, "the number of accounts does not match the header"));
     }
     let (blocks, walked, displaced) = (totals.blocks, totals.walked + collections, totals.displaced);
-    Ok(Summary { meta, globals, bytes, blocks, walked, displaced, content_bytes: totals.content })
+    let shard = shard.map(|state| ShardSummary {
+        id: state.id,
+        cluster: meta.cluster,
+        index: meta.last_log.index,
+        revision: globals.revision,
+        slots: state.owned.iter().count(),
+        keys: owned,
+    });
+    Ok((Summary { meta, globals, bytes, blocks, walked, displaced, content_bytes: totals.content }, shard))
 }
 
-/// Checks the next block, and counts its accounts and the collections that end in it. Returns `false` at the end.
-fn next(
-    reader: &mut Reader,
-    content: &mut Vec<u8>,
-    (accounts, collections): (&mut u64, &mut u64),
-) -> Result<bool, Error> {
+/// Checks the next block, and counts its accounts and the keys that end in it. Returns `false` at the end.
+fn next(reader: &mut Reader, content: &mut Vec<u8>, counts: &mut Counts) -> Result<bool, Error> {
     let Some(block) = reader.next(content)? else { return Ok(false) };
     let corrupt = |what| reader.corrupt(block.offset, what);
     if block.kind == Kind::Accounts {
-        *accounts += account::unpack(block.records, content).map_err(corrupt)?.len() as u64;
+        counts.accounts += account::unpack(block.records, content).map_err(corrupt)?.len() as u64;
+        return Ok(true);
+    }
+    if block.kind == Kind::Shard {
+        counts.shard = Some(shard_state(content).map_err(corrupt)?);
         return Ok(true);
     }
     if block.kind == Kind::Registry {
@@ -93,11 +175,15 @@ fn next(
     }
     for record in Records::new(block.kind, block.records, content).map_err(corrupt)? {
         let record = record.map_err(corrupt)?;
+        let mut is_last = true;
         if block.kind == Kind::Parts {
             let part = Assembler::decode(record.value)
                 .map_err(|_| corrupt("a part of a collection does not decode"));
-            *collections += u64::from(part?.1);
+            is_last = part?.1;
+            counts.collections += u64::from(is_last);
         }
+        let owns = |state: &ShardState| state.owned.contains(HashSlot::of(record.key));
+        counts.owned += u64::from(is_last && counts.shard.as_ref().is_some_and(owns));
     }
     Ok(true)
 }

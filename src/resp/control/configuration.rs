@@ -17,7 +17,7 @@ const NO_CLASS: &str = "Invalid event class character. Use 'Ag$lshzxeKEtdn'.";
 
 /// All settings with their values.
 async fn parameters(session: &Session) -> Result<Vec<(&'static str, String)>, Failure> {
-    let (kv, address) = (session.shared.gate.kv()?, session.shared.address);
+    let (kv, address) = (session.shared.gate.kv()?, session.listener_address());
     let settings = kv.settings(&session.principal()).await?;
     let is_synced = kv.stats(&session.principal())?.log.durability == "always";
     let (idle, slow) = (session.shared.idle_timeout.unwrap_or_default(), kv.slow_limit());
@@ -26,7 +26,7 @@ async fn parameters(session: &Session) -> Result<Vec<(&'static str, String)>, Fa
         ("appendfsync", own(if is_synced { "always" } else { "everysec" })),
         ("appendonly", own("yes")),
         ("bind", address.ip().to_string()),
-        ("cluster-enabled", own(if session.shared.cluster_mode { "yes" } else { "no" })),
+        ("cluster-enabled", own(if session.is_cluster_mode() { "yes" } else { "no" })),
         ("databases", if kv.level_in_force() < Level::TYPES { 1 } else { Database::COUNT }.to_string()),
         ("maxclients", session.shared.max_connections.to_string()),
         ("maxmemory", settings.max_bytes.to_string()),

@@ -81,11 +81,11 @@ fn preamble(name: &str, session: &Session, lines: &mut Lines) {
             lines.add("redis_version", REDIS);
             lines.add("server_name", "kvorum");
             lines.add("server_version", env!("CARGO_PKG_VERSION"));
-            lines.add("redis_mode", session.shared.mode());
+            lines.add("redis_mode", session.mode());
         }
         "persistence" => lines.add("loading", u8::from(session.shared.gate.loaded().is_err())),
         "replication" => lines.add("role", "master"),
-        "cluster" => lines.add("cluster_enabled", u8::from(session.shared.cluster_mode)),
+        "cluster" => lines.add("cluster_enabled", u8::from(session.is_cluster_mode())),
         _ => {}
     }
 }
@@ -116,7 +116,7 @@ fn server(session: &Session, stats: &Stats, lines: &mut Lines) {
     lines.add("arch_bits", usize::BITS);
     lines.add("process_id", std::process::id());
     lines.add("run_id", member_id(&stats.node, stats.node.node));
-    lines.add("tcp_port", session.shared.address.port());
+    lines.add("tcp_port", session.listener_address().port());
     lines.add("uptime_in_seconds", uptime);
     lines.add("uptime_in_days", uptime / 86_400);
 }
@@ -272,5 +272,17 @@ fn keyspace(session: &Session, lines: &mut Lines) {
     let databases = session.shared.gate.kv().and_then(|kv| kv.databases(&session.principal()));
     for (database, keys, expiring) in databases.unwrap_or_default() {
         lines.add(format!("db{database}"), format!("keys={keys},expires={expiring},avg_ttl=0"));
+    }
+    // Clients of the plain port see all shards, but the lines above count one.
+    let Some(kv) = session.shared.gate.kv().ok().filter(|kv| kv.is_split() && !session.is_on_cluster_port())
+    else {
+        return;
+    };
+    let view = kv.known_shards();
+    lines.add("keyspace_shard", view.own);
+    lines.add("keyspace_shards", view.shards.len());
+    let owners = view.shards.iter().filter(|shard| !shard.slots.is_empty());
+    if let Some(keys) = owners.map(|shard| shard.status.map(|status| status.keys)).sum::<Option<u64>>() {
+        lines.add("keyspace_total_keys", keys);
     }
 }

@@ -8,15 +8,15 @@ use crate::commands::{Failure, Output, Request, ScanOptions, glob};
 use crate::model::limits::{MAX_READ_BYTES, MAX_SCAN_ITEMS};
 use crate::model::{Answer, Item, Kind, Listing, Query};
 use crate::resp::session::Session;
-use crate::service::{Error, KeyScan};
+use crate::service::{Error, KeyScan, LAYOUT_CHANGED};
 
 /// Keys among which RANDOMKEY chooses.
 const SAMPLE: usize = 16;
 
 /// Comparisons of bytes, at worst, after which a search lets other connections run.
-const STEPS_A_TURN: usize = 1 << 16;
+pub(super) const STEPS_A_TURN: usize = 1 << 16;
 
-async fn page(session: &Session, cursor: u64, limit: usize, prefix: &[u8]) -> Result<Listing, Failure> {
+async fn page(session: &Session, cursor: u64, limit: usize, prefix: &[u8]) -> Result<Listing, Error> {
     let scan =
         KeyScan { database: session.database, cursor, limit, prefix: prefix.to_vec().into(), values: false };
     let (kv, principal) = (session.shared.gate.kv()?, session.principal());
@@ -41,19 +41,21 @@ async fn matching(pattern: &[u8], items: Vec<(Item, Kind)>) -> Vec<Item> {
     found
 }
 
-/// Calls `visit` with every key that matches.
-pub(super) async fn visit(
-    session: &Session,
-    pattern: &[u8],
-    visit: &mut (dyn FnMut(Item) + Send),
-) -> Result<(), Failure> {
-    let mut cursor = Some(0);
+/// Counts the wanted keys.
+pub(super) async fn count(session: &Session, is_wanted: impl Fn(&[u8]) -> bool) -> Result<usize, Failure> {
+    let (mut count, mut cursor) = (0, Some(0));
     while let Some(at) = cursor {
-        let page = page(session, at, MAX_SCAN_ITEMS, glob::prefix(pattern)).await?;
-        matching(pattern, page.items).await.into_iter().for_each(&mut *visit);
-        cursor = page.cursor;
+        (count, cursor) = match page(session, at, MAX_SCAN_ITEMS, b"").await {
+            Err(error) if error == LAYOUT_CHANGED => (0, Some(0)),
+            Err(error) => return Err(error.into()),
+            Ok(page) => (
+                count + page.items.iter().filter(|(item, _)| is_wanted(item.key.as_bytes())).count(),
+                page.cursor,
+            ),
+        };
+        tokio::task::coop::consume_budget().await;
     }
-    Ok(())
+    Ok(count)
 }
 
 pub(super) async fn keys(
@@ -77,7 +79,13 @@ pub(super) async fn list(
     let mut count = 0;
     let mut cursor = Some(0);
     while let Some(at) = cursor {
-        let page = page(session, at, MAX_SCAN_ITEMS, glob::prefix(pattern)).await?;
+        let page = match page(session, at, MAX_SCAN_ITEMS, glob::prefix(pattern)).await {
+            Err(error) if error == LAYOUT_CHANGED => {
+                (found, count, cursor) = (Output::new(output.protocol), 0, Some(0));
+                continue;
+            }
+            page => page?,
+        };
         let mut piece = Output::new(output.protocol);
         for item in matching(pattern, page.items).await {
             if count < maximum && is_wanted(item.key.as_bytes()) {
@@ -104,7 +112,11 @@ pub(super) async fn scan(
     output: &mut Output,
 ) -> Result<(), Failure> {
     let options @ ScanOptions { cursor, pattern, count, .. } = ScanOptions::parse(request)?;
-    let mut page = page(session, cursor, count, glob::prefix(pattern)).await?;
+    let mut page = match page(session, cursor, count, glob::prefix(pattern)).await {
+        // SCAN may return a key twice, but must not miss one.
+        Err(error) if error == LAYOUT_CHANGED => page(session, 0, count, glob::prefix(pattern)).await?,
+        page => page?,
+    };
     page.items.retain(|(_, found)| options.wants(*found));
     let found = matching(pattern, page.items).await;
     output.array(2);
@@ -116,11 +128,9 @@ pub(super) async fn scan(
 
 /// Chooses among the keys after a random slot. New keys take the lowest free slot, so there are few gaps.
 pub(super) async fn random(session: &Session, output: &mut Output) -> Result<(), Failure> {
-    let databases = session.shared.gate.kv()?.databases(&session.principal())?;
-    let keys =
-        databases.iter().find(|(database, ..)| *database == session.database).map_or(0, |(_, keys, _)| *keys);
     let luck = getrandom::u64().map_err(|_| Failure::from(Error::Internal))?;
-    let mut cursor = Some(luck.checked_rem(keys).unwrap_or(0));
+    let mut cursor =
+        Some(session.shared.gate.kv()?.random_cursor(&session.principal(), session.database, luck)?);
     let mut is_second_round = cursor == Some(0);
     while let Some(at) = cursor {
         let page = page(session, at, SAMPLE, b"").await?;

@@ -156,7 +156,7 @@ pub(super) async fn hello(
     output.bulk(b"id");
     output.integer(session.client.id as i64);
     output.bulk(b"mode");
-    output.bulk(session.shared.mode().as_bytes());
+    output.bulk(session.mode().as_bytes());
     output.bulk(b"role");
     output.bulk(b"master");
     output.bulk(b"modules");

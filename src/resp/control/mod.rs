@@ -17,4 +17,5 @@ mod version;
 
 pub(crate) use connection::selected;
 pub(crate) use login::admit;
+pub(crate) use pubsub::{is_local_pubsub, local_pubsub};
 pub(crate) use run::run;

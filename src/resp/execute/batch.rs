@@ -68,7 +68,12 @@ impl<'a> Batch<'a> {
     }
 
     /// Adds a command. A failure leaves the batch as it was.
-    pub(super) fn add(&mut self, call: Call<'a>) -> Result<(), Failure> {
+    pub(super) fn add(&mut self, session: &Session, call: Call<'a>) -> Result<(), Failure> {
+        if call.spec.joins_keys()
+            && let Ok(kv) = session.shared.gate.kv()
+        {
+            kv.check_slots(call.key_names())?;
+        }
         let commands = self.plan.commands.len();
         let planner = call.spec.planner.filter(|_| self.is_planned() && !self.is_watching);
         match planner.map_or(Ok(None), |planner| planner(&call.request, &mut self.plan))? {
@@ -120,24 +125,31 @@ impl<'a> Batch<'a> {
             session.client.calls(last.spec, begun);
         }
         let first = output.end();
-        let done = if is_planned {
-            let operation = operation(&calls);
-            traced(operation, carry_out(session, operation, (plan, &shapes), output)).await
-        } else {
-            drop(plan);
-            match Box::pin(evaluate::pipeline(session, &calls, output.protocol)).await {
-                Ok(replies) => {
-                    let done = replies.len();
-                    count(session, &calls, &replies, begun);
-                    output.encoded(replies.bytes);
-                    return if done < calls.len() {
-                        Rest::Later(calls.split_off(done), done)
-                    } else {
-                        Rest::None
-                    };
-                }
-                Err(error) => Err(error),
+        let operation = operation(&calls);
+        let done = match is_planned.then_some(plan) {
+            Some(plan) => {
+                Some(traced(operation, carry_out(session, operation, (plan, &shapes), output)).await)
             }
+            None => None,
+        };
+        let done = match done {
+            // A plan runs on one shard. The service sends each command to its own.
+            None | Some(Err(Error::CrossSlot | Error::Moved { .. })) => {
+                match Box::pin(evaluate::pipeline(session, &calls, output.protocol)).await {
+                    Ok(replies) => {
+                        let done = replies.len();
+                        count(session, &calls, &replies, begun);
+                        output.encoded(replies.bytes);
+                        return if done < calls.len() {
+                            Rest::Later(calls.split_off(done), done)
+                        } else {
+                            Rest::None
+                        };
+                    }
+                    Err(error) => Err(error),
+                }
+            }
+            Some(done) => done,
         };
         let starts = match done {
             Ok(starts) => starts,

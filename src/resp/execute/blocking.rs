@@ -106,12 +106,12 @@ async fn attempt(
     session: &mut Session,
     call: Call<'_>,
     output: &Output,
-    waiter: &mut Waiter,
+    waiter: &mut Waiter<'_>,
     has_waited: bool,
 ) -> Result<Option<Replies>, Error> {
     match evaluate::pipeline(session, &[call], output.protocol).await {
         Ok(replies) if matches!(&replies.bytes[..], b"_\r\n" | b"$-1\r\n" | b"*-1\r\n") => waiter.park(),
-        Err(Error::NoLeader | Error::Overloaded) if has_waited => {}
+        Err(Error::NoLeader | Error::Overloaded | Error::Misrouted) if has_waited => {}
         other => return other.map(Some),
     }
     Ok(None)

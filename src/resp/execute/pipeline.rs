@@ -63,7 +63,7 @@ pub(crate) async fn execute(
                 // The command may have changed the store's limits.
                 batch = Batch::new(session);
             }
-            Ok(spec) => match batch.add(Call { spec, request }) {
+            Ok(spec) => match batch.add(session, Call { spec, request }) {
                 Err(failure) => {
                     batch.finish(session, output, outlet).await?;
                     fail(session, spec, (&failure, Instant::now()), output);
@@ -104,6 +104,7 @@ fn runs_alone(session: &Session, spec: &Spec) -> bool {
         || session.queue.is_some()
         || session.replies != Replies::On
         || session.is_subscriber()
+        || control::is_local_pubsub(session, spec)
         || pause(session, spec).is_some()
 }
 
@@ -146,13 +147,17 @@ async fn in_parts(
         outlet.send_if_full(session, output).await?;
         consume_budget().await;
         let mut batch = Batch::new(session);
-        if let Err(failure) = batch.add(*first) {
+        if let Err(failure) = batch.add(session, *first) {
             fail(session, first.spec, (&failure, Instant::now()), output);
             calls = calls.get(1..).unwrap_or_default();
             continue;
         }
-        let taken =
-            1 + calls.iter().take(length).skip(1).take_while(|call| batch.add(**call).is_ok()).count();
+        let taken = 1 + calls
+            .iter()
+            .take(length)
+            .skip(1)
+            .take_while(|call| batch.add(session, **call).is_ok())
+            .count();
         let done;
         (done, length) = match batch.run(session, output).await {
             Rest::None => (taken, 2 * taken),
@@ -225,7 +230,7 @@ async fn single(session: &mut Session, call: Call<'_>, output: &mut Output, outl
                 fail(session, spec, (&failure, begun), &mut reply);
             }
             // Commands on keys are counted where they run.
-            Ok(()) if spec.control.is_some() => {
+            Ok(()) if spec.control.is_some() || control::is_local_pubsub(session, spec) => {
                 session.shared.figures.called(&[(spec, None)], begun);
             }
             Ok(()) => {}
@@ -266,9 +271,12 @@ async fn carry_out(
         }
         return Ok(());
     }
+    if control::is_local_pubsub(session, spec) {
+        return control::local_pubsub(session, &request, output).await;
+    }
     let Some(control) = spec.control else {
         let mut batch = Batch::new(session);
-        batch.add(call)?;
+        batch.add(session, call)?;
         batch.run(session, output).await;
         return Ok(());
     };

@@ -13,7 +13,9 @@ use crate::commands::{
     error_code,
 };
 use crate::model::limits::{MAX_MULTI_COMMANDS, MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS};
-use crate::model::{Answer, Check, Condition, Key, Level, Mode, Outcome, Query, Transaction, Version};
+use crate::model::{
+    Answer, Check, Command, Condition, Key, Level, Mode, Outcome, Query, Transaction, Version,
+};
 use crate::resp::control;
 use crate::resp::session::{Queue, Session, note};
 use crate::resp::wire::WORD_BYTES;
@@ -157,6 +159,12 @@ pub(super) async fn commit(session: &mut Session, output: &mut Output) -> Result
         calls.push(Call { spec, request: request.in_database(database) });
     }
     let on_keys: Vec<_> = calls.iter().copied().filter(|call| call.spec.control.is_none()).collect();
+
+    if let Ok(kv) = session.shared.gate.kv() {
+        kv.check_slots(
+            on_keys.iter().flat_map(Call::key_names).chain(watched.versions.keys().map(Key::as_bytes)),
+        )?;
+    }
     session.track(&on_keys);
     let begun = Instant::now();
     let replies =
@@ -231,7 +239,9 @@ async fn carry_out(
     let shapes: Option<Vec<Result<Shape, Failure>>> = calls.iter().map(planned).collect();
     // Only a round takes more commands than a transaction of the log.
     let fits = plan.commands.len() + watched.len() <= MAX_TRANSACTION_COMMANDS || plan.level < Level::TYPES;
-    let Some(shapes) = shapes.filter(|_| fits && session.origin_of_writes() == 0) else {
+    // A shard takes a clear only in a round.
+    let clears_shard = plan.commands.contains(&Command::Clear) && session.shared.gate.kv()?.is_sharded();
+    let Some(shapes) = shapes.filter(|_| fits && !clears_shard && session.origin_of_writes() == 0) else {
         drop(plan);
         let terms = Terms { is_atomic: true, watched, ..evaluate::terms(session, protocol) };
         return evaluate::execute(session, "exec", calls, terms).await;

@@ -9,6 +9,9 @@ use crate::service::Consistency;
 /// As good as never.
 const NEVER: Duration = Duration::from_secs(u32::MAX as u64);
 
+/// The default distance from the plain port to the cluster port.
+const CLUSTER_PORT_OFFSET: u16 = 10_000;
+
 /// The settings of the listener.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Config {
@@ -19,7 +22,11 @@ pub struct Config {
     pub may_be_taken: bool,
     /// Host and port at which cluster clients reach this node. `None`: the address of the listener.
     pub advertise: Option<String>,
-    /// Whether INFO, HELLO and CONFIG GET report cluster mode.
+    /// The address of the cluster port, if any. It opens once the node is sharded.
+    pub cluster_listen: Option<SocketAddr>,
+    /// Host and port at which clients reach the cluster port. `None`: derived from the other addresses.
+    pub cluster_advertise: Option<String>,
+    /// Whether INFO, HELLO and CONFIG GET report cluster mode on the plain port.
     pub cluster_mode: bool,
     /// Whether HELLO, CLIENT SETINFO and CLIENT SETNAME need no login.
     pub anonymous_handshake: bool,
@@ -41,10 +48,13 @@ pub struct Config {
 
 impl Default for Config {
     fn default() -> Config {
+        let listen = SocketAddr::from((Ipv4Addr::LOCALHOST, 6379));
         Config {
-            listen: Some(SocketAddr::from((Ipv4Addr::LOCALHOST, 6379))),
+            listen: Some(listen),
             may_be_taken: true,
             advertise: None,
+            cluster_listen: Some(Config::default_cluster_listen(listen)),
+            cluster_advertise: None,
             cluster_mode: false,
             anonymous_handshake: false,
             sentinel_names: vec!["mymaster".to_owned()],
@@ -60,13 +70,22 @@ impl Default for Config {
 }
 
 impl Config {
+    /// The default address of the cluster port. Its port is 0 if that of `listen` is 0 or too high for the offset.
+    pub(crate) fn default_cluster_listen(mut listen: SocketAddr) -> SocketAddr {
+        if listen.port() != 0 {
+            listen.set_port(listen.port().checked_add(CLUSTER_PORT_OFFSET).unwrap_or(0));
+        }
+        listen
+    }
+
     /// Checks the settings. The error names the wrong one.
     pub fn validate(&self) -> Result<(), String> {
-        let advertised = self.advertise.as_ref().and_then(|address| address.parse::<SocketAddr>().ok());
-        if let Some(address) = advertised.filter(|address| address.ip().is_unspecified()) {
-            return Err(format!(
-                "resp.advertise must be an address that clients can connect to, not {address}"
-            ));
+        for (key, address) in
+            [("resp.advertise", &self.advertise), ("resp.cluster_advertise", &self.cluster_advertise)]
+        {
+            if let Some(address) = address.as_ref().filter(|address| is_unspecified(address)) {
+                return Err(format!("{key} must be an address that clients can connect to, not {address}"));
+            }
         }
         if !(1..=1_000_000).contains(&self.max_connections) {
             return Err("resp.max_connections must be from 1 to 1000000".to_owned());
@@ -84,6 +103,21 @@ impl Config {
         Ok(())
     }
 
+    /// The address that clients get for the cluster port, which is bound to `bound`. `peer` is the node's address for
+    /// other members. `None` if no setting names a host that clients can connect to.
+    pub(super) fn advertised_cluster_address(&self, bound: SocketAddr, peer: Option<&str>) -> Option<String> {
+        self.cluster_advertise.clone().or_else(|| {
+            let listener = SocketAddr::new(bound.ip().to_canonical(), bound.port()).to_string();
+            let candidates = [self.advertise.as_deref(), Some(listener.as_str()), peer];
+            let (host, _) = candidates
+                .into_iter()
+                .flatten()
+                .find(|address| !is_unspecified(address))?
+                .rsplit_once(':')?;
+            Some(format!("{host}:{}", bound.port()))
+        })
+    }
+
     /// The limits of connections.
     pub(super) fn limits(&self) -> Limits {
         let idle = self.idle_timeout.unwrap_or(NEVER);
@@ -92,5 +126,9 @@ impl Config {
     }
 }
 
+fn is_unspecified(address: &str) -> bool {
+    address.parse::<SocketAddr>().is_ok_and(|address| address.ip().to_canonical().is_unspecified())
+}
+
 /// The reply to a client when all places are taken.
-const FULL: &[u8] = b"-ERR max number of clients reached\r\n";
+pub(super) const FULL: &[u8] = b"-ERR max number of clients reached\r\n";

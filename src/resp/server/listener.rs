@@ -4,18 +4,19 @@ use std::future::Future;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use super::cluster_port::ClusterPort;
 use super::config::Config;
-use super::connection::Connection;
+use super::protocol::Resp;
 use crate::net::{self, Neighbours, Port, Protocol, ServerTls, Stopping, Stream, Watch};
-use crate::resp::session::{Clients, Figures, Pause, ReadUsage, Session, Shared, Usage};
-use crate::service::{Gate, Origin};
+use crate::resp::session::{ReadUsage, Usage};
+use crate::service::Gate;
 
 /// A bound listener.
 pub struct Server {
     port: Port,
+    tls: Option<Arc<ServerTls>>,
     config: Config,
     usage: ReadUsage,
     neighbours: Neighbours,
@@ -29,7 +30,13 @@ impl Server {
         tls: Option<Arc<ServerTls>>,
         usage: ReadUsage,
     ) -> io::Result<Server> {
-        Ok(Server { port: Port::bind(address, tls)?, config, usage, neighbours: Neighbours::default() })
+        Ok(Server {
+            port: Port::bind(address, tls.clone())?,
+            tls,
+            config,
+            usage,
+            neighbours: Neighbours::default(),
+        })
     }
 
     /// Sets the clients that are never sent to an advertised loopback address.
@@ -44,9 +51,21 @@ impl Server {
 
     /// Serves clients until `stop` ends. Then accepts no more, and finishes running requests for at most `patience`.
     pub async fn serve(self, gate: Arc<Gate>, stop: impl Future<Output = ()>, patience: Duration) {
+        self.split(gate, stop, patience).0.await;
+    }
+
+    /// The work of [`Server::serve`], and the cluster port that shares the state of this listener.
+    pub(crate) fn split(
+        self,
+        gate: Arc<Gate>,
+        stop: impl Future<Output = ()>,
+        patience: Duration,
+    ) -> (impl Future<Output = ()>, ClusterPort) {
+        let Server { port, tls, config, usage, neighbours } = self;
         let dismissal = gate.dismissal();
-        let resp = Resp::new(gate, self.port.address(), &self.config, self.neighbours, self.usage);
-        net::serve(self.port, self.config.limits(), resp, dismissal, stop, patience).await;
+        let resp = Resp::new(gate, port.address(), &config, neighbours, usage);
+        let (limits, shared) = (config.limits(), Arc::clone(&resp.shared));
+        (net::serve(port, limits, resp, dismissal, stop, patience), ClusterPort { shared, tls, config })
     }
 }
 
@@ -56,57 +75,4 @@ pub async fn serve_connection(stream: impl Stream, gate: Arc<Gate>) {
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
     let resp = Resp::new(gate, address, &Config::default(), Neighbours::default(), Box::new(Usage::default));
     resp.converse(stream, None, Arc::new(Watch::new(Arc::default())), Stopping::default()).await;
-}
-
-/// The protocol on any connection.
-struct Resp(Arc<Shared>);
-
-impl Resp {
-    fn new(
-        gate: Arc<Gate>,
-        address: SocketAddr,
-        config: &Config,
-        neighbours: Neighbours,
-        usage: ReadUsage,
-    ) -> Resp {
-        Resp(Arc::new(Shared {
-            figures: Figures::new(&gate),
-            gate,
-            address,
-            advertise: config.advertise.clone(),
-            neighbours,
-            cluster_mode: config.cluster_mode,
-            anonymous_handshake: config.anonymous_handshake,
-            sentinel_names: config.sentinel_names.clone(),
-            consistency: config.default_consistency,
-            max_connections: config.max_connections,
-            idle_timeout: config.idle_timeout,
-            clients: Arc::new(Clients::default()),
-            pause: Pause::new(),
-            slow_since_ms: Default::default(),
-            usage,
-        }))
-    }
-}
-
-impl Protocol for Resp {
-    async fn converse<S: Stream>(
-        &self,
-        stream: S,
-        remote: Option<SocketAddr>,
-        watch: Arc<Watch>,
-        stopping: Stopping,
-    ) {
-        let local = stream.local().unwrap_or(self.0.address);
-        let session = Session::new(Arc::clone(&self.0), (remote, local), Arc::clone(&watch));
-        // An error of a connection concerns only its client, who sees it.
-        let _ =
-            Origin::scope(session.origin().address, Connection::new(stream, session, watch).run(stopping))
-                .await;
-    }
-
-    fn turned_away(&self) {
-        self.0.figures.traffic.turn_away();
-        self.0.figures.turned_away.fetch_add(1, Relaxed);
-    }
 }

@@ -1,8 +1,11 @@
 //! The listener for Redis clients and its connections.
 
+mod cluster_port;
 mod config;
 mod connection;
 mod listener;
+mod protocol;
 
+pub(crate) use cluster_port::ClusterPort;
 pub use config::Config;
 pub use listener::{Server, serve_connection};

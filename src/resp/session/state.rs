@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use super::clients::{Client, Clients, Listed};
@@ -14,19 +14,21 @@ use super::replies::Replies;
 use crate::commands::{Lookup, Output, Protocol, Request, Requests, Span, Spec};
 use crate::model::{Database, Key, Principal, Version};
 use crate::net::{Neighbours, Stopping, Watch};
-use crate::service::{Caller, Connected, Consistency, Gate, Kv, Origin};
+use crate::service::{Caller, Connected, Consistency, Gate, Kv, Origin, is_own_shard_only};
 
-/// The state that all connections of a listener share.
+/// The state that all connections of both ports share.
 pub(crate) struct Shared {
     /// The service, once the node has started.
     pub(crate) gate: Arc<Gate>,
-    /// The address of the listener.
+    /// The address of the plain port.
     pub(crate) address: SocketAddr,
+    /// The address of the cluster port, once it is open.
+    pub(crate) cluster_address: OnceLock<SocketAddr>,
     /// Host and port at which cluster clients reach this node, if configured.
     pub(crate) advertise: Option<String>,
     /// The clients that cannot reach an advertised loopback address.
     pub(crate) neighbours: Neighbours,
-    /// Whether the node reports cluster mode.
+    /// Whether the plain port reports cluster mode.
     pub(crate) cluster_mode: bool,
     /// The master names in SENTINEL MASTERS. Without any, SENTINEL is disabled.
     pub(crate) sentinel_names: Vec<String>,
@@ -48,13 +50,6 @@ pub(crate) struct Shared {
     pub(crate) slow_since_ms: AtomicU64,
     /// Reads the resources that the process uses.
     pub(crate) usage: ReadUsage,
-}
-
-impl Shared {
-    /// The server mode in INFO and HELLO.
-    pub(crate) fn mode(&self) -> &'static str {
-        if self.cluster_mode { "cluster" } else { "standalone" }
-    }
 }
 
 /// Resources that the process uses.
@@ -174,6 +169,27 @@ impl Session {
             is_closing: false,
             lookup: Lookup::default(),
         }
+    }
+
+    /// Whether it belongs to the cluster port. Only the task of the connection may ask.
+    pub(crate) fn is_on_cluster_port(&self) -> bool {
+        is_own_shard_only()
+    }
+
+    /// The address of its listener.
+    pub(crate) fn listener_address(&self) -> SocketAddr {
+        let cluster = self.shared.cluster_address.get().filter(|_| self.is_on_cluster_port());
+        cluster.copied().unwrap_or(self.shared.address)
+    }
+
+    /// Whether its port reports cluster mode.
+    pub(crate) fn is_cluster_mode(&self) -> bool {
+        self.shared.cluster_mode || self.is_on_cluster_port()
+    }
+
+    /// The server mode in INFO and HELLO.
+    pub(crate) fn mode(&self) -> &'static str {
+        if self.is_cluster_mode() { "cluster" } else { "standalone" }
     }
 
     /// The principal of its commands.

@@ -9,7 +9,7 @@ use crate::model::{
     AccountChange, Accounted, Command, Credential, CredentialId, CredentialKind, Mode, Outcome, Principal,
     SecretHash, Timestamp, Transaction, UserName,
 };
-use crate::raft::{Consistency, Node};
+use crate::raft::Consistency;
 use crate::service::caller::{Origin, SessionChange};
 use crate::service::logins::Logins;
 use crate::service::{Error, Kv};
@@ -95,7 +95,7 @@ impl Kv {
             Compared::Taken(held) => {
                 // If this fails, both secrets count on, and the next use tries again.
                 if let (Some(next), Some(_renewal)) = (held.next, self.logins.begin_renewal(id)) {
-                    renew(&self.node, id, next, next).await;
+                    renew(self, id, next, next).await;
                 }
                 Ok(Identity { principal, change: None })
             }
@@ -166,11 +166,11 @@ impl Kv {
         }
         let _renewal = self.logins.begin_renewal(held.id)?;
         if held.kind != CredentialKind::Remembered {
-            renew(&self.node, held.id, held.secret, held.secret).await;
+            renew(self, held.id, held.secret, held.secret).await;
             return None;
         }
         let secret = Secret::random();
-        let is_renewed = renew(&self.node, held.id, held.secret, secret.hash()).await;
+        let is_renewed = renew(self, held.id, held.secret, secret.hash()).await;
         let left_ms = held.expires_at.map(|end| end.millis_since(now));
         is_renewed.then(|| SessionChange::Begin {
             session: held.id,
@@ -190,14 +190,14 @@ impl Kv {
         let change = AccountChange::Revoke(held.id);
         let transaction =
             Transaction { principal: Principal::Node, ..Transaction::single(Command::Account(change)) };
-        if let Err(error) = self.node.write(transaction, self.patience()).await {
+        if let Err(error) = self.write(transaction, Vec::new(), self.patience()).await {
             tracing::warn!(%error, "cannot revoke a session whose old secret was reused");
         }
     }
 }
 
 /// Notes the use of a credential, and offers it the secret `to` if that is another. `true` on success.
-async fn renew(node: &Node, credential: CredentialId, from: SecretHash, to: SecretHash) -> bool {
+async fn renew(kv: &Kv, credential: CredentialId, from: SecretHash, to: SecretHash) -> bool {
     let change = AccountChange::Renew { credential, from, to };
     let transaction = Transaction {
         mode: Mode::Each,
@@ -206,6 +206,6 @@ async fn renew(node: &Node, credential: CredentialId, from: SecretHash, to: Secr
         commands: vec![Command::Account(change)],
     };
     let deadline = tokio::time::Instant::now() + NOTING;
-    let outcomes = node.write(transaction, deadline).await;
+    let outcomes = kv.write(transaction, Vec::new(), deadline).await.map(|reply| reply.outcomes);
     matches!(outcomes.as_deref(), Ok([Outcome::Accounted(Accounted::Done { .. })]))
 }

@@ -8,6 +8,8 @@
 //! A refusal counts only after a barrier: this node may not know yet of a user who was added elsewhere. A permission
 //! counts at once only where the store judges again.
 
+use std::sync::Arc;
+
 use tokio::time::Instant;
 
 use crate::model::{
@@ -105,13 +107,28 @@ impl Kv {
         consistency: Consistency,
         deadline: Instant,
     ) -> Result<Read, Error> {
-        let read = self.peek(principal, query, consistency, deadline).await?;
+        let read = self.peek(principal, query, consistency, deadline, true).await?;
         self.node.note_use(&read.answer);
         Ok(read)
     }
 
-    /// As [`Kv::look`], but the keys keep their places in the LRU order.
+    /// As [`Kv::look`], but this node does not note the use. Another shard does if `is_use`.
     pub(in crate::service) async fn peek(
+        &self,
+        principal: &Principal,
+        query: &Query,
+        consistency: Consistency,
+        deadline: Instant,
+        is_use: bool,
+    ) -> Result<Read, Error> {
+        match self.node.is_sharded() {
+            true => Box::pin(self.read_routed((principal, query), consistency, deadline, is_use)).await,
+            false => self.read_here(principal, query, consistency, deadline).await,
+        }
+    }
+
+    /// Reads keys of this shard.
+    pub(in crate::service) async fn read_here(
         &self,
         principal: &Principal,
         query: &Query,
@@ -136,6 +153,19 @@ impl Kv {
         reads: Vec<(usize, Query)>,
         deadline: Instant,
     ) -> Result<Reply, Error> {
+        match self.node.is_sharded() {
+            true => Box::pin(self.write_routed(transaction, reads, deadline)).await,
+            false => self.write_here(Arc::new(transaction), reads, deadline).await,
+        }
+    }
+
+    /// Writes keys of this shard.
+    pub(in crate::service) async fn write_here(
+        &self,
+        transaction: Arc<Transaction>,
+        reads: Vec<(usize, Query)>,
+        deadline: Instant,
+    ) -> Result<Reply, Error> {
         if self.node.level() < Level::TYPES && transaction.has_other_database() {
             Box::pin(self.require_types("a database other than 0")).await?;
         }
@@ -154,13 +184,16 @@ impl Kv {
             // Boxed, so that the future of every other write stays small.
             Box::pin(self.audited_clear(
                 principal,
-                self.node.transact(transaction, reads, deadline),
+                self.node.transact_shared(transaction, reads, deadline),
                 has_cleared,
             ))
             .await?
         } else {
-            self.node.transact(transaction, reads, deadline).await?
+            self.node.transact_shared(transaction, reads, deadline).await?
         };
+        if reply.outcomes.first() == Some(&Outcome::Denied(Denial::Misrouted)) {
+            return Err(Error::Misrouted);
+        }
         match reply.answers.iter().find_map(denied) {
             // The permissions changed on the way. Commands before the denied read may have run.
             Some(_) if has_commands => Err(Error::UnknownOutcome),

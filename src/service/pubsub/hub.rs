@@ -1,15 +1,19 @@
 //! The hub of a node: follows the event feed and reports to the leader, for as long as it has clients.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{Duration, Instant, sleep, timeout_at};
 
 use super::routes::{Client, PubSubStats, Routes};
 use crate::commands::{REPORT_INTERVAL, Report};
-use crate::model::Role;
+use crate::model::{Role, Scope};
+use crate::raft::message::Subscribers;
 use crate::raft::{AccountTotals, Node};
+use crate::service::shards::Shards;
 use crate::service::watchers::Registration;
 
 /// How often the hub looks for a new leader, which has no counts yet.
@@ -19,8 +23,8 @@ const LEADER_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The subscribers and tracking clients of a node.
-#[derive(Default)]
 pub(crate) struct Hub {
+    pub(super) shards: Arc<Shards>,
     pub(super) state: Mutex<State>,
     /// The sequence number of the next report; 0 if the leader may lack earlier ones.
     sequence: tokio::sync::Mutex<u64>,
@@ -32,15 +36,36 @@ pub(crate) struct Hub {
 pub(super) struct State {
     pub(super) routes: Routes,
     /// The index of the next entry to dispatch; `None` while the task does not run.
-    next_index: Option<u64>,
+    pub(super) next_index: Option<u64>,
+    /// The same for each other shard, by its cluster.
+    pub(super) followed: BTreeMap<u128, u64>,
     /// The accounts from which the permits of the clients come.
     accounts: Option<AccountTotals>,
     last_id: u64,
 }
 
 impl Hub {
+    pub(in crate::service) fn new(shards: Arc<Shards>) -> Hub {
+        Hub {
+            shards,
+            state: Mutex::default(),
+            sequence: tokio::sync::Mutex::default(),
+            changed: Notify::new(),
+        }
+    }
+
     pub(in crate::service) fn stats(&self) -> PubSubStats {
         self.state.lock().routes.stats()
+    }
+
+    /// The names that have subscribers on this node.
+    pub(in crate::service) fn names(&self, scope: Scope) -> Vec<Bytes> {
+        self.state.lock().routes.names(scope)
+    }
+
+    /// The number of subscribers of a name on this node.
+    pub(in crate::service) fn count(&self, scope: Scope, name: &[u8]) -> usize {
+        self.state.lock().routes.count(scope, name)
     }
 
     /// Adds a client that has just passed a barrier, and returns its ID.
@@ -90,7 +115,12 @@ impl Hub {
                 }
                 (std::mem::take(&mut *next), routes.take_unreported())
             };
-            is_due = !node.report_subscribers(Report { sequence, counts }, deadline).await;
+            let report = Subscribers::from(Report { sequence, counts });
+            let (here, there) = tokio::join!(
+                node.report_subscribers(report.clone(), deadline),
+                self.report_to_shards(node, report, deadline)
+            );
+            is_due = !(here && there);
             if !is_due {
                 *next = sequence + 1;
             }
@@ -102,9 +132,10 @@ impl Hub {
 
     async fn run(self: Arc<Hub>, node: Node, mut monitor: Registration) {
         tokio::select! {
-            () = self.follow(&node, &mut monitor) => {}
-            () = self.keep_reporting(&node) => {}
-        }
+                    () = self.follow(&node, &mut monitor) => {}
+                    () = self.keep_reporting(&node) => {}
+        () = self.follow_shards(&node) => {}
+                }
     }
 
     /// Returns once the node has fallen behind.

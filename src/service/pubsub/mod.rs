@@ -11,12 +11,14 @@
 //! * A tracking client gets an invalidation for every change of a key that it has read, or its connection is closed.
 //! * All of them are closed when the node misses events, or completes no barrier for `auth.max_stale_ms`. A client is
 //!   closed when its login is revoked, or when it reads too slowly.
+//! * With shards, the hub follows the feed of each. Only the messages of one shard have an order.
 //! * Pushes are filtered by the grants at the time of dispatch.
 
 mod hub;
 mod listener;
 mod mailbox;
 mod routes;
+mod shards;
 mod tracking;
 
 pub(super) use hub::Hub;

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use super::mailbox::{Mailbox, Push, PushKind};
 use super::tracking::Tracked;
 use crate::commands::{Output, Protocol, glob};
-use crate::model::{Access, Cause, Message, Principal, Scope};
+use crate::model::{Access, Message, Principal, Scope};
 use crate::raft::{Events, Permit};
 
 /// A report ends with the name at which it reaches this size.
@@ -72,6 +72,14 @@ impl Routes {
         self.unreported.insert((scope, name.clone()));
     }
 
+    pub(super) fn names(&self, scope: Scope) -> Vec<Bytes> {
+        self.subscriptions[scope as usize].keys().cloned().collect()
+    }
+
+    pub(super) fn count(&self, scope: Scope, name: &[u8]) -> usize {
+        self.subscriptions[scope as usize].get(name).map_or(0, Subscribers::len)
+    }
+
     pub(super) fn has_subscriptions(&self) -> bool {
         self.subscriptions.iter().any(|names| !names.is_empty())
     }
@@ -94,7 +102,7 @@ impl Routes {
             && let Some((scope, name)) = self.unreported.pop_first()
         {
             bytes += name.len() + size_of::<(Scope, Bytes, u64)>();
-            let count = self.subscriptions[scope as usize].get(&name).map_or(0, Subscribers::len);
+            let count = self.count(scope, &name);
             counts.push((scope, name, count as u64));
         }
         counts
@@ -120,18 +128,25 @@ impl Routes {
     /// Queues the pushes for the entry at `index`.
     pub(super) fn dispatch(&mut self, index: u64, events: &Events) {
         for (number, header) in events.headers().iter().enumerate() {
-            if header.cause == Cause::Clear {
-                self.flush();
-            } else {
-                let key = events.key(header);
-                let mut clients = self.tracked.take_key(key);
-                clients.extend(self.tracked.broadcast(key));
-                self.invalidate(key, &clients, events.origin(number));
-            }
+            self.change(events.key(header), events.origin(number));
         }
         for (message, key) in events.messages() {
             self.publish(index, message, key.as_ref().unwrap_or(&message.channel));
         }
+    }
+
+    /// Queues the invalidations for a changed key. An empty one stands for all keys.
+    pub(super) fn change(&mut self, key: &[u8], origin: u64) {
+        if key.is_empty() {
+            return self.flush();
+        }
+        let mut clients = self.tracked.take_key(key);
+        clients.extend(self.tracked.broadcast(key));
+        self.invalidate(key, &clients, origin);
+    }
+
+    pub(super) fn has_trackers(&self) -> bool {
+        self.clients.values().any(|client| client.tracking.is_some())
     }
 
     /// Invalidates keys until the others fit into their memory.
@@ -152,14 +167,14 @@ impl Routes {
         }
     }
 
-    fn flush(&mut self) {
+    pub(super) fn flush(&mut self) {
         self.tracked.clear_keys();
         let ids: Vec<_> = self.clients.keys().copied().collect();
         self.send((PushKind::Flush, Bytes::new()), &ids, |client| client.tracking.is_some());
     }
 
     /// A receiver needs the right to read `subject`.
-    fn publish(&mut self, index: u64, message: &Message, subject: &[u8]) {
+    pub(super) fn publish(&mut self, index: u64, message: &Message, subject: &[u8]) {
         let Message { is_sharded, channel, payload } = message;
         let due = |subscribers: &Subscribers| -> Vec<u64> {
             subscribers.iter().filter(|(_, from)| **from <= index).map(|(id, _)| *id).collect()

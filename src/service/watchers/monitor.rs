@@ -19,7 +19,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Watches last at least this long without a barrier, even if `auth.max_stale_ms` is lower.
 const MIN_STALE: Duration = Duration::from_secs(1);
 
-/// Wakes the watchers when accounts change. Its value is true once the node has fallen behind.
+/// Wakes the watchers when accounts or hash slots change. Its value is true once the node has fallen behind.
 type Signal = watch::Sender<bool>;
 
 /// The watchers of a node.
@@ -97,7 +97,8 @@ async fn monitor(node: Node, max_stale: Duration, signal: Weak<Signal>) {
             }
             Err(_) => {}
         }
-        let totals = Some(node.known_accounts(|accounts, _| accounts.totals()));
+        let owned = node.shard().map(|shard| shard.owned.digest());
+        let totals = Some((node.known_accounts(|accounts, _| accounts.totals()), owned));
         if std::mem::replace(&mut accounts, totals) != totals {
             signal.send_modify(|_| {});
         }

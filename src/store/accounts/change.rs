@@ -167,7 +167,7 @@ impl Accounts {
         self.revoke(user, |held| held.kind.is_session() && Some(held.id) != keep);
     }
 
-    fn revoke(&mut self, user: UserId, is_meant: impl Fn(&Credential) -> bool) {
+    pub(super) fn revoke(&mut self, user: UserId, is_meant: impl Fn(&Credential) -> bool) {
         let meant = self.credentials_of(user).filter(|held| is_meant(held)).map(|held| held.id);
         for id in meant.collect::<Vec<_>>() {
             self.remove_credential(id);

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::sync::Arc;
 
-use super::table::Records;
+use super::table::{PARTS, Records};
 use crate::model::codec::{AccountRecord, encode_account};
 use crate::model::{Credential, CredentialId, Role, Timestamp, User, UserId, UserName};
 use crate::store::hash::account_hash;
@@ -33,6 +33,8 @@ pub struct Accounts {
     names: BTreeMap<UserName, UserId>,
     owned: BTreeSet<(UserId, CredentialId)>,
     ends: BTreeSet<(Timestamp, CredentialId)>,
+    /// The sum of the hashes of each part of the records. Empty while there are none.
+    pub(super) part_hashes: Vec<u64>,
 }
 
 impl Accounts {
@@ -115,7 +117,7 @@ impl Accounts {
     }
 
     fn enter(&mut self, record: AccountRecord) {
-        self.hash = self.hash.wrapping_add(hash_of(&record));
+        self.count(&record, u64::wrapping_add);
         let before = match record {
             AccountRecord::User(user) => {
                 self.names.insert(user.name.clone(), user.id);
@@ -133,7 +135,7 @@ impl Accounts {
             }
         };
         if let Some(before) = before {
-            self.hash = self.hash.wrapping_sub(hash_of(&before));
+            self.count(&before, u64::wrapping_sub);
             if let AccountRecord::User(user) = before {
                 self.admins -= u64::from(is_admin(&user));
             }
@@ -147,7 +149,7 @@ impl Accounts {
         removed.ends_at().into_iter().for_each(|end| {
             self.ends.remove(&(end, id));
         });
-        self.hash = self.hash.wrapping_sub(hash_of(&AccountRecord::Credential(Arc::clone(&removed))));
+        self.count(&AccountRecord::Credential(Arc::clone(&removed)), u64::wrapping_sub);
         Some(removed)
     }
 
@@ -156,7 +158,16 @@ impl Accounts {
         let Some(removed) = self.records.users.remove(id.0) else { return };
         self.names.remove(&removed.name);
         self.admins -= u64::from(is_admin(&removed));
-        self.hash = self.hash.wrapping_sub(hash_of(&AccountRecord::User(removed)));
+        self.count(&AccountRecord::User(removed), u64::wrapping_sub);
+    }
+
+    /// Adds a record to the hashes, or subtracts it.
+    fn count(&mut self, record: &AccountRecord, operation: fn(u64, u64) -> u64) {
+        let hash = account_hash(&encode_account(record));
+        self.hash = operation(self.hash, hash);
+        self.part_hashes.resize(PARTS as usize, 0);
+        let part = &mut self.part_hashes[(record.id() % PARTS) as usize];
+        *part = operation(*part, hash);
     }
 
     /// When the next session or token ends.
@@ -177,8 +188,4 @@ impl Accounts {
 
 fn is_admin(user: &User) -> bool {
     user.permissions.role() == Role::Admin
-}
-
-fn hash_of(record: &AccountRecord) -> u64 {
-    account_hash(&encode_account(record))
 }

@@ -10,6 +10,7 @@
 //! from its log entry on, on every node. As long as there is a user, one of them is an admin.
 
 mod change;
+mod copy;
 mod ledger;
 mod rights;
 mod table;

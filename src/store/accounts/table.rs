@@ -7,7 +7,7 @@ use crate::model::codec::AccountRecord;
 use crate::model::{Credential, User};
 
 /// Parts of a table. After a copy, the first change of a part copies that part only.
-const PARTS: u64 = 64;
+pub(super) const PARTS: u64 = 64;
 
 /// Things by their ids. Ids are given one after the other, so the parts are of about one size.
 pub(super) struct Table<T> {
@@ -62,6 +62,14 @@ pub(crate) struct Records {
 }
 
 impl Records {
+    /// The records whose ids leave this remainder when divided by [`PARTS`].
+    pub(crate) fn part(&self, part: usize) -> impl Iterator<Item = AccountRecord> {
+        let users = self.users.parts.get(part).into_iter().flat_map(|part| part.values()).cloned();
+        let credentials =
+            self.credentials.parts.get(part).into_iter().flat_map(|part| part.values()).cloned();
+        users.map(AccountRecord::User).chain(credentials.map(AccountRecord::Credential))
+    }
+
     /// Each record, users first, in an order that is the same on all replicas.
     pub(crate) fn iter(&self) -> impl Iterator<Item = AccountRecord> {
         let users = self.users.iter().map(|user| AccountRecord::User(Arc::clone(user)));

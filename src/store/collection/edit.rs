@@ -19,6 +19,16 @@ pub(super) const KEYED_LEAF_BYTES: usize = 1024 - 16;
 const MAX_NAME_BYTES: usize = (1 << 27) - 1 - size_of::<Score>();
 
 impl Collection {
+    /// Adds elements; to a list at its end.
+    pub(crate) fn append(&mut self, elements: Elements) {
+        let rank = self.len();
+        self.apply(&if self.kind() == Kind::List {
+            Edit::Insert { rank, elements }
+        } else {
+            Edit::Put(elements)
+        });
+    }
+
     /// Applies an edit. Clamps ranks, and accepts ranges in any order.
     ///
     /// Ignores an edit for another type, replacements past the end of a list, values in a list or set, and a

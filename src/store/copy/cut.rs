@@ -8,9 +8,9 @@
 //!   walker, under the read lock: entries unchanged since the cut -------------------------------> visit
 //! ```
 //!
-//! An entry whose version is above the cut's revision was written after the cut. The writer put its old state, if any,
-//! into the side. An entry with an old version but a recency above the cut's was only touched. `recencies` keeps its
-//! recency at the cut. So each entry of the cut comes out exactly once, from the walk or from the side, with its state
+//! An entry whose recency is above the cut's was written after the cut, and the writer put its old state, if any, into
+//! the side; or it was only touched, and `recencies` keeps its recency at the cut. (Versions tell nothing: a key from
+//! another shard keeps its own.) So each entry of the cut comes out exactly once, from the walk or from the side, with its state
 //! at the cut. A clear gives the whole old keyspace to the cut, which walks on in it. The walk visits the databases in
 //! turn; `position` is a store-wide slot.
 //!
@@ -70,7 +70,6 @@ pub enum Walk {
 }
 
 pub(crate) struct Cut {
-    revision: u64,
     recency: u64,
     /// For each database, one past its last slot at the cut.
     ends: Vec<u32>,
@@ -91,7 +90,6 @@ impl Cut {
         tables: (Records, Arc<Registry>),
     ) -> Cut {
         Cut {
-            revision: globals.revision,
             recency: globals.recency,
             ends: databases.iter().map(|keyspace| keyspace.slots.end()).collect(),
             position: AtomicU32::new(0),
@@ -107,6 +105,7 @@ impl Cut {
     pub(crate) fn displace(&mut self, database: Database, record: &Record<'_>) -> bool {
         if self.is_waiting_for(database, record) {
             self.side.push(&self.at_cut(database, record), record);
+            self.recencies.remove(&database.slot(record.slot()));
         }
         self.is_within_budget()
     }
@@ -177,7 +176,7 @@ impl Cut {
             let record =
                 keyspace.and_then(|keyspace| Some(keyspace.records.at(keyspace.slots.get(Slot(at))?)));
             at += 1;
-            if let Some(record) = record.filter(|record| record.version() <= self.revision) {
+            if let Some(record) = record.filter(|record| self.is_unchanged(database, record)) {
                 bytes += record.key().len() + record.value().len();
                 visit(self.at_cut(database, &record), record.collection());
             }
@@ -192,9 +191,13 @@ impl Cut {
     }
 
     fn is_waiting_for(&self, database: Database, record: &Record<'_>) -> bool {
-        record.version() <= self.revision
-            && self.needs(database)
+        self.needs(database)
             && database.slot(record.slot()).0 >= self.position()
+            && self.is_unchanged(database, record)
+    }
+
+    fn is_unchanged(&self, database: Database, record: &Record<'_>) -> bool {
+        record.recency() <= self.recency || self.recencies.contains_key(&database.slot(record.slot()))
     }
 
     fn at_cut<'a>(&self, database: Database, record: &Record<'a>) -> RecordRef<'a> {

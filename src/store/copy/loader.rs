@@ -1,17 +1,18 @@
 //! Makes a store from a snapshot's records, and checks all that it can.
 
 use std::hint::black_box;
+use std::sync::Arc;
 
 use super::cut::RecordRef;
 use super::invalid::Invalid;
 use super::parts::Assembler;
 use crate::model::codec::AccountRecord;
 use crate::model::limits::{MAX_DEADLINE_MS, MAX_KEY_BYTES, MAX_VALUE_BYTES};
-use crate::model::{Database, Level, RegistryChange, Slot};
+use crate::model::{Database, Level, RegistryChange, ShardState, Slot};
 use crate::store::Globals;
 use crate::store::accounts::Accounts;
-use crate::store::hash::key_hash;
-use crate::store::keyspace::{Address, Databases, Keyspace, Payload, Stamp, WINDOW};
+
+use crate::store::keyspace::{Address, Databases, KeyHashes, Keyspace, Payload, Stamp, WINDOW};
 use crate::store::registry::Registry;
 
 /// Most keys for which the index is prepared before any is seen.
@@ -60,6 +61,10 @@ impl Loader {
         self.registry.apply(change);
     }
 
+    pub(crate) fn push_shard(&mut self, state: ShardState) {
+        self.registry.set_shard(Arc::new(state));
+    }
+
     /// Adds a record.
     pub fn push(&mut self, record: RecordRef<'_>) -> Result<(), Invalid> {
         self.push_value(record, record.value.into())
@@ -88,7 +93,7 @@ impl Loader {
         }
         record.deadline.into_iter().for_each(|deadline| deadlines.push(slot, deadline));
         self.pending.push((index.hash(record.key), address));
-        self.databases[database].account(address, key_hash(database, record.key));
+        self.databases[database].account(address, KeyHashes::new(database, record.key));
         self.order[database.index()].push((record.recency.0, address));
         if self.pending.len() < WINDOW { Ok(()) } else { self.enter_pending() }
     }
@@ -100,6 +105,7 @@ impl Loader {
         }
         self.enter_pending()?;
         self.assembler.finish()?;
+        self.databases.follow(self.registry.shard());
         for (keyspace, order) in self.databases.iter_mut().zip(&mut self.order) {
             link(keyspace, order)?;
             keyspace.deadlines.restore_order();

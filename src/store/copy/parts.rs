@@ -12,7 +12,7 @@ use bytes::Bytes;
 
 use super::cut::RecordRef;
 use super::invalid::Invalid;
-use crate::model::{Edit, Elements, Kind, Slot, element_bytes, encode_element};
+use crate::model::{Elements, Kind, Slot, element_bytes, encode_element};
 use crate::store::collection::Collection;
 
 /// A part has at most this many bytes, or one element.
@@ -55,12 +55,7 @@ impl Assembler {
         let (kind, is_last, elements) = Assembler::decode(record.value)?;
         let (slot, collection) = self.open.get_or_insert_with(|| (record.slot, Collection::new(kind)));
         let length = collection.len() + elements.len();
-        let rank = collection.len();
-        collection.apply(&if kind == Kind::List {
-            Edit::Insert { rank, elements }
-        } else {
-            Edit::Put(elements)
-        });
+        collection.append(elements);
         if *slot != record.slot || collection.kind() != kind || collection.len() != length {
             return Err(Invalid::Record);
         }

@@ -2,12 +2,14 @@
 //!
 //! For tools that change records between two snapshots and must write the sums before the records.
 
+use std::sync::Arc;
+
 use super::cut::RecordRef;
 use super::invalid::Invalid;
 use super::loader::validate;
 use super::parts::Assembler;
-use crate::model::RegistryChange;
 use crate::model::codec::{AccountRecord, encode_account};
+use crate::model::{RegistryChange, ShardState};
 use crate::store::hash::{account_hash, collection_hash, content_hash, key_hash, order_hash, value_hash};
 use crate::store::level::cost;
 use crate::store::registry::Registry;
@@ -45,6 +47,10 @@ impl Tally {
 
     pub(crate) fn add_registry(&mut self, change: &RegistryChange) {
         self.registry.apply(change);
+    }
+
+    pub(crate) fn add_shard(&mut self, state: &ShardState) {
+        self.registry.set_shard(Arc::new(state.clone()));
     }
 
     /// Adds a record.

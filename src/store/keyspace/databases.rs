@@ -1,11 +1,12 @@
 //! The keyspaces of all databases. They share revision, recency and limits, which the store holds.
 
 use std::ops::{Index, IndexMut};
+use std::sync::Arc;
 
 use super::cells::Address;
 use super::entries::{Keyspace, Totals};
 use super::record::Record;
-use crate::model::{Database, Key, Slot, Timestamp};
+use crate::model::{Database, Key, ShardState, Slot, Timestamp};
 
 /// Where a record lies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,12 +19,25 @@ pub(crate) struct Place {
 pub(crate) struct Databases {
     seed: u128,
     keyspaces: Vec<Keyspace>,
+    shard: Option<Arc<ShardState>>,
 }
 
 impl Databases {
     /// Empty databases. The index of the first is prepared for `keys` keys.
     pub(crate) fn new(seed: u128, keys: usize) -> Databases {
-        Databases { seed, keyspaces: vec![Keyspace::new(Database::DEFAULT, seed, keys)] }
+        Databases { seed, keyspaces: vec![Keyspace::new(Database::DEFAULT, seed, keys)], shard: None }
+    }
+
+    /// Counts the hidden and the pinned keys by this state from now on.
+    pub(crate) fn follow(&mut self, shard: Option<&Arc<ShardState>>) {
+        self.shard = shard.cloned();
+        self.keyspaces.iter_mut().for_each(|keyspace| keyspace.tallies.follow(shard));
+    }
+
+    fn empty(&self, database: Database) -> Keyspace {
+        let mut keyspace = Keyspace::new(database, self.seed, 0);
+        keyspace.tallies.follow(self.shard.as_ref());
+        keyspace
     }
 
     pub(crate) fn get(&self, database: Database) -> Option<&Keyspace> {
@@ -33,16 +47,16 @@ impl Databases {
     /// The keyspace to write to.
     pub(crate) fn open(&mut self, database: Database) -> &mut Keyspace {
         for missing in Database::all().take(database.index() + 1).skip(self.keyspaces.len()) {
-            self.keyspaces.push(Keyspace::new(missing, self.seed, 0));
+            self.keyspaces.push(self.empty(missing));
         }
         &mut self[database]
     }
 
     /// Takes all keys out of a database in O(1). `None` if it has none.
     pub(crate) fn take(&mut self, database: Database) -> Option<Box<Keyspace>> {
-        let keyspace =
-            self.keyspaces.get_mut(database.index()).filter(|keyspace| keyspace.totals.keys > 0)?;
-        Some(Box::new(std::mem::replace(keyspace, Keyspace::new(database, self.seed, 0))))
+        self.get(database).filter(|keyspace| keyspace.totals.keys > 0)?;
+        let empty = self.empty(database);
+        Some(Box::new(std::mem::replace(&mut self[database], empty)))
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Keyspace> {
@@ -85,6 +99,14 @@ impl Databases {
     /// The totals of the entries with a deadline.
     pub(crate) fn volatile_totals(&self) -> Totals {
         self.iter().map(|keyspace| keyspace.volatile_totals).sum()
+    }
+
+    /// The entries that are not pinned: all of them, and those with a deadline.
+    pub(crate) fn unpinned(&self) -> (Totals, Totals) {
+        (
+            self.iter().map(|keyspace| keyspace.unpinned().0).sum(),
+            self.iter().map(|keyspace| keyspace.unpinned().1).sum(),
+        )
     }
 
     /// The earliest deadline, and its store-wide slot.

@@ -12,7 +12,8 @@ use super::lru::List;
 use super::payload::{Payload, Shared};
 use super::record::{Record, Records, Stamp};
 use super::slots::Slots;
-use crate::model::{Database, Slot};
+use super::tallies::{SlotTally, Tallies};
+use crate::model::{Database, HashSlot, Slot};
 use crate::store::collection::Collection;
 use crate::store::hash::{content_hash, key_hash, order_hash};
 use crate::store::level::cost;
@@ -60,13 +61,31 @@ pub(crate) struct Keyspace {
     pub(crate) volatile_totals: Totals,
     pub(crate) contents: u64,
     pub(crate) order: u64,
+    pub(crate) tallies: Tallies,
     /// The next slot of the running pass of defragmentation.
     pub(super) pass: Option<Slot>,
 }
 
-/// A record's part of the state hash, without its place.
-fn content_of(key_hash: u64, record: &Record<'_>) -> u64 {
-    content_hash(key_hash, record.value_hash(), record.version(), record.deadline())
+/// The hashes of a key that the sums need.
+#[derive(Clone, Copy)]
+pub(crate) struct KeyHashes {
+    content: u64,
+    slot: HashSlot,
+}
+
+impl KeyHashes {
+    pub(crate) fn new(database: Database, key: &[u8]) -> KeyHashes {
+        KeyHashes { content: key_hash(database, key), slot: HashSlot::of(key) }
+    }
+}
+
+/// A record's part of the state hash without its place, and its part of the tally of its hash slot.
+fn content_of(key: KeyHashes, record: &Record<'_>) -> (u64, SlotTally) {
+    let (value, version, deadline) = (record.value_hash(), record.version(), record.deadline());
+    let timeless = content_hash(key.content, value, version, None);
+    let content =
+        if deadline.is_some() { content_hash(key.content, value, version, deadline) } else { timeless };
+    (content, SlotTally::one(cost_of(record), deadline.is_some(), timeless))
 }
 
 /// A record's share of `max_bytes`.
@@ -89,12 +108,34 @@ impl Keyspace {
             volatile_totals: Totals::default(),
             contents: 0,
             order: 0,
+            tallies: Tallies::default(),
             pass: None,
         }
     }
 
     pub(crate) fn find(&self, hash: u64, key: &[u8]) -> Option<Address> {
         self.index.find(hash, |address| self.records.at(address).key() == key)
+    }
+
+    /// The entries that are not pinned: all of them, and those with a deadline.
+    pub(crate) fn unpinned(&self) -> (Totals, Totals) {
+        let less = |totals: Totals, bytes: u64, keys: u32| Totals {
+            bytes: totals.bytes - bytes,
+            keys: totals.keys - u64::from(keys),
+        };
+        let pinned = self.tallies.pinned;
+        (
+            less(self.totals, pinned.bytes, pinned.keys),
+            less(self.volatile_totals, pinned.volatile_bytes, pinned.volatile_keys),
+        )
+    }
+
+    /// Puts an entry back into the order of deadlines, unless a command has rewritten or removed it.
+    pub(crate) fn reschedule(&mut self, slot: Slot) {
+        let deadline = self.slots.get(slot).and_then(|address| self.records.at(address).deadline());
+        if deadline.is_some() && !self.deadlines.contains(slot) {
+            self.deadlines.set(slot, deadline);
+        }
     }
 
     /// Adds a key that is not there yet. Returns its address.
@@ -105,7 +146,7 @@ impl Keyspace {
         let records = &self.records;
         self.index.insert(hash, address, |index, moved| index.hash(records.at(moved).key()));
         self.deadlines.set(slot, stamp.deadline);
-        self.attach(address, key_hash(self.database, key));
+        self.attach(address, KeyHashes::new(self.database, key));
         address
     }
 
@@ -118,11 +159,11 @@ impl Keyspace {
         value: Payload<'_>,
         stamp: Stamp,
     ) -> (Address, Option<Shared>) {
-        let key_hash = key_hash(self.database, key);
-        self.detach(at, key_hash);
+        let hashes = KeyHashes::new(self.database, key);
+        self.detach(at, hashes);
         let (now_at, given_up) = self.records.rewrite(at, key, value, stamp);
         self.relocate(at, now_at, hash, stamp);
-        self.attach(now_at, key_hash);
+        self.attach(now_at, hashes);
         (now_at, given_up)
     }
 
@@ -134,12 +175,12 @@ impl Keyspace {
         stamp: Stamp,
         edit: impl FnOnce(&mut Collection),
     ) -> Address {
-        let key_hash = key_hash(self.database, self.records.at(at).key());
-        self.detach(at, key_hash);
+        let hashes = KeyHashes::new(self.database, self.records.at(at).key());
+        self.detach(at, hashes);
         self.records.large_mut(at).map(edit);
         let now_at = self.records.restamp(at, stamp);
         self.relocate(at, now_at, hash, stamp);
-        self.attach(now_at, key_hash);
+        self.attach(now_at, hashes);
         now_at
     }
 
@@ -157,7 +198,7 @@ impl Keyspace {
 
     /// Takes an entry out. Returns its shared value, if it had one.
     pub(crate) fn remove(&mut self, at: Address, hash: u64) -> Option<Shared> {
-        self.detach(at, key_hash(self.database, self.records.at(at).key()));
+        self.detach(at, KeyHashes::new(self.database, self.records.at(at).key()));
         let records = &self.records;
         self.index.remove(hash, at, |index, moved| index.hash(records.at(moved).key()));
         let slot = self.records.at(at).slot();
@@ -177,17 +218,18 @@ impl Keyspace {
     }
 
     /// Adds an entry to sums, totals and its list.
-    fn attach(&mut self, at: Address, key_hash: u64) {
-        let has_deadline = self.account(at, key_hash);
+    fn attach(&mut self, at: Address, hashes: KeyHashes) {
+        let has_deadline = self.account(at, hashes);
         let list = if has_deadline { &mut self.volatile } else { &mut self.lasting };
         list.push(&mut self.records, at);
     }
 
     /// Adds an entry to sums and totals. Returns whether it has a deadline.
-    pub(crate) fn account(&mut self, at: Address, key_hash: u64) -> bool {
+    pub(crate) fn account(&mut self, at: Address, hashes: KeyHashes) -> bool {
         let record = self.records.at(at);
-        let cost = cost_of(&record);
-        self.contents = self.contents.wrapping_add(content_of(key_hash, &record));
+        let (content, tally @ SlotTally { bytes: cost, .. }) = content_of(hashes, &record);
+        self.contents = self.contents.wrapping_add(content);
+        self.tallies.add(hashes.slot, tally);
         self.order = self.order.wrapping_add(order_hash(self.database.slot(record.slot()), record.recency()));
         self.totals.add(cost);
         if record.has_deadline() {
@@ -197,10 +239,11 @@ impl Keyspace {
     }
 
     /// Takes an entry out of sums, totals and its list.
-    fn detach(&mut self, at: Address, key_hash: u64) {
+    fn detach(&mut self, at: Address, hashes: KeyHashes) {
         let record = self.records.at(at);
-        let cost = cost_of(&record);
-        self.contents = self.contents.wrapping_sub(content_of(key_hash, &record));
+        let (content, tally @ SlotTally { bytes: cost, .. }) = content_of(hashes, &record);
+        self.contents = self.contents.wrapping_sub(content);
+        self.tallies.add(hashes.slot, tally.negated());
         self.order = self.order.wrapping_sub(order_hash(self.database.slot(record.slot()), record.recency()));
         self.totals.subtract(cost);
         let list = if record.has_deadline() {

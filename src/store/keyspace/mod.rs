@@ -21,10 +21,12 @@ mod payload;
 mod prefetch;
 mod record;
 mod slots;
+mod tallies;
 
 pub(crate) use cells::Address;
 pub(crate) use databases::{Databases, Place};
-pub(crate) use entries::{Keyspace, Totals, cost_of};
+pub(crate) use entries::{KeyHashes, Keyspace, Totals, cost_of};
 pub(crate) use payload::{Payload, Shared};
 pub(crate) use prefetch::WINDOW;
 pub(crate) use record::{Record, Stamp};
+pub(crate) use tallies::SlotTally;

@@ -123,7 +123,8 @@ pub(crate) fn decide<'a>(
         | Command::Configure(_)
         | Command::Initialize { .. }
         | Command::Raise(_)
-        | Command::Account(_) => return None,
+        | Command::Account(_)
+        | Command::Shard(_) => return None,
     };
     Some(decision)
 }

@@ -51,8 +51,7 @@ impl Guard {
     ) {
         self.keys.collect(keys, databases[Database::DEFAULT].index.hasher());
         self.is_armed = true;
-        self.open = databases.totals();
-        self.open_volatile = databases.volatile_totals();
+        (self.open, self.open_volatile) = databases.unpinned();
         for keyspace in databases.iter_mut() {
             keyspace.lasting.rewind();
             keyspace.volatile.rewind();
@@ -73,12 +72,7 @@ impl Guard {
         self.is_armed = false;
         self.keys.clear();
         for (database, slot) in self.aside.drain(..) {
-            let keyspace = &mut databases[database];
-            let deadline =
-                keyspace.slots.get(slot).and_then(|address| keyspace.records.at(address).deadline());
-            if deadline.is_some() && !keyspace.deadlines.contains(slot) {
-                keyspace.deadlines.set(slot, deadline);
-            }
+            databases[database].reschedule(slot);
         }
     }
 

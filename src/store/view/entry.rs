@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use crate::model::{Denial, Key, Kind, Slot, Timestamp, Version};
+use crate::model::{Denial, HashSlot, Key, Kind, Slot, Timestamp, Version};
 use crate::store::collection::Collection;
 use crate::store::keyspace::Record;
 use crate::store::level::cost;
@@ -25,6 +25,10 @@ pub(crate) enum Fault {
     OutOfMemory,
     /// It has to open a round.
     Deferred,
+    /// The shard does not serve this hash slot now; for `None`, not the hash slots that the unit expects.
+    Misrouted(Option<HashSlot>),
+    /// The unit needs more than one hash slot.
+    CrossSlot,
 }
 
 impl Fault {

@@ -10,10 +10,11 @@
 //! Invariants:
 //!
 //! * The mutations, applied to the store at the view's time, give the state that the view shows.
-//! * Every access checks the rights of the acting principal.
+//! * Every access checks the rights of the acting principal, and that the shard serves the key.
 //! * The view records the deadline of each key that it loads, and the use of each key that it reads.
 
 mod entry;
+mod reach;
 mod read;
 mod signals;
 mod space;
@@ -23,5 +24,5 @@ mod write;
 
 pub(crate) use entry::{Entry, Fault, Stored, Value};
 pub(crate) use space::Space;
-pub(crate) use state::{Lookups, Source, View};
+pub(crate) use state::{Lookups, Reach, Source, View};
 pub(crate) use write::HEAVY_ELEMENTS;

@@ -4,9 +4,7 @@ use bytes::Bytes;
 
 use super::entry::{Entry, Fault, Value};
 use super::state::{Opened, View, opened};
-use crate::model::{
-    Access, Answer, Database, Found, Item, Key, Kind, Page, Query, Role, Slot, Touch, Version,
-};
+use crate::model::{Access, Answer, Database, Found, Item, Key, Kind, Page, Query, Role, Touch, Version};
 use crate::store::collection::Collection;
 
 impl View<'_> {
@@ -60,7 +58,8 @@ impl View<'_> {
     /// The number of keys, with those that have expired and are not removed yet.
     pub(crate) fn len(&mut self, database: Database) -> Result<u64, Fault> {
         self.permit.rights().as_role(Role::Reader).map_err(|denial| self.fail(Fault::Denied(denial)))?;
-        Ok(self.space.totals[database.index()].keys)
+        self.locate_all()?;
+        Ok(self.space.totals[database.index()].keys - u64::from(self.space.hidden_keys[database.index()]))
     }
 
     /// The keys of a database that the view has written and a scan of the store does not find. They may be absent.
@@ -83,7 +82,7 @@ impl View<'_> {
                 None => Answer::Value(None),
                 Some(entry) => {
                     let value = entry.string().cloned().unwrap_or_default();
-                    let found = Found { value, version, deadline: entry.deadline, slot: Slot(u32::MAX) };
+                    let found = Found { value, version, deadline: entry.deadline, slot: Found::ELSEWHERE };
                     if entry.kind() == Kind::String {
                         Answer::Value(Some(found))
                     } else {

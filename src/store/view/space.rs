@@ -10,6 +10,8 @@ use super::entry::Entry;
 #[derive(Clone)]
 pub(crate) struct Space {
     pub(crate) totals: [Totals; Database::COUNT],
+    /// The keys among them that belong to other shards.
+    pub(crate) hidden_keys: [u32; Database::COUNT],
     /// The entries that apply may remove: those that the policy allows and the view has not written.
     pub(crate) evictable: [Totals; Database::COUNT],
     pub(crate) eviction: Eviction,
@@ -45,6 +47,7 @@ impl Space {
 
     pub(super) fn clear(&mut self, database: Database) {
         self.totals[database.index()] = Totals::default();
+        self.hidden_keys[database.index()] = 0;
         self.evictable[database.index()] = Totals::default();
     }
 

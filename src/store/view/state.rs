@@ -4,9 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::entry::{Entry, Fault, Stored};
+
 use super::space::Space;
 use crate::model::limits::MAX_READ_BYTES;
-use crate::model::{Access, Database, Denial, Key, Kind, Level, Mutation, Timestamp, Touch};
+use crate::model::{
+    Access, Database, Denial, HashSlot, Key, Kind, Level, Mutation, ShardState, Timestamp, Touch,
+};
 use crate::store::accounts::Permit;
 use crate::store::collection::Collection;
 use crate::store::keyspace::Totals;
@@ -55,6 +58,22 @@ pub(super) struct Mark {
     pub(super) kept: Totals,
 }
 
+/// The hash slots of a unit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Reach {
+    /// One hash slot, which its first key decides.
+    One(Option<HashSlot>),
+    /// Any hash slots that the shard serves.
+    Any,
+    /// All hash slots of the shard, which must have this digest.
+    All(u64),
+}
+
+impl Reach {
+    /// The hash slots of an atomic unit before its first key.
+    pub(crate) const ONE: Reach = Reach::One(None);
+}
+
 /// The keys that commands read and write.
 pub(crate) struct View<'a> {
     pub(super) now: Timestamp,
@@ -70,6 +89,8 @@ pub(crate) struct View<'a> {
     pub(super) registry: Option<Arc<Registry>>,
     pub(super) stored_registry: Option<Arc<Registry>>,
     pub(super) permit: Permit,
+    pub(in crate::store) shard: Option<Arc<ShardState>>,
+    pub(super) reach: Reach,
     /// Stands for an absent collection.
     pub(super) empty: Collection,
     pub(super) mutations: Vec<Mutation>,
@@ -116,6 +137,8 @@ impl<'a> View<'a> {
             registry: None,
             stored_registry: None,
             permit: Permit::None(Denial::Unauthenticated),
+            shard: None,
+            reach: Reach::Any,
             empty: Collection::new(Kind::List),
             mutations: Vec::new(),
             log_bytes: 0,
@@ -207,6 +230,7 @@ impl<'a> View<'a> {
     /// Checks the access, and makes the key known.
     pub(super) fn open(&mut self, access: Access, key: &Key) -> Result<(), Fault> {
         self.authorize(access, key.as_bytes())?;
+        self.locate(key.as_bytes())?;
         if key.database() != Database::DEFAULT && self.level < Level::TYPES {
             return Err(Fault::Level);
         }

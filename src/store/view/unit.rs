@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::entry::{Entry, Fault, Value};
-use super::state::{Mark, View};
+use super::state::{Mark, Reach, View};
 use crate::model::limits::MAX_ROUND_BYTES;
 use crate::model::{Check, Command, Condition, Database, Expiry, Key, Mutation, Version};
 
@@ -13,6 +13,7 @@ impl View<'_> {
         let (mutations, log_bytes, spent_bytes) = (self.mutations.len(), self.log_bytes, self.spent_bytes);
         self.mark = Mark { mutations, log_bytes, spent_bytes, ..Mark::default() };
         self.abort = None;
+        self.reach = Reach::Any;
     }
 
     /// Checks that the unit may go on.

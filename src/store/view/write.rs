@@ -20,7 +20,7 @@ impl View<'_> {
     /// Runs a command on keys as the store would. The outcome has no versions.
     pub(crate) fn execute(&mut self, command: Command) -> Result<Outcome, Fault> {
         let Some(key) = command.key() else {
-            let keys = self.space.totals[Database::DEFAULT.index()].keys;
+            let keys = self.space.totals[0].keys - u64::from(self.space.hidden_keys[0]);
             return match command {
                 Command::Clear => self.clear(Database::DEFAULT).map(|()| Outcome::Cleared { keys }),
                 _ => Ok(Outcome::Aborted),
@@ -147,6 +147,7 @@ impl View<'_> {
     pub(crate) fn clear(&mut self, database: Database) -> Result<(), Fault> {
         let allowed = self.permit.rights().on_all_keys(Access::Write);
         allowed.map_err(|denial| self.fail(Fault::Denied(denial)))?;
+        self.locate_all()?;
         self.mutate(Mutation::Clear(database));
         Ok(())
     }

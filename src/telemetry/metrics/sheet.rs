@@ -33,6 +33,11 @@ impl Sheet {
         self.labels = OWN_LABELS.into_iter().zip(values).map(|(name, value)| label(name, value)).collect();
     }
 
+    /// Adds the label for the shard. Call it after [`Sheet::identify`].
+    pub(crate) fn identify_shard(&mut self, shard: u8) {
+        self.labels.push(label("shard", shard.to_string()));
+    }
+
     /// Adds a figure. `labels` has one value for each label of the metric.
     pub fn add(&mut self, metric: &Metric, labels: &[&str], value: f64) {
         let mut figure = prometheus::proto::Metric::from_label(self.labels_of(metric, labels));

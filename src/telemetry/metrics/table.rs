@@ -142,6 +142,26 @@ metrics! {
         "Leader confirmations for linearizable reads. Concurrent reads share one.";
     RAFT_REFUSED_PEERS: Counter "kvorum_raft_refused_peers_total" ["reason"] Node
         "Peer messages rejected by this node.";
+    SHARD_ID: Gauge "kvorum_shard_id" [] Cluster
+        "ID of this node's shard.";
+    SHARDS: Gauge "kvorum_shards" [] Cluster
+        "Number of shards.";
+    SHARD_SLOTS: Gauge "kvorum_shard_slots" [] Cluster
+        "Hash slots that this node's shard owns.";
+    SHARD_UP: Gauge "kvorum_shard_up" ["peer_shard"] Node
+        "1 if another shard responds to this node and has a leader. The peer_shard label is its ID.";
+    SHARD_DETACHED: Gauge "kvorum_shard_detached" [] Cluster
+        "1 if this node's shard was restored or recovered, and serves no keys until it is readmitted.";
+    SHARD_MOVES_PENDING: Gauge "kvorum_shard_moves_pending" [] Cluster
+        "Running and planned moves of hash slots, between any shards.";
+    SHARD_MOVE_REMAINING: Gauge "kvorum_shard_move_remaining_bytes" [] Cluster
+        "Accounted bytes that the running and planned moves still have to copy.";
+    SHARD_MOVE_FAILED: Gauge "kvorum_shard_move_failed" [] Cluster
+        "1 if the last plan of moves failed or was cancelled. The next plan resets it.";
+    SHARD_REQUESTS: Counter "kvorum_shard_requests_total" [] Node
+        "Requests that this node sent to other shards.";
+    CROSS_SLOT_REQUESTS: Counter "kvorum_cross_slot_requests_total" [] Node
+        "Atomic requests with keys in several hash slots. They fail if there are several shards.";
     CLOCK_OFFSET: Gauge "kvorum_clock_offset_seconds" [] Node
         "This node's wall clock minus cluster time.";
     CERTIFICATE_EXPIRY: Gauge "kvorum_tls_certificate_expiry_timestamp_seconds" ["listener"] Node

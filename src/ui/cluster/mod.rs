@@ -5,6 +5,7 @@ mod change;
 mod members;
 mod page;
 mod settings;
+mod shards;
 
 pub(super) use change::{add, configure, confirm, promote, remove, transfer};
 pub(super) use page::show;

@@ -5,6 +5,7 @@ use poem::Response;
 
 use super::members::{Member, members};
 use super::settings::SettingsForm;
+use super::shards::Shards;
 use crate::service::Error;
 use crate::ui::context::Context;
 use crate::ui::frame::{Frame, Section, page_with};
@@ -19,6 +20,8 @@ struct ClusterPage {
     frame: Frame,
     notice: Option<Notice>,
     members: Vec<Member>,
+    /// `None` unless there are several.
+    shards: Option<Shards>,
     /// Whether the state of the members comes from the leader.
     is_told: bool,
     facts: Vec<(&'static str, String)>,
@@ -66,6 +69,7 @@ pub(super) async fn render(
             notice,
             address,
             members: members(&view),
+            shards: kv.several_shards().as_ref().map(Shards::new),
             is_told: view.cluster.is_of_leader,
             facts,
             settings,

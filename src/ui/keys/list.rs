@@ -73,11 +73,13 @@ impl List {
         let mut page = Reading { kv, principal, place, items: Vec::new(), now: Timestamp(0), cursor: None };
         let until = Instant::now() + LOOKING;
         page.add(place.cursor.from, ROWS, consistency).await?;
+        // A later part may be the first of another shard, which has not passed a read barrier.
+        let later = if kv.is_split() { consistency } else { Consistency::Stale };
         while let Some(cursor) = page.cursor
             && page.items.len() < ROWS
             && Instant::now() < until
         {
-            page.add(cursor, ROWS - page.items.len(), Consistency::Stale).await?;
+            page.add(cursor, ROWS - page.items.len(), later).await?;
         }
         let is_unfinished = page.items.len() < ROWS && page.cursor.is_some();
         let next = page.next(until).await?;
@@ -107,9 +109,14 @@ impl Choice {
     /// All databases; none while the feature level has only one.
     pub(super) fn all(kv: &Kv, principal: &Principal) -> Vec<Choice> {
         let counts = kv.databases(principal).unwrap_or_default();
+        let shard = kv.is_split().then(|| kv.shard_id());
         let choice = |database| {
             let keys = counts.iter().find(|(known, ..)| *known == database).map(|(_, keys, _)| *keys);
-            let keys = keys.filter(|keys| *keys > 0).map_or("empty".to_owned(), |keys| count(keys, "key"));
+            let keys = match (keys.unwrap_or(0), shard) {
+                (keys, Some(shard)) => format!("{} in shard {shard}", count(keys, "key")),
+                (0, None) => "empty".to_owned(),
+                (keys, None) => count(keys, "key"),
+            };
             Choice { database, title: format!("db {database} · {keys}") }
         };
         Database::all().filter(|_| kv.has_types()).map(choice).collect()

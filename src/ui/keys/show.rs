@@ -9,7 +9,7 @@ use super::editor::Editor;
 use super::list::{Choice, List};
 use super::place::Place;
 use crate::model::{Database, Key, Kind};
-use crate::service::{Consistency, Error};
+use crate::service::{Consistency, Error, LAYOUT_CHANGED};
 use crate::ui::context::Context;
 use crate::ui::frame::{Frame, Section, page_with};
 use crate::ui::health::Tone;
@@ -36,6 +36,8 @@ struct KeysPage {
     is_empty: bool,
     /// Whether the page may show old data.
     is_stale: bool,
+    /// Whether a move of hash slots has made the requested page invalid, so that this is the first one.
+    is_restarted: bool,
     /// The address of the list without a key beside it.
     back: String,
     /// The address of all keys of the database.
@@ -122,7 +124,16 @@ pub(super) async fn render(
     Beside { detail, open, is_open }: Beside,
 ) -> Result<Response, Error> {
     let (kv, consistency) = (context.kv()?, context.consistency());
-    let list = match List::read(kv, &visit.principal, place, open.as_ref(), consistency).await {
+    let mut list = List::read(kv, &visit.principal, place, open.as_ref(), consistency).await;
+    let has_moved = list.as_ref().is_err_and(|error| *error == LAYOUT_CHANGED);
+    let is_restarted = has_moved && place.cursor.from > 0;
+    let place = &if has_moved { place.first() } else { place.clone() };
+    if has_moved {
+        list = List::read(kv, &visit.principal, place, open.as_ref(), consistency).await;
+    }
+    let list = match list {
+        // The keys of the other shards can still be opened.
+        Err(error @ Error::ShardDown(_)) => Err(sentence(&error.to_string())),
         Err(error) if visit.form.is_empty() || error == Error::Unauthenticated => return Err(error),
         // The panel holds what somebody has typed, and must come back without the list too.
         list => list.map_err(|error| sentence(&error.to_string())),
@@ -134,7 +145,7 @@ pub(super) async fn render(
         Detail::Gone(_) => None,
     };
     let key = open.as_ref().map_or(&[][..], Key::as_bytes);
-    let after = visit.position.map(|position| position.to_string()).unwrap_or_default();
+    let after = visit.position.as_ref().map(|position| position.to_string()).unwrap_or_default();
     let source = if let Detail::Collection(panel) = &detail { panel.link("/keys") } else { place.key(key) };
     let may_clear = !place.prefix.is_empty() && context.may_write(visit, Some(&place.prefix));
     Ok(page_with(
@@ -150,6 +161,7 @@ pub(super) async fn render(
             detail,
             is_open,
             is_stale: consistency == Consistency::Stale,
+            is_restarted,
             back: place.list(),
             all: place.all().list(),
             new: place.link("/keys", &[("new", b"1")]),

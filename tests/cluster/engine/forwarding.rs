@@ -13,6 +13,13 @@ fn a_follower_serves_commands_as_the_leader_does() {
     let mut link = Link::to_node(&mut nodes[1]);
     keeps_the_order_of_a_connection(&mut link);
     returns_large_replies(&mut link);
+    let mut other = Link::to_node(&mut nodes[1]);
+    other.check(&[("SET where 0", "OK"), ("SELECT 1", "OK")]);
+    assert_eq!(
+        other.calls(&["SET where 1", "GET where"]),
+        ["OK", "1"],
+        "a read between writes keeps its database"
+    );
 
     let before = last_log_index(&nodes[0]);
     let mut idle = nodes.each_mut().map(Link::to_node);

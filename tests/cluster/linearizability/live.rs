@@ -42,7 +42,7 @@ pub(crate) fn is_answered(record: &Record) -> bool {
 
 /// Runs a dozen clients while `nemesis` works on the cluster. Returns their history, and the number of reports
 /// of each problem.
-fn record<W: Wire + Send>(
+pub(crate) fn record<W: Wire + Send>(
     cluster: &mut Cluster,
     keys: &[String],
     nemesis: impl FnOnce(&mut Cluster),

@@ -14,6 +14,7 @@
 //! | `client`, `nemesis`, `live` | three real nodes under a dozen clients, killed and stopped meanwhile |
 //! | `redis`, `transactions` | the same for Redis clients, and their transactions |
 //! | `collections` | the same for hashes and lists |
+//! | `shards` | the same while hash slots move between shards |
 //! | `accounts` | the same for clients that have to log in |
 //! | `hops` | clients that read at one node after the other, under large batches |
 //! | `shown` | the same for the data that a node shows beside values |
@@ -36,6 +37,7 @@ mod redis;
 mod register;
 mod report;
 mod revisions;
+mod shards;
 mod shown;
 mod simulated;
 mod transactions;

@@ -150,7 +150,8 @@ fn the_listener_for_operators_has_metrics_from_the_start() {
     for metric in
         METRICS.iter().filter(|metric| !event_needed.iter().chain(&not_here).any(|name| *name == metric.name))
     {
-        assert!(scrape.types.contains_key(metric.name), "{} is missing", metric.name);
+        let needs_shards = metric.name.starts_with("kvorum_shard");
+        assert_eq!(scrape.types.contains_key(metric.name), !needs_shards, "{}", metric.name);
     }
     Connection::open(ops).send("POST", "/metrics", &[], b"").problem(405, "method-not-allowed");
 }

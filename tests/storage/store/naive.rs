@@ -176,7 +176,9 @@ impl Naive {
                 self.level = self.level.max(level.0);
                 return Outcome::Configured;
             }
-            Command::Account(_) => unreachable!("accounts have stories of their own"),
+            Command::Account(_) | Command::Shard(_) => {
+                unreachable!("accounts and shards have tests of their own")
+            }
             _ => {}
         }
         let key = command.key().expect("the rest is about keys").as_bytes().to_vec();
@@ -233,6 +235,7 @@ impl Naive {
             | Command::Configure(_)
             | Command::Initialize { .. }
             | Command::Raise(_)
+            | Command::Shard(_)
             | Command::Account(_) => unreachable!("done above"),
         }
     }

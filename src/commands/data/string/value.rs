@@ -4,7 +4,7 @@ use bytes::Bytes;
 
 use crate::commands::data::expiry::{Unit, was_there};
 use crate::commands::protocol::{Failure, Output, Request};
-use crate::commands::spec::{Family, Plan, Results, Shape, row};
+use crate::commands::spec::{Family, Plan, Results, Shape, Spread, row};
 use crate::model::{Command, Condition, Expiry, Key, Outcome, Query};
 use crate::store::View;
 
@@ -21,7 +21,7 @@ pub(crate) const COMMANDS: Family = Family::new("string", &[
     row("getset", 3, "key value", "1.0.0", "write denyoom fast string")
         .summary("Sets a key and returns its previous value").key(1, "RW access update").plan(getset),
     row("mget", -2, "key [key ...]", "1.0.0", "readonly fast string")
-        .summary("Returns the values of one or more keys").keys(1, -1, 1, "RO access").plan(mget),
+        .summary("Returns the values of one or more keys").spread(Spread::Keys).keys(1, -1, 1, "RO access").plan(mget),
     row("mset", -3, "key value [key value ...]", "1.0.1", "write denyoom string")
         .summary("Atomically sets one or more keys").keys(1, -1, 2, "OW update").plan(mset),
     row("msetnx", -3, "key value [key value ...]", "1.0.1", "write denyoom string")

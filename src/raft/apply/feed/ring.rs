@@ -69,6 +69,11 @@ impl Feed {
         self.0.lock().end
     }
 
+    /// The first index from which no event is missing.
+    pub(crate) fn floor(&self) -> u64 {
+        self.0.lock().floor
+    }
+
     /// As [`Ring::seek`], for a reader of all events that waits by itself.
     pub(crate) fn seek(&self, index: &mut u64) -> Result<Option<Arc<Events>>, Compacted> {
         self.0.lock().seek(index)

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 use crate::commands::{Batch, Counts, Protocol, Replies, Requests, Status, Terms};
-use crate::model::{Check, Condition, Database, Mode, Transaction};
+use crate::model::{Check, Condition, Database, HashSlot, Mode, Transaction};
 
 /// A [`Batch`]. Its principal, its mode and its watched keys travel as a transaction without commands.
 #[derive(Clone, PartialEq, prost::Message)]
@@ -29,6 +29,8 @@ pub(crate) struct BatchMessage {
     free_bytes: u64,
     #[prost(uint64, tag = "9")]
     origin: u64,
+    #[prost(fixed64, tag = "10")]
+    digest: u64,
 }
 
 impl BatchMessage {
@@ -54,6 +56,7 @@ impl BatchMessage {
             reply_bytes: terms.reply_bytes as u64,
             free_bytes: terms.free_bytes,
             origin: terms.origin,
+            digest: terms.digest,
         };
         (transaction, message)
     }
@@ -79,6 +82,7 @@ impl BatchMessage {
             reply_bytes: usize::try_from(self.reply_bytes).ok()?,
             free_bytes: self.free_bytes,
             origin: self.origin,
+            digest: self.digest,
         };
         Some(Batch {
             requests: Requests { spans: spans.collect(), bytes: self.words, ends },
@@ -102,6 +106,9 @@ pub(crate) struct RepliesMessage {
     /// Hits, misses, sets, deletes, expires, increments, clears.
     #[prost(uint64, repeated, tag = "5")]
     counts: Vec<u64>,
+    /// A hash slot, or a higher number for all of them.
+    #[prost(uint32, optional, tag = "6")]
+    misrouted: Option<u32>,
 }
 
 impl RepliesMessage {
@@ -112,6 +119,7 @@ impl RepliesMessage {
             lengths: replies.iter().map(|reply| reply.len() as u32).collect(),
             wanted_bytes: replies.wanted_bytes as u64,
             saw_change: replies.saw_change,
+            misrouted: replies.misrouted.map(|slot| slot.map_or(HashSlot::COUNT, HashSlot::number).into()),
             counts: vec![hits, misses, sets, deletes, expires, increments, clears],
         }
     }
@@ -124,6 +132,7 @@ impl RepliesMessage {
             bytes,
             wanted_bytes: usize::try_from(self.wanted_bytes).ok()?,
             saw_change: self.saw_change,
+            misrouted: self.misrouted.map(HashSlot::new),
             counts: Counts { hits, misses, sets, deletes, expires, increments, clears },
         })
     }

@@ -6,8 +6,9 @@
 use bytes::Bytes;
 
 use super::batch::{BatchMessage, RepliesMessage};
+use super::query::{DESCRIBE, GET, MANY, QueryMessage, SCAN};
 use crate::model::{
-    Accounted, Answer, Denial, FailedCheck, Found, Item, Key, Outcome, Page, Query, Slot, Timestamp, Version,
+    Accounted, Answer, Denial, FailedCheck, Found, Item, Key, Outcome, Page, Slot, Timestamp, Version,
 };
 use crate::raft::{Reply, WriteError};
 
@@ -53,29 +54,7 @@ pub(crate) struct ReadAt {
     pub(crate) query: QueryMessage,
 }
 
-/// A [`Query`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub(crate) struct QueryMessage {
-    /// 1 get, 2 describe, 3 scan, 4 many.
-    #[prost(uint32, tag = "1")]
-    kind: u32,
-    /// The key, or the prefix.
-    #[prost(bytes = "bytes", tag = "2")]
-    key: Bytes,
-    #[prost(uint64, tag = "3")]
-    cursor: u64,
-    #[prost(uint64, tag = "4")]
-    limit: u64,
-    #[prost(bool, tag = "5")]
-    values: bool,
-    #[prost(message, repeated, tag = "6")]
-    many: Vec<QueryMessage>,
-}
-
-const GET: u32 = 1;
-const DESCRIBE: u32 = 2;
-const SCAN: u32 = 3;
-const MANY: u32 = 4;
+// The kinds of answers that are no kinds of queries.
 const DENIED: u32 = 5;
 const COLLECTION: u32 = 6;
 
@@ -92,50 +71,14 @@ fn denial_code(denial: Denial) -> u32 {
     match denial {
         Denial::Unauthenticated => 1,
         Denial::Forbidden => 2,
+        Denial::Misrouted => 3,
     }
 }
 
 fn denial_of(code: u32) -> Option<Denial> {
-    [Denial::Unauthenticated, Denial::Forbidden].into_iter().find(|denial| denial_code(*denial) == code)
-}
-
-impl From<&Query> for QueryMessage {
-    fn from(query: &Query) -> QueryMessage {
-        let blank = QueryMessage::default();
-        match query {
-            Query::Get(key) => QueryMessage { kind: GET, key: key.clone().into_bytes(), ..blank },
-            Query::Describe(key) => QueryMessage { kind: DESCRIBE, key: key.clone().into_bytes(), ..blank },
-            Query::Scan { cursor, limit, prefix, values } => QueryMessage {
-                kind: SCAN,
-                key: prefix.clone(),
-                cursor: *cursor,
-                limit: *limit as u64,
-                values: *values,
-                ..blank
-            },
-            Query::Many(queries) => {
-                QueryMessage { kind: MANY, many: queries.iter().map(Into::into).collect(), ..blank }
-            }
-        }
-    }
-}
-
-impl QueryMessage {
-    /// The query, if it is one.
-    pub(crate) fn query(&self) -> Option<Query> {
-        Some(match self.kind {
-            GET => Query::Get(Key::new(self.key.clone()).ok()?),
-            DESCRIBE => Query::Describe(Key::new(self.key.clone()).ok()?),
-            SCAN => Query::Scan {
-                cursor: self.cursor,
-                limit: usize::try_from(self.limit).ok()?,
-                prefix: self.key.clone(),
-                values: self.values,
-            },
-            MANY => Query::Many(self.many.iter().map(QueryMessage::query).collect::<Option<_>>()?),
-            _ => return None,
-        })
-    }
+    [Denial::Unauthenticated, Denial::Forbidden, Denial::Misrouted]
+        .into_iter()
+        .find(|denial| denial_code(*denial) == code)
 }
 
 /// A part of the result of a transaction. The parts come in order, and the last one is marked.
@@ -274,14 +217,14 @@ pub(super) struct AnswerMessage {
     cursor: Option<u64>,
     #[prost(message, repeated, tag = "4")]
     many: Vec<AnswerMessage>,
-    /// The reason of a denial: 1 unauthenticated, 2 forbidden.
+    /// The reason of a denial: 1 unauthenticated, 2 forbidden, 3 misrouted.
     #[prost(uint32, tag = "5")]
     denial: u32,
 }
 
 /// A [`Found`] or an [`Item`].
 #[derive(Clone, PartialEq, prost::Message)]
-struct ItemMessage {
+pub(super) struct ItemMessage {
     #[prost(bytes = "bytes", tag = "1")]
     key: Bytes,
     #[prost(bytes = "bytes", optional, tag = "2")]
@@ -323,7 +266,7 @@ impl From<&Found> for ItemMessage {
 }
 
 impl ItemMessage {
-    fn item(self) -> Option<Item> {
+    pub(super) fn item(self) -> Option<Item> {
         Some(Item {
             key: Key::new(self.key).ok()?,
             size: self.size,
@@ -496,6 +439,7 @@ impl Parts {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::model::Query;
 
     fn back(frames: Vec<Forwarded>) -> Result<Reply, WriteError> {
         let mut parts = Parts::default();

@@ -12,6 +12,9 @@ pub(crate) struct Subscribers {
     sequence: u64,
     #[prost(message, repeated, tag = "2")]
     counts: Vec<SubscriberCount>,
+    /// Names the node if it belongs to another shard; else 0.
+    #[prost(fixed64, tag = "3")]
+    pub(crate) reporter: u64,
 }
 
 #[derive(Clone, PartialEq, prost::Message)]
@@ -39,7 +42,11 @@ impl From<Report> for Subscribers {
     fn from(report: Report) -> Subscribers {
         let count =
             |(scope, name, count): (Scope, Bytes, u64)| SubscriberCount { scope: scope as u32, name, count };
-        Subscribers { sequence: report.sequence, counts: report.counts.into_iter().map(count).collect() }
+        Subscribers {
+            sequence: report.sequence,
+            counts: report.counts.into_iter().map(count).collect(),
+            reporter: 0,
+        }
     }
 }
 

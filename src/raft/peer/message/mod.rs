@@ -14,20 +14,28 @@
 //! The [`Envelope`] names sender and receiver. It is metadata of every call and stream, so a node checks it
 //! before it reads the message. Tags never change their meaning, and unknown fields are skipped.
 
+mod backup;
 mod batch;
 mod envelope;
 mod forward;
 mod leader;
 mod membership;
+mod query;
 mod replication;
 mod replies;
+mod shard;
 mod stats;
+mod work;
 
+pub(crate) use backup::*;
 pub(crate) use batch::*;
 pub(crate) use envelope::*;
 pub(crate) use forward::*;
 pub(crate) use leader::*;
 pub(crate) use membership::*;
+pub(crate) use query::QueryMessage;
 pub(crate) use replication::*;
 pub(crate) use replies::*;
+pub(crate) use shard::*;
 pub(crate) use stats::*;
+pub(crate) use work::*;

@@ -349,6 +349,9 @@ pub(crate) struct StreamedRequest {
     pub(crate) request: Option<Request>,
     #[prost(message, optional, tag = "3")]
     pub(crate) forward: Option<Forward>,
+    /// A request of another shard. It reaches neither raft nor cluster time.
+    #[prost(bytes = "bytes", optional, tag = "4")]
+    pub(crate) shard: Option<Bytes>,
 }
 
 /// A part of the answer to the request with this number.
@@ -367,6 +370,9 @@ pub(crate) struct StreamedResponse {
     /// Results of forwarded transactions. (Tag 3 was used for a single one before the first release.)
     #[prost(message, repeated, tag = "6")]
     pub(crate) forwarded: Vec<Forwarded>,
+    /// The next bytes of the response to another shard.
+    #[prost(bytes = "bytes", tag = "7")]
+    pub(crate) shard: Bytes,
 }
 
 /// A piece of a snapshot. The first one has the vote of the leader and the length of the whole.

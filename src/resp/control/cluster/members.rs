@@ -1,20 +1,19 @@
-//! Commands for Redis clusters and replicas. Every node has all keys and takes every command. So a client that wants a
-//! cluster sees one shard: the node that it asks is the master of all slots, and the others are its replicas. If that node
-//! fails, the client asks one of the others, which then is the master. A node that is cut off claims no slots.
+//! Commands for Redis clusters and replicas. A node that is cut off claims no slots.
 
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
 
-use super::topology::{Other, member_id, others, own_address, replicas};
+use super::map::{Map, Place, Shard};
+use super::topology::{member_id, replicas};
 use crate::commands::{Failure, Output, Request};
-use crate::model::NodeId;
-use crate::resp::control::keyspace::{list, visit};
+use crate::model::{HashSlot, NodeId, SlotRange};
+use crate::resp::control::keyspace::{count, list};
 use crate::resp::session::Session;
 use crate::service::ClusterView;
 
 /// Slots of a Redis cluster.
-const SLOTS: u16 = 16_384;
+const SLOTS: u16 = HashSlot::COUNT;
 
 /// Longest wait. Meanwhile the node does not notice that the client has gone.
 const MAX_WAIT_MS: u64 = 60_000;
@@ -101,14 +100,26 @@ pub(in crate::resp::control) async fn cluster_info(
     session: &Session,
     output: &mut Output,
 ) -> Result<(), Failure> {
-    let view = session.shared.gate.kv()?.cluster(&session.principal()).await?;
-    let (state, served) = if view.node.leader.is_some() { ("ok", SLOTS) } else { ("fail", 0) };
-    let (members, term) = (view.cluster.members.len(), view.node.term);
-    let mut text = format!("cluster_state:{state}\r\n");
+    let kv = session.shared.gate.kv()?;
+    let (is_ok, served, members, size, epoch) = match Map::sharded(session, kv)? {
+        Some(Map { shards, epoch, .. }) => {
+            let served = shards.iter().filter(|shard| !shard.is_down).flat_map(|shard| &shard.slots);
+            let served = served.map(|range| range.end - range.start).sum();
+            let size = shards.iter().filter(|shard| !shard.slots.is_empty()).count();
+            // Clients wait for the state `ok`. A shard that is down must not keep them from the others.
+            (kv.check_quorum().is_ok(), served, shards.iter().flat_map(Shard::places).count(), size, epoch)
+        }
+        None => {
+            let view = kv.cluster(&session.principal()).await?;
+            let is_ok = view.node.leader.is_some();
+            (is_ok, if is_ok { SLOTS } else { 0 }, view.cluster.members.len(), 1, view.node.term)
+        }
+    };
+    let mut text = format!("cluster_state:{}\r\n", if is_ok { "ok" } else { "fail" });
     text += &format!("cluster_slots_assigned:{SLOTS}\r\ncluster_slots_ok:{served}\r\n");
     text += &format!("cluster_slots_pfail:0\r\ncluster_slots_fail:{}\r\n", SLOTS - served);
-    text += &format!("cluster_known_nodes:{members}\r\ncluster_size:1\r\ncluster_current_epoch:{term}\r\n");
-    text += &format!("cluster_my_epoch:{term}\r\n");
+    text += &format!("cluster_known_nodes:{members}\r\ncluster_size:{size}\r\n");
+    text += &format!("cluster_current_epoch:{epoch}\r\ncluster_my_epoch:{epoch}\r\n");
     output.text(&text);
     Ok(())
 }
@@ -119,120 +130,97 @@ pub(in crate::resp::control) fn my_id(session: &Session, output: &mut Output) ->
     Ok(())
 }
 
-/// All nodes belong to one shard.
 pub(in crate::resp::control) fn shard_id(session: &Session, output: &mut Output) -> Result<(), Failure> {
     let node = session.shared.gate.kv()?.stats(&session.principal())?.node;
     output.bulk(member_id(&node, NodeId(0)).as_bytes());
     Ok(())
 }
 
-/// A node of the shard, as clients reach it.
-struct Place {
-    id: String,
-    host: String,
-    port: u16,
-    offset: u64,
-}
-
-/// This node, then the others that clients can be sent to.
-async fn shard(session: &Session) -> Result<Vec<Place>, Failure> {
-    // StackExchange.Redis probes every server. After a reply it rejects commands with keys in several slots.
-    if !session.shared.cluster_mode && session.client.labels.lock().library.starts_with("SE.Redis") {
-        return Err(Failure::of("ERR This instance has cluster support disabled"));
-    }
-    let kv = session.shared.gate.loaded()?;
-    kv.check_quorum()?;
-    let view = kv.cluster(&session.principal()).await?;
-    let node = &view.node;
-    let (host, port) = own_address(session);
-    let mut shard = vec![Place { id: member_id(node, node.node), host, port, offset: node.commit_index }];
-    for Other { member, host, port } in others(session, &view).into_iter().filter(Other::is_reachable) {
-        // Members behind one load balancer share an address, and clients keep one role for each address.
-        if shard.iter().all(|place| (&place.host, place.port) != (&host, port)) {
-            let offset = member.matched_index.unwrap_or(0);
-            shard.push(Place { id: member_id(node, member.node), host, port, offset });
+pub(in crate::resp::control) async fn nodes(session: &Session, output: &mut Output) -> Result<(), Failure> {
+    let mut map = Map::read(session).await?;
+    map.include_own_node(session);
+    let range = |range: &SlotRange| match range.len() {
+        1 => format!(" {}", range.start),
+        _ => format!(" {}-{}", range.start, range.end - 1),
+    };
+    let mut text = String::new();
+    for shard in &map.shards {
+        let link = if shard.is_down { "disconnected" } else { "connected" };
+        for (n, Place { id, host, port, .. }) in shard.places().enumerate() {
+            let myself = if *id == map.own_id { "myself," } else { "" };
+            let (role, master, slots) = match n {
+                0 => ("master", "-", shard.slots.iter().map(range).collect()),
+                _ => ("slave", shard.master.id.as_str(), String::new()),
+            };
+            text +=
+                &format!("{id} {host}:{port}@0 {myself}{role} {master} 0 0 {} {link}{slots}\n", map.epoch);
         }
     }
-    Ok(shard)
-}
-
-pub(in crate::resp::control) async fn nodes(session: &Session, output: &mut Output) -> Result<(), Failure> {
-    let (shard, last) = (shard(session).await?, SLOTS - 1);
-    let master = shard.first().map_or("-", |first| first.id.as_str());
-    let line = |(n, Place { id, host, port, .. }): (usize, &Place)| match n {
-        0 => format!("{id} {host}:{port}@0 myself,master - 0 0 1 connected 0-{last}\n"),
-        _ => format!("{id} {host}:{port}@0 slave {master} 0 0 1 connected\n"),
-    };
-    output.text(&shard.iter().enumerate().map(line).collect::<String>());
+    output.text(&text);
     Ok(())
 }
 
 pub(in crate::resp::control) async fn slots(session: &Session, output: &mut Output) -> Result<(), Failure> {
-    let shard = shard(session).await?;
-    output.array(1);
-    output.array(2 + shard.len());
-    output.integer(0);
-    output.integer(i64::from(SLOTS) - 1);
-    for place in shard {
-        output.array(4);
-        output.bulk(place.host.as_bytes());
-        output.integer(i64::from(place.port));
-        output.bulk(place.id.as_bytes());
-        output.array(0);
+    let map = Map::read(session).await?;
+    let mut ranges: Vec<_> =
+        map.shards.iter().flat_map(|shard| shard.slots.iter().map(move |range| (range, shard))).collect();
+    ranges.sort_by_key(|(range, _)| range.start);
+    output.array(ranges.len());
+    for (range, shard) in ranges {
+        output.array(2 + shard.places().count());
+        write_range(range, output);
+        for place in shard.places() {
+            output.array(4);
+            output.bulk(place.host.as_bytes());
+            output.integer(i64::from(place.port));
+            output.bulk(place.id.as_bytes());
+            output.array(0);
+        }
     }
     Ok(())
 }
 
 pub(in crate::resp::control) async fn shards(session: &Session, output: &mut Output) -> Result<(), Failure> {
-    let shard = shard(session).await?;
-    output.array(1);
-    output.map(2);
-    output.bulk(b"slots");
-    output.array(2);
-    output.integer(0);
-    output.integer(i64::from(SLOTS) - 1);
-    output.bulk(b"nodes");
-    output.array(shard.len());
-    for (n, Place { id, host, port, offset }) in shard.iter().enumerate() {
-        let role = if n == 0 { "master" } else { "replica" };
-        output.map(7);
-        for (name, text) in [("id", id), ("ip", host), ("endpoint", host), ("role", &role.to_owned())] {
-            output.bulk(name.as_bytes());
-            output.bulk(text.as_bytes());
+    let map = Map::read(session).await?;
+    output.array(map.shards.len());
+    for shard in &map.shards {
+        output.map(2);
+        output.bulk(b"slots");
+        output.array(2 * shard.slots.len());
+        shard.slots.iter().for_each(|range| write_range(range, output));
+        output.bulk(b"nodes");
+        output.array(shard.places().count());
+        for (n, Place { id, host, port, offset }) in shard.places().enumerate() {
+            let role = if n == 0 { "master" } else { "replica" };
+            output.map(7);
+            for (name, text) in [("id", id), ("ip", host), ("endpoint", host), ("role", &role.to_owned())] {
+                output.bulk(name.as_bytes());
+                output.bulk(text.as_bytes());
+            }
+            output.bulk(b"port");
+            output.integer(i64::from(*port));
+            output.bulk(b"replication-offset");
+            output.integer(*offset as i64);
+            output.bulk(b"health");
+            output.bulk(if shard.is_down { "fail" } else { "online" }.as_bytes());
         }
-        output.bulk(b"port");
-        output.integer(i64::from(*port));
-        output.bulk(b"replication-offset");
-        output.integer(*offset as i64);
-        output.bulk(b"health");
-        output.bulk(b"online");
     }
     Ok(())
 }
 
-/// The slot of a key: CRC16 (XMODEM) of the key, or of the text in its first braces if there is any.
-fn slot(key: &[u8]) -> u16 {
-    let braces = key.iter().position(|byte| *byte == b'{').and_then(|open| {
-        let inner = key.get(open + 1..)?;
-        inner.get(..inner.iter().position(|byte| *byte == b'}')?)
-    });
-    let hashed = braces.filter(|tag| !tag.is_empty()).unwrap_or(key);
-    let crc = hashed.iter().fold(0_u16, |crc, byte| {
-        (0..8).fold(crc ^ (u16::from(*byte) << 8), |crc, _| {
-            if crc & 0x8000 == 0 { crc << 1 } else { (crc << 1) ^ 0x1021 }
-        })
-    });
-    crc % SLOTS
+/// Writes the first and the last hash slot.
+fn write_range(range: &SlotRange, output: &mut Output) {
+    output.integer(i64::from(range.start));
+    output.integer(i64::from(range.end) - 1);
 }
 
 pub(in crate::resp::control) fn key_slot(request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
-    output.integer(i64::from(slot(request.word(2))));
+    output.integer(i64::from(HashSlot::of(request.word(2)).number()));
     Ok(())
 }
 
-fn asked_slot(request: &Request<'_>) -> Result<u16, Failure> {
-    let slot = u16::try_from(request.integer(2)?).ok().filter(|slot| *slot < SLOTS);
-    slot.ok_or(Failure::of("ERR Invalid or out of range slot"))
+fn asked_slot(request: &Request<'_>) -> Result<HashSlot, Failure> {
+    HashSlot::new(request.integer(2)?).ok_or(Failure::of("ERR Invalid or out of range slot"))
 }
 
 pub(in crate::resp::control) async fn count_keys_in_slot(
@@ -240,9 +228,8 @@ pub(in crate::resp::control) async fn count_keys_in_slot(
     request: &Request<'_>,
     output: &mut Output,
 ) -> Result<(), Failure> {
-    let (wanted, mut count) = (asked_slot(request)?, 0);
-    visit(session, b"*", &mut |item| count += i64::from(slot(item.key.as_bytes()) == wanted)).await?;
-    output.integer(count);
+    let wanted = asked_slot(request)?;
+    output.count(count(session, |key| HashSlot::of(key) == wanted).await?);
     Ok(())
 }
 
@@ -253,20 +240,5 @@ pub(in crate::resp::control) async fn keys_in_slot(
 ) -> Result<(), Failure> {
     let (wanted, most) = (asked_slot(request)?, request.integer(3)?);
     let most = usize::try_from(most).map_err(|_| Failure::of("ERR Invalid number of keys"))?;
-    list(session, b"*", |key| slot(key) == wanted, most, output).await
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Goal: slots are those of Redis: the examples of its cluster specification.
-    #[test]
-    fn slots_follow_the_specification() {
-        assert_eq!(slot(b"123456789"), 0x31C3);
-        assert_eq!(slot(b"{user1000}.following"), slot(b"{user1000}.followers"));
-        assert_eq!(slot(b"foo{}{bar}"), slot(b"foo{}{bar}"));
-        assert_eq!(slot(b"foo{{bar}}zap"), slot(b"{bar"));
-        assert_ne!(slot(b"foo{}{bar}"), slot(b"bar"));
-    }
+    list(session, b"*", |key| HashSlot::of(key) == wanted, most, output).await
 }

@@ -29,7 +29,7 @@ impl Other<'_> {
 /// The other members.
 pub(in crate::resp::control) fn others<'a>(session: &Session, view: &'a ClusterView) -> Vec<Other<'a>> {
     let members = &view.cluster.members;
-    let places = places(members.iter().map(|member| member.name.as_str()), session.client.local);
+    let places = places(members.iter().map(|member| member.name.as_str()), plain_local(session));
     let others = members.iter().zip(places).filter(|(member, _)| member.node != view.node.node);
     let other = |(member, (peer_host, guess)): (&'a MemberStatus, (&str, u16))| {
         let announced = session.shared.gate.kv().ok().and_then(|kv| kv.redis_address(member.node));
@@ -48,9 +48,19 @@ pub(in crate::resp::control) fn replicas<'a>(session: &Session, view: &'a Cluste
     others
 }
 
-/// Host and port at which the client reaches this node.
+/// The end that the connection has, or would have, on the plain port.
+fn plain_local(session: &Session) -> SocketAddr {
+    let (local, plain) = (session.client.local, session.shared.address);
+    match session.is_on_cluster_port() {
+        true if plain.ip().is_unspecified() => SocketAddr::new(local.ip(), plain.port()),
+        true => plain,
+        false => local,
+    }
+}
+
+/// Host and port at which the client reaches the plain port of this node.
 pub(in crate::resp::control) fn own_address(session: &Session) -> (String, u16) {
-    let local = session.client.local;
+    let local = plain_local(session);
     match session.shared.advertise.as_deref().and_then(|address| usable(session, address)) {
         Some((host, port)) => (host.to_owned(), port),
         None => (local.ip().to_canonical().to_string(), local.port()),
@@ -59,7 +69,7 @@ pub(in crate::resp::control) fn own_address(session: &Session) -> (String, u16) 
 
 /// Host and port of an announced address. `None` if it is a loopback address and the client runs on another host of
 /// the node's network, such as another container.
-fn usable<'a>(session: &Session, address: &'a str) -> Option<(&'a str, u16)> {
+pub(super) fn usable<'a>(session: &Session, address: &'a str) -> Option<(&'a str, u16)> {
     let (host, port) = split(address);
     let is_loopback =
         host.eq_ignore_ascii_case("localhost") || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
@@ -69,7 +79,7 @@ fn usable<'a>(session: &Session, address: &'a str) -> Option<(&'a str, u16)> {
 }
 
 /// The host of an address without brackets, and its port or 0.
-fn split(address: &str) -> (&str, u16) {
+pub(super) fn split(address: &str) -> (&str, u16) {
     let (host, port) = address.rsplit_once(':').unwrap_or((address, ""));
     (host.trim_matches(['[', ']']), port.parse().unwrap_or(0))
 }
@@ -84,7 +94,12 @@ fn places<'a>(names: impl Iterator<Item = &'a str>, own: SocketAddr) -> Vec<(&'a
 
 /// Forty digits that identify a member of the cluster of `node`.
 pub(in crate::resp::control) fn member_id(node: &Status, member: NodeId) -> String {
-    format!("{:032x}{:08x}", node.cluster, member.0)
+    node_id(node.cluster, member)
+}
+
+/// Forty digits that identify a member of any shard.
+pub(super) fn node_id(cluster: u128, member: NodeId) -> String {
+    format!("{cluster:032x}{:08x}", member.0)
 }
 
 #[cfg(test)]

@@ -258,6 +258,7 @@ fn denied(denial: Denial) -> String {
     match denial {
         Denial::Unauthenticated => "denied: not known".to_owned(),
         Denial::Forbidden => "denied".to_owned(),
+        Denial::Misrouted => unreachable!("the stories have no shards"),
     }
 }
 

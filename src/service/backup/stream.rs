@@ -33,14 +33,19 @@ pub struct Backup {
 impl Backup {
     /// Begins to hand out a backup. On a runtime only.
     pub(super) fn begin(backup: raft::Backup) -> Backup {
-        let taken = *backup.taken();
-        let (sender, pieces) = mpsc::channel(1);
+        let (stream, sender) = Backup::channel(*backup.taken());
         // The task ends by itself: with the backup, with its reader, or when the reader stalls.
         tokio::spawn(hand_out(backup, sender));
-        Backup { taken, left: taken.bytes, pieces }
+        stream
     }
 
-    /// Describes the snapshot.
+    /// A backup of `taken.bytes`, and the sender of its pieces.
+    pub(super) fn channel(taken: Taken) -> (Backup, mpsc::Sender<Bytes>) {
+        let (sender, pieces) = mpsc::channel(1);
+        (Backup { taken, left: taken.bytes, pieces }, sender)
+    }
+
+    /// Describes the snapshot. With several shards it describes that of shard 0, and `bytes` is the length of the whole.
     pub fn taken(&self) -> &Taken {
         &self.taken
     }
@@ -75,15 +80,17 @@ async fn hand_out(mut backup: raft::Backup, sender: mpsc::Sender<Bytes>) {
             // The runtime is ending.
             Err(_) => return,
         };
-        if piece.is_empty() {
+        if piece.is_empty() || !send(&sender, piece).await {
             return;
         }
-        match sender.send_timeout(piece, STALLED).await {
-            Ok(()) => {}
-            Err(mpsc::error::SendTimeoutError::Closed(_)) => return,
-            Err(mpsc::error::SendTimeoutError::Timeout(_)) => {
-                return tracing::warn!("a backup was aborted: its client read nothing for {STALLED:?}");
-            }
-        }
     }
+}
+
+/// Returns whether the client is still reading.
+pub(super) async fn send(sender: &mpsc::Sender<Bytes>, piece: Bytes) -> bool {
+    let sent = sender.send_timeout(piece, STALLED).await;
+    if let Err(mpsc::error::SendTimeoutError::Timeout(_)) = sent {
+        tracing::warn!("a backup was aborted: its client read nothing for {STALLED:?}");
+    }
+    sent.is_ok()
 }

@@ -1,0 +1,12 @@
+//! Shards: hash slots, the catalog, the state of one shard, and its changes.
+
+mod catalog;
+mod change;
+mod slots;
+mod state;
+
+pub(crate) use catalog::{Address, Catalog, Move, Phase, Shard, ShardId};
+pub use change::ShardChange;
+pub(crate) use change::{AccountsCopy, Attempt, Import, Imported, Operation};
+pub(crate) use slots::{HashSlot, SlotRange, SlotSet};
+pub(crate) use state::{ShardState, Transfer};

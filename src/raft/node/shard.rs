@@ -1,0 +1,63 @@
+//! The node as a member of a shard: its state, its keys by hash slot, and its links to other shards.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use tokio::sync::watch;
+
+use super::handle::Node;
+use crate::model::ShardState;
+use crate::raft::inbound::ShardHandler;
+use crate::raft::peer::{CallError, Link};
+use crate::store::Store;
+
+impl Node {
+    /// Whether the cluster has ever had a second shard. Takes no lock.
+    pub(crate) fn is_sharded(&self) -> bool {
+        self.group.replica.is_sharded.load(Ordering::Acquire)
+    }
+
+    /// The state of the shard, as this node has applied it.
+    pub(crate) fn shard(&self) -> Option<Arc<ShardState>> {
+        self.group.replica.shard.borrow().clone()
+    }
+
+    /// Reports every later change of [`Node::shard`].
+    pub(crate) fn shard_changes(&self) -> watch::Receiver<Option<Arc<ShardState>>> {
+        self.group.replica.shard.subscribe()
+    }
+
+    /// Passes the store to `look`, without a barrier. `None` while the node must not read keys.
+    pub(crate) fn inspect<T>(&self, look: impl FnOnce(&Store) -> T) -> Option<T> {
+        let replica = &self.group.replica;
+        replica.readable().filter(|_| !replica.diverged.load(Ordering::Relaxed)).map(|store| look(&store))
+    }
+
+    /// The id of the cluster, and of this node in it.
+    pub(crate) fn identity(&self) -> (u128, u64) {
+        (self.host.identity.cluster, self.host.identity.node)
+    }
+
+    /// The term in which this node leads, if it does.
+    pub(crate) fn leading_term(&self) -> Option<u64> {
+        self.group.batcher.term()
+    }
+
+    /// The id and the address for peers of each member.
+    pub(crate) fn peer_addresses(&self) -> Vec<(u64, String)> {
+        let membership = self.group.leader.membership();
+        let address =
+            |id: u64, known: &str| if id == self.host.identity.node { self.name() } else { known }.to_owned();
+        membership.nodes().map(|(id, member)| (*id, address(*id, &member.advertise))).collect()
+    }
+
+    /// Connections to a node of another shard, with the secret and the certificates of peers.
+    pub(crate) fn shard_link(&self, address: &str) -> Result<Link, CallError> {
+        self.group.leader.roster.link_to(address)
+    }
+
+    /// Starts to answer other shards. Only the first call counts.
+    pub(crate) fn answer_shards(&self, handler: ShardHandler) {
+        let _ = self.host.dispatcher.shards.set(handler);
+    }
+}

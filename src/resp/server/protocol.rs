@@ -1,0 +1,93 @@
+//! [`Resp`]: starts a session for each connection of the plain port or the cluster port.
+
+use std::net::SocketAddr;
+use std::pin::pin;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use tokio::io::AsyncWriteExt;
+use tokio::time::timeout;
+
+use super::config::{Config, FULL};
+use super::connection::Connection;
+use crate::net::{Neighbours, Protocol, Stopping, Stream, Watch};
+use crate::resp::session::{Clients, Figures, Pause, ReadUsage, Session, Shared};
+use crate::service::{Gate, Origin, own_shard_only};
+
+/// How long a rejected client has to take its error.
+const REJECTION_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The protocol on any connection.
+pub(super) struct Resp {
+    pub(super) shared: Arc<Shared>,
+    pub(super) is_cluster_port: bool,
+}
+
+impl Resp {
+    /// The protocol of the plain port.
+    pub(super) fn new(
+        gate: Arc<Gate>,
+        address: SocketAddr,
+        config: &Config,
+        neighbours: Neighbours,
+        usage: ReadUsage,
+    ) -> Resp {
+        let shared = Arc::new(Shared {
+            figures: Figures::new(&gate),
+            gate,
+            address,
+            cluster_address: OnceLock::new(),
+            advertise: config.advertise.clone(),
+            neighbours,
+            cluster_mode: config.cluster_mode,
+            anonymous_handshake: config.anonymous_handshake,
+            sentinel_names: config.sentinel_names.clone(),
+            consistency: config.default_consistency,
+            max_connections: config.max_connections,
+            idle_timeout: config.idle_timeout,
+            clients: Arc::new(Clients::default()),
+            pause: Pause::new(),
+            slow_since_ms: Default::default(),
+            usage,
+        });
+        Resp { shared, is_cluster_port: false }
+    }
+
+    /// Whether both ports together are at the limit. Each listener counts only its own connections.
+    fn is_full(&self) -> bool {
+        self.shared.cluster_address.get().is_some()
+            && self.shared.clients.len() >= self.shared.max_connections
+    }
+}
+
+impl Protocol for Resp {
+    async fn converse<S: Stream>(
+        &self,
+        mut stream: S,
+        remote: Option<SocketAddr>,
+        watch: Arc<Watch>,
+        stopping: Stopping,
+    ) {
+        if self.is_full() {
+            self.turned_away();
+            let reject = async {
+                stream.write_all(FULL).await?;
+                stream.shutdown().await
+            };
+            return drop(timeout(REJECTION_TIMEOUT, reject).await);
+        }
+        let local = stream.local().unwrap_or(self.shared.address);
+        let session = Session::new(Arc::clone(&self.shared), (remote, local), Arc::clone(&watch));
+        let origin = session.origin().address;
+        let mut connection = Connection::new(stream, session, watch);
+        let work = pin!(Origin::scope(origin, connection.run(stopping)));
+        // An error of a connection concerns only its client, who sees it.
+        let _ = if self.is_cluster_port { own_shard_only(work).await } else { work.await };
+    }
+
+    fn turned_away(&self) {
+        self.shared.figures.traffic.turn_away();
+        self.shared.figures.turned_away.fetch_add(1, Relaxed);
+    }
+}

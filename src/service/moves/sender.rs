@@ -1,0 +1,214 @@
+//! [`Sender`]: copies the keys of one attempt to its target.
+//!
+//! It walks the store once, and notes from the event feed which keys change meanwhile. It sends those again, with their
+//! state at that time. A clear or a gap in the feed ends the attempt, because the target may then hold a deleted key.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep_until};
+
+use crate::model::{
+    Attempt, Cause, HashSlot, Import, Imported, Key, Operation, Outcome, Shard, Slot, SlotRange, Version,
+};
+use crate::raft::Stored;
+use crate::service::error::Error;
+use crate::service::kv::Kv;
+use crate::service::routing::imports;
+
+/// A chunk ends at one of these sizes, so that its apply delays no request for long.
+const CHUNK_BYTES: usize = 512 << 10;
+const CHUNK_IMPORTS: usize = 2_048;
+
+/// The changed keys are sent at most this often before the freeze.
+const MAX_PASSES: usize = 8;
+
+/// The maximum number of changed keys that wait.
+const MAX_CHANGED_KEYS: usize = 1 << 22;
+
+/// The feed is read at least this often.
+const FEED_INTERVAL: Duration = Duration::from_millis(50);
+
+pub(super) const CANCELLED: &str = "the moves were cancelled";
+
+/// Why an attempt has ended.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Halt {
+    /// The next attempt may succeed.
+    #[error("{0}")]
+    Retry(String),
+    /// The move is given up.
+    #[error("{0}")]
+    Fail(String),
+}
+
+pub(super) struct Sender<'a> {
+    kv: &'a Kv,
+    target: &'a Shard,
+    attempt: Attempt,
+    slots: &'a SlotRange,
+    term: Option<u64>,
+    /// The next entry of the feed.
+    index: u64,
+    changed: BTreeSet<Key>,
+    chunks: u64,
+    pending: Vec<Import>,
+    pending_bytes: usize,
+    sent_bytes: u64,
+    /// The start of the copy, while the rate limit applies.
+    paced_since: Option<Instant>,
+}
+
+impl From<Error> for Halt {
+    fn from(error: Error) -> Halt {
+        Halt::Retry(error.to_string())
+    }
+}
+
+impl<'a> Sender<'a> {
+    pub(super) fn new(kv: &'a Kv, target: &'a Shard, attempt: Attempt, slots: &'a SlotRange) -> Sender<'a> {
+        Sender {
+            kv,
+            target,
+            attempt,
+            slots,
+            term: kv.node.leading_term(),
+            index: kv.node.feed_end().index,
+            changed: BTreeSet::new(),
+            chunks: 0,
+            pending: Vec::new(),
+            pending_bytes: 0,
+            sent_bytes: 0,
+            paced_since: None,
+        }
+    }
+
+    /// Sends all keys, and then the changed ones until few are left or they do not get fewer.
+    pub(super) async fn copy(&mut self) -> Result<(), Halt> {
+        self.paced_since = Some(Instant::now());
+        let mut cursor = Some(Slot(0));
+        while let Some(from) = cursor {
+            let keys;
+            (keys, cursor) =
+                self.kv.node.inspect(|store| store.export(self.slots, from)).ok_or(Error::NoLeader)?;
+            for (key, stored) in &keys {
+                self.push(key, Some(stored)).await?;
+            }
+            self.read_feed()?;
+            tokio::task::yield_now().await;
+        }
+        self.flush().await?;
+        self.paced_since = None;
+        let mut before = u64::MAX;
+        for _ in 0..MAX_PASSES {
+            let bytes = self.send_changes().await?;
+            if bytes < CHUNK_BYTES as u64 / 4 || bytes > before - before / 8 {
+                break;
+            }
+            before = bytes;
+        }
+        Ok(())
+    }
+
+    /// Sends the keys that have changed up to the last entry that this node has applied. Returns their bytes.
+    pub(super) async fn send_changes(&mut self) -> Result<u64, Halt> {
+        let before = self.sent_bytes;
+        self.read_feed()?;
+        for key in std::mem::take(&mut self.changed) {
+            let stored = self.kv.node.inspect(|store| store.fetch(&key)).ok_or(Error::NoLeader)?;
+            self.push(&key, stored.as_ref()).await?;
+        }
+        self.flush().await?;
+        Ok(self.sent_bytes - before)
+    }
+
+    async fn push(&mut self, key: &Key, stored: Option<&Stored>) -> Result<(), Halt> {
+        let Some(Stored { entry, version, .. }) = stored else {
+            return self
+                .add(Import {
+                    key: key.clone(),
+                    version: Version::ABSENT,
+                    ttl_ms: None,
+                    content: Imported::Absent,
+                })
+                .await;
+        };
+        for import in imports(key, &entry.value, *version, None) {
+            let ttl_ms = entry.deadline.map(|deadline| deadline.millis_since(self.kv.node.now()));
+            self.add(Import { ttl_ms, ..import }).await?;
+        }
+        Ok(())
+    }
+
+    async fn add(&mut self, import: Import) -> Result<(), Halt> {
+        // The largest value fills a transaction by itself.
+        if self.pending_bytes + import.size() > CHUNK_BYTES || self.pending.len() >= CHUNK_IMPORTS {
+            self.flush().await?;
+        }
+        self.pending_bytes += import.size();
+        self.pending.push(import);
+        Ok(())
+    }
+
+    async fn flush(&mut self) -> Result<(), Halt> {
+        if self.pending.is_empty() {
+            return Ok(());
+        }
+        let (attempt, number, imports) = (self.attempt, self.chunks, std::mem::take(&mut self.pending));
+        match self.kv.change_shard(self.target, Operation::Chunk { attempt, number, imports }).await {
+            Ok(Outcome::Configured) => {}
+            Ok(Outcome::OutOfMemory) | Err(Error::OutOfMemory) => {
+                return Err(Halt::Fail(format!("shard {} has no free memory for the keys", self.target.id)));
+            }
+            Ok(_) => return Err(Halt::Retry("the target has aborted the attempt".into())),
+            Err(error) => return Err(error.into()),
+        }
+        self.chunks += 1;
+        self.sent_bytes += std::mem::take(&mut self.pending_bytes) as u64;
+        self.pace().await
+    }
+
+    /// Waits as long as the rate limit demands.
+    async fn pace(&mut self) -> Result<(), Halt> {
+        loop {
+            self.read_feed()?;
+            let map = self.kv.shards.map()?;
+            if map.stored.is_cancelled {
+                return Err(Halt::Fail(CANCELLED.into()));
+            }
+            let allowed_after =
+                (self.sent_bytes * 1_000).checked_div(map.stored.rate_bytes).map(Duration::from_millis);
+            match self.paced_since.zip(allowed_after).map(|(since, after)| since + after) {
+                Some(due) if due > Instant::now() => {
+                    sleep_until(due.min(Instant::now() + FEED_INTERVAL)).await
+                }
+                _ => return Ok(()),
+            }
+        }
+    }
+
+    fn read_feed(&mut self) -> Result<(), Halt> {
+        let retry = |reason: &str| Halt::Retry(reason.to_owned());
+        if self.kv.node.leading_term() != self.term {
+            return Err(retry("this node no longer leads"));
+        }
+        let missed = |_| retry("writes have outrun the event feed: raise watch.buffer_bytes");
+        while let Some(events) = self.kv.node.feed_seek(&mut self.index).map_err(missed)? {
+            for header in events.headers() {
+                let key = events.key(header);
+                if header.cause == Cause::Clear {
+                    return Err(retry("a database was flushed"));
+                }
+                if HashSlot::of(key).is_in(self.slots) {
+                    self.changed.extend(Key::new(key.to_vec()).map(|key| key.in_database(header.database)));
+                }
+            }
+            self.index += 1;
+        }
+        if self.changed.len() > MAX_CHANGED_KEYS {
+            Err(retry("too many keys have changed: raise the rate"))
+        } else {
+            Ok(())
+        }
+    }
+}

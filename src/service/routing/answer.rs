@@ -1,0 +1,199 @@
+//! Answers the requests of other shards. They are never passed on to a third one.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use tokio::runtime::Handle;
+use tokio::time::Instant;
+
+use crate::model::codec::{encode_catalog, encode_shard_state};
+use crate::raft::message::{
+    ExecuteReply, ListReply, ReplyMessage, ShardCall, ShardReply, ShardRequest, ShardResponse, StatusReply,
+    StatusRequest,
+};
+use crate::raft::{Consistency, Reply};
+use crate::service::error::Error;
+use crate::service::gate::Gate;
+use crate::service::kv::Kv;
+use crate::service::shards::{MALFORMED, consistency_of, encode_error};
+
+/// No request is answered later, whatever its sender asks for.
+const MAX_REQUEST_TIME: Duration = Duration::from_secs(3_600);
+
+impl Gate {
+    /// Starts to answer other shards on the current runtime.
+    pub(in crate::service) fn answer_shards(self: &Arc<Gate>) {
+        let Ok(kv) = self.kv() else { return };
+        // Weak, because the gate owns the node.
+        let (gate, runtime) = (Arc::downgrade(self), Handle::current());
+        kv.node.answer_shards(Box::new(move |request| {
+            let gate = gate.upgrade();
+            let response = runtime.spawn(async move { Some(gate?.respond(request).await.ok()?.to_bytes()) });
+            // A response without a reply leaves the outcome unknown.
+            response.map(|response| response.ok().flatten().unwrap_or_default()).boxed()
+        }));
+    }
+
+    async fn respond(&self, request: Bytes) -> Result<ShardResponse, Error> {
+        let kv = self.kv()?;
+        let request = ShardRequest::from_bytes(request).unwrap_or_default();
+        let (catalog, cluster) = (u128::from(request.catalog), u128::from(request.cluster));
+        let is_meant = cluster == 0 || cluster == kv.node.identity().0;
+        // A cluster that has no hash slots may be joining the sender's shards.
+        let own = kv.node.shard().filter(|own| catalog != 0 && own.catalog.id != catalog);
+        let is_foreign = own.is_some_and(|own| !own.owned.is_empty());
+        let leader = || kv.node.contact().leader().filter(|_| is_meant && !is_foreign);
+        let deadline = Instant::now() + MAX_REQUEST_TIME.min(Duration::from_millis(request.left_ms));
+        let reply = match request.call {
+            // The sender turns to another member.
+            _ if leader().is_none() => {
+                return Ok(ShardResponse {
+                    reply: Some(failure(&Error::NoLeader)),
+                    ..ShardResponse::default()
+                });
+            }
+            None => Err(MALFORMED),
+            Some(call) => kv.answer(call, deadline).await,
+        };
+        let newer =
+            kv.shards.known().filter(|map| map.stored.id == catalog && map.version() > request.version);
+        let is_stopping = matches!(reply, Err(Error::Unavailable(_))) && !kv.node.status().ready;
+        Ok(ShardResponse {
+            catalog: newer.as_ref().map(|map| encode_catalog(&map.stored)),
+            is_move_done: newer.is_some_and(|map| map.is_move_done),
+            leader: leader().filter(|_| !is_stopping).unwrap_or(0),
+            reply: Some(
+                reply.unwrap_or_else(|error| failure(if is_stopping { &Error::NoLeader } else { &error })),
+            ),
+        })
+    }
+}
+
+impl Kv {
+    /// Carries out a request on this shard. Boxed, because some requests make further ones.
+    pub(super) fn answer(
+        &self,
+        call: ShardCall,
+        deadline: Instant,
+    ) -> BoxFuture<'_, Result<ShardReply, Error>> {
+        match call {
+            ShardCall::Write(_) | ShardCall::Read(_) | ShardCall::Execute(_) => {
+                self.answer_keys(call, deadline).boxed()
+            }
+            call => self.answer_other(call, deadline).boxed(),
+        }
+    }
+
+    async fn answer_keys(&self, call: ShardCall, deadline: Instant) -> Result<ShardReply, Error> {
+        Ok(match call {
+            ShardCall::Write(work) => {
+                let (transaction, reads) = work.decode().ok_or(MALFORMED)?;
+                let reply = self.write_here(Arc::new(transaction), reads, deadline).await?;
+                ShardReply::Reply(ReplyMessage::encode(reply))
+            }
+            ShardCall::Read(work) => {
+                let (principal, query) = work.decode_read().ok_or(MALFORMED)?;
+                let read =
+                    self.read_here(&principal, &query, consistency_of(work.consistency), deadline).await?;
+                if work.is_use {
+                    self.node.note_use(&read.answer);
+                }
+                let reply = Reply {
+                    outcomes: Vec::new(),
+                    answers: vec![read.answer],
+                    failed_check: None,
+                    now: read.now,
+                };
+                ShardReply::Reply(ReplyMessage::encode(reply))
+            }
+            ShardCall::Execute(request) => {
+                let consistency = consistency_of(request.work.consistency);
+                let batch = request.decode().ok_or(MALFORMED)?;
+                let calls = batch.calls().ok_or(MALFORMED)?;
+                let replies =
+                    self.execute_planned(&calls, batch.terms.clone(), consistency, deadline).await?;
+                ShardReply::Replies(ExecuteReply::encode(replies))
+            }
+            _ => return Err(MALFORMED),
+        })
+    }
+
+    async fn answer_other(&self, call: ShardCall, deadline: Instant) -> Result<ShardReply, Error> {
+        Ok(match call {
+            ShardCall::Status(request) => ShardReply::Status(self.shard_status(request, deadline).await?),
+            ShardCall::List(request) => {
+                let (principal, scan) = request.decode().ok_or(MALFORMED)?;
+                let consistency = consistency_of(request.work.consistency);
+                let page =
+                    self.list_covering(&principal, (&scan, request.digest), consistency, deadline).await?;
+                ShardReply::List(ListReply::encode(page))
+            }
+            ShardCall::Content(work) => ShardReply::Records(self.answer_content(&work, deadline).await?),
+            ShardCall::LastIds(work) => ShardReply::Records(self.answer_last_ids(&work).await?),
+            ShardCall::Gone(key) => ShardReply::Gone(self.answer_gone(&key.decode().ok_or(MALFORMED)?)),
+            ShardCall::Await(request) => ShardReply::Flag(self.answer_await(request, deadline).await?),
+            ShardCall::Watch(request) => ShardReply::Watch(self.answer_watch(request, deadline).await?),
+            ShardCall::Follow(request) => ShardReply::Follow(self.answer_follow(request, deadline).await?),
+            ShardCall::Report(report) => {
+                ShardReply::Flag(self.node.report_subscribers(report, deadline).await)
+            }
+            ShardCall::Accounts(request) => {
+                ShardReply::Accounts(self.answer_accounts(request, deadline).await?)
+            }
+            ShardCall::CopyAccounts(()) => {
+                ShardReply::Flag(self.copy_accounts(deadline).await.map(|()| true)?)
+            }
+            ShardCall::TakeBackup(()) => ShardReply::Backup(self.backups.lender.lend().await?),
+            ShardCall::Backup(request) => ShardReply::Piece(self.backups.lender.answer(request).await?),
+            ShardCall::KillScript(()) => {
+                ShardReply::Flag(self.node.kill_script(deadline).await.ok_or(Error::NoLeader)?)
+            }
+            ShardCall::Write(_) | ShardCall::Read(_) | ShardCall::Execute(_) => return Err(MALFORMED),
+        })
+    }
+
+    async fn shard_status(&self, request: StatusRequest, deadline: Instant) -> Result<StatusReply, Error> {
+        if request.is_confirmed {
+            self.node.barrier(Consistency::Linearizable, deadline).await?;
+        }
+        self.local_status(request.is_detailed)
+    }
+
+    pub(in crate::service) fn local_status(&self, is_detailed: bool) -> Result<StatusReply, Error> {
+        let mut status = StatusReply {
+            cluster: self.node.identity().0.into(),
+            leader: self.node.contact().leader().unwrap_or(0),
+            feed_end: self.node.feed_end().index,
+            cross_slot_requests: self.shards.cross_slot.recent(),
+            epoch: self.node.shard().map_or(0, |state| state.catalog.epoch),
+            ..StatusReply::default()
+        };
+        if is_detailed {
+            status.members = self.node.peer_addresses().into_iter().collect();
+        }
+        let read = self.node.inspect(|store| {
+            let (settings, hidden, state) = (store.settings(), store.hidden(), store.shard());
+            (status.level, status.revision) = (store.level().0.into(), store.revision());
+            (status.keys, status.bytes) =
+                (store.len() - u64::from(hidden.keys), store.bytes() - hidden.bytes);
+            (status.max_keys, status.max_bytes) = (settings.max_keys, settings.max_bytes);
+            status.is_detached = state.is_some_and(|state| state.is_detached);
+            let staged = state.and_then(|state| state.staged());
+            status.staged_bytes =
+                staged.map_or(0, |staged| store.tally(|slot| slot.is_in(&staged.slots)).bytes);
+            if is_detailed {
+                status.state = state.map(|state| encode_shard_state(state));
+                (status.slot_bytes, status.slot_keys) =
+                    store.tallies().map(|tally| (tally.bytes, tally.keys)).unzip();
+            }
+        });
+        read.map(|()| status).ok_or(Error::Unavailable("the node is not serving reads"))
+    }
+}
+
+fn failure(error: &Error) -> ShardReply {
+    ShardReply::Error(encode_error(error))
+}

@@ -1,0 +1,132 @@
+//! [`Waiter`]: a blocked client, whose keys may belong to another shard.
+//!
+//! The other shard only reports that a key has elements. The client's own node then runs the command, so no pop starts
+//! for a client that has gone.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use tokio::time::{Instant, sleep, timeout, timeout_at};
+
+use crate::model::{Demand, HashSlot, Key, Shard};
+use crate::raft;
+use crate::raft::message::{AwaitRequest, DemandMessage, ShardCall, ShardReply};
+use crate::service::error::Error;
+use crate::service::kv::Kv;
+use crate::service::shards::{MALFORMED, Shards};
+
+/// How long a request waits in the other shard. The next one lines up at the end again.
+const AWAIT_TIME: Duration = Duration::from_secs(30);
+
+/// How much longer its sender waits for the response.
+const AWAIT_GRACE: Duration = Duration::from_secs(5);
+
+/// A waiter that was told of elements keeps its place until the key changes, at most for this time. Otherwise one element
+/// would wake the whole line.
+const TURN_TIME: Duration = Duration::from_millis(100);
+
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+
+/// A place in the lines of some keys.
+pub(crate) struct Waiter<'a> {
+    kv: &'a Kv,
+    demands: Vec<(Key, Demand)>,
+    place: Place,
+}
+
+enum Place {
+    Here(raft::Waiter),
+    There { shard: Shard, is_due: bool, request: Option<BoxFuture<'static, bool>> },
+}
+
+impl Kv {
+    /// Lines up for elements of these keys, behind the clients that already wait for them.
+    pub(crate) fn waiter(&self, demands: Vec<(Key, Demand)>) -> Waiter<'_> {
+        Waiter { kv: self, place: self.place(&demands), demands }
+    }
+
+    /// The shard of the first key, unless it is this one.
+    fn other_owner(&self, demands: &[(Key, Demand)]) -> Option<Shard> {
+        let (key, _) = demands.first().filter(|_| self.node.is_sharded())?;
+        let map = self.shards.known()?;
+        Some(map.owner(HashSlot::of(key.as_bytes()))).filter(|owner| !self.shards.is_own(owner)).cloned()
+    }
+
+    fn place(&self, demands: &[(Key, Demand)]) -> Place {
+        match self.other_owner(demands) {
+            Some(shard) => Place::There { shard, is_due: true, request: None },
+            None => Place::Here(self.node.waiter(demands.to_vec())),
+        }
+    }
+
+    /// Waits for the client of another shard. Returns whether it should run its command.
+    pub(super) async fn answer_await(&self, request: AwaitRequest, deadline: Instant) -> Result<bool, Error> {
+        let demands = request.demands.into_iter().map(DemandMessage::decode).collect::<Option<_>>();
+        let mut waiter = self.node.waiter(demands.ok_or(MALFORMED)?);
+        waiter.park();
+        let deadline = deadline.min(Instant::now() + AWAIT_TIME);
+        while timeout_at(deadline, waiter.changed()).await.is_ok() {
+            if waiter.is_due() {
+                tokio::spawn(async move { timeout(TURN_TIME, waiter.changed()).await });
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
+impl Waiter<'_> {
+    /// Whether earlier clients wait in this node for one of its keys.
+    pub(crate) fn has_predecessors(&self) -> bool {
+        matches!(&self.place, Place::Here(waiter) if waiter.has_predecessors())
+    }
+
+    /// Whether its command should run now. It follows its keys to another shard.
+    pub(crate) fn is_due(&mut self) -> bool {
+        let known = if let Place::There { shard, .. } = &self.place { Some(shard.cluster) } else { None };
+        if self.kv.other_owner(&self.demands).map(|owner| owner.cluster) != known {
+            self.place = self.kv.place(&self.demands);
+        }
+        match &self.place {
+            Place::Here(waiter) => waiter.is_due(),
+            Place::There { is_due, .. } => *is_due,
+        }
+    }
+
+    /// Takes its place in the lines, after its command has found nothing or was not due.
+    pub(crate) fn park(&mut self) {
+        match &mut self.place {
+            Place::Here(waiter) => waiter.park(),
+            Place::There { is_due, .. } => *is_due = false,
+        }
+    }
+
+    /// Waits until [`Waiter::is_due`] may have changed. Cancel safe.
+    pub(crate) async fn changed(&mut self) {
+        let (shard, is_due, request) = match &mut self.place {
+            Place::Here(waiter) => return waiter.changed().await,
+            Place::There { shard, is_due, request } => (shard, is_due, request),
+        };
+        let open = || {
+            // The members of the shard may have changed.
+            let shard = self.kv.other_owner(&self.demands).unwrap_or_else(|| shard.clone());
+            let demands = self.demands.iter().map(DemandMessage::encode).collect();
+            ask(Arc::clone(&self.kv.shards), shard, AwaitRequest { demands }).boxed()
+        };
+        *is_due |= request.get_or_insert_with(open).await;
+        *request = None;
+    }
+}
+
+/// After an error the command runs too, and reports it if it lasts.
+async fn ask(shards: Arc<Shards>, shard: Shard, request: AwaitRequest) -> bool {
+    match shards.call(&shard, ShardCall::Await(request), Instant::now() + AWAIT_TIME + AWAIT_GRACE).await {
+        Ok(reply) => reply == ShardReply::Flag(true),
+        Err(_) => {
+            sleep(RETRY_DELAY).await;
+            true
+        }
+    }
+}

@@ -1,0 +1,285 @@
+//! Routes Redis commands.
+//!
+//! The commands of a pipeline that have keys run on their shards at the same time, and in order on each shard. Every
+//! other command runs after those before it, and before those after it.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures_util::future::join_all;
+use tokio::time::Instant;
+
+use super::keys::cover_reads;
+use super::route::{Route, is_one_slot};
+use crate::commands::{Batch, Call, Counts, Failure, Output, Plan, Replies, Results, Spread, Terms};
+use crate::model::limits::MAX_ROUND_BYTES;
+use crate::model::{Answer, Command, HashSlot, Mode, Outcome, Shard, ShardId, Transaction};
+use crate::raft::message::{ExecuteRequest, ShardCall};
+use crate::raft::{Consistency, WriteError};
+use crate::service::error::Error;
+use crate::service::kv::Kv;
+use crate::service::memory::{Part, Share};
+use crate::service::shards::{consistency_code, reply_of};
+
+/// The most memory that the next replies of a shard get because the last ones were large.
+const MAX_GUESS_BYTES: usize = 4 << 20;
+
+/// How some commands run.
+#[derive(Clone, Copy)]
+pub(in crate::service) struct Job<'a> {
+    pub(in crate::service) terms: &'a Terms,
+    pub(in crate::service) consistency: Consistency,
+    pub(in crate::service) deadline: Instant,
+}
+
+/// The commands of a pipeline on their way to several shards.
+struct Scatter<'a, 'c> {
+    calls: &'a [Call<'c>],
+    /// The hash slot of each command.
+    slots: Vec<HashSlot>,
+    /// The reply to each command that has run.
+    replies: Vec<Option<Bytes>>,
+    total: Replies,
+}
+
+impl Kv {
+    /// As [`Kv::execute`].
+    pub(in crate::service) async fn execute_routed(
+        &self,
+        calls: &[Call<'_>],
+        terms: &Terms,
+        (consistency, deadline): (Consistency, Instant),
+    ) -> Result<Replies, Error> {
+        let (job, route) = (Job { terms, consistency, deadline }, self.route(deadline)?);
+        let Some(first) = calls.first().filter(|_| !terms.is_atomic) else {
+            let watched = terms.watched.iter().map(|(key, _)| key.as_bytes());
+            let mut keys = calls.iter().flat_map(Call::key_names).chain(watched);
+            let slot = keys.next().map(HashSlot::of).or_else(|| calls.iter().find_map(slot_of));
+            return self.execute_in(route, slot, calls, job).await;
+        };
+        let replies = match (first.spec.spread, slot_of(first)) {
+            (Spread::Keyspace | Spread::Shards, _) => self.fan_out(route, first, job).await,
+            (Spread::Keys, None) => self.split(route, first, job).await,
+            (_, None) if route.map.is_split() && !is_one_slot(first.key_names()) => Err(Error::CrossSlot),
+            (_, None) => {
+                self.execute_in(route, first.key_names().next().map(HashSlot::of), &calls[..1], job).await
+            }
+            (spread, Some(_)) => {
+                let is_alike =
+                    |call: &&Call<'_>| (call.spec.spread == Spread::Channel) == (spread == Spread::Channel);
+                let slots: Vec<_> = calls.iter().take_while(is_alike).map_while(slot_of).collect();
+                let (calls, replies) = (&calls[..slots.len()], vec![None; slots.len()]);
+                self.scatter(route, Scatter { calls, slots, replies, total: Replies::default() }, job).await
+            }
+        };
+        // The error is that of the first command. The others may have their shards.
+        replies
+            .or_else(|error| if calls.len() > 1 { Ok(Replies::only(rejection(error))) } else { Err(error) })
+    }
+
+    /// Runs commands on the shard of `slot`, or on that of the first key that they turn out to use.
+    async fn execute_in(
+        &self,
+        mut route: Route<'_>,
+        mut slot: Option<HashSlot>,
+        calls: &[Call<'_>],
+        job: Job<'_>,
+    ) -> Result<Replies, Error> {
+        loop {
+            let replies = self.execute_at(&route, route.shard(slot)?, calls, job).await?;
+            match replies.misrouted.filter(|_| replies.ends.is_empty()) {
+                None => return Ok(replies),
+                Some(Some(needed)) if slot.is_none() => slot = Some(needed),
+                Some(_) => route.retry().await?,
+            }
+        }
+    }
+
+    async fn scatter(
+        &self,
+        mut route: Route<'_>,
+        mut scatter: Scatter<'_, '_>,
+        job: Job<'_>,
+    ) -> Result<Replies, Error> {
+        let (may_write, mut terms) =
+            (scatter.calls.iter().any(|call| call.spec.may_write()), job.terms.clone());
+        loop {
+            let (groups, wave) = (scatter.groups(&route), Job { terms: &terms, ..job });
+            let run = groups.values().map(|(shard, places)| {
+                let (calls, route) = (places.iter().map(|at| scatter.calls[*at]).collect::<Vec<_>>(), &route);
+                async move { self.execute_at(route, shard, &calls, wave).await }
+            });
+            let results = join_all(run).await;
+            let is_misrouted = results.iter().flatten().any(|replies| replies.misrouted.is_some());
+            let largest = results.iter().flatten().map(|replies| replies.bytes.len()).max().unwrap_or(0);
+            groups
+                .into_values()
+                .zip(results)
+                .for_each(|((_, places), result)| scatter.record(&places, result));
+            // Reads can be repeated, so their replies need not wait in memory for the others.
+            let done = scatter.replies.iter().take_while(|reply| reply.is_some()).count();
+            if done == scatter.calls.len() || (done > 0 && !may_write) {
+                return Ok(scatter.finish());
+            }
+            terms.reply_bytes = terms.reply_bytes.max(MAX_GUESS_BYTES.min(2 * largest));
+            let held = scatter.replies.iter().flatten().map(Bytes::len).sum();
+            let mut next = Share::grow(Part::Values, held, job.deadline).await;
+            if next.is_ok() && is_misrouted {
+                next = route.retry().await;
+            }
+            if let Err(error) = next {
+                scatter.record(&Vec::from_iter(0..scatter.calls.len()), Err(error));
+                return Ok(scatter.finish());
+            }
+        }
+    }
+
+    /// Runs commands on this very shard.
+    pub(super) async fn execute_at(
+        &self,
+        route: &Route<'_>,
+        shard: &Shard,
+        calls: &[Call<'_>],
+        Job { terms, consistency, deadline }: Job<'_>,
+    ) -> Result<Replies, Error> {
+        let mut terms = terms.clone();
+        if !terms.is_atomic {
+            terms.watched.retain(|(key, _)| route.map.owner(HashSlot::of(key.as_bytes())).id == shard.id);
+        }
+        if self.shards.is_own(shard) {
+            return self.execute_planned(calls, terms, consistency, deadline).await;
+        }
+        let may_write = calls.iter().any(|call| call.spec.may_write());
+        let batch = Batch::new(calls, terms);
+        if batch.size() > MAX_ROUND_BYTES {
+            return Err(WriteError::TooLarge.into());
+        }
+        let mut request = ExecuteRequest::encode(&batch, may_write);
+        request.work.consistency = consistency_code(consistency);
+        let reply = self.shards.call(shard, ShardCall::Execute(request), deadline).await?;
+        reply_of!(reply, Replies)?.decode().ok_or(Error::UnknownOutcome)
+    }
+
+    /// Runs commands on this shard. Plain writes go into the log without a round, as those of a connection do.
+    pub(super) async fn execute_planned(
+        &self,
+        calls: &[Call<'_>],
+        terms: Terms,
+        consistency: Consistency,
+        deadline: Instant,
+    ) -> Result<Replies, Error> {
+        let is_plain = !terms.is_atomic && terms.origin == 0 && terms.digest == 0 && terms.watched.is_empty();
+        if is_plain && calls.iter().any(|call| call.spec.writes()) {
+            match self.perform_plans(calls, &terms, deadline).await {
+                // A round finds the commands that can run.
+                Ok(None)
+                | Err(Error::Misrouted | Error::OutOfMemory | Error::Forbidden | Error::InvalidArgument(_)) =>
+                    {}
+                Ok(Some(replies)) => return Ok(replies),
+                Err(error) => return Err(error),
+            }
+        }
+        self.execute_here(calls, terms, consistency, (Instant::now(), deadline)).await
+    }
+
+    /// `None` if the commands need a round.
+    async fn perform_plans(
+        &self,
+        calls: &[Call<'_>],
+        terms: &Terms,
+        deadline: Instant,
+    ) -> Result<Option<Replies>, Error> {
+        let mut plan = Plan::new(self.max_value_bytes(), self.node.level());
+        let shapes: Option<Vec<_>> =
+            calls.iter().map(|call| call.spec.planner?(&call.request, &mut plan).ok()?).collect();
+        let Some(shapes) = shapes.filter(|_| !plan.is_unit && !plan.commands.contains(&Command::Clear))
+        else {
+            return Ok(None);
+        };
+        let mut counts = Counts::default();
+        plan.commands.iter().for_each(|command| counts.add_command(command));
+        let reads: Vec<_> = plan.before.into_iter().zip(plan.queries).collect();
+        let (principal, commands) = (terms.principal, plan.commands);
+        let mut transaction = Transaction { mode: Mode::Each, principal, checks: Vec::new(), commands };
+        cover_reads(&mut transaction, &reads);
+        let reply = self.write_here(Arc::new(transaction), reads, deadline).await?;
+        if reply.outcomes.iter().all(|outcome| *outcome == Outcome::OutOfMemory) {
+            return Ok(None);
+        }
+        counts.hits =
+            reply.answers.iter().filter(|answer| matches!(answer, Answer::Value(Some(_)))).count() as u64;
+        counts.misses =
+            reply.answers.iter().filter(|answer| matches!(answer, Answer::Value(None))).count() as u64;
+        let mut results = Results::new(reply.answers, reply.outcomes, reply.now);
+        let mut output = Output::bounded(terms.protocol, usize::MAX);
+        let ends = shapes.iter().map(|shape| {
+            shape.render(&mut results, &mut output);
+            output.end() as u32
+        });
+        let ends = ends.collect();
+        Ok(Some(Replies { ends, bytes: output.into_bytes(), counts, ..Replies::default() }))
+    }
+}
+
+impl Scatter<'_, '_> {
+    /// The places of the commands that have not run, by their shards. Redirects the others.
+    fn groups<'r>(&mut self, route: &'r Route<'_>) -> BTreeMap<ShardId, (&'r Shard, Vec<usize>)> {
+        let mut groups = BTreeMap::new();
+        for at in 0..self.calls.len() {
+            // Any shard delivers a message to all subscribers.
+            let is_channel = self.calls[at].spec.spread == Spread::Channel;
+            let shard = if is_channel {
+                Ok(route.map.owner(self.slots[at]))
+            } else {
+                route.shard(Some(self.slots[at]))
+            };
+            match shard {
+                _ if self.replies[at].is_some() => {}
+                Ok(shard) => groups.entry(shard.id).or_insert_with(|| (shard, Vec::new())).1.push(at),
+                Err(error) => self.record(&[at], Err(error)),
+            }
+        }
+        groups
+    }
+
+    fn record(&mut self, places: &[usize], result: Result<Replies, Error>) {
+        match result {
+            Ok(replies) => {
+                for (at, reply) in places.iter().zip(replies.iter()) {
+                    self.replies[*at] = Some(replies.bytes.slice_ref(reply));
+                }
+                self.total.counts += replies.counts;
+                self.total.saw_change |= replies.saw_change;
+            }
+            Err(error) => {
+                let reply = rejection(error);
+                places.iter().for_each(|at| _ = self.replies[*at].get_or_insert_with(|| reply.clone()));
+            }
+        }
+    }
+
+    /// The replies up to the first command that has none.
+    fn finish(self) -> Replies {
+        let (mut bytes, mut ends) = (Vec::new(), Vec::with_capacity(self.replies.len()));
+        for reply in self.replies.iter().map_while(Option::as_ref) {
+            bytes.extend_from_slice(reply);
+            ends.push(bytes.len() as u32);
+        }
+        Replies { bytes: bytes.into(), ends, ..self.total }
+    }
+}
+
+fn rejection(error: Error) -> Bytes {
+    let mut output = Output::default();
+    output.error(Failure::from(error).text());
+    output.into_bytes()
+}
+
+/// The hash slot of a command that has exactly one.
+fn slot_of(call: &Call<'_>) -> Option<HashSlot> {
+    if call.spec.spread == Spread::Channel {
+        return Some(HashSlot::of(call.request.word(1)));
+    }
+    call.key_names().next().filter(|_| is_one_slot(call.key_names())).map(HashSlot::of)
+}

@@ -1,0 +1,61 @@
+//! Hands the messages and the changed keys of this shard to the hub of a node of another shard.
+
+use std::time::Duration;
+
+use tokio::time::{Instant, timeout_at};
+
+use crate::model::Message;
+use crate::raft::message::{FollowReply, FollowRequest, FollowedEntry, FollowedMessage};
+use crate::raft::{Consistency, Events};
+use crate::service::error::Error;
+use crate::service::kv::Kv;
+
+/// How long a request waits for messages. A response proves to its sender that it has missed nothing.
+const FOLLOW_TIME: Duration = Duration::from_secs(1);
+
+/// A reply ends with the entry at which it reaches this size.
+const REPLY_BYTES: usize = 1 << 20;
+
+impl Kv {
+    pub(super) async fn answer_follow(
+        &self,
+        request: FollowRequest,
+        deadline: Instant,
+    ) -> Result<FollowReply, Error> {
+        self.node.barrier(Consistency::Linearizable, deadline).await?;
+        let until = deadline.min(Instant::now() + FOLLOW_TIME);
+        let mut next = match request.from {
+            None => self.node.feed_end().index,
+            Some(0) => self.node.feed_floor(),
+            Some(from) => from,
+        };
+        let (mut entries, mut bytes) = (Vec::new(), 0);
+        loop {
+            while bytes < REPLY_BYTES
+                && let Some(events) = self.node.feed_seek(&mut next)?
+            {
+                if let Some(entry) = followed(next, &events, request.wants_keys) {
+                    bytes += events.bytes();
+                    entries.push(entry);
+                }
+                next += 1;
+            }
+            let is_done = !entries.is_empty() || !request.waits || Instant::now() >= until;
+            if is_done || timeout_at(until, self.node.feed_reached(next)).await.is_err() {
+                return Ok(FollowReply { entries, next, end: self.node.feed_end().index });
+            }
+        }
+    }
+}
+
+fn followed(index: u64, events: &Events, wants_keys: bool) -> Option<FollowedEntry> {
+    let headers = events.headers().iter().enumerate().filter(|_| wants_keys);
+    let (keys, origins): (Vec<_>, _) =
+        headers.map(|(number, header)| (events.shared_key(header), events.origin(number))).unzip();
+    let messages =
+        events.messages().iter().cloned().map(|(Message { is_sharded, channel, payload }, key)| {
+            FollowedMessage { is_sharded, channel, payload, key }
+        });
+    let messages: Vec<_> = messages.collect();
+    (!keys.is_empty() || !messages.is_empty()).then_some(FollowedEntry { index, keys, origins, messages })
+}

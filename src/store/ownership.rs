@@ -1,0 +1,103 @@
+//! Which keys a shard serves, and which it must keep as they are.
+
+use std::sync::Arc;
+
+use super::keyspace::{Place, SlotTally};
+use super::state::Store;
+use crate::model::{Command, Database, HashSlot, Query, ShardState, Transaction};
+
+impl Store {
+    /// `None` if the cluster has never had a second shard.
+    pub(crate) fn shard(&self) -> Option<&Arc<ShardState>> {
+        self.registry.shard()
+    }
+
+    /// The keys of the hash slots for which `is_wanted` holds, in all databases.
+    pub(crate) fn tally(&self, is_wanted: impl Fn(HashSlot) -> bool) -> SlotTally {
+        self.databases.iter().map(|keyspace| keyspace.tallies.sum(&is_wanted)).sum()
+    }
+
+    /// The keys of each hash slot, in all databases.
+    pub(crate) fn tallies(&self) -> impl Iterator<Item = SlotTally> {
+        HashSlot::all().map(|slot| self.databases.iter().map(|keyspace| keyspace.tallies.get(slot)).sum())
+    }
+
+    /// The keys of the hash slots that the shard does not own: staged ones, and those that wait for a purge.
+    pub(crate) fn hidden(&self) -> SlotTally {
+        self.databases.iter().map(|keyspace| keyspace.tallies.hidden).sum()
+    }
+
+    /// Each database that has keys, with their number and the number of those with a deadline.
+    pub(crate) fn databases(&self) -> impl Iterator<Item = (Database, u64, u64)> {
+        let used = self
+            .databases
+            .iter()
+            .filter(|keyspace| keyspace.totals.keys > keyspace.tallies.hidden.keys.into());
+        used.map(|keyspace| {
+            let hidden = keyspace.tallies.hidden;
+            (
+                keyspace.database,
+                keyspace.totals.keys - u64::from(hidden.keys),
+                keyspace.volatile_totals.keys - u64::from(hidden.volatile_keys),
+            )
+        })
+    }
+
+    pub(super) fn owns(&self, key: &[u8]) -> bool {
+        self.shard().is_none_or(|shard| shard.owned.contains(HashSlot::of(key)))
+    }
+
+    pub(super) fn serves_query(&self, query: &Query) -> bool {
+        self.shard().is_none_or(|shard| query.all_keys(&mut |key| shard.serves(HashSlot::of(key.as_bytes()))))
+    }
+
+    /// A shard takes a clear only in a round, which names the hash slots that it expects.
+    pub(super) fn serves_transaction(&self, transaction: &Transaction) -> bool {
+        self.shard().is_none_or(|shard| {
+            transaction.keys().all(|key| shard.serves(HashSlot::of(key.as_bytes())))
+                && !transaction.commands.iter().any(|command| matches!(command, Command::Clear))
+        })
+    }
+
+    pub(super) fn is_pinned(&self, place: Place) -> bool {
+        let transferring = self.shard().filter(|shard| shard.transfer.is_some());
+        transferring.is_some_and(|shard| shard.pins(HashSlot::of(self.databases.at(place).key())))
+    }
+
+    /// Takes a pinned entry out of the order of deadlines until the transfer ends. A loaded store has all entries in that
+    /// order, so this must have no other effect.
+    pub(super) fn park(&mut self, place: Place) {
+        let slot = self.databases.at(place).slot();
+        self.databases[place.database].deadlines.set(slot, None);
+        self.parked.push((place.database, slot));
+    }
+
+    /// The entry whose deadline comes first, if that is past. Pinned entries do not count.
+    pub(super) fn first_expired(&mut self) -> Option<Place> {
+        loop {
+            let (_, slot) = self.databases.first_deadline().filter(|(deadline, _)| *deadline <= self.now)?;
+            let place = self.databases.in_slot(slot).expect("a deadline belongs to an entry");
+            if !self.is_pinned(place) {
+                return Some(place);
+            }
+            self.park(place);
+        }
+    }
+
+    pub(super) fn set_shard(&mut self, state: ShardState) {
+        if state.transfer.is_none() {
+            for (database, slot) in std::mem::take(&mut self.parked) {
+                self.databases.open(database).reschedule(slot);
+            }
+        }
+        Arc::make_mut(&mut self.registry).set_shard(Arc::new(state));
+        self.databases.follow(self.registry.shard());
+    }
+
+    /// Ends the attempt that is staging keys, if there is one.
+    pub(super) fn abort_staging(&mut self) {
+        if let Some(shard) = self.shard().filter(|shard| shard.staged().is_some()) {
+            self.set_shard(ShardState { transfer: None, ..ShardState::clone(shard) });
+        }
+    }
+}

@@ -1,0 +1,296 @@
+//! The rules of a move, between two stores.
+
+use super::*;
+use crate::model::codec::{decode, decode_shard_state, encode, encode_shard_state};
+use crate::model::{
+    AccountsCopy, Address, Answer, Command, Condition, Denial, Eviction, Expiry, Level, LogEntry, Move,
+    Phase, Principal, Query, RegistryChange, SettingsChange, Shard, Transaction, Ttl,
+};
+use crate::store::{KeyScan, Loader, Walk};
+
+/// Keys that begin with `{a}` move, and those with `{b}` stay.
+const MOVING: SlotRange = 8_192..16_384;
+const FIRST: Attempt = Attempt { move_id: 7, number: 1 };
+const SECOND: Attempt = Attempt { move_id: 7, number: 2 };
+
+const DONE: Outcome = Outcome::Configured;
+const REJECTED: Outcome = Outcome::Aborted;
+const MISROUTED: Outcome = Outcome::Denied(Denial::Misrouted);
+
+fn catalog() -> Arc<Catalog> {
+    let shard = |id: u8| Shard {
+        id: ShardId(id),
+        cluster: u128::from(id) + 10,
+        phase: Phase::Active,
+        slots: if id == 0 { SlotSet::all() } else { SlotSet::default() },
+        members: vec![Address { node: 1, peer: format!("shard-{id}:7000"), redis: String::new() }],
+    };
+    let moves = vec![Move { id: FIRST.move_id, from: ShardId(0), to: ShardId(1), slots: MOVING, bytes: 99 }];
+    Arc::new(Catalog { id: 10, epoch: 3, shards: vec![shard(0), shard(1)], moves, ..Catalog::default() })
+}
+
+/// A source at time 1,000, and a target whose clock is far ahead and which has begun the first attempt.
+fn pair() -> (Store, Store) {
+    let [source, mut target] = [(0, 1_000), (1, 900_000)].map(|(id, now)| {
+        let mut store = Store::new();
+        pass(&mut store, now);
+        run(&mut store, Command::Raise(Level::TYPES));
+        let join = Operation::Join { id: ShardId(id), cluster: u128::from(id) + 10, catalog: catalog() };
+        assert_eq!(run(&mut store, join), DONE);
+        store
+    });
+    assert_eq!(run(&mut target, Operation::Begin(FIRST)), DONE);
+    (source, target)
+}
+
+fn pass(store: &mut Store, now: u64) {
+    store.open_entry(Timestamp(now), &[], &mut Effects::new());
+}
+
+fn run(store: &mut Store, command: impl Into<Command>) -> Outcome {
+    let mut effects = Effects::new();
+    effects.begin(1, true);
+    store.transact(&Transaction::single(command.into()), &[], &mut effects);
+    effects.outcomes[0]
+}
+
+fn key(name: &str) -> Key {
+    Key::new(name.to_owned()).unwrap()
+}
+
+fn set(store: &mut Store, name: &str, ttl_ms: Option<u64>) -> Outcome {
+    let expiry = ttl_ms.map_or(Expiry::Never, |ms| Expiry::After(Ttl::from_millis(ms).unwrap()));
+    run(store, Command::Set { key: key(name), value: "value".into(), expiry, condition: Condition::Always })
+}
+
+fn read(store: &Store, name: &str) -> Answer {
+    store.read_for(&Principal::Node, store.now(), &Query::Describe(key(name)))
+}
+
+fn limit(store: &mut Store, max_keys: u64, eviction: Eviction) {
+    let change = SettingsChange { max_keys: Some(max_keys), eviction: Some(eviction), ..Default::default() };
+    run(store, Command::Configure(change));
+}
+
+/// All moving keys of the source.
+fn chunk(source: &Store, attempt: Attempt, number: u64) -> Operation {
+    let import = |(key, stored): (Key, Stored)| Import {
+        key,
+        version: stored.version,
+        ttl_ms: stored.entry.deadline.map(|deadline| deadline.millis_since(source.now())),
+        content: Imported::String(stored.entry.string().unwrap().clone()),
+    };
+    Operation::Chunk {
+        attempt,
+        number,
+        imports: source.export(&MOVING, Slot(0)).0.into_iter().map(import).collect(),
+    }
+}
+
+fn commit(source: &Store, attempt: Attempt) -> Operation {
+    let tally = source.tally(|slot| slot.is_in(&MOVING));
+    Operation::Commit { attempt, keys: tally.keys.into(), hash: tally.hash, revision: source.revision() }
+}
+
+/// Ends the cut that `globals` has begun, and loads it.
+fn load(store: &mut Store, globals: crate::store::Globals) -> Store {
+    let mut loader = Loader::new(globals);
+    loader.push_shard(ShardState::clone(store.cut_tables().unwrap().1.shard().unwrap()));
+    while store.walk(usize::MAX, usize::MAX, &mut |record| loader.push(record).unwrap()) == Walk::More {}
+    store.end_cut(&mut Effects::new()).unwrap().visit(&mut |record| loader.push(record).unwrap());
+    Store::load(loader).unwrap()
+}
+
+/// Goal: at each step at most one shard serves a moving key. It keeps its version and its remaining time, later versions
+/// are higher, and the target's clock does not move.
+#[test]
+fn one_shard_at_most_serves_a_key() {
+    let (mut source, mut target) = pair();
+    set(&mut source, "{a}lock", Some(500));
+    (0..5).for_each(|_| _ = set(&mut source, "{b}stays", None));
+    let serving = |source: &Store, target: &Store| {
+        [source, target].map(|store| read(store, "{a}lock") != Answer::Denied(Denial::Misrouted))
+    };
+    assert_eq!(run(&mut target, chunk(&source, FIRST, 0)), DONE);
+    assert_eq!((serving(&source, &target), set(&mut target, "{a}lock", None)), ([true, false], MISROUTED));
+    let scan = KeyScan { database: Database::DEFAULT, cursor: 0, limit: 9, prefix: "".into(), values: false };
+    assert_eq!(target.list(&Principal::Node, target.now(), &scan).unwrap().items, []);
+
+    assert_eq!(run(&mut source, Operation::Freeze(FIRST)), DONE);
+    assert_eq!((serving(&source, &target), set(&mut source, "{a}lock", None)), ([false, false], MISROUTED));
+    assert_eq!(run(&mut target, commit(&source, FIRST)), DONE);
+    assert_eq!(run(&mut source, Operation::Release(FIRST)), DONE);
+    assert_eq!(
+        (serving(&source, &target), run(&mut source, Operation::Freeze(SECOND))),
+        ([false, true], REJECTED)
+    );
+
+    let Answer::Item(Some(lock)) = read(&target, "{a}lock") else { panic!("the lock is lost") };
+    assert_eq!(
+        (lock.version, lock.deadline, target.now()),
+        (Version(1), Some(Timestamp(900_500)), Timestamp(900_000))
+    );
+    assert!(matches!(set(&mut target, "{a}lock", None), Outcome::Written { version: Version(7), .. }));
+    run(&mut source, Operation::Purge(Slot(0)));
+    assert_eq!((source.len(), source.counters()), (1, Default::default()));
+}
+
+/// Goal: of commit and abort the first one wins. An aborted attempt stays rejected, even one that had not begun.
+#[test]
+fn the_first_decision_stands() {
+    let (mut source, mut target) = pair();
+    assert_eq!(run(&mut target, Operation::Abort(FIRST)), DONE);
+    assert_eq!(run(&mut target, Operation::Abort(SECOND)), DONE);
+    for late in
+        [commit(&source, FIRST), chunk(&source, FIRST, 0), Operation::Begin(FIRST), Operation::Begin(SECOND)]
+    {
+        assert_eq!(run(&mut target, late), REJECTED);
+    }
+    let third = Attempt { number: 3, ..FIRST };
+    assert_eq!(
+        [Operation::Begin(third), commit(&source, third)].map(|step| run(&mut target, step)),
+        [DONE; 2]
+    );
+    assert!(matches!(run(&mut target, Operation::Abort(third)), Outcome::Unmet { .. }));
+
+    assert_eq!(run(&mut source, Operation::Freeze(third)), DONE);
+    for other in [Operation::Thaw(FIRST), Operation::Release(FIRST), Operation::Abandon(FIRST.move_id)] {
+        assert_eq!(run(&mut source, other), REJECTED);
+    }
+}
+
+/// Goal: chunks apply only in sequence, and a copy that differs from the source is never committed.
+#[test]
+fn a_wrong_copy_is_not_committed() {
+    let (mut source, mut target) = pair();
+    set(&mut source, "{a}key", None);
+    assert_eq!(
+        [1, 0, 0].map(|number| run(&mut target, chunk(&source, FIRST, number))),
+        [REJECTED, DONE, REJECTED]
+    );
+    set(&mut source, "{a}key", None);
+    assert_eq!(run(&mut target, commit(&source, FIRST)), REJECTED);
+    assert_eq!(run(&mut target, Operation::Begin(SECOND)), REJECTED, "the old copy must go first");
+    run(&mut target, Operation::Purge(Slot(0)));
+    assert_eq!(run(&mut target, Operation::Begin(SECOND)), DONE);
+}
+
+/// Goal: a move that does not fit is aborted, and evicts nothing.
+#[test]
+fn a_move_evicts_nothing() {
+    let (mut source, mut target) = pair();
+    ["{a}1", "{a}2"].into_iter().for_each(|name| _ = set(&mut source, name, None));
+    limit(&mut target, 1, Eviction::Lru);
+    assert_eq!(run(&mut target, chunk(&source, FIRST, 0)), Outcome::OutOfMemory);
+    assert_eq!((target.counters().evictions, &target.shard().unwrap().transfer), (0, &None));
+}
+
+/// Goal: frozen and staged keys are neither swept nor evicted under any policy, a replica that was loaded meanwhile
+/// stays equal, and they expire once the transfer has ended.
+#[test]
+fn pinned_keys_stay() {
+    for eviction in [Eviction::Lru, Eviction::VolatileLru, Eviction::VolatileTtl] {
+        let (mut source, mut target) = pair();
+        [10, 20, 5_000].into_iter().for_each(|ms| _ = set(&mut source, &format!("{{a}}{ms}"), Some(ms)));
+        run(&mut target, chunk(&source, FIRST, 0));
+        assert_eq!(run(&mut source, Operation::Freeze(FIRST)), DONE);
+        limit(&mut source, 5, eviction);
+        pass(&mut source, 2_000);
+        pass(&mut target, 1_000_000);
+        let globals = source.begin_cut(usize::MAX).unwrap();
+        let mut stores = [load(&mut source, globals), source];
+        for store in &mut stores {
+            (0..6).for_each(|n| assert!(set(store, &format!("{{b}}{n}"), Some(9_000)).is_success()));
+            limit(store, 3, eviction);
+            pass(store, 2_001);
+            assert_eq!((store.len(), store.has_more_to_evict()), (3, false));
+            assert_eq!(set(store, "{b}last", None), Outcome::OutOfMemory);
+        }
+        assert_eq!(stores[0].state_hash(), stores[1].state_hash());
+        assert_eq!(run(&mut target, commit(&stores[1], FIRST)), DONE, "{eviction}");
+        pass(&mut target, 1_000_001);
+        assert_eq!((target.len(), target.counters().expirations), (0, 3));
+    }
+}
+
+/// Goal: keys with low versions that arrive during a snapshot leave it valid.
+#[test]
+fn an_import_during_a_snapshot_is_not_part_of_it() {
+    let (mut source, mut target) = pair();
+    ["{a}1", "{a}2", "{a}3"].into_iter().for_each(|name| _ = set(&mut source, name, None));
+    run(&mut target, chunk(&source, FIRST, 0));
+    let globals = target.begin_cut(usize::MAX).unwrap();
+    assert_eq!([1, 2].map(|number| run(&mut target, chunk(&source, FIRST, number))), [DONE; 2]);
+    assert_eq!(load(&mut target, globals).state_hash(), globals.state_hash);
+}
+
+/// Goal: a key that has expired but is not swept yet does not move, or it would live on in the target.
+#[test]
+fn expired_keys_are_swept_before_a_freeze() {
+    let (mut source, _) = pair();
+    (0..1_100).for_each(|n| _ = set(&mut source, &format!("{{a}}{n}"), Some(1)));
+    pass(&mut source, 2_000);
+    assert_eq!(run(&mut source, Operation::Freeze(FIRST)), REJECTED);
+    pass(&mut source, 2_000);
+    assert_eq!(run(&mut source, Operation::Freeze(FIRST)), DONE);
+}
+
+/// Goal: a shard that another cluster has replaced in the catalog serves nothing.
+#[test]
+fn a_replaced_shard_is_detached() {
+    let (mut source, _) = pair();
+    let mut next = Catalog { epoch: 4, ..Catalog::clone(&catalog()) };
+    next.shards[0].cluster = 99;
+    assert_eq!(run(&mut source, Operation::Learn(Arc::new(next))), DONE);
+    assert_eq!(
+        [set(&mut source, "{b}key", None), run(&mut source, Operation::Freeze(FIRST))],
+        [MISROUTED, REJECTED]
+    );
+}
+
+/// Goal: the encodings never change, and decode to what was encoded.
+#[test]
+fn every_change_is_encoded_as_its_golden_file_says() {
+    let (mut source, target) = pair();
+    set(&mut source, "{a}key", Some(5));
+    let import = |content| Import {
+        key: key("k").in_database(Database::new(2).unwrap()),
+        version: Version(3),
+        ttl_ms: None,
+        content,
+    };
+    let part = Imported::Part { kind: Kind::List, is_first: false, elements: Elements::from_names(["e"]) };
+    let operations = [
+        Operation::Join { id: ShardId(1), cluster: 11, catalog: catalog() },
+        Operation::Readmit { cluster: 12, catalog: Arc::default(), owned: SlotSet::all(), revision: 1 << 32 },
+        Operation::Amend(Arc::default()),
+        Operation::Learn(Arc::default()),
+        Operation::Accounts(AccountsCopy {
+            number: 1,
+            last_id: 5,
+            removed: vec![4],
+            ..AccountsCopy::default()
+        }),
+        Operation::Registry(RegistryChange::FlushScripts),
+        Operation::Begin(FIRST),
+        chunk(&source, FIRST, 0),
+        Operation::Chunk { attempt: FIRST, number: 1, imports: vec![import(Imported::Absent), import(part)] },
+        commit(&source, FIRST),
+        Operation::Abort(FIRST),
+        Operation::Freeze(FIRST),
+        Operation::Thaw(FIRST),
+        Operation::Release(FIRST),
+        Operation::Abandon(7),
+        Operation::Purge(Slot(9)),
+    ];
+    let entries = operations.map(|operation| {
+        let transactions = vec![Transaction::single(operation.into())];
+        let entry = LogEntry { level: Level::TYPES, at: Timestamp(1), touches: Vec::new(), transactions };
+        assert_eq!(decode(&encode(&entry)).as_ref(), Ok(&entry));
+        encode(&entry)
+    });
+    let state = encode_shard_state(target.shard().unwrap());
+    assert_eq!(decode_shard_state(&state).as_ref(), Ok(&**target.shard().unwrap()));
+    let text: String = entries.iter().chain([&state]).map(|bytes| format!("{bytes:x}\n")).collect();
+    assert_eq!(text, include_str!("../../../tests/golden/shard.txt"), "the encoding is now:\n{text}");
+}

@@ -1,0 +1,52 @@
+//! Shards that are down, and moves that are interrupted.
+
+use super::rig::{add, at_rest, column, fill, pair, places, rebalance_slowly, shards};
+use crate::harness::eventually;
+use crate::harness::link::Link;
+
+/// Goal: without shard 0 the other shard serves its keys, also after a restart. Requests that need both fail as a
+/// whole and change nothing, and the outage costs the log one line.
+#[test]
+fn a_shard_serves_without_shard_0() {
+    let (places, [first, mut second]) = pair();
+    Link::to_node(&mut second).check(&[("SET {a}k here", "OK"), ("SET {b}k there", "OK")]);
+    assert!(second.client(&["compact"]).status.success());
+    first.kill();
+    second.kill();
+    let mut second = places[1].start(0);
+    let mut link = Link::to_node(&mut second);
+    let replies = link.calls(&["GET {b}k", "INCR {a}n", "SET {b}k lost", "GET {a}k"]);
+    assert_eq!([&replies[1], &replies[3]], ["1", "here"]);
+    for command in ["GET {b}k", "MGET {a}k {b}k", "DBSIZE", "FLUSHALL", "KEYS *"] {
+        link.check(&[(command, "-CLUSTERDOWN shard 0 ")]);
+    }
+    assert_eq!(link.load("return 1").len(), 40);
+    assert_eq!(shards(&second)["shards"][0]["state"], "down");
+
+    let _first = places[0].start(0);
+    eventually("shard 0 is back", || (link.call("MGET {a}k {b}k") == "[here there]").then_some(()));
+    second.wait_for("the shard is reachable again");
+    assert_eq!(second.said().matches("a shard is down").count(), 1);
+}
+
+/// Goal: a move goes on by itself after a restart of its source or its target. A key that was copied and then deleted
+/// does not come back.
+#[test]
+fn a_move_survives_restarts() {
+    for victim in [0, 1] {
+        let places = [places(1), places(1)];
+        let mut nodes = vec![places[0].start(0), places[1].start(0)];
+        let mut link = Link::to_node(&mut nodes[0]);
+        fill(&mut link, 1_000, 2_000);
+        add(&nodes[0], &places[1]);
+        rebalance_slowly(&nodes[0]);
+        let deletes: Vec<_> = (0..990).map(|n| format!("DEL key:{n}")).collect();
+        assert!(link.calls(&deletes).iter().all(|reply| reply == "1"));
+        nodes.remove(victim).kill();
+        nodes.insert(victim, places[victim].start(0));
+        let all = at_rest(&nodes[0]);
+        assert!(column(&all, "slots")[1] > 0, "{all}");
+        let mut link = Link::to_node(&mut nodes[1]);
+        eventually("both serve", || (link.call("DBSIZE") == "10").then_some(()));
+    }
+}
