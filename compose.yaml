@@ -84,6 +84,24 @@ x-settings: &settings
   # These seed a new cluster and have no effect on an existing one.
   KVORUM_STORE__MAX_BYTES: 512MiB
 
+# Shared by the nodes of the second shard. They lack the name `kvorum`, because clients must not reach a shard before it
+# is added. Prometheus finds them by the name `shard1`.
+x-shard-node: &shard-node
+  <<: *node
+  profiles: [shards]
+  networks:
+    default:
+      aliases: [shard1]
+
+x-shard-settings: &shard-settings
+  <<: *settings
+  # The shard copies the accounts of the first one. Until then it has no user, so no client can write to it.
+  KVORUM_AUTH__ADMIN_PASSWORD_FILE: ""
+  KVORUM_HTTP__ALLOWED_HOSTS: shard1,shard1-1,shard1-2,shard1-3
+  KVORUM_CLUSTER__SEEDS: shard1-1:7000,shard1-2:7000,shard1-3:7000
+  # The host cannot reach this port without docker/cluster-ports.yaml. Redis cluster clients then use the plain ports.
+  KVORUM_RESP__CLUSTER_LISTEN: ""
+
 services:
   # Generates the cluster secret and the admin password. Both persist in the volume.
   secret:
@@ -143,6 +161,63 @@ services:
       KVORUM_RESP_ADVERTISE: ${KVORUM_REDIS_PORT_5:+127.0.0.1:}${KVORUM_REDIS_PORT_5-127.0.0.1:6385}
     ports: ["127.0.0.1:${KVORUM_PORT_5-8085}:8080", "127.0.0.1:${KVORUM_REDIS_PORT_5-6385}:6379"]
     volumes: ["data-5:/data", "secrets:/secrets:ro"]
+
+  # The second shard: a cluster of its own with the same secret.
+  shard1-1:
+    <<: *shard-node
+    environment:
+      <<: *shard-settings
+      KVORUM_PEER__ADVERTISE: shard1-1:7000
+    volumes: ["shard1-data-1:/data", "secrets:/secrets:ro"]
+
+  shard1-2:
+    <<: *shard-node
+    environment:
+      <<: *shard-settings
+      KVORUM_PEER__ADVERTISE: shard1-2:7000
+    volumes: ["shard1-data-2:/data", "secrets:/secrets:ro"]
+
+  shard1-3:
+    <<: *shard-node
+    environment:
+      <<: *shard-settings
+      KVORUM_PEER__ADVERTISE: shard1-3:7000
+    volumes: ["shard1-data-3:/data", "secrets:/secrets:ro"]
+
+  # Adds that cluster as shard 1, through the first node's admin socket. Adding it again changes nothing.
+  shard-add:
+    <<: *once
+    profiles: [shards]
+    command: shard add shard1-1:7000 --yes --data-dir /node
+    depends_on:
+      kvorum-1: {condition: service_healthy}
+      kvorum-2: {condition: service_healthy}
+      kvorum-3: {condition: service_healthy}
+      shard1-1: {condition: service_healthy}
+      shard1-2: {condition: service_healthy}
+      shard1-3: {condition: service_healthy}
+    volumes: ["data-1:/node:ro"]
+
+  shard-rebalance:
+    <<: *once
+    profiles: [shards]
+    command: shard rebalance --data-dir /node
+    depends_on:
+      shard-add:
+        condition: service_completed_successfully
+    volumes: ["data-1:/node:ro"]
+
+  # Idles. `up --wait` waits for a one-shot service only if a running service depends on it, and fails otherwise.
+  shards-ready:
+    <<: *once
+    profiles: [shards]
+    command: [maintenance]
+    depends_on:
+      shard-rebalance:
+        condition: service_completed_successfully
+    healthcheck:
+      test: [CMD, /usr/local/bin/kvorum, --version]
+      interval: 5s
 
   # Creates the load generator's token, limited to keys that start with `load:`. It uses the first node's admin socket,
   # which needs no login.
@@ -268,4 +343,7 @@ volumes:
   load:
   metrics:
   secrets:
+  shard1-data-1:
+  shard1-data-2:
+  shard1-data-3:
   traces:

@@ -32,7 +32,7 @@ services:
       - generate
       - certificates
       - /secrets
-      - --host=localhost,127.0.0.1,kvorum,kvorum-1,kvorum-2,kvorum-3,kvorum-4,kvorum-5
+      - --host=localhost,127.0.0.1,kvorum,kvorum-1,kvorum-2,kvorum-3,kvorum-4,kvorum-5,shard1,shard1-1,shard1-2,shard1-3
     network_mode: none
     read_only: true
     cap_drop: [ALL]
@@ -48,6 +48,9 @@ services:
   kvorum-3: *tls
   kvorum-4: *tls
   kvorum-5: *tls
+  shard1-1: *tls
+  shard1-2: *tls
+  shard1-3: *tls
 
   load:
     depends_on:

@@ -14,6 +14,11 @@ scrape_configs:
         type: A
         port: 9100
         refresh_interval: 5s
+      # The nodes of the profile `shards`.
+      - names: [shard1]
+        type: A
+        port: 9100
+        refresh_interval: 5s
     # A container's address changes from one `up` to the next. Series named by it would exist twice for five minutes.
     metric_relabel_configs:
       - source_labels: [node]

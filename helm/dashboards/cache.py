@@ -1,4 +1,4 @@
-"""What the keys do: hits, memory, expiry and eviction. All nodes hold the same keys, so this is about the cluster."""
+"""What the keys do: hits, memory, expiry and eviction. All nodes of a shard hold the same keys, so this is about one shard."""
 
 from panels import GOOD, NOTICE, PLAIN, WARNING, board, graph, name_tile, slow_traces, tile
 

@@ -1,12 +1,65 @@
 """The first dashboard to open: is the cluster well, and what does it do?"""
 
 from panels import BAD, GOOD, NOTICE, PLAIN, WARNING, board, graph, name_tile, roles, rows, slow_traces, tile, timeline
+from grafana_foundation_sdk.builders.dashboard import DashboardLink
 from grafana_foundation_sdk.models.dashboard import ValueMap, ValueMappingResult
 
 FAILED = 'outcome=~"internal|no-leader|out-of-disk|out-of-memory|overloaded|timeout-unknown-outcome|unavailable"'
 
 READY = [ValueMap(options={"0": ValueMappingResult(text="no", color=BAD), "1": ValueMappingResult(text="yes", color=GOOD)})]
 FIRES = [ValueMap(options={"1": ValueMappingResult(text="Firing", color=BAD)})]
+UP = [ValueMap(options={"0": ValueMappingResult(text="Down", color=BAD), "1": ValueMappingResult(text="Up", color=GOOD)})]
+
+TO_SHARD = "/d/kvorum-overview?${datasource:queryparam}&var-cluster=${__field.labels.kvorum_cluster}&${__url_time_range}"
+
+
+def shard_tile(title, description, metric, unit="none", limits=(PLAIN,)):
+    return tile(title, description, f"max({metric}{{cluster}})", unit, limits, none="no shards", line=False)
+
+
+def by_shard(title, description, aggregation, series, unit):
+    """A line for each shard in the namespace of the chosen cluster: no label is common to the shards of a cluster."""
+    expression = f"{aggregation} by (kvorum_cluster, shard) ({series} and on (namespace) kvorum_shard_id{{cluster}})"
+    panel = graph(title, f"{description} Click a line to open its shard.", {"shard {{shard}}": expression}, unit)
+    return panel.data_links([DashboardLink("Open this shard").url(TO_SHARD)])
+
+
+def shards():
+    """The row that shows all shards. Every other panel shows the chosen cluster, which is one shard."""
+    return [
+        shard_tile("Shard", "ID of the shard that the other rows show.", "kvorum_shard_id"),
+        shard_tile("Shards", "Number of shards.", "kvorum_shards"),
+        shard_tile("Detached", "1 if this shard waits to be readmitted.", "kvorum_shard_detached", limits=(GOOD, (1, BAD))),
+        shard_tile("Moves", "Running and planned moves of hash slots.", "kvorum_shard_moves_pending"),
+        shard_tile("Left to move", "Bytes that the moves still have to copy.", "kvorum_shard_move_remaining_bytes", "bytes"),
+        shard_tile(
+            "Plan failed", "1 if the last rebalance or drain ended early.", "kvorum_shard_move_failed", limits=(GOOD, (1, WARNING))
+        ),
+        by_shard("Keys by shard", "Keys in each shard.", "max", 'kvorum_keys{shard!=""}', "short"),
+        by_shard("Memory by shard", "Accounted bytes in each shard.", "max", 'kvorum_store_bytes{shard!=""}', "bytes"),
+        by_shard("Hash slots by shard", "Hash slots of each shard, out of 16,384.", "max", "kvorum_shard_slots", "none"),
+        timeline(
+            "Other shards",
+            "Whether a node of this shard reaches a leader in each other shard.",
+            "max by (peer_shard) (kvorum_shard_up{cluster})",
+            "shard {{peer_shard}}",
+            UP,
+            width=8,
+        ),
+        by_shard(
+            "Requests to other shards",
+            "Requests per second that each shard sends to others.",
+            "sum",
+            "rate(kvorum_shard_requests_total[$rate])",
+            "ops",
+        ),
+        graph(
+            "Cross-slot requests",
+            "Atomic requests per second with keys in several hash slots. They fail once there is a second shard.",
+            {"cross-slot": "sum(rate(kvorum_cross_slot_requests_total{cluster}[$rate]))"},
+            "ops",
+        ),
+    ]
 
 
 def dashboard():
@@ -104,7 +157,7 @@ def dashboard():
     keys = [
         graph(
             "Store memory",
-            "Accounted bytes of keys and values. All nodes hold the same keys.",
+            "Accounted bytes of keys and values. All nodes of a shard hold the same keys.",
             {"in use": "max(kvorum_store_bytes{cluster})", "limit": "max(kvorum_store_limit_bytes{cluster}) > 0"},
             "bytes",
         ),
@@ -138,5 +191,6 @@ def dashboard():
             height=6,
         )
     ]
-    sections = [(None, health), ("Requests", requests), ("Nodes", nodes), ("Keys", keys), ("Alerts", alerts)]
+    sections = [(None, health), ("Requests", requests), ("Nodes", nodes), ("Keys", keys)]
+    sections += [("Shards", shards()), ("Alerts", alerts)]
     return board("kvorum-overview", "Overview", "Cluster health, traffic and alerts.", sections, nodes=False)

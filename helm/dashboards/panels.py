@@ -241,7 +241,7 @@ class LeaderChanges:
             "enable": True,
             "hide": False,
             "iconColor": "purple",
-            "expr": expand(named(f"{leads} == 1 unless max_over_time({leads}[1m] offset 1m) == 1")),
+            "expr": expand(named(f"{leads} == 1 unless on (node) max_over_time({leads}[1m] offset 1m) == 1")),
             "step": "60s",
             "titleFormat": "{{name}} (node {{node}}) leads",
             "textFormat": "",
@@ -258,6 +258,7 @@ def variables(nodes):
     yield (
         dashboard.QueryVariable("cluster")
         .label("Cluster")
+        .description("Each shard is a cluster of its own. The row Shards of the overview links to all of them.")
         .datasource(METRICS)
         .query("label_values(kvorum_uptime_seconds, kvorum_cluster)")
         .refresh(loaded)

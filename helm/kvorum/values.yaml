@@ -1,8 +1,22 @@
 # Chart values. `tests/deployment/run write` generates the table in README.md and values.schema.json from this file.
 # The comment above a key is its description. A `# @schema` line adds to its schema.
 
-# Number of voting nodes; must be odd. 0 stops all nodes and keeps their volumes
+# Number of voting nodes in each shard; must be odd. 0 stops all nodes and keeps their volumes
 replicaCount: 3
+
+# Number of shards. Raising it adds shards and rebalances the keys; lowering it drains the highest shards first
+# @schema {"minimum": 1, "maximum": 256}
+shards: 1
+
+resharding:
+  # Rebalance the shards after each install, upgrade and rollback. Otherwise a new shard stays empty
+  rebalance: true
+  # Maximum bytes per second that a rebalance or a drain moves, such as `20MiB`; at least `64KiB`. 0: no limit
+  # @schema {"type": ["string", "integer"]}
+  rate: 0
+  # Maximum run time of the jobs that rebalance and drain, in seconds. Helm's `--timeout` also limits the wait
+  # @schema {"minimum": 1}
+  deadlineSeconds: 3600
 
 image:
   # Image registry; empty: the container runtime's default
@@ -35,10 +49,10 @@ commonLabels: {}
 commonAnnotations: {}
 
 store:
-  # Maximum accounted bytes of keys and values, such as `512MiB`; every node holds all keys. 0: no limit
+  # Maximum accounted bytes of keys and values in each shard, such as `512MiB`. 0: no limit
   # @schema {"type": ["string", "integer"]}
   maxBytes: 512MiB
-  # Maximum number of keys; 0: no limit
+  # Maximum number of keys in each shard; 0: no limit
   # @schema {"minimum": 0}
   maxKeys: 0
   # Eviction policy at the limit
@@ -70,7 +84,7 @@ tls:
     # Enable TLS between nodes
     enabled: false
     # Secret with `tls.crt`, `tls.key` and `ca.crt`. The certificate must be valid for
-    # `*.<name>-headless.<namespace>.svc.<clusterDomain>`
+    # `*.<name>-headless.<namespace>.svc.<clusterDomain>`, and for `*.<name>-shard-<id>-headless...` of each further shard
     existingSecret: ""
     # Secret with a separate CA bundle in `ca.crt`; during a CA rotation, the old and the new CA
     authoritiesSecret: ""
@@ -86,6 +100,9 @@ resp:
   # Node address advertised to Redis cluster clients, such as `$(POD_NAME).kv.example.com:6379`; empty: the pod's DNS name
   # @schema {"pattern": "^(|.+:.+)$"}
   advertise: ""
+  # The same for the port 16379, which these clients use once there are several shards
+  # @schema {"pattern": "^(|.+:.+)$"}
+  clusterAdvertise: ""
 
 http:
   # Extra names allowed in the `Host` header. The Service, Ingress and HTTPRoute names are always allowed
@@ -122,6 +139,9 @@ service:
   # Type of the client Service
   # @schema {"enum": ["ClusterIP", "NodePort", "LoadBalancer"]}
   type: ClusterIP
+  # Number of shards, from shard 0 up, whose nodes are behind the client Service. Raise it only after `shards`
+  # @schema {"minimum": 1}
+  shards: 1
   # Annotations for the client Services
   annotations: {}
   ports:
@@ -142,14 +162,14 @@ service:
   # Extra fields of the Service spec, such as `{loadBalancerClass: ...}`
   spec: {}
   leader:
-    # Create the Service `<name>-leader`, which selects only the leader. Allows the nodes to label their pods
+    # Create the Service `<name>-leader`, which selects only the leader of shard 0. Allows the nodes to label their pods
     enabled: false
   read:
     # Create the Service `<name>-read`, which selects the read replicas, or all nodes if there are none
     enabled: false
 
 readReplicas:
-  # Run read replicas: nodes that hold all keys and never vote
+  # Run read replicas: nodes that hold all keys of shard 0 and never vote
   enabled: false
   # Number of read replicas
   # @schema {"minimum": 0}

@@ -13,6 +13,9 @@ use crate::image;
 /// Expressions without data here, because members speak without TLS.
 const NEED_TLS: &str = "kvorum_tls_certificate_expiry_timestamp_seconds";
 
+/// Expressions without data here, because there is one shard. shards.py asks for them.
+const NEED_SHARDS: &str = "kvorum_shard";
+
 /// Longest time until every expression has had data. The slowest is an alert that needs four changes of the leader.
 const PATIENCE: Duration = Duration::from_secs(180);
 
@@ -166,6 +169,7 @@ fn every_panel_shows_true_figures() {
     let mut waiting = asked_by_dashboards(&id);
     assert!(waiting.len() > 50, "the dashboards are read");
     waiting.retain(|asked| !asked.expression.contains(NEED_TLS));
+    waiting.retain(|asked| !asked.expression.contains(NEED_SHARDS));
     cluster.inside(NODES[0], &["cluster", "settings", "--max-keys", MAX_KEYS]).expect("a lower limit");
     let deadline = Instant::now() + PATIENCE;
     for round in 0.. {

@@ -1,4 +1,4 @@
-"""As much of an API server as Helm needs for `--dry-run=server`: an empty namespace.
+"""As much of an API server as Helm needs for `--dry-run=server`: a namespace with given ConfigMaps.
 
 Templates that look at the cluster find nothing without one, and then refuse to generate secrets.
 """
@@ -42,12 +42,13 @@ def answers():
 
 
 @contextlib.contextmanager
-def empty_namespace(namespace):
+def namespace_with(namespace, config_maps=()):
     """The text of a kubeconfig for the server."""
     known = answers()
     # Every namespace has it.
-    name = "kube-root-ca.crt"
-    known[f"/api/v1/namespaces/{namespace}/configmaps/{name}"] = {"kind": "ConfigMap", "apiVersion": "v1", "metadata": {"name": name}}
+    root = {"kind": "ConfigMap", "apiVersion": "v1", "metadata": {"name": "kube-root-ca.crt"}}
+    for config_map in (root, *config_maps):
+        known[f"/api/v1/namespaces/{namespace}/configmaps/{config_map['metadata']['name']}"] = config_map
 
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):

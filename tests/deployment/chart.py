@@ -76,6 +76,14 @@ def containers_of(pod):
     return pod["spec"].get("initContainers", []) + pod["spec"]["containers"]
 
 
+def selects(selector, pod):
+    """Whether a label selector matches a pod. The chart uses no operator but `In`."""
+    labels = pod["metadata"]["labels"]
+    terms = selector.get("matchExpressions", [])
+    is_in = all(term["operator"] == "In" and labels.get(term["key"]) in term["values"] for term in terms)
+    return is_in and selector.get("matchLabels", {}).items() <= labels.items()
+
+
 def check_schemas(objects):
     for (kind, name), thing in objects.items():
         group = thing["apiVersion"].rpartition("/")[0]
@@ -127,10 +135,11 @@ def check_names(objects):
             selectors = [{key: value for key, value in thing["spec"]["selector"].items() if key != "kvorum-leader"}]
         if kind in ("StatefulSet", "PodDisruptionBudget"):
             selectors = [thing["spec"]["selector"]["matchLabels"]]
+        selectors = [{"matchLabels": selector} for selector in selectors]
         if kind == "NetworkPolicy":
-            selectors = [thing["spec"]["podSelector"]["matchLabels"]]
+            selectors = [thing["spec"]["podSelector"]]
         for selector in selectors:
-            found = [of for of, pod in pods if selector.items() <= pod["metadata"]["labels"].items()]
+            found = [of for of, pod in pods if selects(selector, pod)]
             if not found or set(found) - {of for (of_kind, of) in objects if of_kind == "StatefulSet"}:
                 yield f"{kind} {name}: selects {found or 'nothing'}"
         if kind == "StatefulSet" and ("Service", thing["spec"]["serviceName"]) not in volumes:
@@ -151,7 +160,8 @@ def check_mounts(objects):
                 yield f"{name}: {container['name']} mounts {set(mounts) - volumes}, which is no volume"
             files = [variable["value"] for variable in container.get("env", []) if variable["name"] == "KVORUM_CA"]
             if container["name"] == "kvorum":
-                text = next(thing["data"]["kvorum.toml"] for thing in objects.values() if "kvorum.toml" in (thing.get("data") or {}))
+                config = next(volume["configMap"]["name"] for volume in pod["spec"]["volumes"] if volume["name"] == "config")
+                text = objects["ConfigMap", config]["data"]["kvorum.toml"]
                 files += re.findall(r'"(/secrets/[^"]+)"', text)
             for file in files:
                 if not any(file.startswith(f"{path}/") for path in mounts.values()):
@@ -190,7 +200,7 @@ def check_scaling():
 def check_generated_secrets():
     """An installation without any values generates its secrets. The release itself must not hold them: a rollback applies
     the objects of an older version of the release, and would bring back a secret that was exchanged since."""
-    with api_server.empty_namespace(NAMESPACE) as kubeconfig, tempfile.NamedTemporaryFile("w") as file:
+    with api_server.namespace_with(NAMESPACE) as kubeconfig, tempfile.NamedTemporaryFile("w") as file:
         print(kubeconfig, file=file, flush=True)
         flags = ["--dry-run=server", "--output=json", "--kubeconfig", file.name]
         manifest = json.loads(helm("install", "kvorum", CHART, *flags, values={}))["manifest"]

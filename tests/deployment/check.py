@@ -24,8 +24,8 @@ DASHBOARDS = ROOT / "helm/kvorum/files/dashboards"
 RULES = ROOT / "helm/kvorum/files/rules.yaml"
 CASES = pathlib.Path(__file__).parent.glob("*_test.yaml")
 
-# On every series. Prometheus adds the namespace on Kubernetes.
-OWN_LABELS = {"kvorum_cluster", "namespace", "node"}
+# On every series. Prometheus adds the namespace on Kubernetes, and a node adds the shard once there are several.
+OWN_LABELS = {"kvorum_cluster", "namespace", "node", "shard"}
 
 # Grafana's variables, and something that they may stand for.
 VARIABLES = {"$__rate_interval": "1m", "$__range": "30m", "$cluster": "c", "$node": ".*"}

@@ -33,3 +33,13 @@ tests:
     alert_rule_test:
       - alertname: KvorumBackupTooOld
         eval_time: 60h
+
+  - name: 'KvorumBackupTooOld is silent: backups go on after a second shard came, and one went through that shard'
+    interval: 1h
+    input_series:
+      - {series: 'kvorum_backup_last_success_timestamp_seconds{kvorum_cluster="a",node="1"}', values: 3600x5}
+      - {series: 'kvorum_backup_last_success_timestamp_seconds{kvorum_cluster="a",shard="0",node="1"}', values: _x50 176400x20}
+      - {series: 'kvorum_backup_last_success_timestamp_seconds{kvorum_cluster="b",shard="1",node="1"}', values: _x6 21600x70}
+    alert_rule_test:
+      - alertname: KvorumBackupTooOld
+        eval_time: 60h

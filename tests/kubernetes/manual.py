@@ -50,7 +50,15 @@ class Manual:
 
 
 def blocks_of(page):
-    return re.findall(r"```sh\n(.*?)```", (PAGES / page).read_text(), re.DOTALL)
+    return blocks_in((PAGES / page).read_text())
+
+
+def shard_blocks():
+    return blocks_in((PAGES / "kubernetes.md").read_text().split("\n## Shards\n")[1].split("\n## ")[0])
+
+
+def blocks_in(text):
+    return re.findall(r"```sh\n(.*?)```", text, re.DOTALL)
 
 
 def commands_of(notes):

@@ -6,7 +6,7 @@ import re
 import pytest
 
 from cluster import Release, eventually, recycle_volumes
-from manual import Manual, commands_of
+from manual import Manual, commands_of, shard_blocks
 
 pytestmark = pytest.mark.short
 
@@ -118,5 +118,6 @@ def test_gitops(manual, release):
 
 
 def test_no_command_is_left_out(manual):
-    """Goal: a new block in the manual needs a test here. Only the image is provided from outside."""
-    assert [block for block in manual.unused if not block.startswith("docker build")] == []
+    """Goal: a new block in the manual needs a test here or in test_shards.py. Only the image comes from outside."""
+    unused = manual.unused - set(shard_blocks())
+    assert [block for block in unused if not block.startswith("docker build")] == []

@@ -1,7 +1,8 @@
 # Prometheus rules: recording rules and alerts. compose.yaml and the Helm chart load this file as it is.
 #
-# The rules use no label but `kvorum_cluster`, `node` and those of the metric, so they work with every way of scraping.
-# They keep `namespace` where Prometheus adds it.
+# The rules use only labels that the nodes set, so they work with every way of scraping. They keep `namespace` where
+# Prometheus adds it. Each shard has its own `kvorum_cluster`, so every rule applies to one shard. A cluster gets the
+# label `shard` with its second shard: a rule that looks far back must not group by it.
 # Each alert has a section of its name in src/docs/runbooks.md. tests/deployment/rules_test.yaml holds a case for each
 # that fires and one that does not.
 
@@ -9,12 +10,12 @@ groups:
   - name: kvorum-figures
     rules:
       - record: kvorum_cluster:kvorum_commands:rate5m
-        expr: sum by (namespace, kvorum_cluster) (rate(kvorum_commands_total[5m]))
+        expr: sum by (namespace, kvorum_cluster, shard) (rate(kvorum_commands_total[5m]))
 
       # Commands that failed for a reason on the side of the cluster. A wrong request or a missing key is not one.
       - record: kvorum_cluster:kvorum_commands_failed:rate5m
         expr: >-
-          sum by (namespace, kvorum_cluster) (rate(kvorum_commands_total{
+          sum by (namespace, kvorum_cluster, shard) (rate(kvorum_commands_total{
             outcome=~"internal|no-leader|out-of-disk|out-of-memory|overloaded|timeout-unknown-outcome|unavailable"
           }[5m]))
           or 0 * kvorum_cluster:kvorum_commands:rate5m
@@ -22,18 +23,18 @@ groups:
       - record: kvorum_cluster_protocol:kvorum_command_duration_seconds:p99_rate5m
         expr: >-
           histogram_quantile(0.99,
-            sum by (namespace, kvorum_cluster, protocol, le) (rate(kvorum_command_duration_seconds_bucket[5m])))
+            sum by (namespace, kvorum_cluster, shard, protocol, le) (rate(kvorum_command_duration_seconds_bucket[5m])))
 
       - record: kvorum_cluster:kvorum_hits:ratio_rate5m
         expr: >-
-          sum by (namespace, kvorum_cluster) (rate(kvorum_hits_total[5m]))
-          / (sum by (namespace, kvorum_cluster) (rate(kvorum_hits_total[5m]))
-          + sum by (namespace, kvorum_cluster) (rate(kvorum_misses_total[5m])))
+          sum by (namespace, kvorum_cluster, shard) (rate(kvorum_hits_total[5m]))
+          / (sum by (namespace, kvorum_cluster, shard) (rate(kvorum_hits_total[5m]))
+          + sum by (namespace, kvorum_cluster, shard) (rate(kvorum_misses_total[5m])))
 
       - record: kvorum_cluster_node:kvorum_wal_fsync_duration_seconds:p99_rate5m
         expr: >-
           histogram_quantile(0.99,
-            sum by (namespace, kvorum_cluster, node, le) (rate(kvorum_wal_fsync_duration_seconds_bucket[5m])))
+            sum by (namespace, kvorum_cluster, shard, node, le) (rate(kvorum_wal_fsync_duration_seconds_bucket[5m])))
 
       # The name of each member without domain and port, for the summaries of alerts.
       - record: kvorum_cluster_node:name:info
@@ -44,19 +45,19 @@ groups:
       # The leader knows best which voters answer.
       - record: kvorum_cluster:kvorum_raft_voters_unreachable:max
         expr: >-
-          max by (namespace, kvorum_cluster) (
+          max by (namespace, kvorum_cluster, shard) (
             (kvorum_raft_voters - kvorum_raft_voters_reachable) and kvorum_raft_is_leader == 1)
 
       # How many more voters may fail before writes stop.
       - record: kvorum_cluster:kvorum_raft_failures_tolerated:min
         expr: >-
-          min by (namespace, kvorum_cluster) (
+          min by (namespace, kvorum_cluster, shard) (
             (kvorum_raft_voters_reachable - floor(kvorum_raft_voters / 2) - 1) and kvorum_raft_is_leader == 1)
 
   - name: kvorum-cluster
     rules:
       - alert: KvorumNoLeader
-        expr: max by (namespace, kvorum_cluster) (kvorum_raft_has_leader) == 0
+        expr: max by (namespace, kvorum_cluster, shard) (kvorum_raft_has_leader) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -76,7 +77,7 @@ groups:
       - alert: KvorumNoFailureTolerated
         expr: >-
           kvorum_cluster:kvorum_raft_failures_tolerated:min < 1
-          and on (kvorum_cluster) max by (namespace, kvorum_cluster) (kvorum_raft_voters) > 2
+          and on (kvorum_cluster) max by (namespace, kvorum_cluster, shard) (kvorum_raft_voters) > 2
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -84,13 +85,15 @@ groups:
           description: Writes stop if one more voter fails.
           runbook: src/docs/runbooks.md#kvorumnofailuretolerated
 
-      # The second half finds a cluster of which no node delivers metrics any more, for an hour.
+      # The second half finds a cluster of which no node delivers metrics any more, for an hour. A shard without
+      # hash slots was stopped on purpose.
       - alert: KvorumMetricsMissing
         expr: >-
-          max by (namespace, kvorum_cluster) (kvorum_raft_voters)
-          > count by (namespace, kvorum_cluster) (kvorum_uptime_seconds)
+          max by (namespace, kvorum_cluster, shard) (kvorum_raft_voters)
+          > count by (namespace, kvorum_cluster, shard) (kvorum_uptime_seconds)
           or max by (namespace, kvorum_cluster) (last_over_time(kvorum_raft_voters[1h]))
           unless on (kvorum_cluster) kvorum_uptime_seconds
+          unless on (kvorum_cluster) max by (kvorum_cluster) (last_over_time(kvorum_shard_slots[1h])) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -99,7 +102,7 @@ groups:
           runbook: src/docs/runbooks.md#kvorummetricsmissing
 
       - alert: KvorumFrequentElections
-        expr: max by (namespace, kvorum_cluster) (increase(kvorum_raft_leader_changes_total[15m])) > 3
+        expr: max by (namespace, kvorum_cluster, shard) (increase(kvorum_raft_leader_changes_total[15m])) > 3
         labels: {severity: warning}
         annotations:
           summary: Cluster {{ $labels.kvorum_cluster }} has frequent leader changes
@@ -109,7 +112,7 @@ groups:
       # The lag of a member that is down has an alert already.
       - alert: KvorumFollowerLags
         expr: >-
-          max by (namespace, kvorum_cluster, peer) (kvorum_raft_peer_lag_entries) > 10000
+          max by (namespace, kvorum_cluster, shard, peer) (kvorum_raft_peer_lag_entries) > 10000
           unless on (kvorum_cluster) kvorum_cluster:kvorum_raft_voters_unreachable:max > 0
         for: 10m
         labels: {severity: warning}
@@ -123,7 +126,7 @@ groups:
           runbook: src/docs/runbooks.md#kvorumfollowerlags
 
       - alert: KvorumStateMismatch
-        expr: max by (namespace, kvorum_cluster, node) (kvorum_raft_state_hash_mismatches_total) > 0
+        expr: max by (namespace, kvorum_cluster, shard, node) (kvorum_raft_state_hash_mismatches_total) > 0
         labels: {severity: critical}
         annotations:
           summary: >-
@@ -143,6 +146,50 @@ groups:
           description: These are server-side errors. Invalid requests and missing keys do not count.
           runbook: src/docs/runbooks.md#kvorumerrors
 
+  - name: kvorum-shards
+    rules:
+      # The other shards report it, so the alert also fires when no node of the shard is scraped.
+      - alert: KvorumShardDown
+        expr: max by (namespace, kvorum_cluster, shard, peer_shard) (kvorum_shard_up) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Shard {{ $labels.peer_shard }} is down
+          description: No node of shard {{ $labels.shard }} reaches a leader in it. Requests for its keys fail.
+          runbook: src/docs/runbooks.md#kvorumsharddown
+
+      - alert: KvorumShardDetached
+        expr: max by (namespace, kvorum_cluster, shard) (kvorum_shard_detached) == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Shard {{ $labels.shard }} is waiting to be readmitted
+          description: It was restored or recovered, and serves no keys.
+          runbook: src/docs/runbooks.md#kvorumsharddetached
+
+      # Every shard reports all moves. Shard 0 holds the plan.
+      - alert: KvorumShardMoveFailed
+        expr: max by (namespace, kvorum_cluster, shard) (kvorum_shard_move_failed{shard="0"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A rebalance or drain of cluster {{ $labels.kvorum_cluster }} ended early
+          description: It failed or was cancelled. All keys are served, but the shards may be uneven.
+          runbook: src/docs/runbooks.md#kvorumshardmovefailed
+
+      # A move that keeps starting again changes the remaining bytes too, so only a new minimum counts as progress.
+      - alert: KvorumShardMoveStalled
+        expr: >-
+          min by (namespace, kvorum_cluster, shard) (min_over_time(kvorum_shard_move_remaining_bytes{shard="0"}[10m]))
+          >= min by (namespace, kvorum_cluster, shard) (
+            min_over_time(kvorum_shard_move_remaining_bytes{shard="0"}[10m] offset 10m))
+          and min by (namespace, kvorum_cluster, shard) (min_over_time(kvorum_shard_moves_pending[20m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Moves of hash slots in cluster {{ $labels.kvorum_cluster }} make no progress
+          description: '{{ $value | humanize1024 }}B are left to copy, and no less than 10 minutes ago.'
+          runbook: src/docs/runbooks.md#kvorumshardmovestalled
+
   - name: kvorum-node
     rules:
       - alert: KvorumSlowDisk
@@ -159,7 +206,7 @@ groups:
           runbook: src/docs/runbooks.md#kvorumslowdisk
 
       - alert: KvorumDiskNearlyFull
-        expr: min by (namespace, kvorum_cluster, node) (kvorum_disk_free_bytes / kvorum_disk_size_bytes) < 0.1
+        expr: min by (namespace, kvorum_cluster, shard, node) (kvorum_disk_free_bytes / kvorum_disk_size_bytes) < 0.1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -174,7 +221,7 @@ groups:
       # Where keys are evicted, a full store is the normal state.
       - alert: KvorumMemoryNearlyFull
         expr: >-
-          max by (namespace, kvorum_cluster) (kvorum_store_bytes / (kvorum_store_limit_bytes > 0)) > 0.9
+          max by (namespace, kvorum_cluster, shard) (kvorum_store_bytes / (kvorum_store_limit_bytes > 0)) > 0.9
           and on (kvorum_cluster) kvorum_eviction_policy_info{policy="noeviction"} == 1
         for: 5m
         labels: {severity: warning}
@@ -184,7 +231,7 @@ groups:
           runbook: src/docs/runbooks.md#kvorummemorynearlyfull
 
       - alert: KvorumClockOffset
-        expr: max by (namespace, kvorum_cluster, node) (abs(kvorum_clock_offset_seconds)) > 1
+        expr: max by (namespace, kvorum_cluster, shard, node) (abs(kvorum_clock_offset_seconds)) > 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -197,7 +244,7 @@ groups:
           runbook: src/docs/runbooks.md#kvorumclockoffset
 
       - alert: KvorumFailedLogins
-        expr: sum by (namespace, kvorum_cluster) (increase(kvorum_logins_total{outcome="failed"}[10m])) > 30
+        expr: sum by (namespace, kvorum_cluster, shard) (increase(kvorum_logins_total{outcome="failed"}[10m])) > 30
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -206,7 +253,7 @@ groups:
           runbook: src/docs/runbooks.md#kvorumfailedlogins
 
       - alert: KvorumLoginsThrottled
-        expr: sum by (namespace, kvorum_cluster) (increase(kvorum_logins_total{outcome="throttled"}[10m])) > 0
+        expr: sum by (namespace, kvorum_cluster, shard) (increase(kvorum_logins_total{outcome="throttled"}[10m])) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -219,7 +266,8 @@ groups:
     rules:
       - alert: KvorumCertificateExpires
         expr: >-
-          min by (namespace, kvorum_cluster, node) (kvorum_tls_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+          min by (namespace, kvorum_cluster, shard, node) (kvorum_tls_certificate_expiry_timestamp_seconds)
+          - time() < 14 * 86400
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -232,10 +280,11 @@ groups:
           runbook: src/docs/runbooks.md#kvorumcertificateexpires
 
       # A node forgets its last backup when it restarts, so the last week counts. A cluster without a backup is left alone.
+      # A backup covers all shards, so only those taken through shard 0 count.
       - alert: KvorumBackupTooOld
         expr: >-
           time() - max by (namespace, kvorum_cluster) (
-            max_over_time(kvorum_backup_last_success_timestamp_seconds[7d]) > 0) > 2 * 86400
+            max_over_time(kvorum_backup_last_success_timestamp_seconds{shard=~"|0"}[7d]) > 0) > 2 * 86400
         for: 15m
         labels: {severity: warning}
         annotations:

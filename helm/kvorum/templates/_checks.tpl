@@ -56,13 +56,31 @@
 {{- end -}}
 {{- if and $values.ingress.enabled (not $values.ingress.hosts) }}{{ fail "ingress.enabled: set ingress.hosts" }}{{ end -}}
 {{- if and $values.httpRoute.enabled (not $values.httpRoute.parentRefs) }}{{ fail "httpRoute.enabled: set httpRoute.parentRefs" }}{{ end -}}
+{{- include "kvorum.checkShards" . -}}
 {{- include "kvorum.checkOverrides" . -}}
 {{- include "kvorum.checkMemory" . -}}
 {{- include "kvorum.checkConfig" . -}}
 {{- end -}}
 
+{{- define "kvorum.checkShards" -}}
+{{- $shards := include "kvorum.shards" . | int -}}
+{{- $serving := include "kvorum.servingShards" . | int -}}
+{{- $installed := include "kvorum.installedShards" . | int -}}
+{{- if gt $serving $shards -}}
+{{- fail (printf "service.shards is %d: set at most %d, the value of shards" $serving $shards) -}}
+{{- end -}}
+{{- if and (gt $serving $installed) (include "kvorum.hasCluster" .) -}}
+{{- fail (printf "service.shards is %d: set %d now and raise it in a later upgrade, because clients must not reach a shard before it is added" $serving $installed) -}}
+{{- end -}}
+{{- if and (lt $shards $installed) (not (include "kvorum.isRunning" .)) -}}
+{{- fail (printf "shards is %d: set %d while replicaCount is 0 or maintenance.pods is set, because only running shards can be drained" $shards $installed) -}}
+{{- end -}}
+{{- $rate := include "kvorum.moveRate" . | int64 -}}
+{{- if and (gt $rate 0) (lt $rate 65536) }}{{ fail "resharding.rate: set at least 64KiB, or 0 for no limit" }}{{ end -}}
+{{- end -}}
+
 {{/*
-Every node holds all keys. With too little memory all nodes are killed at the same time, and again when they read their logs.
+Every node holds all keys of its shard. With too little memory all nodes are killed at the same time, and again when they read their logs.
 Beside its keys, a node needs memory for the side buffer of a snapshot, recent log entries, buffers for the other members,
 and the process itself.
 */}}
@@ -81,7 +99,7 @@ and the process itself.
 
 {{/* Refuses an override without a matching object, because it would have no effect. */}}
 {{- define "kvorum.checkOverrides" -}}
-{{- $names := list "account" "adminSecret" "alerts" "autoscaler" "backendTLSPolicy" "backup" "backupClaim" "bindingSecret" "clientCertificate" "clusterSecret" "configMap" "headlessService" "httpRoute" "ingress" "leaderService" "monitor" "networkPolicy" "peerCertificate" "podDisruptionBudget" "readReplicas" "readService" "restore" "restoreClaim" "role" "roleBinding" "service" "settingsJob" "statefulSet" "test" -}}
+{{- $names := list "account" "adminSecret" "alerts" "autoscaler" "backendTLSPolicy" "backup" "backupClaim" "bindingSecret" "clientCertificate" "clusterSecret" "configMap" "drainJob" "headlessService" "httpRoute" "ingress" "leaderService" "monitor" "networkPolicy" "peerCertificate" "podDisruptionBudget" "readReplicas" "readService" "restore" "restoreClaim" "role" "roleBinding" "rollbackGuard" "service" "settingsJob" "shardMarker" "shardsJob" "shardsNetworkPolicy" "statefulSet" "test" -}}
 {{- range $name, $_ := .Values.overrides -}}
 {{- if not (has $name $names) }}{{ fail (printf "overrides.%s: unknown object; set one of %s" $name (join ", " $names)) }}{{ end -}}
 {{- end -}}
@@ -89,7 +107,7 @@ and the process itself.
 
 {{/* Refuses settings in `config` that the chart sets too: the chart would silently override them. */}}
 {{- define "kvorum.checkConfig" -}}
-{{- $taken := merge (include "kvorum.settings" . | fromYaml) (include "kvorum.firstSettings" . | fromYaml) (dict "cluster" (dict "role" "") "peer" (dict "advertise" "")) -}}
+{{- $taken := merge (include "kvorum.settings" . | fromYaml) (include "kvorum.firstSettings" . | fromYaml) (dict "cluster" (dict "role" "") "peer" (dict "advertise" "") "resp" (dict "cluster_listen" "")) -}}
 {{- range $section, $keys := .Values.config -}}
 {{- range $key, $_ := $keys -}}
 {{- if hasKey (get $taken $section | default dict) $key -}}

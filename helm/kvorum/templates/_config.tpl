@@ -9,7 +9,8 @@
 {{- define "kvorum.allowedHosts" -}}
 {{- $names := list -}}
 {{- $full := include "kvorum.fullname" . -}}
-{{- range $service := list $full (print $full "-leader") (print $full "-read") (print $full "-headless") (printf "*.%s-headless" $full) -}}
+{{- $headless := print (include "kvorum.shardName" .) "-headless" -}}
+{{- range $service := list $full (print $full "-leader") (print $full "-read") $headless (print "*." $headless) -}}
 {{- $in := printf "%s.%s" $service $.Release.Namespace -}}
 {{- $names = concat $names (list $service $in (print $in ".svc") (printf "%s.svc.%s" $in $.Values.clusterDomain)) -}}
 {{- end -}}
@@ -22,8 +23,11 @@
 {{- define "kvorum.settings" -}}
 auth:
   {{- if .Values.auth.enabled }}
+  {{- /* A further shard has no users until it copies those of shard 0, so no client can write to it before. */}}
+  {{- if not .Shard }}
   admin_name: {{ .Values.auth.adminName | quote }}
   admin_password_file: /secrets/admin/password
+  {{- end }}
   enabled: true
   registration: {{ .Values.auth.registration }}
   {{- else }}
@@ -47,7 +51,7 @@ http:
   {{- end }}
   {{- include "kvorum.clientTls" . | nindent 2 }}
 kubernetes:
-  leader_label: {{ .Values.service.leader.enabled | ternary "kvorum-leader" "" | quote }}
+  leader_label: {{ and .Values.service.leader.enabled (not .Shard) | ternary "kvorum-leader" "" | quote }}
   leave: {{ .Values.scaling.leave }}
 lifecycle:
   wait_s: {{ .Values.lifecycle.waitSeconds }}
@@ -96,7 +100,7 @@ store:
 {{- define "kvorum.seeds" -}}
 {{- $seeds := list -}}
 {{- range $n := until (max 1 (int .Values.replicaCount) | int) -}}
-{{- $seeds = append $seeds (printf "%s-%d.%s:7000" (include "kvorum.fullname" $) $n (include "kvorum.peerDomain" $)) -}}
+{{- $seeds = append $seeds (printf "%s-%d.%s:7000" (include "kvorum.shardName" $) $n (include "kvorum.peerDomain" $)) -}}
 {{- end -}}
 {{- join "," $seeds -}}
 {{- end -}}

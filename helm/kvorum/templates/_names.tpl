@@ -13,9 +13,29 @@
 {{- $name | trunc 38 | trimSuffix "-" -}}
 {{- end -}}
 
-{{/* The domain of the service by which the nodes know one another. */}}
+{{/* The name of a shard's StatefulSet. A root with the key `Shard` stands for that shard, and any other for shard 0. */}}
+{{- define "kvorum.shardName" -}}
+{{ include "kvorum.fullname" . }}{{ with .Shard }}-shard-{{ . }}{{ end }}
+{{- end -}}
+
+{{/* The number of shards. With --reuse-values an older release lacks the value. */}}
+{{- define "kvorum.shards" -}}
+{{ .Values.shards | default 1 | int }}
+{{- end -}}
+
+{{/* The number of shards behind the service for clients. */}}
+{{- define "kvorum.servingShards" -}}
+{{ .Values.service.shards | default 1 | int }}
+{{- end -}}
+
+{{/* Includes a template for one shard. Takes the root, the id of the shard and the name of the template. */}}
+{{- define "kvorum.inShard" -}}
+{{- include (index . 2) (set (omit (index . 0) "Shard") "Shard" (index . 1)) -}}
+{{- end -}}
+
+{{/* The domain of the service by which the nodes of a shard know one another. */}}
 {{- define "kvorum.peerDomain" -}}
-{{ include "kvorum.fullname" . }}-headless.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{ include "kvorum.shardName" . }}-headless.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end -}}
 
 {{/* Labels that never change, because selectors use them. Takes the root and a component. */}}
@@ -70,20 +90,59 @@ app.kubernetes.io/component: {{ . }}
 {{ .Values.tls.clients.enabled | ternary "https" "http" }}://{{ include "kvorum.fullname" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:{{ .Values.service.ports.http }}
 {{- end -}}
 
-{{/* The same for Redis clients. */}}
+{{/* The addresses of the voters of a shard, separated by commas. */}}
+{{- define "kvorum.nodeUrls" -}}
+{{- $urls := list -}}
+{{- range include "kvorum.seeds" . | splitList "," -}}
+{{- $urls = append $urls (printf "%s://%s:8080" ($.Values.tls.clients.enabled | ternary "https" "http") (trimSuffix ":7000" .)) -}}
+{{- end -}}
+{{- join "," $urls -}}
+{{- end -}}
+
+{{/* An address that leads to this shard and to no other. */}}
+{{- define "kvorum.shardUrl" -}}
+{{- if or .Shard (ne (include "kvorum.servingShards" .) "1") -}}
+{{ include "kvorum.nodeUrls" . }}
+{{- else -}}
+{{ include "kvorum.url" . }}
+{{- end -}}
+{{- end -}}
+
+{{/* The address of the service for Redis clients. */}}
 {{- define "kvorum.redisUrl" -}}
 {{ .Values.tls.clients.enabled | ternary "rediss" "redis" }}://{{ include "kvorum.fullname" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:{{ .Values.service.ports.resp }}
 {{- end -}}
 
-{{/* Labels of the nodes of a pool: `voters` or `replicas`. Takes the root and the pool; without a pool they are those of all nodes. */}}
+{{/*
+Labels of the nodes of a pool: `voters` or `replicas`. Takes the root and the pool; without a pool they are those of all nodes of
+the shard. The selectors of shard 0 name no shard and are immutable, so further shards are another component. They have one pool.
+*/}}
 {{- define "kvorum.nodes" -}}
-{{ include "kvorum.selector" (list (index . 0) "node") }}
+{{- $root := index . 0 -}}
+{{- if $root.Shard -}}
+{{ include "kvorum.selector" (list $root "shard") }}
+kvorum-shard: {{ quote $root.Shard }}
+{{- else -}}
+{{ include "kvorum.selector" (list $root "node") }}
 {{- with index . 1 }}
 kvorum-pool: {{ . }}
 {{- end }}
+{{- end -}}
+{{- end -}}
+
+{{/* A label selector for the nodes of all shards. */}}
+{{- define "kvorum.allNodes" -}}
+matchLabels: {{ include "kvorum.selector" (list . "") | fromYaml | toJson }}
+matchExpressions:
+  - {key: app.kubernetes.io/component, operator: In, values: [node, shard]}
 {{- end -}}
 
 {{/* The pods under maintenance, separated by commas. Helm reads `--set 'maintenance.pods={}'` as one empty name. */}}
 {{- define "kvorum.maintenancePods" -}}
 {{- .Values.maintenance.pods | default list | compact | join "," -}}
+{{- end -}}
+
+{{/* Not empty if all nodes are meant to run, so that a job can reach them. */}}
+{{- define "kvorum.isRunning" -}}
+{{- if and (not (include "kvorum.maintenancePods" .)) (gt (int .Values.replicaCount) 0) }}true{{ end -}}
 {{- end -}}

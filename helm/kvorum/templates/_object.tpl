@@ -11,6 +11,11 @@ object has, and with the fields of `overrides.<name>` over it. Nothing, if the t
 {{- with $object.Error }}{{ fail (printf "%s: %s" $name .) }}{{ end -}}
 {{- $common := dict "namespace" $root.Release.Namespace "labels" (include "kvorum.labels" $root | fromYaml) -}}
 {{- with $root.Values.commonAnnotations }}{{ $_ := set $common "annotations" . }}{{ end -}}
+{{- with $root.Shard -}}
+{{- $_ := set $common.labels "kvorum-shard" (toString .) -}}
+{{- /* Argo CD cannot look up the shards that it would have to drain, so it must not delete any. */ -}}
+{{- $common = merge (deepCopy $common) (dict "annotations" (dict "argocd.argoproj.io/sync-options" "Prune=false")) -}}
+{{- end -}}
 {{- $_ := set $object "metadata" (mergeOverwrite (deepCopy $common) $object.metadata) -}}
 {{- with get $root.Values.overrides $name -}}
 {{- $object = mergeOverwrite $object (deepCopy .) -}}

@@ -38,6 +38,11 @@ securityContext: {{ toJson . }}
 {{- define "kvorum.nodeSet" -}}
 {{- $root := .root -}}
 {{- $labels := include "kvorum.nodes" (list $root .pool) | fromYaml -}}
+{{- $serving := dict -}}
+{{- if and $root.Shard (lt (int $root.Shard) (include "kvorum.servingShards" $root | int)) -}}
+{{- $serving = dict "kvorum-pool" "voters" -}}
+{{- end -}}
+{{- $hasAdmin := and $root.Values.auth.enabled (not $root.Shard) -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -46,7 +51,7 @@ spec:
   {{- if ne (toString .replicas) "auto" }}
   replicas: {{ .replicas }}
   {{- end }}
-  serviceName: {{ include "kvorum.fullname" $root }}-headless
+  serviceName: {{ include "kvorum.shardName" $root }}-headless
   # All nodes start together: none of them could form the cluster alone.
   podManagementPolicy: Parallel
   updateStrategy:
@@ -55,7 +60,7 @@ spec:
     matchLabels: {{ toJson $labels }}
   template:
     metadata:
-      labels: {{ merge (deepCopy $labels) $root.Values.podLabels | toJson }}
+      labels: {{ merge (deepCopy $labels) $serving $root.Values.podLabels | toJson }}
       annotations:
         checksum/config: {{ include "kvorum.allSettings" $root | sha256sum }}
         {{- with $root.Values.podAnnotations }}
@@ -87,6 +92,9 @@ spec:
             {{- with $root.Values.resp.advertise }}
             - {name: KVORUM_RESP__ADVERTISE, value: {{ quote . }}}
             {{- end }}
+            {{- with $root.Values.resp.clusterAdvertise }}
+            - {name: KVORUM_RESP__CLUSTER_ADVERTISE, value: {{ quote . }}}
+            {{- end }}
             {{- if eq .pool "replicas" }}
             - {name: KVORUM_CLUSTER__ROLE, value: learner}
             {{- end }}
@@ -117,7 +125,7 @@ spec:
             - {name: data, mountPath: /data}
             - {name: config, mountPath: /etc/kvorum, readOnly: true}
             - {name: cluster-secret, mountPath: /secrets/cluster, readOnly: true}
-            {{- if $root.Values.auth.enabled }}
+            {{- if $hasAdmin }}
             - {name: admin-password, mountPath: /secrets/admin, readOnly: true}
             {{- end }}
             {{- if $root.Values.tls.peer.enabled }}
@@ -137,9 +145,9 @@ spec:
         {{- end }}
       # Whole volumes, never parts of them (subPath): only so does a node see that a secret or a certificate was exchanged.
       volumes:
-        - {name: config, configMap: {name: {{ include "kvorum.fullname" $root }}}}
+        - {name: config, configMap: {name: {{ include "kvorum.shardName" $root }}}}
         - {name: cluster-secret, secret: {secretName: {{ include "kvorum.clusterSecretName" $root }}, defaultMode: 288}}
-        {{- if $root.Values.auth.enabled }}
+        {{- if $hasAdmin }}
         - {name: admin-password, secret: {secretName: {{ include "kvorum.adminSecretName" $root }}, defaultMode: 288}}
         {{- end }}
         {{- if $root.Values.tls.peer.enabled }}
@@ -239,14 +247,15 @@ spec:
 {{- end -}}
 
 {{/*
-The step of a job that logs in. Only this step sees the password: the next ones get a token that ends after an hour and has no
-more rights than the job needs. Takes the `root`, the `url` of the servers, and the `rights` as arguments of `kvorum login`.
+The step of a job that logs in. Only this step sees the password: the next ones get a token with no more rights than the job
+needs. Takes the `root`, the `url` of the servers, the `rights` as arguments of `kvorum login`, and the token's `ttl` unless it is
+an hour.
 */}}
 {{- define "kvorum.login" -}}
 {{- if include "kvorum.logsIn" .root | eq "true" -}}
 - name: login
   {{- include "kvorum.anyContainer" .root | nindent 2 }}
-  args: {{ concat (list "login" (printf "--name=%s" .root.Values.auth.adminName) "--password-file=/secrets/admin/password" "--ttl=1h") .rights | toJson }}
+  args: {{ concat (list "login" (printf "--name=%s" .root.Values.auth.adminName) "--password-file=/secrets/admin/password" (print "--ttl=" (.ttl | default "1h"))) .rights | toJson }}
   env:
     - {name: KVORUM_URL, value: {{ .url | quote }}}
     {{- include "kvorum.credentials" (list .root "") | nindent 4 }}
@@ -303,4 +312,43 @@ metadata:
 spec:
   {{- include "kvorum.anyPod" $root | nindent 2 }}
   automountServiceAccountToken: false
+{{- end -}}
+
+{{/* A step of a job that runs one admin command. Takes the `root`, a `name`, the `url` of the servers and the `args`. */}}
+{{- define "kvorum.adminStep" -}}
+name: {{ .name }}
+{{ include "kvorum.anyContainer" .root }}
+args: {{ toJson .args }}
+env:
+  - {name: KVORUM_URL, value: {{ quote .url }}}
+  {{- include "kvorum.credentials" (list .root "settings") | nindent 2 }}
+{{- with include "kvorum.jobMounts" .root }}
+volumeMounts:
+  {{- . | nindent 2 }}
+{{- end }}
+resources:
+  requests: {cpu: 10m, memory: 32Mi}
+  limits: {memory: 64Mi}
+{{- end -}}
+
+{{/*
+The containers and volumes of a job that logs in and runs admin commands in order: the image has no shell. Takes the `root`, the
+`steps` without their root, and optionally the `ttl` of the token.
+*/}}
+{{- define "kvorum.adminSteps" -}}
+{{- $urls := list -}}
+{{- range .steps }}{{ $urls = append $urls .url }}{{ end -}}
+{{- $login := dict "root" .root "url" (uniq $urls | join ",") "rights" (list "--role=admin") "ttl" .ttl -}}
+{{- $containers := include "kvorum.login" $login | fromYamlArray -}}
+{{- range .steps -}}
+{{- $containers = append $containers (include "kvorum.adminStep" (set . "root" $.root) | fromYaml) -}}
+{{- end -}}
+{{- with initial $containers }}
+initContainers: {{ toJson . }}
+{{- end }}
+containers: [{{ last $containers | toJson }}]
+{{- with include "kvorum.jobVolumes" .root }}
+volumes:
+  {{- . | nindent 2 }}
+{{- end }}
 {{- end -}}

@@ -2,6 +2,7 @@
 {{ include "kvorum.object" (list . "role") }}
 {{ include "kvorum.object" (list . "roleBinding") }}
 {{ include "kvorum.object" (list . "networkPolicy") }}
+{{ include "kvorum.object" (list . "shardsNetworkPolicy") }}
 {{ include "kvorum.object" (list . "podDisruptionBudget") }}
 
 {{- define "kvorum.account" }}
@@ -29,7 +30,12 @@ rules:
   # A node reads the desired number of nodes, and leaves if it is surplus.
   - apiGroups: [apps]
     resources: [statefulsets]
-    resourceNames: [{{ $name }}, {{ $name }}-replica]
+    resourceNames:
+      - {{ $name }}
+      - {{ $name }}-replica
+      {{- range include "kvorum.shards" . | int | until | rest }}
+      - {{ include "kvorum.inShard" (list $ . "kvorum.shardName") }}
+      {{- end }}
     verbs: [get]
   {{- end }}
   {{- if .Values.service.leader.enabled }}
@@ -64,19 +70,37 @@ subjects:
 
 {{- define "kvorum.networkPolicy" }}
 {{- if .Values.networkPolicy.enabled }}
-{{- $nodes := include "kvorum.nodes" (list . "") | fromYaml }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ include "kvorum.fullname" . }}
+{{ include "kvorum.policySpec" (list . (dict "matchLabels" (include "kvorum.nodes" (list . "") | fromYaml))) }}
+{{- end }}
+{{- end }}
+
+{{/* Policies add up. This one is separate, so that the shards stay connected if `shards` falls and a tool deletes nothing. */}}
+{{- define "kvorum.shardsNetworkPolicy" }}
+{{- if and .Values.networkPolicy.enabled (ne (include "kvorum.shards" .) "1") }}
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ include "kvorum.fullname" . }}-shards
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false
+{{ include "kvorum.policySpec" (list . (include "kvorum.allNodes" . | fromYaml)) }}
+{{- end }}
+{{- end }}
+
+{{/* Takes the root and a label selector of nodes. */}}
+{{- define "kvorum.policySpec" }}
+{{- $nodes := index . 1 }}
+{{- with index . 0 -}}
 spec:
-  podSelector:
-    matchLabels: {{ toJson $nodes }}
+  podSelector: {{ toJson $nodes }}
   policyTypes: [Ingress{{ if .Values.networkPolicy.egress }}, Egress{{ end }}]
   ingress:
     - from:
-        - podSelector:
-            matchLabels: {{ toJson $nodes }}
+        - podSelector: {{ toJson $nodes }}
       ports:
         - {port: peer}
     - from:
@@ -94,6 +118,8 @@ spec:
         - {port: http}
         {{- if .Values.resp.enabled }}
         - {port: resp}
+        # For Redis cluster clients. A node opens it once there is a second shard.
+        - {port: 16379}
         {{- end }}
     - from: {{ .Values.networkPolicy.monitoring | default (list (dict "namespaceSelector" dict)) | toJson }}
       ports:
@@ -109,7 +135,7 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ include "kvorum.fullname" . }}
+  name: {{ include "kvorum.shardName" . }}
 spec:
   {{- $most := .Values.podDisruptionBudget.maxUnavailable }}
   maxUnavailable: {{ kindIs "invalid" $most | ternary (div (sub (int .Values.replicaCount) 1) 2) $most }}

@@ -39,7 +39,7 @@ One backup at once: it shows whether the settings work, and it makes Kubernetes 
 pod, and `helm install --wait` would wait for that until night. Other settings are another job: Kubernetes refuses to change one.
 */}}
 {{- define "kvorum.firstBackup" }}
-{{- if and .Values.backup.enabled (not (include "kvorum.maintenancePods" .)) (gt (int .Values.replicaCount) 0) }}
+{{- if and .Values.backup.enabled (include "kvorum.isRunning" .) }}
 {{- $job := include "kvorum.backupJob" . | fromYaml }}
 apiVersion: batch/v1
 kind: Job
@@ -62,7 +62,7 @@ template:
   spec:
     {{- toYaml $pod.spec | nindent 4 }}
     restartPolicy: OnFailure
-    {{- $login := include "kvorum.login" (dict "root" . "url" (include "kvorum.url" .) "rights" (list "--role=admin")) }}
+    {{- $login := include "kvorum.login" (dict "root" . "url" (include "kvorum.shardUrl" .) "rights" (list "--role=admin")) }}
     {{- $backup := include "kvorum.backupStep" . }}
     {{- if .Values.backup.extraContainers }}
     initContainers:
@@ -96,7 +96,7 @@ template:
   {{- include "kvorum.anyContainer" . | nindent 2 }}
   args: [backup, /backup, "--keep={{ .Values.backup.keep }}"]
   env:
-    - {name: KVORUM_URL, value: {{ include "kvorum.url" . }}}
+    - {name: KVORUM_URL, value: {{ include "kvorum.shardUrl" . | quote }}}
     {{- include "kvorum.credentials" (list . "backup") | nindent 4 }}
   resources: {{ toJson .Values.backup.resources }}
   volumeMounts:

@@ -4,7 +4,7 @@
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ include "kvorum.fullname" . }}
+  name: {{ include "kvorum.shardName" . }}
 data:
   kvorum.toml: {{ include "kvorum.toml" . | trim | printf "%s\n" | toJson }}
 {{- end }}

@@ -26,7 +26,11 @@ metadata:
 spec:
   selector:
     {{- if eq .Values.metrics.kind "PodMonitor" }}
+    {{- if eq (include "kvorum.shards" .) "1" }}
     matchLabels: {{ include "kvorum.nodes" (list . "") | fromYaml | toJson }}
+    {{- else }}
+    {{- include "kvorum.allNodes" . | nindent 4 }}
+    {{- end }}
   podMetricsEndpoints:
     {{- else }}
     matchLabels: {{ merge (include "kvorum.selector" (list . "") | fromYaml) (dict "kvorum-service" "headless") | toJson }}

@@ -2,8 +2,8 @@
 {{ include "kvorum.object" (list . "restore") }}
 
 {{/*
-A backup is written into the volume of the first node before there is a node. That node then starts as a cluster of one, and
-the others join it. So the volume with the backup needs to be in one place only.
+A backup is written into the volume of each shard's first node before there is a node. That node then starts as a cluster of one,
+and the others join it. So the volume with the backup needs to be in one place only.
 
 Helm by itself would remove the object that an earlier hook of the same name has made: here that would be a volume full of
 data. The policy `hook-failed` replaces that rule, and a claim that is there already ends the installation. Argo CD renders
@@ -12,14 +12,14 @@ each sync as an installation, and would remove the volume of a running node when
 {{- define "kvorum.restoreClaim" }}
 {{- if .Values.restore.enabled }}{{ include "kvorum.checkFailedRestore" . }}{{ end }}
 {{- if and .Values.restore.enabled .Release.IsInstall }}
-{{- $claim := printf "data-%s-0" (include "kvorum.fullname" .) }}
+{{- $claim := printf "data-%s-0" (include "kvorum.shardName" .) }}
 {{- if lookup "v1" "PersistentVolumeClaim" .Release.Namespace $claim }}
 {{- fail (printf "restore.enabled: the volume claim %s already exists; delete it first if you do not need its data" $claim) }}
 {{- end }}
 {{- $annotations := dict "argocd.argoproj.io/hook" "Skip" "helm.sh/hook" "pre-install" "helm.sh/hook-weight" "-10" "helm.sh/hook-delete-policy" "hook-failed" }}
 {{- $values := merge (dict "annotations" (merge $annotations .Values.persistence.annotations)) .Values.persistence }}
 {{- $labels := include "kvorum.nodes" (list . "voters") | fromYaml }}
-{{- include "kvorum.claim" (dict "name" (printf "data-%s-0" (include "kvorum.fullname" .)) "values" $values "labels" $labels) }}
+{{- include "kvorum.claim" (dict "name" $claim "values" $values "labels" $labels) }}
 {{- end }}
 {{- end }}
 
@@ -29,7 +29,7 @@ each sync as an installation, and would remove the volume of a running node when
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ include "kvorum.fullname" . }}-restore
+  name: {{ include "kvorum.shardName" . }}-restore
   annotations:
     argocd.argoproj.io/hook: Skip
     helm.sh/hook: pre-install
@@ -57,7 +57,14 @@ spec:
       containers:
         - name: restore
           {{- include "kvorum.anyContainer" . | nindent 10 }}
-          args: [restore, {{ printf "/backup/%s" .Values.restore.file | quote }}, --data-dir=/data, --ttl={{ .Values.restore.ttl }}]
+          args:
+            - restore
+            - {{ printf "/backup/%s" .Values.restore.file | quote }}
+            - --data-dir=/data
+            - --ttl={{ .Values.restore.ttl }}
+            {{- if ne (include "kvorum.shards" .) "1" }}
+            - --shard={{ .Shard | default 0 }}
+            {{- end }}
           {{- with .Values.resources }}
           resources: {{ toJson . }}
           {{- end }}
@@ -67,13 +74,13 @@ spec:
       volumes:
         - {{ merge (dict "name" "backup") (.Values.restore.volume | default (dict "emptyDir" dict)) | toJson }}
         - name: data
-          persistentVolumeClaim: {claimName: data-{{ include "kvorum.fullname" . }}-0}
+          persistentVolumeClaim: {claimName: data-{{ include "kvorum.shardName" . }}-0}
 {{- end }}
 {{- end }}
 
 {{/* A failed job stays, and its pods hold the claim. An upgrade of that release would skip the restore and start empty nodes. */}}
 {{- define "kvorum.checkFailedRestore" }}
-{{- $full := include "kvorum.fullname" . }}
+{{- $full := include "kvorum.shardName" . }}
 {{- $namespace := .Release.Namespace }}
 {{- $job := lookup "batch/v1" "Job" $namespace (print $full "-restore") }}
 {{- if and $job (not (dig "status" "succeeded" 0 $job)) (not (lookup "apps/v1" "StatefulSet" $namespace $full)) }}

@@ -74,7 +74,10 @@ spec:
   renewBefore: {{ .Values.tls.renewBefore }}
   usages: [digital signature, server auth, client auth]
   privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}
-  dnsNames: ["*.{{ include "kvorum.peerDomain" . }}"]
+  dnsNames:
+    {{- range include "kvorum.shards" . | int | until }}
+    - "*.{{ include "kvorum.inShard" (list $ . "kvorum.peerDomain") }}"
+    {{- end }}
 {{- end }}
 {{- end }}
 
@@ -95,7 +98,11 @@ spec:
   renewBefore: {{ .Values.tls.renewBefore }}
   usages: [digital signature, server auth]
   privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}
-  dnsNames: {{ append (include "kvorum.allowedHosts" . | splitList ",") "localhost" | toJson }}
+  {{- $names := list }}
+  {{- range include "kvorum.shards" . | int | until }}
+  {{- $names = concat $names (include "kvorum.inShard" (list $ . "kvorum.allowedHosts") | splitList ",") }}
+  {{- end }}
+  dnsNames: {{ append (uniq $names) "localhost" | toJson }}
 {{- end }}
 {{- end }}
 

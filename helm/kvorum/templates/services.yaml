@@ -7,7 +7,7 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ include "kvorum.fullname" . }}-headless
+  name: {{ include "kvorum.shardName" . }}-headless
   labels: {kvorum-service: headless}
 spec:
   clusterIP: None
@@ -22,6 +22,7 @@ spec:
     - {name: http, port: 8080, targetPort: http}
     {{- if .Values.resp.enabled }}
     - {name: resp, port: 6379, targetPort: resp}
+    - {name: resp-cluster, port: 16379, targetPort: 16379}
     {{- end }}
     - {name: ops, port: 9100, targetPort: ops}
 {{- end }}
@@ -64,8 +65,10 @@ spec:
   {{- end }}
 {{- end }}
 
+{{/* Clients must not reach a shard before it is admitted, so only the shards below `service.shards` have the label of the pool. */}}
 {{- define "kvorum.service" }}
 {{- $selector := include "kvorum.nodes" (list . "voters") | fromYaml }}
+{{- if ne (include "kvorum.servingShards" .) "1" }}{{ $selector = omit $selector "app.kubernetes.io/component" }}{{ end }}
 {{- include "kvorum.clientService" (dict "root" . "name" (include "kvorum.fullname" .) "selector" $selector "public" true) }}
 {{- end }}
 

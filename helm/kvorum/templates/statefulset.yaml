@@ -2,5 +2,5 @@
 {{- include "kvorum.object" (list . "statefulSet") }}
 
 {{- define "kvorum.statefulSet" }}
-{{- include "kvorum.nodeSet" (dict "root" . "pool" "voters" "name" (include "kvorum.fullname" .) "replicas" .Values.replicaCount) }}
+{{- include "kvorum.nodeSet" (dict "root" . "pool" "voters" "name" (include "kvorum.shardName" .) "replicas" .Values.replicaCount) }}
 {{- end }}

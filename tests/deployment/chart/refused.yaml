@@ -28,3 +28,9 @@
 - {values: {service: {type: Internal}}, says: "value must be one of"}
 - {values: {http: {basePath: kv}}, says: "/http/basePath"}
 - {values: {resp: {advertise: kv.example.org}}, says: "/resp/advertise"}
+- {values: {shards: 0}, says: "/shards"}
+- {values: {shards: 257}, says: "/shards"}
+- {values: {shards: 2, service: {shards: 3}}, says: "service.shards is 3: set at most 2"}
+- {values: {resharding: {rate: 1KiB}}, says: "resharding.rate: set at least 64KiB"}
+- {values: {resharding: {rate: fast}}, says: "fast is not a valid size"}
+- {values: {config: {resp: {cluster_listen: "0.0.0.0:1"}}}, says: "config.resp.cluster_listen: the chart sets this itself"}

@@ -1,0 +1,214 @@
+"""Checks the objects that the chart renders for several shards, and for a change of their number."""
+
+import json
+import tempfile
+import tomllib
+
+import yaml
+
+import api_server
+import chart
+from chart import CHART, NAMESPACE, SOUND, HelmError, containers_of, helm, merged, pods_of, render, selects
+
+SETS = ["kvorum", "kvorum-shard-1", "kvorum-shard-2"]
+TLS = {"issuerRef": {"name": "ca"}, "peer": {"enabled": True}, "clients": {"enabled": True}}
+
+
+def sharded(count, **values):
+    return render(merged(SOUND, {"shards": count, **values}))
+
+
+def against(installed, **values):
+    """The objects and hooks that Helm renders while the objects in `installed` exist."""
+    # Without these annotations Helm would not take the objects for its own.
+    owner = {"meta.helm.sh/release-name": "kvorum", "meta.helm.sh/release-namespace": NAMESPACE}
+    maps = [merged(thing, {"metadata": {"annotations": owner}}) for thing in installed.values()]
+    maps = [thing for thing in maps if thing["kind"] == "ConfigMap" and not hooks_of(thing)]
+    with api_server.namespace_with(NAMESPACE, maps) as kubeconfig, tempfile.NamedTemporaryFile("w") as file:
+        print(kubeconfig, file=file, flush=True)
+        flags = ["--dry-run=server", "--output=json", "--kubeconfig", file.name]
+        release = json.loads(helm("install", "kvorum", CHART, *flags, values=merged(SOUND, values)))
+    texts = [release["manifest"], *(hook["manifest"] for hook in release["hooks"])]
+    parts = [part for text in texts for part in yaml.load_all(text, yaml.CSafeLoader) if part]
+    return {(part["kind"], part["metadata"]["name"]): part for part in parts}
+
+
+def rejection(installed, **values):
+    try:
+        against(installed, **values)
+    except HelmError as error:
+        return str(error)
+    return "accepted"
+
+
+def hooks_of(thing):
+    return thing["metadata"].get("annotations", {}).get("helm.sh/hook")
+
+
+def job(objects, prefix):
+    (found,) = (thing for (kind, name), thing in objects.items() if kind == "Job" and name.startswith(prefix))
+    return found
+
+
+def steps(thing):
+    """The command and the servers of each container of a job, in their order."""
+    for container in containers_of(thing["spec"]["template"]):
+        url = next(variable["value"] for variable in container["env"] if variable["name"] == "KVORUM_URL")
+        yield " ".join(container["args"]), url.split(",")
+
+
+def commands(thing):
+    return [command for command, _ in steps(thing) if not command.startswith("login")]
+
+
+def host(name, number=0):
+    return f"{name}-{number}.{name}-headless.{NAMESPACE}.svc.cluster.local"
+
+
+def add(shard):
+    return f"shard add {host(SETS[shard])}:7000 --yes"
+
+
+def config(objects, name):
+    return tomllib.loads(objects["ConfigMap", name]["data"]["kvorum.toml"])
+
+
+def selected(objects, selector):
+    return sorted(name for name, pod in pods_of(objects) if selects(selector, pod))
+
+
+def test_more_shards_restart_no_node():
+    """Goal: a shard's StatefulSet and configuration do not depend on the number of shards."""
+    one, two, three = (sharded(count, tls=TLS) for count in (1, 2, 3))
+    for before, name in ((one, SETS[0]), (two, SETS[1])):
+        for kind in ("StatefulSet", "ConfigMap", "PodDisruptionBudget"):
+            assert before[kind, name] == three[kind, name], (kind, name)
+    assert not [name for _, name in one if "shard" in name]
+
+
+def test_values_of_an_older_release():
+    """Goal: --reuse-values leaves the new values out, and they get their defaults."""
+    absent = {"resharding": None, "service": {"shards": None}, "resp": {"clusterAdvertise": None}}
+    assert against({}, shards=None, **absent) == against({})
+    assert against({}, shards=2, **absent) == against({}, shards=2)
+
+
+def test_each_shard_is_a_cluster():
+    """Goal: selectors, seeds and permissions of a shard cover its own pods and no others."""
+    objects = sharded(3)
+    for name in SETS:
+        spec = objects["StatefulSet", name]["spec"]
+        headless = {"matchLabels": objects["Service", spec["serviceName"]]["spec"]["selector"]}
+        for selector in (spec["selector"], objects["PodDisruptionBudget", name]["spec"]["selector"], headless):
+            assert selected(objects, selector) == [name]
+        assert config(objects, name)["cluster"]["seeds"] == ",".join(f"{host(name, n)}:7000" for n in range(3))
+        assert name in objects["Role", "kvorum"]["rules"][0]["resourceNames"]
+
+
+def test_clients_reach_no_new_shard():
+    """Goal: a shard joins the Service only on request, never while it is created, and has no user of its own."""
+    for serving in (1, 2, 3):
+        objects = sharded(3, service={"shards": serving}, readReplicas={"enabled": True})
+        assert selected(objects, {"matchLabels": objects["Service", "kvorum"]["spec"]["selector"]}) == SETS[:serving]
+    for name in SETS:
+        assert objects["StatefulSet", name]["spec"]["selector"] == sharded(3)["StatefulSet", name]["spec"]["selector"]
+    assert config(objects, SETS[1])["auth"] == {"enabled": True, "registration": "closed"}
+    assert "service.shards is 3: set 2 now" in rejection(sharded(2), shards=3, service={"shards": 3})
+    assert rejection(sharded(3), shards=3, service={"shards": 3}) == "accepted"
+
+
+def test_shards_reach_each_other():
+    """Goal: the policy, the certificates and the monitor cover every shard."""
+    objects = sharded(3, tls=TLS, metrics={"enabled": True})
+    policy = objects["NetworkPolicy", "kvorum-shards"]["spec"]
+    peers, clients, _ = policy["ingress"]
+    assert selected(objects, policy["podSelector"]) == selected(objects, peers["from"][0]["podSelector"]) == SETS
+    assert peers["ports"] == [{"port": "peer"}] and {"port": 16379} in clients["ports"]
+    assert selects(clients["from"][0]["podSelector"], job(objects, "kvorum-shards")["spec"]["template"])
+    assert selected(objects, objects["PodMonitor", "kvorum"]["spec"]["selector"]) == SETS
+    for name in SETS:
+        wildcard = "*." + host(name).partition(".")[2]
+        assert wildcard in config(objects, name)["http"]["allowed_hosts"].split(",")
+        for certificate in ("kvorum-peer", "kvorum-clients"):
+            assert wildcard in objects["Certificate", certificate]["spec"]["dnsNames"]
+
+
+def test_raising_adds_and_rebalances():
+    """Goal: shards are added in the order of their ids, and the keys move before a new limit applies."""
+    objects = sharded(3, resharding={"rate": "1MiB", "deadlineSeconds": 7200})
+    shards, settings = job(objects, "kvorum-shards"), job(objects, "kvorum-settings")
+    assert commands(shards) == [add(1), add(2), "shard rebalance --rate=1048576"]
+    assert "--ttl=7200s" in next(steps(shards))[0] and shards["spec"]["activeDeadlineSeconds"] == 7200
+    assert hooks_of(shards) == hooks_of(settings) == "post-install,post-upgrade,post-rollback"
+    weights = [int(hook["metadata"]["annotations"].get("helm.sh/hook-weight", 0)) for hook in (shards, settings)]
+    assert weights[0] < weights[1]
+    assert commands(job(sharded(2, resharding={"rebalance": False}), "kvorum-shards")) == [add(1)]
+
+
+def test_settings_reach_every_shard():
+    """Goal: each step goes to one shard, with a token that the login has saved for its servers."""
+    objects = sharded(3, service={"shards": 3})
+    (_, logins), *others = steps(job(objects, "kvorum-settings"))
+    assert [urls for _, urls in others] == [[f"http://{host(name, n)}:8080" for n in range(3)] for name in SETS]
+    assert logins == [url for _, urls in others for url in urls]
+
+
+def test_lowering_drains_first():
+    """Goal: the surplus shards are drained from the top before the upgrade, and only if they can be."""
+    three = sharded(3)
+    objects = against(three, shards=1)
+    drain = objects["Job", "kvorum-drain"]
+    assert hooks_of(drain) == "pre-upgrade"
+    assert commands(drain) == [add(1), add(2), "shard remove 2 --yes", "shard remove 1 --yes"]
+    for check in (chart.check_schemas, chart.check_security, chart.check_mounts):
+        assert list(check(objects)) == []
+    assert commands(against(three, shards=2)["Job", "kvorum-drain"]) == [add(1), add(2), "shard remove 2 --yes"]
+    for count in (3, 4):
+        assert ("Job", "kvorum-drain") not in against(three, shards=count)
+    for stopped in ({"replicaCount": 0}, {"maintenance": {"pods": ["kvorum-1"]}}):
+        assert "only running shards can be drained" in rejection(three, shards=2, **stopped)
+    foreign = merged(three["ConfigMap", SETS[1]], {"metadata": {"labels": {"app.kubernetes.io/instance": "other"}}})
+    assert ("Job", "kvorum-drain") not in against({("ConfigMap", SETS[1]): foreign})
+
+
+def test_a_rollback_deletes_no_shard():
+    """Goal: the hook of a revision collides with an immutable object of every revision with more shards."""
+    revisions = {count: against({}, shards=count) for count in (1, 2, 3)}
+    for count, objects in revisions.items():
+        (key,) = (key for key, thing in objects.items() if hooks_of(thing) == "pre-rollback")
+        assert objects[key]["metadata"]["annotations"]["helm.sh/hook-delete-policy"] == "hook-succeeded"
+        markers = {other: live[key] for other, live in revisions.items() if key in live and not hooks_of(live[key])}
+        assert list(markers) == list(range(count + 1, 4))
+        assert all(marker["immutable"] and marker["data"] != objects[key]["data"] for marker in markers.values())
+
+
+def test_rendering_without_a_cluster():
+    """Goal: the output can be applied repeatedly, and Argo CD prunes nothing that a shard needs."""
+    one, two = sharded(1), sharded(2)
+    assert two == sharded(2) and not [name for _, name in two if "drain" in name]
+    assert job(two, "kvorum-shards")["metadata"]["name"] != job(sharded(3), "kvorum-shards")["metadata"]["name"]
+    for kind, name in two.keys() - one.keys():
+        annotations = two[kind, name]["metadata"]["annotations"]
+        assert kind == "Job" or annotations["argocd.argoproj.io/sync-options"] == "Prune=false"
+
+
+def test_restore():
+    """Goal: each shard gets its own part of the backup, and one shard gets all of it."""
+    restore = {"enabled": True, "file": "latest", "volume": {"persistentVolumeClaim": {"claimName": "old"}}}
+    objects = sharded(2, restore=restore)
+    for shard, name in enumerate(SETS[:2]):
+        pod = objects["Job", f"{name}-restore"]["spec"]["template"]["spec"]
+        assert pod["containers"][0]["args"][-1] == f"--shard={shard}"
+        claim = pod["volumes"][1]["persistentVolumeClaim"]["claimName"]
+        assert claim == f"data-{name}-0" and ("PersistentVolumeClaim", claim) in objects
+    assert "--shard" not in json.dumps(sharded(1, restore=restore)["Job", "kvorum-restore"])
+
+
+def main():
+    for name, test in list(globals().items()):
+        if name.startswith("test_"):
+            test()
+
+
+if __name__ == "__main__":
+    main()
