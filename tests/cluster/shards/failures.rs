@@ -22,6 +22,8 @@ fn a_shard_serves_without_shard_0() {
     }
     assert_eq!(link.load("return 1").len(), 40);
     assert_eq!(shards(&second)["shards"][0]["state"], "down");
+    // The next probe logs it.
+    second.wait_for("a shard is down: requests for its keys fail");
 
     let _first = places[0].start(0);
     eventually("shard 0 is back", || (link.call("MGET {a}k {b}k") == "[here there]").then_some(()));
