@@ -1,4 +1,4 @@
-//! Which keys a shard serves, and which it must keep as they are.
+//! The keys that a shard serves, and those that it must keep as they are.
 
 use std::sync::Arc;
 
