@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use super::collection::Collection;
 use super::effects::Effects;
-use super::keyspace::{Payload, Place, Record, Stamp, cost_of};
+use super::keyspace::{Payload, Place, Record, Stamp, WINDOW, cost_of};
 use super::level::{PURGE_SLOTS, cost};
 use super::limits::{Limits, Need};
 use super::state::Store;
@@ -161,7 +161,12 @@ impl Store {
         let is_next = |staged: &&Transfer| staged.attempt == attempt && staged.chunks == number;
         let Some(staged) = state.staged().filter(is_next).cloned() else { return Outcome::Aborted };
         state.transfer = None;
-        for import in imports {
+        for (number, import) in imports.iter().enumerate() {
+            if number % WINDOW == 0
+                && let Some(keyspace) = self.databases.get(import.key.database())
+            {
+                keyspace.warm_for_read(imports[number..].iter().map(|import| import.key.as_bytes()));
+            }
             if !HashSlot::of(import.key.as_bytes()).is_in(&staged.slots) {
                 return Outcome::Aborted;
             }
@@ -213,11 +218,12 @@ impl Store {
     }
 
     fn purge(&mut self, from: Slot, effects: &mut Effects) -> Outcome {
-        let (places, next) = self.places(from, PURGE_SLOTS);
-        for place in places {
-            if !self.owns(self.databases.at(place).key()) && !self.is_pinned(place) {
-                self.discard(place, effects);
-            }
+        let (mut places, next) = self.places(from, PURGE_SLOTS);
+        places.retain(|place| !self.owns(self.databases.at(*place).key()) && !self.is_pinned(*place));
+        for window in places.chunks(WINDOW) {
+            let keys = window.iter().map(|place| self.databases.at(*place).key());
+            self.databases[window[0].database].warm_for_read(keys);
+            window.iter().for_each(|place| self.discard(*place, effects));
         }
         Outcome::Number { value: next.map_or(0, |next| next.0.into()), version: Version::ABSENT }
     }

@@ -121,7 +121,7 @@ impl Loader {
             if index.find(hash, |other| records.at(other).key() == key).is_some() {
                 return Err(Invalid::Key);
             }
-            index.insert(hash, address, |index, moved| index.hash(records.at(moved).key()));
+            index.insert(hash, address, |moved| records.at(moved).key());
         }
         Ok(())
     }

@@ -144,7 +144,7 @@ impl Keyspace {
         let address = self.records.create(slot, key, value, stamp);
         self.slots.set(slot, address);
         let records = &self.records;
-        self.index.insert(hash, address, |index, moved| index.hash(records.at(moved).key()));
+        self.index.insert(hash, address, |moved| records.at(moved).key());
         self.deadlines.set(slot, stamp.deadline);
         self.attach(address, KeyHashes::new(self.database, key));
         address
@@ -200,7 +200,7 @@ impl Keyspace {
     pub(crate) fn remove(&mut self, at: Address, hash: u64) -> Option<Shared> {
         self.detach(at, KeyHashes::new(self.database, self.records.at(at).key()));
         let records = &self.records;
-        self.index.remove(hash, at, |index, moved| index.hash(records.at(moved).key()));
+        self.index.remove(hash, at, |moved| records.at(moved).key());
         let slot = self.records.at(at).slot();
         self.deadlines.set(slot, None);
         self.slots.release(slot);

@@ -12,6 +12,8 @@
 //! The hash is SipHash-1-3 (Aumasson, Bernstein 2012) under a key drawn when the cluster is created, so that
 //! nobody outside can aim at one bucket.
 
+use std::hint::black_box;
+
 use siphasher::sip::SipHasher13;
 
 use super::cells::Address;
@@ -147,12 +149,17 @@ impl Index {
         bucket.addresses.get(way).copied().unwrap_or(Address::NONE)
     }
 
-    /// Adds an entry that is not there yet. `hash_of` gives the hash of entries that a split moves.
-    pub(crate) fn insert(&mut self, hash: u64, address: Address, hash_of: impl Fn(&Index, Address) -> u64) {
+    /// Adds an entry that is not there yet. `key_of` gives the key of entries that a split moves.
+    pub(crate) fn insert<K: AsRef<[u8]>>(
+        &mut self,
+        hash: u64,
+        address: Address,
+        key_of: impl Fn(Address) -> K,
+    ) {
         self.place(hash, address);
         self.length += 1;
         if self.length * 4 > self.homes.len() * GROW_QUARTERS {
-            self.split(hash_of);
+            self.split(key_of);
         }
     }
 
@@ -162,8 +169,13 @@ impl Index {
         self.line_mut(line).addresses[way] = new;
     }
 
-    /// Takes an entry out. `hash_of` gives the hash of entries that a merge moves.
-    pub(super) fn remove(&mut self, hash: u64, address: Address, hash_of: impl Fn(&Index, Address) -> u64) {
+    /// Takes an entry out. `key_of` gives the key of entries that a merge moves.
+    pub(super) fn remove<K: AsRef<[u8]>>(
+        &mut self,
+        hash: u64,
+        address: Address,
+        key_of: impl Fn(Address) -> K,
+    ) {
         let (line, way, before) = self.locate(hash, address);
         let bucket = self.line_mut(line);
         bucket.tags[way] = 0;
@@ -174,7 +186,7 @@ impl Index {
         }
         self.length -= 1;
         if self.length * 4 < self.homes.len() * SHRINK_QUARTERS && self.homes.len() > 1 {
-            self.merge(hash_of);
+            self.merge(key_of);
         }
     }
 
@@ -267,25 +279,27 @@ impl Index {
         }
     }
 
-    fn put_back(&mut self, hash_of: impl Fn(&Index, Address) -> u64) {
+    fn put_back<K: AsRef<[u8]>>(&mut self, key_of: impl Fn(Address) -> K) {
         self.moved += self.moving.len() as u64;
+        // The cache misses of all records overlap here. Hashing would wait for one after the other.
+        black_box(self.moving.iter().map(|address| key_of(*address).as_ref().len()).sum::<usize>());
         while let Some(address) = self.moving.pop() {
-            self.place(hash_of(self, address), address);
+            self.place(self.hash(key_of(address).as_ref()), address);
         }
     }
 
-    fn split(&mut self, hash_of: impl Fn(&Index, Address) -> u64) {
+    fn split<K: AsRef<[u8]>>(&mut self, key_of: impl Fn(Address) -> K) {
         let new = self.homes.len();
         let half = (new + 1).next_power_of_two() / 2;
         self.drain(new - half);
         self.homes.push(Bucket::default());
-        self.put_back(hash_of);
+        self.put_back(key_of);
     }
 
-    fn merge(&mut self, hash_of: impl Fn(&Index, Address) -> u64) {
+    fn merge<K: AsRef<[u8]>>(&mut self, key_of: impl Fn(Address) -> K) {
         self.drain(self.homes.len() - 1);
         self.homes.pop();
-        self.put_back(hash_of);
+        self.put_back(key_of);
     }
 }
 
@@ -298,12 +312,16 @@ fn tag(hash: u64) -> u8 {
 mod tests {
     use super::*;
 
+    fn key(address: Address) -> [u8; 4] {
+        address.raw().to_le_bytes()
+    }
+
     fn hash(index: &Index, address: Address) -> u64 {
-        index.hash(&address.raw().to_le_bytes())
+        index.hash(&key(address))
     }
 
     fn insert(index: &mut Index, n: u32) {
-        index.insert(hash(index, Address::from_raw(n)), Address::from_raw(n), hash);
+        index.insert(hash(index, Address::from_raw(n)), Address::from_raw(n), key);
     }
 
     fn contains(index: &Index, n: u32) -> bool {
@@ -324,7 +342,7 @@ mod tests {
         assert!((0..20_000).all(|n| contains(&index, n)) && !contains(&index, 20_000));
         for n in (0..20_000).filter(|n| n % 10 != 0) {
             let address = Address::from_raw(n);
-            index.remove(hash(&index, address), address, hash);
+            index.remove(hash(&index, address), address, key);
         }
         assert_eq!(index.len(), 2_000);
         assert!(index.homes.len() * 2 < peak, "buckets are given back");
