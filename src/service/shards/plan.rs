@@ -10,6 +10,9 @@ const SLOT_BYTES: u64 = 256;
 /// A move ends at this size. A failed move starts again from its beginning, and the source frees memory only after it.
 const MAX_MOVE_BYTES: u64 = 512 << 20;
 
+/// Each move walks all keys of its source. So the moves of a large shard grow, until this many would empty it.
+const MAX_WALKS: u64 = 8;
+
 /// Shards that differ from the mean by less than one part in this many are in balance.
 const TOLERANCE: u64 = 50;
 
@@ -57,6 +60,7 @@ pub(in crate::service) fn plan(
     let mut moves: Vec<Move> = Vec::new();
     for (donor, load) in shards().filter(|(shard, _)| !receivers.contains(&shard.id)) {
         let is_draining = donor.phase == Phase::Draining;
+        let max_bytes = MAX_MOVE_BYTES.max(load.bytes.iter().sum::<u64>() / MAX_WALKS);
         for slot in donor.slots.iter().rev() {
             let weight = weigh(load, slot);
             let has_room = |id: &ShardId| weights[id] + weight / 2 <= mean;
@@ -71,7 +75,7 @@ pub(in crate::service) fn plan(
             weights.entry(to).and_modify(|total| *total += weight);
             let id = (catalog.epoch + 1) * u64::from(HashSlot::COUNT) + moves.len() as u64;
             let slots = slot.number()..slot.number() + 1;
-            extend(&mut moves, Move { id, from: donor.id, to, slots, bytes: load.of(slot).0 });
+            extend(&mut moves, Move { id, from: donor.id, to, slots, bytes: load.of(slot).0 }, max_bytes);
         }
     }
     shards().try_for_each(|(shard, _)| check_fit(shard.id, &moves, loads))?;
@@ -79,10 +83,10 @@ pub(in crate::service) fn plan(
 }
 
 /// Adds the move of one hash slot, to the last move if it lies right below that.
-fn extend(moves: &mut Vec<Move>, next: Move) {
+fn extend(moves: &mut Vec<Move>, next: Move, max_bytes: u64) {
     let continues = |last: &&mut Move| {
         (last.from, last.to, last.slots.start) == (next.from, next.to, next.slots.end)
-            && last.bytes + next.bytes <= MAX_MOVE_BYTES
+            && last.bytes + next.bytes <= max_bytes
     };
     match moves.last_mut().filter(continues) {
         Some(last) => (last.slots.start, last.bytes) = (next.slots.start, last.bytes + next.bytes),
@@ -163,6 +167,12 @@ mod tests {
         let mut catalog = catalog(3);
         let (_, bytes) = balance(&mut catalog, |slot| if slot == 16_383 { 1 << 30 } else { 10_000 });
         assert_eq!(bytes.iter().max(), Some(&(1 << 30)), "the large hash slot is alone");
+    }
+
+    /// Goal: the walks over a source do not grow with its size.
+    #[test]
+    fn a_large_shard_needs_few_moves() {
+        assert_eq!([1 << 17, 1 << 24].map(|bytes| balance(&mut catalog(2), |_| bytes).0), [2, 4]);
     }
 
     /// Goal: a draining shard gives up everything, unless the others have no space for it.
