@@ -117,6 +117,11 @@ impl Call<'_> {
 }
 
 impl Terms {
+    /// Whether each command stands by itself, and its result is only its reply.
+    pub(crate) fn is_ordinary(&self) -> bool {
+        !self.is_atomic && self.origin == 0 && self.digest == 0 && self.watched.is_empty()
+    }
+
     /// An upper bound for the size of the watched keys in a message.
     pub(crate) fn size(&self) -> usize {
         self.watched.iter().map(|(key, _)| WATCH_BYTES + key.as_bytes().len()).sum()

@@ -63,6 +63,7 @@ pub(crate) use peer::message::{StatsReply, StatsRequest, StatsSample};
 pub use peer::transport::{Connection, Incoming, Transport};
 pub(crate) use peer::{CallError, Link, Rejection};
 pub use proposal::Reply;
+pub(crate) use proposal::gather;
 pub use status::{Compaction, Figures, LeaderFigures, Status, StoreStatus, Taken};
 
 pub(crate) use crate::store::{

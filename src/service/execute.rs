@@ -31,7 +31,7 @@ const BATCH_REPLY_BYTES: usize = 16 << 10;
 const COMMAND_REPLY_BYTES: usize = 64;
 
 /// Reads can be repeated, so their replies may take this much before they are counted.
-const READ_REPLY_BYTES: usize = 256 << 10;
+pub(super) const READ_REPLY_BYTES: usize = 256 << 10;
 
 /// Attempts of a pipeline with version checks. Then it fails with a conflict, and its caller runs it in parts.
 const PIPELINE_ATTEMPTS: usize = 2;

@@ -11,6 +11,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::Notify;
 use tokio::task::yield_now;
 
+/// Steady arrivals delay the first one by at most this many turns.
+const MAX_TURNS: usize = 8;
+
 /// Wakes the task that sends parcels.
 pub(crate) struct Wakeup {
     changed: Arc<Notify>,
@@ -30,6 +33,18 @@ impl Wakeup {
             // The caller may go away meanwhile. Others rely on it, so dropping the guard wakes the sender too.
             let _due = Due(self);
             yield_now().await;
+        }
+    }
+}
+
+/// Lets the other tasks of this thread run, until a turn adds nothing to `arrivals`. The runtime polls its sockets in
+/// each turn.
+pub(crate) async fn gather(arrivals: impl Fn() -> usize) {
+    for _ in 0..MAX_TURNS {
+        let before = arrivals();
+        yield_now().await;
+        if arrivals() == before {
+            break;
         }
     }
 }

@@ -15,7 +15,7 @@ use crate::commands::{Call, Failure, Output, Plan, Replies, Results, Shape, erro
 use crate::model::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS, MAX_VALUE_BYTES};
 use crate::model::{Answer, Command, Level, Mode, Outcome, Query, Transaction, TransactionTooLarge};
 use crate::resp::session::Session;
-use crate::service::{Error, Kv};
+use crate::service::{Error, Kv, is_own_shard_only};
 
 /// Commands, of the client or of the store, that fill a batch.
 const MAX_COMMANDS: usize = 4_096;
@@ -37,8 +37,9 @@ pub(super) struct Batch<'a> {
     calls: Vec<Call<'a>>,
     /// One for each call, as long as all of them have a plan.
     shapes: Vec<Shape>,
-    /// Whether the commands must report changes of watched keys or name their origin, which no plan does.
-    is_watching: bool,
+    /// Whether the commands must report changes of watched keys, name their origin or go to several shards, which no
+    /// plan does.
+    needs_service: bool,
     /// Queries that fill the batch.
     max_queries: usize,
 }
@@ -63,8 +64,9 @@ pub(super) fn new_plan(session: &Session) -> Plan {
 impl<'a> Batch<'a> {
     pub(super) fn new(session: &Session) -> Batch<'a> {
         let (calls, shapes) = Default::default();
-        let is_watching = session.watched.has_absent || session.origin_of_writes() != 0;
-        Batch { plan: new_plan(session), bytes: 0, calls, shapes, is_watching, max_queries: FIRST_QUERIES }
+        let is_scattered = session.shared.gate.kv().is_ok_and(|kv| kv.is_split()) && !is_own_shard_only();
+        let needs_service = session.watched.has_absent || session.origin_of_writes() != 0 || is_scattered;
+        Batch { plan: new_plan(session), bytes: 0, calls, shapes, needs_service, max_queries: FIRST_QUERIES }
     }
 
     /// Adds a command. A failure leaves the batch as it was.
@@ -75,7 +77,7 @@ impl<'a> Batch<'a> {
             kv.check_slots(call.key_names())?;
         }
         let commands = self.plan.commands.len();
-        let planner = call.spec.planner.filter(|_| self.is_planned() && !self.is_watching);
+        let planner = call.spec.planner.filter(|_| self.is_planned() && !self.needs_service);
         match planner.map_or(Ok(None), |planner| planner(&call.request, &mut self.plan))? {
             Some(shape) => {
                 let new = self.plan.commands.get(commands..).unwrap_or_default();

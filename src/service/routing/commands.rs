@@ -4,23 +4,20 @@
 //! other command runs after those before it, and before those after it.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::join_all;
 use tokio::time::Instant;
 
-use super::keys::cover_reads;
 use super::route::{Route, is_one_slot};
-use crate::commands::{Batch, Call, Counts, Failure, Output, Plan, Replies, Results, Spread, Terms};
+use crate::commands::{Batch, Call, Failure, Output, Replies, Spread, Terms};
 use crate::model::limits::MAX_ROUND_BYTES;
-use crate::model::{Answer, Command, HashSlot, Mode, Outcome, Shard, ShardId, Transaction};
-use crate::raft::message::{ExecuteRequest, ShardCall};
+use crate::model::{HashSlot, Shard, ShardId};
+
 use crate::raft::{Consistency, WriteError};
 use crate::service::error::Error;
 use crate::service::kv::Kv;
 use crate::service::memory::{Part, Share};
-use crate::service::shards::{consistency_code, reply_of};
 
 /// The most memory that the next replies of a shard get because the last ones were large.
 const MAX_GUESS_BYTES: usize = 4 << 20;
@@ -108,7 +105,18 @@ impl Kv {
             let (groups, wave) = (scatter.groups(&route), Job { terms: &terms, ..job });
             let run = groups.values().map(|(shard, places)| {
                 let (calls, route) = (places.iter().map(|at| scatter.calls[*at]).collect::<Vec<_>>(), &route);
-                async move { self.execute_at(route, shard, &calls, wave).await }
+                async move {
+                    if !self.shards.is_own(shard)
+                        && let Some(result) = self
+                            .shards
+                            .execute_shared(shard, &calls, wave.terms, (wave.consistency, wave.deadline))
+                            .await
+                    {
+                        return result;
+                    }
+                    // Boxed, so that the usual way does not move this far larger future.
+                    Box::pin(self.execute_at(route, shard, &calls, wave)).await
+                }
             });
             let results = join_all(run).await;
             let is_misrouted = results.iter().flatten().any(|replies| replies.misrouted.is_some());
@@ -155,70 +163,7 @@ impl Kv {
         if batch.size() > MAX_ROUND_BYTES {
             return Err(WriteError::TooLarge.into());
         }
-        let mut request = ExecuteRequest::encode(&batch, may_write);
-        request.work.consistency = consistency_code(consistency);
-        let reply = self.shards.call(shard, ShardCall::Execute(request), deadline).await?;
-        reply_of!(reply, Replies)?.decode().ok_or(Error::UnknownOutcome)
-    }
-
-    /// Runs commands on this shard. Plain writes go into the log without a round, as those of a connection do.
-    pub(super) async fn execute_planned(
-        &self,
-        calls: &[Call<'_>],
-        terms: Terms,
-        consistency: Consistency,
-        deadline: Instant,
-    ) -> Result<Replies, Error> {
-        let is_plain = !terms.is_atomic && terms.origin == 0 && terms.digest == 0 && terms.watched.is_empty();
-        if is_plain && calls.iter().any(|call| call.spec.writes()) {
-            match self.perform_plans(calls, &terms, deadline).await {
-                // A round finds the commands that can run.
-                Ok(None)
-                | Err(Error::Misrouted | Error::OutOfMemory | Error::Forbidden | Error::InvalidArgument(_)) =>
-                    {}
-                Ok(Some(replies)) => return Ok(replies),
-                Err(error) => return Err(error),
-            }
-        }
-        self.execute_here(calls, terms, consistency, (Instant::now(), deadline)).await
-    }
-
-    /// `None` if the commands need a round.
-    async fn perform_plans(
-        &self,
-        calls: &[Call<'_>],
-        terms: &Terms,
-        deadline: Instant,
-    ) -> Result<Option<Replies>, Error> {
-        let mut plan = Plan::new(self.max_value_bytes(), self.node.level());
-        let shapes: Option<Vec<_>> =
-            calls.iter().map(|call| call.spec.planner?(&call.request, &mut plan).ok()?).collect();
-        let Some(shapes) = shapes.filter(|_| !plan.is_unit && !plan.commands.contains(&Command::Clear))
-        else {
-            return Ok(None);
-        };
-        let mut counts = Counts::default();
-        plan.commands.iter().for_each(|command| counts.add_command(command));
-        let reads: Vec<_> = plan.before.into_iter().zip(plan.queries).collect();
-        let (principal, commands) = (terms.principal, plan.commands);
-        let mut transaction = Transaction { mode: Mode::Each, principal, checks: Vec::new(), commands };
-        cover_reads(&mut transaction, &reads);
-        let reply = self.write_here(Arc::new(transaction), reads, deadline).await?;
-        if reply.outcomes.iter().all(|outcome| *outcome == Outcome::OutOfMemory) {
-            return Ok(None);
-        }
-        counts.hits =
-            reply.answers.iter().filter(|answer| matches!(answer, Answer::Value(Some(_)))).count() as u64;
-        counts.misses =
-            reply.answers.iter().filter(|answer| matches!(answer, Answer::Value(None))).count() as u64;
-        let mut results = Results::new(reply.answers, reply.outcomes, reply.now);
-        let mut output = Output::bounded(terms.protocol, usize::MAX);
-        let ends = shapes.iter().map(|shape| {
-            shape.render(&mut results, &mut output);
-            output.end() as u32
-        });
-        let ends = ends.collect();
-        Ok(Some(Replies { ends, bytes: output.into_bytes(), counts, ..Replies::default() }))
+        self.shards.execute(shard, &batch, may_write, (consistency, deadline)).await
     }
 }
 

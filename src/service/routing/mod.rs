@@ -19,6 +19,7 @@ mod content;
 mod fan_out;
 mod follow;
 mod keys;
+mod plans;
 mod route;
 mod scan;
 mod watch;

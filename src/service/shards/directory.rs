@@ -12,12 +12,16 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::cross_slot::CrossSlotCount;
 use super::map::Map;
+use super::parcels::Parcels;
 use super::peers::{DOWN_AFTER, Peers};
-use super::wire::{decode_error, reply_of};
+use super::wire::{consistency_code, decode_error, reply_of};
+use crate::commands::{Batch, Replies};
 use crate::model::codec::decode_catalog;
 use crate::model::{Catalog, Shard};
-use crate::raft::message::{ShardCall, ShardReply, ShardRequest, ShardResponse, StatusReply, StatusRequest};
-use crate::raft::{CallError, Link, Node};
+use crate::raft::message::{
+    ExecuteRequest, ShardCall, ShardReply, ShardRequest, ShardResponse, StatusReply, StatusRequest,
+};
+use crate::raft::{CallError, Consistency, Link, Node};
 use crate::service::error::Error;
 
 /// The pause after all members of a shard have failed.
@@ -52,6 +56,7 @@ pub(crate) struct Shards {
     node: Node,
     map: RwLock<Option<Arc<Map>>>,
     peers: Peers,
+    pub(super) parcels: Parcels,
     /// The address of this node for Redis Cluster clients.
     pub(in crate::service) redis_address: Mutex<String>,
     pub(in crate::service) cross_slot: CrossSlotCount,
@@ -63,8 +68,8 @@ pub(crate) struct Shards {
 
 impl Shards {
     pub(in crate::service) fn new(node: Node) -> Shards {
-        let (map, peers, redis_address, cross_slot, copying, sent) = Default::default();
-        Shards { node, map, peers, redis_address, cross_slot, copying, sent }
+        let (map, peers, parcels, redis_address, cross_slot, copying, sent) = Default::default();
+        Shards { node, map, peers, parcels, redis_address, cross_slot, copying, sent }
     }
 
     /// The newest map. `None` if the cluster has never had a second shard.
@@ -146,6 +151,20 @@ impl Shards {
             }
         }
         Err(down)
+    }
+
+    /// Runs commands on another shard.
+    pub(in crate::service) async fn execute(
+        &self,
+        shard: &Shard,
+        batch: &Batch,
+        may_write: bool,
+        (consistency, deadline): (Consistency, Instant),
+    ) -> Result<Replies, Error> {
+        let mut request = ExecuteRequest::encode(batch, may_write);
+        request.work.consistency = consistency_code(consistency);
+        let reply = self.call(shard, ShardCall::Execute(request), deadline).await?;
+        reply_of!(reply, Replies)?.decode().ok_or(Error::UnknownOutcome)
     }
 
     /// Asks the members of another shard for its status until one answers, even if it counts as down.

@@ -5,6 +5,7 @@
 mod cross_slot;
 mod directory;
 mod map;
+mod parcels;
 mod peers;
 mod plan;
 mod wire;
