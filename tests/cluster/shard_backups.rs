@@ -9,10 +9,11 @@ use kvorum::disk::Real;
 use kvorum::raft::snapshot;
 use serde_json::{Value, json};
 
-use crate::harness::cluster::Cluster;
+use crate::harness::cluster::{Cluster, leader_of, settled};
 use crate::harness::http::Response;
 use crate::harness::link::Link;
 use crate::harness::{Node, eventually, program};
+use crate::shards::rig::{self, accepted, column, post, rebalance};
 
 /// A restore adds this number to every version, and a readmission to the highest revision.
 const STEP: u64 = 1 << 32;
@@ -51,7 +52,7 @@ impl Shard {
     #[track_caller]
     fn readmit(&self, restored: &Shard, id: u8) {
         let body = json!({ "address": restored.places.peers[0].to_string(), "force": id == 0 });
-        let admission = succeeded(&post(&self.node, "/v1/shards", &body));
+        let admission = accepted(&post(&self.node, "/v1/shards", &body));
         assert_eq!((&admission["shard"], &admission["readmitted"]), (&json!(id), &json!(true)));
     }
 
@@ -86,18 +87,8 @@ fn restore(file: &Path, directory: &Path, further: &[&str]) -> Output {
     program(&["restore", text(file), "--data-dir", text(directory)]).args(further).output().expect("it runs")
 }
 
-fn post(node: &Node, path: &str, document: &Value) -> Response {
-    node.send("POST", path, &[("Content-Type", "application/json")], document.to_string().as_bytes())
-}
-
 fn body(response: &Response) -> String {
     String::from_utf8_lossy(&response.body).into_owned()
-}
-
-#[track_caller]
-fn succeeded(response: &Response) -> Value {
-    assert_eq!(response.status, 200, "{}", body(response));
-    response.json()
 }
 
 fn await_moves(node: &Node) {
@@ -105,11 +96,6 @@ fn await_moves(node: &Node) {
         Some(node.get("/v1/shards").json()).filter(|view| view["moves"] == json!([]))
     });
     assert!(view["failure"].is_null(), "{view}");
-}
-
-fn rebalance(node: &Node) {
-    succeeded(&post(node, "/v1/shards/rebalance", &json!({})));
-    await_moves(node);
 }
 
 fn value(n: usize, bytes: usize) -> Vec<u8> {
@@ -145,15 +131,9 @@ fn has_restored(node: &Node, versions: &[u64], bytes: usize) {
 fn two_shards(bytes: usize, settings: &[(&str, &str)]) -> ([Shard; 2], Vec<u64>) {
     let shards = [Shard::start(settings), Shard::start(settings)];
     let versions = fill(&shards[0].node, bytes);
-    succeeded(&shards[0].add(&shards[1]));
+    accepted(&shards[0].add(&shards[1]));
     rebalance(&shards[0].node);
     (shards, versions)
-}
-
-/// The field of each shard in the description of a backup, or in the list of shards.
-fn each(document: &Value, field: &str) -> Vec<u64> {
-    let shards = document["shards"].as_array().expect("shards");
-    shards.iter().map(|shard| shard[field].as_u64().expect("a number")).collect()
 }
 
 /// Goal: the merged cluster has every key once, with its type, deadline and version. It has the accounts and the scripts
@@ -184,21 +164,21 @@ fn all_shards_restore_into_one_cluster() {
     let mut naming = Link::to_node(&mut plain.node);
     let names: Vec<_> = (0..8).map(|n| naming.load(&script(n))).collect();
     let ada = json!({ "name": "ada", "password": "correct horse battery" });
-    succeeded(&post(&first.node, "/v1/auth/register", &ada));
+    accepted(&post(&first.node, "/v1/auth/register", &ada));
 
     let (_directory, file) = backup_file();
     let saved =
         program(&["backup", text(&file), "--json", "--data-dir", text(second.node.directory())]).output();
     let saved: Value = serde_json::from_str(&stdout(&saved.expect("it runs"))).expect("JSON");
-    assert_eq!((&saved["keys"], each(&saved, "shard")), (&json!(KEYS + 56), vec![0, 1]), "{saved}");
-    assert_eq!(each(&saved, "slots").iter().sum::<u64>(), 16_384);
+    assert_eq!((&saved["keys"], column(&saved, "shard")), (&json!(KEYS + 56), vec![0, 1]), "{saved}");
+    assert_eq!(column(&saved, "slots").iter().sum::<u64>(), 16_384);
     assert_eq!(saved["bytes"], fs::metadata(&file).expect("a file").len());
     drop((first, second, plain));
 
     let places = places();
     let restored: Value =
         serde_json::from_str(&stdout(&restore(&file, &places.path(0), &["--json"]))).expect("JSON");
-    assert_eq!(restored["revision"], each(&saved, "revision").iter().max().expect("shards") + STEP);
+    assert_eq!(restored["revision"], column(&saved, "revision").iter().max().expect("shards") + STEP);
     assert!(restored["detached_shard"].is_null(), "{restored}");
     let mut merged = Shard::start_in(places, &[]);
     let mut link = Link::to_node(&mut merged.node);
@@ -221,12 +201,34 @@ fn all_shards_restore_into_one_cluster() {
     let login = post(&merged.node, "/v1/auth/login", &ada);
     let cookie = login.header("set-cookie").and_then(|cookie| cookie.split(';').next()).expect("a session");
     let get = |path: &str| merged.node.send("GET", path, &[("Cookie", cookie)], b"");
-    let settings = succeeded(&get("/v1/cluster/settings"));
+    let settings = accepted(&get("/v1/cluster/settings"));
     assert_eq!((&settings["max_keys"], &settings["max_bytes"]), (&json!(260), &json!(16 << 20)));
     for (n, before) in versions.iter().enumerate() {
         let read = get(&format!("/v1/kv/k{n}"));
         assert!(version(&read) == before + STEP && read.body == value(n, BYTES), "k{n}");
     }
+}
+
+/// Goal: a follower of one shard backs up a shard of three nodes that has just lost its leader.
+#[test]
+fn a_backup_needs_only_a_quorum_of_each_shard() {
+    let clusters = [rig::places(3), rig::places(3)];
+    let [first, mut second] = clusters.each_ref().map(Cluster::start_all);
+    settled(&first[0], 3, 3);
+    settled(&second[0], 3, 3);
+    let versions = fill(&first[0], 100);
+    rig::add(&first[0], &clusters[1]);
+    rebalance(&first[0]);
+    second.remove(leader_of(&second)).kill();
+    let (follower, (_directory, file)) = (&first[(leader_of(&first) + 1) % 3], backup_file());
+    eventually("the backup succeeds", || {
+        follower.client(&["backup", text(&file)]).status.success().then_some(())
+    });
+    drop((first, second));
+
+    let places = places();
+    stdout(&restore(&file, &places.path(0), &[]));
+    has_restored(&Shard::start_in(places, &[]).node, &versions, 100);
 }
 
 /// Goal: after the loss of all shards, each is restored from the one file, by command or by setting, and readmitted.
@@ -243,8 +245,11 @@ fn all_shards_restore_into_the_same_number() {
     first.readmit(&second, 1);
     has_restored(&first.node, &versions, 100);
     has_restored(&second.node, &versions, 100);
-    let view = succeeded(&second.node.get("/v1/shards"));
-    assert_eq!((each(&view, "slots"), each(&view, "keys")), (each(&saved, "slots"), each(&saved, "keys")));
+    let view = accepted(&second.node.get("/v1/shards"));
+    assert_eq!(
+        (column(&view, "slots"), column(&view, "keys")),
+        (column(&saved, "slots"), column(&saved, "keys"))
+    );
     assert_eq!(second.backup(&file)["keys"], KEYS);
 }
 
@@ -254,8 +259,8 @@ fn a_backup_during_a_move_restores_both_ways() {
     const BYTES: usize = 8_000;
     let shards = [Shard::start(&[]), Shard::start(&[])];
     let versions = fill(&shards[0].node, BYTES);
-    succeeded(&shards[0].add(&shards[1]));
-    succeeded(&post(&shards[0].node, "/v1/shards/rebalance", &json!({ "rate_bytes": 64 << 10 })));
+    accepted(&shards[0].add(&shards[1]));
+    accepted(&post(&shards[0].node, "/v1/shards/rebalance", &json!({ "rate_bytes": 64 << 10 })));
     let is_copying =
         || shards[0].node.get("/v1/shards").json()["moves"][0]["copied_bytes"].as_u64() > Some(0);
     eventually("keys are staged", || is_copying().then_some(()));
@@ -270,7 +275,7 @@ fn a_backup_during_a_move_restores_both_ways() {
     first.readmit(&second, 1);
     await_moves(&first.node);
     has_restored(&second.node, &versions, BYTES);
-    let keys = each(&succeeded(&first.node.get("/v1/shards")), "keys");
+    let keys = column(&accepted(&first.node.get("/v1/shards")), "keys");
     assert!(keys[1] > 0 && keys[0] + keys[1] == KEYS as u64, "{keys:?}");
 }
 
@@ -281,11 +286,11 @@ fn a_restored_shard_serves_only_its_present_slots() {
     let (_directory, file) = backup_file();
     let saved = first.backup(&file);
     let third = Shard::start(&[]);
-    succeeded(&first.add(&third));
+    accepted(&first.add(&third));
     rebalance(&first.node);
-    let present = succeeded(&first.node.get("/v1/shards"));
-    let kept = each(&present, "keys")[1];
-    assert!((1..each(&saved, "keys")[1]).contains(&kept), "some keys of shard 1 have moved: {present}");
+    let present = accepted(&first.node.get("/v1/shards"));
+    let kept = column(&present, "keys")[1];
+    assert!((1..column(&saved, "keys")[1]).contains(&kept), "some keys of shard 1 have moved: {present}");
     let write = |node: &Node, value: &[u8]| -> Vec<_> {
         (0..KEYS).map(|n| version(&node.put(&format!("/v1/kv/k{n}"), value))).collect()
     };
@@ -309,10 +314,10 @@ fn a_restored_shard_serves_only_its_present_slots() {
     let reads = (0..KEYS).map(|n| (n, restored.node.get(&format!("/v1/kv/k{n}")).body));
     let older: Vec<_> = reads.filter(|(_, read)| read != b"newer").collect();
     assert_eq!(older.len() as u64, kept, "only the keys that it still owns are those of the backup");
-    let view = succeeded(&restored.node.get("/v1/shards"));
+    let view = accepted(&restored.node.get("/v1/shards"));
     assert_eq!(
-        (each(&view, "slots"), each(&view, "keys")),
-        (each(&present, "slots"), each(&present, "keys"))
+        (column(&view, "slots"), column(&view, "keys")),
+        (column(&present, "slots"), column(&present, "keys"))
     );
     let versions = write(&third.node, b"newest");
     for (n, read) in older {

@@ -3,8 +3,10 @@
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
-use super::rig::{accepted, pair, post};
+use super::rig::{accepted, add, column, fill, pair, places, post, rebalance, try_add};
+use crate::harness::authority::Authority;
 use crate::harness::http::Response;
+use crate::harness::link::Link;
 use crate::harness::{Node, eventually};
 
 fn send(node: &Node, (method, path): (&str, &str), header: (&str, &str), body: &Value) -> Response {
@@ -48,4 +50,24 @@ fn a_revocation_succeeds_only_on_all_shards() {
     let unknown = unknown.problem(504, "timeout-unknown-outcome");
     assert!(unknown["detail"].to_string().contains("shard 1 has not confirmed"), "{unknown}");
     eventually("the revocation arrives", || (read(&second, &other) == 401).then_some(()));
+}
+
+/// Goal: shards use the certificates of peers. A cluster of another authority is not admitted.
+#[test]
+fn shards_talk_by_tls() {
+    let (ours, other) = (Authority::new(), Authority::new());
+    let places = [&ours, &ours, &other].map(|authority| {
+        let places = places(1);
+        let [cert, key, ca] = ["cert", "key", "ca"].map(|name| places.directory_of(&format!("{name}.pem")));
+        authority.give(&cert, &key);
+        std::fs::write(&ca, &authority.pem).expect("it can be written");
+        let files = [("peer.tls_cert_file", cert), ("peer.tls_key_file", key), ("peer.tls_ca_file", ca)];
+        files.iter().fold(places, |places, (key, file)| places.with(key, &file.display().to_string()))
+    });
+    let mut nodes = places.each_ref().map(|places| places.start(0));
+    fill(&mut Link::to_node(&mut nodes[0]), 100, 1);
+    add(&nodes[0], &places[1]);
+    assert_ne!(try_add(&nodes[0], &places[2]).status, 200);
+    assert_eq!(column(&rebalance(&nodes[0]), "id"), [0, 1]);
+    Link::to_node(&mut nodes[1]).check(&[("SET {b}k there", "OK"), ("DBSIZE", "101")]);
 }

@@ -1,8 +1,11 @@
 //! Shards that are down, and moves that are interrupted.
 
-use super::rig::{add, at_rest, column, fill, pair, places, rebalance_slowly, shards};
+use serde_json::json;
+
+use super::rig::{accepted, add, at_rest, column, fill, pair, places, post, rebalance_slowly, shards};
 use crate::harness::eventually;
 use crate::harness::link::Link;
+use crate::harness::tmpfs::Tmpfs;
 
 /// Goal: without shard 0 the other shard serves its keys, also after a restart. Requests that need both fail as a
 /// whole and change nothing, and the outage costs the log one line.
@@ -51,4 +54,27 @@ fn a_move_survives_restarts() {
         let mut link = Link::to_node(&mut nodes[1]);
         eventually("both serve", || (link.call("DBSIZE") == "10").then_some(()));
     }
+}
+
+/// Goal: a target whose disk is full takes no hash slots and costs the source nothing. The move ends once there is space.
+#[test]
+fn a_move_waits_for_a_full_disk() {
+    let places = [places(1), places(1).with("wal.segment_bytes", "1MiB")];
+    let Some(small) = Tmpfs::mount(&places[1].path(0), 192 << 20) else { return };
+    let mut nodes = [places[0].start(0), places[1].start(0)];
+    let mut link = Link::to_node(&mut nodes[0]);
+    fill(&mut link, 1_000, 20_000);
+    add(&nodes[0], &places[1]);
+    small.fill();
+    accepted(&post(&nodes[0], "/v1/shards/rebalance", &json!({})));
+    eventually("the target is out of disk", || {
+        (nodes[1].get("/readyz").json()["disk"] == "full").then_some(())
+    });
+    link.check(&[("SET {a}k during", "OK"), ("DBSIZE", "1001")]);
+    assert_eq!(column(&shards(&nodes[0]), "slots"), [16_384, 0]);
+
+    small.clear();
+    let all = at_rest(&nodes[0]);
+    assert!(column(&all, "keys").iter().all(|keys| *keys > 400), "{all}");
+    link.check(&[("GET {a}k", "during"), ("DBSIZE", "1001")]);
 }

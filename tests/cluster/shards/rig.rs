@@ -34,7 +34,7 @@ pub(crate) fn post(node: &Node, path: &str, body: &Value) -> Response {
 }
 
 #[track_caller]
-pub(super) fn accepted(response: &Response) -> Value {
+pub(crate) fn accepted(response: &Response) -> Value {
     assert_eq!(response.status, 200, "{}", String::from_utf8_lossy(&response.body));
     response.json()
 }
@@ -44,7 +44,7 @@ pub(crate) fn try_add(node: &Node, shard: &Cluster) -> Response {
 }
 
 /// Adds a shard, once both clusters have a leader.
-pub(super) fn add(node: &Node, shard: &Cluster) -> Value {
+pub(crate) fn add(node: &Node, shard: &Cluster) -> Value {
     accepted(&eventually("the clusters are ready", || {
         Some(try_add(node, shard)).filter(|added| added.status != 503)
     }))
@@ -55,7 +55,7 @@ pub(crate) fn shards(node: &Node) -> Value {
 }
 
 /// Waits until no move is left, and returns the shards.
-pub(super) fn at_rest(node: &Node) -> Value {
+pub(crate) fn at_rest(node: &Node) -> Value {
     eventually("the moves end", || Some(shards(node)).filter(|all| all["moves"] == json!([])))
 }
 
@@ -66,7 +66,7 @@ fn plan(node: &Node, path: &str, body: &Value) {
     }));
 }
 
-pub(super) fn rebalance(node: &Node) -> Value {
+pub(crate) fn rebalance(node: &Node) -> Value {
     plan(node, "/v1/shards/rebalance", &json!({}));
     let all = at_rest(node);
     assert_eq!(all["failure"], Value::Null);

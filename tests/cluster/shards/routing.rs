@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use rustix::process::Signal;
 use serde_json::json;
 
 use super::rig::{HIGH, LOW, accepted, column, fill, pair, post, scan_from, shards};
@@ -94,6 +95,21 @@ fn http_serves_the_keys_of_other_shards() {
     assert_eq!(accepted(&second.send("DELETE", "/v1/kv?confirm=all", &[], b""))["keys"], 1);
 }
 
+/// Goal: the page that deletes by prefix counts and deletes on all shards, and leaves other keys alone.
+#[test]
+fn a_prefix_is_deleted_on_all_shards() {
+    let (_places, mut nodes) = pair();
+    let mut link = Link::to_node(&mut nodes[1]);
+    fill(&mut link, 2_000, 1);
+    let path = "/keys/clear?prefix=key:1";
+    assert!(String::from_utf8_lossy(&nodes[1].get(path).body).contains("Delete 1,111 keys"));
+    let form = [("Content-Type", "application/x-www-form-urlencoded"), ("Accept", "text/html")];
+    assert!(
+        String::from_utf8_lossy(&nodes[1].send("POST", path, &form, b"").body).contains("1,111 keys deleted")
+    );
+    link.check(&[("KEYS key:1*", "[]"), ("DBSIZE", "889")]);
+}
+
 /// Goal: subscribers, tracking clients, blocked clients and watchers get the events of the other shard.
 #[test]
 fn events_cross_shards() {
@@ -127,5 +143,37 @@ fn events_cross_shards() {
             events.map(|event| event.data["key"].as_str().expect("a key").to_owned()).collect();
         keys.sort();
         assert_eq!(keys, ["{a}cached", "{a}queue", "{a}queue", "{b}near"]);
+    }
+}
+
+/// Goal: connections whose commands share requests get their own replies, in their own database and protocol. Large
+/// replies cut such a request short, and no write runs twice because of that.
+#[test]
+fn connections_share_requests_to_another_shard() {
+    let (_places, mut nodes) = pair();
+    let mut links: Vec<_> = (0..24).map(|_| Link::to_node(&mut nodes[0])).collect();
+    let large = "x".repeat(100_000);
+    links[0].check(&[(&format!("SET {HIGH}large {large}"), "OK")]);
+    for (n, link) in links.iter_mut().enumerate() {
+        link.call(&format!("HELLO {}", 2 + n % 2));
+        link.check(&[(&format!("SELECT {}", n % 3), "OK")]);
+    }
+    for round in 1..=20 {
+        // The node finds all pipelines at once when it continues.
+        nodes[0].signal(Signal::STOP);
+        for (n, link) in links.iter_mut().enumerate() {
+            let read = if round % 2 == 0 { "GET {a}large" } else { "GET {a}none" };
+            link.begin(&[&format!("INCRBY {HIGH}{n} {n}"), read, &format!("HINCRBY {HIGH}h{n} f 1")]);
+        }
+        nodes[0].signal(Signal::CONT);
+        for (n, link) in links.iter_mut().enumerate() {
+            assert_eq!(link.text(), (round * n).to_string());
+            match (round % 2, n % 3, n % 2) {
+                (0, 0, _) => assert!(link.text() == large),
+                (.., 0) => assert_eq!(link.reply(), b"$-1\r\n"),
+                _ => assert_eq!(link.reply(), b"_\r\n"),
+            }
+            assert_eq!(link.text(), round.to_string());
+        }
     }
 }
