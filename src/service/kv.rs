@@ -20,7 +20,7 @@ use super::request::{
     Countdown, Delete, Describe, Entry, Expire, Get, Incr, Page, Precondition, Put, Scan, Sum, Written,
     remaining,
 };
-use super::shards::Shards;
+use super::shards::{Parcels, Shards};
 use super::stats::{Log, Stats};
 use super::watchers::{WatchConfig, Watchers};
 use crate::history::{Durations, Sample, Slow};
@@ -64,6 +64,7 @@ pub struct Kv {
     pub(super) watchers: Watchers,
     pub(super) hub: Arc<Hub>,
     pub(super) shards: Arc<Shards>,
+    pub(super) parcels: Arc<Parcels>,
     pub(super) backups: Backups,
     /// Each blocked client holds a clone.
     pub(super) blocked: Arc<()>,
@@ -86,6 +87,7 @@ impl Kv {
             quorum_timeout: Duration::MAX,
             watchers: Watchers::new(WatchConfig::default()),
             hub: Arc::new(Hub::new(Arc::clone(&shards))),
+            parcels: Arc::new(Parcels::new(Arc::clone(&shards))),
             shards,
             blocked: Arc::default(),
             past,

@@ -108,8 +108,8 @@ impl Kv {
                 async move {
                     if !self.shards.is_own(shard)
                         && let Some(result) = self
-                            .shards
-                            .execute_shared(shard, &calls, wave.terms, (wave.consistency, wave.deadline))
+                            .parcels
+                            .execute(shard, &calls, wave.terms, (wave.consistency, wave.deadline))
                             .await
                     {
                         return result;

@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::cross_slot::CrossSlotCount;
 use super::map::Map;
-use super::parcels::Parcels;
+
 use super::peers::{DOWN_AFTER, Peers};
 use super::wire::{consistency_code, decode_error, reply_of};
 use crate::commands::{Batch, Replies};
@@ -56,7 +56,7 @@ pub(crate) struct Shards {
     node: Node,
     map: RwLock<Option<Arc<Map>>>,
     peers: Peers,
-    pub(super) parcels: Parcels,
+
     /// The address of this node for Redis Cluster clients.
     pub(in crate::service) redis_address: Mutex<String>,
     pub(in crate::service) cross_slot: CrossSlotCount,
@@ -68,8 +68,8 @@ pub(crate) struct Shards {
 
 impl Shards {
     pub(in crate::service) fn new(node: Node) -> Shards {
-        let (map, peers, parcels, redis_address, cross_slot, copying, sent) = Default::default();
-        Shards { node, map, peers, parcels, redis_address, cross_slot, copying, sent }
+        let (map, peers, redis_address, cross_slot, copying, sent) = Default::default();
+        Shards { node, map, peers, redis_address, cross_slot, copying, sent }
     }
 
     /// The newest map. `None` if the cluster has never had a second shard.

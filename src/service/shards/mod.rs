@@ -12,5 +12,6 @@ mod wire;
 
 pub(crate) use directory::{Shards, is_own_shard_only, own_shard_only};
 pub(crate) use map::Map;
+pub(in crate::service) use parcels::Parcels;
 pub(in crate::service) use plan::{Load, plan};
 pub(in crate::service) use wire::{MALFORMED, consistency_code, consistency_of, encode_error, reply_of};

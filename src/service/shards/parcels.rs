@@ -32,8 +32,10 @@ const MAX_DEADLINE_GAP: Duration = Duration::from_millis(100);
 type Part = Option<Result<Replies, Error>>;
 
 /// The parcels that have not left yet.
-#[derive(Default)]
-pub(super) struct Parcels(Mutex<Vec<Arc<Open>>>);
+pub(in crate::service) struct Parcels {
+    shards: Arc<Shards>,
+    open: Mutex<Vec<Arc<Open>>>,
+}
 
 /// Commands share a parcel only if all of this is equal.
 #[derive(Clone, Copy, PartialEq)]
@@ -70,10 +72,14 @@ struct Caller {
     sender: oneshot::Sender<Part>,
 }
 
-impl Shards {
+impl Parcels {
+    pub(in crate::service) fn new(shards: Arc<Shards>) -> Parcels {
+        Parcels { shards, open: Mutex::default() }
+    }
+
     /// Runs commands on another shard, together with those of other connections. `None` if none of them has run, and
     /// they have to travel alone.
-    pub(in crate::service) async fn execute_shared(
+    pub(in crate::service) async fn execute(
         self: &Arc<Self>,
         shard: &Shard,
         calls: &[Call<'_>],
@@ -97,18 +103,16 @@ impl Shards {
             is_plain,
         };
         let (sender, receiver) = oneshot::channel();
-        if let Some(opened) =
-            self.parcels.add(lane, calls, Caller { commands: calls.len(), deadline, sender })
-        {
+        if let Some(opened) = self.add(lane, calls, Caller { commands: calls.len(), deadline, sender }) {
             // A task of its own, because any of the callers may go away.
-            tokio::spawn(Arc::clone(self).send_parcel(shard.clone(), opened));
+            tokio::spawn(Arc::clone(self).send(shard.clone(), opened));
         }
         receiver.await.unwrap_or(Some(Err(Error::UnknownOutcome)))
     }
 
-    async fn send_parcel(self: Arc<Self>, shard: Shard, open: Arc<Open>) {
+    async fn send(self: Arc<Self>, shard: Shard, open: Arc<Open>) {
         gather(|| open.content.lock().callers.len()).await;
-        self.parcels.0.lock().retain(|other| !Arc::ptr_eq(other, &open));
+        self.open.lock().retain(|other| !Arc::ptr_eq(other, &open));
         let Content { words, spans, ends, databases, callers } = std::mem::take(&mut *open.content.lock());
         let Lane { principal, protocol, is_touching, consistency, may_write, .. } = open.lane;
         let batch = Batch {
@@ -117,17 +121,15 @@ impl Shards {
             terms: Terms { principal, protocol, is_touching, ..Terms::default() },
         };
         let deadline = callers.iter().map(|caller| caller.deadline).fold(open.first_deadline, Instant::min);
-        let result = self.execute(&shard, &batch, may_write, (consistency, deadline)).await;
+        let result = self.shards.execute(&shard, &batch, may_write, (consistency, deadline)).await;
         let parts = divide(result, callers.iter().map(|caller| caller.commands));
         // A caller that has gone away needs no reply.
         callers.into_iter().zip(parts).for_each(|(caller, part)| drop(caller.sender.send(part)));
     }
-}
 
-impl Parcels {
     /// Adds commands to a parcel. Returns the parcel if it is a new one.
     fn add(&self, lane: Lane, calls: &[Call<'_>], caller: Caller) -> Option<Arc<Open>> {
-        let mut all = self.0.lock();
+        let mut all = self.open.lock();
         let fits = |open: &&Arc<Open>| {
             let (one, other) = (open.first_deadline, caller.deadline);
             open.lane == lane
