@@ -95,11 +95,13 @@ pub fn serve(loaded: Loaded, reread: Reread) -> Result<(), Error> {
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     let config = fit_open_files(config, raise_open_files());
     let front = runtime("front", config.threads.front_on(cores))?;
-    let raft = runtime("raft", config.threads.raft_on(cores))?;
-    let ended = front.block_on(run((loaded, reread), config, raft.handle().clone()));
+    let is_shared = config.peer.listen.is_none() && config.threads.are_shared_alone(cores);
+    let raft = (!is_shared).then(|| runtime("raft", config.threads.raft_on(cores))).transpose()?;
+    let ended =
+        front.block_on(run((loaded, reread), config, raft.as_ref().unwrap_or(&front).handle().clone()));
     // All that must be waited for has ended. A recovery that was called off may still run, and is cut off here.
     front.shutdown_background();
-    raft.shutdown_background();
+    raft.into_iter().for_each(Runtime::shutdown_background);
     ended
 }
 

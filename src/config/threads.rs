@@ -24,6 +24,12 @@ impl Threads {
         self.front.map_or(if cores <= FEW_CORES { 1 } else { cores }, NonZeroUsize::get)
     }
 
+    /// Whether a node without peers runs consensus on the runtime of its clients. A member does not: a long read
+    /// would delay its heartbeats.
+    pub(crate) fn are_shared_alone(&self, cores: usize) -> bool {
+        cores <= FEW_CORES && self.raft.is_none()
+    }
+
     /// Threads of the runtime for consensus. One is enough: work that takes long leaves its thread to the
     /// heartbeats.
     pub fn raft_on(&self, cores: usize) -> usize {
