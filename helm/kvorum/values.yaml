@@ -56,7 +56,7 @@ store:
   # @schema {"minimum": 0}
   maxKeys: 0
   # Eviction policy at the limit
-  # @schema {"enum": ["lru", "volatile-lru", "volatile-ttl", "noeviction"]}
+  # @schema {"enum": ["lru", "volatile-lru", "volatile-ttl", "noeviction", "lfu"]}
   eviction: lru
   # Maximum value size, at most `8MiB`
   # @schema {"type": ["string", "integer"]}

@@ -188,7 +188,7 @@ pub const KEYS: &[Key] = &[
     seed(
         "store.eviction",
         "lru",
-        "Eviction policy when a limit is reached: `lru`, `volatile-lru`, `volatile-ttl` or `noeviction`",
+        "Eviction policy when a limit is reached: `lru`, `lfu`, `volatile-lru`, `volatile-ttl` or `noeviction`",
     ),
     seed("store.max_value_bytes", "8MiB", "Maximum value size"),
     key(
@@ -280,7 +280,11 @@ pub const KEYS: &[Key] = &[
         "0",
         "Threads that serve clients; 0 uses one per CPU core, but only one on two cores",
     ),
-    key("runtime.raft_threads", "0", "Threads for Raft, the WAL and the store; 0 uses half the CPU cores"),
+    key(
+        "runtime.raft_threads",
+        "0",
+        "Threads for Raft, the WAL and the store; 0 uses half the CPU cores, or the clients' thread in a standalone node on up to two cores",
+    ),
     key("history.sample_s", "10", "Sampling interval of the node's stats history"),
     key(
         "history.slow_ms",

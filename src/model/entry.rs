@@ -11,6 +11,20 @@ pub struct Touch {
     pub version: Version,
 }
 
+impl Touch {
+    /// No entry has this slot. Its touch has the weight of a use in place of a version.
+    const WEIGHT: Slot = Slot(u32::MAX);
+
+    /// The touch that sets the weight of a use for the evictions of its log entry, under the policy `lfu`.
+    pub(crate) fn of_weight(weight: u64) -> Touch {
+        Touch { slot: Touch::WEIGHT, version: Version(weight) }
+    }
+
+    pub(crate) fn weight(&self) -> Option<u64> {
+        (self.slot == Touch::WEIGHT).then_some(self.version.0)
+    }
+}
+
 /// One entry of the log. Its encoding is in [`codec`](super::codec). An entry that is only to be encoded may share its
 /// transactions: `T` is then `Arc<Transaction>`.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -21,9 +21,29 @@ impl fmt::Display for Version {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Slot(pub u32);
 
-/// Position in the total LRU order: larger is more recent. Unique per write or touch.
+/// Position in the total LRU order: larger is more recent. Unique per write or touch. Under the policy `lfu` the top
+/// three bits count the uses of the entry, and are no part of the position.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Recency(pub u64);
+
+impl Recency {
+    /// The count of uses stops here.
+    pub(crate) const MAX_USES: u64 = 7;
+
+    const USES_SHIFT: u32 = 61;
+
+    pub(crate) fn new(position: u64, uses: u64) -> Recency {
+        Recency(position | uses.min(Recency::MAX_USES) << Recency::USES_SHIFT)
+    }
+
+    pub(crate) fn position(self) -> u64 {
+        self.0 & ((1 << Recency::USES_SHIFT) - 1)
+    }
+
+    pub(crate) fn uses(self) -> u64 {
+        self.0 >> Recency::USES_SHIFT
+    }
+}
 
 /// Version of everything on which replicas must agree: command set, cost constants, bounds, hashes, formats.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
+use super::Level;
 use super::limits::DEFAULT_MAX_VALUE_BYTES;
 
 /// The choice of the entry that makes room when the store is full.
@@ -18,17 +19,19 @@ pub enum Eviction {
     VolatileTtl,
     /// None: a write that needs room is refused.
     NoEviction,
+    /// The entry that has been idle longest, where each use makes the time count less. From level 4 on.
+    Lfu,
 }
 
 /// No eviction policy has this name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("unknown eviction policy {0:?}: expected lru, volatile-lru, volatile-ttl or noeviction")]
+#[error("unknown eviction policy {0:?}: expected lru, lfu, volatile-lru, volatile-ttl or noeviction")]
 pub struct UnknownEviction(pub String);
 
 impl Eviction {
     /// Every policy, in the order of their codes in the log.
-    pub const ALL: [Eviction; 4] =
-        [Eviction::Lru, Eviction::VolatileLru, Eviction::VolatileTtl, Eviction::NoEviction];
+    pub const ALL: [Eviction; 5] =
+        [Eviction::Lru, Eviction::VolatileLru, Eviction::VolatileTtl, Eviction::NoEviction, Eviction::Lfu];
 
     /// The name in configuration, API and metrics.
     pub fn name(self) -> &'static str {
@@ -37,7 +40,13 @@ impl Eviction {
             Eviction::VolatileLru => "volatile-lru",
             Eviction::VolatileTtl => "volatile-ttl",
             Eviction::NoEviction => "noeviction",
+            Eviction::Lfu => "lfu",
         }
+    }
+
+    /// Whether a cluster at this level can have the policy.
+    pub(crate) fn exists_at(self, level: Level) -> bool {
+        self != Eviction::Lfu || level >= Level::TYPES
     }
 }
 

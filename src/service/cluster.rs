@@ -131,6 +131,9 @@ impl Kv {
         if change.max_value_bytes.is_some_and(|bytes| bytes == 0 || bytes > MAX_VALUE_BYTES) {
             return invalid(format!("max_value_bytes must be from 1 to {MAX_VALUE_BYTES}"));
         }
+        if change.eviction.is_some_and(|policy| !policy.exists_at(self.node.level())) {
+            return Err(Error::Conflict(Level::TYPES.requirement("the eviction policy `lfu`").into()));
+        }
         if let Some(voters) = change.voters {
             if voters > MAX_VOTERS || voters > 0 && voters.is_multiple_of(2) {
                 return invalid(format!(

@@ -79,8 +79,12 @@ impl Garbage {
     /// least recent of each come first.
     pub fn visit_keys(&self, most: usize, visit: &mut dyn FnMut(&[u8])) {
         let Held::Keyspace(keyspace) = &self.0 else { return };
-        for list in [&keyspace.volatile, &keyspace.lasting] {
-            list.visit_recent(&keyspace.records, most, &mut |record| visit(record.key()));
+        for has_deadline in [true, false] {
+            keyspace
+                .lists
+                .recent(&keyspace.records, has_deadline, most)
+                .iter()
+                .for_each(|record| visit(record.key()));
         }
     }
 }

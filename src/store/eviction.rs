@@ -2,22 +2,55 @@
 //!
 //! Order of victims: first expired entries, by (deadline, slot); then by policy: `lru` the entry with the smallest
 //! recency (the oldest of the lists' tails), `volatile-lru` the same among those with a deadline, `volatile-ttl` by
-//! (deadline, slot). The keys of the running transaction or round are never victims. From level 4 on, a pipeline
-//! protects only the key of its running command. The keys of a transfer between shards are never victims either.
+//! (deadline, slot), `lfu` the entry with the highest `age / (1 + weight × uses)`. The keys of the running transaction or
+//! round are never victims. From level 4 on, a pipeline protects only the key of its running command. The keys of a
+//! transfer between shards are never victims either.
 //!
 //! The store checks that it can make room before the first eviction (except expired entries under `noeviction`). So a
 //! refused write evicts nothing.
 
 use super::effects::Effects;
-use super::limits::Need;
+use super::level::{LIMIT_STEPS, WEIGHT_UNIT};
+use super::limits::{Limits, Need};
 use super::state::Store;
-use crate::model::{Eviction, Key, Reason};
-use crate::store::keyspace::{Address, Keyspace, Place, Record, cost_of};
+use crate::model::{Eviction, Key, Reason, Touch};
+use crate::store::keyspace::{Place, cost_of};
 
 impl Store {
     /// Entries considered as victims since the store was made: the work of evictions, for tests.
     pub fn victims_considered(&self) -> u64 {
         self.guard.considered()
+    }
+
+    /// Adds this node's advice for the policy `lfu` to the touches of the next log entry.
+    pub(crate) fn advise(&mut self, touches: &mut Vec<Touch>) {
+        self.ghosts.advise(touches);
+    }
+
+    /// Whether a further log entry, even an empty one, would evict towards a lowered limit.
+    pub fn has_more_to_evict(&self) -> bool {
+        let is_over = Need::over(self.databases.totals(), Limits::targets(&self.settings)).is_some();
+        is_over
+            && match self.settings.eviction {
+                Eviction::NoEviction => false,
+                Eviction::Lru | Eviction::Lfu => self.databases.unpinned().0.keys > 0,
+                Eviction::VolatileLru | Eviction::VolatileTtl => self.databases.unpinned().1.keys > 0,
+            }
+    }
+
+    /// A lowered limit is reached in bounded steps, because one long apply would stop heartbeats.
+    pub(super) fn approach_limits<'a>(
+        &mut self,
+        protected: impl Iterator<Item = &'a Key> + Clone,
+        effects: &mut Effects,
+    ) {
+        let limits = Limits::targets(&self.settings);
+        let need = Need::over(self.databases.totals(), limits);
+        if need.is_some() {
+            self.guard.arm(&mut self.databases, protected, self.now);
+            self.free_up(need, self.settings.eviction, LIMIT_STEPS, effects);
+            self.guard.disarm(&mut self.databases);
+        }
     }
 
     /// Removes entries other than `protected` until `need` is met. `false`, with nothing evicted, if it cannot be met.
@@ -64,7 +97,15 @@ impl Store {
                 self.refresh(victim, effects);
                 continue;
             }
-            need = need.less(cost_of(&self.databases.at(victim)));
+            let record = self.databases.at(victim);
+            need = need.less(cost_of(&record));
+            if policy == Eviction::Lfu && reason == Reason::Evicted {
+                self.ghosts.note_eviction(
+                    (victim.database, record.key()),
+                    record.uses(),
+                    self.databases.totals().keys,
+                );
+            }
             self.release(victim, reason, effects);
         }
         need
@@ -73,23 +114,30 @@ impl Store {
     fn victim(&mut self, policy: Eviction) -> Option<Place> {
         match policy {
             Eviction::NoEviction => None,
-            Eviction::VolatileLru | Eviction::Lru => self.least_recent(policy),
+            Eviction::VolatileLru | Eviction::Lru | Eviction::Lfu => self.stalest(policy),
             Eviction::VolatileTtl => self.first_to_expire(),
         }
     }
 
-    fn least_recent(&mut self, policy: Eviction) -> Option<Place> {
-        let Store { databases, guard, .. } = self;
-        let oldest = databases.iter_mut().filter_map(|keyspace| {
-            let database = keyspace.database;
-            let mut is_protected = |record: &Record<'_>| guard.protects(database, record);
-            let lasting =
-                if policy == Eviction::Lru { keyspace.oldest_lasting(&mut is_protected) } else { None };
-            let volatile = keyspace.oldest_volatile(&mut is_protected);
-            let address = keyspace.older(lasting, volatile)?;
-            Some((keyspace.records.at(address).recency(), Place { database, address }))
-        });
-        oldest.min_by_key(|(recency, _)| *recency).map(|(_, place)| place)
+    fn stalest(&mut self, policy: Eviction) -> Option<Place> {
+        let weight = if policy == Eviction::Lfu { self.weight } else { 0 };
+        loop {
+            let tails = self.databases.iter().flat_map(|keyspace| {
+                let cursors = keyspace.lists.cursors(policy == Eviction::VolatileLru);
+                cursors.map(|address| Place { database: keyspace.database, address })
+            });
+            let place = tails.max_by_key(|place| {
+                let record = self.databases.at(*place);
+                let age = self.recency - record.position();
+                (age.saturating_mul(WEIGHT_UNIT) / (WEIGHT_UNIT + weight * record.uses()), age)
+            })?;
+            let keyspace = &mut self.databases[place.database];
+            let record = keyspace.records.at(place.address);
+            if !self.guard.protects(place.database, &record) {
+                return Some(place);
+            }
+            keyspace.lists.of(&record).skip(&keyspace.records);
+        }
     }
 
     fn first_to_expire(&mut self) -> Option<Place> {
@@ -111,33 +159,5 @@ impl Store {
             databases[place.database].deadlines.set(slot, None);
             guard.set_aside(place.database, slot);
         }
-    }
-}
-
-impl Keyspace {
-    fn oldest_lasting(&mut self, mut is_protected: impl FnMut(&Record<'_>) -> bool) -> Option<Address> {
-        while let Some(address) = self.lasting.cursor().some() {
-            if !is_protected(&self.records.at(address)) {
-                return Some(address);
-            }
-            self.lasting.skip(&self.records);
-        }
-        None
-    }
-
-    fn oldest_volatile(&mut self, mut is_protected: impl FnMut(&Record<'_>) -> bool) -> Option<Address> {
-        while let Some(address) = self.volatile.cursor().some() {
-            if !is_protected(&self.records.at(address)) {
-                return Some(address);
-            }
-            self.volatile.skip(&self.records);
-        }
-        None
-    }
-
-    /// The entry with the smaller recency: the two lists are one LRU order.
-    fn older(&self, one: Option<Address>, other: Option<Address>) -> Option<Address> {
-        let recency = |&address: &Address| self.records.at(address).recency();
-        [one, other].into_iter().flatten().min_by_key(recency)
     }
 }

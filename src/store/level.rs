@@ -16,6 +16,13 @@ pub(super) const LIMIT_STEPS: usize = 1_024;
 /// Slots that one purge of keys of other shards visits.
 pub(super) const PURGE_SLOTS: u32 = 8_192;
 
+/// Under `lfu`, the weight of a use counts in these parts of 1.
+pub(super) const WEIGHT_UNIT: u64 = 256;
+
+/// The weight in a log entry that names none, and the maximum.
+pub(super) const DEFAULT_WEIGHT: u64 = 8 * WEIGHT_UNIT;
+pub(super) const MAX_WEIGHT: u64 = 32 * WEIGHT_UNIT;
+
 /// Most keys under any settings: slots stay below 2^27.
 pub(crate) const MAX_KEYS: u64 = 1 << 27;
 

@@ -10,8 +10,8 @@
 //! # Invariants
 //! 1. Equal entries in equal order make equal stores. Nothing here depends on addresses, iteration order of maps
 //!    or time.
-//! 2. An entry is in exactly one slot of its database, in the index and in one of the two lists. It is in the order of deadlines if and
-//!    only if it has a deadline (except while a search for victims has set it aside). Only `keyspace` changes these.
+//! 2. An entry is in exactly one slot of its database, in the index and in one list. It is in the order of deadlines
+//!    if and only if it has a deadline (except while a search for victims has set it aside). Only `keyspace` changes these.
 //! 3. Recencies and slots of entries are unique, and so are versions unless keys came from another shard. Revision and
 //!    recency never fall.
 //! 4. Accounted bytes and keys never exceed the effective limits when a transaction ends (asserted). Only a round that
@@ -31,6 +31,7 @@ mod effects;
 mod events;
 mod eviction;
 mod execute;
+mod ghosts;
 mod globals;
 mod hash;
 mod keyspace;

@@ -75,7 +75,7 @@ impl Store {
         let mut space = Space { limits: Some(limits), ..self.space() };
         for keyspace in self.databases.iter() {
             space.evictable[keyspace.database.index()] = match self.settings.eviction {
-                Eviction::Lru => keyspace.unpinned().0,
+                Eviction::Lru | Eviction::Lfu => keyspace.unpinned().0,
                 Eviction::VolatileLru | Eviction::VolatileTtl => keyspace.unpinned().1,
                 Eviction::NoEviction if keyspace.tallies.pinned.keys > 0 => Totals::default(),
                 Eviction::NoEviction => some_expired(keyspace, now.max(self.now)),
@@ -144,7 +144,7 @@ impl Store {
             self.open_entry(at, touches, effects);
             return false;
         }
-        self.now = self.now.max(at);
+        self.begin_entry(at, touches);
         let limits = self.limits(&self.settings);
         for (number, mutation) in round.mutations.iter().enumerate() {
             self.mutate(mutation, prebuilt.0.remove(&number), effects);

@@ -5,13 +5,15 @@ use std::sync::Arc;
 use super::accounts::{Accounts, Records};
 use super::copy::{Cut, CutActive, Invalid, Loader, RecordRef, Side, Walk, lend};
 use super::effects::Effects;
+use super::ghosts::Ghosts;
 use super::globals::Globals;
 use super::hash::StateHash;
-use super::level::{CREDENTIAL_STEPS, LIMIT_STEPS, SWEEP_STEPS};
-use super::limits::{Limits, Need};
+use super::level::{CREDENTIAL_STEPS, DEFAULT_WEIGHT, MAX_WEIGHT, SWEEP_STEPS};
+use super::limits::Limits;
 use super::registry::Registry;
 use crate::model::{
-    Database, Eviction, Key, Kind, Level, Notifications, Reason, Settings, Slot, Timestamp, Touch, Version,
+    Database, Eviction, Key, Kind, Level, Notifications, Reason, Recency, Settings, Slot, Timestamp, Touch,
+    Version,
 };
 use crate::store::collection::Collection;
 use crate::store::keyspace::{Databases, Keyspace, Place, WINDOW};
@@ -38,6 +40,10 @@ pub struct Store {
     cut: Option<Box<Cut>>,
     /// Pinned entries that the sweep or an eviction has taken out of the order of deadlines.
     pub(super) parked: Vec<(Database, Slot)>,
+    /// The weight of a use in the running log entry.
+    pub(super) weight: u64,
+    /// Not replicated, and never read by apply.
+    pub(super) ghosts: Ghosts,
     /// Scratch memory of transactions; empty between them.
     pub(super) guard: Guard,
     pub(super) stage: Stage,
@@ -67,6 +73,8 @@ impl Store {
             registry: Arc::default(),
             cut: None,
             parked: Vec::new(),
+            weight: DEFAULT_WEIGHT,
+            ghosts: Ghosts::default(),
             guard: Guard::default(),
             stage: Stage::default(),
         }
@@ -111,10 +119,20 @@ impl Store {
     /// Begins a log entry: moves time, applies touches, removes some expired entries, sessions and tokens, and goes a
     /// bounded step towards lowered limits. Touches and constants of the level bound the work.
     pub fn open_entry(&mut self, at: Timestamp, touches: &[Touch], effects: &mut Effects) {
-        // Time never runs backwards, or a key once seen as expired would come back.
-        self.now = self.now.max(at);
+        self.begin_entry(at, touches);
         self.maintain(touches, effects);
         self.approach_limits(std::iter::empty(), effects);
+    }
+
+    /// Takes the time and the weight of a log entry.
+    pub(super) fn begin_entry(&mut self, at: Timestamp, touches: &[Touch]) {
+        // Time never runs backwards, or a key once seen as expired would come back.
+        self.now = self.now.max(at);
+        self.weight =
+            touches.last().and_then(Touch::weight).map_or(DEFAULT_WEIGHT, |weight| weight.min(MAX_WEIGHT));
+        if self.settings.eviction != Eviction::Lfu {
+            self.ghosts.clear();
+        }
     }
 
     /// Applies touches, and removes some expired entries, sessions and tokens.
@@ -325,40 +343,21 @@ impl Store {
         {
             self.abandon_cut(effects);
         }
+        let recency = self.next_recency(Some(place));
+        self.databases[place.database].touch(place.address, recency);
+    }
+
+    /// The recency of a new entry, or of one that is used again.
+    pub(super) fn next_recency(&mut self, used: Option<Place>) -> u64 {
         self.recency += 1;
-        self.databases[place.database].touch(place.address, self.recency);
+        let used = used.filter(|_| self.settings.eviction == Eviction::Lfu);
+        Recency::new(self.recency, used.map_or(0, |place| self.databases.at(place).uses() + 1)).0
     }
 
     fn remove_expired(&mut self, effects: &mut Effects) {
         for _ in 0..SWEEP_STEPS {
             let Some(place) = self.first_expired() else { break };
             self.release(place, Reason::Expired, effects);
-        }
-    }
-
-    /// Whether a further log entry, even an empty one, would evict towards a lowered limit.
-    pub fn has_more_to_evict(&self) -> bool {
-        let is_over = Need::over(self.databases.totals(), Limits::targets(&self.settings)).is_some();
-        is_over
-            && match self.settings.eviction {
-                Eviction::NoEviction => false,
-                Eviction::Lru => self.databases.unpinned().0.keys > 0,
-                Eviction::VolatileLru | Eviction::VolatileTtl => self.databases.unpinned().1.keys > 0,
-            }
-    }
-
-    /// A lowered limit is reached in bounded steps, because one long apply would stop heartbeats.
-    pub(super) fn approach_limits<'a>(
-        &mut self,
-        protected: impl Iterator<Item = &'a Key> + Clone,
-        effects: &mut Effects,
-    ) {
-        let limits = Limits::targets(&self.settings);
-        let need = Need::over(self.databases.totals(), limits);
-        if need.is_some() {
-            self.guard.arm(&mut self.databases, protected, self.now);
-            self.free_up(need, self.settings.eviction, LIMIT_STEPS, effects);
-            self.guard.disarm(&mut self.databases);
         }
     }
 

@@ -34,12 +34,14 @@ impl Store {
         deadline: Option<Timestamp>,
         effects: &mut Effects,
     ) -> Version {
-        let (database, stamp) = (key.database(), self.next_stamp(deadline));
+        let (database, stamp) = (key.database(), self.next_stamp(found, deadline));
         let address = match found {
             None => {
                 let setting = self.registry.notifications();
                 effects.notify(setting, (Notifications::NEW, "new"), (database, key.as_bytes()));
-                self.databases.open(database).insert(hash, key.as_bytes(), value, stamp)
+                let address = self.databases.open(database).insert(hash, key.as_bytes(), value, stamp);
+                self.ghosts.note_creation(database, &self.databases.at(Place { database, address }));
+                address
             }
             Some(place) => {
                 self.displace(place, effects);
@@ -63,7 +65,7 @@ impl Store {
     ) -> Version {
         let place = target.found.expect("only a present key keeps its value");
         self.displace(place, effects);
-        let stamp = self.next_stamp(deadline);
+        let stamp = self.next_stamp(Some(place), deadline);
         let address = self.databases[place.database].restamp(place.address, target.hash, stamp, edit);
         effects.push_put(place.database, &self.databases.at(Place { address, ..place }));
         Version(stamp.version)
@@ -78,9 +80,8 @@ impl Store {
     }
 
     /// Every change takes a revision and a recency of its own.
-    fn next_stamp(&mut self, deadline: Option<Timestamp>) -> Stamp {
+    fn next_stamp(&mut self, found: Option<Place>, deadline: Option<Timestamp>) -> Stamp {
         self.revision += 1;
-        self.recency += 1;
-        Stamp { version: self.revision, recency: self.recency, deadline }
+        Stamp { version: self.revision, recency: self.next_recency(found), deadline }
     }
 }

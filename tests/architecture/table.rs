@@ -72,7 +72,7 @@ pub(crate) const FLOORS: &[Layer] = &[
     ),
     (
         "store",
-        "level hash registry accounts globals collection keyspace limits transaction view copy events effects state write read \
+        "level hash registry accounts globals collection keyspace ghosts limits transaction view copy events effects state write read \
          ownership eviction shard verdict execute round",
     ),
 ];

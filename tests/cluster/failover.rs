@@ -6,9 +6,11 @@ use std::time::{Duration, Instant};
 use rustix::process::Signal;
 
 use super::load::{Load, nothing_is_lost};
-use crate::harness::cluster::{Cluster, cluster, keys, leader_of, one_history, settled};
+use crate::harness::cluster::{Cluster, cluster, keys, leader_of, one_history, serves, settled};
 use crate::harness::require::require_faketime;
 use crate::harness::{Node, eventually};
+
+pub(crate) const HASTENED: &str = "the leader accepts no connections: this node stands for election";
 
 #[test]
 fn a_killed_leader_is_replaced_and_comes_back() {
@@ -190,4 +192,26 @@ fn times_to_live_go_on_through_failover_with_wall_clocks_an_hour_apart() {
         check(&nodes[2], &format!("after the return of a node, round {round}"));
     }
     assert_eq!(cluster(&nodes[0])["state_hash_mismatches"], 0);
+}
+
+/// Goal: only a leader whose process is gone is replaced at the end of its lease. A silent one gets the usual time.
+#[test]
+fn only_a_closed_port_hastens_the_election() {
+    let places = Cluster::of(3, 3).with("raft.election_min_ms", "1900").with("raft.election_max_ms", "2000");
+    let mut nodes = places.start_all();
+    settled(&nodes[0], 3, 3);
+    let is_hastened = |nodes: &mut [Node]| nodes.iter_mut().any(|node| node.said().contains(HASTENED));
+    let silent = nodes.remove(leader_of(&nodes));
+    silent.signal(Signal::STOP);
+    eventually("another node leads", || {
+        nodes.iter().find(|node| node.get("/v1/stats").json()["role"] == "leader")
+    });
+    assert!(!is_hastened(&mut nodes));
+    silent.signal(Signal::CONT);
+    nodes.push(silent);
+    serves(&nodes, "after-the-silence");
+
+    nodes.remove(leader_of(&nodes)).kill();
+    serves(&nodes, "after-the-kill");
+    assert!(is_hastened(&mut nodes));
 }

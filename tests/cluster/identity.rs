@@ -7,6 +7,7 @@ use std::net::TcpStream;
 use std::path::Path;
 use std::time::Duration;
 
+use crate::failover::HASTENED;
 use crate::harness::cluster::{Cluster, cluster, id, leader_of, members, removed, serves, settled};
 use crate::harness::{Node, eventually};
 
@@ -345,6 +346,11 @@ fn a_rolled_back_directory_is_out_of_service() {
         members(&nodes[0]).contains(&(id, "voter".into(), "diverged".into())).then_some(())
     });
     serves(&nodes, "after");
+    // It does not stand for election, even if the leader is certainly gone.
+    nodes.remove(leader_of(&nodes)).kill();
+    nodes[0].wait_for(HASTENED);
+    std::thread::park_timeout(Duration::from_secs(1));
+    assert!(!back.said().contains(HASTENED));
 }
 
 /// Goal: invalid bytes and silent connections on the port for peers do not disturb the cluster.

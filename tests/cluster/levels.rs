@@ -26,12 +26,13 @@ fn a_new_cluster_begins_at_the_highest_level_of_all_founders() {
     let nodes = places.start_all();
     settled(&nodes[0], 3, 3);
     eventually("it is at the newest level", || (cluster(&nodes[0])["level"] == NEW).then_some(()));
-    let places = Cluster::of(3, 3);
+    let places = Cluster::of(3, 3).with("store.eviction", "lfu");
     let starting = [places.try_begin(0, &[]), places.try_begin(1, &OLD_VERSION), places.try_begin(2, &[])];
     let nodes = starting.map(|node| node.join().expect("no panic").expect("it starts"));
     settled(&nodes[0], 3, 3);
     serves(&nodes, "k");
     assert!(nodes.iter().all(|node| cluster(node)["level"] == 1), "one of them knows no other");
+    assert_eq!(nodes[0].get("/v1/cluster/settings").json()["eviction"], "lru", "level 1 has no lfu");
 }
 
 /// A rolling upgrade: back and forth until the level is raised, and no way back afterwards.
@@ -45,6 +46,7 @@ fn the_level_is_raised_when_every_member_understands_it() {
     let headers = [("Content-Type", "application/json")];
     let setting = |node: &Node| node.send("PUT", "/v1/cluster/settings", &headers, wants_more.as_bytes());
     setting(&nodes[0]).problem(409, "conflict");
+    nodes[0].send("PUT", "/v1/cluster/settings", &headers, br#"{"eviction":"lfu"}"#).problem(409, "conflict");
     // Two are upgraded, and one of them is rolled back again: nothing of a newer level was written.
     for n in [0, 1] {
         nodes.remove(n).terminate();

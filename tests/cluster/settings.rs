@@ -4,6 +4,8 @@
 use serde_json::{Value, json};
 
 use crate::harness::cluster::{Cluster, cluster, keys, leader_of, one_history, settled};
+use crate::harness::link::Link;
+use crate::harness::replies::words;
 use crate::harness::{Node, eventually};
 
 fn settings(node: &Node) -> Value {
@@ -32,6 +34,40 @@ fn settings_are_the_same_on_all_members() {
     assert_eq!((&table["max_bytes"], &table["eviction"]), (&json!(1 << 20), &json!("lru")));
     let refused = nodes[0].client(&["cluster", "settings", "--voters", "4"]);
     assert_eq!(refused.status.code(), Some(5), "an even number: {refused:?}");
+}
+
+/// Goal: under `lfu`, keys that a follower's client reads outlast a scan of twice the capacity, in which they are not
+/// read. A member that restarts from a snapshot evicts the same keys.
+#[test]
+fn read_keys_outlast_a_scan() {
+    let places = Cluster::of(3, 3).with("resp.listen", "127.0.0.1:0").with("cluster.state_hash_every", "1");
+    let mut nodes = places.start_all();
+    change(&nodes[0], &json!({ "max_keys": 200 }));
+    let follower = (leader_of(&nodes) + 1) % 3;
+    let mut link = Link::to_node(&mut nodes[follower]);
+    link.check(&[("CONFIG SET maxmemory-policy allkeys-lfu", "OK")]);
+    assert_eq!(settings(&nodes[0])["eviction"], "lfu");
+    let lines = |count, line: &dyn Fn(usize) -> String| (0..count).map(line).collect::<Vec<_>>();
+    let hot = format!("EXISTS {}", words(50, |n| format!("hot{n}")));
+    let mut attempt = 0;
+    eventually("the reads count", || {
+        attempt += 1;
+        link.calls(&lines(50, &|n| format!("SET hot{n} v NX")));
+        for _ in 0..10 {
+            link.calls(&lines(50, &|n| format!("GET hot{n}")));
+            link.calls(&lines(10, &|_| "SET other v".into()));
+        }
+        link.calls(&lines(400, &|n| format!("SET scan{attempt}:{n} v")));
+        (link.call(&hot) == "50").then_some(())
+    });
+
+    let other = (follower + 1) % 3;
+    assert!(nodes[other].client(&["compact"]).status.success());
+    nodes.remove(other).kill();
+    nodes.insert(other, places.start(other));
+    link.calls(&lines(100, &|n| format!("SET late{n} v")));
+    link.check(&[(&hot, "50"), ("DBSIZE", "200")]);
+    one_history(&nodes);
 }
 
 /// Evictions, expiries and their order: the same keys and the same hash of the state on every member, through

@@ -79,7 +79,7 @@ fn samples() -> Vec<(&'static str, Vec<LogEntry>)> {
             "configure",
             vec![
                 each(vec![Command::Configure(SettingsChange { voters: None, ..settings.into() })]),
-                each(Eviction::ALL.into_iter().map(|policy| change(Some(policy))).collect()),
+                each(Eviction::ALL.into_iter().take(4).map(|policy| change(Some(policy))).collect()),
                 each(vec![change(None)]),
             ],
         ),

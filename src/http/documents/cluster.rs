@@ -207,7 +207,7 @@ pub(crate) struct SettingsBody {
     max_bytes: u64,
     /// Maximum number of keys; 0 means unlimited.
     max_keys: u64,
-    /// Eviction policy: `lru`, `volatile-lru`, `volatile-ttl` or `noeviction`.
+    /// Eviction policy: `lru`, `lfu`, `volatile-lru`, `volatile-ttl` or `noeviction`.
     eviction: String,
     /// Maximum value size in bytes.
     max_value_bytes: u64,
@@ -235,7 +235,7 @@ pub(crate) struct SettingsChangeBody {
     max_bytes: Option<u64>,
     /// Maximum number of keys; 0 means unlimited. The store shrinks to a lower limit gradually.
     max_keys: Option<u64>,
-    /// Eviction policy: `lru`, `volatile-lru`, `volatile-ttl` or `noeviction`.
+    /// Eviction policy: `lru`, `lfu`, `volatile-lru`, `volatile-ttl` or `noeviction`.
     eviction: Option<String>,
     /// Maximum value size in bytes.
     max_value_bytes: Option<u64>,

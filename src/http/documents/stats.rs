@@ -55,7 +55,7 @@ struct Store {
     max_bytes: u64,
     /// Maximum number of keys; 0 means unlimited.
     max_keys: u64,
-    /// Eviction policy: `lru`, `volatile-lru`, `volatile-ttl` or `noeviction`.
+    /// Eviction policy: `lru`, `lfu`, `volatile-lru`, `volatile-ttl` or `noeviction`.
     eviction: String,
     /// Maximum value size in bytes.
     max_value_bytes: u64,

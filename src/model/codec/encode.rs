@@ -189,6 +189,7 @@ fn eviction_code(eviction: Eviction) -> u64 {
         Eviction::VolatileLru => 1,
         Eviction::VolatileTtl => 2,
         Eviction::NoEviction => 3,
+        Eviction::Lfu => 4,
     }
 }
 

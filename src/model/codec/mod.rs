@@ -29,7 +29,7 @@
 //!              from level 3 on also 4 persistent, 5 volatile; from level 4 on 6 string, 7 absent or string
 //! permissions  [role, access, prefix, access, prefix, ...]           role 0 reader, 1 editor, 2 admin; access 0 read, 1 write
 //! kind         0 session, 1 remembered session, 2 token
-//! mode         0 each, 1 multi, 2 all        eviction  0 lru, 1 volatile-lru, 2 volatile-ttl, 3 noeviction
+//! mode         0 each, 1 multi, 2 all        eviction  0 lru, 1 volatile-lru, 2 volatile-ttl, 3 noeviction, 4 lfu
 //! ```
 //!
 //! `round` has the encoding of an entry with mutations, and `shard` that of command 32.

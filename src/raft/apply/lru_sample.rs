@@ -4,9 +4,12 @@
 //! [`SAMPLE_SIZE`] notes a second, in which each read of that second has the same chance (Vitter's algorithm
 //! R). So hot keys are almost always in it. At the end of the second the notes are gathered, and the leader
 //! adds them to its next entries.
+//!
+//! The policy `lfu` must learn of a read before a new key has aged out, which may take milliseconds. So under it a read
+//! first tries a queue, from which each entry takes notes in proportion to its writes.
 
 use std::cell::Cell;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 
@@ -14,6 +17,9 @@ use crate::model::{Slot, Touch, Version};
 
 /// Most notes of one second.
 pub(crate) const SAMPLE_SIZE: usize = 4_096;
+
+/// The most prompt notes that an entry takes for each of its commands.
+const NOTES_PER_COMMAND: usize = 16;
 
 /// A reservoir sample of the reads in this second, and the notes of the last one.
 #[derive(Default)]
@@ -28,6 +34,9 @@ pub(crate) struct LruSample {
     added: Mutex<Vec<Touch>>,
     /// The reads of this node in the last second.
     last: Mutex<LastSecond>,
+    is_prompt: AtomicBool,
+    /// Notes for the very next entries, of all members.
+    prompt: Mutex<Vec<Touch>>,
 }
 
 /// The reads of one second.
@@ -42,6 +51,12 @@ impl LruSample {
     /// Notes a read. This costs an atomic addition. It takes the lock only if the note enters the sample and
     /// the lock is free.
     pub(crate) fn note(&self, touch: Touch) {
+        if self.is_prompt()
+            && let Some(mut prompt) = self.prompt.try_lock()
+            && prompt.len() < SAMPLE_SIZE
+        {
+            prompt.push(touch);
+        }
         let seen = self.seen.fetch_add(1, Ordering::Relaxed);
         let place = if seen < SAMPLE_SIZE as u64 { None } else { Some(random_below(seen + 1)) };
         if place.is_some_and(|place| place >= SAMPLE_SIZE as u64) {
@@ -54,6 +69,21 @@ impl LruSample {
             _ if reservoir.len() < SAMPLE_SIZE => reservoir.push(touch),
             _ => {}
         }
+    }
+
+    pub(crate) fn is_prompt(&self) -> bool {
+        self.is_prompt.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_prompt(&self, is_prompt: bool) {
+        self.is_prompt.store(is_prompt, Ordering::Relaxed);
+    }
+
+    /// Takes the newest prompt notes, for an entry with this many commands.
+    pub(crate) fn take_prompt(&self, commands: usize) -> Vec<Touch> {
+        let mut prompt = self.prompt.lock();
+        let rest = prompt.len().saturating_sub(commands.saturating_mul(NOTES_PER_COMMAND));
+        prompt.split_off(rest)
     }
 
     /// Ends the second. If `wanted`, its notes go into the next entries, and the result says whether there
@@ -80,7 +110,7 @@ impl LruSample {
 
     /// Adds notes from another member. Drops those beyond twice the size of the sample.
     pub(crate) fn add(&self, notes: impl Iterator<Item = Touch>) {
-        let mut added = self.added.lock();
+        let mut added = if self.is_prompt() { self.prompt.lock() } else { self.added.lock() };
         let room = (2 * SAMPLE_SIZE).saturating_sub(added.len());
         added.extend(notes.take(room));
     }

@@ -32,7 +32,7 @@ use super::feed::Feed;
 use super::removals::{Noted, Removals};
 use super::state_hash::Checkpoints;
 use crate::model::codec::{self, DecodeError};
-use crate::model::{Command, Level, LogEntry, Round, ShardState, Timestamp};
+use crate::model::{Command, Level, LogEntry, Round, ShardState, Timestamp, Touch};
 use crate::raft::log::{EntryTraces, GroupLog};
 use crate::raft::proposal::{Batch, Pending, Proposal};
 use crate::raft::types::{LogId, StoredMembership};
@@ -231,6 +231,11 @@ impl Replica {
         self.max_value_bytes.load(Ordering::Acquire)
     }
 
+    /// Whether a client waits for entries. Each such client shares the feed or the lines.
+    pub(crate) fn is_watched(&self) -> bool {
+        Arc::strong_count(&self.feed) > 1 || Arc::strong_count(&self.blocked) > 1
+    }
+
     /// The accounted bytes of the store, unless `max_bytes` limits them.
     pub(super) fn unlimited_bytes(&self) -> Option<u64> {
         Some(self.unlimited_bytes.load(Ordering::Acquire)).filter(|bytes| *bytes != u64::MAX)
@@ -411,6 +416,13 @@ impl Replica {
         self.applied_index.set(id.index);
         self.log.note_applied(id.index);
         self.progress.notify_waiters();
+    }
+
+    /// Adds the store's advice to the touches of the next entry. A long apply leaves the entry without any.
+    pub(crate) fn advise(&self, touches: &mut Vec<Touch>) {
+        if let Some(mut store) = self.store.try_write_for(LONG_WAIT) {
+            store.advise(touches);
+        }
     }
 
     /// The store, for a task of the raft runtime. A long apply then delays that task, but not the heartbeats.

@@ -32,6 +32,7 @@ impl Node {
 
     /// Waits until the feed has the entry at `index`.
     pub(crate) async fn feed_reached(&self, index: u64) {
+        let _watching = Arc::clone(&self.group.replica.feed);
         self.group.replica.reached(index).await;
     }
 

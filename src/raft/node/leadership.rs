@@ -130,7 +130,9 @@ impl Leadership {
         }
         self.batcher.seed(term);
         while !self.replica.store.read().is_initialized() {
-            let initialize = Command::Initialize { hash_seed: random_id(), settings: self.seed };
+            let eviction = Some(self.seed.eviction).filter(|policy| policy.exists_at(self.first_level));
+            let settings = Settings { eviction: eviction.unwrap_or_default(), ..self.seed };
+            let initialize = Command::Initialize { hash_seed: random_id(), settings };
             let mut transaction =
                 Transaction { principal: Principal::Node, ..Transaction::single(initialize) };
             transaction.commands.push(Command::Raise(self.first_level));

@@ -3,9 +3,10 @@
 
 use std::time::Duration;
 
-use tokio::time::{Instant, Interval, MissedTickBehavior, interval, timeout_at};
+use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep, timeout_at};
 
 use super::group::Group;
+use crate::model::{Eviction, Touch};
 use crate::raft::apply::SAMPLE_SIZE;
 use crate::raft::cluster::Notices;
 use crate::raft::peer::message::{Notes, PeerRequest};
@@ -17,6 +18,9 @@ const DUE_INTERVAL: Duration = Duration::from_millis(100);
 
 /// How often a node checks whether its leader is alive.
 const CONTACT_INTERVAL: Duration = Duration::from_millis(100);
+
+/// How often a follower sends its reads under the policy `lfu`.
+const PROMPT_INTERVAL: Duration = Duration::from_millis(5);
 
 /// The period of most background work.
 pub(super) const SECOND: Duration = Duration::from_secs(1);
@@ -82,7 +86,7 @@ impl Group {
                 );
             }
             self.gather_touches();
-            self.send_touches().await;
+            self.send_touches(|| self.touches.take(SAMPLE_SIZE)).await;
         }
     }
 
@@ -99,13 +103,26 @@ impl Group {
         }
     }
 
+    /// As a follower under the policy `lfu`: sends its reads to the leader, while that writes entries.
+    pub(super) async fn send_prompt_touches(&self) {
+        loop {
+            if !self.touches.is_prompt() || self.batcher.term().is_some() {
+                sleep(SECOND).await;
+                continue;
+            }
+            self.replica.reached(self.replica.applied_index() + 1).await;
+            self.send_touches(|| self.touches.take_prompt(usize::MAX)).await;
+            sleep(PROMPT_INTERVAL).await;
+        }
+    }
+
     /// As a follower: sends the sample of read keys to the leader, which adds it to its next entries.
-    async fn send_touches(&self) {
+    async fn send_touches(&self, take: impl FnOnce() -> Vec<Touch>) {
         if self.batcher.term().is_some() {
             return;
         }
         let Some(Route::There(_, handle)) = self.members.leader.route() else { return };
-        let touches = self.touches.take(SAMPLE_SIZE);
+        let touches = take();
         if touches.is_empty() {
             return;
         }
@@ -120,10 +137,12 @@ impl Group {
         let (limited, half_full) = {
             let store = self.replica.read();
             let settings = store.settings();
+            let has_limit = settings.max_bytes > 0 || settings.max_keys > 0;
+            self.touches.set_prompt(has_limit && settings.eviction == Eviction::Lfu);
             let past_half = |used: u64, limit: u64| limit > 0 && used > limit / 2;
             let half_full =
                 past_half(store.bytes(), settings.max_bytes) || past_half(store.len(), settings.max_keys);
-            (settings.max_bytes > 0 || settings.max_keys > 0, half_full)
+            (has_limit, half_full)
         };
         let any = self.touches.gather(limited);
         if any && half_full && self.host.wal.room() == Room::Ample {

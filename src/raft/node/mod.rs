@@ -32,6 +32,7 @@ mod scripts;
 mod shard;
 mod start;
 mod status;
+mod succession;
 
 pub use backup::Backup;
 pub use handle::{Consistency, Node, Read};

@@ -14,7 +14,7 @@ use super::core::{Core, died};
 use super::group::Group;
 use super::host::Host;
 use super::peer_setup::PeerSetup;
-use super::removal_watch;
+use super::{removal_watch, succession};
 use crate::raft::apply::Raft;
 use crate::raft::datadir::Recovery;
 use crate::raft::log::GroupLog;
@@ -82,6 +82,9 @@ impl Group {
         self.spawn("raft-removal-watch", |group| async move {
             group.until_stopped(removal_watch::watch(&group.members, &group.host)).await;
         });
+        self.spawn("raft-succession", |group| async move {
+            group.until_stopped(succession::watch(&group.barrier)).await;
+        });
         let time_note = Arc::clone(&self.time_note);
         self.host.tasks.spawn("raft-time-note", time_note.keep(self.host.tasks.stopped()));
         self.spawn("raft-expiry", |group| async move { group.propose_due_removals().await });
@@ -90,6 +93,10 @@ impl Group {
         self.spawn("raft-relief", |group| async move { group.relieve_full_disk().await });
         self.spawn("raft-disks", |group| async move { group.watch_quorum_disks().await });
         self.spawn("raft-seconds", |group| async move { group.every_second().await });
+        self.spawn(
+            "raft-touches",
+            |group| async move { group.until_stopped(group.send_prompt_touches()).await },
+        );
         self.spawn("raft-snapshots", |group| async move { group.keep_snapshots().await });
         self.spawn("raft-health", |group| async move {
             let Host { health, wal, tasks, .. } = &*group.host;

@@ -1,23 +1,30 @@
-//! Delays messages that carry only a commit, so that the commit travels with the next entries.
+//! Saves messages to a follower: commits travel with the next entries, and entries that nobody waits for travel together.
 //!
 //! openraft sends each commit to a follower at once, in a message without entries. Under load that is every
 //! second message, and each needs an answer. Here such a message waits a moment for the entries that usually
 //! follow. They carry the commit too, so the waiting message is dropped. It goes alone if no entries come, or
 //! if a reader on the follower waits for the commit. While entries follow each other closely, readers wait for
 //! the next ones too: under load there is always a reader.
+//!
+//! A follower that answers after a quorum has answered is a spare: no write waits for it. It gets its entries in larger
+//! batches, which cost it fewer syncs, unless a reader waits there. It is no spare once a quorum needs its answer,
+//! or while it has watchers, subscribers or blocked clients.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::{Stream, StreamExt, stream};
 use openraft::raft::AppendEntriesRequest;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep_until};
 
 use crate::raft::types::TypeConfig;
 
 /// How long a commit waits for entries. The runtime's timers may double it.
 const MAX_COMMIT_DELAY: Duration = Duration::from_millis(1);
+
+/// The least time between two batches of entries for a spare.
+const SPARE_INTERVAL: Duration = Duration::from_millis(10);
 
 type Append = AppendEntriesRequest<TypeConfig>;
 
@@ -26,14 +33,25 @@ type Append = AppendEntriesRequest<TypeConfig>;
 pub(super) fn with_entries(
     appends: impl Stream<Item = Append> + Send + Unpin + 'static,
     wanted: Arc<Notify>,
+    is_spare: watch::Receiver<bool>,
 ) -> impl Stream<Item = Append> + Send + 'static {
-    let waiting = CommitDelay { appends: appends.fuse(), wanted, has_begun: false, entries: None };
+    let waiting = CommitDelay {
+        appends: appends.fuse(),
+        wanted,
+        is_spare,
+        has_begun: false,
+        entries: None,
+        is_behind: false,
+    };
     stream::unfold(waiting, |mut waiting| async move { Some((waiting.next().await?, waiting)) })
 }
 
 struct CommitDelay<S> {
     appends: stream::Fuse<S>,
     wanted: Arc<Notify>,
+    is_spare: watch::Receiver<bool>,
+    /// Whether the last entries ended before the commit.
+    is_behind: bool,
     /// The first append of a stream asks how far the follower is, so it does not wait.
     has_begun: bool,
     /// When the last entries were sent, and the time since the ones before.
@@ -42,9 +60,10 @@ struct CommitDelay<S> {
 
 impl<S: Stream<Item = Append> + Unpin> CommitDelay<S> {
     async fn next(&mut self) -> Option<Append> {
+        let is_wanted = self.rest().await;
         let append = self.appends.next().await?;
         let is_first = !std::mem::replace(&mut self.has_begun, true);
-        if is_first || !append.entries.is_empty() {
+        if is_first || is_wanted || !append.entries.is_empty() {
             return Some(self.sent(append));
         }
         let mut commit = append;
@@ -68,9 +87,24 @@ impl<S: Stream<Item = Append> + Unpin> CommitDelay<S> {
         }
     }
 
+    /// Lets entries gather for a spare. Returns whether a reader has ended the wait.
+    async fn rest(&mut self) -> bool {
+        let until = self.entries.map(|(last, _)| last + SPARE_INTERVAL);
+        let may_rest =
+            |until: &Instant| *self.is_spare.borrow() && !self.is_behind && Instant::now() < *until;
+        let Some(until) = until.filter(may_rest) else { return false };
+        tokio::select! {
+            biased;
+            () = self.wanted.notified() => true,
+            _ = self.is_spare.wait_for(|is_spare| !is_spare) => false,
+            () = sleep_until(until) => false,
+        }
+    }
+
     /// Notes when entries are sent.
     fn sent(&mut self, append: Append) -> Append {
-        if !append.entries.is_empty() {
+        if let Some(last) = append.entries.last() {
+            self.is_behind = append.leader_commit.is_some_and(|commit| last.log_id.index < commit.index);
             let now = Instant::now();
             self.entries = Some((now, self.entries.map_or(Duration::MAX, |(last, _)| now - last)));
         }
@@ -102,6 +136,7 @@ mod tests {
     struct Sent {
         appends: mpsc::UnboundedSender<Append>,
         wanted: Arc<Notify>,
+        is_spare: watch::Sender<bool>,
         sent: stream::BoxStream<'static, Append>,
     }
 
@@ -110,7 +145,13 @@ mod tests {
             let (appends, mut receiver) = mpsc::unbounded_channel();
             let (wanted, taken) =
                 (Arc::new(Notify::new()), stream::poll_fn(move |cx| receiver.poll_recv(cx)));
-            Sent { appends, sent: with_entries(taken, Arc::clone(&wanted)).boxed(), wanted }
+            let is_spare = watch::Sender::new(false);
+            Sent {
+                appends,
+                sent: with_entries(taken, Arc::clone(&wanted), is_spare.subscribe()).boxed(),
+                wanted,
+                is_spare,
+            }
         }
 
         fn take(&mut self, entry: Option<u64>, commit: u64) {
@@ -166,6 +207,25 @@ mod tests {
         assert!(begun.elapsed() >= MAX_COMMIT_DELAY);
         sent.take(None, 4);
         assert_eq!(sent.now(), Some((None, Some(4))), "no entries came for a while");
+    }
+
+    /// Goal: the entries of a spare wait, but not for a reader, not once a quorum needs it, and not while it catches up.
+    #[tokio::test(start_paused = true)]
+    async fn only_entries_that_nobody_waits_for_gather() {
+        let mut sent = Sent::begin();
+        sent.is_spare.send_replace(true);
+        [(1, 2), (2, 2), (3, 2), (4, 3), (5, 4)]
+            .into_iter()
+            .for_each(|(entry, commit)| sent.take(Some(entry), commit));
+        assert!(sent.now().is_some() && sent.now().is_some());
+        let begun = Instant::now();
+        assert_eq!(sent.sent.next().await.map(told), Some((Some(3), Some(2))));
+        assert!(begun.elapsed() >= SPARE_INTERVAL);
+        assert_eq!(sent.now(), None);
+        sent.wanted.notify_one();
+        assert_eq!((sent.now(), sent.now()), (Some((Some(4), Some(3))), None));
+        sent.is_spare.send_replace(false);
+        assert_eq!(sent.now(), Some((Some(5), Some(4))));
     }
 
     #[tokio::test(start_paused = true)]

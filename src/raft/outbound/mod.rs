@@ -6,6 +6,7 @@ mod network;
 mod replication_spans;
 mod roster;
 mod snapshot_stream;
+mod spare;
 
 pub(crate) use network::{NetworkFactory, clocks_from, clocks_message};
 pub(crate) use roster::{PeerHandle, Roster};

@@ -26,6 +26,7 @@ use tokio::time::Instant;
 
 use super::replication_spans::ReplicationSpans;
 use super::roster::{PeerHandle, Roster};
+use super::spare::Spare;
 use super::{commits, convert};
 use crate::model::Timestamp;
 use crate::raft::apply::{SnapshotFile, Snapshots};
@@ -108,8 +109,10 @@ struct RollbackDetector {
 }
 
 impl RollbackDetector {
-    fn acknowledged(&self, index: u64) {
-        self.roster.acknowledged(self.id, self.term.load(Ordering::Relaxed), index);
+    fn acknowledged(&self, index: u64, spare: &Spare) {
+        let term = self.term.load(Ordering::Relaxed);
+        spare.note(term, index);
+        self.roster.acknowledged(self.id, term, index);
     }
 
     /// Handles the report of a member that it lacks the entry at `index`.
@@ -195,20 +198,17 @@ impl PeerNetwork {
         }
         let progress = Arc::new(Progress::default());
         let sending = Arc::clone(&progress);
-        let ending = Arc::clone(&progress);
-        let input = input.chain(stream::poll_fn(move |_| {
-            ending.has_ended.store(true, Ordering::Relaxed);
-            Poll::Ready(None)
-        }));
+        let input = input.chain(Arc::clone(&progress).end());
         let window = Window::new(MAX_UNACKNOWLEDGED_BYTES);
         let time = Arc::clone(&self.time);
         let sent = window.clone();
         let peer = Arc::new(self.detector(0));
+        let spare = Spare::new(self.id, self.roster.clone(), Arc::clone(&self.hard_state));
         let detector = Arc::clone(&peer);
         let hard_state = Arc::clone(&self.hard_state);
         let spans = ReplicationSpans::new(&self.traces, self.id);
         let answered_spans = Arc::clone(&spans);
-        let appends = commits::with_entries(input, Arc::clone(handle.link().commit_wanted()));
+        let appends = commits::with_entries(input, Arc::clone(handle.link().commit_wanted()), spare.watch());
         let appends = appends.then(move |request| {
             detector.term.store(request.vote.leader_id.term, Ordering::Relaxed);
             sending.unanswered.fetch_add(1, Ordering::Relaxed);
@@ -230,7 +230,7 @@ impl PeerNetwork {
             let result = answer.map_err(|status| CallError::of(&status)).and_then(|appended| {
                 let result = convert::append_result(&appended);
                 match &result {
-                    Ok(matching) => peer.acknowledged(matching.as_ref().map_or(0, |id| id.index)),
+                    Ok(matching) => peer.acknowledged(matching.as_ref().map_or(0, |id| id.index), &spare),
                     Err(StreamAppendError::Conflict(conflict)) => peer.check(conflict.index)?,
                     Err(StreamAppendError::HigherVote(_)) => {}
                 }
@@ -423,6 +423,14 @@ struct Progress {
 }
 
 impl Progress {
+    /// An empty stream that notes the end of the requests.
+    fn end<T>(self: Arc<Self>) -> impl Stream<Item = T> {
+        stream::poll_fn(move |_| {
+            self.has_ended.store(true, Ordering::Relaxed);
+            Poll::Ready(None)
+        })
+    }
+
     /// Whether this is the first answer.
     fn is_first(&self) -> bool {
         !self.has_begun.load(Ordering::Relaxed) && !self.has_begun.swap(true, Ordering::Relaxed)

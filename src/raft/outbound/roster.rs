@@ -167,6 +167,11 @@ impl Roster {
         self.0.answers.lock().get(&id).map(|(_, report)| report.clone())
     }
 
+    /// Whether a member has reported that no client waits for its entries.
+    pub(super) fn is_unwatched(&self, id: u64) -> bool {
+        self.0.answers.lock().get(&id).is_some_and(|(_, report)| report.is_unwatched)
+    }
+
     /// When a member last answered a heartbeat or acknowledged entries, if ever.
     pub(crate) fn last_answer(&self, id: u64) -> Option<Instant> {
         self.0.answers.lock().get(&id).map(|(at, _)| *at)
@@ -202,6 +207,13 @@ impl Roster {
         if let Some((at, _)) = self.0.answers.lock().get_mut(&id) {
             *at = Instant::now();
         }
+    }
+
+    /// This node, and the members that have acknowledged the entry at `index` to it as the leader of `term`.
+    pub(super) fn holders(&self, term: u64, index: u64) -> BTreeSet<u64> {
+        let acknowledged = self.0.acknowledged.lock();
+        let others = acknowledged.iter().filter(|(_, known)| known.term == term && known.index >= index);
+        others.map(|(id, _)| *id).chain([self.0.me.node]).collect()
     }
 
     /// Records that a member lacks the entry at `index`. If it had acknowledged that entry in `term`, its

@@ -135,6 +135,11 @@ impl<T> Packing<T> {
             .any(|next_kind| flight.is_open(next_kind))
     }
 
+    /// Whether transactions wait that do not fill a parcel.
+    pub(crate) fn is_partial(&self) -> bool {
+        matches!(self.small.next_kind(), Some(ParcelKind::Part { .. }))
+    }
+
     /// Takes the next parcel, if one may go now.
     pub(crate) fn take(&mut self, flight: &InFlight) -> Option<(Vec<T>, InFlightSlot)> {
         let small = self.small.next_kind().filter(|next_kind| flight.is_open(*next_kind));
@@ -146,7 +151,9 @@ impl<T> Packing<T> {
         let next_kind = if self.is_turn_of_large { large.or(small)? } else { small.or(large)? };
         let place = flight.enter(next_kind)?;
         self.is_turn_of_large = next_kind != ParcelKind::Large;
-        Some((if next_kind == ParcelKind::Large { self.large.take() } else { self.small.take() }, place))
+        let parcel = if next_kind == ParcelKind::Large { self.large.take() } else { self.small.take() };
+        let place = place.with_callers(parcel.len());
+        Some((parcel, place))
     }
 
     /// Takes all waiting transactions.
@@ -207,6 +214,8 @@ struct UnderWay {
     large: AtomicUsize,
     /// Commands of the last parcel that was not full.
     last_commands: AtomicUsize,
+    /// Callers of the parcel that was answered last.
+    answered: AtomicUsize,
 }
 
 impl InFlight {
@@ -237,6 +246,11 @@ impl InFlight {
         commands >= ENOUGH_COMMANDS.min(last_commands.div_ceil(2))
     }
 
+    /// The number of callers of the parcel that was answered last; 0 if none was since the last call.
+    pub(crate) fn take_answered(&self) -> usize {
+        self.under_way.answered.swap(0, Ordering::Relaxed)
+    }
+
     /// Counts a round as under way, if nothing else is.
     pub(crate) fn enter_alone(&self) -> Option<InFlightSlot> {
         (self.under_way.all.load(Ordering::Acquire) == 0).then(|| self.enter(ParcelKind::Tick))?
@@ -262,6 +276,7 @@ impl InFlight {
             under_way: Arc::clone(&self.under_way),
             changed: Arc::clone(&self.changed),
             is_large,
+            callers: 0,
         })
     }
 }
@@ -271,10 +286,19 @@ pub(crate) struct InFlightSlot {
     under_way: Arc<UnderWay>,
     changed: Arc<Notify>,
     is_large: bool,
+    callers: usize,
+}
+
+impl InFlightSlot {
+    pub(crate) fn with_callers(mut self, callers: usize) -> InFlightSlot {
+        self.callers = callers;
+        self
+    }
 }
 
 impl Drop for InFlightSlot {
     fn drop(&mut self) {
+        self.under_way.answered.store(self.callers, Ordering::Relaxed);
         self.under_way.large.fetch_sub(usize::from(self.is_large), Ordering::AcqRel);
         self.under_way.all.fetch_sub(1, Ordering::AcqRel);
         self.changed.notify_one();

@@ -2,37 +2,60 @@
 //!
 //! A front-end reads the requests of many clients in one turn of its thread. If the first transaction woke the
 //! sender at once, the sender would run on another core and find only this one. Each small parcel costs as much
-//! as a full one. So the first transaction waits until the other tasks of its thread had their turn. A lone
-//! transaction waits for nothing.
+//! as a full one. So the first transaction waits until the other tasks of its thread have nothing more
+//! to add. A lone transaction waits for nothing.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
+use parking_lot::Mutex;
+use tokio::runtime::Handle;
 use tokio::sync::Notify;
 use tokio::task::yield_now;
+use tokio::time::{Duration, timeout};
 
 /// Steady arrivals delay the first one by at most this many turns.
 const MAX_TURNS: usize = 8;
+
+/// The longest time for which the sender waits for a front-end.
+const MAX_FRONT_TIME: Duration = Duration::from_millis(2);
 
 /// Wakes the task that sends parcels.
 pub(crate) struct Wakeup {
     changed: Arc<Notify>,
     /// A caller is about to notify the sender.
     is_due: AtomicBool,
+    /// The number of transactions so far.
+    arrivals: Arc<AtomicUsize>,
+    /// The runtime of a recent transaction.
+    front: Mutex<Option<Handle>>,
 }
 
 impl Wakeup {
     /// `changed` wakes the sender.
     pub(crate) fn new(changed: Arc<Notify>) -> Wakeup {
-        Wakeup { changed, is_due: AtomicBool::new(false) }
+        Wakeup { changed, is_due: AtomicBool::new(false), arrivals: Arc::default(), front: Mutex::default() }
     }
 
-    /// Wakes the sender soon. It then finds everything that was queued before this call.
-    pub(crate) async fn soon(&self) {
-        if !self.is_due.swap(true, Ordering::AcqRel) {
+    /// Notes a queued transaction. If it `may_go`, wakes the sender soon, which then finds everything that was queued
+    /// before this call.
+    pub(crate) async fn arrived(&self, may_go: bool) {
+        self.arrivals.fetch_add(1, Ordering::Relaxed);
+        if may_go && !self.is_due.swap(true, Ordering::AcqRel) {
             // The caller may go away meanwhile. Others rely on it, so dropping the guard wakes the sender too.
             let _due = Due(self);
-            yield_now().await;
+            *self.front.lock() = Some(Handle::current());
+            gather(|| self.arrivals.load(Ordering::Relaxed)).await;
+        }
+    }
+
+    /// Lets the front-end send the replies that it has just got, and read the next requests of those clients.
+    pub(crate) async fn let_front_finish(&self) {
+        let (front, arrivals) = (self.front.lock().clone(), Arc::clone(&self.arrivals));
+        if let Some(front) = front {
+            let finished = front.spawn(async move { gather(|| arrivals.load(Ordering::Relaxed)).await });
+            // A front-end that is busy for long must not delay the writes of other members.
+            let _ = timeout(MAX_FRONT_TIME, finished).await;
         }
     }
 }
@@ -63,10 +86,32 @@ impl Drop for Due<'_> {
 #[cfg(test)]
 mod tests {
     use futures_util::FutureExt;
-    use parking_lot::Mutex;
     use tokio::task::JoinSet;
 
     use super::*;
+
+    /// Goal: the sender waits while the front-end finds further transactions, but not for a front-end that hangs.
+    #[tokio::test(start_paused = true)]
+    async fn the_sender_waits_only_for_a_front_end_that_runs() {
+        let wakeup = Arc::new(Wakeup::new(Arc::default()));
+        wakeup.arrived(true).await;
+        let client = Arc::clone(&wakeup);
+        tokio::spawn(async move {
+            for _ in 0..4 {
+                client.arrived(false).await;
+                client.arrived(false).await;
+                yield_now().await;
+            }
+        });
+        wakeup.let_front_finish().await;
+        assert!(wakeup.arrivals.load(Ordering::Relaxed) > 1);
+
+        let hanging = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
+        *wakeup.front.lock() = Some(hanging.handle().clone());
+        let waited = timeout(2 * MAX_FRONT_TIME, wakeup.let_front_finish()).await;
+        hanging.shutdown_background();
+        assert!(waited.is_ok());
+    }
 
     /// Goal: the sender wakes once for all transactions of a turn, also if the first caller goes away.
     #[tokio::test]
@@ -79,14 +124,14 @@ mod tests {
             let (wakeup, queue) = (Arc::clone(&wakeup), Arc::clone(&queue));
             callers.spawn(async move {
                 queue.lock().push(n);
-                wakeup.soon().await;
+                wakeup.arrived(true).await;
             });
         }
         changed.notified().await;
         assert_eq!(queue.lock().len(), 10);
         callers.join_all().await;
         assert!(changed.notified().now_or_never().is_none());
-        assert!(wakeup.soon().now_or_never().is_none());
+        assert!(wakeup.arrived(true).now_or_never().is_none());
         assert!(changed.notified().now_or_never().is_some(), "the caller has gone away");
     }
 }

@@ -24,7 +24,7 @@ use super::rounds::{self, Evaluation, Plan, Waiting};
 use super::script_thread::ScriptThread;
 use crate::commands::{self, Census};
 use crate::model::limits::MAX_ROUND_BYTES;
-use crate::model::{Command, LogEntry, Query, Transaction, codec};
+use crate::model::{Command, LogEntry, Query, Touch, Transaction, codec};
 use crate::raft::apply::{LruSample, MemoryLimit, Raft, Replica};
 use crate::raft::proposal::{
     Batch, Budget, Caller, Evaluated, InFlight, InFlightSlot, Proposal, ReplySender, Ticket, Wakeup,
@@ -35,8 +35,11 @@ use crate::raft::{Reply, WriteError};
 use crate::telemetry::trace::{Span, Stages};
 use crate::wal::{Urgency, Wal};
 
-/// Most touches in one entry, so that apply does a bounded amount of work.
+/// Most touches of the sample in one entry, so that apply does a bounded amount of work.
 const MAX_ENTRY_TOUCHES: usize = 1_024;
+
+/// After an entry with fewer callers than this, the next one does not wait for the front-end.
+const MIN_RETURNING_CALLERS: usize = 8;
 
 /// Takes transactions from callers and proposes them in log entries.
 pub(crate) struct Batcher {
@@ -127,9 +130,7 @@ impl Batcher {
             queue.batches.len() == 1
         };
         let _pending = Counted::one_of(&self.pending);
-        if is_first {
-            self.wakeup.soon().await;
-        }
+        self.wakeup.arrived(is_first).await;
         match timeout_at(deadline, receiver).await {
             Ok(result) => result.unwrap_or(Err(WriteError::UnknownOutcome)),
             Err(_) if is_claimed.swap(true, Ordering::AcqRel) => Err(WriteError::UnknownOutcome),
@@ -158,9 +159,7 @@ impl Batcher {
         )?;
         let _pending = Counted::one_of(&self.pending);
         let mut waiting = Withdrawal(self, Some(ticket));
-        if may_go {
-            self.wakeup.soon().await;
-        }
+        self.wakeup.arrived(may_go).await;
         let answer = timeout_at(deadline, &mut receiver).await;
         waiting.1 = None;
         match answer {
@@ -299,7 +298,9 @@ impl Batcher {
     ) -> Option<(Bytes, Batch)> {
         let mut touches = Vec::new();
         match self.disks.state() {
-            Disks::Open => touches = self.touches.take(MAX_ENTRY_TOUCHES),
+            Disks::Open => {
+                touches = self.entry_touches(replica, transactions.iter().map(|one| one.commands.len()).sum())
+            }
             Disks::MakeRoom => {}
             Disks::Closed(error) => {
                 transactions.clear();
@@ -327,7 +328,7 @@ impl Batcher {
             batches.into_iter().for_each(|waiting| waiting.fail(error));
             return None;
         }
-        let at = time.now();
+        let (at, commands) = (time.now(), batches.iter().map(|waiting| waiting.batch.len()).sum());
         let census = Arc::clone(&self.census);
         let plan = Plan { replica: Arc::clone(replica), census, at, free_bytes: self.free_bytes() };
         let Evaluation { round, held, mut stages, touches } =
@@ -338,8 +339,18 @@ impl Batcher {
             held.into_iter().for_each(|held| held.release(Some(term)));
             return None;
         };
-        let bytes = rounds::encode(replica.level(), at, &self.touches.take(MAX_ENTRY_TOUCHES), round);
+        let bytes = rounds::encode(replica.level(), at, &self.entry_touches(replica, commands), round);
         Some((bytes, Batch { callers: Vec::new(), held, _place: place, span: batch_span(stages.iter_mut()) }))
+    }
+
+    /// The touches of an entry with this many commands.
+    fn entry_touches(&self, replica: &Replica, commands: usize) -> Vec<Touch> {
+        let mut touches = self.touches.take(MAX_ENTRY_TOUCHES);
+        if self.touches.is_prompt() {
+            touches.append(&mut self.touches.take_prompt(commands));
+            replica.advise(&mut touches);
+        }
+        touches
     }
 
     /// Puts the batches that a round has left before those that came meanwhile.
@@ -357,6 +368,10 @@ impl Batcher {
         tokio::task::coop::consume_budget().await;
         loop {
             let changed = self.changed.notified();
+            // Clients that were answered together come back together, and can share the entry of those that wait.
+            if self.flight.take_answered() >= MIN_RETURNING_CALLERS && self.queue.lock().has_partial_work() {
+                self.wakeup.let_front_finish().await;
+            }
             // While the node frees space, transactions stay in the queue, where callers can withdraw them.
             let must_wait = self.disks.state() == Disks::MakeRoom;
             {
@@ -373,6 +388,7 @@ impl Batcher {
                 sleep(SPACE_CHECK_INTERVAL).await;
                 continue;
             }
+
             changed.await;
         }
     }

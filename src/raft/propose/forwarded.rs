@@ -120,9 +120,7 @@ impl Batcher {
             open: tickets.into_iter().zip(deadlines).map(Some).collect(),
             next_deadline: earliest,
         };
-        if may_go {
-            self.wakeup.soon().await;
-        }
+        self.wakeup.arrived(may_go).await;
         Ok(open)
     }
 }

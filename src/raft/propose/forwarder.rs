@@ -104,9 +104,7 @@ impl<W: Forwardable> Forwarder<W> {
         let waiting = QueuedForward { work, deadline, sender, budget, span };
         let (ticket, may_go) = self.enqueue(to, waiting, commands, bytes)?;
         self.forwarded.fetch_add(1, Ordering::Relaxed);
-        if may_go {
-            self.wakeup.soon().await;
-        }
+        self.wakeup.arrived(may_go).await;
         match timeout_at(deadline, &mut receiver).await {
             Ok(answer) => answer.unwrap_or(Err(WriteError::UnknownOutcome)),
             Err(_) => Err(self.withdraw(ticket)),

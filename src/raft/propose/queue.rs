@@ -37,6 +37,11 @@ impl Queue {
         }
     }
 
+    /// Whether work waits that leaves room in its entry.
+    pub(super) fn has_partial_work(&self) -> bool {
+        self.packing.is_partial() || !self.batches.is_empty()
+    }
+
     /// Answers everything that waits with an error.
     pub(super) fn refuse_all(&mut self, error: WriteError) {
         self.packing.take_all().into_iter().for_each(|queued| queued.caller.sender.send(Err(error)));
@@ -57,7 +62,7 @@ impl Queue {
             return None;
         }
         self.turns = 0;
-        let place = flight.enter_alone()?;
+        let place = flight.enter_alone()?.with_callers(self.batches.len());
         self.turns = PARCELS_A_TURN;
         Some(Next { content: Content::Round(std::mem::take(&mut self.batches)), term, place })
     }

@@ -55,6 +55,7 @@ use crate::raft::log::{HardState, is_quorum};
 use crate::raft::outbound::{PeerHandle, clocks_from, convert};
 use crate::raft::peer::CallError;
 use crate::raft::peer::message::{Confirm, PeerRequest, PeerResponse, ReadIndex};
+use crate::raft::proposal::gather;
 use crate::raft::time::ClusterTime;
 use crate::raft::types::{Vote, vote_from_wal};
 use crate::wal;
@@ -86,6 +87,16 @@ struct Rounds {
     running: bool,
 }
 
+/// Starts the rounds when dropped, so also if the reader's runtime ends.
+struct Start(Arc<ReadBarrier>);
+
+impl Drop for Start {
+    fn drop(&mut self) {
+        let barrier = Arc::clone(&self.0);
+        self.0.runtime.spawn(async move { barrier.run().await });
+    }
+}
+
 /// Makes linearizable reads wait until they see every acknowledged write.
 pub(crate) struct ReadBarrier {
     pub(crate) leader: Arc<LeaderTracker>,
@@ -93,7 +104,7 @@ pub(crate) struct ReadBarrier {
     pub(crate) replica: Arc<Replica>,
     pub(crate) time: Arc<ClusterTime>,
     /// The leader's lease: after a heartbeat, a member votes for no other candidate for this time.
-    pub(super) lease: Duration,
+    pub(crate) lease: Duration,
     rounds: Mutex<Rounds>,
     /// Voters that answered late in the last round. The next round asks them last.
     slow: Mutex<BTreeSet<u64>>,
@@ -191,8 +202,12 @@ impl ReadBarrier {
         let mut rounds = self.rounds.lock();
         rounds.waiting.push(sender);
         if !std::mem::replace(&mut rounds.running, true) {
-            let barrier = Arc::clone(self);
-            self.runtime.spawn(async move { barrier.run().await });
+            let start = Start(Arc::clone(self));
+            // The reads that this thread is about to find share the round.
+            tokio::spawn(async move {
+                gather(|| start.0.rounds.lock().waiting.len()).await;
+                drop(start);
+            });
         }
         receiver
     }

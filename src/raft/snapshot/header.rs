@@ -16,7 +16,7 @@
 //!  100     8  recency
 //!  108    16  key of the index's hash
 //!  124     1  flags: 1 initialized, 2 an entry brought the membership
-//!  125     1  eviction policy: 0 lru, 1 volatile-lru, 2 volatile-ttl, 3 noeviction
+//!  125     1  eviction policy: 0 lru, 1 volatile-lru, 2 volatile-ttl, 3 noeviction, 4 lfu
 //!  126     2  zero
 //!  128     8  setting max_bytes
 //!  136     8  setting max_keys

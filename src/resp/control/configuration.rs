@@ -10,8 +10,7 @@ use crate::resp::wire::MAX_BULK_BYTES;
 
 const NO_SIZE: &str = "argument must be a memory value";
 
-const NO_POLICY: &str =
-    "argument(s) must be one of the following: volatile-lru, volatile-ttl, allkeys-lru, noeviction";
+const NO_POLICY: &str = "argument(s) must be one of the following: volatile-lru, volatile-ttl, allkeys-lru, allkeys-lfu, noeviction";
 
 const NO_CLASS: &str = "Invalid event class character. Use 'Ag$lshzxeKEtdn'.";
 

@@ -150,6 +150,7 @@ fn human(bytes: u64) -> String {
 pub(super) fn policy(eviction: Eviction) -> &'static str {
     match eviction {
         Eviction::Lru => "allkeys-lru",
+        Eviction::Lfu => "allkeys-lfu",
         Eviction::VolatileLru => "volatile-lru",
         Eviction::VolatileTtl => "volatile-ttl",
         Eviction::NoEviction => "noeviction",

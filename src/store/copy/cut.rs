@@ -112,7 +112,7 @@ impl Cut {
 
     /// Hands over the recency of an entry that is about to be touched. `false` if the side is past its bound.
     pub(crate) fn displace_recency(&mut self, database: Database, record: &Record<'_>) -> bool {
-        if self.is_waiting_for(database, record) && record.recency() <= self.recency {
+        if self.is_waiting_for(database, record) && record.position() <= self.recency {
             self.recencies.insert(database.slot(record.slot()), record.recency());
         }
         self.is_within_budget()
@@ -197,12 +197,12 @@ impl Cut {
     }
 
     fn is_unchanged(&self, database: Database, record: &Record<'_>) -> bool {
-        record.recency() <= self.recency || self.recencies.contains_key(&database.slot(record.slot()))
+        record.position() <= self.recency || self.recencies.contains_key(&database.slot(record.slot()))
     }
 
     fn at_cut<'a>(&self, database: Database, record: &Record<'a>) -> RecordRef<'a> {
         let lent = lend(database, record);
-        let kept = self.recencies.get(&lent.slot).filter(|_| record.recency() > self.recency);
+        let kept = self.recencies.get(&lent.slot).filter(|_| record.position() > self.recency);
         RecordRef { recency: Recency(*kept.unwrap_or(&record.recency())), ..lent }
     }
 

@@ -94,7 +94,7 @@ impl Loader {
         record.deadline.into_iter().for_each(|deadline| deadlines.push(slot, deadline));
         self.pending.push((index.hash(record.key), address));
         self.databases[database].account(address, KeyHashes::new(database, record.key));
-        self.order[database.index()].push((record.recency.0, address));
+        self.order[database.index()].push((record.recency.position(), address));
         if self.pending.len() < WINDOW { Ok(()) } else { self.enter_pending() }
     }
 
@@ -135,11 +135,7 @@ fn link(keyspace: &mut Keyspace, order: &mut [(u64, Address)]) -> Result<(), Inv
     }
     for window in order.chunks(WINDOW) {
         keyspace.warm_for_link(window);
-        let Keyspace { records, lasting, volatile, .. } = keyspace;
-        for &(_, address) in window {
-            let list = if records.at(address).has_deadline() { &mut *volatile } else { &mut *lasting };
-            list.push(records, address);
-        }
+        window.iter().for_each(|(_, address)| keyspace.link(*address));
     }
     Ok(())
 }
@@ -149,7 +145,7 @@ pub(super) fn validate(globals: &Globals, record: &RecordRef<'_>) -> Result<(Dat
     let is_valid = (1..=MAX_KEY_BYTES).contains(&record.key.len())
         && record.value.len() as u64 <= MAX_VALUE_BYTES
         && (1..=globals.revision).contains(&record.version.0)
-        && (1..=globals.recency).contains(&record.recency.0)
+        && (1..=globals.recency).contains(&record.recency.position())
         && record.deadline.is_none_or(|deadline| (1..=MAX_DEADLINE_MS).contains(&deadline.0));
     let exists =
         |(database, _): &(Database, Slot)| *database == Database::DEFAULT || globals.level >= Level::TYPES;

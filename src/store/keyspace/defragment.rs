@@ -51,8 +51,7 @@ impl Keyspace {
     fn relink(&mut self, slot: Slot, old: Address, new: Address) {
         let record = self.records.at(new);
         let hash = self.index.hash(record.key());
-        let list = if record.has_deadline() { &mut self.volatile } else { &mut self.lasting };
-        list.moved(&mut self.records, old, new);
+        self.lists.of(&record).moved(&mut self.records, old, new);
         self.index.replace(hash, old, new);
         self.slots.set(slot, new);
     }

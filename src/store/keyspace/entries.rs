@@ -8,7 +8,7 @@ use std::iter::Sum;
 use super::cells::Address;
 use super::deadlines::Deadlines;
 use super::index::Index;
-use super::lru::List;
+use super::lru::Lists;
 use super::payload::{Payload, Shared};
 use super::record::{Record, Records, Stamp};
 use super::slots::Slots;
@@ -53,10 +53,7 @@ pub(crate) struct Keyspace {
     pub(crate) slots: Slots,
     pub(crate) index: Index,
     pub(crate) deadlines: Deadlines,
-    /// Entries without a deadline.
-    pub(crate) lasting: List,
-    /// Entries with a deadline.
-    pub(crate) volatile: List,
+    pub(crate) lists: Lists,
     pub(crate) totals: Totals,
     pub(crate) volatile_totals: Totals,
     pub(crate) contents: u64,
@@ -102,8 +99,7 @@ impl Keyspace {
             slots: Slots::new(),
             index: Index::new(seed, keys),
             deadlines: Deadlines::new(),
-            lasting: List::default(),
-            volatile: List::default(),
+            lists: Lists::default(),
             totals: Totals::default(),
             volatile_totals: Totals::default(),
             contents: 0,
@@ -187,13 +183,11 @@ impl Keyspace {
     /// Makes an entry the most recent one.
     pub(crate) fn touch(&mut self, at: Address, recency: u64) {
         let record = self.records.at(at);
-        let (slot, old, has_deadline) =
-            (self.database.slot(record.slot()), record.recency(), record.has_deadline());
+        let (slot, old) = (self.database.slot(record.slot()), record.recency());
         self.order = self.order.wrapping_sub(order_hash(slot, old)).wrapping_add(order_hash(slot, recency));
+        self.lists.of(&record).unlink(&mut self.records, at);
         self.records.set_recency(at, recency);
-        let list = if has_deadline { &mut self.volatile } else { &mut self.lasting };
-        list.unlink(&mut self.records, at);
-        list.push(&mut self.records, at);
+        self.link(at);
     }
 
     /// Takes an entry out. Returns its shared value, if it had one.
@@ -219,13 +213,17 @@ impl Keyspace {
 
     /// Adds an entry to sums, totals and its list.
     fn attach(&mut self, at: Address, hashes: KeyHashes) {
-        let has_deadline = self.account(at, hashes);
-        let list = if has_deadline { &mut self.volatile } else { &mut self.lasting };
-        list.push(&mut self.records, at);
+        self.account(at, hashes);
+        self.link(at);
     }
 
-    /// Adds an entry to sums and totals. Returns whether it has a deadline.
-    pub(crate) fn account(&mut self, at: Address, hashes: KeyHashes) -> bool {
+    /// Puts an entry at the recent end of its list.
+    pub(crate) fn link(&mut self, at: Address) {
+        self.lists.of(&self.records.at(at)).push(&mut self.records, at);
+    }
+
+    /// Adds an entry to sums and totals.
+    pub(crate) fn account(&mut self, at: Address, hashes: KeyHashes) {
         let record = self.records.at(at);
         let (content, tally @ SlotTally { bytes: cost, .. }) = content_of(hashes, &record);
         self.contents = self.contents.wrapping_add(content);
@@ -235,7 +233,6 @@ impl Keyspace {
         if record.has_deadline() {
             self.volatile_totals.add(cost);
         }
-        record.has_deadline()
     }
 
     /// Takes an entry out of sums, totals and its list.
@@ -246,12 +243,9 @@ impl Keyspace {
         self.tallies.add(hashes.slot, tally.negated());
         self.order = self.order.wrapping_sub(order_hash(self.database.slot(record.slot()), record.recency()));
         self.totals.subtract(cost);
-        let list = if record.has_deadline() {
+        if record.has_deadline() {
             self.volatile_totals.subtract(cost);
-            &mut self.volatile
-        } else {
-            &mut self.lasting
-        };
-        list.unlink(&mut self.records, at);
+        }
+        self.lists.of(&record).unlink(&mut self.records, at);
     }
 }

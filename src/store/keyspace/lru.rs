@@ -4,12 +4,52 @@
 //! head (most recent) <-> ... <-> cursor <-> ... <-> tail (least recent)
 //! ```
 //!
-//! One list holds the entries with a deadline, the other those without; recency merges them. The cursor is the position
-//! of a transaction's search for victims. The transaction protects all entries behind it, so the search never visits an
-//! entry twice.
+//! Each number of uses has one list for the entries with a deadline, and one for those without; recency merges them. The
+//! cursor is the position of a transaction's search for victims. The transaction protects all entries behind it, so the
+//! search never visits an entry twice.
+
+use std::iter::successors;
 
 use super::cells::Address;
 use super::record::{Record, Records};
+use crate::model::Recency;
+
+/// All lists of a keyspace.
+#[derive(Default)]
+pub(crate) struct Lists([[List; Recency::MAX_USES as usize + 1]; 2]);
+
+impl Lists {
+    /// The list of an entry.
+    pub(crate) fn of(&mut self, record: &Record<'_>) -> &mut List {
+        &mut self.0[usize::from(record.has_deadline())][record.uses() as usize]
+    }
+
+    /// Begins a search for victims.
+    pub(crate) fn rewind(&mut self) {
+        self.0.as_flattened_mut().iter_mut().for_each(|list| list.cursor = list.tail);
+    }
+
+    /// The entries at which the search stands: in the lists of those with a deadline, or in all.
+    pub(crate) fn cursors(&self, is_volatile_only: bool) -> impl Iterator<Item = Address> {
+        self.0[usize::from(is_volatile_only)..].as_flattened().iter().filter_map(|list| list.cursor.some())
+    }
+
+    /// The `most` recent entries with a deadline, or without one. The least recent of them comes first.
+    pub(crate) fn recent<'a>(
+        &self,
+        records: &'a Records,
+        has_deadline: bool,
+        most: usize,
+    ) -> Vec<Record<'a>> {
+        let record = |address: Address| address.some().map(|address| records.at(address));
+        let lists = self.0[usize::from(has_deadline)].iter();
+        let mut recent: Vec<_> = lists
+            .flat_map(|list| successors(record(list.head), |last| record(last.next())).take(most))
+            .collect();
+        recent.sort_by_key(Record::position);
+        recent.split_off(recent.len().saturating_sub(most))
+    }
+}
 
 /// One list.
 #[derive(Clone, Copy, Default)]
@@ -20,32 +60,9 @@ pub(crate) struct List {
 }
 
 impl List {
-    /// Begins a search for victims at the tail.
-    pub(crate) fn rewind(&mut self) {
-        self.cursor = self.tail;
-    }
-
-    /// Where the search stands; [`Address::NONE`] past the head.
-    pub(crate) fn cursor(&self) -> Address {
-        self.cursor
-    }
-
     /// Moves the search past the entry at the cursor.
     pub(crate) fn skip(&mut self, records: &Records) {
         self.cursor = records.at(self.cursor).previous();
-    }
-
-    /// Shows the `most` recent entries, the least recent of them first.
-    pub(crate) fn visit_recent(&self, records: &Records, most: usize, visit: &mut dyn FnMut(&Record<'_>)) {
-        let mut addresses = Vec::new();
-        let mut at = self.head;
-        while let Some(address) = at.some()
-            && addresses.len() < most
-        {
-            addresses.push(address);
-            at = records.at(address).next();
-        }
-        addresses.into_iter().rev().for_each(|address| visit(&records.at(address)));
     }
 
     /// Makes an entry the most recent one.

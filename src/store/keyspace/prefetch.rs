@@ -8,7 +8,7 @@ use std::hint::black_box;
 
 use super::cells::Address;
 use super::entries::Keyspace;
-use crate::model::Touch;
+use crate::model::{HashSlot, Touch};
 
 /// Keys that are looked ahead at once: about as many misses as a core has in flight.
 pub(crate) const WINDOW: usize = 16;
@@ -34,7 +34,13 @@ impl Keyspace {
 
     /// Looks ahead at keys that are to be written, at most [`WINDOW`]. Returns how many there were.
     pub(crate) fn warm_for_write<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) -> usize {
+        let mut slots = [None; WINDOW];
+        let keys = slots.iter_mut().zip(keys).map(|(slot, key)| {
+            *slot = Some(HashSlot::of(key));
+            key
+        });
         let (addresses, count) = self.warm_records(keys);
+        black_box(slots.into_iter().flatten().fold(0, |seen, slot| seen ^ self.tallies.get(slot).keys));
         self.warm_neighbours(&addresses);
         count
     }

@@ -20,7 +20,7 @@ use super::cells::{Address, Cells, MAX_CELL, class_of};
 use super::heap::Heap;
 use super::paged::Paged;
 use super::payload::{Payload, Shared};
-use crate::model::{Kind, Slot, Timestamp};
+use crate::model::{Kind, Recency, Slot, Timestamp};
 use crate::store::collection::{Collection, Packed};
 use crate::store::hash::{collection_hash, value_hash};
 
@@ -105,6 +105,15 @@ impl<'a> Record<'a> {
 
     pub(crate) fn recency(&self) -> u64 {
         self.u64(24)
+    }
+
+    /// The position in the LRU order.
+    pub(crate) fn position(&self) -> u64 {
+        Recency(self.recency()).position()
+    }
+
+    pub(crate) fn uses(&self) -> u64 {
+        Recency(self.recency()).uses()
     }
 
     pub(crate) fn has_deadline(&self) -> bool {

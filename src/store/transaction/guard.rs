@@ -32,7 +32,7 @@ impl Guard {
     /// Entries that may go under `policy`, expired ones too.
     pub(crate) fn open(&self, policy: Eviction) -> Totals {
         match policy {
-            Eviction::Lru => self.open,
+            Eviction::Lru | Eviction::Lfu => self.open,
             Eviction::VolatileLru | Eviction::VolatileTtl | Eviction::NoEviction => self.open_volatile,
         }
     }
@@ -52,10 +52,7 @@ impl Guard {
         self.keys.collect(keys, databases[Database::DEFAULT].index.hasher());
         self.is_armed = true;
         (self.open, self.open_volatile) = databases.unpinned();
-        for keyspace in databases.iter_mut() {
-            keyspace.lasting.rewind();
-            keyspace.volatile.rewind();
-        }
+        databases.iter_mut().for_each(|keyspace| keyspace.lists.rewind());
         // An expired entry is absent to its own transaction too, so it may go.
         let records = self.keys.keys().iter().filter_map(|key| databases.record(key));
         for record in records.filter(|record| !record.is_expired(now)) {

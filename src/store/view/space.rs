@@ -27,7 +27,7 @@ impl Space {
     /// Notes the first write to a stored entry, which protects it from eviction.
     pub(super) fn protect(&mut self, key: &Key, stored: &Entry, now: Timestamp) {
         let was_evictable = match self.eviction {
-            Eviction::Lru => true,
+            Eviction::Lru | Eviction::Lfu => true,
             Eviction::VolatileLru | Eviction::VolatileTtl => stored.deadline.is_some(),
             Eviction::NoEviction => stored.is_expired(now),
         };

@@ -78,7 +78,7 @@ impl SettingsForm {
         ]
     }
 
-    pub(super) fn policies(&self) -> [Policy; 4] {
+    pub(super) fn policies(&self) -> [Policy; Eviction::ALL.len()] {
         Eviction::ALL.map(|eviction| Policy {
             name: eviction.name(),
             title: match eviction {
@@ -86,6 +86,7 @@ impl SettingsForm {
                 Eviction::VolatileLru => "least recently used key with a TTL",
                 Eviction::VolatileTtl => "key with the shortest TTL",
                 Eviction::NoEviction => "reject writes",
+                Eviction::Lfu => "least frequently used key",
             },
             is_chosen: eviction.name() == self.eviction,
         })

@@ -124,15 +124,15 @@ fn other_names_of_commands() {
 fn policies_are_named() {
     let directory = tempfile::tempdir().expect("a directory");
     let node = Node::start(directory.path());
-    let refused = node.client(&["cluster", "settings", "--eviction", "lfu"]);
+    let refused = node.client(&["cluster", "settings", "--eviction", "mru"]);
     assert_eq!(said(&refused).1, 2);
     for word in ["--eviction", "lru", "volatile-lru", "volatile-ttl", "noeviction"] {
         assert!(complaint(&refused).contains(word), "{}", complaint(&refused));
     }
     let json = [("Content-Type", "application/json")];
-    let problem = node.send("PUT", "/v1/cluster/settings", &json, br#"{"eviction":"lfu"}"#);
+    let problem = node.send("PUT", "/v1/cluster/settings", &json, br#"{"eviction":"mru"}"#);
     let detail = problem.problem(400, "invalid-argument")["detail"].clone();
-    assert_eq!(detail, "eviction must be one of lru, volatile-lru, volatile-ttl, noeviction");
+    assert_eq!(detail, "eviction must be one of lru, volatile-lru, volatile-ttl, noeviction, lfu");
 }
 
 /// Goal: keys and values are bytes, from arguments and from standard input.

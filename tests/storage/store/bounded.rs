@@ -94,7 +94,7 @@ fn a_scan_page_visits_a_bounded_number_of_slots() {
 /// Goal: a transaction's search for victims passes each of its own keys once, not once for each victim.
 #[test]
 fn protected_keys_at_the_tail_do_not_multiply_the_search() {
-    for policy in [Eviction::Lru, Eviction::VolatileLru, Eviction::VolatileTtl] {
+    for policy in [Eviction::Lru, Eviction::Lfu, Eviction::VolatileLru, Eviction::VolatileTtl] {
         let mut store = Store::new();
         let mut effects = Effects::new();
         let name = |n: u32| format!("{n:05}");

@@ -21,6 +21,7 @@ struct Held {
     version: u64,
     deadline: Option<u64>,
     recency: u64,
+    uses: u64,
 }
 
 /// The model.
@@ -45,7 +46,9 @@ impl Naive {
         let mut contents: Contents = self
             .entries
             .iter()
-            .map(|(key, e)| (e.slot, key.clone(), e.value.clone(), e.version, e.deadline, e.recency))
+            .map(|(key, e)| {
+                (e.slot, key.clone(), e.value.clone(), e.version, e.deadline, e.recency | e.uses << 61)
+            })
             .collect();
         contents.sort();
         contents
@@ -71,6 +74,7 @@ impl Naive {
                 |e: &&mut Held| e.slot == touch.slot.0 && e.version == touch.version.0 && !gone(e, now);
             if let Some(entry) = self.entries.values_mut().find(named) {
                 entry.recency = recency;
+                entry.uses = if self.settings.eviction == Eviction::Lfu { 7.min(entry.uses + 1) } else { 0 };
                 self.recency = recency;
             }
         }
@@ -286,7 +290,9 @@ impl Naive {
         self.recency += 1;
         let free = || (0..).find(|slot| self.entries.values().all(|e| e.slot != *slot)).expect("endless");
         let slot = self.entries.get(&key).map_or_else(free, |e| e.slot);
-        let held = Held { slot, value, version: self.revision, deadline, recency: self.recency };
+        let used = self.entries.get(&key).filter(|_| self.settings.eviction == Eviction::Lfu);
+        let uses = used.map_or(0, |e| 7.min(e.uses + 1));
+        let held = Held { slot, value, version: self.revision, deadline, recency: self.recency, uses };
         self.entries.insert(key, held);
         written(self.revision)
     }
@@ -296,7 +302,8 @@ impl Naive {
     fn make_room(&mut self, bytes: u64, keys: u64, policy: Eviction, protected: &BTreeSet<Vec<u8>>) -> bool {
         let may_go = |(key, e): &(&Vec<u8>, &Held)| {
             gone(e, self.now)
-                || !protected.contains(*key) && (policy == Eviction::Lru || e.deadline.is_some())
+                || !protected.contains(*key)
+                    && (matches!(policy, Eviction::Lru | Eviction::Lfu) || e.deadline.is_some())
         };
         let candidates: Vec<_> = self.entries.iter().filter(may_go).collect();
         let open: u64 = candidates.iter().map(|(key, e)| cost(key, e)).sum();
@@ -324,6 +331,10 @@ impl Naive {
             Eviction::VolatileLru => volatile.min_by_key(|(_, e)| e.recency),
             Eviction::VolatileTtl => volatile.min_by_key(|(_, e)| (e.deadline, e.slot)),
             Eviction::NoEviction => None,
+            Eviction::Lfu => open.max_by_key(|(_, e)| {
+                let age = self.recency - e.recency;
+                (age / (1 + 8 * e.uses), age)
+            }),
         };
         victim.map(|(key, _)| (key.clone(), Reason::Evicted))
     }

@@ -154,6 +154,9 @@ pub(crate) struct Report {
     /// Free bytes of its disk; missing if unknown.
     #[prost(uint64, optional, tag = "9")]
     pub(crate) free_disk_bytes: Option<u64>,
+    /// Whether it has no watcher, subscriber or blocked client, which would wait for its entries.
+    #[prost(bool, tag = "10")]
+    pub(crate) is_unwatched: bool,
 }
 
 /// The hash of a member's state after an entry.

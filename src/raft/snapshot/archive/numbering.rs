@@ -34,9 +34,9 @@ impl Numbering {
         kind: Kind,
         record: &mut RecordRef<'_>,
     ) {
-        let age = self.recencies[place].saturating_sub(record.recency.0);
+        let age = self.recencies[place].saturating_sub(record.recency.position());
         let age = age.saturating_mul(self.recencies.len() as u64).saturating_add(place as u64);
-        record.recency = Recency(self.recency.saturating_sub(age));
+        record.recency = Recency::new(self.recency.saturating_sub(age), record.recency.uses());
         let old = record.slot;
         record.slot = match self.collection {
             Some((of, was, is)) if kind == Kind::Parts && (of, was) == (place, old) => is,
