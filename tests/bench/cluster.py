@@ -213,8 +213,8 @@ def written(members):
     return members.servers[0].stats()["raft"]["commit_index"]
 
 
-def failover(options):
-    """From the end of a leader that is killed to the first acknowledged write, worst and median of `--kills`."""
+def failover_gaps(options):
+    """From the end of a leader that is killed to the first acknowledged write, `--kills` times."""
     gaps = []
     with tempfile.TemporaryDirectory(dir=options.dir) as directory, kvorums(directory) as members:
         for _ in range(options.kills):
@@ -237,6 +237,12 @@ def failover(options):
             leader.start()
             time.sleep(1)
     note(f"gaps {', '.join(f'{gap:.2f}' for gap in gaps)} s")
+    return gaps
+
+
+def failover(options):
+    """The worst and the median of these gaps."""
+    gaps = failover_gaps(options)
     median, worst = statistics.median(gaps), max(gaps)
     method = f"kill -9 of the leader, until a write on another node is acknowledged; {options.kills} times"
     row("writes resume after the leader is killed: median", f"{median:.2f} s", "1 s", median / 1.0, "<= 1.0", method)

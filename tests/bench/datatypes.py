@@ -58,7 +58,8 @@ def replicated_valkey(options):
         tempfile.TemporaryDirectory(dir=options.dir) as directory,
     ):
         replica = with_options(Valkey, *durable, "--replicaof", "127.0.0.1", str(primary.port))
-        with Members([replica(tempfile.mkdtemp(dir=directory)) for _ in range(2)]):
+        primary.replicas = [replica(tempfile.mkdtemp(dir=directory)) for _ in range(2)]
+        with Members(primary.replicas):
             deadline = time.monotonic() + START_TIMEOUT_S
             while primary.call(b"WAIT", b"2", b"1000") != b":2":
                 if time.monotonic() > deadline:

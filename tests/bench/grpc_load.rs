@@ -144,14 +144,17 @@ async fn main() {
     let tasks =
         channels.into_iter().zip(0..).map(|(channel, client)| tokio::spawn(run(channel, client, load)));
     let counts = join_all(tasks).await.into_iter().map(|counts| counts.expect("no client panics"));
-    let (requests, errors) = counts.fold((0, 0), |sum, counts| (sum.0 + counts.0, sum.1 + counts.1));
+    let (latencies, errors): (Vec<_>, Vec<_>) = counts.unzip();
+    let (mut latencies, errors) = (latencies.concat(), errors.iter().sum::<u64>());
     let seconds = load.begun.elapsed().as_secs_f64();
     let mut delays: Vec<_> =
         join_all(watchers).await.into_iter().flat_map(|us| us.expect("no panic")).collect();
     delays.sort_unstable();
-    let (events, p99_us) = (delays.len(), delays.get(delays.len() * 99 / 100));
+    latencies.sort_unstable();
+    let p99 = |sorted: &[u64]| sorted.get(sorted.len() * 99 / 100).copied();
     let report = serde_json::json!({
-        "requests": requests, "seconds": seconds, "errors": errors, "events": events, "event_p99_us": p99_us,
+        "requests": latencies.len(), "seconds": seconds, "errors": errors, "p99_us": p99(&latencies),
+        "events": delays.len(), "event_p99_us": p99(&delays),
     });
     println!("{report}");
 }
@@ -161,9 +164,9 @@ async fn connect(endpoint: &str) -> Grpc<Channel> {
     Grpc::new(endpoint.tcp_nodelay(true).connect().await.expect("the server accepts"))
 }
 
-/// Sends one client's requests. Returns how many succeeded and how many failed.
-async fn run(mut channel: Grpc<Channel>, client: u64, load: Load) -> (u64, u64) {
-    let (mut done, mut failed) = (0, 0);
+/// Sends one client's requests. Returns the microseconds of each that succeeded, and how many failed.
+async fn run(mut channel: Grpc<Channel>, client: u64, load: Load) -> (Vec<u64>, u64) {
+    let (mut done, mut failed) = (Vec::new(), 0);
     let mut random = SmallRng::seed_from_u64(client);
     while load.begun.elapsed() < load.time {
         if load.is_paced {
@@ -177,7 +180,7 @@ async fn run(mut channel: Grpc<Channel>, client: u64, load: Load) -> (u64, u64) 
         let (path, codec) =
             (PathAndQuery::from_static(load.path), ProstCodec::<KeyValue, Ignored>::default());
         match channel.unary(Request::new(KeyValue { key, value }), path, codec).await {
-            Ok(_) => done += 1,
+            Ok(_) => done.push(load.begun.elapsed().as_micros() as u64 - started_us),
             Err(_) => failed += 1,
         }
     }

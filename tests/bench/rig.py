@@ -30,10 +30,18 @@ def row(what, ours, peer, ratio, goal, method):
     print(f"| {what} | {ours} | {peer} | {ratio:.2f} | {goal} | {method} |", flush=True)
 
 
+given_ports = set()
+
+
 def free_port():
-    with socket.socket() as listener:
-        listener.bind(("127.0.0.1", 0))
-        return listener.getsockname()[1]
+    """The kernel may offer a port again before its server has taken it."""
+    while True:
+        with socket.socket() as listener:
+            listener.bind(("127.0.0.1", 0))
+            port = listener.getsockname()[1]
+        if port not in given_ports:
+            given_ports.add(port)
+            return port
 
 
 def key_of(number):
