@@ -23,7 +23,7 @@ PIPELINE = 200
 VALUE = b"v" * rig.VALUE_BYTES
 
 # Valkey counts the buffers of its clients against its limit.
-BUFFERS = 1.06
+BUFFERS = 1.13
 
 
 def traces():
