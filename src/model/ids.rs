@@ -58,8 +58,10 @@ impl Level {
     pub const ACCOUNTS: Level = Level(3);
     /// Adds collections, databases, and rounds in which the leader evaluates commands.
     pub const TYPES: Level = Level(4);
+    /// Adds the tags by which a node settles its writes after a failover, and the redelivery of pops.
+    pub(crate) const TAGS: Level = Level(5);
     /// This binary's highest level.
-    pub const LATEST: Level = Level(4);
+    pub const LATEST: Level = Level::TAGS;
 
     /// The error text for a `subject` that needs this level in a cluster that is below it.
     pub(crate) fn requirement(self, subject: &str) -> String {
