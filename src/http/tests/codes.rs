@@ -339,7 +339,7 @@ impl Stage {
             Code::OutOfMemory => (&self.full, asked),
             Code::OutOfDisk => (&self.no_disk, asked),
             Code::Unavailable => (&self.starting, asked),
-            Code::Conflict if id == "raiseLevel" => (&self.serving, asked.body(r#"{"level":5}"#)),
+            Code::Conflict if id == "raiseLevel" => (&self.serving, asked.body(r#"{"level":999}"#)),
             // The body never ends: see `send`.
             Code::RequestTimeout | Code::Conflict => (&self.serving, asked),
             other => panic!("nothing here causes {other:?} of {id}"),

@@ -12,6 +12,9 @@ use crate::harness::http::Connection;
 use crate::harness::link::Link;
 use crate::harness::{Node, program};
 
+/// The highest feature level of a release.
+const RELEASED_LEVEL: u16 = 4;
+
 /// The amount that a restore adds to every version.
 const RESTORE_OFFSET: u64 = 1 << 32;
 
@@ -71,7 +74,7 @@ impl Fixture {
 /// Goal: a directory opens at its own feature level, and loses nothing when the level is raised.
 #[test]
 fn data_directories_of_every_level_open_and_upgrade() {
-    for level in 1..=Level::LATEST.0 {
+    for level in 1..=RELEASED_LEVEL {
         let fixture = Fixture::unpack(level);
         for name in ["killed", "stopped"] {
             let data = fixture.directory.path().join(name);
@@ -93,7 +96,7 @@ fn data_directories_of_every_level_open_and_upgrade() {
 
 #[test]
 fn backups_of_every_level_restore() {
-    for level in 1..=Level::LATEST.0 {
+    for level in 1..=RELEASED_LEVEL {
         let fixture = Fixture::unpack(level);
         let restored =
             program(&["restore", "backup", "--data-dir", "new"]).current_dir(&fixture.directory).output();

@@ -43,7 +43,7 @@ pub(super) fn under_load(node: &mut Node, clients: usize, command: &str, test: i
 /// Goal: the time in the store stands still while nobody writes, but commands see the present time.
 #[test]
 fn a_deadline_that_passed_while_the_node_was_idle_has_passed() {
-    for level in ["3", "4"] {
+    for level in ["3", "4", "5"] {
         let (_directory, _node, mut link) = start(&[("cluster.max_level", level)]);
         link.check(&[("SET clock 1 EX 1000", "OK")]);
         let deadline = link.cluster_time("clock") + 20;
