@@ -21,6 +21,13 @@ install_python_tools() { # install_python_tools [TESTS ENVIRONMENT]
     cp "$tests/constraints.txt" "$tools/constraints.txt"
 }
 
+# Installs a package of Debian, unless one of its programs is there.
+install_debian_tool() { # install_debian_tool PROGRAM PACKAGE
+    command -v "$1" >/dev/null && return
+    as_root apt-get update -qq
+    as_root env DEBIAN_FRONTEND=noninteractive apt-get install -qq --no-install-recommends "$2" >&2
+}
+
 # Installs a package of conda-forge, and appends its programs to PATH.
 install_conda_tool() { # install_conda_tool NAME=VERSION
     local prefix=$cache/conda/${1/=/-}

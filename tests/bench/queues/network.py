@@ -12,11 +12,11 @@ INSIDE = "BENCH_PRIVATE_NETWORK"
 NOWHERE = "02:00:00:00:00:ff"
 
 
-def enter_private_network(*more_arguments):
+def enter_private_network():
     """Starts this program again in a network namespace of its own, unless it is in one. That needs no root."""
     if INSIDE not in os.environ:
         os.environ[INSIDE] = "1"
-        os.execvp("unshare", ["unshare", "--map-root-user", "--net", sys.executable, *sys.argv, *more_arguments])
+        os.execvp("unshare", ["unshare", "--map-root-user", "--net", sys.executable, *sys.argv])
 
 
 def ip(line, prefix=()):

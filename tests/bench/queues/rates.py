@@ -83,7 +83,7 @@ def bullmq(options, members, valkey):
         client(server).flushall()
         with tempfile.TemporaryDirectory() as directory, Clients(directory) as clients:
             clients.start("work", port=port_of(server))
-            clients.start("produce", port=port_of(server), numbers=[options.jobs], tasks=16)
+            clients.start("produce", port=port_of(server), jobs=options.jobs)
             until("all jobs", lambda: clients.count("work") >= options.jobs, 120 + options.jobs / 10)
             (added,), (ran,) = clients.records("produce"), clients.records("work")
             return options.jobs / (ran[-1][1] - added[0][1])

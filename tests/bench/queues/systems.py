@@ -1,13 +1,16 @@
 """Kvorum, and Valkey with Sentinel, on three hosts."""
 
 import contextlib
+import functools
 import secrets
+import subprocess
 
 import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
 from cluster import Members
+from network import until
 from rig import Server, build_kvorum
 
 PORT = 6379
@@ -45,8 +48,21 @@ class Process(Server):
         return {}
 
 
-class KvorumCluster(Members):
-    """Three nodes with the default settings, except for eviction."""
+class System(Members):
+    """Servers on three hosts. `stores` hold the data, and clients ask `sentinels` for the address of one."""
+
+    def configure(self, primary):
+        """Changes the settings that need a running system."""
+
+    def place_primary(self, with_clients):
+        """Makes the clients' store the primary, or another one, if clients can use any store."""
+
+    def prepare_stop(self, server):
+        """Does what an operator must do before a planned stop."""
+
+
+class KvorumCluster(System):
+    """Three nodes with the default settings. Each is a store and a sentinel."""
 
     def __init__(self, directory, hosts):
         secret = directory / "secret"
@@ -62,12 +78,11 @@ class KvorumCluster(Members):
                 "cluster.seeds": ",".join(f"{seed.address}:{PEER_PORT}" for seed in hosts),
                 "cluster.secret_file": secret,
                 "auth.allow_anonymous": "true",
-                "store.eviction": "noeviction",
             }
             return Process(own, host, PORT, [build_kvorum(), "serve", *(f"--set={k}={v}" for k, v in settings.items())])
 
-        self.sentinels = [node(host) for host in hosts]
-        super().__init__(self.sentinels)
+        self.stores = self.sentinels = [node(host) for host in hosts]
+        super().__init__(self.stores)
 
     def healthy_primary(self):
         """The leader, if all nodes are ready and follow it."""
@@ -77,8 +92,27 @@ class KvorumCluster(Members):
             return next((node for node, info in pairs if info["raft_role"] == "leader"), None)
         return None
 
+    def administer(self, *words):
+        node = self.stores[0]
+        command = [*node.host.prefix, build_kvorum(), "cluster", *words, "--data-dir", node.directory / "data"]
+        subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
 
-class ValkeyWithSentinel(Members):
+    def place_primary(self, with_clients):
+        """Moves the leadership to the node with the most connections, or to the one with the fewest."""
+        choose = max if with_clients else min
+        node = choose(self.stores, key=lambda node: node.info("clients")["connected_clients"])
+        if node is not until("a leader", self.healthy_primary):
+            self.administer("transfer", str(node.info("raft")["raft_node"]))
+
+
+class KvorumWithRedelivery(KvorumCluster):
+    """The same, but the element of a blocking pop returns to its list if the reply may be lost."""
+
+    def configure(self, primary):
+        primary.client.config_set("redeliver-pops", "yes")
+
+
+class ValkeyWithSentinel(System):
     """A primary and two replicas, with a Sentinel on each host."""
 
     def __init__(self, directory, hosts, more=()):
@@ -107,3 +141,27 @@ class ValkeyWithSentinel(Members):
                 views = [sentinel.info("sentinel").get("master0", {}) for sentinel in self.sentinels]
                 return store if all(view.items() <= one.items() for one in views) else None
         return None
+
+    def prepare_stop(self, server):
+        """Makes another server the primary, and waits until all Sentinels name it."""
+
+        def is_replaced():
+            addresses = [sentinel.info("sentinel").get("master0", {}).get("address") for sentinel in self.sentinels]
+            return all(address not in (None, f"{server.host.address}:{PORT}") for address in addresses)
+
+        def start_failover():
+            # Sentinel replies NOGOODSLAVE until it has fresh INFO of a replica.
+            with contextlib.suppress(redis.ResponseError):
+                return self.sentinels[0].client.execute_command("SENTINEL", "FAILOVER", "mymaster", "COORDINATED")
+
+        if not is_replaced():
+            until("Sentinel to start a failover", start_failover)
+            until("a new primary", is_replaced)
+
+
+SYSTEMS = {
+    "kvorum": KvorumCluster,
+    "kvorum-redelivery": KvorumWithRedelivery,
+    "valkey": ValkeyWithSentinel,
+    "valkey-min-replicas": functools.partial(ValkeyWithSentinel, more=GUARD),
+}
