@@ -19,6 +19,8 @@ from workloads import APPLICATIONS, Workload
 OUTAGE_S = 6
 # Well above the 15 s for which a BullMQ worker sleeps after an error.
 RESUME_S = 45
+# A worker has caught up once it has run a job that is no older than this.
+BACKLOG_S = 0.3
 # Longer than Kvorum waits before it delivers an element again.
 DRAIN_S = 8
 
@@ -40,10 +42,14 @@ class Trial:
         return self.wait(120, self.system.healthy_primary) or sys.exit("the servers did not recover in 120 s")
 
     def resume(self, workloads):
-        """Waits until these applications run new jobs, so that no fault meets a backlog. Returns those that do."""
-        now = time.monotonic()
-        self.wait(RESUME_S, lambda: all(workload.works_since(now) for workload in workloads))
-        return [workload for workload in workloads if workload.works_since(now)]
+        """Waits until these applications have caught up, so that no fault meets a backlog. Returns those that work."""
+        began = time.monotonic()
+
+        def have_caught_up():
+            return all(workload.works_since(max(began, time.monotonic() - BACKLOG_S)) for workload in workloads)
+
+        self.wait(RESUME_S, have_caught_up)
+        return [workload for workload in workloads if workload.works_since(began)]
 
     def victim(self, number):
         """The primary. Kvorum's clients use any node, so its leader is their node in every second round."""
@@ -77,20 +83,30 @@ class Trial:
         self.wait(1)
         server.start()
 
+    def drain(self):
+        """Stops the producers, and waits for as long as the workers run further jobs."""
+
+        def remaining():
+            return sum(len(workload.jobs_not_run()) for workload in self.workloads)
+
+        for workload in self.workloads:
+            workload.producer.kill()
+        while (before := remaining()) and self.wait(DRAIN_S, lambda: remaining() < before):
+            pass
+
     def run(self, fault, rounds):
         working = self.resume(self.workloads)
-        causes = [f"{workload.name}: {cause}" for workload in self.workloads for cause in workload.causes()]
-        if causes or working != self.workloads:
-            sys.exit("\n".join(["an application failed before the first fault; --keep saves the logs", *causes]))
-        began = time.monotonic()
+        if working != self.workloads:
+            causes = [f"{workload.name}: {cause}" for workload in self.workloads for cause in workload.causes()]
+            sys.exit("\n".join(["an application ran no job before the first fault; --keep saves the logs", *causes]))
+        for workload in self.workloads:
+            workload.begin_counting()
         for number in range(rounds):
             getattr(self, fault)(number)
             self.primary()
             working = self.resume(working)
-        pauses = [workload.longest_pause(began) for workload in self.workloads]
-        for workload in self.workloads:
-            workload.producer.kill()
-        self.wait(DRAIN_S, lambda: not any(workload.jobs_not_run() for workload in self.workloads))
+        pauses = [workload.longest_pause() for workload in self.workloads]
+        self.drain()
         store = self.primary().client
         return {
             workload.name: {"counts": workload.counts(store), "pause_s": pause, "causes": workload.causes()}

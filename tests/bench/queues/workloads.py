@@ -90,7 +90,8 @@ class Workload:
     """The producer and the worker of one application, ended with the `with` block. Both write to one file."""
 
     def __init__(self, name, directory, sentinels, rate):
-        self.name, self.application, self.exits = name, APPLICATIONS[name], []
+        self.name, self.application = name, APPLICATIONS[name]
+        self.begin_counting()
         self.file = directory / f"{name}.records"
         self.file.touch()
         environment = os.environ | {
@@ -109,6 +110,10 @@ class Workload:
         self.producer.kill()
         self.worker.kill()
 
+    def begin_counting(self):
+        """Leaves out all that has happened so far."""
+        self.began, self.exits = time.monotonic(), []
+
     def supervise(self):
         """Restarts a worker that has exited, as a service manager does."""
         if self.worker.has_exited():
@@ -116,35 +121,35 @@ class Workload:
             self.worker.kill()
             self.worker.start()
 
-    def records(self, event, since=0):
+    def records(self, event, since):
         lines = (line.split(" ", 3) for line in self.file.read_text().split("\n")[:-1])
         records = (Record(int(number), float(at), detail) for word, number, at, detail in lines if word == event)
         return [record for record in records if record.time >= since]
 
-    def numbers(self, event, since=0):
+    def numbers(self, event, since):
         return {record.number for record in self.records(event, since)}
 
     def works_since(self, moment):
         """Whether a job has run that was added after this moment."""
         if self.producer.has_exited():
             raise SystemExit(f"the producer of {self.name} has exited: {self.producer.last_error()}")
-        return bool(self.numbers("added", moment) & self.numbers("ran"))
+        return bool(self.numbers("added", moment) & self.numbers("ran", 0))
 
     def jobs_not_run(self):
-        return self.numbers("added") - self.numbers("ran")
+        return self.numbers("added", self.began) - self.numbers("ran", 0)
 
-    def longest_pause(self, since):
-        times = sorted([since, *(record.time for record in self.records("ran", since)), time.monotonic()])
+    def longest_pause(self):
+        times = sorted([self.began, *(record.time for record in self.records("ran", self.began)), time.monotonic()])
         return max(later - earlier for earlier, later in itertools.pairwise(times))
 
     def counts(self, store):
         # In this order, a job that the worker finishes meanwhile does not count as lost.
         stored = self.application.stored_jobs(store)
         not_run = self.jobs_not_run()
-        runs = collections.Counter(record.number for record in self.records("ran"))
+        runs = collections.Counter(record.number for record in self.records("ran", 0))
         return {
-            "jobs": len(self.records("added")),
-            "errors": len(self.records("failed")),
+            "jobs": len(self.records("added", self.began)),
+            "errors": len(self.records("failed", self.began)),
             "worker exits": len(self.exits),
             "lost": len(not_run - stored),
             "stalled": len(not_run & stored),
@@ -153,6 +158,6 @@ class Workload:
 
     def causes(self):
         """How often each error and each reason for an exit occurred."""
-        texts = [f"error: {record.detail}" for record in self.records("failed")]
+        texts = [f"error: {record.detail}" for record in self.records("failed", self.began)]
         texts += [f"exit: {error}" for error in self.exits]
         return collections.Counter(re.sub(r"\d[\d.:]*", "N", text)[:120] for text in texts)
