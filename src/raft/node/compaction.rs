@@ -80,7 +80,7 @@ impl Group {
     /// Takes a snapshot, and purges the log up to the older of the two that are kept. So the older one can
     /// always replace the newest. If there is no older one, only the whole log can replace it, and nothing is
     /// purged.
-    async fn snapshot_and_purge(&self) -> Result<(), AdminError> {
+    pub(super) async fn snapshot_and_purge(&self) -> Result<(), AdminError> {
         let index = self.take_snapshot().await?;
         let older = self.snapshots.older_index().await;
         let Some(older) = older.map_err(|error| AdminError::Failed(error.to_string()))? else {

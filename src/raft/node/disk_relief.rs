@@ -11,7 +11,6 @@
 //! It falls behind only when it can free nothing, and it reports that.
 
 use std::collections::BTreeSet;
-use std::sync::atomic::Ordering;
 
 use tokio::time::{Duration, Instant, timeout_at};
 
@@ -164,7 +163,7 @@ impl Group {
 
     /// Purges the log up to the newest snapshot. If that frees too little, takes a new snapshot and purges
     /// again.
-    async fn make_room(&self) -> Result<(), AdminError> {
+    pub(super) async fn make_room(&self) -> Result<(), AdminError> {
         let before = self.host.wal.stats().segments;
         if let Some(index) = self.snapshots.index() {
             // This snapshot is known to be whole: it was verified when it was written, or at the start.
@@ -178,9 +177,8 @@ impl Group {
             }
             tokio::time::sleep(DISK_CHECK_INTERVAL / 5).await;
         }
-        if self.replica.applied_index() <= self.last_snapshot.index.load(Ordering::Relaxed) {
-            return Ok(());
-        }
+        // If the newest snapshot has all entries, this returns its index. The purge is still needed: a scheduled
+        // snapshot may have come during the wait, and that keeps the log back to the older snapshot.
         let index = self.take_snapshot_in_need().await?;
         self.purge_to(index).await
     }

@@ -251,9 +251,14 @@ impl InFlight {
         self.under_way.answered.swap(0, Ordering::Relaxed)
     }
 
+    /// Whether nothing is in flight. If something is, its response wakes the sender.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.under_way.all.load(Ordering::Acquire) == 0
+    }
+
     /// Counts a round as under way, if nothing else is.
     pub(crate) fn enter_alone(&self) -> Option<InFlightSlot> {
-        (self.under_way.all.load(Ordering::Acquire) == 0).then(|| self.enter(ParcelKind::Tick))?
+        self.is_idle().then(|| self.enter(ParcelKind::Tick))?
     }
 
     /// Counts a parcel as under way, if it may go.

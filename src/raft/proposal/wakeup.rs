@@ -4,12 +4,15 @@
 //! sender at once, the sender would run on another core and find only this one. Each small parcel costs as much
 //! as a full one. So the first transaction waits until the other tasks of its thread have nothing more
 //! to add. A lone transaction waits for nothing.
+//!
+//! Transactions of other members arrive on the raft runtime. They never rely on a caller at the front-end, whose
+//! thread may start a long read before that caller runs again.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
-use tokio::runtime::Handle;
+use tokio::runtime::{self, Handle};
 use tokio::sync::Notify;
 use tokio::task::yield_now;
 use tokio::time::{Duration, timeout};
@@ -23,8 +26,8 @@ const MAX_FRONT_TIME: Duration = Duration::from_millis(2);
 /// Wakes the task that sends parcels.
 pub(crate) struct Wakeup {
     changed: Arc<Notify>,
-    /// A caller is about to notify the sender.
-    is_due: AtomicBool,
+    /// The callers that are about to notify the sender.
+    gatherers: Gatherers,
     /// The number of transactions so far.
     arrivals: Arc<AtomicUsize>,
     /// The runtime of a recent transaction.
@@ -32,18 +35,18 @@ pub(crate) struct Wakeup {
 }
 
 impl Wakeup {
-    /// `changed` wakes the sender.
+    /// `changed` wakes the sender. Call this on the raft runtime.
     pub(crate) fn new(changed: Arc<Notify>) -> Wakeup {
-        Wakeup { changed, is_due: AtomicBool::new(false), arrivals: Arc::default(), front: Mutex::default() }
+        Wakeup { changed, gatherers: Gatherers::new(), arrivals: Arc::default(), front: Mutex::default() }
     }
 
     /// Notes a queued transaction. If it `may_go`, wakes the sender soon, which then finds everything that was queued
     /// before this call.
     pub(crate) async fn arrived(&self, may_go: bool) {
         self.arrivals.fetch_add(1, Ordering::Relaxed);
-        if may_go && !self.is_due.swap(true, Ordering::AcqRel) {
+        if may_go && let Some(side) = self.gatherers.claim() {
             // The caller may go away meanwhile. Others rely on it, so dropping the guard wakes the sender too.
-            let _due = Due(self);
+            let _due = Due(self, side);
             *self.front.lock() = Some(Handle::current());
             gather(|| self.arrivals.load(Ordering::Relaxed)).await;
         }
@@ -60,6 +63,38 @@ impl Wakeup {
     }
 }
 
+/// Picks the caller that [gathers](gather) for the others: one on the raft runtime, and one at the front-end.
+pub(crate) struct Gatherers {
+    raft: runtime::Id,
+    /// Whether a caller gathers, for each [`Side`].
+    is_claimed: [AtomicBool; 2],
+}
+
+/// The runtime of a caller.
+#[derive(Clone, Copy)]
+pub(crate) enum Side {
+    Raft,
+    Front,
+}
+
+impl Gatherers {
+    /// Call this on the raft runtime.
+    pub(crate) fn new() -> Gatherers {
+        Gatherers { raft: Handle::current().id(), is_claimed: Default::default() }
+    }
+
+    /// Returns the caller's side, which the caller must release. `None` if another caller gathers there.
+    pub(crate) fn claim(&self) -> Option<Side> {
+        let side = if Handle::current().id() == self.raft { Side::Raft } else { Side::Front };
+        (!self.is_claimed[side as usize].swap(true, Ordering::AcqRel)).then_some(side)
+    }
+
+    /// Lets the next caller of this side gather.
+    pub(crate) fn release(&self, side: Side) {
+        self.is_claimed[side as usize].store(false, Ordering::Release);
+    }
+}
+
 /// Lets the other tasks of this thread run, until a turn adds nothing to `arrivals`. The runtime polls its sockets in
 /// each turn.
 pub(crate) async fn gather(arrivals: impl Fn() -> usize) {
@@ -73,12 +108,12 @@ pub(crate) async fn gather(arrivals: impl Fn() -> usize) {
 }
 
 /// Notifies the sender when dropped.
-struct Due<'a>(&'a Wakeup);
+struct Due<'a>(&'a Wakeup, Side);
 
 impl Drop for Due<'_> {
     fn drop(&mut self) {
         // In this order: a transaction that still finds the flag set is queued before the sender is notified.
-        self.0.is_due.store(false, Ordering::Release);
+        self.0.gatherers.release(self.1);
         self.0.changed.notify_one();
     }
 }

@@ -123,14 +123,15 @@ impl Batcher {
         let ((sender, receiver), is_claimed) = (oneshot::channel(), Arc::<AtomicBool>::default());
         let waiting =
             Waiting { batch, deadline, is_claimed: Arc::clone(&is_claimed), sender, budget, stages };
-        let is_first = {
+        let may_go = {
             let mut queue = self.queue.lock();
             queue.check(false)?;
             queue.batches.push_back(waiting);
-            queue.batches.len() == 1
+            // The caller of the first batch may be on a busy thread, and may not have woken the batcher yet.
+            queue.batches.len() == 1 || self.flight.is_idle()
         };
         let _pending = Counted::one_of(&self.pending);
-        self.wakeup.arrived(is_first).await;
+        self.wakeup.arrived(may_go).await;
         match timeout_at(deadline, receiver).await {
             Ok(result) => result.unwrap_or(Err(WriteError::UnknownOutcome)),
             Err(_) if is_claimed.swap(true, Ordering::AcqRel) => Err(WriteError::UnknownOutcome),

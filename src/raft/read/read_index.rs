@@ -55,7 +55,7 @@ use crate::raft::log::{HardState, is_quorum};
 use crate::raft::outbound::{PeerHandle, clocks_from, convert};
 use crate::raft::peer::CallError;
 use crate::raft::peer::message::{Confirm, PeerRequest, PeerResponse, ReadIndex};
-use crate::raft::proposal::gather;
+use crate::raft::proposal::{Gatherers, Side, gather};
 use crate::raft::time::ClusterTime;
 use crate::raft::types::{Vote, vote_from_wal};
 use crate::wal;
@@ -88,12 +88,18 @@ struct Rounds {
 }
 
 /// Starts the rounds when dropped, so also if the reader's runtime ends.
-struct Start(Arc<ReadBarrier>);
+struct Start(Arc<ReadBarrier>, Side);
 
 impl Drop for Start {
     fn drop(&mut self) {
-        let barrier = Arc::clone(&self.0);
-        self.0.runtime.spawn(async move { barrier.run().await });
+        let mut rounds = self.0.rounds.lock();
+        self.0.gatherers.release(self.1);
+        // A reader of the other runtime may have started the rounds meanwhile.
+        if !std::mem::replace(&mut rounds.running, true) {
+            drop(rounds);
+            let barrier = Arc::clone(&self.0);
+            self.0.runtime.spawn(async move { barrier.run().await });
+        }
     }
 }
 
@@ -106,6 +112,8 @@ pub(crate) struct ReadBarrier {
     /// The leader's lease: after a heartbeat, a member votes for no other candidate for this time.
     pub(crate) lease: Duration,
     rounds: Mutex<Rounds>,
+    /// The readers that are about to start the rounds.
+    gatherers: Gatherers,
     /// Voters that answered late in the last round. The next round asks them last.
     slow: Mutex<BTreeSet<u64>>,
     /// Number of rounds since the start.
@@ -123,7 +131,8 @@ impl ReadBarrier {
     ) -> ReadBarrier {
         let (rounds, slow, rounds_run) = Default::default();
         let runtime = Handle::current();
-        ReadBarrier { leader, hard_state, replica, time, lease, rounds, slow, rounds_run, runtime }
+        let gatherers = Gatherers::new();
+        ReadBarrier { leader, hard_state, replica, time, lease, rounds, gatherers, slow, rounds_run, runtime }
     }
 
     /// Number of rounds since the start.
@@ -201,8 +210,12 @@ impl ReadBarrier {
         let (sender, receiver) = oneshot::channel();
         let mut rounds = self.rounds.lock();
         rounds.waiting.push(sender);
-        if !std::mem::replace(&mut rounds.running, true) {
-            let start = Start(Arc::clone(self));
+        if !rounds.running
+            && let Some(side) = self.gatherers.claim()
+        {
+            // A runtime that is shutting down drops the task at once, and `Start` takes the lock.
+            drop(rounds);
+            let start = Start(Arc::clone(self), side);
             // The reads that this thread is about to find share the round.
             tokio::spawn(async move {
                 gather(|| start.0.rounds.lock().waiting.len()).await;

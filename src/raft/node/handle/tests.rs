@@ -1,11 +1,14 @@
 //! Goal: a node does not live on after its raft core or state machine dies, or after a log entry that it
 //! cannot read. It is not ready, it answers waiting writers, and it names the reason, so that the process can
 //! end with the right status.
+//!
+//! The tests at the end put the tasks of a node into an order that real clients produce only by chance.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::FutureExt;
 
 use super::*;
 use crate::clock::SystemClock;
@@ -132,5 +135,71 @@ async fn what_every_write_asks_for_needs_no_lock() {
         let answered = answered.recv_timeout(Duration::from_secs(10));
         assert_eq!(answered, Ok((changing.settings().max_value_bytes, false)));
     }
+    ends(node).await;
+}
+
+/// Starts a request at a front-end whose thread then stays busy, and expects that the same request of another member
+/// succeeds meanwhile. The test's runtime is the raft runtime.
+async fn passes_a_busy_front_end<T, E: std::fmt::Debug>(
+    request: impl AsyncFn(&Node, Instant) -> Result<T, E>,
+) {
+    let node = node(&Faulty::new()).await;
+    // Lets the batcher finish the first write and go idle.
+    tokio::time::sleep(Duration::from_millis(50)).await;
+    let deadline = Instant::now() + Duration::from_secs(10);
+    let front = tokio::runtime::Builder::new_current_thread().enable_time().build().expect("a runtime");
+    let mut stalled = Box::pin(request(&node, deadline));
+    let is_pending = {
+        let _entered = front.enter();
+        stalled.as_mut().now_or_never().is_none()
+    };
+    let result = request(&node, deadline).await;
+    drop(stalled);
+    front.shutdown_background();
+    assert!(is_pending, "the front-end's request has not ended");
+    assert_eq!(result.err().map(|error| format!("{error:?}")), None);
+    ends(node).await;
+}
+
+#[tokio::test]
+async fn a_busy_front_end_delays_no_read_of_another_member() {
+    passes_a_busy_front_end(async |node, deadline| node.group.barrier.read_index(false, deadline).await)
+        .await;
+}
+
+#[tokio::test]
+async fn a_busy_front_end_delays_no_write_of_another_member() {
+    passes_a_busy_front_end(async |node, deadline| node.write(set(), deadline).await).await;
+}
+
+#[tokio::test]
+async fn a_busy_front_end_delays_no_round_of_another_member() {
+    let batch = Arc::new(crate::commands::Batch::new(&[], Default::default()));
+    passes_a_busy_front_end(async |node, deadline| {
+        node.group.barrier.evaluate(Arc::clone(&batch), deadline, None).await
+    })
+    .await;
+}
+
+/// Goal: a node that frees space also purges the log behind a scheduled snapshot that comes meanwhile.
+#[tokio::test]
+async fn freeing_space_purges_behind_a_scheduled_snapshot() {
+    let node = node(&Faulty::new()).await;
+    node.group.snapshot_and_purge().await.expect("the first snapshot");
+    let mut freeing = Box::pin(node.group.make_room());
+    assert!(freeing.as_mut().now_or_never().is_none(), "it waits for the purge behind the first snapshot");
+    while node.status().wal.segments < 6 {
+        let (key, value) = (Key::new("k").expect("a short key"), vec![b'v'; 8 << 10].into());
+        let set = Command::Set { key, value, expiry: Expiry::Never, condition: Condition::Always };
+        node.write(Transaction::single(set), Instant::now() + WAIT_LIMIT).await.expect("a write");
+    }
+    node.group.snapshot_and_purge().await.expect("the scheduled snapshot");
+    freeing.await.expect("space is freed");
+    let shortened = async {
+        while node.status().wal.segments > 2 {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(10), shortened).await.expect("the old segments are removed");
     ends(node).await;
 }
