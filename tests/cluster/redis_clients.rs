@@ -137,9 +137,10 @@ fn cut_off(offset: usize) {
         ("SENTINEL MASTER mymaster", "-NOQUORUM"),
         ("SENTINEL CKQUORUM mymaster", "-NOQUORUM"),
     ]);
-    let info = ask(&mut node, "INFO") + &ask(&mut node, "CLUSTER INFO");
     for field in ["connected_slaves:0", "raft_leader:none", "cluster_state:fail", "cluster_slots_ok:0"] {
-        assert!(info.contains(field), "{field}: {info}");
+        eventually(field, || {
+            (ask(&mut node, "INFO") + &ask(&mut node, "CLUSTER INFO")).contains(field).then_some(())
+        });
     }
     assert_eq!(Link::to_node(&mut node).pipeline(&["READONLY", "GET k"])[1], "$1\r\nv");
     let login = until_closed(send(node.redis_address(), "AUTH ada password\r\nECHO connected\r\n"));

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::harness::cluster::Cluster;
 use crate::harness::http::Response;
-use crate::harness::{Node, eventually, program, wait};
+use crate::harness::{Node, eventually, program, wait, wait_for_value};
 
 const KEYS: u64 = 200;
 
@@ -197,8 +197,8 @@ fn moves_outlast_the_command_until_they_are_cancelled() {
 
     assert_has(&run(&first, &["shard", "list"], 0).0, &["\n\nFROM\tTO\tSLOTS\tBYTES\tCOPIED\n0\t1\t"]);
     assert_has(&page(&first, "/cluster"), &["Shard 0 to shard 1", "class=\"meter\""]);
-    assert_eq!(first.metric("kvorum_shard_moves_pending"), 1.0);
-    assert!(first.metric("kvorum_shard_move_remaining_bytes") > 0.0);
+    first.wait_for_gauge("kvorum_shard_moves_pending", 1.0);
+    eventually("bytes remain", || (first.metric("kvorum_shard_move_remaining_bytes") > 0.0).then_some(()));
     post(&first, "/v1/shards/rebalance", &json!({})).problem(409, "conflict");
 
     let mut follower = Follower::start(&second, &["shard", "rebalance"]);
@@ -210,7 +210,8 @@ fn moves_outlast_the_command_until_they_are_cancelled() {
     let (code, message) = follower.end();
     assert_eq!(code, Some(5), "{message}");
     assert_has(&message, &["the moves were cancelled"]);
-    assert_eq!((column(&first, "slots"), first.metric("kvorum_shard_move_failed")), (vec![16_384, 0], 1.0));
+    assert_eq!(column(&first, "slots"), [16_384, 0]);
+    first.wait_for_gauge("kvorum_shard_move_failed", 1.0);
 
     // The failure of an earlier plan does not fail the removal of an empty shard.
     run(&first, &["shard", "remove", "1", "--yes"], 0);
@@ -231,15 +232,17 @@ fn stats_metrics_and_pages_show_the_shards() {
     let totals = json!({ "shard": 1, "count": 2, "keys": KEYS, "bytes": bytes, "down": [] });
     eventually("the totals", || (second.get("/v1/stats").json()["shards"] == totals).then_some(()));
     assert_has(&run(&second, &["stats"], 0).0, &["this is shard 1 (2 in all); all shards hold 200 keys"]);
-    let metrics = page(&second, "/metrics");
+    let metrics = eventually("shard 0 is up", || {
+        Some(page(&second, "/metrics")).filter(|page| page.contains("shard=\"1\",peer_shard=\"0\"} 1\n"))
+    });
     assert!(metrics.lines().all(|line| line.starts_with('#') || line.contains(",shard=\"1\"")), "{metrics}");
-    assert_has(&metrics, &["shard=\"1\",peer_shard=\"0\"} 1\n"]);
     let values = ["kvorum_shard_id", "kvorum_shards", "kvorum_shard_slots", "kvorum_shard_detached"];
-    assert_eq!(values.map(|name| second.metric(name)), [1.0, 2.0, column(&first, "slots")[1] as f64, 0.0]);
+    let expected = [1.0, 2.0, column(&first, "slots")[1] as f64, 0.0];
+    wait_for_value("the gauges of the shard", expected, || values.map(|name| second.metric(name)));
     assert!(second.metric("kvorum_shard_requests_total") > 0.0);
 
     second.kill();
-    eventually("shard 1 is down", || (first.metric("kvorum_shard_up") == 0.0).then_some(()));
+    first.wait_for_gauge("kvorum_shard_up", 0.0);
     for command in [&["stats"][..], &["cluster", "status"]] {
         assert_has(&run(&first, command, 0).0, &["this is shard 0 (2 in all); shard 1 is down\n"]);
     }

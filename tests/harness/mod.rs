@@ -18,4 +18,4 @@ pub mod require;
 pub mod shim;
 pub mod tmpfs;
 
-pub use node::{Ended, Node, PATIENCE, PROGRAM, eventually, program, serve, wait};
+pub use node::{Ended, Node, PATIENCE, PROGRAM, eventually, program, serve, wait, wait_for_value};

@@ -4,6 +4,7 @@
 //! No code here sleeps. It follows the log of the process (JSON on standard error), and every wait has a
 //! deadline.
 
+use std::fmt::Debug;
 use std::io::{BufRead, BufReader};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -123,6 +124,12 @@ impl Node {
         let value =
             series.filter(|rest| rest.starts_with([' ', '{'])).find_map(|rest| rest.rsplit(' ').next());
         value.and_then(|value| value.parse().ok()).unwrap_or_else(|| panic!("no metric {name}"))
+    }
+
+    /// Waits until a gauge has this value.
+    #[track_caller]
+    pub fn wait_for_gauge(&self, name: &str, expected: f64) {
+        wait_for_value(name, expected, || self.metric(name));
     }
 
     /// Writes.
@@ -274,6 +281,18 @@ pub fn eventually<T>(what: &str, mut condition: impl FnMut() -> Option<T>) -> T 
         assert!(Instant::now() < deadline, "not in time: {what}");
         let _ = ticks.recv_timeout(Duration::from_millis(5));
     }
+}
+
+/// Waits until `read` returns `expected`. A gauge may change shortly after the response that the test has seen.
+#[track_caller]
+pub fn wait_for_value<T: PartialEq + Debug>(what: &str, expected: T, mut read: impl FnMut() -> T) {
+    let deadline = Instant::now() + PATIENCE;
+    let mut value = read();
+    while value != expected && Instant::now() < deadline {
+        std::thread::park_timeout(Duration::from_millis(5));
+        value = read();
+    }
+    assert_eq!(value, expected, "not in time: {what}");
 }
 
 struct Log {

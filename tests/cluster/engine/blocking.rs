@@ -45,8 +45,9 @@ fn waiters_are_served_in_order_from_any_node() {
 fn first_come_first_served(node: &mut Node, producer: &mut Link) {
     let mut observer = Link::to_node(node);
     let mut waiters = [(); 4].map(|()| blocked(node, "BLPOP other q 0"));
-    assert_eq!(observer.info("clients", "blocked_clients"), 4);
-    assert_eq!(producer.info("clients", "blocked_clients"), 0, "a waiter belongs to its node");
+    observer.wait_for_blocked(4);
+    // A waiter belongs to its node.
+    producer.wait_for_blocked(0);
     producer.check(&[("RPUSH q a b c", "3")]);
     // A newcomer does not overtake those who have waited.
     let mut newcomer = Link::to_node(node);
@@ -56,7 +57,7 @@ fn first_come_first_served(node: &mut Node, producer: &mut Link) {
     observer.wait_for_blocked(2);
     producer.check(&[("RPUSH q d e", "2")]);
     assert_eq!([waiters[3].text(), newcomer.text()], ["[q d]", "[q e]"]);
-    assert_eq!(observer.info("clients", "blocked_clients"), 0);
+    observer.wait_for_blocked(0);
 }
 
 fn those_who_leave_take_nothing(node: &mut Node, producer: &mut Link) {

@@ -12,7 +12,6 @@ use super::rig::{
 };
 use crate::harness::cluster::one_history;
 use crate::harness::events::Events;
-use crate::harness::eventually;
 use crate::harness::http::Connection;
 use crate::harness::link::Link;
 use crate::harness::replies::words;
@@ -53,10 +52,8 @@ fn keys_arrive_as_they_were() {
     );
     let all = rebalance(&second);
     let bytes = column(&all, "bytes");
-    assert_eq!(
-        (first.metric("kvorum_store_bytes") as u64, column(&all, "keys").iter().sum()),
-        (bytes[0], 2_008_u64)
-    );
+    first.wait_for_gauge("kvorum_store_bytes", bytes[0] as f64);
+    assert_eq!(column(&all, "keys").iter().sum::<u64>(), 2_008);
 
     let ended = std::iter::from_fn(|| watch.next()).find(|event| event.name != "progress").expect("an error");
     assert_eq!(ended.data["code"], "compacted", "a move has no events");
@@ -79,7 +76,7 @@ fn keys_arrive_as_they_were() {
 
     assert_eq!(column(&remove(&first, 1), "keys"), [2_008]);
     link.check(&[("MSET {a}x 2 {b}x 2", "OK"), ("LLEN {a}list", "30000"), ("DBSIZE", "2007")]);
-    assert_eq!(second.metric("kvorum_keys"), 0.0);
+    second.wait_for_gauge("kvorum_keys", 0.0);
     assert_eq!(add(&first, &places[1])["shard"], 1, "a removed shard can come back");
 }
 
@@ -158,7 +155,7 @@ fn a_flush_or_a_cancel_aborts_a_move() {
         (&all["failure"], column(&all, "slots")),
         (&json!("the moves were cancelled"), vec![16_384, 0])
     );
-    eventually("the target is empty", || (second.metric("kvorum_keys") == 0.0).then_some(()));
+    second.wait_for_gauge("kvorum_keys", 0.0);
 
     rebalance_slowly(&first);
     link.check(&[("FLUSHALL", "OK")]);

@@ -4,7 +4,7 @@ use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 
 use super::probe::{MIB, gauge, start, status};
-use crate::harness::{Node, PATIENCE, eventually};
+use crate::harness::{Node, PATIENCE, eventually, wait_for_value};
 
 /// Sends bytes on a new connection, and reads nothing.
 fn send(address: SocketAddr, bytes: &str) -> TcpStream {
@@ -82,7 +82,7 @@ fn the_state_of_a_connection_counts() {
     assert_eq!(link.pipeline(&[&format!("WATCH {}", keys.join(" ")), "MULTI"]), ["+OK"; 2]);
     assert_eq!(link.ask(&["SET", "k", &"x".repeat(8 * MIB)]), b"+QUEUED\r\n");
     assert_eq!(link.ask(&["PING"]), b"+QUEUED\r\n");
-    assert_eq!(gauge(&node, "bytes") / MIB, 11);
+    wait_for_value("MiB of the connection", 11, || gauge(&node, "bytes") / MIB);
     assert!(link.ask(&["EXEC"]).starts_with(b"*2\r\n+OK"));
     await_release(&node);
     let _stalled = send(node.redis_address(), &format!("MGET k k\r\n{}", "PING\r\n".repeat(4 * MIB)));

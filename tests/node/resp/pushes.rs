@@ -19,7 +19,7 @@ fn a_slow_subscriber_is_disconnected() {
     assert!(slow.rest().len() < 32 << 20, "its backlog was dropped");
     eventually("it is not counted", || (publisher.call("PUBSUB NUMSUB c") == "[c 1]").then_some(()));
     assert_eq!(node.metric("kvorum_slow_subscribers_total"), 1.0);
-    assert_eq!(node.metric("kvorum_subscribers"), 1.0);
+    node.wait_for_gauge("kvorum_subscribers", 1.0);
 }
 
 /// Goal: expiry, eviction and writes over HTTP notify and invalidate too, also while the client is blocked.
@@ -42,7 +42,7 @@ fn changes_without_a_redis_command_are_pushed() {
     for event in ["set a", "evicted a", "set b", "expire b", "expired b"] {
         assert_eq!(subscriber.text(), format!("[pmessage __keyevent@0__:* __keyevent@0__:{event}]"));
     }
-    assert_eq!(node.metric("kvorum_blocked_clients"), 1.0);
+    node.wait_for_gauge("kvorum_blocked_clients", 1.0);
 }
 
 /// Goal: a client of RESP2 gets its invalidations on a second connection, and an idle subscriber stays connected.

@@ -8,9 +8,13 @@ use kvorum::telemetry::metrics::METRICS;
 use super::scrape::Scrape;
 use crate::harness::cluster::{Cluster, id, leader_of, settled};
 use crate::harness::http::Connection;
-use crate::harness::{Node, eventually};
+use crate::harness::{Node, eventually, wait_for_value};
 
 const COMMANDS: &str = "kvorum_commands_total";
+
+fn connections(node: &Node, protocol: &str) -> f64 {
+    Scrape::of(node).get("kvorum_connections", &[("protocol", protocol)])
+}
 
 /// Goal: each command counts once under its name and outcome, reads as hits and misses; and a node that is started again
 /// counts nothing of what it reads in its log.
@@ -40,18 +44,18 @@ fn commands_count_once_and_a_replay_counts_nothing() {
         (Some(1.0), Some(1.0), Some(1.0))
     );
     assert_eq!((scrape.get("kvorum_hits_total", &[]), scrape.get("kvorum_misses_total", &[])), (4.0, 1.0));
-    assert_eq!(scrape.get("kvorum_keys", &[]), 3.0);
+    node.wait_for_gauge("kvorum_keys", 3.0);
     let timed = scrape.get("kvorum_command_duration_seconds_count", &[("command", "set")]);
     assert_eq!(timed, 5.0);
     let written = scrape.get("kvorum_command_duration_seconds_sum", &[("command", "set")]);
     assert!(written > 0.0 && written < 60.0, "seconds, not {written}");
     assert!(scrape.get("kvorum_wal_fsync_duration_seconds_count", &[]) >= 5.0);
-    assert_eq!(scrape.get("kvorum_connections", &[("protocol", "http")]), 1.0, "the one that asks");
+    wait_for_value("only the connection of the scrape", 1.0, || connections(&node, "http"));
     assert_eq!(node.terminate().status, Some(0));
 
     let node = Node::start(directory.path());
+    node.wait_for_gauge("kvorum_keys", 3.0);
     let scrape = Scrape::of(&node);
-    assert_eq!(scrape.get("kvorum_keys", &[]), 3.0);
     assert_eq!(scrape.get(COMMANDS, &[]), 0.0);
     for name in ["kvorum_hits_total", "kvorum_misses_total", "kvorum_forwarded_total"] {
         assert_eq!(scrape.get(name, &[]), 0.0, "{name}");
@@ -82,7 +86,7 @@ fn commands_of_redis_clients_count_as_those_of_others() {
     assert_eq!((counted("set", "ok"), counted("set", "invalid-argument")), (1.0, 1.0));
     assert_eq!((counted("incr", "ok"), counted("incr", "invalid-argument")), (1.0, 1.0));
     assert_eq!((counted("get", "ok"), counted("ping", "ok"), counted("append", "ok")), (3.0, 1.0, 1.0));
-    assert_eq!(scrape.get("kvorum_connections", &[("protocol", "resp")]), 1.0);
+    wait_for_value("the client's connection", 1.0, || connections(&node, "resp"));
     assert_eq!(scrape.get("kvorum_command_duration_seconds_count", &[("protocol", "resp")]), 9.0);
 }
 
@@ -110,15 +114,18 @@ fn a_command_counts_where_its_client_is() {
         assert_eq!(grown(COMMANDS, &[("command", "set"), ("outcome", "ok")]), own, "node {n}");
         assert_eq!(grown("kvorum_forwarded_total", &[]), own, "node {n}");
         assert!(grown("kvorum_wal_appended_bytes_total", &[]) > 0.0, "node {n} has the entries");
-        assert_eq!(after.get("kvorum_raft_is_leader", &[]), f64::from(u8::from(n == leader)));
-        assert_eq!(
-            (after.get("kvorum_raft_has_leader", &[]), after.get("kvorum_raft_voters", &[])),
-            (1.0, 3.0)
-        );
         assert!(after.get("kvorum_raft_leader_changes_total", &[]) >= 1.0);
-        let others = after.labels().filter(|(name, _)| *name == "kvorum_raft_peer_lag_entries").count();
-        let reachable = after.sum("kvorum_raft_voters_reachable", &[]);
-        assert_eq!((others, reachable), if n == leader { (2, Some(3.0)) } else { (0, None) });
+        let expected = if n == leader { ([1.0, 1.0, 3.0], 2, Some(3.0)) } else { ([0.0, 1.0, 3.0], 0, None) };
+        wait_for_value("the gauges of raft", expected, || {
+            let scrape = Scrape::of(&nodes[n]);
+            let gauges = ["kvorum_raft_is_leader", "kvorum_raft_has_leader", "kvorum_raft_voters"];
+            let others = scrape.labels().filter(|(name, _)| *name == "kvorum_raft_peer_lag_entries").count();
+            (
+                gauges.map(|name| scrape.get(name, &[])),
+                others,
+                scrape.sum("kvorum_raft_voters_reachable", &[]),
+            )
+        });
         let own_id = id(&nodes[n]).to_string();
         for (name, labels) in after.labels() {
             assert_eq!(labels.get("node"), Some(&own_id), "{name}");

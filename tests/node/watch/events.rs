@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::support::{change, metric, put, run, send, set_all, start, watch};
 use crate::harness::events::Events;
+use crate::harness::wait_for_value;
 
 /// Goal: each way in which a key changes or goes has its cause and its version.
 #[test]
@@ -119,7 +120,7 @@ fn the_head_describes_an_unbuffered_stream() {
         assert_eq!(head.header("x-accel-buffering"), Some("no"));
     }
     assert_eq!(metric(&node, "kvorum_commands_total", &["command=\"watch\"", "outcome=\"ok\""]), 2);
-    assert_eq!(metric(&node, "kvorum_watchers", &[]), 1);
+    wait_for_value("watchers", 1, || metric(&node, "kvorum_watchers", &[]));
 }
 
 /// Goal: a watch gets the changes of its database alone, with the type of a collection and without a value for it.
