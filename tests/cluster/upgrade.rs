@@ -2,8 +2,11 @@
 
 use std::process::Command;
 
+use kvorum::model::Level;
+
 use super::load::{Load, nothing_is_lost};
-use crate::harness::cluster::{Cluster, id, leader_of, one_history, serves, settled};
+use super::shards::rig::{self, HIGH, LOW};
+use crate::harness::cluster::{Cluster, cluster, id, leader_of, one_history, serves, settled};
 use crate::harness::link::Link;
 use crate::harness::{Node, PROGRAM, eventually};
 
@@ -51,8 +54,8 @@ fn a_cluster_of_the_last_release_upgrades_and_rolls_back() {
     one_history(&nodes);
 }
 
-/// Goal: commands that depend on values work on every node under every leader of a mixed cluster. Collections work
-/// once all are upgraded and the level is raised.
+/// Goal: commands that depend on values work on every node under every leader of a mixed cluster, and after the
+/// level is raised.
 #[test]
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn redis_commands_work_throughout_an_upgrade() {
@@ -73,19 +76,124 @@ fn redis_commands_work_throughout_an_upgrade() {
             for node in &mut nodes {
                 edits += 1;
                 edit_strings(&mut Link::to_node(node), edits);
+                edit_collections(&mut Link::to_node(node), LOW, edits);
             }
         }
     }
-    eventually("the level is raised", || {
-        nodes[1].client(&["cluster", "level", "raise", "4"]).status.success().then_some(())
-    });
-    for (node, length) in nodes.iter_mut().zip(["1", "2", "3"]) {
-        let mut link = Link::to_node(node);
+    raise_level(&nodes[1]);
+    for node in &mut nodes {
         edits += 1;
-        edit_strings(&mut link, edits);
-        link.check(&[("RPUSH q a", length), ("SELECT 1", "OK"), ("HINCRBY hash count 1", length)]);
+        edit_strings(&mut Link::to_node(node), edits);
+        edit_collections(&mut Link::to_node(node), LOW, edits);
     }
     one_history(&nodes);
+}
+
+/// Goal: two shards serve all keys on every node while they are upgraded, rolled back and raised one after the other.
+/// Keys move from this version to the release, and back.
+#[test]
+#[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
+fn two_shards_of_the_last_release_upgrade_one_after_the_other() {
+    let released = std::env::var("KVORUM_RELEASED_BIN").expect("the path of the released program");
+    let mut shards = Shards::start(&released);
+    rig::add(&shards.nodes[0][0], &shards.places[1]);
+    rig::rebalance(&shards.nodes[0][0]);
+    shards.serve();
+
+    shards.roll(0, PROGRAM);
+    rig::remove(&shards.nodes[0][0], 1);
+    rig::add(&shards.nodes[0][0], &shards.places[1]);
+    let keys = rig::column(&rig::rebalance(&shards.nodes[0][0]), "keys");
+    assert!(keys.iter().all(|count| *count > 0), "{keys:?}");
+    shards.serve();
+
+    shards.roll(1, PROGRAM);
+    shards.roll(0, &released);
+    // Each shard has its own level, so a raised shard may meet one that still runs the release.
+    raise_level(&shards.nodes[1][0]);
+    shards.serve();
+    shards.roll(0, PROGRAM);
+    raise_level(&shards.nodes[0][0]);
+    shards.serve();
+    for node in shards.nodes.iter().flatten() {
+        assert_eq!(cluster(node)["state_hash_mismatches"], 0);
+    }
+}
+
+/// Two shards of three nodes.
+struct Shards {
+    nodes: [Vec<Node>; 2],
+    places: [Cluster; 2],
+    /// How often the collections have been edited.
+    edits: usize,
+}
+
+impl Shards {
+    fn start(program: &str) -> Shards {
+        let places = [rig::places(3), rig::places(3)];
+        let nodes = places.each_ref().map(|places| {
+            let begin = |n| places.try_begin_as(Command::new(program), places.path(n), places.peers[n], &[]);
+            let nodes = [0, 1, 2].map(begin).map(|node| node.join().expect("no panic").expect("it starts"));
+            settled(&nodes[0], 3, 3);
+            Vec::from(nodes)
+        });
+        Shards { nodes, places, edits: 0 }
+    }
+
+    /// Restarts each node of a shard with this program. The node then leads while all nodes serve.
+    fn roll(&mut self, shard: usize, program: &str) {
+        for n in 0..3 {
+            let (places, nodes) = (&self.places[shard], &mut self.nodes[shard]);
+            assert_eq!(nodes.remove(n).terminate().status, Some(0));
+            let starting = places.try_begin_as(Command::new(program), places.path(n), places.peers[n], &[]);
+            nodes.insert(n, starting.join().expect("no panic").expect("it starts"));
+            settled(&nodes[n], 3, 3);
+            transfer(nodes, n);
+            self.serve();
+        }
+    }
+
+    /// Every node edits keys of both shards. A push and a message reach the clients of the other shard.
+    fn serve(&mut self) {
+        for node in self.nodes.iter_mut().flatten() {
+            self.edits += 1;
+            let mut link = Link::to_node(node);
+            edit_collections(&mut link, LOW, self.edits);
+            edit_collections(&mut link, HIGH, self.edits);
+            link.check(&[(&format!("MGET {LOW}count {HIGH}count"), &format!("[{0} {0}]", self.edits))]);
+        }
+        for (shard, tag) in [(0, HIGH), (1, LOW)] {
+            let [mut waiter, mut observer] = [(); 2].map(|()| Link::to_node(&mut self.nodes[shard][0]));
+            let mut producer = Link::to_node(&mut self.nodes[1 - shard][1]);
+            waiter.begin(&[format!("BLPOP {tag}jobs 0")]);
+            observer.wait_for_blocked(1);
+            producer.check(&[(&format!("RPUSH {tag}jobs job"), "1")]);
+            assert_eq!(waiter.text(), format!("[{tag}jobs job]"));
+            waiter.check(&[("SUBSCRIBE news", "[subscribe news 1]")]);
+            producer.number("PUBLISH news text");
+            assert_eq!(waiter.text(), "[message news text]");
+        }
+    }
+}
+
+fn raise_level(node: &Node) {
+    eventually("the level is raised", || {
+        node.client(&["cluster", "level", "raise"]);
+        (cluster(node)["level"] == Level::LATEST.0).then_some(())
+    });
+}
+
+/// Runs a plain write, rounds, a script and a transaction on the keys with this tag, for the `count`th time.
+fn edit_collections(link: &mut Link, tag: &str, count: usize) {
+    let count = count.to_string();
+    link.check(&[
+        (&format!("INCR {tag}count"), &count),
+        (&format!("RPUSH {tag}list x"), &count),
+        (&format!("XADD {tag}stream {count}-1 f v"), &format!("{count}-1")),
+        (&format!("EVAL return(redis.call('HINCRBY',KEYS[1],'f',1)) 1 {tag}hash"), &count),
+    ]);
+    let (add, length) = (format!("ZINCRBY {tag}zset 1 m"), format!("XLEN {tag}stream"));
+    assert_eq!(link.calls(&["MULTI", &add, &length, "EXEC"])[3], format!("[{count} {count}]"));
 }
 
 /// Extends a string and raises a number, for the `count`th time.

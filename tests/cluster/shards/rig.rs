@@ -8,8 +8,8 @@ use crate::harness::link::Link;
 use crate::harness::{Node, eventually};
 
 /// With two even shards, keys with these tags belong to shard 0 and to shard 1. Their hash slots are 3300 and 15495.
-pub(super) const LOW: &str = "{b}";
-pub(super) const HIGH: &str = "{a}";
+pub(crate) const LOW: &str = "{b}";
+pub(crate) const HIGH: &str = "{a}";
 
 /// The places of one shard. Requests outlast a busy machine.
 pub(crate) fn places(nodes: usize) -> Cluster {
@@ -79,7 +79,7 @@ pub(super) fn rebalance_slowly(node: &Node) {
     eventually("keys arrive", || (shards(node)["moves"][0]["copied_bytes"].as_u64() > Some(0)).then_some(()));
 }
 
-pub(super) fn remove(node: &Node, shard: u64) -> Value {
+pub(crate) fn remove(node: &Node, shard: u64) -> Value {
     plan(node, "/v1/shards/remove", &json!({ "shard": shard }));
     let all = at_rest(node);
     assert!(!column(&all, "id").contains(&shard), "{all}");
