@@ -7,15 +7,19 @@ use std::ops::Range;
 const PORTS: Range<u16> = 10_000..20_000;
 
 /// Reserves a TCP port until this process ends, also while no node listens on it.
+pub(crate) fn free_port() -> SocketAddr {
+    let mut addresses = PORTS.map(|port| SocketAddr::from(([127, 0, 0, 1], port)));
+    let (address, lock) =
+        addresses.find_map(|address| Some((address, reserve(address)?))).expect("a free port");
+    std::mem::forget(lock);
+    address
+}
+
+/// Reserves this TCP port while the result lives. `None` if the port is taken.
 ///
 /// The UDP port of the same number is the lock that keeps other test processes away (`ports.py` too).
-pub(crate) fn free_port() -> SocketAddr {
-    let reserve = |port| {
-        let address = SocketAddr::from(([127, 0, 0, 1], port));
-        let lock = UdpSocket::bind(address).ok()?;
-        TcpListener::bind(address).ok()?;
-        std::mem::forget(lock);
-        Some(address)
-    };
-    PORTS.into_iter().find_map(reserve).expect("a free port")
+pub(crate) fn reserve(address: SocketAddr) -> Option<UdpSocket> {
+    let lock = UdpSocket::bind(address).ok()?;
+    TcpListener::bind(address).ok()?;
+    Some(lock)
 }

@@ -10,10 +10,15 @@ use tempfile::TempDir;
 
 use crate::harness::http::Connection;
 use crate::harness::link::Link;
-use crate::harness::{Node, program};
+use crate::harness::ports::reserve;
+use crate::harness::{Node, eventually, program, wait_for_value};
 
-/// The highest feature level of a release.
-const RELEASED_LEVEL: u16 = 4;
+/// Each archive, and its feature level.
+const ARCHIVES: [(&str, u16); 5] =
+    [("level-1", 1), ("level-2", 2), ("level-3", 3), ("level-4", 4), ("level-4-097e722", 4)];
+
+/// The archives that also have two shards.
+const SHARDED_ARCHIVES: [&str; 1] = ["level-4-097e722"];
 
 /// The amount that a restore adds to every version.
 const RESTORE_OFFSET: u64 = 1 << 32;
@@ -28,25 +33,21 @@ struct Fixture {
 }
 
 impl Fixture {
-    fn unpack(level: u16) -> Fixture {
-        let archive =
-            Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/fixtures/level-{level}.tar.gz"));
+    fn unpack(name: &str) -> Fixture {
+        let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/fixtures/{name}.tar.gz"));
         let directory = tempfile::tempdir().expect("a directory");
         let status = Command::new("tar").arg("-xzf").arg(archive).current_dir(&directory).status();
-        assert!(status.expect("tar runs").success(), "feature level {level} needs a fixture");
+        assert!(status.expect("tar runs").success(), "{name} cannot be unpacked");
         let expected = std::fs::read(directory.path().join("expected.json")).expect("the expected keys");
         Fixture { directory, expected: serde_json::from_slice(&expected).expect("JSON") }
     }
 
     /// Checks users, settings and keys. Returns a connection that is logged in.
     fn check(&self, node: &mut Node, version_offset: u64) -> Connection {
-        if let Some(commands) = self.expected["commands"].as_array() {
+        if self.expected["commands"].is_array() {
             let (mut link, user) = (Link::to_node(node), &self.expected["users"][0]);
-            let text = |value: &Value| value.as_str().expect("a text").to_owned();
-            assert_eq!(link.ask(&["AUTH", &text(&user["name"]), &text(&user["token"])]), b"+OK\r\n");
-            let ask = |command| link.ask(&text(command).split(' ').collect::<Vec<_>>());
-            let replies: Vec<u8> = commands.iter().flat_map(ask).collect();
-            assert!(replies == text(&self.expected["replies"]).as_bytes(), "the collections differ");
+            assert_eq!(link.ask(&["AUTH", text(&user["name"]), text(&user["token"])]), b"+OK\r\n");
+            check_replies(&mut link, &self.expected);
         }
         let mut connection = node.connect();
         for user in self.expected["users"].as_array().expect("a list") {
@@ -67,22 +68,41 @@ impl Fixture {
         }
         assert_eq!(get("/v1/kv?limit=1000").json()["items"].as_array().map(Vec::len), Some(keys.len()));
         assert_eq!(get("/v1/stats").json()["store"]["max_keys"], 5000);
+        let eviction = self.expected["eviction"].as_str().unwrap_or("lru");
+        assert_eq!(get("/v1/cluster/settings").json()["eviction"], eviction);
         connection
     }
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().expect("a text")
+}
+
+/// Sends the recorded commands, and expects the recorded replies.
+fn check_replies(link: &mut Link, expected: &Value) {
+    let ask = |command| link.ask(&text(command).split(' ').collect::<Vec<_>>());
+    let replies: Vec<u8> = expected["commands"].as_array().expect("a list").iter().flat_map(ask).collect();
+    assert!(replies == text(&expected["replies"]).as_bytes(), "the collections differ");
+}
+
+fn raise_level(data: &Path) {
+    let raised = program(&["cluster", "level", "raise", "--data-dir"]).arg(data).output();
+    assert!(raised.as_ref().is_ok_and(|output| output.status.success()), "{raised:?}");
 }
 
 /// Goal: a directory opens at its own feature level, and loses nothing when the level is raised.
 #[test]
 fn data_directories_of_every_level_open_and_upgrade() {
-    for level in 1..=RELEASED_LEVEL {
-        let fixture = Fixture::unpack(level);
+    // Only the latest level may be unreleased.
+    assert!((1..Level::LATEST.0).all(|level| ARCHIVES.iter().any(|archive| archive.1 == level)));
+    for (archive, level) in ARCHIVES {
+        let fixture = Fixture::unpack(archive);
         for name in ["killed", "stopped"] {
             let data = fixture.directory.path().join(name);
             let mut node = Node::start_with(&data, &RESP);
             let mut connection = fixture.check(&mut node, 0);
             assert_eq!(connection.send("GET", "/v1/cluster", &[], b"").json()["level"], level, "{name}");
-            let raised = program(&["cluster", "level", "raise", "--data-dir"]).arg(&data).output();
-            assert!(raised.as_ref().is_ok_and(|output| output.status.success()), "{raised:?}");
+            raise_level(&data);
             assert_eq!(connection.send("POST", "/v1/admin/compact", &JSON, b"").status, 200);
             node.kill();
 
@@ -96,11 +116,58 @@ fn data_directories_of_every_level_open_and_upgrade() {
 
 #[test]
 fn backups_of_every_level_restore() {
-    for level in 1..=RELEASED_LEVEL {
-        let fixture = Fixture::unpack(level);
+    for (archive, _) in ARCHIVES {
+        let fixture = Fixture::unpack(archive);
         let restored =
             program(&["restore", "backup", "--data-dir", "new"]).current_dir(&fixture.directory).output();
         assert!(restored.as_ref().is_ok_and(|output| output.status.success()), "{restored:?}");
         fixture.check(&mut Node::start_with(&fixture.directory.path().join("new"), &RESP), RESTORE_OFFSET);
+    }
+}
+
+/// Goal: two shards open with their hash slots and keys. After the level is raised, they can still move keys.
+#[test]
+fn shards_of_a_release_open_and_upgrade() {
+    for archive in SHARDED_ARCHIVES {
+        let fixture = Fixture::unpack(archive);
+        let directory = fixture.directory.path().join("shards");
+        let expected = std::fs::read(directory.join("expected.json")).expect("the expected keys");
+        let expected: Value = serde_json::from_slice(&expected).expect("JSON");
+        // The shards know each other by their recorded addresses.
+        let peers = [0, 1].map(|n| text(&expected["peers"][n]));
+        let _locks = peers.map(|peer| eventually(peer, || reserve(peer.parse().expect("an address"))));
+        for state in ["killed", "stopped"] {
+            let start = |n: usize| {
+                let settings = [RESP[0], ("peer.listen", peers[n]), ("cluster.seeds", peers[n])];
+                Node::start_with(&directory.join(state).join(n.to_string()), &settings)
+            };
+            let mut nodes = [0, 1].map(start);
+            check_shards(&mut nodes, &expected);
+            for node in nodes {
+                raise_level(node.directory());
+                assert_eq!(node.send("POST", "/v1/admin/compact", &JSON, b"").status, 200);
+                node.kill();
+            }
+
+            let mut nodes = [0, 1].map(start);
+            check_shards(&mut nodes, &expected);
+            let removed = nodes[0].client(&["shard", "remove", "1", "--yes"]);
+            assert!(removed.status.success(), "{removed:?}");
+            let [mut first, second] = nodes;
+            second.kill();
+            check_replies(&mut Link::to_node(&mut first), &expected);
+        }
+    }
+}
+
+fn check_shards(nodes: &mut [Node; 2], expected: &Value) {
+    for node in nodes {
+        for field in ["slots", "keys"] {
+            wait_for_value(field, expected[field].clone(), || {
+                let all = node.get("/v1/shards").json();
+                json!([all["shards"][0][field], all["shards"][1][field]])
+            });
+        }
+        check_replies(&mut Link::to_node(node), expected);
     }
 }
