@@ -29,6 +29,17 @@ impl Kv {
         Ok(ClusterView { node: self.node.status(), cluster })
     }
 
+    /// Whether this node has had a quorum since its start, and [has not lost it](Kv::check_quorum).
+    pub(crate) fn has_quorum(&self) -> bool {
+        self.check_quorum().is_ok() && self.node.contact().last_seen().is_some()
+    }
+
+    /// The leader's view of the cluster, for a task of the node itself. `None` if no leader responds.
+    pub(crate) async fn leader_view(&self) -> Option<ClusterView> {
+        let cluster = self.node.cluster().await;
+        cluster.is_of_leader.then(|| ClusterView { node: self.node.status(), cluster })
+    }
+
     /// The address of a member for Redis clients. Empty if it serves none, `None` if it has announced nothing.
     pub(crate) fn redis_address(&self, node: NodeId) -> Option<String> {
         self.node.redis_address(node)

@@ -21,6 +21,7 @@ mod load;
 mod membership;
 mod partitions;
 mod redis_clients;
+mod redis_failover;
 mod restore;
 mod settings;
 mod shard_backups;

@@ -3,7 +3,6 @@
 use crate::commands::{Failure, Output, Request, pong};
 use crate::model::Database;
 use crate::resp::session::Session;
-use crate::service::Consistency;
 
 /// Longest name that a client may give itself.
 const MAX_NAME_BYTES: usize = 1_024;
@@ -68,12 +67,12 @@ pub(super) fn reset(session: &mut Session, output: &mut Output) -> Result<(), Fa
     Ok(())
 }
 
-/// After READONLY, reads see this node's own state. READWRITE restores the listener's consistency.
+/// READONLY and READWRITE.
 pub(super) fn choose_consistency(
     session: &mut Session,
-    stale: bool,
+    is_readonly: bool,
     output: &mut Output,
 ) -> Result<(), Failure> {
-    session.consistency = if stale { Consistency::Stale } else { session.shared.consistency };
+    session.set_readonly(is_readonly);
     ok(output)
 }

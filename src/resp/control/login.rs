@@ -9,7 +9,7 @@ use super::cluster::sentinel;
 use super::connection::{checked, ok};
 use super::version::{HELLO_VERSION, SERVER};
 use crate::auth::Presented;
-use crate::commands::{Control, Failure, Flags, Output, Protocol, Request, Spec};
+use crate::commands::{Call, Control, Failure, Flags, Output, Protocol, Request};
 use crate::resp::session::{DEFAULT_USER, Session};
 use crate::service::{Code, Consistency, Error};
 
@@ -25,7 +25,8 @@ const HELLO_FIRST: Failure = Failure::of(
 
 /// Checks whether the client may call a command. It rejects strangers, commands for admins, and most commands of a
 /// subscriber in RESP2. The store checks keys.
-pub(crate) fn admit(session: &Session, spec: &Spec) -> Result<(), Failure> {
+pub(crate) fn admit(session: &Session, call: &Call<'_>) -> Result<(), Failure> {
+    let spec = call.spec;
     if session.is_subscriber() {
         use Control::{Ping, Quit, Reset, Subscribe, Unsubscribe};
         if !matches!(spec.control, Some(Subscribe(_) | Unsubscribe(_) | Ping | Quit | Reset)) {
@@ -36,7 +37,7 @@ pub(crate) fn admit(session: &Session, spec: &Spec) -> Result<(), Failure> {
             )));
         }
     }
-    if spec.flags.has(Flags::NO_AUTH) || sentinel::is_handshake(session, spec) {
+    if spec.flags.has(Flags::NO_AUTH) || sentinel::is_open(session, call) {
         return Ok(());
     }
     let is_for_admins = spec.flags.has(Flags::ADMIN);

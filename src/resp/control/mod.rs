@@ -15,6 +15,7 @@ mod server;
 mod tracking;
 mod version;
 
+pub(crate) use cluster::topology::split as split_address;
 pub(crate) use connection::selected;
 pub(crate) use login::admit;
 pub(crate) use pubsub::{is_local_pubsub, local_pubsub};

@@ -3,15 +3,18 @@
 use bytes::Bytes;
 
 use super::cluster::map::Map;
+use super::cluster::sentinel;
 use super::keyspace::STEPS_A_TURN;
 use crate::commands::{Failure, Output, Request, Spec, check_channel, glob};
 use crate::model::{HashSlot, Scope};
 use crate::resp::session::Session;
-use crate::service::Listener;
 
 /// Maximum subscriptions of a connection to channels, and to patterns. Every message is matched against all patterns.
 const MAX_CHANNELS: usize = 100_000;
 const MAX_PATTERNS: usize = 10_000;
+
+/// The same for a Sentinel client without the right to its channels.
+const MAX_UNROUTED: usize = 32;
 
 pub(super) async fn subscribe(
     session: &mut Session,
@@ -20,12 +23,15 @@ pub(super) async fn subscribe(
     output: &mut Output,
 ) -> Result<(), Failure> {
     let (kv, principal) = (session.shared.gate.kv()?, session.principal());
+    let is_allowed = kv.knows(&principal).is_ok()
+        && request.words(1).all(|name| kv.may_subscribe(&principal, scope, name));
+    if !is_allowed && sentinel::is_subscription(session, scope, request) {
+        return subscribe_unrouted(session, scope, request, output);
+    }
     kv.require_types("pub/sub").await?;
-    for name in request.words(1) {
-        check_channel(name)?;
-        if !kv.may_subscribe(&principal, scope, name) {
-            return Err(Failure::of("NOPERM No permissions to access a channel"));
-        }
+    request.words(1).try_for_each(check_channel)?;
+    if !is_allowed {
+        return Err(Failure::of("NOPERM No permissions to access a channel"));
     }
     // As in Redis. The subscription outlasts a move of its hash slot, because every node follows all shards.
     if scope == Scope::Shard && session.is_on_cluster_port() {
@@ -35,19 +41,53 @@ pub(super) async fn subscribe(
         }
     }
     let maximum = if scope == Scope::Pattern { MAX_PATTERNS } else { MAX_CHANNELS };
-    if session.listening.as_ref().map_or(0, |own| own.listener.names(scope).len()) + request.len() - 1
-        > maximum
-    {
+    check_limit(session, scope, request, maximum)?;
+    session.listen().await?;
+    add(session, scope, request, true, output);
+    if let Some(own) = &session.listening {
+        own.listener.report().await;
+    }
+    Ok(())
+}
+
+/// Subscribes a Sentinel client that has no right to its channels. It gets only this node's `+switch-master`.
+fn subscribe_unrouted(
+    session: &mut Session,
+    scope: Scope,
+    request: &Request<'_>,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    request.words(1).try_for_each(check_channel)?;
+    check_limit(session, scope, request, MAX_UNROUTED)?;
+    add(session, scope, request, false, output);
+    Ok(())
+}
+
+fn check_limit(
+    session: &Session,
+    scope: Scope,
+    request: &Request<'_>,
+    maximum: usize,
+) -> Result<(), Failure> {
+    if session.subscription_count(scope) + request.len() - 1 > maximum {
         return Err(Failure::new(format!("ERR a connection may have at most {maximum} such subscriptions")));
     }
-    let listener = &mut session.listen().await?.listener;
-    for name in request.words(1) {
-        listener.subscribe(scope, name);
-        acknowledge((scope, "subscribe"), Some(name), Some(listener), output);
-    }
-    listener.report().await;
-    session.note_listening();
     Ok(())
+}
+
+/// Adds and acknowledges the subscriptions. Only routed ones are in the hub.
+fn add(session: &mut Session, scope: Scope, request: &Request<'_>, is_routed: bool, output: &mut Output) {
+    sentinel::follow(session, scope, request);
+    for name in request.words(1) {
+        if is_routed && let Some(own) = &mut session.listening {
+            own.listener.subscribe(scope, name);
+        }
+        if let Some(sentinel) = &mut session.sentinel {
+            sentinel.subscribe(scope, name, is_routed);
+        }
+        acknowledge(session, (scope, "subscribe"), Some(name), output);
+    }
+    session.note_listening();
 }
 
 pub(super) async fn unsubscribe(
@@ -56,23 +96,27 @@ pub(super) async fn unsubscribe(
     request: &Request<'_>,
     output: &mut Output,
 ) -> Result<(), Failure> {
-    let mut listener = session.listening.as_mut().map(|own| &mut own.listener);
-    let names: Vec<Bytes> = match &listener {
-        Some(listener) if request.len() == 1 => listener.names(scope).iter().cloned().collect(),
-        _ => (1..request.len()).map(|at| request.share(at)).collect(),
+    let names: Vec<Bytes> = match request.len() {
+        1 => session.subscriptions(scope).cloned().collect(),
+        words => (1..words).map(|at| request.share(at)).collect(),
     };
-    if let Some(listener) = &listener {
-        listener.catch_up().await;
+    if let Some(own) = &session.listening {
+        own.listener.catch_up().await;
     }
     for name in &names {
-        listener.iter_mut().for_each(|listener| listener.unsubscribe(scope, name));
-        acknowledge((scope, "unsubscribe"), Some(name), listener.as_deref(), output);
+        if let Some(own) = &mut session.listening {
+            own.listener.unsubscribe(scope, name);
+        }
+        if let Some(sentinel) = &mut session.sentinel {
+            sentinel.unsubscribe(scope, name);
+        }
+        acknowledge(session, (scope, "unsubscribe"), Some(name), output);
     }
     if names.is_empty() {
-        acknowledge((scope, "unsubscribe"), None, listener.as_deref(), output);
+        acknowledge(session, (scope, "unsubscribe"), None, output);
     }
-    if let Some(listener) = listener {
-        listener.report().await;
+    if let Some(own) = &session.listening {
+        own.listener.report().await;
     }
     session.note_listening();
     Ok(())
@@ -132,13 +176,8 @@ async fn matching(pattern: &[u8], names: Vec<Bytes>) -> Vec<Bytes> {
     found
 }
 
-fn acknowledge(
-    (scope, verb): (Scope, &str),
-    name: Option<&[u8]>,
-    listener: Option<&Listener>,
-    output: &mut Output,
-) {
-    let count = |scope| listener.map_or(0, |listener| listener.names(scope).len());
+fn acknowledge(session: &Session, (scope, verb): (Scope, &str), name: Option<&[u8]>, output: &mut Output) {
+    let count = |scope| session.subscription_count(scope);
     let unsharded = count(Scope::Channel) + count(Scope::Pattern);
     let (prefix, count) = match scope {
         Scope::Channel => ("", unsharded),

@@ -124,7 +124,7 @@ async fn on_node(
         Control::ClusterCountkeysinslot => members::count_keys_in_slot(session, request, output).await,
         Control::ClusterGetkeysinslot => members::keys_in_slot(session, request, output).await,
         Control::ScriptKill => server::kill_script(session, output).await,
-        Control::SentinelAddress => sentinel::address(session, output),
+        Control::SentinelAddress => sentinel::address(session, request, output),
         Control::SentinelCkquorum => sentinel::check_quorum(session, output),
         Control::SentinelMaster => sentinel::master(session, request, output).await,
         Control::SentinelMasters => sentinel::masters(session, output).await,

@@ -213,7 +213,7 @@ async fn single(session: &mut Session, call: Call<'_>, output: &mut Output, outl
     }
     let mut reply = Output::new(output.protocol);
     let replies = session.replies;
-    if let Err(failure) = control::admit(session, spec) {
+    if let Err(failure) = control::admit(session, &call) {
         if let Some(queue) = &mut session.queue {
             queue.is_broken = true;
         }

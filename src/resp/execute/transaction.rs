@@ -219,7 +219,7 @@ async fn run_queued(
     output: &mut Output,
 ) -> Result<(), Failure> {
     // The user may have lost a role since the command was queued.
-    control::admit(session, spec)?;
+    control::admit(session, &Call { spec, request })?;
     if control_bytes > MAX_CONTROL_REPLY_BYTES {
         return Err(Failure::of("ERR the replies of the transaction are too large"));
     }

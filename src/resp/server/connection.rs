@@ -87,8 +87,12 @@ impl<S: Stream> Connection<S> {
                 End::Now
             }
         };
+        let client = Arc::clone(&self.session.client);
         let soon = async move {
-            stopping.begun().await;
+            tokio::select! {
+                () = stopping.begun() => {}
+                () = client.dismissal.notified() => {}
+            }
             End::Soon
         };
         let waiting = [now.boxed(), soon.boxed()].into_iter().collect();

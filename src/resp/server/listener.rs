@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use super::cluster_port::ClusterPort;
 use super::config::Config;
+use super::failover;
 use super::protocol::Resp;
 use crate::net::{self, Neighbours, Port, Protocol, ServerTls, Stopping, Stream, Watch};
 use crate::resp::session::{ReadUsage, Usage};
@@ -65,7 +66,14 @@ impl Server {
         let dismissal = gate.dismissal();
         let resp = Resp::new(gate, port.address(), &config, neighbours, usage);
         let (limits, shared) = (config.limits(), Arc::clone(&resp.shared));
-        (net::serve(port, limits, resp, dismissal, stop, patience), ClusterPort { shared, tls, config })
+        let watched = Arc::clone(&shared);
+        let serve = async move {
+            tokio::select! {
+                () = net::serve(port, limits, resp, dismissal, stop, patience) => {}
+                () = failover::watch(&watched) => {}
+            }
+        };
+        (serve, ClusterPort { shared, tls, config })
     }
 }
 

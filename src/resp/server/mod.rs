@@ -3,6 +3,7 @@
 mod cluster_port;
 mod config;
 mod connection;
+mod failover;
 mod listener;
 mod protocol;
 

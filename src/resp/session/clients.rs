@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU8, AtomicU64, AtomicUsize, Ordering::Relaxed};
 
 use parking_lot::Mutex;
-use tokio::sync::oneshot;
+use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
 
 use crate::commands::{Spec, all};
@@ -38,6 +38,12 @@ pub(crate) struct Client {
     pub(crate) queued: AtomicI64,
     /// Whether its reads stay out of the order of use.
     pub(crate) no_touch: AtomicBool,
+    /// Whether it has sent READONLY.
+    pub(crate) is_readonly: AtomicBool,
+    /// Whether it subscribes to `+switch-master`.
+    pub(crate) follows_sentinel: AtomicBool,
+    /// Ends the connection once its requests have their replies.
+    pub(crate) dismissal: Notify,
     /// The number of its database.
     pub(crate) database: AtomicU8,
     /// Ends its wait, while it is blocked.
@@ -67,6 +73,8 @@ pub(crate) struct Labels {
     pub(crate) library: String,
     /// CLIENT SETINFO LIB-VER.
     pub(crate) version: String,
+    /// The name in its last SENTINEL GET-MASTER-ADDR-BY-NAME.
+    pub(crate) master: Option<String>,
     /// The user who has logged in.
     pub(crate) user: Option<String>,
 }
@@ -89,7 +97,7 @@ impl Client {
 
     /// The line of CLIENT LIST. Buffer sizes are not tracked, but client libraries require their fields.
     pub(crate) fn describe(&self) -> String {
-        let Labels { name, library, version, user } = self.labels.lock().clone();
+        let Labels { name, library, version, user, .. } = self.labels.lock().clone();
         let user = user.as_deref().unwrap_or(DEFAULT_USER);
         let remote = self.remote.map_or_else(|| "?:0".to_owned(), |remote| remote.to_string());
         let age = self.since.elapsed().as_secs();
@@ -140,6 +148,9 @@ impl Clients {
             protocol: AtomicU8::new(2),
             queued: AtomicI64::new(-1),
             no_touch: AtomicBool::new(false),
+            is_readonly: AtomicBool::new(false),
+            follows_sentinel: AtomicBool::new(false),
+            dismissal: Notify::new(),
             database: AtomicU8::new(0),
             unblock: Mutex::new(None),
             subscriptions: Default::default(),
@@ -158,6 +169,11 @@ impl Clients {
     /// The connections, oldest first.
     pub(crate) fn list(&self) -> Vec<Arc<Client>> {
         self.all.lock().values().cloned().collect()
+    }
+
+    /// The connections that subscribe to `+switch-master`.
+    pub(crate) fn sentinel_subscribers(&self) -> Vec<Arc<Client>> {
+        self.all.lock().values().filter(|client| client.follows_sentinel.load(Relaxed)).cloned().collect()
     }
 
     /// The number of connections.

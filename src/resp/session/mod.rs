@@ -7,6 +7,7 @@ mod pace;
 mod pause;
 mod pushes;
 mod replies;
+mod sentinel;
 mod state;
 
 pub(crate) use clients::{Client, Clients, DEFAULT_USER, Unblock};
@@ -14,5 +15,6 @@ pub(crate) use figures::Figures;
 pub(crate) use listening::{Tracking, TrackingMode};
 pub(crate) use pause::Pause;
 pub(crate) use replies::Replies;
+pub(crate) use sentinel::{SWITCH_MASTER, Sentinel};
 pub(crate) use state::{Queue, Session, Shared, Watched, note};
 pub use state::{ReadUsage, Usage};

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
+use bytes::Bytes;
+
 use super::listening::{Listening, Tracking, TrackingMode};
 use super::state::Session;
 use crate::commands::{Call, Flags, Output, Protocol};
@@ -23,8 +25,9 @@ impl Session {
 
     /// Publishes the state for CLIENT LIST, and leaves the hub if nothing is left.
     pub(crate) fn note_listening(&mut self) {
-        let counts =
-            Scope::ALL.map(|scope| self.listening.as_ref().map_or(0, |own| own.listener.names(scope).len()));
+        self.sentinel.take_if(|sentinel| sentinel.is_empty());
+        self.client.follows_sentinel.store(self.sentinel.is_some(), Relaxed);
+        let counts = Scope::ALL.map(|scope| self.subscription_count(scope));
         self.client.subscriptions.iter().zip(counts).for_each(|(shown, count)| shown.store(count, Relaxed));
         let redirect = self.tracking().map_or(-1, |tracking| tracking.redirect.unwrap_or(0) as i64);
         self.client.redirect.store(redirect, Relaxed);
@@ -33,9 +36,26 @@ impl Session {
         }
     }
 
+    /// Its subscriptions of one kind.
+    pub(crate) fn subscriptions(&self, scope: Scope) -> impl Iterator<Item = &Bytes> {
+        self.listening.iter().flat_map(move |own| own.listener.names(scope)).chain(self.unrouted(scope))
+    }
+
+    pub(crate) fn subscription_count(&self, scope: Scope) -> usize {
+        self.listening.as_ref().map_or(0, |own| own.listener.names(scope).len())
+            + self.unrouted(scope).count()
+    }
+
+    fn unrouted(&self, scope: Scope) -> impl Iterator<Item = &Bytes> {
+        let all = self.sentinel.iter().flat_map(|sentinel| &sentinel.unrouted);
+        all.filter(move |(kind, _)| *kind == scope).map(|(_, name)| name)
+    }
+
     /// Whether the connection takes only the commands of subscribers.
     pub(crate) fn is_subscriber(&self) -> bool {
-        self.listening.is_some() && self.client.is_subscribed() && self.client.protocol.load(Relaxed) == 2
+        (self.listening.is_some() || self.sentinel.is_some())
+            && self.client.is_subscribed()
+            && self.client.protocol.load(Relaxed) == 2
     }
 
     pub(crate) fn tracking(&self) -> Option<&Tracking> {
@@ -75,6 +95,7 @@ impl Session {
                     output.push(usize::from(elements));
                     output.encoded(push.bytes().clone());
                 }
+                (PushKind::MemberLost, _) => self.write_switch(push.bytes(), output),
                 (_, Some(target)) if !push.is_redirected => self.redirect(push, target, output),
                 _ => self.write_invalidation(&push, output),
             }

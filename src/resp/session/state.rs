@@ -11,6 +11,7 @@ use super::figures::Figures;
 use super::listening::Listening;
 use super::pause::Pause;
 use super::replies::Replies;
+use super::sentinel::Sentinel;
 use crate::commands::{Lookup, Output, Protocol, Request, Requests, Span, Spec};
 use crate::model::{Database, Key, Principal, Version};
 use crate::net::{Neighbours, Stopping, Watch};
@@ -135,6 +136,8 @@ pub(crate) struct Session {
     pub(crate) watched: Watched,
     /// Set while it subscribes or tracks keys.
     pub(crate) listening: Option<Box<Listening>>,
+    /// Set while it subscribes to `+switch-master`.
+    pub(crate) sentinel: Option<Box<Sentinel>>,
     /// The replies that it wants.
     pub(crate) replies: Replies,
     /// Whether it ends after the replies so far.
@@ -165,6 +168,7 @@ impl Session {
             queue: None,
             watched: Watched::default(),
             listening: None,
+            sentinel: None,
             replies: Replies::On,
             is_closing: false,
             lookup: Lookup::default(),
@@ -229,9 +233,10 @@ impl Session {
     pub(crate) fn reset(&mut self, output: &mut Output) {
         self.end_transaction();
         self.listening = None;
+        self.sentinel = None;
         self.note_listening();
         drop(self.client.mailbox.take(usize::MAX));
-        self.consistency = self.shared.consistency;
+        self.set_readonly(false);
         self.replies = Replies::On;
         self.client.no_touch.store(false, Relaxed);
         self.login = None;
@@ -241,6 +246,12 @@ impl Session {
         labels.user = None;
         drop(labels);
         self.speak(Protocol::Two, output);
+    }
+
+    /// After READONLY, reads see this node's own state. READWRITE restores the listener's consistency.
+    pub(crate) fn set_readonly(&mut self, is_readonly: bool) {
+        self.consistency = if is_readonly { Consistency::Stale } else { self.shared.consistency };
+        self.client.is_readonly.store(is_readonly, Relaxed);
     }
 
     pub(crate) fn select(&mut self, database: Database) {

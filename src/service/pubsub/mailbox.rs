@@ -24,6 +24,8 @@ pub(crate) enum PushKind {
     Invalidation,
     /// All keys have changed.
     Flush,
+    /// The host and port of a member that the cluster has lost, if they are known.
+    MemberLost,
 }
 
 /// One push. Its receivers share its memory.
@@ -61,6 +63,11 @@ impl Push {
             is_redirected: false,
             content: Arc::new(Content { bytes, charged, total: Arc::clone(total) }),
         }
+    }
+
+    /// The push for Sentinel subscribers. It is small and rare, so no budget counts it.
+    pub(crate) fn member_lost(address: String) -> Push {
+        Push::new(PushKind::MemberLost, address.into(), 0, &Arc::default())
     }
 
     pub(crate) fn bytes(&self) -> &Bytes {

@@ -76,7 +76,8 @@ fn no_invalidation_is_lost_or_overtakes_its_read() {
 /// Goal: a node that cannot know of new messages closes its subscribers, so silence means that there are none.
 #[test]
 fn a_cut_off_node_closes_its_listeners() {
-    let places = places().with("auth.max_stale_ms", "3000");
+    // The quorum timeout would close them too.
+    let places = places().with("auth.max_stale_ms", "3000").with("resp.quorum_timeout_ms", "600000");
     let network = Network::between(&places);
     let mut nodes = network.start_all(&places);
     let [leader, a, b] = roles(&nodes);

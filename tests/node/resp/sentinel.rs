@@ -50,6 +50,7 @@ fn discovery_needs_no_login() {
         ("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster", &format!("[127.0.0.1 {port}]")),
         ("SENTINEL SENTINELS mymaster", "[]"),
         ("SENTINEL MYID", "-NOAUTH"),
+        ("PSUBSCRIBE *", "-NOAUTH"),
         ("SENTINEL CKQUORUM mymaster", "-NOAUTH"),
     ]);
     let masters = link.call("SENTINEL MASTERS");
@@ -76,5 +77,41 @@ fn an_empty_setting_disables_discovery() {
     link.check(&[
         ("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster", "-ERR SENTINEL is disabled"),
         ("SENTINEL MASTERS", "-ERR SENTINEL is disabled"),
+        ("SUBSCRIBE +switch-master", "-NOAUTH"),
     ]);
+}
+
+/// Goal: a client without a login may subscribe as Sentinel clients do. It gets nothing that others publish.
+#[test]
+fn a_subscription_to_the_switch_needs_no_login_and_shows_no_messages() {
+    let (mut node, mut stranger, _directory) = node(&[("resp.anonymous_handshake", "true")]);
+    let user = br#"{"name": "ada", "password": "correct-horse"}"#;
+    assert_eq!(
+        node.send("POST", "/v1/auth/register", &[("Content-Type", "application/json")], user).status,
+        200
+    );
+    stranger.check(&[("SUBSCRIBE news", "-NOAUTH"), ("PSUBSCRIBE n*", "-NOAUTH"), ("PING", "-NOAUTH")]);
+    stranger.check(&[("SSUBSCRIBE +switch-master", "-NOAUTH"), ("PSUBSCRIBE *", "[psubscribe * 1]")]);
+    assert_eq!(stranger.call("SUBSCRIBE +switch-master news"), "[subscribe +switch-master 2]");
+    assert_eq!(stranger.text(), "[subscribe news 3]");
+    Link::to_node(&mut node).check(&[
+        ("AUTH ada correct-horse", "OK"),
+        ("PUBLISH news secret", "0"),
+        ("PUBLISH +switch-master secret", "0"),
+    ]);
+    stranger.check(&[
+        ("PING", "[pong ]"),
+        ("SUBSCRIBE more", "-NOAUTH"),
+        ("UNSUBSCRIBE news", "[unsubscribe news 2]"),
+        ("PUNSUBSCRIBE", "[punsubscribe * 1]"),
+        ("UNSUBSCRIBE", "[unsubscribe +switch-master 0]"),
+        ("PING", "-NOAUTH"),
+    ]);
+    let is_rejected = |n: usize| {
+        stranger
+            .call(&format!("SUBSCRIBE +switch-master {n}"))
+            .starts_with("-ERR a connection may have at most 32")
+            || stranger.text().is_empty()
+    };
+    assert_eq!((0..40).position(is_rejected), Some(30));
 }

@@ -5,12 +5,17 @@
 //! empty list, because some clients give up after an error.
 //!
 //! Applications often have no password for their sentinels. So a client without a login learns the address of this node
-//! and the configured names, but nothing about the cluster or its members.
+//! and the configured names, but nothing about the cluster or its members. It may also subscribe to
+//! `+switch-master`, and then gets only the messages that this node makes itself.
 
 use super::topology::{Other, member_id, others, own_address};
-use crate::commands::{Control, Failure, Output, Request, Spec};
-use crate::resp::session::Session;
+use crate::commands::{Call, Control, Failure, Output, Request};
+use crate::model::Scope;
+use crate::resp::session::{SWITCH_MASTER, Sentinel, Session};
 use crate::service::Kv;
+
+/// The longest master name that a connection remembers for its `+switch-master` messages.
+const MAX_NAME_BYTES: usize = 1_024;
 
 const DISABLED: Failure = Failure::of("ERR SENTINEL is disabled: resp.sentinel_names is empty");
 
@@ -21,10 +26,37 @@ fn is_enabled(session: &Session) -> bool {
     !session.shared.sentinel_names.is_empty()
 }
 
-/// Whether clients send this command when they connect to a sentinel. redis-py gives up if it gets NOAUTH.
-pub(in crate::resp::control) fn is_handshake(session: &Session, spec: &Spec) -> bool {
-    matches!(spec.control, Some(Control::ClientSetinfo | Control::ClientSetname))
-        && session.shared.anonymous_handshake
+/// Whether clients send this command to a sentinel, so that it needs no login.
+pub(in crate::resp::control) fn is_open(session: &Session, call: &Call<'_>) -> bool {
+    match call.spec.control {
+        // redis-py gives up if it gets NOAUTH.
+        Some(Control::ClientSetinfo | Control::ClientSetname) => session.shared.anonymous_handshake,
+        Some(Control::Subscribe(scope)) => is_subscription(session, scope, &call.request),
+        Some(Control::Unsubscribe(_) | Control::Ping) => session.sentinel.is_some(),
+        _ => false,
+    }
+}
+
+/// Whether this is the subscription of a Sentinel client. Most of them ask for further channels of Sentinel with it.
+/// Lettuce asks for `*`, as an application does that has forgotten its password and should get NOAUTH.
+pub(in crate::resp::control) fn is_subscription(
+    session: &Session,
+    scope: Scope,
+    request: &Request<'_>,
+) -> bool {
+    is_enabled(session)
+        && match scope {
+            Scope::Channel => request.words(1).any(|name| name == SWITCH_MASTER),
+            Scope::Pattern => session.shared.anonymous_handshake && request.len() == 2 && request.is(1, "*"),
+            Scope::Shard => false,
+        }
+}
+
+/// Makes the connection a Sentinel subscriber if one of the new subscriptions covers `+switch-master`.
+pub(in crate::resp::control) fn follow(session: &mut Session, scope: Scope, request: &Request<'_>) {
+    if is_enabled(session) && request.words(1).any(|name| Sentinel::covers(scope, name)) {
+        session.follow_sentinel(own_address(session));
+    }
 }
 
 /// The cluster as a client may see it. It is empty for a client without a login.
@@ -58,10 +90,17 @@ fn serving(session: &Session) -> Result<Option<&Kv>, Failure> {
     if !is_enabled(session) {
         return Err(DISABLED);
     }
-    Ok(session.shared.gate.loaded().ok().filter(|kv| kv.check_quorum().is_ok()))
+    Ok(session.shared.gate.loaded().ok().filter(|kv| kv.has_quorum()))
 }
 
-pub(in crate::resp::control) fn address(session: &Session, output: &mut Output) -> Result<(), Failure> {
+pub(in crate::resp::control) fn address(
+    session: &Session,
+    request: &Request<'_>,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    // Jedis subscribes on this connection next, and ignores the messages for other names.
+    let name = str::from_utf8(request.word(2)).ok().filter(|name| name.len() <= MAX_NAME_BYTES);
+    session.client.labels.lock().master = name.map(str::to_owned);
     if serving(session)?.is_none() {
         output.null_array();
         return Ok(());

@@ -79,7 +79,7 @@ pub(super) fn usable<'a>(session: &Session, address: &'a str) -> Option<(&'a str
 }
 
 /// The host of an address without brackets, and its port or 0.
-pub(super) fn split(address: &str) -> (&str, u16) {
+pub(crate) fn split(address: &str) -> (&str, u16) {
     let (host, port) = address.rsplit_once(':').unwrap_or((address, ""));
     (host.trim_matches(['[', ']']), port.parse().unwrap_or(0))
 }
