@@ -1,12 +1,13 @@
 //! The commands that one client runs together, and their replies.
 
-use std::ops::AddAssign;
+use std::ops::{AddAssign, Range};
 
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 
-use super::protocol::{Failure, Output, Protocol, Request, Requests};
+use super::protocol::{Failure, Output, Protocol, Request, Requests, Token, Tokens};
 use super::spec::{Flags, Spec};
 use super::table::Lookup;
+use crate::model::code::Code;
 use crate::model::{Command, Database, HashSlot, Key, Mutation, Principal, Version};
 
 /// An upper bound for the encoding of a word, or of a watched key, without its bytes.
@@ -69,6 +70,10 @@ pub(crate) struct Replies {
     pub(crate) bytes: Bytes,
     /// The end of each reply in `bytes`.
     pub(crate) ends: Vec<u32>,
+    /// The start in `bytes` and the code of each [`Failure`].
+    pub(crate) failures: Vec<(usize, Code)>,
+    /// Whether an evaluation has changed a key or published a message. A script can do so and then fail.
+    pub(crate) has_written: bool,
     /// If not 0, the next command needs this much memory for its reply.
     pub(crate) wanted_bytes: usize,
     /// Whether a watched key has changed. A transaction has then not run, and has no replies.
@@ -186,16 +191,78 @@ impl Replies {
             if batch.terms.is_atomic { (1, Status::Aborted) } else { (batch.len(), Status::Done) };
         let mut output = Output::new(batch.terms.protocol);
         let reject = |_| {
-            output.error(failure.text());
+            output.fail(failure);
             output.end() as u32
         };
         let ends = (0..count).map(reject).collect();
-        Replies { status, ends, bytes: output.into_bytes(), ..Replies::default() }
+        Replies { status, ..Replies::new(output, ends) }
     }
 
-    /// One encoded reply.
-    pub(crate) fn only(bytes: Bytes) -> Replies {
-        Replies { ends: vec![bytes.len() as u32], bytes, ..Replies::default() }
+    /// The replies in a bounded output, which end at `ends`.
+    pub(crate) fn new(output: Output, ends: Vec<u32>) -> Replies {
+        Replies {
+            failures: output.failures().to_vec(),
+            bytes: output.into_bytes(),
+            ends,
+            ..Replies::default()
+        }
+    }
+
+    /// One error reply.
+    pub(crate) fn failed(failure: &Failure) -> Replies {
+        let mut output = Output::default();
+        output.fail(failure);
+        let ends = vec![output.end() as u32];
+        Replies::new(output, ends)
+    }
+
+    /// The first error reply.
+    pub(crate) fn failure(&self) -> Option<Failure> {
+        (0..self.len()).find_map(|n| self.failure_at(self.range(n).start))
+    }
+
+    /// The error that begins at a position of `bytes`.
+    fn failure_at(&self, start: usize) -> Option<Failure> {
+        let Token::Error(text) = Tokens(self.bytes.get(start..)?).next()? else { return None };
+        let failure = Failure::new(String::from_utf8_lossy(text).into_owned());
+        let known = self.failures.binary_search_by_key(&start, |(at, _)| *at).map(|n| self.failures[n].1);
+        // The errors of a script or of an older node have no code. A script may name any state of the node.
+        let code = known.unwrap_or_else(|_| match Code::from_reply(failure.word()) {
+            Code::NoLeader | Code::Unavailable | Code::OutOfDisk | Code::UnknownOutcome => failure.code,
+            code => code,
+        });
+        Some(Failure::with_code(code, failure.text().to_owned()))
+    }
+
+    /// Whether the first reply is a null.
+    pub(crate) fn is_null(&self) -> bool {
+        matches!(Tokens(&self.bytes).next(), Some(Token::Null | Token::Absent))
+    }
+
+    /// The place of reply number `n` in `bytes`.
+    pub(crate) fn range(&self, n: usize) -> Range<usize> {
+        n.checked_sub(1).map_or(0, |before| self.ends[before] as usize)..self.ends[n] as usize
+    }
+
+    /// The failures in a part of `bytes`, with their positions in that part.
+    pub(crate) fn failures_in(&self, range: Range<usize>) -> impl Iterator<Item = (usize, Code)> {
+        let rest = &self.failures[self.failures.partition_point(|(at, _)| *at < range.start)..];
+        rest.iter()
+            .take_while(move |(at, _)| *at < range.end)
+            .map(move |(at, code)| (at - range.start, *code))
+    }
+
+    /// Adds all replies to an output. Their failures keep their codes.
+    pub(crate) fn write(mut self, output: &mut Output) {
+        let mut from = 0;
+        for (at, _) in &self.failures {
+            let Some(failure) = self.failure_at(*at).filter(|_| *at >= from) else { continue };
+            output.encoded(self.bytes.slice(from..*at));
+            output.fail(&failure);
+            from = at + Tokens(&self.bytes[*at..]).reply().map_or(0, <[u8]>::len);
+        }
+        self.bytes.advance(from);
+        output.encoded(self.bytes);
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -204,10 +271,7 @@ impl Replies {
 
     /// Each encoded reply.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &[u8]> {
-        let mut start = 0;
-        self.ends
-            .iter()
-            .map(move |end| &self.bytes[std::mem::replace(&mut start, *end as usize)..*end as usize])
+        (0..self.len()).map(|n| &self.bytes[self.range(n)])
     }
 
     /// Whether the batch has to wait for the next round as a whole.

@@ -13,8 +13,8 @@ use super::leader::Leader;
 use super::protocol::{Failure, Output};
 use super::script;
 use super::spec::Spread;
-use crate::model::HashSlot;
 use crate::model::limits::MAX_READ_BYTES;
+use crate::model::{HashSlot, Mutation, Signal};
 use crate::store::{Fault, Lookups, Reach, View};
 
 /// A script stops this long before its client's deadline, so that the error still reaches the client.
@@ -68,6 +68,7 @@ pub(crate) fn evaluate(
     pace: &dyn Fn(&View<'_>) -> Pace,
 ) -> Replies {
     view.is_touching = terms.is_touching;
+    let mutations = view.mutations().len();
     let output = Output::bounded(terms.protocol, terms.reply_bytes);
     let ends = Vec::with_capacity(calls.len());
     let mut evaluation = Evaluation { view, terms, leader, pace, output, ends, counts: Counts::default() };
@@ -90,7 +91,14 @@ pub(crate) fn evaluate(
     let Evaluation { view, output, ends, counts, .. } = evaluation;
     // Every fault is in the replies now.
     view.begin();
-    Replies { bytes: output.into_bytes(), ends, counts, ..replies }
+    let has_written = view.mutations()[mutations..].iter().any(|mutation| {
+        !matches!(
+            mutation,
+            Mutation::Registry(_) | Mutation::Signal(Signal::Origin(_) | Signal::Notify { .. })
+        )
+    });
+    let failures = output.failures().to_vec();
+    Replies { bytes: output.into_bytes(), ends, failures, has_written, counts, ..replies }
 }
 
 impl Evaluation<'_, '_> {
@@ -125,7 +133,7 @@ impl Evaluation<'_, '_> {
     }
 
     fn reject(&mut self, failure: &Failure) {
-        self.output.error(failure.text());
+        self.output.fail(failure);
         self.ends.push(self.output.end() as u32);
     }
 
@@ -204,7 +212,7 @@ impl Evaluation<'_, '_> {
                 return Err(Setback::Failed(failure));
             }
             self.output.truncate(start, wanted_bytes);
-            self.output.error(failure.text());
+            self.output.fail(&failure);
         }
         if !call.spec.writes() || call.spec.planner.is_some() {
             self.counts.hits += self.view.lookups.hits;

@@ -48,7 +48,7 @@ pub use leader::ScriptConfig;
 pub(crate) use leader::{Census, Leader, REPORT_INTERVAL, Report, ScriptStops, Watchdog};
 pub(crate) use lua::Stop;
 pub use page::command_table;
-pub(crate) use protocol::{Failure, Output, Protocol, Span, error_code};
+pub(crate) use protocol::{Failure, Output, Protocol, Span, Token, Tokens, error_code};
 pub use protocol::{Request, Requests, integer};
 pub(crate) use spec::{Control, Flags, Keys, Plan, Results, Shape, Spec, Spread, Wait};
 pub(crate) use table::{Lookup, all, commands, find, named, subcommands};

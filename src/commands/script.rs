@@ -158,7 +158,7 @@ impl Host for Server<'_, '_> {
             Err(failure) if self.view.mutations().len() > mutations => return Err(self.stop(failure)),
             Err(failure) => {
                 output.truncate(0, 0);
-                output.error(failure.text());
+                output.fail(&failure);
             }
             Ok(()) if output.is_overfull() => return Err(Stop::Memory),
             Ok(()) => {}

@@ -9,6 +9,7 @@
 //! ```
 
 mod account;
+pub(crate) mod code;
 pub mod codec;
 mod command;
 mod database;

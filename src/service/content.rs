@@ -3,7 +3,7 @@
 
 use std::iter::once;
 
-use super::command::{call, check, error, fault};
+use super::command::{call, check};
 use super::error::Error;
 use super::kv::Kv;
 use super::request::{Entry, Removal, remaining};
@@ -67,8 +67,8 @@ impl Kv {
     ) -> Result<Option<Versioned>, Error> {
         let mut view = self.view(principal, || once(key.clone()), consistency, deadline).await?;
         view.is_touching = true;
-        let version = view.version(key).map_err(fault)?;
-        let entry = view.get(key).map_err(fault)?.cloned();
+        let version = view.version(key)?;
+        let entry = view.get(key)?.cloned();
         self.node.note_touches(view.take_touches());
         Ok(entry.map(|entry| Versioned {
             value: entry.value,
@@ -120,7 +120,7 @@ impl Kv {
         let operation = calls.first().map_or("", |call| call.spec.name);
         let replies = self.execute(operation, &calls, terms, Consistency::Linearizable).await?;
         match check(&replies) {
-            Err(failed) if failed == error(Failure::TOO_LONG.text()) => {
+            Err(Error::InvalidArgument(_)) if replies.failure() == Some(Failure::TOO_LONG) => {
                 Err(Error::ValueTooLarge { limit_bytes: self.max_value_bytes() })
             }
             checked => checked.map(|()| !replies.saw_change),

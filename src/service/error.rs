@@ -2,11 +2,12 @@
 
 use std::borrow::Cow;
 
-use super::code::Code;
 use super::request::Removal;
+use crate::commands::Failure;
+use crate::model::code::Code;
 use crate::model::limits::MAX_KEY_BYTES;
 use crate::model::{Denial, InvalidDatabase, InvalidPosition, KeyError, PermissionError, Version};
-use crate::raft::{self, AdminError};
+use crate::raft::{self, AdminError, Fault};
 
 /// Why a request was not served.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -192,6 +193,26 @@ impl Error {
         }
     }
 
+    /// The error of a command or of another shard, which has this code and text.
+    pub(super) fn of(code: Code, text: String) -> Error {
+        match code {
+            Code::InvalidArgument | Code::KeyTooLarge | Code::ValueTooLarge => Error::InvalidArgument(text),
+            Code::Conflict => Error::Conflict(text.into()),
+            Code::Unavailable => Error::Unreachable(text),
+            Code::Unauthenticated => Error::Unauthenticated,
+            Code::Forbidden => Error::Forbidden,
+            Code::OutOfMemory => Error::OutOfMemory,
+            Code::OutOfDisk => Error::OutOfDisk,
+            Code::NoLeader => Error::NoLeader,
+            Code::Overloaded => Error::Overloaded,
+            Code::Compacted => Error::Compacted,
+            Code::WrongType => Error::WrongType,
+            Code::CrossSlot => Error::CrossSlot,
+            Code::Internal => Error::Internal,
+            _ => Error::UnknownOutcome,
+        }
+    }
+
     /// The node gave an answer of the wrong kind: a defect.
     pub(super) fn unexpected(what: &'static str) -> Error {
         tracing::error!(what, "unexpected response type from the node");
@@ -204,6 +225,56 @@ impl Error {
             Error::UnknownOutcome | Error::Unconfirmed(_) | Error::Internal => Applied::Unknown,
             Error::Step { error, .. } => error.applied(),
             _ => Applied::No,
+        }
+    }
+}
+
+impl From<Error> for Failure {
+    /// Uses the words on which clients retry (`TRYAGAIN`, `CLUSTERDOWN`, `LOADING`) only if nothing was changed.
+    fn from(error: Error) -> Failure {
+        if let Error::Moved { slot, address } = &error {
+            // Redis sends an IPv6 address without brackets, and some clients would take them for a part of the host.
+            return Failure::with_code(
+                error.code(),
+                format!("MOVED {slot} {}", address.replace(['[', ']'], "")),
+            );
+        }
+        let word = match error.code() {
+            _ if error == Error::WrongPassword => return Failure::WRONG_PASSWORD,
+            _ if error == Error::CUT_OFF || matches!(error, Error::ShardDown(_)) => "CLUSTERDOWN",
+            _ if error == Error::Misrouted => "TRYAGAIN",
+            Code::CrossSlot => return Failure::CROSS_SLOT,
+            Code::Unauthenticated => return Failure::NO_LOGIN,
+            Code::Forbidden => return Failure::NO_ACCESS,
+            Code::OutOfMemory => return Failure::OUT_OF_MEMORY,
+            Code::WrongType => return Failure::WRONG_TYPE,
+            Code::ValueTooLarge => return Failure::TOO_LONG,
+            Code::NoLeader | Code::Overloaded => "TRYAGAIN",
+            Code::Unavailable => "LOADING",
+            Code::OutOfDisk => "MISCONF",
+            Code::UnknownOutcome => "UNKNOWN",
+            _ => "ERR",
+        };
+        Failure::with_code(error.code(), format!("{word} {error}"))
+    }
+}
+
+impl From<Failure> for Error {
+    fn from(failure: Failure) -> Error {
+        // The word stays where it says more than the code does, as NOSCRIPT does.
+        let text = match failure.text().split_once(' ') {
+            Some((word, rest)) if word == "ERR" || failure.code != Code::InvalidArgument => rest,
+            _ => failure.text(),
+        };
+        Error::of(failure.code, text.to_owned())
+    }
+}
+
+impl From<Fault> for Error {
+    fn from(fault: Fault) -> Error {
+        match fault {
+            Fault::Misrouted(_) | Fault::Denied(Denial::Misrouted) => Error::Misrouted,
+            _ => Failure::from(fault).into(),
         }
     }
 }
@@ -307,6 +378,42 @@ pub(super) fn administration(task: &'static str, error: AdminError) -> Error {
         AdminError::Failed(reason) => {
             tracing::error!(task, reason, "an administrative task failed");
             Error::Internal
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::commands::Replies;
+    use crate::model::Level;
+
+    /// Goal: an error that becomes a reply on its way to HTTP keeps its code, and never turns into `applied: no`.
+    #[test]
+    fn error_replies_keep_their_meaning() {
+        let through_reply =
+            |failure: Failure| Error::from(Replies::failed(&failure).failure().expect("an error"));
+        for code in Code::ALL {
+            let error = Error::of(code, "text".to_owned());
+            assert_eq!(through_reply(error.clone().into()), error);
+        }
+        let down = Error::ShardDown(1);
+        assert_eq!(through_reply(down.clone().into()), Error::Unreachable(down.to_string()));
+        assert_eq!(
+            through_reply(Failure::level("this")),
+            Error::Conflict(Level::TYPES.requirement("this").into())
+        );
+        assert_eq!(through_reply(Failure::SYNTAX), Error::InvalidArgument("syntax error".to_owned()));
+    }
+
+    #[test]
+    fn only_an_unknown_outcome_and_a_defect_may_have_been_applied() {
+        assert_eq!(Error::UnknownOutcome.applied(), Applied::Unknown);
+        assert_eq!(Error::Internal.applied(), Applied::Unknown);
+        for error in
+            [Error::NoLeader, Error::Overloaded, Error::OutOfDisk, Error::OutOfMemory, Error::NotFound(None)]
+        {
+            assert_eq!(error.applied(), Applied::No, "{error}");
         }
     }
 }

@@ -14,15 +14,13 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
-use super::code::Code;
-use super::command::fault;
 use super::draft::Draft;
 use super::error::Error;
 use super::kv::Kv;
 use super::memory::{Part, Share};
 use super::pipeline::{Edit, Edited};
 use super::read_limit;
-use crate::commands::{Batch, Call, Counts, Failure, Pace, Replies, Terms, evaluate};
+use crate::commands::{Batch, Call, Counts, Pace, Replies, Terms, evaluate};
 use crate::model::{Database, Key, Kind, Level, Principal, StreamId};
 use crate::raft::{Consistency, Stream, View};
 
@@ -126,9 +124,7 @@ impl Kv {
         let consistency = Consistency::Linearizable;
         let view = pin!(self.view(principal, || keys.iter().cloned(), consistency, self.patience()));
         let mut view = self.read_with_quorum(Instant::now(), consistency, view).await?;
-        let last_id = |key| {
-            Ok(Stream::new(view.collection(key, Kind::Stream).map_err(fault)?.clone()).header().last_id)
-        };
+        let last_id = |key| Ok(Stream::new(view.collection(key, Kind::Stream)?.clone()).header().last_id);
         keys.iter().map(last_id).collect()
     }
 
@@ -241,50 +237,5 @@ fn pace(view: &View<'_>, deadline: Instant) -> Pace {
         true if view.spent_bytes() < TURN_BYTES => Pace::Go,
         true => Pace::Yield,
         false => Pace::Stop,
-    }
-}
-
-impl Code {
-    /// The code of an error reply that begins with `word`.
-    pub(crate) fn from_reply(word: &[u8]) -> Code {
-        match word {
-            b"OOM" => Code::OutOfMemory,
-            b"TRYAGAIN" | b"CLUSTERDOWN" => Code::NoLeader,
-            b"LOADING" => Code::Unavailable,
-            b"MISCONF" => Code::OutOfDisk,
-            b"UNKNOWN" => Code::UnknownOutcome,
-            b"NOAUTH" | b"WRONGPASS" => Code::Unauthenticated,
-            b"NOPERM" => Code::Forbidden,
-            b"WRONGTYPE" => Code::WrongType,
-            b"CROSSSLOT" => Code::CrossSlot,
-            _ => Code::InvalidArgument,
-        }
-    }
-}
-
-impl From<Error> for Failure {
-    /// Uses the codes on which clients retry (`TRYAGAIN`, `CLUSTERDOWN`, `LOADING`) only if nothing was changed.
-    fn from(error: Error) -> Failure {
-        if let Error::Moved { slot, address } = &error {
-            // Redis sends an IPv6 address without brackets, and some clients would take them for a part of the host.
-            return Failure::new(format!("MOVED {slot} {}", address.replace(['[', ']'], "")));
-        }
-        let code = match error.code() {
-            _ if error == Error::WrongPassword => return Failure::WRONG_PASSWORD,
-            _ if error == Error::CUT_OFF || matches!(error, Error::ShardDown(_)) => "CLUSTERDOWN",
-            _ if error == Error::Misrouted => "TRYAGAIN",
-            Code::CrossSlot => return Failure::CROSS_SLOT,
-            Code::Unauthenticated => return Failure::NO_LOGIN,
-            Code::Forbidden => return Failure::NO_ACCESS,
-            Code::OutOfMemory => return Failure::OUT_OF_MEMORY,
-            Code::WrongType => return Failure::WRONG_TYPE,
-            Code::ValueTooLarge => return Failure::TOO_LONG,
-            Code::NoLeader | Code::Overloaded => "TRYAGAIN",
-            Code::Unavailable => "LOADING",
-            Code::OutOfDisk => "MISCONF",
-            Code::UnknownOutcome => "UNKNOWN",
-            _ => "ERR",
-        };
-        Failure::new(format!("{code} {error}"))
     }
 }

@@ -22,9 +22,7 @@ mod bodies;
 mod caller;
 mod cluster;
 mod cluster_stats;
-mod code;
 mod command;
-mod command_reply;
 mod condition;
 mod content;
 mod counters;
@@ -58,6 +56,7 @@ mod traffic;
 mod watch;
 mod watchers;
 
+pub use crate::model::code::Code;
 pub use accounts::{
     CredentialView, Credentials, Door, Identity, Me, NewToken, NewUser, UserChange, UserView,
 };
@@ -68,8 +67,6 @@ pub use caller::{Caller, Origin, SessionChange};
 pub(crate) use caller::{Forwarded, with_deadline};
 pub use cluster::{ClusterView, MAX_VOTERS};
 pub(crate) use cluster_stats::ClusterStats;
-pub use code::Code;
-pub(crate) use command_reply::{Token, Tokens};
 pub use condition::{MemberState, Quorum};
 pub(crate) use content::{CollectionEntry, Content};
 pub use counters::Operations;

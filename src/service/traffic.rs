@@ -7,9 +7,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use super::code::Code;
 use super::error::Error;
 use crate::history::Durations;
+use crate::model::code::Code;
 use crate::telemetry::metrics::{
     COMMAND_DURATION, COMMANDS, CONNECTIONS, DURATION_BOUNDS_US, Distribution, Histogram, Sheet, TURNED_AWAY,
 };

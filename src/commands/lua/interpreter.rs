@@ -54,7 +54,7 @@ pub(crate) fn run(
                 let Sandbox { lua, context, .. } = &interpreter.sandbox;
                 context.with_host(lua, host, || interpreter.execute(&function, script, output))?;
             }
-            Err(failure) => output.error(failure.text()),
+            Err(failure) => output.fail(&failure),
         }
         Ok(())
     })

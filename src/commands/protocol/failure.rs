@@ -3,13 +3,19 @@
 use std::borrow::Cow;
 
 use super::request::Request;
+use crate::model::code::Code;
 use crate::model::limits::{MAX_READ_BYTES, MAX_TRANSACTION_BYTES};
 use crate::model::{Denial, KeyError, Level, Outcome};
 use crate::store::Fault;
 
-/// The text of an error reply: a code in capitals, and what is wrong.
+/// An error reply.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Failure(Cow<'static, str>);
+pub(crate) struct Failure {
+    /// Its meaning, for the front-ends that do not speak RESP.
+    pub(crate) code: Code,
+    /// A word in capitals, and what is wrong.
+    text: Cow<'static, str>,
+}
 
 impl Failure {
     /// The options of a command make no sense.
@@ -22,38 +28,51 @@ impl Failure {
     pub(crate) const NO_SUCH_KEY: Failure = Failure::of("ERR no such key");
     /// The value would be longer than the store takes.
     pub(crate) const TOO_LONG: Failure =
-        Failure::of("ERR string exceeds maximum allowed size (proto-max-bulk-len)");
+        Failure::coded(Code::ValueTooLarge, "ERR string exceeds maximum allowed size (proto-max-bulk-len)");
 
     /// The client has not logged in, or its login has ended.
-    pub(crate) const NO_LOGIN: Failure = Failure::of("NOAUTH Authentication required.");
+    pub(crate) const NO_LOGIN: Failure =
+        Failure::coded(Code::Unauthenticated, "NOAUTH Authentication required.");
     /// No user has this name and password.
-    pub(crate) const WRONG_PASSWORD: Failure =
-        Failure::of("WRONGPASS invalid username-password pair or user is disabled.");
+    pub(crate) const WRONG_PASSWORD: Failure = Failure::coded(
+        Code::Unauthenticated,
+        "WRONGPASS invalid username-password pair or user is disabled.",
+    );
     /// The user may call the command, but not with these keys.
-    pub(crate) const NO_ACCESS: Failure = Failure::of("NOPERM No permissions to access a key");
+    pub(crate) const NO_ACCESS: Failure =
+        Failure::coded(Code::Forbidden, "NOPERM No permissions to access a key");
     /// The key holds another type.
     pub(crate) const WRONG_TYPE: Failure =
-        Failure::of("WRONGTYPE Operation against a key holding the wrong kind of value");
+        Failure::coded(Code::WrongType, "WRONGTYPE Operation against a key holding the wrong kind of value");
     /// The store is full.
     pub(crate) const OUT_OF_MEMORY: Failure =
-        Failure::of("OOM command not allowed when used memory > 'maxmemory'.");
+        Failure::coded(Code::OutOfMemory, "OOM command not allowed when used memory > 'maxmemory'.");
     /// The command cannot run where it was called.
     pub(crate) const NOT_HERE: Failure = Failure::of("ERR command not allowed in this context");
     /// An atomic request needs more than one hash slot.
     pub(crate) const CROSS_SLOT: Failure =
-        Failure::of("CROSSSLOT Keys in request don't hash to the same slot");
+        Failure::coded(Code::CrossSlot, "CROSSSLOT Keys in request don't hash to the same slot");
 
     /// A defect.
-    pub(crate) const INTERNAL: Failure = Failure::of("ERR internal error: see the node's log");
+    pub(crate) const INTERNAL: Failure =
+        Failure::coded(Code::Internal, "ERR internal error: see the node's log");
 
-    /// A fixed text.
+    /// An invalid request, with a fixed text.
     pub(crate) const fn of(text: &'static str) -> Failure {
-        Failure(Cow::Borrowed(text))
+        Failure::coded(Code::InvalidArgument, text)
     }
 
-    /// A text that depends on the request.
+    /// An invalid request, with a text that depends on it.
     pub(crate) fn new(text: String) -> Failure {
-        Failure(Cow::Owned(text))
+        Failure::with_code(Code::InvalidArgument, text)
+    }
+
+    pub(crate) const fn coded(code: Code, text: &'static str) -> Failure {
+        Failure { code, text: Cow::Borrowed(text) }
+    }
+
+    pub(crate) fn with_code(code: Code, text: String) -> Failure {
+        Failure { code, text: Cow::Owned(text) }
     }
 
     /// A command with too few or too many words. `name` is `get`, or `client|list`.
@@ -72,17 +91,17 @@ impl Failure {
 
     /// A command or an argument that the cluster's feature level does not have.
     pub(crate) fn level(subject: &str) -> Failure {
-        Failure::new(format!("ERR {}", Level::TYPES.requirement(subject)))
+        Failure::with_code(Code::Conflict, format!("ERR {}", Level::TYPES.requirement(subject)))
     }
 
     /// The text of the reply.
     pub(crate) fn text(&self) -> &str {
-        &self.0
+        &self.text
     }
 
-    /// The first word of the text: a code in capitals.
+    /// The first word of the text.
     pub(crate) fn word(&self) -> &[u8] {
-        self.0.split(' ').next().unwrap_or_default().as_bytes()
+        self.text.split(' ').next().unwrap_or_default().as_bytes()
     }
 
     /// The error that an outcome stands for, if any.
@@ -123,7 +142,7 @@ impl From<Fault> for Failure {
             Fault::OutOfMemory => Failure::OUT_OF_MEMORY,
             Fault::CrossSlot => Failure::CROSS_SLOT,
             Fault::Misrouted(_) | Fault::Denied(Denial::Misrouted) => {
-                Failure::of("TRYAGAIN the hash slot is moving to another shard")
+                Failure::coded(Code::Unavailable, "TRYAGAIN the hash slot is moving to another shard")
             }
             // No client sees this: the command runs again.
             Fault::Deferred => Failure::INTERNAL,

@@ -5,6 +5,7 @@ mod double;
 mod failure;
 mod output;
 mod request;
+mod tokens;
 
 pub use args::integer;
 pub(crate) use args::{Args, float, lenient_float};
@@ -13,3 +14,4 @@ pub(crate) use failure::Failure;
 pub(crate) use output::{Output, Protocol, error_code};
 pub(crate) use request::Span;
 pub use request::{Request, Requests};
+pub(crate) use tokens::{Token, Tokens};

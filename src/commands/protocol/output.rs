@@ -3,6 +3,8 @@
 use bytes::Bytes;
 
 use super::double::Double;
+use super::failure::Failure;
+use crate::model::code::Code;
 
 /// Values of at least this many bytes are not copied into the buffer, but sent from their own memory.
 const SHARED_BYTES: usize = 16 << 10;
@@ -35,6 +37,8 @@ pub(crate) struct Output {
     /// Large values, each with its position in the buffer.
     shared: Vec<(usize, Bytes)>,
     shared_bytes: usize,
+    /// The position and the code of each [`Failure`] in the buffer. The errors that a script makes have none.
+    failures: Vec<(usize, Code)>,
     /// With a maximum, strings are always copied, and those past it are only counted.
     max_bytes: Option<usize>,
     /// Bytes that did not fit.
@@ -65,12 +69,18 @@ impl Output {
     /// Takes a bounded output back to an earlier [`Output::end`] and [`Output::wanted_bytes`].
     pub(crate) fn truncate(&mut self, end: usize, wanted_bytes: usize) {
         self.buffer.truncate(end);
+        self.failures.truncate(self.failures.partition_point(|(at, _)| *at < end));
         self.dropped_bytes = wanted_bytes - end;
     }
 
     /// The replies of a bounded output.
     pub(crate) fn into_bytes(self) -> Bytes {
         self.buffer.into()
+    }
+
+    /// The position and the code of each failure.
+    pub(crate) fn failures(&self) -> &[(usize, Code)] {
+        &self.failures
     }
 
     /// Adds encoded replies. Large ones are sent from their own memory.
@@ -107,6 +117,7 @@ impl Output {
         self.buffer.clear();
         self.buffer.shrink_to(most);
         self.shared = Vec::new();
+        self.failures = Vec::new();
         self.shared_bytes = 0;
     }
 
@@ -142,6 +153,7 @@ impl Output {
         self.buffer.extend_from_slice(&other.buffer);
         self.shared.extend(other.shared.into_iter().map(|(at, value)| (start + at, value)));
         self.shared_bytes += other.shared_bytes;
+        self.failures.extend(other.failures.into_iter().map(|(at, code)| (start + at, code)));
     }
 
     /// `+OK`, or another short word.
@@ -149,7 +161,13 @@ impl Output {
         self.line(b'+', word.as_bytes());
     }
 
-    /// An error: a code in capitals and a text of one line.
+    /// An error that keeps its code.
+    pub(crate) fn fail(&mut self, failure: &Failure) {
+        self.failures.push((self.buffer.len(), failure.code));
+        self.error(failure.text());
+    }
+
+    /// An error: a word in capitals and a text of one line.
     pub(crate) fn error(&mut self, text: &str) {
         self.buffer.push(b'-');
         self.buffer.extend(unbroken(text.as_bytes()));

@@ -162,7 +162,7 @@ impl Shape {
     /// Writes the reply.
     pub(crate) fn render(&self, results: &mut Results, output: &mut Output) {
         if let Err(failure) = (self.render)(results, self.numbers, output) {
-            output.error(failure.text());
+            output.fail(&failure);
         }
     }
 }

@@ -13,8 +13,8 @@ use poem_openapi::{ApiResponse, Object};
 use rmpv::ValueRef;
 use serde_json::{Value, json};
 
+use crate::commands::{Token, Tokens};
 use crate::http::codec::{BYTES_FIELD, Coding, Encoded};
-use crate::service::{Token, Tokens};
 
 /// A piece of the response ends with the element in which it reaches this size.
 const PIECE_BYTES: usize = 256 << 10;
@@ -41,7 +41,8 @@ struct ResultBody {
 /// The reply to a command on its way to the client.
 pub(crate) struct CommandResult {
     coding: Coding,
-    tokens: Tokens,
+    /// The rest of the reply, in RESP3.
+    reply: Bytes,
     /// The containers that are not complete, the innermost last.
     open: Vec<Container>,
     piece: Vec<u8>,
@@ -63,8 +64,8 @@ enum Shape {
 }
 
 impl CommandResult {
-    pub(crate) fn new(coding: Coding, tokens: Tokens) -> CommandResult {
-        let mut result = CommandResult { coding, tokens, open: Vec::new(), piece: Vec::new() };
+    pub(crate) fn new(coding: Coding, reply: Bytes) -> CommandResult {
+        let mut result = CommandResult { coding, reply, open: Vec::new(), piece: Vec::new() };
         result.begin(Shape::Object, 1);
         result.advance();
         result.write("result".into());
@@ -72,13 +73,16 @@ impl CommandResult {
     }
 
     fn next_piece(&mut self) -> Option<Vec<u8>> {
+        let reply = std::mem::take(&mut self.reply);
+        let mut tokens = Tokens(&reply);
         while self.piece.len() < PIECE_BYTES && !self.open.is_empty() {
             match self.advance() {
                 Some(Shape::Pairs) => self.begin(Shape::List, 2),
-                Some(_) => self.element(),
+                Some(_) => self.element(&mut tokens),
                 None => {}
             }
         }
+        self.reply = reply.slice_ref(tokens.0);
         (!self.piece.is_empty()).then(|| std::mem::take(&mut self.piece))
     }
 
@@ -98,16 +102,20 @@ impl CommandResult {
         Some(shape)
     }
 
-    fn element(&mut self) {
-        match self.tokens.next().unwrap_or(Token::Null) {
-            Token::Null => self.write(Value::Null),
+    fn element(&mut self, tokens: &mut Tokens<'_>) {
+        match tokens.next().unwrap_or(Token::Null) {
+            Token::Null | Token::Absent => self.write(Value::Null),
+            Token::Boolean(value) => self.write(i64::from(value).into()),
             Token::Integer(number) => self.write(number.into()),
             Token::Double(number) if number.is_finite() => self.write(number.into()),
             Token::Double(number) => self.write(number.to_string().into()),
-            Token::String(bytes) | Token::Status(bytes) => self.string(&bytes),
-            Token::Error(text) => self.write(json!({ ERROR_FIELD: String::from_utf8_lossy(&text) })),
-            Token::Array(length) => self.begin(Shape::List, length),
-            Token::Map(pairs) if is_object(self.tokens.clone(), pairs) => self.begin(Shape::Object, pairs),
+            Token::String(text)
+            | Token::Status(text)
+            | Token::BigNumber(text)
+            | Token::Verbatim { text, .. } => self.string(text),
+            Token::Error(text) => self.write(json!({ ERROR_FIELD: String::from_utf8_lossy(text) })),
+            Token::Array(length) | Token::Set(length) => self.begin(Shape::List, length),
+            Token::Map(pairs) if is_object(tokens.clone(), pairs) => self.begin(Shape::Object, pairs),
             Token::Map(pairs) => self.begin(Shape::Pairs, pairs),
         }
     }
@@ -145,11 +153,19 @@ impl CommandResult {
 }
 
 /// Whether the keys of a map are text, and no client can take the map for bytes or an error.
-fn is_object(mut tokens: Tokens, pairs: usize) -> bool {
+fn is_object(mut tokens: Tokens<'_>, pairs: usize) -> bool {
     (0..pairs).all(|_| {
-        let Some(Token::String(key) | Token::Status(key)) = tokens.next() else { return false };
-        tokens.skip_reply();
-        str::from_utf8(&key).is_ok_and(|key| pairs > 1 || ![BYTES_FIELD, ERROR_FIELD].contains(&key))
+        let Some(
+            Token::String(key)
+            | Token::Status(key)
+            | Token::BigNumber(key)
+            | Token::Verbatim { text: key, .. },
+        ) = tokens.next()
+        else {
+            return false;
+        };
+        tokens.reply();
+        str::from_utf8(key).is_ok_and(|key| pairs > 1 || ![BYTES_FIELD, ERROR_FIELD].contains(&key))
     })
 }
 

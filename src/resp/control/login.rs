@@ -18,7 +18,8 @@ const NO_PASSWORD: Failure = Failure::of(
      is correct?",
 );
 
-const HELLO_FIRST: Failure = Failure::of(
+const HELLO_FIRST: Failure = Failure::coded(
+    Code::Unauthenticated,
     "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> \
      option can be used to authenticate the client and select the RESP protocol version at the same time",
 );
@@ -54,7 +55,10 @@ pub(crate) fn admit(session: &Session, call: &Call<'_>) -> Result<(), Failure> {
         Err(Error::Forbidden) => {
             let user = kv.name_of(&principal).unwrap_or_default();
             let name = spec.name;
-            Err(Failure::new(format!("NOPERM User {user} has no permissions to run the '{name}' command")))
+            Err(Failure::with_code(
+                Code::Forbidden,
+                format!("NOPERM User {user} has no permissions to run the '{name}' command"),
+            ))
         }
         judged => judged.map_err(Failure::from),
     }
@@ -63,9 +67,10 @@ pub(crate) fn admit(session: &Session, call: &Call<'_>) -> Result<(), Failure> {
 /// Logs a client in. `user` is `None` if the client has sent only a password.
 async fn log_in(session: &mut Session, user: Option<&[u8]>, password: &[u8]) -> Result<(), Failure> {
     let result = authenticate(session, user, password).await;
-    let code = result.as_ref().err().map(|failure| Code::from_reply(failure.word()));
+    let code = result.as_ref().err().map(|failure| failure.code);
     // Some clients ignore the reply to AUTH, and would keep a connection that is not logged in.
-    if session.login.is_none() && matches!(code, Some(Code::Unavailable | Code::NoLeader)) {
+    if session.login.is_none() && matches!(code, Some(Code::Unavailable | Code::NoLeader | Code::Overloaded))
+    {
         session.is_closing = true;
     }
     result

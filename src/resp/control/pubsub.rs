@@ -8,6 +8,7 @@ use super::keyspace::STEPS_A_TURN;
 use crate::commands::{Failure, Output, Request, Spec, check_channel, glob};
 use crate::model::{HashSlot, Scope};
 use crate::resp::session::Session;
+use crate::service::Code;
 
 /// Maximum subscriptions of a connection to channels, and to patterns. Every message is matched against all patterns.
 const MAX_CHANNELS: usize = 100_000;
@@ -31,7 +32,7 @@ pub(super) async fn subscribe(
     kv.require_types("pub/sub").await?;
     request.words(1).try_for_each(check_channel)?;
     if !is_allowed {
-        return Err(Failure::of("NOPERM No permissions to access a channel"));
+        return Err(Failure::coded(Code::Forbidden, "NOPERM No permissions to access a channel"));
     }
     // As in Redis. The subscription outlasts a move of its hash slot, because every node follows all shards.
     if scope == Scope::Shard && session.is_on_cluster_port() {

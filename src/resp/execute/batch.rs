@@ -141,7 +141,7 @@ impl<'a> Batch<'a> {
                     Ok(replies) => {
                         let done = replies.len();
                         count(session, &calls, &replies, begun);
-                        output.encoded(replies.bytes);
+                        replies.write(output);
                         return if done < calls.len() {
                             Rest::Later(calls.split_off(done), done)
                         } else {
@@ -164,7 +164,7 @@ impl<'a> Batch<'a> {
             }
             Err(error) => {
                 let failure = Failure::from(error);
-                calls.iter().for_each(|_| output.error(failure.text()));
+                calls.iter().for_each(|_| output.fail(&failure));
                 // All commands end as the first one does.
                 vec![first; calls.len()]
             }

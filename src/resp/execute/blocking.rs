@@ -110,7 +110,7 @@ async fn attempt(
     has_waited: bool,
 ) -> Result<Option<Replies>, Error> {
     match evaluate::pipeline(session, &[call], output.protocol).await {
-        Ok(replies) if matches!(&replies.bytes[..], b"_\r\n" | b"$-1\r\n" | b"*-1\r\n") => waiter.park(),
+        Ok(replies) if replies.is_null() => waiter.park(),
         Err(Error::NoLeader | Error::Overloaded | Error::Misrouted) if has_waited => {}
         other => return other.map(Some),
     }

@@ -183,7 +183,7 @@ fn refuse(session: &mut Session, request: &Request<'_>, failure: &Failure, outpu
     let failure = aborted.as_ref().unwrap_or(failure);
     session.shared.figures.refused(named(name), failure);
     match session.replies {
-        Replies::On => output.error(failure.text()),
+        Replies::On => output.fail(failure),
         Replies::SkipNext => session.replies = Replies::On,
         _ => {}
     }
@@ -192,7 +192,7 @@ fn refuse(session: &mut Session, request: &Request<'_>, failure: &Failure, outpu
 /// Ends a command that has run since `begun` with an error.
 fn fail(session: &Session, spec: &'static Spec, (failure, begun): (&Failure, Instant), output: &mut Output) {
     session.shared.figures.called(&[(spec, Some(failure.word()))], begun);
-    output.error(failure.text());
+    output.fail(failure);
 }
 
 /// How long a command has to wait (CLIENT PAUSE).
@@ -218,7 +218,7 @@ async fn single(session: &mut Session, call: Call<'_>, output: &mut Output, outl
             queue.is_broken = true;
         }
         session.shared.figures.refused(Some(spec), &failure);
-        reply.error(failure.text());
+        reply.fail(&failure);
     } else if session.queue.is_some() && !transaction::is_immediate(spec) {
         transaction::enqueue(session, spec, &request, &mut reply);
     } else {
@@ -262,7 +262,7 @@ async fn carry_out(
         match replies {
             Some(replies) => {
                 batch::count(session, &[call], &replies, begun);
-                output.encoded(replies.bytes);
+                replies.write(output);
             }
             None => {
                 session.shared.figures.called(&[(spec, None)], begun);

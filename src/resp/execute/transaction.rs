@@ -10,7 +10,6 @@ use super::batch::{count, new_plan};
 use super::evaluate::{self, traced};
 use crate::commands::{
     Call, Control, Failure, Output, Plan, Protocol, Replies, Request, Results, Shape, Spec, Status, Terms,
-    error_code,
 };
 use crate::model::limits::{MAX_MULTI_COMMANDS, MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS};
 use crate::model::{
@@ -19,7 +18,7 @@ use crate::model::{
 use crate::resp::control;
 use crate::resp::session::{Queue, Session, note};
 use crate::resp::wire::WORD_BYTES;
-use crate::service::{Consistency, Error};
+use crate::service::{Code, Consistency, Error};
 
 /// Most memory of the commands that wait for EXEC: the largest transaction with the most commands, of a few words each.
 const MAX_QUEUED_BYTES: usize = 4 * MAX_TRANSACTION_BYTES;
@@ -174,22 +173,22 @@ pub(super) async fn commit(session: &mut Session, output: &mut Output) -> Result
                 return Ok(());
             }
             Ok(replies) if replies.status != Status::Aborted => replies,
-            Ok(replies) if error_code(&replies.bytes) != Some(Failure::OUT_OF_MEMORY.word()) => {
-                let text = String::from_utf8_lossy(replies.bytes.get(1..).unwrap_or_default());
-                return Err(Failure::new(text.trim_end().to_owned()));
-            }
-            // Nothing took effect, and clients know this reply.
-            Ok(_) | Err(Error::OutOfMemory) => return Err(abort(session, &Failure::OUT_OF_MEMORY)),
-            Err(error) => return Err(error.into()),
+            Ok(replies) => return Err(rejection(session, replies.failure().unwrap_or(Failure::INTERNAL))),
+            Err(error) => return Err(rejection(session, error.into())),
         };
     count(session, &on_keys, &replies, begun);
     output.array(calls.len());
     if on_keys.len() == calls.len() {
-        output.encoded(replies.bytes);
+        replies.write(output);
     } else {
         Box::pin(interleave(session, &calls, &replies, output)).await;
     }
     Ok(())
+}
+
+/// The reply to an EXEC that has failed. For a full store, clients know the reply of an aborted transaction.
+fn rejection(session: &mut Session, failure: Failure) -> Failure {
+    if failure.code == Code::OutOfMemory { abort(session, &Failure::OUT_OF_MEMORY) } else { failure }
 }
 
 /// Runs the commands that are not on keys, and writes their replies among those of the others.
@@ -205,7 +204,7 @@ async fn interleave(session: &mut Session, calls: &[Call<'_>], replies: &Replies
         control_bytes += output.len().saturating_sub(before);
         session.shared.figures.called(&[(call.spec, done.as_ref().err().map(Failure::word))], begun);
         if let Err(failure) = done {
-            output.error(failure.text());
+            output.fail(&failure);
         }
     }
 }
@@ -255,11 +254,11 @@ async fn carry_out(
     for shape in shapes {
         match shape {
             Ok(shape) => shape.render(&mut results, &mut output),
-            Err(failure) => output.error(failure.text()),
+            Err(failure) => output.fail(&failure),
         }
         ends.push(output.end() as u32);
     }
-    Ok(Replies { bytes: output.into_bytes(), ends, ..Replies::default() })
+    Ok(Replies::new(output, ends))
 }
 
 /// Runs a plan if the watched keys have not changed.

@@ -5,12 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use bytes::Bytes;
 use futures_util::future::join_all;
 use tokio::time::Instant;
 
 use super::route::{Route, is_one_slot};
-use crate::commands::{Batch, Call, Failure, Output, Replies, Spread, Terms};
+use crate::commands::{Batch, Call, Replies, Spread, Terms};
 use crate::model::limits::MAX_ROUND_BYTES;
 use crate::model::{HashSlot, Shard, ShardId};
 
@@ -35,9 +34,10 @@ struct Scatter<'a, 'c> {
     calls: &'a [Call<'c>],
     /// The hash slot of each command.
     slots: Vec<HashSlot>,
-    /// The reply to each command that has run.
-    replies: Vec<Option<Bytes>>,
-    total: Replies,
+    /// The results of the shards so far.
+    results: Vec<Replies>,
+    /// For each command that has run: the index of its result, and the number of its reply there.
+    replies: Vec<Option<(usize, usize)>>,
 }
 
 impl Kv {
@@ -67,12 +67,11 @@ impl Kv {
                     |call: &&Call<'_>| (call.spec.spread == Spread::Channel) == (spread == Spread::Channel);
                 let slots: Vec<_> = calls.iter().take_while(is_alike).map_while(slot_of).collect();
                 let (calls, replies) = (&calls[..slots.len()], vec![None; slots.len()]);
-                self.scatter(route, Scatter { calls, slots, replies, total: Replies::default() }, job).await
+                self.scatter(route, Scatter { calls, slots, results: Vec::new(), replies }, job).await
             }
         };
         // The error is that of the first command. The others may have their shards.
-        replies
-            .or_else(|error| if calls.len() > 1 { Ok(Replies::only(rejection(error))) } else { Err(error) })
+        replies.or_else(|error| if calls.len() > 1 { Ok(Replies::failed(&error.into())) } else { Err(error) })
     }
 
     /// Runs commands on the shard of `slot`, or on that of the first key that they turn out to use.
@@ -131,7 +130,7 @@ impl Kv {
                 return Ok(scatter.finish());
             }
             terms.reply_bytes = terms.reply_bytes.max(MAX_GUESS_BYTES.min(2 * largest));
-            let held = scatter.replies.iter().flatten().map(Bytes::len).sum();
+            let held = scatter.results.iter().map(|result| result.bytes.len()).sum();
             let mut next = Share::grow(Part::Values, held, job.deadline).await;
             if next.is_ok() && is_misrouted {
                 next = route.retry().await;
@@ -189,36 +188,33 @@ impl Scatter<'_, '_> {
     }
 
     fn record(&mut self, places: &[usize], result: Result<Replies, Error>) {
-        match result {
-            Ok(replies) => {
-                for (at, reply) in places.iter().zip(replies.iter()) {
-                    self.replies[*at] = Some(replies.bytes.slice_ref(reply));
-                }
-                self.total.counts += replies.counts;
-                self.total.saw_change |= replies.saw_change;
-            }
-            Err(error) => {
-                let reply = rejection(error);
-                places.iter().for_each(|at| _ = self.replies[*at].get_or_insert_with(|| reply.clone()));
-            }
-        }
+        let (index, is_error) = (self.results.len(), result.is_err());
+        let result = result.unwrap_or_else(|error| Replies::failed(&error.into()));
+        // All commands share the one reply of an error.
+        let numbers = (0..).map(|n| if is_error { 0 } else { n }).take_while(|n| *n < result.len());
+        places.iter().zip(numbers).for_each(|(at, n)| _ = self.replies[*at].get_or_insert((index, n)));
+        self.results.push(result);
     }
 
     /// The replies up to the first command that has none.
     fn finish(self) -> Replies {
-        let (mut bytes, mut ends) = (Vec::new(), Vec::with_capacity(self.replies.len()));
-        for reply in self.replies.iter().map_while(Option::as_ref) {
-            bytes.extend_from_slice(reply);
-            ends.push(bytes.len() as u32);
+        let (mut bytes, mut total) = (Vec::new(), Replies::default());
+        total.ends.reserve(self.replies.len());
+        for (index, n) in self.replies.iter().map_while(|reply| *reply) {
+            let result = &self.results[index];
+            total
+                .failures
+                .extend(result.failures_in(result.range(n)).map(|(at, code)| (bytes.len() + at, code)));
+            bytes.extend_from_slice(&result.bytes[result.range(n)]);
+            total.ends.push(bytes.len() as u32);
         }
-        Replies { bytes: bytes.into(), ends, ..self.total }
+        for result in &self.results {
+            total.counts += result.counts;
+            total.saw_change |= result.saw_change;
+            total.has_written |= result.has_written;
+        }
+        Replies { bytes: bytes.into(), ..total }
     }
-}
-
-fn rejection(error: Error) -> Bytes {
-    let mut output = Output::default();
-    output.error(Failure::from(error).text());
-    output.into_bytes()
 }
 
 /// The hash slot of a command that has exactly one.

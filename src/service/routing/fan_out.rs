@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 
 use super::commands::Job;
 use super::route::Route;
-use crate::commands::{Call, Counts, Output, Replies, Requests, Spread, Terms, integer};
+use crate::commands::{Call, Counts, Output, Replies, Requests, Spread, Terms, Token, Tokens};
 use crate::model::{Access, Database, HashSlot, Phase, Principal, Shard};
 use crate::raft::Consistency;
 use crate::service::command::{call, check};
@@ -27,15 +27,25 @@ impl Kv {
             _ => self.on_shards(&route, call, job).await?,
         };
         let mut output = Output::default();
-        match all.iter().find(|replies| replies.bytes.starts_with(b"-")).or(all.first()) {
-            Some(first) if first.bytes.starts_with(b"*") => {
-                // SCRIPT EXISTS: `0` sorts before `1`, so a script counts only if every shard has it.
-                let least = |at| all.iter().filter_map(|replies| replies.bytes.get(at).copied()).min();
-                output.encoded((0..first.bytes.len()).filter_map(least).collect());
+        if let Some(failure) = all.iter().find_map(Replies::failure) {
+            output.fail(&failure);
+            return Ok(joined(output, &all));
+        }
+        let mut readers: Vec<_> = all.iter().map(|replies| Tokens(&replies.bytes)).collect();
+        match readers.iter_mut().filter_map(Tokens::next).last() {
+            // SCRIPT EXISTS: a script counts only if every shard has it.
+            Some(Token::Array(length)) => {
+                output.array(length);
+                for _ in 0..length {
+                    let tokens = readers.iter_mut().map(Tokens::next);
+                    output.integer(
+                        (tokens.filter(|token| *token != Some(Token::Integer(1))).count() == 0).into(),
+                    );
+                }
             }
-            Some(first) if !first.bytes.starts_with(b":") => output.encoded(first.bytes.clone()),
             None if call.spec.writes() => output.simple("OK"),
-            _ => output.integer(sum(&all)),
+            None | Some(Token::Integer(_)) => output.integer(sum(&all)),
+            Some(_) => output.encoded(all[0].bytes.clone()),
         }
         Ok(joined(output, &all))
     }
@@ -137,14 +147,14 @@ impl Kv {
             for (result, (_, places)) in join_all(run).await.into_iter().zip(groups.values()) {
                 match result {
                     Ok(replies) if replies.ends.is_empty() => left.extend(places),
-                    Ok(replies) if replies.bytes.starts_with(b"-") && !is_write => return Ok(replies),
+                    Ok(replies) if !is_write && replies.failure().is_some() => return Ok(replies),
                     Ok(replies) => {
                         places
                             .iter()
                             .zip(elements(&replies.bytes))
                             .for_each(|(at, value)| values[at - 1] = value);
                         failed = check(&replies).err().or(failed);
-                        all.extend(Some(replies).filter(|replies| !replies.bytes.starts_with(b"-")));
+                        all.extend(Some(replies).filter(|replies| replies.failure().is_none()));
                     }
                     Err(error) => {
                         failed =
@@ -200,7 +210,10 @@ fn failure(error: Error, is_partly_applied: bool) -> Error {
 
 /// The sum of the first replies that are integers.
 fn sum(all: &[Replies]) -> i64 {
-    let number = |replies: &Replies| integer(replies.iter().next()?.strip_prefix(b":")?.trim_ascii_end());
+    let number = |replies: &Replies| match Tokens(&replies.bytes).next()? {
+        Token::Integer(number) => Some(number),
+        _ => None,
+    };
     all.iter().filter_map(number).sum()
 }
 
@@ -209,16 +222,15 @@ fn joined(output: Output, all: &[Replies]) -> Replies {
     all.iter().for_each(|replies| counts += replies.counts);
     let (counts, saw_change) =
         (Counts { clears: counts.clears.min(1), ..counts }, all.iter().any(|one| one.saw_change));
-    Replies { counts, saw_change, ..Replies::only(output.pieces().collect::<Vec<_>>().concat().into()) }
+    let bytes = Bytes::from(output.pieces().collect::<Vec<_>>().concat());
+    let (ends, failures) = (vec![bytes.len() as u32], output.failures().to_vec());
+    let has_written = all.iter().any(|one| one.has_written);
+    Replies { bytes, ends, failures, has_written, counts, saw_change, ..Replies::default() }
 }
 
-/// The encoded elements of an array of strings and nulls. Any other reply has none.
+/// The encoded elements of an array. Any other reply has none.
 fn elements(reply: &Bytes) -> impl Iterator<Item = Bytes> {
-    let line = |bytes: &[u8]| Some(bytes.iter().position(|byte| *byte == b'\n')? + 1);
-    let mut rest = reply.slice(line(reply).filter(|_| reply.starts_with(b"*")).unwrap_or(reply.len())..);
-    std::iter::from_fn(move || {
-        let head = line(&rest)?;
-        let length = integer(rest[1..head].trim_ascii_end()).and_then(|length| usize::try_from(length).ok());
-        Some(rest.split_to(rest.len().min(head + length.map_or(0, |length| length + 2))))
-    })
+    let mut tokens = Tokens(reply);
+    let length = if let Some(Token::Array(length)) = tokens.next() { length } else { 0 };
+    (0..length).map_while(move |_| Some(reply.slice_ref(tokens.reply()?)))
 }

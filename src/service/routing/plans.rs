@@ -70,7 +70,7 @@ impl Kv {
             output.end() as u32
         });
         let ends = ends.collect();
-        Ok(Some(Replies { ends, bytes: output.into_bytes(), counts, ..Replies::default() }))
+        Ok(Some(Replies { counts, ..Replies::new(output, ends) }))
     }
 
     /// `None` if the values are large. The store shares those, so they have taken no memory yet.

@@ -168,7 +168,7 @@ impl Content {
 
 /// The part of each caller, by the numbers of their commands. The first caller gets the counts of all.
 fn divide(result: Result<Replies, Error>, commands: impl Iterator<Item = usize>) -> Vec<Part> {
-    let mut replies = match result {
+    let replies = match result {
         Ok(replies) => replies,
         // The cause may lie in the commands of one caller.
         Err(
@@ -181,13 +181,15 @@ fn divide(result: Result<Replies, Error>, commands: impl Iterator<Item = usize>)
         Err(error) => return commands.map(|_| Some(Err(error.clone()))).collect(),
     };
     let (mut left, mut start) = (replies.ends.as_slice(), 0);
+    let mut counts = replies.counts;
     let part = |commands: usize| {
         let own = left.split_off(..commands.min(left.len()))?;
         let from = std::mem::replace(&mut start, *own.last()?);
         Some(Ok(Replies {
             bytes: replies.bytes.slice(from as usize..start as usize),
             ends: own.iter().map(|end| end - from).collect(),
-            counts: std::mem::take(&mut replies.counts),
+            failures: replies.failures_in(from as usize..start as usize).collect(),
+            counts: std::mem::take(&mut counts),
             ..Replies::default()
         }))
     };

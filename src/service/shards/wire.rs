@@ -1,8 +1,8 @@
 //! Errors and consistencies in the messages between shards.
 
+use crate::model::code::Code;
 use crate::raft::Consistency;
 use crate::raft::message::ErrorReply;
-use crate::service::code::Code;
 use crate::service::error::Error;
 use crate::service::request::Consistencies;
 
@@ -32,20 +32,8 @@ pub(in crate::service) fn encode_error(error: &Error) -> ErrorReply {
 pub(super) fn decode_error(ErrorReply { code, text }: ErrorReply) -> Error {
     match Code::ALL.into_iter().find(|known| known.name() == code) {
         None if code == MISROUTED => Error::Misrouted,
-        Some(Code::InvalidArgument | Code::KeyTooLarge) => Error::InvalidArgument(text),
-        Some(Code::Conflict) => Error::Conflict(text.into()),
-        Some(Code::Unavailable) => Error::Unreachable(text),
-        Some(Code::Unauthenticated) => Error::Unauthenticated,
-        Some(Code::Forbidden) => Error::Forbidden,
-        Some(Code::OutOfMemory) => Error::OutOfMemory,
-        Some(Code::OutOfDisk) => Error::OutOfDisk,
-        Some(Code::NoLeader) => Error::NoLeader,
-        Some(Code::Overloaded) => Error::Overloaded,
-        Some(Code::Compacted) => Error::Compacted,
-        Some(Code::WrongType) => Error::WrongType,
-        Some(Code::CrossSlot) => Error::CrossSlot,
-        Some(Code::Internal) => Error::Internal,
-        _ => Error::UnknownOutcome,
+        None => Error::UnknownOutcome,
+        Some(code) => Error::of(code, text),
     }
 }
 

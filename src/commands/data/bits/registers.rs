@@ -15,6 +15,7 @@
 //! ```
 
 use crate::commands::protocol::Failure;
+use crate::model::code::Code;
 
 pub(super) const INDEX_BITS: u32 = 14;
 pub(super) const REGISTERS: usize = 1 << INDEX_BITS;
@@ -65,7 +66,9 @@ impl<'a> Sketch<'a> {
             {
                 Ok(Sketch { header, body })
             }
-            _ => Err(Failure::of("WRONGTYPE Key is not a valid HyperLogLog string value.")),
+            _ => {
+                Err(Failure::coded(Code::WrongType, "WRONGTYPE Key is not a valid HyperLogLog string value."))
+            }
         }
     }
 

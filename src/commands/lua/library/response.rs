@@ -1,63 +1,57 @@
 //! Turns the encoded reply of a command into the value that `redis.call` returns.
 
-use std::str::FromStr;
-
 use mlua::{IntoLua, Value};
 
 use crate::commands::lua::call::Call;
 use crate::commands::lua::context::{MAX_DEPTH, VALUE_STEPS};
 use crate::commands::lua::fault::{Fallible, Fault, error_table};
 use crate::commands::lua::host::Stop;
+use crate::commands::protocol::{Token, Tokens};
 
 /// Reads one reply. A malformed one is a defect of the host, and stops the script.
 pub(super) fn read(call: &Call<'_>, reply: &[u8]) -> Fallible<Value> {
-    Reader { call, rest: reply }.value(0)
+    Reader { call, tokens: Tokens(reply) }.value(0)
 }
 
 struct Reader<'a> {
     call: &'a Call<'a>,
-    rest: &'a [u8],
+    tokens: Tokens<'a>,
 }
 
-impl<'a> Reader<'a> {
+impl Reader<'_> {
     fn value(&mut self, depth: usize) -> Fallible<Value> {
         self.call.spend(VALUE_STEPS)?;
-        let end = self.rest.iter().position(|&byte| byte == b'\r').ok_or_else(malformed)?;
-        let (&kind, line) = self.take(end)?.split_first().ok_or_else(malformed)?;
-        match kind {
-            b'$' | b'*' if line == b"-1" => Ok(Value::Boolean(false)),
-            b'$' => self.call.string(self.take(parse(line)?)?),
-            b':' => Ok(Value::Number(parse::<i64>(line)? as f64)),
-            b'+' => self.tagged("ok", self.call.string(line)?),
-            b'-' => {
-                let table = error_table(self.call.lua, line)?;
+        match self.tokens.next().ok_or_else(malformed)? {
+            Token::Null => Ok(Value::Nil),
+            Token::Absent => Ok(Value::Boolean(false)),
+            Token::Boolean(value) => Ok(Value::Boolean(value)),
+            Token::Integer(number) => Ok(Value::Number(number as f64)),
+            Token::Double(number) => self.tagged("double", number),
+            Token::BigNumber(digits) => self.tagged("big_number", self.call.string(digits)?),
+            Token::String(bytes) => self.call.string(bytes),
+            Token::Status(word) => self.tagged("ok", self.call.string(word)?),
+            Token::Error(text) => {
+                let table = error_table(self.call.lua, text)?;
                 table.raw_set("ignore_error_stats_update", true)?;
                 Ok(Value::Table(table))
             }
-            b'_' => Ok(Value::Nil),
-            b'#' => Ok(Value::Boolean(line == b"t")),
-            b',' => self.tagged("double", parse::<f64>(line)?),
-            b'(' => self.tagged("big_number", self.call.string(line)?),
-            b'=' => {
-                let (format, text) = self.take(parse(line)?)?.split_at_checked(4).ok_or_else(malformed)?;
+            Token::Verbatim { format, text } => {
                 let table = self.call.lua.create_table()?;
                 table.raw_set("string", self.call.string(text)?)?;
-                table.raw_set("format", self.call.string(&format[..3])?)?;
+                table.raw_set("format", self.call.string(format)?)?;
                 self.tagged("verbatim_string", table)
             }
-            b'*' if depth < MAX_DEPTH => self.array(parse(line)?, depth + 1),
-            b'%' | b'~' if depth < MAX_DEPTH => {
+            _ if depth >= MAX_DEPTH => Err(malformed()),
+            Token::Array(length) => self.array(length, depth + 1),
+            token @ (Token::Map(length) | Token::Set(length)) => {
+                let is_map = matches!(token, Token::Map(_));
                 let table = self.call.lua.create_table()?;
-                for _ in 0..parse::<usize>(line)? {
+                for _ in 0..length {
                     let key = self.value(depth + 1)?;
-                    table.raw_set(
-                        key,
-                        if kind == b'%' { self.value(depth + 1)? } else { Value::Boolean(true) },
-                    )?;
+                    table.raw_set(key, if is_map { self.value(depth + 1)? } else { Value::Boolean(true) })?;
                 }
-                self.tagged(if kind == b'%' { "map" } else { "set" }, table)
+                self.tagged(if is_map { "map" } else { "set" }, table)
             }
-            _ => Err(malformed()),
         }
     }
 
@@ -73,17 +67,6 @@ impl<'a> Reader<'a> {
     fn tagged(&self, tag: &str, value: impl IntoLua) -> Fallible<Value> {
         Ok(Value::Table(self.call.lua.create_table_from([(tag, value)])?))
     }
-
-    /// Takes bytes and the line break after them.
-    fn take(&mut self, length: usize) -> Fallible<&'a [u8]> {
-        let (bytes, rest) = self.rest.split_at_checked(length).ok_or_else(malformed)?;
-        self.rest = rest.strip_prefix(b"\r\n").ok_or_else(malformed)?;
-        Ok(bytes)
-    }
-}
-
-fn parse<T: FromStr>(text: &[u8]) -> Fallible<T> {
-    str::from_utf8(text).ok().and_then(|text| text.parse().ok()).ok_or_else(malformed)
 }
 
 fn malformed() -> Fault {

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 
 use crate::commands::{Batch, Counts, Protocol, Replies, Requests, Status, Terms};
+use crate::model::code::Code;
 use crate::model::{Check, Condition, Database, HashSlot, Mode, Transaction};
 
 /// A [`Batch`]. Its principal, its mode and its watched keys travel as a transaction without commands.
@@ -109,12 +110,24 @@ pub(crate) struct RepliesMessage {
     /// A hash slot, or a higher number for all of them.
     #[prost(uint32, optional, tag = "6")]
     misrouted: Option<u32>,
+    /// The start of each failure, and the index of its code in [`Code::ALL`]. Version 0.1 sends neither.
+    #[prost(uint32, repeated, tag = "7")]
+    failure_starts: Vec<u32>,
+    #[prost(uint32, repeated, tag = "8")]
+    failure_codes: Vec<u32>,
+    /// Set if it has written and no count shows it, which is so for messages.
+    #[prost(bool, tag = "9")]
+    has_published: bool,
 }
 
 impl RepliesMessage {
     pub(super) fn encode(replies: &Replies) -> RepliesMessage {
         let Counts { hits, misses, sets, deletes, expires, increments, clears } = replies.counts;
+        let index = |code: &Code| Code::ALL.iter().take_while(|known| *known != code).count() as u32;
         RepliesMessage {
+            failure_starts: replies.failures.iter().map(|(at, _)| *at as u32).collect(),
+            failure_codes: replies.failures.iter().map(|(_, code)| index(code)).collect(),
+            has_published: replies.has_written && sets + deletes + expires + increments + clears == 0,
             status: replies.status as u32,
             lengths: replies.iter().map(|reply| reply.len() as u32).collect(),
             wanted_bytes: replies.wanted_bytes as u64,
@@ -126,7 +139,10 @@ impl RepliesMessage {
 
     pub(super) fn decode(self, bytes: Bytes) -> Option<Replies> {
         let [hits, misses, sets, deletes, expires, increments, clears] = *self.counts.first_chunk()?;
+        let failure = |(at, code): (&u32, &u32)| Some((*at as usize, *Code::ALL.get(*code as usize)?));
         Some(Replies {
+            failures: self.failure_starts.iter().zip(&self.failure_codes).filter_map(failure).collect(),
+            has_written: self.has_published || [sets, deletes, expires, increments, clears] != [0; 5],
             status: *Status::ALL.get(self.status as usize)?,
             ends: running_sums(&self.lengths, bytes.len())?,
             bytes,

@@ -128,6 +128,22 @@ impl Code {
         }
     }
 
+    /// The code of an error reply that begins with `word`, where only its text is known.
+    pub(crate) fn from_reply(word: &[u8]) -> Code {
+        match word {
+            b"OOM" => Code::OutOfMemory,
+            b"TRYAGAIN" | b"CLUSTERDOWN" => Code::NoLeader,
+            b"LOADING" => Code::Unavailable,
+            b"MISCONF" => Code::OutOfDisk,
+            b"UNKNOWN" => Code::UnknownOutcome,
+            b"NOAUTH" | b"WRONGPASS" => Code::Unauthenticated,
+            b"NOPERM" => Code::Forbidden,
+            b"WRONGTYPE" => Code::WrongType,
+            b"CROSSSLOT" => Code::CrossSlot,
+            _ => Code::InvalidArgument,
+        }
+    }
+
     /// A one-line explanation, for titles and tables.
     pub fn summary(self) -> &'static str {
         match self {
@@ -168,22 +184,10 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::service::error::{Applied, Error};
 
     #[test]
     fn codes_have_distinct_names() {
         let names: BTreeSet<_> = Code::ALL.into_iter().map(Code::name).collect();
         assert_eq!(names.len(), Code::ALL.len());
-    }
-
-    #[test]
-    fn only_an_unknown_outcome_and_a_defect_may_have_been_applied() {
-        assert_eq!(Error::UnknownOutcome.applied(), Applied::Unknown);
-        assert_eq!(Error::Internal.applied(), Applied::Unknown);
-        for error in
-            [Error::NoLeader, Error::Overloaded, Error::OutOfDisk, Error::OutOfMemory, Error::NotFound(None)]
-        {
-            assert_eq!(error.applied(), Applied::No, "{error}");
-        }
     }
 }
