@@ -15,7 +15,7 @@ use super::check::admin_password;
 use super::reload::{Reread, end_of_maintenance, follow_hang_ups};
 use crate::clock::SystemClock;
 use crate::config::{
-    Config, FirstAdmin, Loaded, fit_open_files, memory_limit_bytes, raise_open_files, usage,
+    Config, Extras, FirstAdmin, Loaded, fit_open_files, memory_limit_bytes, raise_open_files, usage,
 };
 use crate::disk::{Disk, Real, SocketName, listen_at};
 use crate::grpc::{self, Grpc};
@@ -143,8 +143,9 @@ async fn run((loaded, reread): (Loaded, Reread), config: Config, raft: Handle) -
     let mut signals = Signals::listen()?;
     let gate = Arc::new(Gate::new());
     let tasks = Tasks::new();
+    let extras = loaded.extras();
     tasks.spawn("hang-ups", follow_hang_ups(HangUps::listen()?, loaded, reread, tasks.stopped()));
-    let (redis, cluster_port) = listen(&config, &gate, &tasks).await?;
+    let (redis, cluster_port) = listen(&config, &extras, &gate, &tasks).await?;
     let disk: Arc<dyn Disk> = Arc::new(Real);
     let mut opening = open(&config, &raft, &disk);
     let node = tokio::select! {
@@ -278,6 +279,7 @@ async fn sample(gate: Arc<Gate>, every: Duration, stopped: impl Future<Output = 
 /// later, if the node serves such clients.
 async fn listen(
     config: &Config,
+    extras: &Extras,
     gate: &Arc<Gate>,
     tasks: &Tasks,
 ) -> Result<(Option<String>, Option<resp::ClusterPort>), Error> {
@@ -294,7 +296,7 @@ async fn listen(
     tracing::info!(address = %server.address(), version = env!("CARGO_PKG_VERSION"), "http listens");
     listen_to_probes(config, gate, tasks).await?;
     // The pages offer commands for Redis clients only if this node has the port.
-    let (redis, cluster_port) = listen_to_redis_clients(config, gate, tasks).await?.unzip();
+    let (redis, cluster_port) = listen_to_redis_clients(config, extras, gate, tasks).await?.unzip();
     let bound = redis.as_ref().map(|redis| redis.address.to_string());
     let server = server.with_pages(ui::Pages::endpoint(Arc::clone(gate), redis));
     let http::Config { default_consistency, body_timeout, max_connections, .. } = config.http;
@@ -324,6 +326,7 @@ fn certify(
 /// Returns the listener's address for the pages, and the cluster port; `None` if there is no listener.
 async fn listen_to_redis_clients(
     config: &Config,
+    extras: &Extras,
     gate: &Arc<Gate>,
     tasks: &Tasks,
 ) -> Result<Option<(ui::Redis, resp::ClusterPort)>, Error> {
@@ -340,7 +343,8 @@ async fn listen_to_redis_clients(
     tracing::info!(address = %resp.address(), "resp listens");
     let redis = ui::Redis { address: resp.address(), is_encrypted: config.resp.tls.is_some() };
     let (gate, stopped, patience) = (Arc::clone(gate), tasks.stopped(), config.shutdown.deadline);
-    let (plain, cluster_port) = resp.with_neighbours(Neighbours::read(&Real)).split(gate, stopped, patience);
+    let resp = resp.with_neighbours(Neighbours::read(&Real)).with_extras(extras.resp);
+    let (plain, cluster_port) = resp.split(gate, stopped, patience);
     tasks.spawn("resp", plain);
     Ok(Some((redis, cluster_port)))
 }

@@ -134,6 +134,11 @@ pub const KEYS: &[Key] = &[
         "Timeout for a Redis command while the node has no leader or quorum; keep it below the clients' read timeout",
     ),
     key(
+        "resp.close_on_unknown_outcome",
+        "false",
+        "Close the connection instead of replying `UNKNOWN`; clients that resend after a lost connection may then run a write twice",
+    ),
+    key(
         "resp.default_consistency",
         "linearizable",
         "Read consistency for Redis clients: `linearizable`, `lease` or `stale`; READONLY switches a connection to `stale`",

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use config::{Config as Layers, ConfigError, File, FileFormat, Source, Value, ValueKind};
 
 use super::error::Error;
+use super::extras::Extras;
 use super::keys::{KEYS, Key, nearest};
 use super::origin::Origin;
 use super::raw::Raw;
@@ -51,6 +52,15 @@ impl Loaded {
         let pairs = self.settings.iter().zip(&other.settings);
         pairs.filter(|(one, other)| one.value != other.value).map(|(one, _)| one.key.name).collect()
     }
+
+    /// The settings that are not in [`Loaded::config`]. They are read again from their values.
+    pub(crate) fn extras(&self) -> Extras {
+        let mut in_force = defaults();
+        for Setting { key, value, origin } in self.settings.iter().filter(|setting| !setting.key.secret) {
+            in_force.insert(key.name, (Value::from(value.as_str()), origin.clone()));
+        }
+        Extras::from_raw(&raw(&in_force).expect("`load` has read the same values"))
+    }
 }
 
 /// The name, the value and the source of a setting.
@@ -70,8 +80,7 @@ pub fn load(sources: &Sources, disk: &dyn Disk) -> Result<Loaded, Error> {
             .iter()
             .map(|(flag, key, value)| (key.clone(), Value::from(value.as_str()), Origin::Flag(flag.clone()))),
     );
-    let mut in_force: BTreeMap<&'static str, (Value, Origin)> =
-        KEYS.iter().map(|key| (key.name, (Value::from(key.default), Origin::Default))).collect();
+    let mut in_force = defaults();
     for (name, value, origin) in found {
         match KEYS.iter().find(|key| key.name == name) {
             Some(key) => in_force.insert(key.name, (value, origin)),
@@ -85,6 +94,10 @@ pub fn load(sources: &Sources, disk: &dyn Disk) -> Result<Loaded, Error> {
         Setting { key, value, origin: origin.clone() }
     };
     Ok(Loaded { config, settings: KEYS.iter().map(setting).collect() })
+}
+
+fn defaults() -> BTreeMap<&'static str, (Value, Origin)> {
+    KEYS.iter().map(|key| (key.name, (Value::from(key.default), Origin::Default))).collect()
 }
 
 /// Applies the rule for environment values.
@@ -111,20 +124,20 @@ fn without_excerpt(message: &str) -> String {
     message.lines().filter(|line| !is_excerpt(line)).collect::<Vec<_>>().join(": ")
 }
 
-fn parse(
-    in_force: &BTreeMap<&'static str, (Value, Origin)>,
-    variables: &[(OsString, OsString)],
-) -> Result<Config, Error> {
+fn raw(in_force: &BTreeMap<&'static str, (Value, Origin)>) -> Result<Raw, Error> {
     let mut layers = Layers::builder();
     for (name, (value, _)) in in_force {
         layers =
             layers.set_override(*name, value.clone()).map_err(|error| Error::Invalid(error.to_string()))?;
     }
-    let raw = layers
-        .build()
-        .and_then(Layers::try_deserialize::<Raw>)
-        .map_err(|error| bad_value(&error, in_force))?;
-    Config::from_raw(raw, variables).map_err(|invalid| match invalid.key {
+    layers.build().and_then(Layers::try_deserialize).map_err(|error| bad_value(&error, in_force))
+}
+
+fn parse(
+    in_force: &BTreeMap<&'static str, (Value, Origin)>,
+    variables: &[(OsString, OsString)],
+) -> Result<Config, Error> {
+    Config::from_raw(raw(in_force)?, variables).map_err(|invalid| match invalid.key {
         Some(key) => {
             let origin = in_force.get(key).map_or(Origin::Default, |(_, origin)| origin.clone());
             Error::BadValue { key: key.to_owned(), origin, reason: redact(&invalid.reason) }

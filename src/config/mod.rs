@@ -12,6 +12,7 @@
 //! `KVORUM_PORT=tcp://..` for a Service of that name.
 
 mod error;
+mod extras;
 mod keys;
 mod load;
 mod memory;
@@ -25,6 +26,7 @@ mod threads;
 mod usage;
 
 pub use error::Error;
+pub(crate) use extras::Extras;
 pub use keys::{KEYS, Key};
 pub use load::{Loaded, Setting, Sources, load};
 pub use memory::limit_bytes as memory_limit_bytes;

@@ -71,6 +71,8 @@ pub(super) struct Resp {
     pub(super) anonymous_handshake: bool,
     #[serde(deserialize_with = "whole")]
     pub(super) quorum_timeout_ms: u64,
+    #[serde(deserialize_with = "switch")]
+    pub(super) close_on_unknown_outcome: bool,
     pub(super) default_consistency: String,
     #[serde(deserialize_with = "whole")]
     pub(super) max_connections: u64,

@@ -140,3 +140,19 @@ fn a_node_that_restarts_alone_closes_nothing() {
         (rejections == 10).then_some(())
     });
 }
+
+/// Goal: on one shard too, a pipeline is not repeated if its later commands may still find a leader.
+#[test]
+fn the_start_of_a_longer_pipeline_is_skipped() {
+    let places = places();
+    let address = crate::harness::ports::free_port();
+    let _starting = places.try_begin(0, &[("resp.listen", &address.to_string())]);
+    eventually("it listens", || std::net::TcpStream::connect(address).ok());
+    let mut link = Link::to_address(address);
+    let words =
+        |replies: Vec<String>| -> Vec<_> { replies.iter().map(|reply| reply[..8].to_owned()).collect() };
+    assert_eq!(words(link.calls(&["INCR n"; 2])), ["-LOADING"; 2]);
+    // They take more than one read of the socket.
+    let replies = words(link.calls(&["INCR n"; 2_000]));
+    assert_eq!([&replies[0], &replies[1], &replies[1_999]], ["-SKIPPED", "-SKIPPED", "-LOADING"]);
+}

@@ -23,7 +23,8 @@ const PATIENCE: Duration = Duration::from_secs(60);
 const SESSION: [&str; 7] = ["discard", "exec", "hello", "multi", "select", "unwatch", "watch"];
 
 /// Errors that mean a fault of the node, whatever the command was.
-const FAULTS: [&str; 6] = ["ERR internal error", "CLUSTERDOWN", "LOADING", "MISCONF", "TRYAGAIN", "UNKNOWN"];
+const FAULTS: [&str; 7] =
+    ["ERR internal error", "CLUSTERDOWN", "LOADING", "MISCONF", "SKIPPED", "TRYAGAIN", "UNKNOWN"];
 
 static SERVER: LazyLock<Server> = LazyLock::new(Server::start);
 

@@ -19,7 +19,7 @@ use crate::host::Host;
 const BUFFER_BYTES: usize = 4 << 10;
 
 /// The first words of errors after which a command has certainly not run.
-const NOT_APPLIED: [&str; 5] = ["TRYAGAIN", "CLUSTERDOWN", "LOADING", "OOM", "MISCONF"];
+const NOT_APPLIED: [&str; 6] = ["TRYAGAIN", "CLUSTERDOWN", "LOADING", "SKIPPED", "OOM", "MISCONF"];
 
 /// The reply to a command on numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -83,6 +83,33 @@ impl Output {
         &self.failures
     }
 
+    /// Removes the failure at a position, and all that follows it.
+    pub(crate) fn cut(&mut self, at: usize) {
+        self.truncate(at, at);
+        self.shared.retain(|(position, _)| *position <= at);
+        self.shared_bytes = self.shared.iter().map(|(_, value)| value.len()).sum();
+    }
+
+    /// Replaces the first word of the errors at these ascending positions. All positions are void afterwards.
+    pub(crate) fn reword(&mut self, errors: &[usize], word: &[u8]) {
+        let old = std::mem::take(&mut self.buffer);
+        let mut shared = self.shared.iter_mut().peekable();
+        let mut from = 0;
+        for start in errors.iter().copied().chain([old.len()]) {
+            while let Some((at, _)) = shared.next_if(|(at, _)| *at <= start) {
+                *at = *at - from + self.buffer.len();
+            }
+            self.buffer.extend_from_slice(&old[from..start]);
+            from = start;
+            if let Some(replaced) = error_code(&old[start..]) {
+                self.buffer.push(b'-');
+                self.buffer.extend_from_slice(word);
+                from += 1 + replaced.len();
+            }
+        }
+        self.failures.clear();
+    }
+
     /// Adds encoded replies. Large ones are sent from their own memory.
     pub(crate) fn encoded(&mut self, replies: Bytes) {
         if replies.len() < SHARED_BYTES {

@@ -171,16 +171,18 @@ impl<'a> Batch<'a> {
         };
         let errors = starts.iter().map(|at| output.error_code(*at));
         let ended: Vec<_> = calls.iter().map(|call| call.spec).zip(errors).collect();
-        session.shared.figures.called(&ended, begun);
+        session.called(&ended, begun);
         Rest::None
     }
 }
 
 /// Counts the commands that have replies.
-pub(super) fn count(session: &Session, calls: &[Call<'_>], replies: &Replies, begun: Instant) {
+pub(super) fn count(session: &mut Session, calls: &[Call<'_>], replies: &Replies, begun: Instant) {
+    // A script can write, and then return any error.
+    session.pipeline.has_written |= replies.has_written;
     let errors = replies.iter().map(error_code);
     let ended: Vec<_> = calls.iter().map(|call| call.spec).zip(errors).collect();
-    session.shared.figures.called(&ended, begun);
+    session.called(&ended, begun);
 }
 
 /// The position of each command's reply.

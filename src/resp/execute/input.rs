@@ -64,6 +64,11 @@ impl Input {
         !self.ahead.is_empty()
     }
 
+    /// Whether any bytes wait, if only a part of a request.
+    pub(super) fn has_more(&self) -> bool {
+        !self.buffer.is_empty() || self.ahead.iter().any(|chunk| !chunk.is_empty())
+    }
+
     /// Moves read-ahead into the free space of the buffer.
     pub(crate) fn take_ahead(&mut self) -> io::Result<()> {
         while let Some(chunk) = self.ahead.front_mut() {

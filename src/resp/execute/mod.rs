@@ -6,6 +6,7 @@ mod evaluate;
 mod input;
 mod outlet;
 mod pipeline;
+mod retries;
 mod transaction;
 
 pub(crate) use input::Input;

@@ -8,9 +8,11 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll, ready};
 
 use futures_util::FutureExt;
-use tokio::io::{AsyncReadExt, ReadBuf};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadBuf};
+use tokio::time::timeout;
 
 use super::input::Input;
+use super::retries;
 use crate::commands::Output;
 use crate::net::{Stream, Watch};
 use crate::resp::session::Session;
@@ -34,24 +36,41 @@ pub(crate) struct Outlet<'a> {
 }
 
 impl Outlet<'_> {
-    /// Sends all replies.
-    pub(crate) async fn send(&mut self, session: &Session, output: &mut Output) -> io::Result<()> {
+    /// Sends all replies. Fails after closing the connection in place of one.
+    pub(crate) async fn send(&mut self, session: &mut Session, output: &mut Output) -> io::Result<()> {
+        let unknown = retries::unknown_outcome(session, output);
+        if let Some(at) = unknown {
+            output.cut(at);
+        }
+        if !output.failures().is_empty() {
+            Box::pin(retries::guard(session, output, self.has_more_input())).await;
+        }
+        session.pipeline.has_written &= session.pipeline.is_running || self.input.has_more();
         if !output.is_empty() {
             self.count(output)?;
             session.shared.figures.sent_bytes.fetch_add(output.len() as u64, Relaxed);
             self.write(output, !session.is_stranger()).await?;
             output.clear(KEPT_BYTES);
         }
+        if unknown.is_some() {
+            self.stream.shutdown().await?;
+            return Err(io::ErrorKind::ConnectionAborted.into());
+        }
         self.count(output)
     }
 
-    /// Sends the replies if they hold much memory.
-    pub(super) async fn send_if_full(&mut self, session: &Session, output: &mut Output) -> io::Result<()> {
-        if output.len() < MAX_OUTPUT_BYTES { self.count(output) } else { self.send(session, output).await }
+    /// Sends the replies if they hold much memory, or if no further command may run.
+    pub(super) async fn send_if_full(
+        &mut self,
+        session: &mut Session,
+        output: &mut Output,
+    ) -> io::Result<()> {
+        let may_wait = output.len() < MAX_OUTPUT_BYTES && retries::unknown_outcome(session, output).is_none();
+        if may_wait { self.count(output) } else { self.send(session, output).await }
     }
 
     /// Sends the replies, and the pushes that wait now.
-    pub(crate) async fn send_pushes(&mut self, session: &Session, output: &mut Output) -> io::Result<()> {
+    pub(crate) async fn send_pushes(&mut self, session: &mut Session, output: &mut Output) -> io::Result<()> {
         if session.tracking().is_some_and(|tracking| tracking.redirect.is_some()) {
             // An invalidation on the other connection must not overtake the reply to its read.
             self.send(session, output).await?;
@@ -66,20 +85,30 @@ impl Outlet<'_> {
     /// Returns when the client has gone. Requests that arrive meanwhile become read-ahead. Cancel safe.
     pub(super) async fn closed(&mut self) {
         while !self.input.is_far_ahead() {
-            let read = poll_fn(|context| {
-                let mut bytes = [0; KEPT_BYTES];
-                let mut bytes = ReadBuf::new(&mut bytes);
-                ready!(Pin::new(&mut *self.stream).poll_read(context, &mut bytes))?;
-                Poll::Ready(match bytes.filled() {
-                    [] => Err(io::ErrorKind::UnexpectedEof.into()),
-                    filled => self.input.push_ahead(filled),
-                })
-            });
-            if read.await.is_err() {
+            if self.read_some().await.is_err() {
                 return;
             }
         }
         std::future::pending().await
+    }
+
+    /// Whether the client has sent more than has been parsed, or does so in a moment.
+    async fn has_more_input(&mut self) -> bool {
+        self.input.has_more() || matches!(timeout(retries::LINGER, self.read_some()).await, Ok(Ok(())))
+    }
+
+    /// Adds a few bytes to the read-ahead. Fails if the client has gone. Cancel safe.
+    async fn read_some(&mut self) -> io::Result<()> {
+        poll_fn(|context| {
+            let mut bytes = [0; KEPT_BYTES];
+            let mut bytes = ReadBuf::new(&mut bytes);
+            ready!(Pin::new(&mut *self.stream).poll_read(context, &mut bytes))?;
+            Poll::Ready(match bytes.filled() {
+                [] => Err(io::ErrorKind::UnexpectedEof.into()),
+                filled => self.input.push_ahead(filled),
+            })
+        })
+        .await
     }
 
     /// Counts the replies in the budget, in place of the values that they were made from.

@@ -9,7 +9,7 @@ use tokio::time::{Duration, Instant, sleep};
 use super::batch::{self, Batch, Rest};
 use super::blocking;
 use super::outlet::Outlet;
-use super::transaction;
+use super::{retries, transaction};
 use crate::commands::{Call, Control, Failure, Output, Request, Requests, Spec, named};
 use crate::resp::control;
 use crate::resp::session::{Replies, Session, Watched};
@@ -28,6 +28,7 @@ pub(crate) async fn execute(
     let mut batch = Batch::new(session);
     batch.reserve(requests.iter().size_hint().0);
     let mut has_written = false;
+    session.pipeline.is_running = true;
     for request in requests.iter() {
         let request = request.in_database(session.database);
         let found = session.lookup.find(&request);
@@ -79,6 +80,7 @@ pub(crate) async fn execute(
         consume_budget().await;
     }
     batch.finish(session, output, outlet).await?;
+    session.pipeline.is_running = false;
     if session.listening.is_none() {
         return outlet.send(session, output).await;
     }
@@ -120,9 +122,14 @@ impl Batch<'_> {
             return Ok(());
         }
         match self.run(session, output).await {
-            Rest::None => Ok(()),
-            rest => Box::pin(in_parts(rest, session, output, outlet)).await,
+            Rest::None => {}
+            rest => Box::pin(in_parts(rest, session, output, outlet)).await?,
         }
+        // No further command runs on a connection that is to be closed.
+        if retries::unknown_outcome(session, output).is_some() {
+            Box::pin(outlet.send(session, output)).await?;
+        }
+        Ok(())
     }
 }
 
@@ -190,8 +197,13 @@ fn refuse(session: &mut Session, request: &Request<'_>, failure: &Failure, outpu
 }
 
 /// Ends a command that has run since `begun` with an error.
-fn fail(session: &Session, spec: &'static Spec, (failure, begun): (&Failure, Instant), output: &mut Output) {
-    session.shared.figures.called(&[(spec, Some(failure.word()))], begun);
+fn fail(
+    session: &mut Session,
+    spec: &'static Spec,
+    (failure, begun): (&Failure, Instant),
+    output: &mut Output,
+) {
+    session.called(&[(spec, Some(failure.word()))], begun);
     output.fail(failure);
 }
 

@@ -46,6 +46,13 @@ pub struct Config {
     pub tls: Option<TlsFiles>,
 }
 
+/// The settings that [`Config`] lacks. That type is public, so a new field would break the programs that build one.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(crate) struct Extras {
+    /// Whether a connection is closed in place of the reply UNKNOWN.
+    pub(crate) close_on_unknown_outcome: bool,
+}
+
 impl Default for Config {
     fn default() -> Config {
         let listen = SocketAddr::from((Ipv4Addr::LOCALHOST, 6379));

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::cluster_port::ClusterPort;
-use super::config::Config;
+use super::config::{Config, Extras};
 use super::failover;
 use super::protocol::Resp;
 use crate::net::{self, Neighbours, Port, Protocol, ServerTls, Stopping, Stream, Watch};
@@ -19,6 +19,7 @@ pub struct Server {
     port: Port,
     tls: Option<Arc<ServerTls>>,
     config: Config,
+    extras: Extras,
     usage: ReadUsage,
     neighbours: Neighbours,
 }
@@ -35,6 +36,7 @@ impl Server {
             port: Port::bind(address, tls.clone())?,
             tls,
             config,
+            extras: Extras::default(),
             usage,
             neighbours: Neighbours::default(),
         })
@@ -43,6 +45,10 @@ impl Server {
     /// Sets the clients that are never sent to an advertised loopback address.
     pub(crate) fn with_neighbours(self, neighbours: Neighbours) -> Server {
         Server { neighbours, ..self }
+    }
+
+    pub(crate) fn with_extras(self, extras: Extras) -> Server {
+        Server { extras, ..self }
     }
 
     /// The address with the real port, also if the configuration has port 0.
@@ -62,9 +68,9 @@ impl Server {
         stop: impl Future<Output = ()>,
         patience: Duration,
     ) -> (impl Future<Output = ()>, ClusterPort) {
-        let Server { port, tls, config, usage, neighbours } = self;
+        let Server { port, tls, config, extras, usage, neighbours } = self;
         let dismissal = gate.dismissal();
-        let resp = Resp::new(gate, port.address(), &config, neighbours, usage);
+        let resp = Resp::new(gate, port.address(), &config, extras, neighbours, usage);
         let (limits, shared) = (config.limits(), Arc::clone(&resp.shared));
         let watched = Arc::clone(&shared);
         let serve = async move {
@@ -81,6 +87,13 @@ impl Server {
 #[doc(hidden)]
 pub async fn serve_connection(stream: impl Stream, gate: Arc<Gate>) {
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
-    let resp = Resp::new(gate, address, &Config::default(), Neighbours::default(), Box::new(Usage::default));
+    let resp = Resp::new(
+        gate,
+        address,
+        &Config::default(),
+        Extras::default(),
+        Neighbours::default(),
+        Box::new(Usage::default),
+    );
     resp.converse(stream, None, Arc::new(Watch::new(Arc::default())), Stopping::default()).await;
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::io::AsyncWriteExt;
 use tokio::time::timeout;
 
-use super::config::{Config, FULL};
+use super::config::{Config, Extras, FULL};
 use super::connection::Connection;
 use crate::net::{Neighbours, Protocol, Stopping, Stream, Watch};
 use crate::resp::session::{Clients, Figures, Pause, ReadUsage, Session, Shared};
@@ -30,6 +30,7 @@ impl Resp {
         gate: Arc<Gate>,
         address: SocketAddr,
         config: &Config,
+        extras: Extras,
         neighbours: Neighbours,
         usage: ReadUsage,
     ) -> Resp {
@@ -43,6 +44,7 @@ impl Resp {
             cluster_mode: config.cluster_mode,
             anonymous_handshake: config.anonymous_handshake,
             sentinel_names: config.sentinel_names.clone(),
+            closes_on_unknown_outcome: extras.close_on_unknown_outcome,
             consistency: config.default_consistency,
             max_connections: config.max_connections,
             idle_timeout: config.idle_timeout,

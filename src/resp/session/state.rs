@@ -10,6 +10,7 @@ use super::clients::{Client, Clients, Listed};
 use super::figures::Figures;
 use super::listening::Listening;
 use super::pause::Pause;
+use super::pipeline::Pipeline;
 use super::replies::Replies;
 use super::sentinel::Sentinel;
 use crate::commands::{Lookup, Output, Protocol, Request, Requests, Span, Spec};
@@ -35,6 +36,8 @@ pub(crate) struct Shared {
     pub(crate) sentinel_names: Vec<String>,
     /// Whether HELLO, CLIENT SETINFO and CLIENT SETNAME need no login.
     pub(crate) anonymous_handshake: bool,
+    /// Whether a connection is closed in place of the reply UNKNOWN.
+    pub(crate) closes_on_unknown_outcome: bool,
     /// Consistency of reads, unless a client sends READONLY.
     pub(crate) consistency: Consistency,
     /// Most connections at a time.
@@ -138,6 +141,7 @@ pub(crate) struct Session {
     pub(crate) listening: Option<Box<Listening>>,
     /// Set while it subscribes to `+switch-master`.
     pub(crate) sentinel: Option<Box<Sentinel>>,
+    pub(crate) pipeline: Pipeline,
     /// The replies that it wants.
     pub(crate) replies: Replies,
     /// Whether it ends after the replies so far.
@@ -169,6 +173,7 @@ impl Session {
             watched: Watched::default(),
             listening: None,
             sentinel: None,
+            pipeline: Pipeline::default(),
             replies: Replies::On,
             is_closing: false,
             lookup: Lookup::default(),

@@ -8,7 +8,7 @@ use super::client::{Refusal, Wire};
 use super::history::{Answer, Condition, Operation, Outcome};
 
 /// The first words of errors after which a command has certainly not run.
-const NOT_APPLIED: [&str; 5] = ["TRYAGAIN", "CLUSTERDOWN", "LOADING", "OOM", "MISCONF"];
+const NOT_APPLIED: [&str; 6] = ["TRYAGAIN", "CLUSTERDOWN", "LOADING", "SKIPPED", "OOM", "MISCONF"];
 
 /// A reply.
 #[derive(Clone, Debug, PartialEq, Eq)]
