@@ -1,5 +1,7 @@
 //! A mixed cluster of the last release and this version.
 
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpStream;
 use std::process::Command;
 
 use kvorum::model::Level;
@@ -8,7 +10,7 @@ use super::load::{Load, nothing_is_lost};
 use super::shards::rig::{self, HIGH, LOW};
 use crate::harness::cluster::{Cluster, cluster, id, leader_of, one_history, serves, settled};
 use crate::harness::link::Link;
-use crate::harness::{Node, PROGRAM, eventually};
+use crate::harness::{Node, PATIENCE, PROGRAM, eventually};
 
 fn transfer(nodes: &[Node], next: usize) {
     eventually("it leads", || {
@@ -169,11 +171,22 @@ impl Shards {
             observer.wait_for_blocked(1);
             producer.check(&[(&format!("RPUSH {tag}jobs job"), "1")]);
             assert_eq!(waiter.text(), format!("[{tag}jobs job]"));
-            waiter.check(&[("SUBSCRIBE news", "[subscribe news 1]")]);
-            producer.number("PUBLISH news text");
-            assert_eq!(waiter.text(), "[message news text]");
+            delivers_a_message(&mut producer, &mut self.nodes[shard][0]);
         }
     }
+}
+
+/// Subscribes again if the node closes the connection. It does so when a restart in another shard made it miss events.
+fn delivers_a_message(publisher: &mut Link, node: &mut Node) {
+    eventually("the message arrives", || {
+        let mut subscriber = TcpStream::connect(node.redis_address()).expect("the node listens");
+        subscriber.set_read_timeout(Some(PATIENCE)).expect("a socket");
+        subscriber.write_all(b"SUBSCRIBE news\r\n").expect("the node reads");
+        let mut lines = BufReader::new(subscriber).lines().map_while(Result::ok);
+        lines.find(|line| line == ":1")?;
+        publisher.number("PUBLISH news text");
+        lines.find(|line| line == "text")
+    });
 }
 
 fn raise_level(node: &Node) {

@@ -151,11 +151,15 @@ fn shards_of_a_release_open_and_upgrade() {
 
             let mut nodes = [0, 1].map(start);
             check_shards(&mut nodes, &expected);
+            // A key that moves keeps its remaining TTL, so its deadline shifts by the time in transit.
+            let commands = expected["commands"].as_array().expect("a list").iter().map(text);
+            let commands: Vec<_> = commands.filter(|command| !command.starts_with("PEXPIRETIME")).collect();
+            let before = Link::to_node(&mut nodes[0]).calls(&commands);
             let removed = nodes[0].client(&["shard", "remove", "1", "--yes"]);
             assert!(removed.status.success(), "{removed:?}");
             let [mut first, second] = nodes;
             second.kill();
-            check_replies(&mut Link::to_node(&mut first), &expected);
+            assert!(Link::to_node(&mut first).calls(&commands) == before, "the moved keys differ");
         }
     }
 }

@@ -54,8 +54,9 @@ fn commands_count_once_and_a_replay_counts_nothing() {
     assert_eq!(node.terminate().status, Some(0));
 
     let node = Node::start(directory.path());
-    node.wait_for_gauge("kvorum_keys", 3.0);
+    // This comes first, because a scrape counts as a command.
     let scrape = Scrape::of(&node);
+    node.wait_for_gauge("kvorum_keys", 3.0);
     assert_eq!(scrape.get(COMMANDS, &[]), 0.0);
     for name in ["kvorum_hits_total", "kvorum_misses_total", "kvorum_forwarded_total"] {
         assert_eq!(scrape.get(name, &[]), 0.0, "{name}");
