@@ -27,6 +27,7 @@ mod registry;
 mod settings;
 mod shard;
 mod stream;
+mod tag;
 mod time;
 
 pub use account::{
@@ -55,4 +56,5 @@ pub(crate) use shard::{
     ShardId, ShardState, SlotRange, SlotSet, Transfer,
 };
 pub(crate) use stream::{Consumer, Delivery, Group, Section, StreamHeader, StreamId};
+pub(crate) use tag::{Fence, Tag, TagRange, Tags};
 pub use time::{Timestamp, Ttl, TtlError};

@@ -21,7 +21,7 @@
 //!
 //! * An acknowledged entry is on disk on a quorum, and applied on this node.
 //! * Every error but `UnknownOutcome` means that nothing was applied.
-//! * An entry is proposed at most once.
+//! * A write is applied at most once. It is sent again only if its last attempt never will be.
 //! * Cluster time never goes back.
 //!
 //! The store decides permissions. Limits of requests and protocols belong to the floors above.
@@ -63,7 +63,7 @@ pub(crate) use peer::message::{StatsReply, StatsRequest, StatsSample};
 pub use peer::transport::{Connection, Incoming, Transport};
 pub(crate) use peer::{CallError, Link, Rejection};
 pub use proposal::Reply;
-pub(crate) use proposal::gather;
+pub(crate) use proposal::{for_client, gather, has_client_gone};
 pub use status::{Compaction, Figures, LeaderFigures, Status, StoreStatus, Taken};
 
 pub(crate) use crate::store::{

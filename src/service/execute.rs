@@ -188,9 +188,9 @@ impl Kv {
         {
             return Ok(replies);
         }
-        let evaluate = async { Ok(self.node.evaluate(Batch::new(calls, terms.clone()), deadline).await?) };
-        let evaluate = pin!(evaluate);
-        let write = self.write_with_quorum(started, evaluate);
+        self.wait_for_leader(started).await?;
+        let write =
+            async { Ok::<_, Error>(self.node.evaluate(Batch::new(calls, terms.clone()), deadline).await?) };
         if calls.iter().any(|call| matches!(call.spec.name, "flushall" | "flushdb")) {
             return Box::pin(self.audited_clear(terms.principal, write, |replies| replies.counts.clears > 0))
                 .await;

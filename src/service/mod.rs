@@ -100,6 +100,7 @@ pub use watchers::WatchConfig;
 
 pub use crate::commands::{ScriptConfig, integer};
 pub use crate::history::{Audit, FIGURES, Kind, Sample, Slow};
+pub(crate) use crate::raft::for_client;
 pub use crate::raft::{
     Cluster, Compaction, Consistency, Gone, MemberStatus, Read, Reply, Status, StoreStatus, Taken,
     entry_bytes,

@@ -124,8 +124,8 @@ impl Kv {
         let timed = self.time(operation);
         reads.iter().for_each(|(_, query)| self.counters.asked(query));
         self.counters.wanted(&transaction.commands);
-        let write = pin!(self.write(transaction, reads, self.deadline(&timed)));
-        let reply = self.write_with_quorum(timed.started(), write).await?;
+        self.wait_for_leader(timed.started()).await?;
+        let reply = self.write(transaction, reads, self.deadline(&timed)).await?;
         reply.answers.iter().for_each(|answer| self.counters.answered(answer));
         Ok(reply)
     }
@@ -246,8 +246,8 @@ impl Kv {
             checks: watched.iter().cloned().chain(checks).collect(),
             commands,
         };
-        let write = pin!(self.write(transaction, Vec::new(), deadline));
-        let reply = self.write_with_quorum(started, write).await?;
+        self.wait_for_leader(started).await?;
+        let reply = self.write(transaction, Vec::new(), deadline).await?;
         if let Some(failed) = reply.failed_check {
             return Ok((failed.at < watched.len()).then_some(false));
         }

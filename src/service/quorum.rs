@@ -4,7 +4,7 @@
 //! error first. A shorter deadline for all commands would also fail large and queued ones on a healthy cluster. So the
 //! quorum timeout applies only while the leader is missing, or after it has changed under a write.
 //!
-//! Invariant: a write that was started ends with its own result or with [`Error::UnknownOutcome`].
+//! A command that arrives at a node that is cut off fails at once. Any other has the whole timeout, from its arrival.
 
 use std::pin::Pin;
 
@@ -13,13 +13,13 @@ use tokio::time::{Duration, Instant, sleep, timeout};
 
 use super::error::Error;
 use super::kv::Kv;
-use crate::raft::Consistency;
+use crate::raft::{self, Consistency};
 
 /// How often a waiting command checks the leader.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 impl Error {
-    /// The node has had no leader for the quorum timeout. Nothing was changed.
+    /// The node has lost its majority as the leader, or has had no leader for the quorum timeout. Nothing was changed.
     pub(crate) const CUT_OFF: Error = Error::Unavailable("this node cannot reach a majority of the cluster");
 }
 
@@ -28,6 +28,11 @@ impl Kv {
     pub(crate) fn with_quorum_timeout(mut self, timeout: Duration) -> Kv {
         self.quorum_timeout = timeout;
         self
+    }
+
+    /// The time until which a Redis command that arrives now waits for a failover.
+    pub(crate) fn failover_deadline(&self) -> Option<Instant> {
+        Instant::now().checked_add(self.quorum_timeout)
     }
 
     /// Fails with [`Error::CUT_OFF`] if clients should turn to another node.
@@ -46,6 +51,9 @@ impl Kv {
         if let Some(result) = poll_immediate(read.as_mut()).await {
             return result;
         }
+        if consistency != Consistency::Stale {
+            self.check_quorum()?;
+        }
         loop {
             match timeout(CHECK_INTERVAL, read.as_mut()).await {
                 Ok(result) => return result,
@@ -55,32 +63,24 @@ impl Kv {
         }
     }
 
-    /// Runs `write` once there is a leader. `started` is the start of its command.
-    pub(super) async fn write_with_quorum<T>(
-        &self,
-        started: Instant,
-        mut write: Pin<&mut impl Future<Output = Result<T, Error>>>,
-    ) -> Result<T, Error> {
-        let contact = self.node.contact();
-        let mut leader = contact.leader();
-        while leader.is_none() {
+    /// Waits for a leader before a write, so that one without a quorum does not leave its outcome unknown. `started` is
+    /// the start of the write's command.
+    pub(super) async fn wait_for_leader(&self, started: Instant) -> Result<(), Error> {
+        self.check_quorum()?;
+        while self.node.contact().leader().is_none() {
             sleep(CHECK_INTERVAL).await;
             self.may_wait_for_leader(started)?;
-            leader = contact.leader();
-        }
-        loop {
-            let left = self.quorum_timeout.saturating_sub(started.elapsed());
-            match timeout(left.max(CHECK_INTERVAL), write.as_mut()).await {
-                Ok(result) => return result,
-                Err(_) if contact.leader() == leader => {}
-                Err(_) => return Err(Error::UnknownOutcome),
+            if raft::has_client_gone().await {
+                return Err(Error::NoLeader);
             }
         }
+        Ok(())
     }
 
     fn may_wait_for_leader(&self, started: Instant) -> Result<(), Error> {
-        self.check_quorum()?;
-        let limit = self.quorum_timeout.min(self.config.request_timeout);
-        if started.elapsed() < limit { Ok(()) } else { Err(Error::NoLeader) }
+        if started.elapsed() < self.quorum_timeout.min(self.config.request_timeout) {
+            return Ok(());
+        }
+        self.check_quorum().and(Err(Error::NoLeader))
     }
 }

@@ -205,7 +205,7 @@ proptest! {
             let limits = Limits::targets(&settings);
             prop_assert!(leader.bytes() <= limits.max_bytes && leader.len() <= limits.max_keys);
 
-            let decoded = decode_any(&encode_round(Level::TYPES, at, &[], &round)).unwrap().1.unwrap();
+            let decoded = decode_any(&encode_round(&crate::model::Tags::default(), Level::TYPES, at, &[], &round)).unwrap().1.unwrap();
             prop_assert_eq!(&decoded, &round);
             let mut prebuilt = follower.prebuild(&decoded);
             prebuilt.build(&decoded);

@@ -14,7 +14,7 @@
 use std::io::{ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Condvar, Mutex};
+use std::sync::{Arc, Condvar, Mutex, Weak};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -40,6 +40,7 @@ pub(crate) struct Network {
 struct Ways {
     count: usize,
     ways: Vec<Way>,
+    connections: Mutex<Vec<Weak<[TcpStream; 2]>>>,
     over: AtomicBool,
 }
 
@@ -53,13 +54,19 @@ struct Way {
 impl Network {
     /// A network for the nodes of `places`, all of it whole.
     pub(crate) fn between(places: &Cluster) -> Network {
-        let count = places.peers.len();
+        Network::among(&places.peers)
+    }
+
+    /// A network for the nodes that listen to peers at these addresses.
+    pub(crate) fn among(peers: &[SocketAddr]) -> Network {
+        let count = peers.len();
         let ways = (0..count * count).map(|_| Way::default()).collect();
-        let ways = Arc::new(Ways { count, ways, over: AtomicBool::new(false) });
+        let ways =
+            Arc::new(Ways { count, ways, connections: Mutex::default(), over: AtomicBool::new(false) });
         let mut network = Network { ways, routes: vec![Vec::new(); count], proxies: Vec::new() };
         for (from, to) in (0..count).flat_map(|from| (0..count).map(move |to| (from, to))) {
             if from != to {
-                network.lay(from, to, places.peers[to]);
+                network.lay(from, to, peers[to]);
             }
         }
         network
@@ -82,6 +89,11 @@ impl Network {
         });
     }
 
+    /// The routes for the shim of node `n`.
+    pub(crate) fn routes(&self, n: usize) -> &[(u16, u16)] {
+        &self.routes[n]
+    }
+
     /// Starts node `n` of `places` in this network.
     pub(crate) fn begin(&self, places: &Cluster, n: usize) -> JoinHandle<Result<Node, Ended>> {
         places.try_begin_with(n, &shim::variables(None, &self.routes[n]))
@@ -96,6 +108,14 @@ impl Network {
     /// Cuts these ways, each from the first to the second. Once this returns nothing passes.
     pub(crate) fn cut(&self, ways: &[(usize, usize)]) {
         ways.iter().for_each(|(from, to)| self.ways.way(*from, *to).set(true));
+    }
+
+    /// Ends all connections. The bytes in them are lost.
+    pub(crate) fn break_connections(&self) {
+        let connections = std::mem::take(&mut *self.ways.connections.lock().expect("nobody panics with it"));
+        for streams in connections.iter().filter_map(Weak::upgrade) {
+            streams.iter().for_each(|stream| drop(stream.shutdown(Shutdown::Both)));
+        }
     }
 
     /// Everything is whole again.
@@ -132,6 +152,8 @@ impl Ways {
         }
         let (near_too, far_too) =
             (near.try_clone().expect("a descriptor"), far.try_clone().expect("a descriptor"));
+        let streams = Arc::new([&near, &far].map(|stream| stream.try_clone().expect("a descriptor")));
+        self.connections.lock().expect("nobody panics with it").push(Arc::downgrade(&streams));
         let ways = Arc::clone(&self);
         let back = std::thread::spawn(move || ways.way(to, from).carry(far_too, near_too));
         self.way(from, to).carry(near, far);

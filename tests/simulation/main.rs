@@ -32,6 +32,7 @@ mod clients;
 mod clock;
 mod collections;
 mod disk;
+mod failover;
 mod history;
 mod host;
 mod logins;

@@ -6,6 +6,9 @@ pub(super) const FORMAT: u8 = 1;
 /// First byte of an entry that has a round.
 pub(super) const FORMAT_ROUND: u8 = 2;
 
+/// First byte of an entry that has tags.
+pub(super) const FORMAT_TAGS: u8 = 3;
+
 pub(super) const OP_SET: u8 = 1;
 pub(super) const OP_DELETE: u8 = 2;
 pub(super) const OP_EXPIRE: u8 = 3;

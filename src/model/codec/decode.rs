@@ -35,8 +35,8 @@ pub enum DecodeError {
     },
 }
 
-/// Decodes one entry of transactions. Keys and values share `bytes`.
-pub fn decode(bytes: &Bytes) -> Result<LogEntry, DecodeError> {
+/// Decodes an entry of transactions that has no tags.
+pub(super) fn decode_untagged(bytes: &Bytes) -> Result<LogEntry, DecodeError> {
     let mut input = Reader { bytes, offset: 0, level: Level::FIRST };
     input.format()?;
     input.array_of(4, "an entry of 4 parts")?;

@@ -13,7 +13,7 @@ use super::codes::{
 };
 use crate::model::{
     Check, Command, Condition, Database, Eviction, Expiry, Key, Level, LogEntry, Mode, Settings,
-    SettingsChange, Touch, Transaction,
+    SettingsChange, Tags, Touch, Transaction,
 };
 
 /// Writing to memory cannot fail.
@@ -24,7 +24,12 @@ const COMMAND_OVERHEAD: usize = 48;
 
 /// Encodes `entry`. One allocation, of about the size of the result.
 pub fn encode<T: Borrow<Transaction>>(entry: &LogEntry<T>) -> Bytes {
-    let mut out = Writer(Vec::with_capacity(size_hint(entry)), entry.level);
+    encode_tagged(&Tags::default(), entry)
+}
+
+/// As [`encode`], with the tags of its transactions.
+pub(crate) fn encode_tagged<T: Borrow<Transaction>>(tags: &Tags, entry: &LogEntry<T>) -> Bytes {
+    let mut out = Writer::with_tags(tags, size_hint(entry), entry.level);
     out.0.push(FORMAT);
     out.array(4);
     out.uint(u64::from(entry.level.0));

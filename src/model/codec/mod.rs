@@ -32,7 +32,8 @@
 //! mode         0 each, 1 multi, 2 all        eviction  0 lru, 1 volatile-lru, 2 volatile-ttl, 3 noeviction, 4 lfu
 //! ```
 //!
-//! `round` has the encoding of an entry with mutations, and `shard` that of command 32.
+//! `round` has the encoding of an entry with mutations, `tags` that of the tags before an entry, and `shard` that of
+//! command 32.
 //!
 //! Texts and secrets are binary. Settings that the level of the entry does not have yet are left out.
 //!
@@ -45,8 +46,9 @@
 //! ```
 //!
 //! Invariants: equal values have equal encodings (integers in their shortest form). Decoding never allocates more than
-//! the input justifies. Keys and values share the input's memory. A decoded entry encodes back to the same bytes. An
-//! unknown format byte or code is [`DecodeError::Unknown`]: the node is too old for its log and must stop, never skip.
+//! the input justifies. Keys and values share the input's memory. A decoded entry encodes back to the same bytes, but for
+//! its tags. An unknown format byte or code is [`DecodeError::Unknown`]: the node is too old for its log and must stop, never
+//! skip.
 
 mod accounts;
 mod codes;
@@ -54,13 +56,17 @@ mod decode;
 mod encode;
 mod round;
 mod shard;
+mod tags;
 #[cfg(test)]
 mod tests;
 
 pub use accounts::{AccountRecord, decode_account, encode_account};
-pub use decode::{DecodeError, decode};
+pub use decode::DecodeError;
 pub use encode::encode;
+pub(crate) use encode::encode_tagged;
 pub(crate) use round::{decode_any, encode_round};
 pub(crate) use shard::{
     decode_catalog, decode_import, decode_shard_state, encode_catalog, encode_import, encode_shard_state,
 };
+pub use tags::decode;
+pub(crate) use tags::split_tags;

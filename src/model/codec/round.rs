@@ -29,18 +29,25 @@ use super::codes::{
     OP_PUBLISH_SHARDED, OP_PUT, OP_REGISTRY, OP_REMOVE, OP_REMOVE_RANGES, OP_REPLACE, OP_SET, OP_SPLICE,
     OP_STORE,
 };
-use super::decode::{DecodeError, Reader, decode, unknown};
+use super::decode::{DecodeError, Reader, decode_untagged, unknown};
 use super::encode::Writer;
+use super::tags::split_tags;
 use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{
     Edit, Elements, Key, Kind, Level, LogEntry, Message, Mutation, Patch, RegistryChange, Round, Signal,
-    Timestamp, Touch,
+    Tags, Timestamp, Touch,
 };
 
 /// Encodes an entry that has a round instead of transactions.
-pub(crate) fn encode_round(level: Level, at: Timestamp, touches: &[Touch], round: &Round) -> Bytes {
+pub(crate) fn encode_round(
+    tags: &Tags,
+    level: Level,
+    at: Timestamp,
+    touches: &[Touch],
+    round: &Round,
+) -> Bytes {
     let size: usize = round.mutations.iter().map(Mutation::size).sum();
-    let mut out = Writer(Vec::with_capacity(48 + touches.len() * 14 + size), level);
+    let mut out = Writer::with_tags(tags, 48 + touches.len() * 14 + size, level);
     out.0.push(FORMAT_ROUND);
     out.array(5);
     out.uint(u64::from(level.0));
@@ -52,10 +59,11 @@ pub(crate) fn encode_round(level: Level, at: Timestamp, touches: &[Touch], round
     Bytes::from(out.0)
 }
 
-/// Decodes an entry of either format. One with a round has no transactions.
+/// Decodes an entry of any format, without its tags. One with a round has no transactions.
 pub(crate) fn decode_any(bytes: &Bytes) -> Result<(LogEntry, Option<Round>), DecodeError> {
+    let (_, bytes) = &split_tags(bytes)?;
     if bytes.first() != Some(&FORMAT_ROUND) {
-        return Ok((decode(bytes)?, None));
+        return Ok((decode_untagged(bytes)?, None));
     }
     let mut input = Reader { bytes, offset: 1, level: Level::FIRST };
     input.array_of(5, "an entry of 5 parts")?;
@@ -287,7 +295,13 @@ mod tests {
     }
 
     fn encoded(round: &Round) -> Bytes {
-        encode_round(Level::TYPES, Timestamp(9), &[Touch { slot: Slot(1 << 27), version: Version(2) }], round)
+        encode_round(
+            &Tags::default(),
+            Level::TYPES,
+            Timestamp(9),
+            &[Touch { slot: Slot(1 << 27), version: Version(2) }],
+            round,
+        )
     }
 
     /// Goal: the encoding of each mutation never changes, and its size is never underestimated.

@@ -17,12 +17,11 @@
 //!   entry.
 
 use std::io;
-use std::mem::take;
 use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use parking_lot::{Mutex, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use parking_lot::{Mutex, RwLock, RwLockReadGuard};
 use tokio::sync::{Notify, OwnedMutexGuard, watch};
 use tokio_util::sync::CancellationToken;
 
@@ -30,13 +29,15 @@ use super::applied_index::AppliedIndex;
 use super::blocked::Blocked;
 use super::feed::Feed;
 use super::removals::{Noted, Removals};
+use super::settlement::Settlements;
 use super::state_hash::Checkpoints;
+use super::transactions::Progress;
 use crate::model::codec::{self, DecodeError};
-use crate::model::{Command, Level, LogEntry, Round, ShardState, Timestamp, Touch};
+use crate::model::{Command, Level, LogEntry, Round, ShardState, Tags, Timestamp, Touch};
 use crate::raft::log::{EntryTraces, GroupLog};
 use crate::raft::proposal::{Batch, Pending, Proposal};
 use crate::raft::types::{LogId, StoredMembership};
-use crate::raft::{Failure, Pause, Reply, WriteError, YieldPolicy, run_long};
+use crate::raft::{Failure, WriteError, YieldPolicy, run_long};
 use crate::store::{Effects, Store};
 use crate::telemetry::trace::Span;
 
@@ -83,6 +84,7 @@ pub(crate) struct Replica {
     pub(crate) store: RwLock<Store>,
     pub(crate) applied: Mutex<Applied>,
     pub(crate) pending: Arc<Pending>,
+    pub(crate) settlements: Settlements,
     pub(crate) removals: Arc<Removals>,
     pub(crate) feed: Arc<Feed>,
     pub(crate) blocked: Arc<Blocked>,
@@ -153,6 +155,7 @@ impl Replica {
             store,
             applied,
             pending,
+            settlements: Settlements::default(),
             removals: Arc::default(),
             blocked: Arc::default(),
             feed: Arc::new(Feed::new(last_index)),
@@ -268,7 +271,8 @@ impl Replica {
         (yield_policy, commands): (&dyn YieldPolicy, &mut usize),
     ) -> io::Result<()> {
         let read = || decode(proposal, self.max_level).map_err(|error| self.refuse(id, &error));
-        let (entry, round) = if proposal.bytes().len() > LONG_ENTRY_BYTES { run_long(read) } else { read() }?;
+        let (tags, entry, round) =
+            if proposal.bytes().len() > LONG_ENTRY_BYTES { run_long(read) } else { read() }?;
         let mut batch = self.pending.applied(id.index);
         let _span = self.traces().find(id.index).and_then(|context| Span::child("apply", context));
         if let Some(Batch { span: Some(_), callers, .. }) = &mut batch {
@@ -284,37 +288,65 @@ impl Replica {
         );
         let _between = self.entry_lock.lock().await;
         self.begin(id);
-        effects.begin(id.index, batch.is_some());
+        let own = self.settlements.begin_entry(id.leader_id.term, &tags);
+        // On the node that has proposed the entry, the batch answers every caller.
+        let awaited = match batch {
+            Some(_) => callers.iter().map(|caller| &caller.reads[..]).enumerate().collect(),
+            None => own.awaited().collect(),
+        };
+        effects.begin(id.index, false);
         effects.events();
-        let mut progress = Progress::default();
+        let mut progress = Progress::new(&entry, awaited);
         let mut is_current = true;
-        if let Some(round) = &round {
-            is_current = self.apply_round(&entry, round, effects);
-            *commands += round.mutations.len();
+        match &round {
+            Some(round) => {
+                is_current = self.apply_round(&entry, round, effects);
+                *commands += round.mutations.len();
+            }
+            None => self.apply_transactions(&mut progress, effects, yield_policy, commands).await,
         }
-        let is_long = entry.transactions.iter().any(|one| one.commands.len() > LONG_TRANSACTION);
-        while round.is_none() {
-            let pause = {
-                let yielding = (yield_policy, &mut *commands);
-                let apply =
-                    || self.apply_transactions(&entry, batch.as_ref(), &mut progress, effects, yielding);
-                if is_long { run_long(apply) } else { apply() }
-            };
-            let Some(pause) = pause else { break };
-            pause.await;
-        }
+        let replies = progress.replies;
         self.applied.lock().last = Some(*id);
         let events = effects.events().take();
         events.iter().for_each(|events| self.blocked.wake(events));
         self.feed.push(id.index, events);
         self.publish(id);
         match batch {
-            Some(batch) if is_current => batch.answer(progress.replies),
+            Some(batch) if is_current => batch.answer(replies),
             // Nothing was applied, so the callers' nodes send their commands again.
             Some(batch) => batch.fail(WriteError::NoLeader),
-            None => {}
+            None if round.is_some() => own.settle_round(is_current.then_some(&tags.replies)),
+            None => own.settle_transactions(replies),
         }
         Ok(())
+    }
+
+    async fn apply_transactions(
+        &self,
+        progress: &mut Progress<'_>,
+        effects: &mut Effects,
+        yield_policy: &dyn YieldPolicy,
+        commands: &mut usize,
+    ) {
+        let is_long = progress.entry.transactions.iter().any(|one| one.commands.len() > LONG_TRANSACTION);
+        loop {
+            let mut apply = || {
+                let mut store = self.store.write();
+                let pause = progress.advance(&mut store, &self.removals, effects, (yield_policy, commands));
+                if pause.is_none() {
+                    self.end_entry(&store, effects, &mut progress.noted);
+                }
+                pause
+            };
+            let Some(pause) = (if is_long { run_long(apply) } else { apply() }) else { return };
+            pause.await;
+        }
+    }
+
+    /// Tells all callers that their outcome is unknown, because nothing more will be applied.
+    pub(crate) fn abandon(&self) {
+        self.settlements.close();
+        self.pending.abandon();
     }
 
     /// Announces that readers may see effects of this entry from now on.
@@ -336,49 +368,6 @@ impl Replica {
         io::Error::new(io::ErrorKind::InvalidData, what)
     }
 
-    /// Applies transactions of an entry until the next pause, and returns that pause. `None` once the entry
-    /// is done.
-    fn apply_transactions(
-        &self,
-        entry: &LogEntry,
-        batch: Option<&Batch>,
-        progress: &mut Progress,
-        effects: &mut Effects,
-        (yield_policy, commands): (&dyn YieldPolicy, &mut usize),
-    ) -> Option<Pause> {
-        let mut store = self.store.write();
-        if !std::mem::replace(&mut progress.is_open, true) {
-            store.open_entry(entry.at, &entry.touches, effects);
-            effects.events().end_transaction();
-        }
-        while let Some(transaction) = entry.transactions.get(progress.done) {
-            if progress.done >= progress.prefetched {
-                progress.prefetched = progress.done + store.warm(&entry.transactions[progress.done..]);
-            }
-            let caller = batch.and_then(|batch| batch.callers.get(progress.done));
-            store.transact(transaction, caller.map_or(&[][..], |caller| &caller.reads), effects);
-            effects.events().end_transaction();
-            if batch.is_some() {
-                progress.replies.push(Reply {
-                    outcomes: take(&mut effects.outcomes),
-                    answers: take(&mut effects.answers),
-                    failed_check: take(&mut effects.failed_check),
-                    now: store.now(),
-                });
-            }
-            progress.done += 1;
-            self.removals.note(effects, &mut progress.noted, store.now());
-            *commands += transaction.commands.len();
-            if let Some(pause) = yield_policy.pause(*commands) {
-                *commands = 0;
-                return Some(pause);
-            }
-            RwLockWriteGuard::bump(&mut store);
-        }
-        self.end_entry(&store, effects, &mut progress.noted);
-        None
-    }
-
     /// The last step of an entry under the store's lock.
     pub(super) fn end_entry(&self, store: &Store, effects: &Effects, noted: &mut Noted) {
         self.removals.note(effects, noted, store.now());
@@ -389,6 +378,7 @@ impl Replica {
     /// Applies an entry that does not change the store.
     pub(super) fn apply_other(&self, id: &LogId, membership: Option<StoredMembership>) {
         self.begin(id);
+        self.settlements.begin_entry(id.leader_id.term, &Tags::default());
         let mut applied = self.applied.lock();
         self.checkpoints.note(id.index, || self.store.read().state_hash());
         applied.last = Some(*id);
@@ -459,6 +449,7 @@ impl Replica {
         drop(current);
         *applied = Applied { last, membership };
         if let Some(last) = last {
+            self.settlements.skip_to(last.leader_id.term);
             self.feed.reset(last.index);
             self.blocked.wake_all();
             self.publish(&last);
@@ -467,26 +458,14 @@ impl Replica {
     }
 }
 
-/// Progress within one entry.
-#[derive(Default)]
-struct Progress {
-    is_open: bool,
-    /// Number of transactions that were applied.
-    done: usize,
-    /// Number of transactions whose keys were prefetched.
-    prefetched: usize,
-    /// One reply for each applied transaction, if callers wait for this entry.
-    replies: Vec<Reply>,
-    noted: Noted,
-}
-
 fn unlimited_bytes(store: &Store) -> u64 {
     if store.settings().max_bytes == 0 { store.bytes() } else { u64::MAX }
 }
 
 /// Decodes an entry. Fails if this version cannot apply it.
-fn decode(proposal: &Proposal, max_level: Level) -> Result<(LogEntry, Option<Round>), DecodeError> {
-    let (entry, round) = codec::decode_any(proposal.bytes())?;
+fn decode(proposal: &Proposal, max_level: Level) -> Result<(Tags, LogEntry, Option<Round>), DecodeError> {
+    let (tags, bytes) = codec::split_tags(proposal.bytes())?;
+    let (entry, round) = codec::decode_any(&bytes)?;
     let commands = entry.transactions.iter().flat_map(|transaction| &transaction.commands);
     let raised = commands.filter_map(|command| match command {
         Command::Raise(level) => Some(*level),
@@ -494,7 +473,7 @@ fn decode(proposal: &Proposal, max_level: Level) -> Result<(LogEntry, Option<Rou
     });
     match raised.chain([entry.level]).find(|level| *level > max_level) {
         Some(level) => Err(DecodeError::Unknown { what: "level", code: u64::from(level.0) }),
-        None => Ok((entry, round)),
+        None => Ok((tags, entry, round)),
     }
 }
 
@@ -506,7 +485,9 @@ mod tests {
 
     use super::*;
     use crate::disk::Faulty;
-    use crate::model::{Condition, Expiry, Key, Query, Reason, Transaction};
+    use crate::model::{Condition, Expiry, Key, Mutation, Query, Reason, Transaction};
+    use crate::raft::Pause;
+    use crate::raft::apply::Settlement;
     use crate::raft::types::{GroupId, from_wal};
     use crate::wal::{self, Wal};
 
@@ -536,6 +517,29 @@ mod tests {
         let entry = LogEntry { level: Level::FIRST, at: Timestamp(index), touches: Vec::new(), transactions };
         let id = from_wal(wal::LogId { term: 1, leader: 0, index });
         (id, Proposal::replicated(codec::encode(&entry)))
+    }
+
+    /// Goal: the tag of a round counts only if the round applies.
+    #[tokio::test]
+    async fn a_stale_round_settles_its_writes_as_not_applied() {
+        let (replica, mut effects) = (replica(), Effects::new());
+        let base = replica.store.read().base();
+        for (index, expected) in [(1, Settlement::Evaluated("reply".into())), (2, Settlement::NotApplied)] {
+            let mut write = replica.settlements.tag(1, Vec::new());
+            let mut tags = Tags { replies: vec!["reply".into()], ..Tags::default() };
+            tags.push(write.tag, 0);
+            let add = Mutation::Command(Command::Add { key: key("n"), by: 1 });
+            let round = Round { base, mutations: vec![add] };
+            let bytes = codec::encode_round(&tags, Level::TAGS, Timestamp(index), &[], &round);
+            let id = from_wal(wal::LogId { term: 1, leader: 0, index });
+            let yielding = (&crate::raft::Cooperative as &dyn YieldPolicy, &mut 0);
+            replica
+                .apply(&id, &Proposal::replicated(bytes), &mut effects, yielding)
+                .await
+                .expect("it can be read");
+            effects.clear();
+            assert_eq!(write.settlement().now_or_never(), Some(Some(expected)));
+        }
     }
 
     /// Goal: a reader that sees an effect of an entry finds that entry begun, and finds the reason of a

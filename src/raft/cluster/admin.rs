@@ -328,7 +328,7 @@ impl Members {
             }
         }
         let raised = Transaction { principal: Principal::Node, ..Transaction::single(Command::Raise(level)) };
-        match self.leader.batcher.write(Arc::new(raised), Vec::new(), deadline).await {
+        match self.leader.batcher.write(Arc::new(raised), Vec::new(), None, deadline).await {
             Ok(_) => {
                 tracing::info!(from = %current, to = %level, "the feature level was raised");
                 Ok(())

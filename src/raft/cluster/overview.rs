@@ -181,8 +181,9 @@ impl Members {
     pub(crate) async fn cluster(&self) -> Cluster {
         let reply = match self.leader.route() {
             Some(Route::There(_, handle)) => {
-                match handle.call(PeerRequest::OverviewRequest(OverviewRequest {}), OVERVIEW_TIMEOUT).await {
-                    Ok(PeerResponse::OverviewReply(overview)) if overview.leads => Some(overview),
+                let call = handle.call(PeerRequest::OverviewRequest(OverviewRequest {}), OVERVIEW_TIMEOUT);
+                match self.leader.unless_deposed(call).await {
+                    Some(Ok(PeerResponse::OverviewReply(overview))) if overview.leads => Some(overview),
                     _ => None,
                 }
             }

@@ -372,6 +372,9 @@ impl MemberHandles {
         if notes.tick {
             self.barrier.leader.batcher.tick();
         }
+        if let Some(fence) = notes.fence {
+            self.barrier.leader.batcher.fence(fence.into());
+        }
     }
 
     /// Proposes forwarded transactions as the leader.
@@ -398,10 +401,11 @@ impl MemberHandles {
         }
         let now = Instant::now();
         let left_ms = forward.left_ms.into_iter().chain(std::iter::repeat(0));
-        let writes = transactions.into_iter().zip(reads).zip(traces).zip(left_ms);
-        let writes = writes.map(|(((transaction, reads), trace), left_ms)| ForwardedWrite {
+        let writes = transactions.into_iter().zip(reads).zip(traces).zip(left_ms).enumerate();
+        let writes = writes.map(|(place, (((transaction, reads), trace), left_ms))| ForwardedWrite {
             transaction,
             reads,
+            tag: forward.tags.as_ref().and_then(|tags| tags.get(place)),
             deadline: now + Duration::from_millis(left_ms),
             trace,
         });
@@ -418,12 +422,14 @@ impl MemberHandles {
         batches: impl Iterator<Item = (ForwardedWrite, message::BatchMessage)>,
     ) -> Result<BoxStream<'static, Forwarded>, Rejection> {
         let results = FuturesUnordered::new();
-        for (place, (ForwardedWrite { transaction, deadline, trace, .. }, message)) in batches.enumerate() {
+        for (place, (ForwardedWrite { transaction, tag, deadline, trace, .. }, message)) in
+            batches.enumerate()
+        {
             let batch = Arc::new(message.decode(transaction).ok_or(Rejection::Malformed)?);
             let (barrier, stages) =
                 (Arc::clone(&self.barrier), trace.map(|request| Stages::of(request, "queue")));
             results.push(async move {
-                reply_frames(place as u32, barrier.evaluate(batch, deadline, stages).await)
+                reply_frames(place as u32, barrier.evaluate(batch, tag, deadline, stages).await)
             });
         }
         Ok(results.flat_map(stream::iter).boxed())

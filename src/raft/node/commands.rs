@@ -47,20 +47,20 @@ impl Node {
     /// As [`Node::write`].
     pub(crate) async fn evaluate(&self, batch: Batch, deadline: Instant) -> Result<Replies, WriteError> {
         let batch = Arc::new(batch);
-        let attempt = |route| {
+        let attempt = |route, tag| {
             let batch = Arc::clone(&batch);
             async move {
                 match route {
                     Route::Here(_) => {
-                        self.group.barrier.evaluate(batch, deadline, Stages::begin("queue")).await
+                        self.group.barrier.evaluate(batch, tag, deadline, Stages::begin("queue")).await
                     }
                     Route::There(id, handle) => {
-                        self.group.batch_forwarder.write((id, *handle), batch, deadline).await
+                        self.group.batch_forwarder.write((id, *handle), batch, tag, deadline).await
                     }
                 }
             }
         };
-        self.at_leader(deadline, attempt).await
+        self.at_leader(&[], deadline, attempt).await
     }
 
     /// Lines up for elements of these keys.

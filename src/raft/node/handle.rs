@@ -134,44 +134,20 @@ impl Node {
         let Group { batcher, leader, forwarder, .. } = &*self.group;
 
         if leader.is_alone() && !self.group.replica.diverged.load(Ordering::Relaxed) {
-            return batcher.write(transaction, reads, deadline).await;
+            return batcher.write(transaction, reads, None, deadline).await;
         }
-        let attempt = |route| {
+        let attempt = |route, tag| {
             let (transaction, reads) = (Arc::clone(&transaction), reads.clone());
             async move {
                 match route {
-                    Route::Here(_) => batcher.write(transaction, reads, deadline).await,
+                    Route::Here(_) => batcher.write(transaction, reads, tag, deadline).await,
                     Route::There(id, handle) => {
-                        forwarder.write((id, *handle), Write { transaction, reads }, deadline).await
+                        forwarder.write((id, *handle), Write { transaction, reads }, tag, deadline).await
                     }
                 }
             }
         };
-        self.at_leader(deadline, attempt).await
-    }
-
-    /// Runs `attempt` with the way to the leader. Waits while there is no leader. Tries again only if the attempt
-    /// certainly changed nothing.
-    pub(super) async fn at_leader<T, F: Future<Output = Result<T, WriteError>>>(
-        &self,
-        deadline: Instant,
-        attempt: impl Fn(Route) -> F,
-    ) -> Result<T, WriteError> {
-        let leader = &self.group.leader;
-        loop {
-            if self.host.is_ending() || self.group.replica.diverged.load(Ordering::Relaxed) {
-                return Err(WriteError::Unavailable);
-            }
-            let route = leader.find(deadline).await.ok_or(WriteError::NoLeader)?;
-            let is_remote = matches!(route, Route::There(..));
-            match attempt(route).await {
-                // The leader is about to stop and takes no more writes. Wait for the next one.
-                Err(WriteError::Unavailable) if is_remote => {}
-                Err(WriteError::NoLeader) => {}
-                other => return other,
-            }
-            leader.changed(deadline).await.ok_or(WriteError::NoLeader)?;
-        }
+        self.at_leader(&reads, deadline, attempt).await
     }
 
     /// Answers a query, as far as `principal` may read in the state that answers it. Notes the use of its keys.
@@ -308,9 +284,12 @@ impl Node {
         match self.group.leader.route() {
             Some(Route::Here(_)) | None => self.group.batcher.tick(),
             Some(Route::There(_, handle)) => {
-                let notes = Notes { touches: Vec::new(), tick: true };
+                let notes = Notes { tick: true, ..Notes::default() };
                 // If the request is lost, the leader's own sweep moves time on a little later.
-                let _ = handle.call(PeerRequest::Notes(notes), TICK_REQUEST_TIMEOUT).await;
+                self.group
+                    .leader
+                    .unless_deposed(handle.call(PeerRequest::Notes(notes), TICK_REQUEST_TIMEOUT))
+                    .await;
             }
         }
         let reached = self.group.replica.wait_until(|replica| replica.now() >= passed);
@@ -419,7 +398,7 @@ impl Node {
         if let Err(error) = group.raft.shutdown().await {
             tracing::warn!(%error, "the raft core did not stop cleanly");
         }
-        group.replica.pending.abandon();
+        group.replica.abandon();
         let time_note = Arc::clone(&group.time_note);
         host.close(move || time_note.write(Duration::from_millis(1))).await
     }

@@ -75,7 +75,7 @@ impl Health {
         };
         self.fail(failure);
         batcher.close();
-        replica.pending.abandon();
+        replica.abandon();
         // A task that ends before the stop would count as broken.
         tasks.stopped().await;
     }

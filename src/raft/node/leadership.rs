@@ -137,7 +137,7 @@ impl Leadership {
                 Transaction { principal: Principal::Node, ..Transaction::single(initialize) };
             transaction.commands.push(Command::Raise(self.first_level));
             let deadline = Instant::now() + SEED_TIMEOUT;
-            match self.batcher.write(Arc::new(transaction), Vec::new(), deadline).await {
+            match self.batcher.write(Arc::new(transaction), Vec::new(), None, deadline).await {
                 Ok(_) => self.unseeded.send_replace(None),
                 Err(error) => {
                     self.unseeded.send_replace(Some(error));

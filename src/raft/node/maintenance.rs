@@ -10,14 +10,11 @@ use crate::model::{Eviction, Touch};
 use crate::raft::apply::SAMPLE_SIZE;
 use crate::raft::cluster::Notices;
 use crate::raft::peer::message::{Notes, PeerRequest};
-use crate::raft::read::Route;
+use crate::raft::read::{CONTACT_INTERVAL, Route};
 use crate::wal::Room;
 
 /// How often the leader checks whether a key has expired or must be evicted.
 const DUE_INTERVAL: Duration = Duration::from_millis(100);
-
-/// How often a node checks whether its leader is alive.
-const CONTACT_INTERVAL: Duration = Duration::from_millis(100);
 
 /// How often a follower sends its reads under the policy `lfu`.
 const PROMPT_INTERVAL: Duration = Duration::from_millis(5);
@@ -99,7 +96,7 @@ impl Group {
     pub(super) async fn sample_contact(&self) {
         let mut ticks = ticks(CONTACT_INTERVAL);
         while self.host.next_tick(&mut ticks).await {
-            self.contact.sample();
+            self.contact.tick();
         }
     }
 
@@ -128,7 +125,7 @@ impl Group {
         }
         let touches = touches.iter().flat_map(|touch| [u64::from(touch.slot.0), touch.version.0]).collect();
         // A lost message only makes the sample smaller.
-        let _ = handle.call(PeerRequest::Notes(Notes { touches, tick: false }), SECOND).await;
+        let _ = handle.call(PeerRequest::Notes(Notes { touches, ..Notes::default() }), SECOND).await;
     }
 
     /// Ends a second of the sample of read keys. The next entries carry it, if the store has a limit. Once

@@ -33,6 +33,7 @@ mod shard;
 mod start;
 mod status;
 mod succession;
+mod writes;
 
 pub use backup::Backup;
 pub use handle::{Consistency, Node, Read};

@@ -28,7 +28,7 @@ impl Node {
     pub(crate) async fn kill_script(&self, deadline: Instant) -> Option<bool> {
         match self.group.leader.find(deadline).await? {
             Route::Here(_) => Some(self.group.batcher.scripts.kill()),
-            there => ask(there, PeerRequest::KillScript(KillScript {}), deadline).await,
+            there => self.ask(there, PeerRequest::KillScript(KillScript {}), deadline).await,
         }
     }
 
@@ -38,15 +38,16 @@ impl Node {
         match self.group.leader.find(deadline).await {
             None => false,
             Some(Route::Here(_)) => self.group.batcher.record_subscribers(node, &report.into()),
-            Some(there) => ask(there, PeerRequest::Subscribers(report), deadline).await == Some(true),
+            Some(there) => self.ask(there, PeerRequest::Subscribers(report), deadline).await == Some(true),
         }
     }
-}
 
-async fn ask(route: Route, request: PeerRequest, deadline: Instant) -> Option<bool> {
-    let Route::There(_, leader) = route else { return None };
-    match leader.call(request, deadline.saturating_duration_since(Instant::now())).await {
-        Ok(PeerResponse::Accepted(accepted)) => Some(accepted.is_accepted),
-        _ => None,
+    async fn ask(&self, route: Route, request: PeerRequest, deadline: Instant) -> Option<bool> {
+        let Route::There(_, leader) = route else { return None };
+        let call = leader.call(request, deadline.saturating_duration_since(Instant::now()));
+        match self.group.leader.unless_deposed(call).await? {
+            Ok(PeerResponse::Accepted(accepted)) => Some(accepted.is_accepted),
+            _ => None,
+        }
     }
 }

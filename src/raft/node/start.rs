@@ -73,6 +73,7 @@ impl Group {
         self.spawn("raft-batch-forwarder", |group| async move {
             group.until_stopped(group.batch_forwarder.run()).await
         });
+        self.spawn("raft-fences", |group| async move { group.until_stopped(group.request_fences()).await });
         if let Some(until) = self.quiet_until {
             // A lease may rest on a promise from before the restart. So this node neither votes nor stands
             // for election yet.

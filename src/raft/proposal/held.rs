@@ -4,6 +4,7 @@ use tokio::sync::oneshot;
 
 use super::budget::BudgetShare;
 use crate::commands::Replies;
+use crate::model::Tag;
 use crate::raft::WriteError;
 
 /// The result of a batch in a round.
@@ -20,6 +21,7 @@ pub(crate) type RoundSender = oneshot::Sender<Result<Evaluated, WriteError>>;
 pub(crate) struct Held {
     pub(crate) replies: Replies,
     pub(crate) has_written: bool,
+    pub(crate) tag: Option<Tag>,
     pub(crate) sender: RoundSender,
     pub(crate) budget: BudgetShare,
 }

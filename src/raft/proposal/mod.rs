@@ -5,12 +5,14 @@
 //! ```
 
 pub(crate) mod budget;
+mod client;
 mod held;
 mod packing;
 mod proposals;
 mod wakeup;
 
 pub(crate) use budget::{Budget, BudgetShare};
+pub(crate) use client::{failover_deadline, for_client, has_client_gone};
 pub(crate) use held::{Evaluated, Held, RoundSender};
 pub(crate) use packing::{InFlight, InFlightSlot, Packing, ParcelKind, Ticket};
 pub use proposals::Reply;

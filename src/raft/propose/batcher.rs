@@ -24,7 +24,7 @@ use super::rounds::{self, Evaluation, Plan, Waiting};
 use super::script_thread::ScriptThread;
 use crate::commands::{self, Census};
 use crate::model::limits::MAX_ROUND_BYTES;
-use crate::model::{Command, LogEntry, Query, Touch, Transaction, codec};
+use crate::model::{Command, Fence, LogEntry, Query, Tag, Touch, Transaction, codec};
 use crate::raft::apply::{LruSample, MemoryLimit, Raft, Replica};
 use crate::raft::proposal::{
     Batch, Budget, Caller, Evaluated, InFlight, InFlightSlot, Proposal, ReplySender, Ticket, Wakeup,
@@ -111,6 +111,7 @@ impl Batcher {
     pub(crate) async fn evaluate(
         &self,
         batch: Arc<commands::Batch>,
+        tag: Option<Tag>,
         deadline: Instant,
         stages: Option<Box<Stages>>,
     ) -> Result<Evaluated, WriteError> {
@@ -122,7 +123,7 @@ impl Batcher {
         let budget = self.budget.admit(bytes, deadline).await?;
         let ((sender, receiver), is_claimed) = (oneshot::channel(), Arc::<AtomicBool>::default());
         let waiting =
-            Waiting { batch, deadline, is_claimed: Arc::clone(&is_claimed), sender, budget, stages };
+            Waiting { batch, tag, deadline, is_claimed: Arc::clone(&is_claimed), sender, budget, stages };
         let may_go = {
             let mut queue = self.queue.lock();
             queue.check(false)?;
@@ -144,6 +145,7 @@ impl Batcher {
         &self,
         transaction: Arc<Transaction>,
         reads: Vec<(usize, Query)>,
+        tag: Option<Tag>,
         deadline: Instant,
     ) -> Result<Reply, WriteError> {
         if transaction.validate().is_err() {
@@ -153,11 +155,9 @@ impl Batcher {
         let bytes = transaction.size();
         let budget = self.budget.admit(bytes, deadline).await?;
         let (sender, mut receiver) = oneshot::channel();
-        let (ticket, may_go) = self.enqueue(
-            transaction,
-            bytes,
-            Caller { reads, sender: ReplySender::Own(sender), budget, stages: Stages::begin("queue") },
-        )?;
+        let caller =
+            Caller { reads, sender: ReplySender::Own(sender), budget, stages: Stages::begin("queue") };
+        let (ticket, may_go) = self.enqueue(QueuedTransaction { transaction, tag, caller }, bytes)?;
         let _pending = Counted::one_of(&self.pending);
         let mut waiting = Withdrawal(self, Some(ticket));
         self.wakeup.arrived(may_go).await;
@@ -209,6 +209,12 @@ impl Batcher {
         self.changed.notify_one();
     }
 
+    /// Rejects the writes up to this fence from now on, and requests an entry that tells their sender.
+    pub(crate) fn fence(&self, fence: Fence) {
+        self.queue.lock().fence(fence);
+        self.changed.notify_one();
+    }
+
     /// Refuses new transactions and all waiting ones.
     pub(crate) fn close(&self) {
         self.budget.close();
@@ -219,17 +225,12 @@ impl Batcher {
     }
 
     /// Queues a transaction. Returns whether an entry may be proposed now.
-    fn enqueue(
-        &self,
-        transaction: Arc<Transaction>,
-        bytes: usize,
-        caller: Caller,
-    ) -> Result<(Ticket, bool), WriteError> {
-        let is_seed = matches!(transaction.commands.first(), Some(Command::Initialize { .. }));
+    fn enqueue(&self, queued: QueuedTransaction, bytes: usize) -> Result<(Ticket, bool), WriteError> {
+        let is_seed = matches!(queued.transaction.commands.first(), Some(Command::Initialize { .. }));
         let mut queue = self.queue.lock();
         queue.check(is_seed)?;
-        let commands = transaction.commands.len();
-        let ticket = queue.packing.push(QueuedTransaction { transaction, caller }, commands, bytes);
+        let commands = queued.transaction.commands.len();
+        let ticket = queue.packing.push(queued, commands, bytes);
         Ok((ticket, queue.packing.may_go(&self.flight)))
     }
 
@@ -292,7 +293,7 @@ impl Batcher {
     /// Encodes the entry of a parcel, unless the disks take none.
     fn parcel_entry(
         &self,
-        Parcel { mut transactions, mut callers, tick }: Parcel,
+        Parcel { mut transactions, mut callers, mut tags, tick }: Parcel,
         place: InFlightSlot,
         time: &ClusterTime,
         replica: &Replica,
@@ -305,14 +306,17 @@ impl Batcher {
             Disks::MakeRoom => {}
             Disks::Closed(error) => {
                 transactions.clear();
+                tags.ranges.clear();
                 callers.drain(..).for_each(|caller| caller.sender.send(Err(error)));
                 if !tick {
                     return None;
                 }
             }
         }
-        let bytes =
-            codec::encode(&LogEntry { level: replica.level(), at: time.now(), touches, transactions });
+        let bytes = codec::encode_tagged(
+            &tags,
+            &LogEntry { level: replica.level(), at: time.now(), touches, transactions },
+        );
         let span = batch_span(callers.iter_mut().map(|caller| &mut caller.stages));
         Some((bytes, Batch { callers, held: Vec::new(), _place: place, span }))
     }
@@ -340,7 +344,7 @@ impl Batcher {
             held.into_iter().for_each(|held| held.release(Some(term)));
             return None;
         };
-        let bytes = rounds::encode(replica.level(), at, &self.entry_touches(replica, commands), round);
+        let bytes = rounds::encode(replica.level(), at, &self.entry_touches(replica, commands), round, &held);
         Some((bytes, Batch { callers: Vec::new(), held, _place: place, span: batch_span(stages.iter_mut()) }))
     }
 

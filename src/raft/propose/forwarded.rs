@@ -16,7 +16,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::batcher::Batcher;
 use super::queue::QueuedTransaction;
-use crate::model::{Outcome, Query, Timestamp, Transaction};
+use crate::model::{Outcome, Query, Tag, Timestamp, Transaction};
 use crate::raft::WriteError;
 use crate::raft::proposal::{BudgetShare, Caller, Reply, ReplySender, Ticket, WriteResult};
 use crate::telemetry::trace::{Context, Stages};
@@ -26,6 +26,7 @@ pub(crate) struct ForwardedWrite {
     pub(crate) transaction: Transaction,
     /// Queries within the transaction, each with the number of the command before which it is answered.
     pub(crate) reads: Vec<(usize, Query)>,
+    pub(crate) tag: Option<Tag>,
     pub(crate) deadline: Instant,
     /// The span of its request, if that is traced.
     pub(crate) trace: Option<Context>,
@@ -105,11 +106,11 @@ impl Batcher {
         let sizes: Vec<usize> = writes.iter().map(|(write, _)| write.transaction.size()).collect();
         let (sender, results) = mpsc::unbounded_channel();
         let queued = writes.into_iter().enumerate().map(|(place, (write, budget))| {
-            let ForwardedWrite { transaction, reads, trace, .. } = write;
+            let ForwardedWrite { transaction, reads, tag, trace, .. } = write;
             let sender = ReplySender::Shared(place, sender.clone());
             let stages = trace.map(|request| Stages::of(request, "queue"));
             let caller = Caller { reads, sender, budget, stages };
-            QueuedTransaction { transaction: Arc::new(transaction), caller }
+            QueuedTransaction { transaction: Arc::new(transaction), tag, caller }
         });
         let (tickets, may_go) = self.enqueue_all(queued, &sizes)?;
         self.pending.fetch_add(tickets.len() as u64, Ordering::Relaxed);
@@ -220,7 +221,7 @@ mod tests {
         batcher.lead(1);
         let transaction = Arc::new(Transaction::single(Command::Clear));
         let deadline = Instant::now() + Duration::from_secs(5);
-        let mut write = Box::pin(batcher.write(Arc::clone(&transaction), Vec::new(), deadline));
+        let mut write = Box::pin(batcher.write(Arc::clone(&transaction), Vec::new(), None, deadline));
         assert!(tokio::time::timeout(Duration::from_secs(1), &mut write).await.is_err());
         assert_eq!(Arc::strong_count(&transaction), 2, "the queue has it");
         drop(write);
@@ -243,6 +244,7 @@ mod tests {
             transaction: Transaction::single(Command::Clear),
             reads: Vec::new(),
             deadline: Instant::now() + Duration::from_millis(ms),
+            tag: None,
             trace: None,
         });
         let mut results = Arc::clone(&batcher).write_many(writes.into());
@@ -265,6 +267,7 @@ mod tests {
                 transaction: Transaction::single(Command::Clear),
                 reads: Vec::new(),
                 deadline: begun + Duration::from_millis(ms),
+                tag: None,
                 trace: None,
             });
             Arc::clone(&batcher).write_many(writes.into())

@@ -5,7 +5,7 @@
 //! ```
 //!
 //! A transaction is sent at most once. A transaction that was not sent was certainly not applied. If it was
-//! sent and no answer comes, its outcome is unknown, and the forwarder does not try again.
+//! sent and no answer comes, its outcome is unknown here; its caller then finds it by its tag in the log.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, AtomicU64, Ordering};
@@ -16,10 +16,10 @@ use tokio::sync::{Notify, oneshot};
 use tokio::time::{Duration, Instant, timeout_at};
 
 use super::forwardable::Forwardable;
-use crate::model::Level;
+use crate::model::{Level, Tag};
 use crate::raft::WriteError;
 use crate::raft::outbound::PeerHandle;
-use crate::raft::peer::message::{Forward, TransactionTrace};
+use crate::raft::peer::message::{Forward, TagsMessage, TransactionTrace};
 use crate::raft::peer::{CallError, Rejection};
 use crate::raft::proposal::{Budget, InFlight, InFlightSlot, Packing, Ticket, Wakeup, budget};
 
@@ -64,6 +64,7 @@ struct Target {
 /// A transaction that waits to be sent.
 struct QueuedForward<W: Forwardable> {
     work: W,
+    tag: Option<Tag>,
     deadline: Instant,
     sender: oneshot::Sender<Result<W::Reply, WriteError>>,
     budget: budget::BudgetShare,
@@ -94,6 +95,7 @@ impl<W: Forwardable> Forwarder<W> {
         &self,
         to: (u64, PeerHandle),
         work: W,
+        tag: Option<Tag>,
         deadline: Instant,
     ) -> Result<W::Reply, WriteError> {
         let (commands, bytes) = work.measure().ok_or(WriteError::TooLarge)?;
@@ -101,7 +103,7 @@ impl<W: Forwardable> Forwarder<W> {
         let (sender, mut receiver) = oneshot::channel();
 
         let span = trace::current().and_then(|request| Span::child("forward", request));
-        let waiting = QueuedForward { work, deadline, sender, budget, span };
+        let waiting = QueuedForward { work, tag, deadline, sender, budget, span };
         let (ticket, may_go) = self.enqueue(to, waiting, commands, bytes)?;
         self.forwarded.fetch_add(1, Ordering::Relaxed);
         self.wakeup.arrived(may_go).await;
@@ -245,6 +247,7 @@ type Caller<R> = (oneshot::Sender<Result<R, WriteError>>, budget::BudgetShare, O
 
 fn message<W: Forwardable>(parcel: Vec<QueuedForward<W>>, level: Level) -> (Forward, Vec<Caller<W::Reply>>) {
     let now = Instant::now();
+    let tags = TagsMessage::encode(parcel.iter().map(|waiting| waiting.tag));
     let (mut all, mut left_ms) = (vec![], vec![]);
     let (mut traces, mut callers) = (vec![], vec![]);
     for (n, waiting) in parcel.into_iter().enumerate() {
@@ -256,5 +259,5 @@ fn message<W: Forwardable>(parcel: Vec<QueuedForward<W>>, level: Level) -> (Forw
         }
         callers.push((waiting.sender, waiting.budget, waiting.span));
     }
-    (Forward { left_ms, traces, ..W::message(all, level) }, callers)
+    (Forward { left_ms, traces, tags, ..W::message(all, level) }, callers)
 }

@@ -3,6 +3,7 @@
 
 mod batcher;
 mod disks;
+mod fences;
 mod forwardable;
 mod forwarded;
 mod forwarder;

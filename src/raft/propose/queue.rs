@@ -2,12 +2,16 @@
 //!
 //! While batches wait for a [round](super::rounds), rounds and transactions take turns. A round that is due lets
 //! nothing else be proposed, or steady writes would keep it waiting for ever.
+//!
+//! Tags are checked when their write leaves the queue, in the order of the log. So no write enters it after its fence, or
+//! in another term than its own, however late it arrives.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use super::fences::Fences;
 use super::rounds::Waiting;
-use crate::model::Transaction;
+use crate::model::{Fence, Tag, Tags, Transaction};
 use crate::raft::WriteError;
 use crate::raft::proposal::{Caller, InFlight, InFlightSlot, Packing, ParcelKind};
 
@@ -24,6 +28,7 @@ pub(super) struct Queue {
     pub(super) tick: bool,
     pub(super) phase: Phase,
     pub(super) closed: bool,
+    fences: Fences,
 }
 
 impl Queue {
@@ -34,6 +39,14 @@ impl Queue {
             Phase::Leads(_) => Ok(()),
             Phase::Seeds(_) if is_seed => Ok(()),
             Phase::Follows | Phase::Seeds(_) => Err(WriteError::NoLeader),
+        }
+    }
+
+    /// Asks for an entry with this fence, if this node leads.
+    pub(super) fn fence(&mut self, fence: Fence) {
+        if let Phase::Leads(term) = self.phase {
+            self.fences.add(fence, term);
+            self.tick = true;
         }
     }
 
@@ -53,7 +66,7 @@ impl Queue {
         let term = self.phase.term()?;
         let is_round_due = !must_wait && !self.batches.is_empty();
         if (!is_round_due || self.turns > 0)
-            && let Some((parcel, place)) = self.pack(flight, must_wait)
+            && let Some((parcel, place)) = self.pack(flight, must_wait, term)
         {
             self.turns = self.turns.saturating_sub(1);
             return Some(Next { content: Content::Parcel(parcel), term, place });
@@ -64,21 +77,43 @@ impl Queue {
         self.turns = 0;
         let place = flight.enter_alone()?.with_callers(self.batches.len());
         self.turns = PARCELS_A_TURN;
-        Some(Next { content: Content::Round(std::mem::take(&mut self.batches)), term, place })
+        let mut batches = VecDeque::with_capacity(self.batches.len());
+        for waiting in std::mem::take(&mut self.batches) {
+            if self.fences.admits(waiting.tag, term) {
+                batches.push_back(waiting);
+            } else {
+                waiting.fail(WriteError::NoLeader);
+            }
+        }
+        Some(Next { content: Content::Round(batches), term, place })
     }
 
     /// Takes the transactions of the next entry, if they may be proposed now.
-    fn pack(&mut self, flight: &InFlight, must_wait: bool) -> Option<(Parcel, InFlightSlot)> {
+    fn pack(&mut self, flight: &InFlight, must_wait: bool, term: u64) -> Option<(Parcel, InFlightSlot)> {
         let parcel = if must_wait { None } else { self.packing.take(flight) };
         let (waiting, place) = match parcel {
             Some(parcel) => parcel,
             None if self.tick => (Vec::new(), flight.enter(ParcelKind::Tick)?),
             None => return None,
         };
-        let tick = std::mem::take(&mut self.tick);
-        let waiting = waiting.into_iter();
-        let (transactions, callers) = waiting.map(|waiting| (waiting.transaction, waiting.caller)).unzip();
-        Some((Parcel { transactions, callers, tick }, place))
+        let mut parcel = Parcel {
+            transactions: Vec::with_capacity(waiting.len()),
+            callers: Vec::with_capacity(waiting.len()),
+            tags: Tags { fences: self.fences.take_unlogged(), ..Tags::default() },
+            tick: std::mem::take(&mut self.tick),
+        };
+        for QueuedTransaction { transaction, tag, caller } in waiting {
+            if !self.fences.admits(tag, term) {
+                caller.sender.send(Err(WriteError::NoLeader));
+                continue;
+            }
+            if let Some(tag) = tag {
+                parcel.tags.push(tag, parcel.transactions.len());
+            }
+            parcel.transactions.push(transaction);
+            parcel.callers.push(caller);
+        }
+        Some((parcel, place))
     }
 }
 
@@ -106,6 +141,7 @@ impl Phase {
 /// A transaction that waits to be proposed.
 pub(super) struct QueuedTransaction {
     pub(super) transaction: Arc<Transaction>,
+    pub(super) tag: Option<Tag>,
     pub(super) caller: Caller,
 }
 
@@ -127,6 +163,7 @@ pub(super) struct Parcel {
     pub(super) transactions: Vec<Arc<Transaction>>,
     /// One for each transaction.
     pub(super) callers: Vec<Caller>,
+    pub(super) tags: Tags,
     /// An entry is wanted even without transactions.
     pub(super) tick: bool,
 }
@@ -145,17 +182,18 @@ mod tests {
         Budget::new().admit(1, Instant::now() + Duration::from_secs(60)).await.unwrap()
     }
 
-    async fn push_write(queue: &mut Queue) {
+    async fn push_write(queue: &mut Queue, tag: Option<Tag>) {
         let sender = ReplySender::Own(oneshot::channel().0);
         let caller = Caller { reads: Vec::new(), sender, budget: share().await, stages: None };
         let transaction = Arc::new(Transaction::single(Command::Clear));
         // So many commands fill a parcel, which never waits for more.
-        queue.packing.push(QueuedTransaction { transaction, caller }, 1_000, 1);
+        queue.packing.push(QueuedTransaction { transaction, tag, caller }, 1_000, 1);
     }
 
-    async fn push_batch(queue: &mut Queue) {
+    async fn push_batch(queue: &mut Queue, tag: Option<Tag>) {
         queue.batches.push_back(Waiting {
             batch: Arc::new(Batch::new(&[], Terms::default())),
+            tag,
             deadline: Instant::now(),
             is_claimed: Arc::default(),
             sender: oneshot::channel().0,
@@ -171,8 +209,8 @@ mod tests {
         let mut queue = Queue { phase: Phase::Leads(1), ..Queue::default() };
         let (mut previous, mut order) = (None, String::new());
         for _ in 0..12 {
-            push_write(&mut queue).await;
-            push_batch(&mut queue).await;
+            push_write(&mut queue, None).await;
+            push_batch(&mut queue, None).await;
             let next = queue.take(&flight, false);
             order.push(match next.as_ref().map(|next| &next.content) {
                 Some(Content::Parcel(_)) => 'w',
@@ -182,5 +220,44 @@ mod tests {
             drop(std::mem::replace(&mut previous, next));
         }
         assert_eq!(order, "Rwwww.Rwwww.");
+    }
+
+    /// The sequences that enter the log of a leader in term 7, of writes and batches with these sequences and terms.
+    async fn admitted(queue: &mut Queue, tags: &[(u64, u64)]) -> Vec<u64> {
+        let (flight, mut sequences) = (InFlight::new(Arc::default()), Vec::new());
+        for (sequence, term) in tags.iter().copied() {
+            push_write(queue, Some(Tag { sender: 1, sequence, term })).await;
+            push_batch(queue, Some(Tag { sender: 1, sequence, term })).await;
+        }
+        while let Some(next) = queue.take(&flight, false) {
+            match next.content {
+                Content::Parcel(parcel) => sequences.extend(parcel.tags.of(1).map(|(_, sequence)| sequence)),
+                Content::Round(batches) => {
+                    sequences.extend(batches.iter().map(|one| one.tag.unwrap().sequence))
+                }
+            }
+        }
+        sequences
+    }
+
+    /// Goal: the leader of term 5 is elected again in term 7. It does not propose a delayed write of term 5, which its
+    /// sender has settled in term 6 and sent again.
+    #[tokio::test]
+    async fn a_write_enters_the_log_only_in_its_term() {
+        let mut queue = Queue { phase: Phase::Leads(7), ..Queue::default() };
+        assert_eq!(admitted(&mut queue, &[(1, 5), (2, 7), (3, 8)]).await, [2, 2]);
+    }
+
+    /// Goal: a write that arrives over the old link after its fence is not proposed, also after a delayed, lower fence.
+    #[tokio::test]
+    async fn no_write_enters_the_log_after_its_fence() {
+        let mut queue = Queue { phase: Phase::Leads(7), ..Queue::default() };
+        let fence = Fence { sender: 1, sequence: 2 };
+        queue.fence(fence);
+        let next = queue.take(&InFlight::new(Arc::default()), false).map(|next| next.content);
+        assert!(matches!(next, Some(Content::Parcel(parcel)) if parcel.tags.fences == [fence]));
+        queue.fence(Fence { sender: 1, sequence: 1 });
+        queue.fence(Fence { sender: 2, sequence: 9 });
+        assert_eq!(admitted(&mut queue, &[(1, 7), (2, 7), (3, 7)]).await, [3, 3]);
     }
 }

@@ -11,6 +11,8 @@
 //! * Its time is read after its last batch has arrived.
 //! * No reply leaves before the round's entry is applied or, if it has none, before a quorum confirms the leader.
 //! * A round that has seen a key expire has an entry, which makes the expiry final.
+//! * The entry has the tag of each batch that has written, and its replies unless they are too long. Other batches may
+//!   simply run again.
 //!
 //! A round with a script runs on the [script thread](super::script_thread).
 
@@ -25,8 +27,10 @@ use super::script_thread::{Lost, ScriptThread};
 use crate::commands::{
     Batch, Call, Census, Leader, Pace, Replies, ScriptConfig, Stop, Terms, Watchdog, evaluate,
 };
-use crate::model::{Key, Level, Principal, Round, Timestamp, Touch, codec};
+use crate::model::limits::MAX_ROUND_BYTES;
+use crate::model::{Key, Level, Mutation, Principal, Round, Tag, Tags, Timestamp, Touch, codec};
 use crate::raft::apply::Replica;
+use crate::raft::peer::message::encode_replies;
 use crate::raft::proposal::{BudgetShare, Held, RoundSender};
 use crate::raft::{WriteError, run_long};
 use crate::store::{KeyScan, View};
@@ -38,12 +42,16 @@ const ROUND_MUTATIONS: usize = 4_096;
 const ROUND_LOG_BYTES: usize = 1 << 20;
 const ROUND_WORK_BYTES: u64 = 16 << 20;
 
+/// Longer replies to a batch are not written to the log. They are lost if the leader's response is.
+const MAX_LOGGED_REPLY_BYTES: usize = 4 << 20;
+
 /// Quick commands with more words than this may still delay other tasks.
 const LONG_ROUND_WORDS: usize = 8_192;
 
 /// A batch that waits for a round.
 pub(super) struct Waiting {
     pub(super) batch: Arc<Batch>,
+    pub(super) tag: Option<Tag>,
     pub(super) deadline: Instant,
     /// Set by whoever comes first: the round that evaluates the batch, or the caller that withdraws it.
     pub(super) is_claimed: Arc<AtomicBool>,
@@ -140,7 +148,13 @@ fn settle(Outcome { round, results, touches }: Outcome, waiting: &mut VecDeque<W
     for (next, result) in waiting.drain(..results.len()).zip(results) {
         match result {
             Ok((replies, has_written)) => {
-                held.push(Held { replies, has_written, sender: next.sender, budget: next.budget });
+                held.push(Held {
+                    replies,
+                    has_written,
+                    tag: next.tag,
+                    sender: next.sender,
+                    budget: next.budget,
+                });
                 stages.extend(next.stages.map(Some));
             }
             Err(error) => next.fail(error),
@@ -154,7 +168,7 @@ fn abandon(waiting: &mut VecDeque<Waiting>, stuck: usize, config: ScriptConfig) 
     waiting.iter().take(stuck).for_each(|earlier| earlier.is_claimed.store(false, Ordering::Release));
     if let Some(Waiting { batch, sender, budget, .. }) = waiting.remove(stuck) {
         let replies = Replies::rejected(&batch, &config.failure(Stop::Time));
-        Held { replies, has_written: false, sender, budget }.release(None);
+        Held { replies, has_written: false, tag: None, sender, budget }.release(None);
     }
 }
 
@@ -176,8 +190,9 @@ impl Plan {
         let (mut view, base) = (store.round_view(*at, &source), store.base());
         drop(store);
         let (end, mut results) = (Instant::now() + ROUND_TIME, Vec::with_capacity(jobs.len()));
+        let mut logged_reply_bytes = 0;
         for (next, calls) in jobs.iter().zip(calls) {
-            if !results.is_empty() && is_full(&view, end) {
+            if !results.is_empty() && (is_full(&view, end) || logged_reply_bytes >= ROUND_LOG_BYTES) {
                 break;
             }
             current.store(results.len(), Ordering::Release);
@@ -206,7 +221,11 @@ impl Plan {
                 next.is_claimed.store(false, Ordering::Release);
                 break;
             }
-            results.push(Ok((replies, view.mutations().len() > mutations)));
+            let has_written = view.mutations().len() > mutations;
+            if has_written {
+                logged_reply_bytes += replies.bytes.len();
+            }
+            results.push(Ok((replies, has_written)));
         }
         let touches = view.take_touches();
         let needs_entry = !view.mutations().is_empty() || view.passed_deadline().is_some();
@@ -216,11 +235,27 @@ impl Plan {
 }
 
 /// Encodes the entry of a round.
-pub(super) fn encode(level: Level, at: Timestamp, touches: &[Touch], round: Round) -> Bytes {
+pub(super) fn encode(level: Level, at: Timestamp, touches: &[Touch], round: Round, held: &[Held]) -> Bytes {
     // One transaction may be larger than a full round. Freeing its mutations takes long too.
     let is_long = round.mutations.len() > ROUND_MUTATIONS;
-    let encode = move || codec::encode_round(level, at, touches, &round);
+    let encode = move || codec::encode_round(&tags(&round, held), level, at, touches, &round);
     if is_long { run_long(encode) } else { encode() }
+}
+
+/// The tags and the replies of the batches that have written.
+fn tags(round: &Round, held: &[Held]) -> Tags {
+    let mut free_bytes = MAX_ROUND_BYTES.saturating_sub(round.mutations.iter().map(Mutation::size).sum());
+    let mut tags = Tags::default();
+    for (tag, replies) in
+        held.iter().filter(|held| held.has_written).filter_map(|held| Some((held.tag?, &held.replies)))
+    {
+        let encoded = (replies.bytes.len() <= MAX_LOGGED_REPLY_BYTES).then(|| encode_replies(replies));
+        let encoded = encoded.filter(|encoded| encoded.len() <= free_bytes).unwrap_or_default();
+        free_bytes -= encoded.len();
+        tags.push(tag, tags.replies.len());
+        tags.replies.push(encoded);
+    }
+    tags
 }
 
 fn is_full(view: &View<'_>, end: Instant) -> bool {

@@ -1,29 +1,42 @@
-//! [`Contact`]: whether this node has a live leader, and since when it has had none.
+//! [`Contact`]: whether this node has a live leader, and for how long it has been out of touch with a quorum.
 //!
 //! [`LeaderTracker::live_leader`] takes several locks, which is too costly for each request. So a task samples it,
-//! and requests read one atomic as long as there is a leader.
+//! and requests read atomics as long as all is well.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
 use parking_lot::Mutex;
 use tokio::time::{Duration, Instant};
 
 use super::leader::LeaderTracker;
 
+/// How often [`Contact::tick`] is called.
+pub(crate) const CONTACT_INTERVAL: Duration = Duration::from_millis(100);
+
 /// The contact of this node with its leader.
 pub(crate) struct Contact {
     tracker: Arc<LeaderTracker>,
     /// The leader at the last sample. No member has the id 0, which stands for none.
     leader: AtomicU64,
-    started: Instant,
     /// The last sample that found a leader.
     seen: Mutex<Option<Instant>>,
+    /// The time since the last sign of a quorum. It grows by ticks, so a pause of this process does not count.
+    silence_ms: AtomicU64,
+    /// This node has lost its majority as the leader, and has found no quorum since.
+    has_lost_majority: AtomicBool,
 }
 
 impl Contact {
     pub(crate) fn new(tracker: Arc<LeaderTracker>) -> Contact {
-        Contact { tracker, leader: AtomicU64::new(0), started: Instant::now(), seen: Mutex::default() }
+        let (leader, seen, silence_ms, has_lost_majority) = Default::default();
+        Contact { tracker, leader, seen, silence_ms, has_lost_majority }
+    }
+
+    /// Lets one [`CONTACT_INTERVAL`] pass.
+    pub(crate) fn tick(&self) {
+        self.sample();
+        self.measure_silence(CONTACT_INTERVAL);
     }
 
     /// Looks for the live leader now.
@@ -49,9 +62,28 @@ impl Contact {
         *self.seen.lock()
     }
 
-    /// Whether this node has had no leader for at least this long, and for longer than an election takes.
+    /// Whether this node has lost its majority as the leader, or has had no leader for at least this long and for longer
+    /// than an election takes. The return of a quorum shows at once.
     pub(crate) fn is_lost_for(&self, duration: Duration) -> bool {
-        self.leader().is_none()
-            && self.last_seen().unwrap_or(self.started).elapsed() >= duration.max(self.tracker.silent_after)
+        let is_lost = || {
+            let silence = Duration::from_millis(self.silence_ms.load(Relaxed));
+            self.has_lost_majority.load(Relaxed) || silence >= duration.max(self.tracker.silent_after)
+        };
+        if !is_lost() {
+            return false;
+        }
+        self.measure_silence(Duration::ZERO);
+        is_lost()
+    }
+
+    fn measure_silence(&self, passed: Duration) {
+        let at_most_ms = self.tracker.quorum_heard().map_or(u64::MAX, |at| at.elapsed().as_millis() as u64);
+        self.silence_ms.fetch_add(passed.as_millis() as u64, Relaxed);
+        let silence_ms = self.silence_ms.fetch_min(at_most_ms, Relaxed).min(at_most_ms);
+        if Duration::from_millis(silence_ms) < self.tracker.majority_timeout() {
+            self.has_lost_majority.store(false, Relaxed);
+        } else if self.tracker.batcher.term().is_some() {
+            self.has_lost_majority.store(true, Relaxed);
+        }
     }
 }

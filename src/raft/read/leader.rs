@@ -22,6 +22,8 @@ const LEADER_RETRY_DELAY: Duration = Duration::from_millis(20);
 /// A leader that has been silent for this long no longer counts, unless elections take longer.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(2);
 
+const MIN_MAJORITY_TIMEOUT: Duration = Duration::from_millis(900);
+
 /// The node that a request goes to.
 pub(crate) enum Route {
     /// This node leads, in this term.
@@ -39,6 +41,8 @@ pub(crate) struct LeaderTracker {
     pub(super) hard_state: Arc<HardState>,
     /// A leader that has been silent for this long no longer counts.
     pub(super) silent_after: Duration,
+    /// The longest time after which a follower stands for election.
+    election: Duration,
     /// The term in which this node leads, and when the tracker first noticed.
     pub(super) led_since: Mutex<Option<(u64, Instant)>>,
     /// This node is the only voter, so no other one can depose it. Set only under the lock that membership
@@ -64,6 +68,7 @@ impl LeaderTracker {
             roster,
             hard_state,
             silent_after: LEADER_TIMEOUT,
+            election: Duration::ZERO,
             led_since,
             alone,
             transferring,
@@ -72,7 +77,7 @@ impl LeaderTracker {
 
     /// `election` is the longest time after which a follower stands for election.
     pub(crate) fn silent_after(self, election: Duration) -> LeaderTracker {
-        LeaderTracker { silent_after: LEADER_TIMEOUT.max(election * 2), ..self }
+        LeaderTracker { silent_after: LEADER_TIMEOUT.max(election * 2), election, ..self }
     }
 
     /// The leader, if it gives signs of life: to this node if another one leads, and to a quorum in any case.
@@ -104,14 +109,58 @@ impl LeaderTracker {
     pub(super) fn is_followed(&self, term: u64) -> bool {
         let mut followers = self.roster.followers(term, self.silent_after);
         followers.insert(self.node);
-        let mut led_since = self.led_since.lock();
-        let (_, since) = match *led_since {
-            Some((of, since)) if of == term => (of, since),
-            _ => *led_since.insert((term, Instant::now())),
-        };
         // A quorum has just elected this node. That counts until heartbeats can have been answered.
-        let is_new = since.elapsed() < self.silent_after;
+        let is_new = self.leads_since(term).elapsed() < self.silent_after;
         is_new || self.hard_state.membership().is_some_and(|members| is_quorum(&members, &followers))
+    }
+
+    fn leads_since(&self, term: u64) -> Instant {
+        let mut led_since = self.led_since.lock();
+        match *led_since {
+            Some((of, since)) if of == term => since,
+            _ => led_since.insert((term, Instant::now())).1,
+        }
+    }
+
+    /// The last sign of a quorum: the responses of a majority to this leader, or a message of a leader that has one.
+    pub(super) fn quorum_heard(&self) -> Option<Instant> {
+        let Some(term) = self.batcher.term() else {
+            let leader = self.raft.server_metrics().borrow_watched().current_leader?;
+            return self.roster.last_heard(leader).filter(|_| !self.roster.quorum_lost());
+        };
+        let membership = self.hard_state.membership()?;
+        let heard = |id| if id == self.node { Some(Instant::now()) } else { self.roster.last_answer(id) };
+        let times: Vec<_> = membership.voter_ids().filter_map(|id| Some((id, heard(id)?))).collect();
+        let heard_since = |since| times.iter().filter(|(_, at)| *at >= since).map(|(id, _)| *id).collect();
+        let of_quorum =
+            times.iter().map(|(_, at)| *at).filter(|at| is_quorum(&membership, &heard_since(*at)));
+        of_quorum.chain([self.leads_since(term)]).max()
+    }
+
+    /// A leader that no majority has responded to for this long sends its clients elsewhere: 0.9 s with the default
+    /// timeouts. By then the others are about to replace it.
+    pub(super) fn majority_timeout(&self) -> Duration {
+        MIN_MAJORITY_TIMEOUT.max(self.election * 9 / 5)
+    }
+
+    /// The term of the leader in [`LeaderTracker::route`], or a later one.
+    pub(crate) fn term(&self) -> u64 {
+        self.batcher.term().unwrap_or_else(|| self.raft.server_metrics().borrow_watched().vote.leader_id.term)
+    }
+
+    /// Waits for the leader's response to a call. `None` as soon as this node knows a later term.
+    pub(crate) async fn unless_deposed<T>(&self, call: impl Future<Output = T>) -> Option<T> {
+        let mut metrics = self.raft.server_metrics();
+        let term = metrics.borrow_and_update().vote.leader_id.term;
+        let deposed = async {
+            while metrics.changed().await.is_ok() && metrics.borrow_and_update().vote.leader_id.term == term {
+            }
+        };
+        tokio::select! {
+            biased;
+            response = call => Some(response),
+            () = deposed => None,
+        }
     }
 
     /// The membership that raft last published. It is known in every role, but may lag: never use it for a quorum.

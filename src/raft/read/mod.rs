@@ -5,6 +5,6 @@ mod leader;
 mod read_index;
 mod rounds;
 
-pub(crate) use contact::Contact;
+pub(crate) use contact::{CONTACT_INTERVAL, Contact};
 pub(crate) use leader::{LeaderTracker, Route};
 pub(crate) use read_index::ReadBarrier;

@@ -258,10 +258,8 @@ impl ReadBarrier {
             Route::There(_, handle) => {
                 let left_ms = ROUND_TIMEOUT.as_millis() as u64;
                 let promised = self.hard_state.promised().map(|vote| convert::vote(&vote));
-                match handle
-                    .ask(PeerRequest::ReadIndex(ReadIndex { lease: false, left_ms, promised }), ROUND_TIMEOUT)
-                    .await
-                {
+                let request = PeerRequest::ReadIndex(ReadIndex { lease: false, left_ms, promised });
+                match self.leader.unless_deposed(handle.ask(request, ROUND_TIMEOUT)).await? {
                     Ok(PeerResponse::ReadableFrom(from)) if from.index > 0 => {
                         Some(ReadPoint { index: from.index, stamp: Some(Timestamp(from.stamp_ms)) })
                     }

@@ -72,7 +72,9 @@ async fn repeat(
             if has_waited && outlet.closed().now_or_never().is_some() {
                 break;
             }
-            if let Some(replies) = attempt(session, call, output, &mut waiter, has_waited).await? {
+            let failover_deadline = session.failover_deadline();
+            let attempt = pin!(attempt(session, call, output, &mut waiter, has_waited));
+            if let Some(replies) = outlet.attend(failover_deadline, attempt).await? {
                 return Ok(Some(replies));
             }
         }

@@ -9,14 +9,14 @@ use std::task::{Context, Poll, ready};
 
 use futures_util::FutureExt;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadBuf};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::input::Input;
 use super::retries;
 use crate::commands::Output;
 use crate::net::{Stream, Watch};
 use crate::resp::session::Session;
-use crate::service::Part;
+use crate::service::{Part, for_client};
 
 /// Bytes of replies after which they are sent before more requests run.
 const MAX_OUTPUT_BYTES: usize = 128 << 10;
@@ -109,6 +109,15 @@ impl Outlet<'_> {
             })
         })
         .await
+    }
+
+    /// Runs commands of this client. A write waits for a failover until `deadline`, and only while the client does.
+    pub(super) fn attend<F: Future>(
+        &mut self,
+        deadline: Option<Instant>,
+        commands: Pin<&mut F>,
+    ) -> impl Future<Output = F::Output> {
+        for_client(deadline, || self.closed().now_or_never().is_some(), commands)
     }
 
     /// Counts the replies in the budget, in place of the values that they were made from.

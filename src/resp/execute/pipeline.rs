@@ -1,6 +1,7 @@
 //! Runs all requests of one read of the socket, in order.
 
 use std::io;
+use std::pin::pin;
 use std::sync::Arc;
 
 use tokio::task::coop::consume_budget;
@@ -121,7 +122,8 @@ impl Batch<'_> {
         if self.is_empty() {
             return Ok(());
         }
-        match self.run(session, output).await {
+        let rest = outlet.attend(session.failover_deadline(), pin!(self.run(session, output))).await;
+        match rest {
             Rest::None => {}
             rest => Box::pin(in_parts(rest, session, output, outlet)).await?,
         }
@@ -165,8 +167,9 @@ async fn in_parts(
             .skip(1)
             .take_while(|call| batch.add(session, **call).is_ok())
             .count();
+        let rest = outlet.attend(session.failover_deadline(), pin!(batch.run(session, output))).await;
         let done;
-        (done, length) = match batch.run(session, output).await {
+        (done, length) = match rest {
             Rest::None => (taken, 2 * taken),
             Rest::Rejected(_) => (0, taken.div_ceil(2)),
             Rest::Later(_, done) => (done, 2 * done),
@@ -289,12 +292,14 @@ async fn carry_out(
     let Some(control) = spec.control else {
         let mut batch = Batch::new(session);
         batch.add(session, call)?;
-        batch.run(session, output).await;
+        outlet.attend(session.failover_deadline(), pin!(batch.run(session, output))).await;
         return Ok(());
     };
     match control {
         Control::Multi => transaction::begin(session, output),
-        Control::Exec => transaction::commit(session, output).await,
+        Control::Exec => {
+            outlet.attend(session.failover_deadline(), pin!(transaction::commit(session, output))).await
+        }
         Control::Discard => transaction::discard(session, output),
         Control::Watch => transaction::watch(session, &request, output).await,
         Control::Unwatch => {
@@ -302,6 +307,10 @@ async fn carry_out(
             output.simple("OK");
             Ok(())
         }
-        control => control::run(control, session, request, output).await,
+        control => {
+            outlet
+                .attend(session.failover_deadline(), pin!(control::run(control, session, request, output)))
+                .await
+        }
     }
 }

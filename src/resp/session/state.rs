@@ -6,6 +6,8 @@ use std::sync::atomic::{AtomicI64, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use tokio::time::Instant;
+
 use super::clients::{Client, Clients, Listed};
 use super::figures::Figures;
 use super::listening::Listening;
@@ -204,6 +206,11 @@ impl Session {
     /// The principal of its commands.
     pub(crate) fn principal(&self) -> Principal {
         self.login.unwrap_or_else(|| self.shared.gate.kv().map_or(Principal::STRANGER, Kv::nobody))
+    }
+
+    /// The time until which a command that starts now waits for a failover.
+    pub(crate) fn failover_deadline(&self) -> Option<Instant> {
+        self.shared.gate.kv().ok()?.failover_deadline()
     }
 
     /// The caller of its commands, for those that the audit trail has.

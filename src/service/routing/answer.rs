@@ -1,5 +1,6 @@
 //! Answers the requests of other shards. They are never passed on to a third one.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,7 +15,7 @@ use crate::raft::message::{
     ExecuteReply, ListReply, ReplyMessage, ShardCall, ShardReply, ShardRequest, ShardResponse, StatusReply,
     StatusRequest,
 };
-use crate::raft::{Consistency, Reply};
+use crate::raft::{Consistency, Reply, for_client};
 use crate::service::error::Error;
 use crate::service::gate::Gate;
 use crate::service::kv::Kv;
@@ -113,8 +114,8 @@ impl Kv {
                 let consistency = consistency_of(request.work.consistency);
                 let batch = request.decode().ok_or(MALFORMED)?;
                 let calls = batch.calls().ok_or(MALFORMED)?;
-                let replies =
-                    self.execute_planned(&calls, batch.terms.clone(), consistency, deadline).await?;
+                let execute = pin!(self.execute_planned(&calls, batch.terms.clone(), consistency, deadline));
+                let replies = for_client(self.failover_deadline(), || false, execute).await?;
                 ShardReply::Replies(ExecuteReply::encode(replies))
             }
             _ => return Err(MALFORMED),

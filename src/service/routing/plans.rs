@@ -107,6 +107,7 @@ impl Kv {
         let (principal, commands) = (terms.principal, plan.commands);
         let mut transaction = Transaction { mode: Mode::Each, principal, checks: Vec::new(), commands };
         cover_reads(&mut transaction, &reads);
+        self.wait_for_leader(Instant::now()).await?;
         let reply = self.write_here(Arc::new(transaction), reads, deadline).await?;
         Ok(Some(reply).filter(|reply| reply.outcomes.iter().any(|outcome| *outcome != Outcome::OutOfMemory)))
     }

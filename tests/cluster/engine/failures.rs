@@ -3,10 +3,9 @@
 use std::time::Duration;
 
 use super::trio::{by_role, last_log_index, places, roles};
-use crate::harness::cluster::one_history;
+use crate::harness::cluster::{Cluster, one_history};
 use crate::harness::link::Link;
 use crate::harness::network::Network;
-use crate::harness::replies::is_error;
 use crate::harness::shim::{self, SlowDisk};
 use crate::harness::{Node, eventually};
 
@@ -36,23 +35,25 @@ fn a_cut_off_leader_answers_no_round() {
     others[0].check(&[("RPUSH jobs new", "1")]);
     network.heal();
     let (polled, pushed) = (poller.text(), producer.text());
-    assert!(polled == "new" || is_error(&polled), "the queue was not empty: {polled}");
-    // Its entry reached nobody. A push that had none yet runs under the new leader.
-    let expected = if is_error(&pushed) { "[]" } else { "[x]" };
-    assert_eq!(others[0].call("LRANGE pushed 0 -1"), expected, "the push was answered with {pushed}");
+    assert_eq!([polled, pushed], ["new", "1"], "both run again under the new leader");
+    others[0].check(&[("LRANGE pushed 0 -1", "[x]")]);
     one_history(&nodes);
 }
 
 /// Kills the leader once the followers have the entry that `begin` causes last, out of `entries`. They commit it under
-/// the next leader. Returns the reply on the connection of `begin`, and the queue afterwards.
-fn lose_the_reply(entries: u64, begin: impl FnOnce(&mut Link, &mut Node, &dyn Fn())) -> (String, String) {
-    let places = places();
+/// the next leader. Then `check` gets the connection of `begin`.
+fn lose_the_response(
+    places: Cluster,
+    entries: u64,
+    begin: impl FnOnce(&mut Link, &mut Node, &dyn Fn()),
+    check: impl FnOnce(&mut Link),
+) {
     let disk = SlowDisk::at(places.directory_of("slow"));
     let starting = [0, 1, 2].map(|n| places.try_begin_with(n, &shim::variables(Some(&disk), &[])));
     let nodes = starting.map(|node| node.join().expect("no panic").expect("it starts"));
     let [leader, mut a, b] = by_role(nodes.into());
     let mut link = Link::to_node(&mut a);
-    link.check(&[("SET ready 1", "OK")]);
+    link.check(&[("SET ready 1", "OK"), ("SADD set a b c d e f", "6")]);
     let last = last_log_index(&leader) + entries;
     begin(&mut link, &mut a, &|| disk.take(SLOW_SYNC_TIME));
     eventually("the followers have the entry", || {
@@ -60,31 +61,101 @@ fn lose_the_reply(entries: u64, begin: impl FnOnce(&mut Link, &mut Node, &dyn Fn
     });
     leader.kill();
     disk.take(Duration::ZERO);
-    let reply = link.text();
-    (reply, link.call("LRANGE q 0 -1"))
+    check(&mut link);
 }
 
-/// Goal: a follower does not send a push to the next leader if the last one may have applied it.
+fn push(link: &mut Link, _: &mut Node, slow_down: &dyn Fn()) {
+    slow_down();
+    link.begin(&["RPUSH q a"]);
+}
+
+fn blocked_pop(link: &mut Link, node: &mut Node, slow_down: &dyn Fn()) {
+    let mut producer = Link::to_node(node);
+    link.begin(&["BLPOP q 0"]);
+    producer.wait_for_blocked(1);
+    slow_down();
+    producer.check(&[("RPUSH q a b", "2")]);
+}
+
+/// Goal: a push that the last leader has replicated gets its reply, and is not sent to the next one.
+#[test]
+fn a_push_outlasts_its_leader() {
+    lose_the_response(places(), 1, push, |link| {
+        assert_eq!(link.text(), "1");
+        link.check(&[("LRANGE q 0 -1", "[a]")]);
+    });
+}
+
+/// Goal: a blocked client gets the element that the last leader has popped for it, and pops no second one.
+#[test]
+fn a_blocked_pop_outlasts_its_leader() {
+    lose_the_response(places(), 2, blocked_pop, |link| {
+        assert_eq!(link.text(), "[q a]");
+        link.check(&[("LRANGE q 0 -1", "[b]")]);
+    });
+}
+
+/// Goal: below feature level 5, a follower does not send a push to the next leader if the last one may have applied it.
 #[test]
 fn a_push_with_an_unknown_outcome_is_not_repeated() {
-    let (reply, queue) = lose_the_reply(1, |link, _, slow_down| {
-        slow_down();
-        link.begin(&["RPUSH q a"]);
+    lose_the_response(places().with("cluster.max_level", "4"), 1, push, |link| {
+        let reply = link.text();
+        assert!(reply.starts_with("-UNKNOWN") || reply == "1", "{reply}");
+        link.check(&[("LRANGE q 0 -1", "[a]")]);
     });
-    assert!(reply.starts_with("-UNKNOWN") || reply == "1", "{reply}");
-    assert_eq!(queue, "[a]");
 }
 
-/// Goal: a blocked client whose pop may have been applied learns that, and pops no second element.
+/// Goal: below feature level 5, a blocked client whose pop may have been applied learns that, and pops no second element.
 #[test]
 fn a_blocked_pop_with_an_unknown_outcome_ends_the_wait() {
-    let (reply, queue) = lose_the_reply(2, |link, node, slow_down| {
-        let mut producer = Link::to_node(node);
-        link.begin(&["BLPOP q 0"]);
-        producer.wait_for_blocked(1);
-        slow_down();
-        producer.check(&[("RPUSH q a b", "2")]);
+    lose_the_response(places().with("cluster.max_level", "4"), 2, blocked_pop, |link| {
+        let reply = link.text();
+        assert!(reply.starts_with("-UNKNOWN") || reply == "[q a]", "{reply}");
+        link.check(&[("LRANGE q 0 -1", "[b]")]);
     });
-    assert!(reply.starts_with("-UNKNOWN") || reply == "[q a]", "{reply}");
-    assert_eq!(queue, "[b]");
+}
+
+/// Goal: the replies of a transaction are those that the leader has computed, also random ones and the time in a script.
+#[test]
+fn a_transaction_gets_the_replies_of_its_leader() {
+    let begin = |link: &mut Link, _: &mut Node, slow_down: &dyn Fn()| {
+        link.check(&[("MULTI", "OK"), ("SPOP set", "QUEUED")]);
+        let script = "local t = table.concat(redis.call('time')) redis.call('rpush', 'times', t) return t";
+        assert_eq!(link.eval(script, "0"), "QUEUED");
+        slow_down();
+        link.begin(&["EXEC"]);
+    };
+    lose_the_response(places(), 1, begin, |link| {
+        let replies = link.text();
+        let (member, time) = replies.trim_matches(['[', ']']).split_once(' ').expect(&replies);
+        link.check(&[("SCARD set", "5"), (&format!("SISMEMBER set {member}"), "0")]);
+        link.check(&[("LRANGE times 0 -1", &format!("[{time}]"))]);
+    });
+}
+
+/// Goal: the reads between plain writes are answered at their places.
+#[test]
+fn a_pipeline_gets_the_replies_of_its_reads() {
+    let begin = |link: &mut Link, _: &mut Node, slow_down: &dyn Fn()| {
+        slow_down();
+        link.begin(&["GET ready", "INCR ready", "GET ready"]);
+    };
+    lose_the_response(places(), 1, begin, |link| {
+        assert_eq!([(); 3].map(|()| link.text()), ["1", "2", "2"]);
+        link.check(&[("GET ready", "2")]);
+    });
+}
+
+/// Goal: a batch whose replies are too long for the log has an unknown outcome, and does not run again.
+#[test]
+fn a_write_with_a_very_long_reply_is_not_repeated() {
+    let begin = |link: &mut Link, _: &mut Node, slow_down: &dyn Fn()| {
+        slow_down();
+        link.begin_script("redis.call('incr', 'ready') return string.rep('x', 5 * 2^20)", "0");
+    };
+    lose_the_response(places(), 1, begin, |link| {
+        let reply = link.text();
+        assert!(reply.starts_with("-UNKNOWN"), "{reply:.50}");
+        link.check(&[("GET ready", "2")]);
+    });
 }

@@ -26,7 +26,7 @@ const QUEUES: [&str; 2] = ["jobs", "archive"];
 const MIN_POPS: usize = 20;
 
 /// A connection that keeps each key as a field of one hash.
-struct Fields(Redis);
+pub(crate) struct Fields(Redis);
 
 impl Wire for Fields {
     fn open(address: SocketAddr, patience: Duration) -> Option<Fields> {

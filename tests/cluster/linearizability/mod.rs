@@ -14,6 +14,7 @@
 //! | `client`, `nemesis`, `live` | three real nodes under a dozen clients, killed and stopped meanwhile |
 //! | `redis`, `transactions` | the same for Redis clients, and their transactions |
 //! | `collections` | the same for hashes and lists |
+//! | `failovers` | the same for patient clients, which must get no error |
 //! | `shards` | the same while hash slots move between shards |
 //! | `accounts` | the same for clients that have to log in |
 //! | `hops` | clients that read at one node after the other, under large batches |
@@ -27,6 +28,7 @@ mod checker;
 mod client;
 mod collections;
 mod exhaustive;
+mod failovers;
 mod history;
 mod hops;
 mod live;

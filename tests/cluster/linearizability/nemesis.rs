@@ -1,6 +1,8 @@
 //! A cluster of real nodes, and the faults that it suffers while clients work.
 
+use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::process::Command;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -9,8 +11,10 @@ use tempfile::TempDir;
 
 use super::client::Addresses;
 use super::register::Random;
+use crate::harness::cluster::settled;
+use crate::harness::network::Network;
 use crate::harness::ports::free_port;
-use crate::harness::{Node, eventually};
+use crate::harness::{Node, PROGRAM, eventually, shim};
 
 /// Settings for many events in little time. An election takes about as long as a request may. A node that was
 /// away for a few seconds needs a snapshot, because the log is purged.
@@ -45,6 +49,12 @@ pub(crate) enum Fault {
     Flap,
     /// The leader is stopped; a follower is killed and started again meanwhile.
     StopLeaderKillFollower(Duration),
+    /// Nothing that the leader sends arrives for a while. This and the following faults need a network.
+    MuteLeader(Duration),
+    /// Nothing reaches the leader for a while.
+    DeafenLeader(Duration),
+    /// All connections between the nodes break, several times.
+    BreakLinks,
 }
 
 impl Fault {
@@ -70,6 +80,7 @@ pub(crate) struct Cluster {
     settings: Vec<(&'static str, &'static str)>,
     ports: Vec<u16>,
     nodes: Vec<Option<Node>>,
+    network: Option<Network>,
     /// The `Authorization` header of requests, once the cluster has users.
     authorization: Option<String>,
     /// The addresses for clients.
@@ -89,8 +100,21 @@ impl Cluster {
 
     /// Starts three nodes with these settings and waits until one leads.
     pub(crate) fn start_with(settings: &[(&'static str, &'static str)]) -> Cluster {
+        Cluster::start_among(settings, |_| None)
+    }
+
+    /// As [`Cluster::start_with`], in a network that can fail.
+    pub(crate) fn start_in_network(settings: &[(&'static str, &'static str)]) -> Cluster {
+        Cluster::start_among(settings, |peers| Some(Network::among(peers)))
+    }
+
+    fn start_among(
+        settings: &[(&'static str, &'static str)],
+        network: fn(&[SocketAddr]) -> Option<Network>,
+    ) -> Cluster {
         let settings = settings.to_vec();
-        let ports = (0..3).map(|_| free_port().port()).collect();
+        let peers = [(); 3].map(|()| free_port());
+        let ports = peers.iter().map(SocketAddr::port).collect();
         let directory = tempfile::tempdir().expect("a directory");
         let nodes = (0..3).map(|_| None).collect();
         let mut cluster = Cluster {
@@ -98,6 +122,7 @@ impl Cluster {
             settings,
             ports,
             nodes,
+            network: network(&peers),
             authorization: None,
             addresses: Arc::new(Mutex::new(vec![None; 3])),
         };
@@ -122,11 +147,15 @@ impl Cluster {
         let seeds: Vec<_> = self.ports.iter().map(|port| format!("127.0.0.1:{port}")).collect();
         let (path, listen, seeds) = (self.path(n), seeds[n].clone(), seeds.join(","));
         let of_cluster = self.settings.clone();
+        let mut command = Command::new(PROGRAM);
+        if let Some(network) = &self.network {
+            command.envs(shim::variables(None, network.routes(n)));
+        }
         std::thread::spawn(move || {
             std::fs::create_dir_all(&path).expect("a directory");
             let mut settings: Vec<(&str, &str)> = of_cluster;
             settings.extend([("peer.listen", listen.as_str()), ("cluster.seeds", seeds.as_str())]);
-            Node::start_with(&path, &settings)
+            Node::try_start(command, &path, &settings).expect("it starts")
         })
     }
 
@@ -160,10 +189,20 @@ impl Cluster {
         })
     }
 
+    /// The leader, once every node reports that all are well.
+    pub(crate) fn settled_leader(&self) -> usize {
+        (0..3).for_each(|n| settled(self.node(n), 3, 3));
+        self.leader()
+    }
+
     /// Inflicts a fault on the cluster. All nodes run when this returns.
     pub(crate) fn suffer(&mut self, fault: Fault) {
-        let leader = self.leader();
-        let follower = (leader + 1) % 3;
+        self.suffer_at(self.leader(), fault);
+    }
+
+    /// As [`Cluster::suffer`], where this node is the leader.
+    pub(crate) fn suffer_at(&mut self, leader: usize, fault: Fault) {
+        let (follower, other) = ((leader + 1) % 3, (leader + 2) % 3);
         match fault {
             Fault::KillLeader(away) => self.kill(&[leader], away),
             Fault::KillFollower(away) => self.kill(&[follower], away),
@@ -193,7 +232,22 @@ impl Cluster {
                 stopped.signal(Signal::CONT);
                 self.nodes[leader] = Some(stopped);
             }
+            Fault::MuteLeader(away) => self.cut(&[(leader, follower), (leader, other)], away),
+            Fault::DeafenLeader(away) => self.cut(&[(follower, leader), (other, leader)], away),
+            Fault::BreakLinks => {
+                for _ in 0..5 {
+                    self.network.as_ref().expect("a network").break_connections();
+                    pause(Duration::from_millis(300));
+                }
+            }
         }
+    }
+
+    fn cut(&self, ways: &[(usize, usize)], away: Duration) {
+        let network = self.network.as_ref().expect("a network");
+        network.cut(ways);
+        pause(away);
+        network.heal();
     }
 
     fn kill(&mut self, which: &[usize], away: Duration) {

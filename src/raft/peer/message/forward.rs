@@ -7,6 +7,7 @@ use bytes::Bytes;
 
 use super::batch::{BatchMessage, RepliesMessage};
 use super::query::{DESCRIBE, GET, MANY, QueryMessage, SCAN};
+use super::tags::TagsMessage;
 use crate::model::{
     Accounted, Answer, Denial, FailedCheck, Found, Item, Key, Outcome, Page, Slot, Timestamp, Version,
 };
@@ -32,6 +33,8 @@ pub(crate) struct Forward {
     /// If there are any, each transaction stands for the batch with its number.
     #[prost(message, repeated, tag = "5")]
     pub(crate) batches: Vec<BatchMessage>,
+    #[prost(message, optional, tag = "6")]
+    pub(crate) tags: Option<TagsMessage>,
 }
 
 /// The span that a transaction belongs to.

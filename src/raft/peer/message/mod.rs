@@ -25,6 +25,7 @@ mod replication;
 mod replies;
 mod shard;
 mod stats;
+mod tags;
 mod work;
 
 pub(crate) use backup::*;
@@ -38,4 +39,5 @@ pub(crate) use replication::*;
 pub(crate) use replies::*;
 pub(crate) use shard::*;
 pub(crate) use stats::*;
+pub(crate) use tags::TagsMessage;
 pub(crate) use work::*;

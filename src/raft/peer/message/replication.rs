@@ -11,6 +11,7 @@ use super::membership::{
     MembershipReply, OverviewReply, OverviewRequest, Promise, Promised,
 };
 use super::stats::{StatsReply, StatsRequest};
+use super::tags::FenceMessage;
 
 /// A position in the log.
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
@@ -240,14 +241,16 @@ pub(crate) struct ReadableFrom {
     pub(crate) stamp_ms: u64,
 }
 
-/// Notes for the leader: keys that were read, as (slot, version, slot, version, ..), and whether an empty
-/// entry is wanted.
+/// Notes for the leader: keys that were read, as (slot, version, slot, version, ..), whether an empty
+/// entry is wanted, and from level 5 on a fence.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct Notes {
     #[prost(uint64, repeated, tag = "1")]
     pub(crate) touches: Vec<u64>,
     #[prost(bool, tag = "2")]
     pub(crate) tick: bool,
+    #[prost(message, optional, tag = "3")]
+    pub(crate) fence: Option<FenceMessage>,
 }
 
 /// An empty reply.

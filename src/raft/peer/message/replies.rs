@@ -1,9 +1,11 @@
-//! The replies to a forwarded batch, in frames.
+//! The replies to a batch: in frames for the member that has forwarded it, and in one piece for the log.
 
 use bytes::Bytes;
+use prost::Message;
 
 use super::batch::RepliesMessage;
 use super::forward::{Forwarded, MAX_FRAME_BYTES, frames};
+use super::work::ExecuteReply;
 use crate::commands::Replies;
 use crate::raft::WriteError;
 
@@ -20,6 +22,19 @@ pub(crate) fn reply_frames(transaction: u32, result: Result<Replies, WriteError>
     }
     all.push(Forwarded { replies: Some(RepliesMessage::encode(&replies)), last: true, ..frame(rest) });
     all
+}
+
+/// The replies as a log entry carries them. Apply does not read them.
+pub(crate) fn encode_replies(replies: &Replies) -> Bytes {
+    ExecuteReply::encode(replies.clone()).encode_to_vec().into()
+}
+
+/// `None` if the entry had no space for the replies.
+pub(crate) fn decode_replies(bytes: Bytes) -> Option<Replies> {
+    if bytes.is_empty() {
+        return None;
+    }
+    <ExecuteReply as Message>::decode(bytes).ok()?.decode()
 }
 
 /// Joins the frames of one batch's result.

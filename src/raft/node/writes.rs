@@ -1,0 +1,148 @@
+//! Takes a write to the leader, and through a change of leader.
+//!
+//! ```text
+//! tag -> this node's batcher, or the leader's --+-- response ----------------------> reply
+//!  ^                                            '-- none: this node's log settles it -+-> reply
+//!  '--------------------------------------------------------- certainly not applied --'
+//! ```
+//!
+//! Invariants:
+//!
+//! * A write is sent again only if its last attempt will never be applied.
+//! * No attempt starts after the deadline, or after a wait during which the client has gone.
+//!
+//! Below feature level 5 there are no tags, so a lost response leaves the outcome unknown.
+
+use std::future::pending;
+use std::pin::{Pin, pin};
+use std::sync::atomic::Ordering;
+
+use tokio::time::{Duration, Instant, sleep, sleep_until, timeout_at};
+
+use super::group::Group;
+use super::handle::Node;
+use crate::commands::Replies;
+use crate::model::{Level, Query, Tag};
+use crate::raft::apply::{Settlement, Tagged};
+use crate::raft::peer::message::{Notes, PeerRequest, decode_replies};
+use crate::raft::proposal::{failover_deadline, has_client_gone};
+use crate::raft::read::Route;
+use crate::raft::{Reply, WriteError};
+
+/// How often a write past its failover deadline checks the leader.
+const LEADER_CHECK_INTERVAL: Duration = Duration::from_millis(50);
+
+/// A fence is requested again after this time, until the log has it.
+const FENCE_RETRY_DELAY: Duration = Duration::from_millis(50);
+
+const FENCE_REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// A reply that the log can give in place of the leader.
+pub(super) trait FromLog: Sized {
+    /// `None` if the entry does not have the reply.
+    fn from_log(settlement: Settlement) -> Option<Self>;
+}
+
+impl FromLog for Reply {
+    fn from_log(settlement: Settlement) -> Option<Reply> {
+        if let Settlement::Transacted(reply) = settlement { Some(reply) } else { None }
+    }
+}
+
+impl FromLog for Replies {
+    fn from_log(settlement: Settlement) -> Option<Replies> {
+        if let Settlement::Evaluated(bytes) = settlement { decode_replies(bytes) } else { None }
+    }
+}
+
+impl Node {
+    /// Runs `attempt` with the way to the leader, and waits while there is none. `reads` are the queries within the write.
+    pub(super) async fn at_leader<T: FromLog, F: Future<Output = Result<T, WriteError>>>(
+        &self,
+        reads: &[(usize, Query)],
+        deadline: Instant,
+        attempt: impl Fn(Route, Option<Tag>) -> F,
+    ) -> Result<T, WriteError> {
+        let Group { leader, replica, .. } = &*self.group;
+        let wait_until = failover_deadline().map_or(deadline, |early| early.min(deadline));
+        loop {
+            if self.host.is_ending() || replica.diverged.load(Ordering::Relaxed) {
+                return Err(WriteError::Unavailable);
+            }
+            let mut is_new_term = false;
+            if let Some(route) = leader.route() {
+                let (term, is_remote) = (leader.term(), matches!(route, Route::There(..)));
+                let is_tagged = replica.level() >= Level::TAGS && !leader.is_alone();
+                let tagged = is_tagged.then(|| replica.settlements.tag(term, reads.to_vec()));
+                let response = pin!(attempt(route, tagged.as_ref().map(|tagged| tagged.tag)));
+                let result = tokio::select! {
+                    biased;
+                    result = settle(response, tagged, wait_until) => result,
+                    () = self.fails_over_too_long(term) => Err(WriteError::UnknownOutcome),
+                };
+                match result {
+                    // The leader is about to stop and takes no more writes. Wait for the next one.
+                    Err(WriteError::Unavailable) if is_remote => {}
+                    Err(WriteError::NoLeader) => is_new_term = leader.term() > term,
+                    other => return other,
+                }
+            }
+            if !is_new_term {
+                leader.changed(wait_until).await.ok_or(WriteError::NoLeader)?;
+            }
+            if has_client_gone().await || Instant::now() >= wait_until {
+                return Err(WriteError::NoLeader);
+            }
+        }
+    }
+
+    /// Returns once the client's failover deadline has passed, unless the leader of `term` is well.
+    async fn fails_over_too_long(&self, term: u64) {
+        let Some(deadline) = failover_deadline() else { return pending().await };
+        sleep_until(deadline).await;
+        while self.group.leader.term() == term && self.group.contact.leader().is_some() {
+            sleep(LEADER_CHECK_INTERVAL).await;
+        }
+    }
+}
+
+impl Group {
+    /// Asks the leader for a fence while a write of this node has lost its response.
+    pub(super) async fn request_fences(&self) {
+        loop {
+            let fence = Some(self.replica.settlements.wanted_fence().await.into());
+            if let Some(Route::There(_, handle)) = self.leader.route() {
+                let request = PeerRequest::Notes(Notes { fence, ..Notes::default() });
+                self.leader.unless_deposed(handle.call(request, FENCE_REQUEST_TIMEOUT)).await;
+            }
+            sleep(FENCE_RETRY_DELAY).await;
+        }
+    }
+}
+
+/// Waits for the leader's response or for the log, whichever tells the outcome first. After a lost response it waits for the
+/// log until `deadline`.
+async fn settle<T: FromLog>(
+    mut response: Pin<&mut impl Future<Output = Result<T, WriteError>>>,
+    tagged: Option<Tagged<'_>>,
+    deadline: Instant,
+) -> Result<T, WriteError> {
+    let Some(mut tagged) = tagged else { return response.await };
+    let result = tokio::select! {
+        biased;
+        result = &mut response => result,
+        Some(result) = from_log(&mut tagged) => return result,
+    };
+    if !matches!(result, Err(WriteError::UnknownOutcome)) {
+        return result;
+    }
+    tagged.note_lost_response();
+    timeout_at(deadline, from_log(&mut tagged)).await.ok().flatten().unwrap_or(result)
+}
+
+async fn from_log<T: FromLog>(tagged: &mut Tagged<'_>) -> Option<Result<T, WriteError>> {
+    match tagged.settlement().await? {
+        Settlement::NotApplied => Some(Err(WriteError::NoLeader)),
+        applied => T::from_log(applied).map(Ok),
+    }
+}

@@ -1,0 +1,53 @@
+//! The Redis client that the running task serves, as far as a write needs to know it in a failover.
+//!
+//! HTTP and gRPC drop the request of a client that has gone. A Redis connection does not watch its socket while a command
+//! runs, so a write asks before each late attempt.
+
+use std::cell::Cell;
+use std::future::poll_fn;
+use std::pin::Pin;
+
+use tokio::time::Instant;
+
+tokio::task_local! {
+    static CLIENT: Client;
+}
+
+struct Client {
+    failover_deadline: Option<Instant>,
+    /// Set until the connection has looked at its socket.
+    is_asked: Cell<bool>,
+    has_gone: Cell<bool>,
+}
+
+/// Runs `work` for a client that waits for a failover until `failover_deadline`. `has_gone` is called only if a write
+/// has had to wait for a leader.
+pub(crate) fn for_client<F: Future>(
+    failover_deadline: Option<Instant>,
+    mut has_gone: impl FnMut() -> bool,
+    mut work: Pin<&mut F>,
+) -> impl Future<Output = F::Output> {
+    let client = Client { failover_deadline, is_asked: Cell::new(false), has_gone: Cell::new(false) };
+    let watched = poll_fn(move |context| {
+        let poll = work.as_mut().poll(context);
+        if poll.is_pending() && CLIENT.with(|client| client.is_asked.take()) && has_gone() {
+            CLIENT.with(|client| client.has_gone.set(true));
+        }
+        poll
+    });
+    CLIENT.scope(client, watched)
+}
+
+/// The time until which the client waits for a failover, if it has one.
+pub(crate) fn failover_deadline() -> Option<Instant> {
+    CLIENT.try_with(|client| client.failover_deadline).ok().flatten()
+}
+
+/// Whether the client has closed its connection.
+pub(crate) async fn has_client_gone() -> bool {
+    if CLIENT.try_with(|client| client.is_asked.set(true)).is_err() {
+        return false;
+    }
+    tokio::task::yield_now().await;
+    CLIENT.with(|client| client.has_gone.get())
+}

@@ -1,0 +1,341 @@
+//! A failover is a pause: while a client's node is up and regains a quorum in time, each write runs once and gets its reply.
+
+use std::sync::Arc;
+
+use kvorum::model::{Command, Key, Outcome, Transaction};
+use kvorum::raft::{Node, WriteError};
+use tokio::task::JoinHandle;
+use tokio::time::{Duration, Instant, sleep, timeout};
+use tokio_util::sync::CancellationToken;
+
+use crate::host::{Crash, Host, World};
+use crate::net::{Net, WHOLE, Way};
+use crate::random::Random;
+use crate::redis::{Connection, Reply};
+use crate::run::{eventually, in_simulated_time};
+
+const SEEDS: u64 = 4;
+
+const FAULTS_A_SEED: usize = 8;
+
+/// A plain write and two writes of a round. Each replies with the number of its runs.
+const COUNTERS: [&str; 3] = ["INCR {}", "RPUSH {} job", "HINCRBY {} field 1"];
+
+const CUT: Way = Way { cut: true, ..WHOLE };
+
+/// Long enough for a message to cross the network and to be committed, and shorter than any timeout.
+const MOMENT: Duration = Duration::from_millis(40);
+
+struct Trio {
+    hosts: Vec<Arc<Host>>,
+    net: Net,
+}
+
+impl Trio {
+    fn start(world: &World, random: &mut Random) -> Trio {
+        let hosts =
+            (0..3).map(|number| Host::new(number, &[0, 1, 2], false, world, random.fork(number as u64)));
+        let trio = Trio { hosts: hosts.collect(), net: world.net.clone() };
+        trio.hosts.iter().for_each(Host::start);
+        trio
+    }
+
+    /// The leader and its followers, once each of them has forwarded both kinds of writes.
+    async fn roles(&self) -> [usize; 3] {
+        eventually("all serve", async || self.hosts.iter().all(|host| host.is_ready())).await;
+        // A node that has restarted does not vote at once.
+        sleep(Duration::from_secs(1)).await;
+        for at in 0..3 {
+            for command in ["INCR warm", "HINCRBY warm-hash field 1"] {
+                assert!(matches!(self.call(at, command).await, Reply::Number(_)));
+            }
+        }
+        let leader = (0..3).find(|at| self.node(*at).status().role == "leader").expect("a leader");
+        [leader, (leader + 1) % 3, (leader + 2) % 3]
+    }
+
+    fn node(&self, at: usize) -> Node {
+        self.hosts[at].node().expect("it serves").0
+    }
+
+    fn connect(&self, at: usize) -> Connection {
+        Connection::open(&self.hosts[at]).expect("it serves")
+    }
+
+    async fn call(&self, at: usize, command: &str) -> Reply {
+        self.connect(at).call(command).await
+    }
+
+    /// Sends a command, and lets it get as far as it can.
+    async fn begin(&self, at: usize, command: &'static str) -> JoinHandle<Reply> {
+        let mut connection = self.connect(at);
+        let reply = tokio::spawn(async move { connection.call(command).await });
+        sleep(MOMENT).await;
+        reply
+    }
+
+    fn cut(&self, ways: &[(usize, usize)]) {
+        ways.iter().for_each(|(from, to)| self.net.set(*from, *to, CUT));
+    }
+
+    /// Breaks all connections, so that the bytes in them are lost.
+    fn break_links(&self) {
+        self.net.break_some(100);
+        self.net.heal();
+    }
+
+    /// Counts at a host until `stop`. Returns the first wrong reply.
+    fn count(&self, at: usize, command: String, stop: CancellationToken) -> JoinHandle<Result<(), String>> {
+        let mut connection = self.connect(at);
+        tokio::spawn(async move {
+            for expected in (1..).take_while(|_| !stop.is_cancelled()) {
+                let reply = connection.call(&command).await;
+                if reply != Reply::Number(expected) {
+                    return Err(format!("{command} at host {at}: {reply:?} in place of {expected}"));
+                }
+            }
+            Ok(())
+        })
+    }
+}
+
+impl Drop for Trio {
+    fn drop(&mut self) {
+        self.hosts.iter().for_each(|host| host.crash(Crash::Kill));
+    }
+}
+
+fn with_trio(seed: u64, test: impl AsyncFnOnce(&Trio, Random)) {
+    in_simulated_time(seed, |world, mut random| async move {
+        test(&Trio::start(&world, &mut random), random).await;
+    });
+}
+
+/// Adds to `n` as HTTP and gRPC do, which stay at a leader that is cut off.
+async fn add(node: Node, wait: Duration) -> Result<i64, WriteError> {
+    let add = Command::Add { key: Key::new("n").expect("a short key"), by: 1 };
+    match node.write(Transaction::single(add), Instant::now() + wait).await?[..] {
+        [Outcome::Number { value, .. }] => Ok(value),
+        ref other => panic!("{other:?}"),
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Fault {
+    Crash(Crash),
+    /// The leader sends nothing, receives nothing, or neither, as in a pause.
+    Cut {
+        sends: bool,
+        receives: bool,
+    },
+    BreakLinks,
+    Transfer,
+}
+
+const FAULTS: [Fault; 8] = [
+    Fault::Crash(Crash::Kill),
+    Fault::Crash(Crash::Power),
+    Fault::Cut { sends: false, receives: false },
+    Fault::Cut { sends: true, receives: false },
+    Fault::Cut { sends: false, receives: true },
+    Fault::BreakLinks,
+    Fault::BreakLinks,
+    Fault::Transfer,
+];
+
+async fn inflict(trio: &Trio, fault: Fault, [leader, a, b]: [usize; 3], random: &mut Random) {
+    match fault {
+        Fault::Crash(crash) => {
+            trio.hosts[leader].crash(crash);
+            sleep(random.millis(1, 1_500)).await;
+            trio.hosts[leader].start();
+        }
+        Fault::Cut { sends, receives } => {
+            if !sends {
+                trio.cut(&[(leader, a), (leader, b)]);
+            }
+            if !receives {
+                trio.cut(&[(a, leader), (b, leader)]);
+            }
+            sleep(random.millis(100, 2_000)).await;
+            if random.percent(50) { trio.break_links() } else { trio.net.heal() }
+        }
+        Fault::BreakLinks => {
+            for _ in 0..3 {
+                trio.net.break_some(30 + random.below(71));
+                sleep(random.millis(1, 100)).await;
+            }
+        }
+        Fault::Transfer => {
+            let deadline = Instant::now() + Duration::from_secs(2);
+            trio.node(leader).transfer_leadership(None, deadline).await.expect("a follower takes over");
+        }
+    }
+}
+
+/// Goal: under kills, pauses, one-way partitions and broken links, busy clients at the followers get no error, and each of
+/// their writes runs once.
+#[test]
+fn every_failure_of_the_leader_is_a_pause() {
+    for seed in 1..=crate::variable("KVORUM_SIM_SEEDS").unwrap_or(SEEDS) {
+        with_trio(seed, async |trio, mut random| {
+            for round in 0..FAULTS_A_SEED {
+                let (roles, stop) = (trio.roles().await, CancellationToken::new());
+                let mut clients = Vec::new();
+                for (at, command) in roles[1..].iter().flat_map(|at| COUNTERS.map(|command| (*at, command))) {
+                    let key = format!("{round}:{}", clients.len());
+                    clients.push(trio.count(at, command.replace("{}", &key), stop.clone()));
+                }
+                sleep(random.millis(20, 60)).await;
+                let fault = FAULTS[(seed as usize + round) % FAULTS.len()];
+                let inflicted = inflict(trio, fault, roles, &mut random);
+                let stopped = async {
+                    // The writes that the fault has met go on.
+                    sleep(Duration::from_millis(150)).await;
+                    stop.cancel();
+                };
+                tokio::join!(inflicted, stopped);
+                for client in clients {
+                    assert_eq!(
+                        client.await.expect("no panic"),
+                        Ok(()),
+                        "seed {seed}, {fault:?}, roles {roles:?}"
+                    );
+                }
+            }
+        });
+    }
+}
+
+/// Goal: a write whose response is lost gets the reply that the leader has sent, and is not sent again.
+#[test]
+fn the_log_replaces_a_lost_response() {
+    with_trio(1, async |trio, _| {
+        let [leader, a, _] = trio.roles().await;
+        assert_eq!(trio.call(a, "RPUSH q 7 8").await, Reply::Number(2));
+        trio.cut(&[(leader, a)]);
+        let replies = [trio.begin(a, "LPOP q").await, trio.begin(a, "INCR n").await];
+        assert_eq!(trio.call(leader, "LLEN q").await, Reply::Number(1), "the leader has applied the pop");
+        trio.break_links();
+        for (reply, expected) in replies.into_iter().zip([7, 1]) {
+            assert_eq!(reply.await.expect("no panic"), Reply::Number(expected));
+        }
+        assert_eq!([trio.call(a, "LLEN q").await, trio.call(a, "GET n").await], [Reply::Number(1); 2]);
+    });
+}
+
+/// Goal: a write that is lost on its way to a leader that stays is sent again, although no later term rules it out.
+#[test]
+fn a_fence_settles_a_lost_request() {
+    with_trio(2, async |trio, _| {
+        let [leader, a, _] = trio.roles().await;
+        let term = trio.node(leader).status().term;
+        trio.cut(&[(a, leader)]);
+        let replies = [trio.begin(a, "RPUSH q 7").await, trio.begin(a, "INCR n").await];
+        trio.break_links();
+        for reply in replies {
+            assert_eq!(reply.await.expect("no panic"), Reply::Number(1));
+        }
+        assert_eq!(trio.node(a).status().term, term);
+    });
+}
+
+/// Goal: the clients of a leader that is deposed get their replies from its successor.
+#[test]
+fn a_deposed_leader_settles_its_own_writes() {
+    with_trio(3, async |trio, _| {
+        let [leader, a, b] = trio.roles().await;
+        trio.cut(&[(leader, a), (leader, b), (a, leader), (b, leader)]);
+        let pushed = trio.begin(leader, "RPUSH q 7").await;
+        let added = tokio::spawn(add(trio.node(leader), Duration::from_secs(5)));
+        assert_eq!(trio.call(a, "INCR n").await, Reply::Number(1));
+        trio.break_links();
+        assert_eq!(pushed.await.expect("no panic"), Reply::Number(1));
+        assert_eq!(added.await.expect("no panic"), Ok(2));
+    });
+}
+
+/// Goal: a node that catches up by a snapshot does not send a write again: the snapshot holds it.
+#[test]
+fn a_snapshot_leaves_the_outcome_unknown() {
+    with_trio(4, async |trio, _| {
+        let [leader, a, b] = trio.roles().await;
+        trio.cut(&[(leader, a), (b, a)]);
+        let added = tokio::spawn(add(trio.node(a), Duration::from_secs(30)));
+        sleep(MOMENT).await;
+        trio.net.break_some(100);
+        assert_eq!(trio.call(b, "INCR other").await, Reply::Number(1));
+        for at in [leader, b] {
+            assert_eq!(trio.call(at, "GET n").await, Reply::Number(1));
+            trio.node(at).compact().await.expect("a compaction");
+        }
+        trio.break_links();
+        assert_eq!(added.await.expect("no panic"), Err(WriteError::UnknownOutcome));
+        assert_eq!(trio.call(a, "GET n").await, Reply::Number(1));
+    });
+}
+
+/// Goal: a write is not sent again for a client that has gone, and no pop starts for one that leaves during the election.
+#[test]
+fn nothing_is_sent_for_a_client_that_has_gone() {
+    with_trio(5, async |trio, _| {
+        let [leader, a, b] = trio.roles().await;
+        assert_eq!(trio.call(a, "RPUSH q 7").await, Reply::Number(1));
+        trio.cut(&[(a, leader)]);
+        let mut gone = vec![trio.begin(a, "INCR n").await, trio.begin(a, "LPOP q").await];
+        trio.hosts[leader].crash(Crash::Kill);
+        gone.push(trio.begin(b, "BLPOP q 0").await);
+        let stays = trio.begin(a, "INCR other").await;
+        gone.iter().for_each(JoinHandle::abort);
+        assert_eq!(stays.await.expect("no panic"), Reply::Number(1));
+        sleep(Duration::from_secs(1)).await;
+        assert_eq!(
+            [trio.call(a, "GET n").await, trio.call(a, "LLEN q").await],
+            [Reply::Null, Reply::Number(1)]
+        );
+    });
+}
+
+/// Goal: a write that the log has ruled out says so if no leader takes it in time, and is never applied.
+#[test]
+fn a_write_that_is_ruled_out_says_so() {
+    with_trio(6, async |trio, _| {
+        let [leader, a, b] = trio.roles().await;
+        trio.cut(&[(a, leader)]);
+        let added = tokio::spawn(add(trio.node(a), Duration::from_secs(3)));
+        sleep(MOMENT).await;
+        let applied = trio.node(a).status().applied_index;
+        trio.break_links();
+        let has_fence = async {
+            while trio.node(a).status().applied_index == applied {
+                sleep(Duration::from_millis(1)).await;
+            }
+        };
+        timeout(Duration::from_secs(1), has_fence).await.expect("the fence is applied");
+        [leader, b].into_iter().for_each(|at| trio.hosts[at].crash(Crash::Kill));
+        assert_eq!(added.await.expect("no panic"), Err(WriteError::NoLeader));
+        [leader, b].into_iter().for_each(|at| trio.hosts[at].start());
+        trio.roles().await;
+        assert_eq!(trio.call(a, "GET n").await, Reply::Null);
+    });
+}
+
+/// Goal: a leader names no Sentinel master a second after it has lost its majority. The followers name one throughout.
+#[test]
+fn a_leader_notices_a_lost_majority_within_a_second() {
+    const MASTER: &str = "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster";
+    with_trio(7, async |trio, _| {
+        let [leader, a, b] = trio.roles().await;
+        trio.cut(&[(leader, a), (leader, b), (a, leader), (b, leader)]);
+        for tenth in 1..=30 {
+            sleep(Duration::from_millis(100)).await;
+            assert!(matches!(trio.call(a, MASTER).await, Reply::Number(_)), "after {tenth} tenths");
+            match tenth {
+                ..=7 => assert!(matches!(trio.call(leader, MASTER).await, Reply::Number(_))),
+                10.. => assert_eq!(trio.call(leader, MASTER).await, Reply::Null, "after {tenth} tenths"),
+                _ => {}
+            }
+        }
+        assert_eq!(trio.call(leader, "INCR n").await, Reply::NotApplied);
+    });
+}
