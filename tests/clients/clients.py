@@ -4,6 +4,7 @@ Each function is a check. It gets the ports of the nodes.
 """
 
 import asyncio
+import concurrent.futures
 import fcntl
 import os
 import pty
@@ -224,55 +225,55 @@ def exporter(ports):
         )
 
 
+def without_retries(port):
+    """A client that reports every error reply and every lost connection."""
+    never = redis.retry.Retry(redis.backoff.NoBackoff(), 0)
+    return redis.Redis(port=port, retry=never, socket_timeout=60, decode_responses=True)
+
+
 def leader_stops(ports):
-    """The leader stops under a program that writes through another node: no acknowledged write is lost."""
+    """The leader freezes under a program that writes through another node: no write fails, and each runs once."""
     processes = [int(process) for process in os.environ["KVORUM_PROCESSES"].split()]
     roles = [redis.Redis(port=port).info("raft")["raft_role"] for port in ports]
     leader = roles.index("leader")
-    retry = redis.retry.Retry(redis.backoff.ExponentialBackoff(cap=0.5, base=0.01), 100)
-    refused = [redis.exceptions.TryAgainError, redis.exceptions.ClusterDownError, redis.exceptions.BusyLoadingError]
-    client = redis.Redis(port=ports[leader - 1], retry=retry, retry_on_error=refused, decode_responses=True)
+    client = without_retries(ports[leader - 1])
+    client.delete("kept")
     try:
         for number in range(200):
             if number == 50:
                 os.kill(processes[leader], signal.SIGSTOP)
-            while True:
-                try:
-                    client.set(f"kept:{number}", number)
-                    break
-                except redis.ResponseError as error:
-                    # It may have been written. Writing it again does no harm.
-                    assert str(error).startswith("UNKNOWN"), error
+            assert client.rpush("kept", number) == number + 1
     finally:
         os.kill(processes[leader], signal.SIGCONT)
+    # The old leader may reject reads until it has found the new one.
+    retry = redis.retry.Retry(redis.backoff.ExponentialBackoff(cap=0.5, base=0.01), 100)
+    refused = [redis.exceptions.TryAgainError, redis.exceptions.ClusterDownError]
     for port in ports:
         client = redis.Redis(port=port, retry=retry, retry_on_error=refused, decode_responses=True)
-        found = client.mget([f"kept:{number}" for number in range(200)])
+        found = client.lrange("kept", 0, -1)
         assert found == [str(number) for number in range(200)], found
 
 
 def leader_dies(ports):
     """The leader is killed under a program that is connected to it: no acknowledged write is lost.
 
-    A cluster client that was given only the leader's address goes on by itself.
+    The program moves to another node at once, and gets no error there. A cluster client that was given only the
+    leader's address goes on by itself.
     """
     leader = [redis.Redis(port=port).info("raft")["raft_role"] for port in ports].index("leader")
-    clients = [redis.Redis(port=port, retry=None, decode_responses=True) for port in ports]
+    clients = [without_retries(port) for port in ports]
     cluster = redis.RedisCluster(host="127.0.0.1", port=ports[leader])
     assert cluster.set("failover", "before") and cluster.get_node_from_key("failover").port == ports[leader]
-    at, deadline = leader, time.monotonic() + 60
-    for number in range(200):
-        if number == 50:
-            os.kill(int(os.environ["KVORUM_PROCESSES"].split()[leader]), signal.SIGKILL)
-            assert cluster.get("failover") == b"before" and cluster.set("failover", "after")
-            assert cluster.get_node_from_key("failover").port != ports[leader]
-        while True:
-            try:
-                clients[at].set(f"saved:{number}", number)
-                break
-            except redis.RedisError:
-                assert time.monotonic() < deadline, "no node takes writes"
-                at = (at + 1) % 3
+    for number in range(50):
+        clients[leader].set(f"saved:{number}", number)
+    os.kill(int(os.environ["KVORUM_PROCESSES"].split()[leader]), signal.SIGKILL)
+    # Both clients send their next command before the other nodes have elected a leader.
+    with concurrent.futures.ThreadPoolExecutor() as threads:
+        replies = threads.submit(lambda: (cluster.get("failover"), cluster.set("failover", "after")))
+        for number in range(50, 200):
+            clients[leader - 1].set(f"saved:{number}", number)
+    assert replies.result() == (b"before", True)
+    assert cluster.get_node_from_key("failover").port != ports[leader]
     for client in clients[:leader] + clients[leader + 1 :]:
         assert client.mget([f"saved:{number}" for number in range(200)]) == [str(number) for number in range(200)]
 
