@@ -1,8 +1,5 @@
 //! The progress of the commands that a client has sent without waiting for a reply.
 
-use tokio::time::Instant;
-
-use super::state::Session;
 use crate::commands::{Control, Spec};
 
 /// The pipeline of a connection. It may span several reads of the socket.
@@ -19,12 +16,11 @@ pub(crate) fn is_retried(word: &[u8]) -> bool {
     matches!(word, b"TRYAGAIN" | b"CLUSTERDOWN" | b"LOADING")
 }
 
-impl Session {
-    /// Records commands that ran together since `begun`, each with the first word of its error if it failed.
-    pub(crate) fn called(&mut self, commands: &[(&'static Spec, Option<&[u8]>)], begun: Instant) {
-        self.pipeline.has_written |= commands.iter().any(|(spec, error)| {
+impl Pipeline {
+    /// Records commands that ran, each with the first word of its error if it failed.
+    pub(super) fn record(&mut self, commands: &[(&'static Spec, Option<&[u8]>)]) {
+        self.has_written |= commands.iter().any(|(spec, error)| {
             (spec.may_write() || spec.control == Some(Control::Exec)) && !error.is_some_and(is_retried)
         });
-        self.shared.figures.called(commands, begun);
     }
 }

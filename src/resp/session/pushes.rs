@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use bytes::Bytes;
 
 use super::listening::{Listening, Tracking, TrackingMode};
+use super::sentinel::Sentinel;
 use super::state::Session;
 use crate::commands::{Call, Flags, Output, Protocol};
 use crate::model::Scope;
@@ -21,6 +22,11 @@ impl Session {
             let listener = kv.listen(principal, Arc::clone(&client.mailbox), budget);
             Box::new(Listening { listener, tracking: None, _busy: client.watch.begin(false) })
         }))
+    }
+
+    /// Makes the connection a Sentinel subscriber that reaches this node at `address`.
+    pub(crate) fn follow_sentinel(&mut self, address: (String, u16)) {
+        self.sentinel.get_or_insert_with(|| Box::new(Sentinel::new(address, self.client.watch.begin(false))));
     }
 
     /// Publishes the state for CLIENT LIST, and leaves the hub if nothing is left.
@@ -99,6 +105,13 @@ impl Session {
                 (_, Some(target)) if !push.is_redirected => self.redirect(push, target, output),
                 _ => self.write_invalidation(&push, output),
             }
+        }
+    }
+
+    fn write_switch(&self, lost: &[u8], output: &mut Output) {
+        let shown: &[u8] = if self.is_stranger() { &[] } else { lost };
+        if let Some(sentinel) = &self.sentinel {
+            sentinel.write_switch(&self.shared.sentinel_names, &self.client.labels.lock(), shown, output);
         }
     }
 

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 
-use super::state::Session;
+use super::clients::Labels;
 use crate::commands::{Output, glob};
 use crate::model::Scope;
 use crate::net::Busy;
@@ -28,6 +28,10 @@ pub(crate) struct Sentinel {
 }
 
 impl Sentinel {
+    pub(super) fn new(address: (String, u16), busy: Busy) -> Sentinel {
+        Sentinel { address, matching: BTreeSet::new(), unrouted: BTreeSet::new(), _busy: busy }
+    }
+
     /// Whether a subscription covers the channel.
     pub(crate) fn covers(scope: Scope, name: &[u8]) -> bool {
         match scope {
@@ -58,30 +62,18 @@ impl Sentinel {
     pub(super) fn is_empty(&self) -> bool {
         self.matching.is_empty() && self.unrouted.is_empty()
     }
-}
 
-impl Session {
-    /// Makes the connection a Sentinel subscriber that reaches this node at `address`.
-    pub(crate) fn follow_sentinel(&mut self, address: (String, u16)) {
-        self.sentinel.get_or_insert_with(|| {
-            let (matching, unrouted) = Default::default();
-            Box::new(Sentinel { address, matching, unrouted, _busy: self.client.watch.begin(false) })
-        });
-    }
-
-    /// Writes one message for each master name and subscription. `lost` has the host and port of the lost member, or is
-    /// empty if they are not known.
-    pub(super) fn write_switch(&self, lost: &[u8], output: &mut Output) {
-        let Some(sentinel) = &self.sentinel else { return };
-        let labels = self.client.labels.lock().clone();
+    /// Writes one message for each subscription and each of the master `names`. `lost` has the host and port of the lost
+    /// member, or is empty.
+    pub(super) fn write_switch(&self, names: &[String], labels: &Labels, lost: &[u8], output: &mut Output) {
         // Lettuce subscribes to `*` on a connection that sends no SENTINEL. Versions before 6.3 send no library name.
         let may_be_sentinel_client = labels.master.is_some()
             || labels.library.is_empty()
             || labels.library.to_ascii_lowercase().starts_with("lettuce");
-        let new = format!("{} {}", sentinel.address.0, sentinel.address.1);
-        let old = if lost.is_empty() || self.is_stranger() { new.as_bytes() } else { lost };
-        let masters: BTreeSet<_> = self.shared.sentinel_names.iter().chain(&labels.master).collect();
-        for (scope, name) in &sentinel.matching {
+        let new = format!("{} {}", self.address.0, self.address.1);
+        let old = if lost.is_empty() { new.as_bytes() } else { lost };
+        let masters: BTreeSet<_> = names.iter().chain(&labels.master).collect();
+        for (scope, name) in &self.matching {
             if name.as_ref() == b"*" && !may_be_sentinel_client {
                 continue;
             }

@@ -234,6 +234,12 @@ impl Session {
         self.login.is_none() && self.shared.gate.kv().is_ok_and(|kv| kv.door().must_log_in)
     }
 
+    /// Records commands that ran together since `begun`, each with the first word of its error if it failed.
+    pub(crate) fn called(&mut self, commands: &[(&'static Spec, Option<&[u8]>)], begun: Instant) {
+        self.pipeline.record(commands);
+        self.shared.figures.called(commands, begun);
+    }
+
     /// Forgets the transaction and the watched keys.
     pub(crate) fn end_transaction(&mut self) -> Option<Queue> {
         self.watched = Watched::default();
