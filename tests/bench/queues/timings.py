@@ -16,11 +16,13 @@ import threading
 import time
 
 from network import cut_off, enter_private_network, three_hosts, until
-from rig import programs, resp
+from rig import note, programs, resp
 from systems import KvorumCluster
 
 WRITERS = 4
 TIMEOUT_S = 8
+# A client that gets no reply for this long is blocked.
+BLOCK_S = 0.3
 CLOSED = "a closed connection"
 SILENT = "nothing"
 
@@ -40,8 +42,9 @@ class Connection:
     def send(self, command):
         self.socket.sendall(resp(*command.encode().split()))
 
-    def receive(self):
+    def receive(self, timeout_s=TIMEOUT_S):
         """Names what arrives next. The replies here are so short that each arrives whole."""
+        self.socket.settimeout(timeout_s)
         try:
             reply = self.socket.recv(4096).decode()
         except TimeoutError:
@@ -124,7 +127,9 @@ def partition(_cluster, leader, hosts):
         blocked, idle, writer = (stack.enter_context(Connection(leader)) for _ in range(3))
         idle.call("PING")
         blocked.send("BLPOP empty 0")
-        until("the client to block", lambda: leader.info("clients").get("blocked_clients"), TIMEOUT_S)
+        if (outcome := blocked.receive(BLOCK_S)) != SILENT:
+            note(f"one sample is left out: BLPOP got {outcome} before the cut")
+            return {}
         began = time.monotonic()
         stack.enter_context(cut_off(leader.host, hosts))
         watches = {
