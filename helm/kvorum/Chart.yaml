@@ -3,8 +3,8 @@ name: kvorum
 description: A replicated in-memory key-value store whose keys, TTLs, evictions and locks stay true through failover
 type: application
 # Both follow the version of the program: a test holds them equal to Cargo.toml.
-version: 0.1.0
-appVersion: 0.1.0
+version: 0.2.0
+appVersion: 0.2.0
 kubeVersion: ">=1.27.0-0"
 keywords: [cache, database, key-value, lock, raft, redis]
 annotations:
@@ -12,4 +12,4 @@ annotations:
   artifacthub.io/license: Apache-2.0
   artifacthub.io/changes: |
     - kind: added
-      description: The first version of the chart
+      description: Shards, with their alerts and dashboard row

@@ -193,7 +193,7 @@ def check_scaling():
     for key in fixed:
         if other[key] != sets[0][key]:
             yield f"{key} differs with the values, and Kubernetes refuses to change it"
-    if "0.1.0" in str([sets[0][key] for key in fixed]):
+    if yaml.safe_load((CHART / "Chart.yaml").read_text())["version"] in str([sets[0][key] for key in fixed]):
         yield "an immutable field holds the version of the chart"
 
 
