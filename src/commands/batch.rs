@@ -4,6 +4,7 @@ use std::ops::{AddAssign, Range};
 
 use bytes::{Buf, Bytes};
 
+use super::leader::Turn;
 use super::protocol::{Failure, Output, Protocol, Request, Requests, Token, Tokens};
 use super::spec::{Flags, Spec};
 use super::table::Lookup;
@@ -40,6 +41,8 @@ pub(crate) struct Terms {
     pub(crate) origin: u64,
     /// If not 0, the commands concern all keys of a shard, whose hash slots must have this digest.
     pub(crate) digest: u64,
+    /// Set for the attempt of a blocked client that competes with others for elements.
+    pub(crate) turn: Option<Turn>,
 }
 
 /// Commands on their way to the leader.
@@ -78,6 +81,8 @@ pub(crate) struct Replies {
     pub(crate) wanted_bytes: usize,
     /// Whether a watched key has changed. A transaction has then not run, and has no replies.
     pub(crate) saw_change: bool,
+    /// Whether the attempt of a blocked client has left the elements to older waiters. Its reply is null.
+    pub(crate) has_yielded: bool,
     /// Set if the shard does not serve the next command: with the hash slot that it needs, if that is a single one.
     pub(crate) misrouted: Option<Option<HashSlot>>,
     pub(crate) counts: Counts,

@@ -9,7 +9,7 @@ use tokio::time::{Duration, Instant};
 
 use super::batch::{Call, Counts, Replies, Status, Terms};
 use super::dispatch::dispatch;
-use super::leader::Leader;
+use super::leader::{Leader, Turn};
 use super::protocol::{Failure, Output};
 use super::script;
 use super::spec::Spread;
@@ -61,6 +61,51 @@ struct Evaluation<'a, 'v> {
 
 /// Runs `calls` with the rights that the view has. `pace` is asked between two commands. Only a round has a `leader`.
 pub(crate) fn evaluate(
+    view: &mut View<'_>,
+    leader: Option<&Leader<'_>>,
+    calls: &[Call<'_>],
+    terms: &Terms,
+    pace: &dyn Fn(&View<'_>) -> Pace,
+) -> Replies {
+    let run = |view: &mut View<'_>| evaluate_calls(view, leader, calls, terms, pace);
+    match (leader, &terms.turn, calls) {
+        (Some(leader), Some(turn), [call]) => in_turn(view, leader, turn, call, run),
+        _ => run(view),
+    }
+}
+
+/// Runs the attempt of a blocked client, unless older waiters need the elements.
+fn in_turn(
+    view: &mut View<'_>,
+    Leader { turns, .. }: &Leader<'_>,
+    turn: &Turn,
+    call: &Call<'_>,
+    run: impl FnOnce(&mut View<'_>) -> Replies,
+) -> Replies {
+    let demands = call.spec.wait(&call.request).map(|wait| wait.demands).unwrap_or_default();
+    // The command itself reports a fault.
+    let mut supplies =
+        demands.iter().map_while(|demand| Some((demand, view.supply(&demand.0, &demand.1).ok()?)));
+    let filled = supplies.find(|(_, supply)| *supply > 0);
+    view.begin();
+    let replies = match filled {
+        Some((demand, supply)) if turns.must_yield(turn, demand, supply, view.now()) => {
+            let mut output = Output::default();
+            output.null_array();
+            let ends = vec![output.end() as u32];
+            Replies { has_yielded: true, ..Replies::new(output, ends) }
+        }
+        _ => run(view),
+    };
+    if replies.is_null() {
+        turns.enter(turn, &demands, view.now());
+    } else if replies.status == Status::Done {
+        turns.leave(turn, &demands, filled.map(|(demand, _)| demand));
+    }
+    replies
+}
+
+fn evaluate_calls(
     view: &mut View<'_>,
     leader: Option<&Leader<'_>>,
     calls: &[Call<'_>],

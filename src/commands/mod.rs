@@ -45,7 +45,7 @@ pub(crate) use control::search::ScanOptions;
 pub(crate) use control::server::write_time;
 pub(crate) use evaluate::{Pace, evaluate};
 pub use leader::ScriptConfig;
-pub(crate) use leader::{Census, Leader, REPORT_INTERVAL, Report, ScriptStops, Watchdog};
+pub(crate) use leader::{Census, Leader, REPORT_INTERVAL, Report, ScriptStops, Turn, Turns, Watchdog};
 pub(crate) use lua::Stop;
 pub use page::command_table;
 pub(crate) use protocol::{Failure, Output, Protocol, Span, Token, Tokens, error_code};

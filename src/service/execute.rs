@@ -21,7 +21,7 @@ use super::memory::{Part, Share};
 use super::pipeline::{Edit, Edited};
 use super::read_limit;
 use crate::commands::{Batch, Call, Counts, Pace, Replies, Terms, evaluate};
-use crate::model::{Database, Key, Kind, Level, Principal, StreamId};
+use crate::model::{Database, Key, Kind, Level, Principal, StreamId, Timestamp};
 use crate::raft::{Consistency, Stream, View};
 
 /// Memory for replies that every batch has, and that each of its commands adds. Neither needs the budget.
@@ -30,6 +30,10 @@ const COMMAND_REPLY_BYTES: usize = 64;
 
 /// Reads can be repeated, so their replies may take this much before they are counted.
 pub(super) const READ_REPLY_BYTES: usize = 256 << 10;
+
+/// The most that a node's estimate of cluster time is taken to be behind. A stream entry that is stamped this long after
+/// an `XREAD $` has arrived is new to that reader.
+const ESTIMATE_ERROR_MS: u64 = 50;
 
 /// Attempts of a pipeline with version checks. Then it fails with a conflict, and its caller runs it in parts.
 const PIPELINE_ATTEMPTS: usize = 2;
@@ -108,7 +112,7 @@ impl Kv {
         Ok(self.node.databases())
     }
 
-    /// The last id of each stream, after a read barrier. An absent key has `0-0`.
+    /// The last id that each stream has now, even if the read barrier takes long. An absent key has `0-0`.
     pub(crate) async fn last_ids(&self, principal: &Principal, keys: &[Key]) -> Result<Vec<StreamId>, Error> {
         match self.node.is_sharded() {
             true => Box::pin(self.last_ids_routed(principal, keys)).await,
@@ -121,11 +125,19 @@ impl Kv {
         principal: &Principal,
         keys: &[Key],
     ) -> Result<Vec<StreamId>, Error> {
+        let (started, arrival) = (Instant::now(), self.node.now());
+        let until = Timestamp(arrival.0 + ESTIMATE_ERROR_MS);
+        let marks = self.node.mark_streams(keys, until);
         let consistency = Consistency::Linearizable;
         let view = pin!(self.view(principal, || keys.iter().cloned(), consistency, self.patience()));
-        let mut view = self.read_with_quorum(Instant::now(), consistency, view).await?;
-        let last_id = |key| Ok(Stream::new(view.collection(key, Kind::Stream)?.clone()).header().last_id);
-        keys.iter().map(last_id).collect()
+        let mut view = self.read_with_quorum(started, consistency, view).await?;
+        // After a start or a pause, the estimate at the arrival may turn out to have been far behind.
+        let is_timely = self.node.now().millis_since(until) <= started.elapsed().as_millis() as u64;
+        let last_id = |(key, marked): (_, Option<StreamId>)| {
+            let stream = Stream::new(view.collection(key, Kind::Stream)?.clone());
+            Ok(marked.filter(|_| is_timely).unwrap_or(stream.header().last_id))
+        };
+        keys.iter().zip(marks.passed()).map(last_id).collect()
     }
 
     /// Counts a client as blocked while the result lives.

@@ -13,7 +13,7 @@ use tokio::time::{Duration, Instant, sleep, timeout};
 
 use super::error::Error;
 use super::kv::Kv;
-use crate::raft::{self, Consistency};
+use crate::raft::{self, Consistency, ReadError, WriteError};
 
 /// How often a waiting command checks the leader.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
@@ -38,6 +38,24 @@ impl Kv {
     /// Fails with [`Error::CUT_OFF`] if clients should turn to another node.
     pub(crate) fn check_quorum(&self) -> Result<(), Error> {
         if self.node.contact().is_lost_for(self.quorum_timeout) { Err(Error::CUT_OFF) } else { Ok(()) }
+    }
+
+    /// Whether this node has a live leader now.
+    pub(crate) fn has_leader(&self) -> bool {
+        self.node.contact().leader().is_some()
+    }
+
+    /// Whether an error only means that this node stops, or that no leader serves the keys now. Nothing was changed.
+    pub(crate) fn is_outage(&self, error: &Error) -> bool {
+        let of_raft =
+            [WriteError::Unavailable.into(), ReadError::Unavailable.into(), ReadError::Timeout.into()];
+        match error {
+            Error::NoLeader | Error::Misrouted | Error::ShardDown(_) => true,
+            Error::Unavailable(_) => {
+                *error == Error::CUT_OFF || of_raft.contains(error) || !self.has_leader()
+            }
+            _ => false,
+        }
     }
 
     /// Runs `read`, which must have no effect. `started` is the start of its command.

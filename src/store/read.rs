@@ -7,9 +7,9 @@ use super::state::Store;
 use crate::model::limits::{MAX_SCAN_BYTES, MAX_SCAN_ITEMS, MAX_SCAN_SLOTS};
 use crate::model::{
     Access, Answer, Database, Demand, Denial, Found, Item, Key, Kind, Listing, Principal, Query, Role, Slot,
-    Timestamp, Version,
+    StreamId, Timestamp, Version,
 };
-use crate::store::collection::Stream;
+use crate::store::collection::{Stream, supply};
 use crate::store::keyspace::{Record, WINDOW};
 
 /// Asks for a page of the keys of a database.
@@ -100,19 +100,18 @@ impl Store {
         self.databases.record(key).filter(|record| !record.is_expired(now))
     }
 
-    /// The number of elements that a key has for a blocked client. A missing group counts as unlimited, because all
-    /// its consumers must get an error.
+    /// The number of elements that a key has for a blocked client.
     pub(crate) fn supply(&self, key: &Key, demand: &Demand) -> usize {
         let record = self.lookup(self.now, key).filter(|record| record.kind() == demand.kind());
-        let collection = record.and_then(|record| record.collection());
-        match demand {
-            Demand::Elements(_) => collection.map_or(0, |collection| collection.len()),
-            Demand::After(id) => collection.map_or(0, |all| Stream::new(all).after(*id).len()),
-            Demand::Undelivered(group) => {
-                let undelivered = |stream: Stream| Some(stream.after(stream.group(group)?.last_id).len());
-                collection.map(Stream::new).and_then(undelivered).unwrap_or(usize::MAX)
-            }
-        }
+        supply(record.and_then(|record| record.collection()), demand)
+    }
+
+    /// The last id of a stream; `0-0` for any other key.
+    pub(crate) fn last_id(&self, key: &Key) -> StreamId {
+        let record = self.lookup(self.now, key).filter(|record| record.kind() == Kind::Stream);
+        record
+            .and_then(|record| record.collection())
+            .map_or(StreamId::MIN, |all| Stream::new(all).header().last_id)
     }
 
     /// A page of the keys that `principal` may read.

@@ -9,12 +9,12 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use crate::model::{Cause, Demand, Key, Kind};
+use crate::model::{Cause, Demand, Key, Kind, Timestamp};
 use crate::store::Events;
 
 /// All lines.
@@ -22,6 +22,17 @@ use crate::store::Events;
 pub(crate) struct Blocked {
     lines: Mutex<HashMap<(Key, Kind), BTreeMap<Lane, Line>>>,
     next_ticket: AtomicU64,
+    last_arrival: AtomicU64,
+}
+
+/// The position in a line: the start of the wait, then a serial number. The leader sorts waiters by their start too.
+type Ticket = (Timestamp, u64);
+
+#[derive(Default)]
+struct Signal {
+    notify: Notify,
+    /// Set when an entry changes a key in whose line the waiter is the first.
+    saw_change: AtomicBool,
 }
 
 /// Tells the lines of one key apart.
@@ -30,7 +41,7 @@ enum Lane {
     Common,
     Group(Arc<[u8]>),
     /// The line of the waiter with this ticket.
-    Own(u64),
+    Own(Ticket),
 }
 
 /// One key of a waiter.
@@ -44,7 +55,7 @@ struct Place {
 
 /// The parked waiters that compete for the same elements, by their tickets.
 #[derive(Default)]
-struct Line(BTreeMap<u64, Arc<Notify>>);
+struct Line(BTreeMap<Ticket, Arc<Signal>>);
 
 /// The number of elements that a key in this node's store has for a demand.
 type Supply = Box<dyn Fn(&Key, &Demand) -> usize + Send + Sync>;
@@ -54,18 +65,28 @@ pub(crate) struct Waiter {
     blocked: Arc<Blocked>,
     places: Vec<Place>,
     supply: Supply,
-    ticket: u64,
+    ticket: Ticket,
     is_parked: bool,
-    signal: Arc<Notify>,
+    signal: Arc<Signal>,
 }
 
 impl Line {
     fn wake(&self) {
-        self.0.values().take(1).for_each(|signal| signal.notify_one());
+        self.0.values().take(1).for_each(|signal| signal.notify.notify_one());
+    }
+
+    fn wake_for_change(&self) {
+        self.0.values().take(1).for_each(|signal| signal.saw_change.store(true, Ordering::Relaxed));
+        self.wake();
     }
 }
 
 impl Blocked {
+    /// The start of a wait at `now`. A follower's estimate of the time can go back, but its waiters keep their order.
+    pub(crate) fn arrival(&self, now: Timestamp) -> Timestamp {
+        Timestamp(self.last_arrival.fetch_max(now.0, Ordering::Relaxed)).max(now)
+    }
+
     /// Wakes the waiters of the collections that an entry has changed. The store must show the changes already.
     pub(super) fn wake(&self, events: &Events) {
         let lines = self.lines.lock();
@@ -79,7 +100,7 @@ impl Blocked {
         for header in events.headers().iter().filter(|header| header.kind != Kind::String) {
             let Ok(key) = Key::new(events.shared_key(header)) else { continue };
             let lanes = lines.get(&(key.in_database(header.database), header.kind));
-            lanes.into_iter().flat_map(BTreeMap::values).for_each(Line::wake);
+            lanes.into_iter().flat_map(BTreeMap::values).for_each(Line::wake_for_change);
         }
     }
 
@@ -90,9 +111,13 @@ impl Blocked {
 }
 
 impl Waiter {
-    pub(crate) fn new(blocked: Arc<Blocked>, demands: Vec<(Key, Demand)>, supply: Supply) -> Waiter {
-        let (ticket, signal) =
-            (blocked.next_ticket.fetch_add(1, Ordering::Relaxed), Arc::<Notify>::default());
+    pub(crate) fn new(
+        blocked: Arc<Blocked>,
+        demands: Vec<(Key, Demand)>,
+        since: Timestamp,
+        supply: Supply,
+    ) -> Waiter {
+        let ticket = (since, blocked.next_ticket.fetch_add(1, Ordering::Relaxed));
         let lines = blocked.lines.lock();
         let place = |(key, demand): (Key, Demand)| {
             // A copy, because a line may outlive the request that it would keep in memory.
@@ -108,7 +133,7 @@ impl Waiter {
         };
         let places = demands.into_iter().filter_map(place).collect();
         drop(lines);
-        Waiter { blocked, places, supply, ticket, is_parked: false, signal }
+        Waiter { blocked, places, supply, ticket, is_parked: false, signal: Arc::default() }
     }
 
     /// Whether earlier clients wait for one of its keys.
@@ -139,12 +164,17 @@ impl Waiter {
             line.0.insert(self.ticket, Arc::clone(&self.signal));
         }
         // Elements may have come while it was in no line.
-        self.signal.notify_one();
+        self.signal.notify.notify_one();
     }
 
     /// Waits until [`Waiter::is_due`] may have changed. Misses no change since the last call.
     pub(crate) async fn changed(&self) {
-        self.signal.notified().await;
+        self.signal.notify.notified().await;
+    }
+
+    /// Whether an entry has changed a key for which it is the first waiter, since the last call.
+    pub(crate) fn take_change(&self) -> bool {
+        self.signal.saw_change.swap(false, Ordering::Relaxed)
     }
 
     fn is_first(&self, Place { key, lane, .. }: &Place) -> bool {

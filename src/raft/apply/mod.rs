@@ -19,6 +19,7 @@ mod settlement;
 mod snapshots;
 mod state_hash;
 mod state_machine;
+mod stream_ends;
 mod transactions;
 
 pub(crate) use blocked::Waiter;
@@ -31,3 +32,4 @@ pub(crate) use settlement::{Settlement, Tagged};
 pub(crate) use snapshots::{Snapshot, SnapshotFile, Snapshots};
 pub(crate) use state_hash::{Checkpoint, Difference, HashComparison};
 pub(crate) use state_machine::{Raft, StateMachine};
+pub(crate) use stream_ends::StreamMarks;

@@ -31,6 +31,7 @@ use super::feed::Feed;
 use super::removals::{Noted, Removals};
 use super::settlement::Settlements;
 use super::state_hash::Checkpoints;
+use super::stream_ends::StreamEnds;
 use super::transactions::Progress;
 use crate::model::codec::{self, DecodeError};
 use crate::model::{Command, Level, LogEntry, Round, ShardState, Tags, Timestamp, Touch};
@@ -88,6 +89,7 @@ pub(crate) struct Replica {
     pub(crate) removals: Arc<Removals>,
     pub(crate) feed: Arc<Feed>,
     pub(crate) blocked: Arc<Blocked>,
+    pub(crate) stream_ends: Arc<StreamEnds>,
     /// The reason why this node can apply nothing more, if there is one.
     pub(crate) refusal: OnceLock<Failure>,
     /// Cancelled once openraft has dropped the state machine. Nothing is applied after that.
@@ -158,6 +160,7 @@ impl Replica {
             settlements: Settlements::default(),
             removals: Arc::default(),
             blocked: Arc::default(),
+            stream_ends: Arc::default(),
             feed: Arc::new(Feed::new(last_index)),
             refusal,
             state_machine_gone,
@@ -308,7 +311,10 @@ impl Replica {
         let replies = progress.replies;
         self.applied.lock().last = Some(*id);
         let events = effects.events().take();
-        events.iter().for_each(|events| self.blocked.wake(events));
+        if let Some(events) = &events {
+            self.stream_ends.note(events, &self.store);
+            self.blocked.wake(events);
+        }
         self.feed.push(id.index, events);
         self.publish(id);
         match batch {
@@ -451,6 +457,7 @@ impl Replica {
         if let Some(last) = last {
             self.settlements.skip_to(last.leader_id.term);
             self.feed.reset(last.index);
+            self.stream_ends.clear();
             self.blocked.wake_all();
             self.publish(&last);
         }

@@ -6,8 +6,8 @@ use tokio::time::Instant;
 
 use super::handle::{Consistency, Node};
 use crate::commands::{Batch, Replies};
-use crate::model::{Demand, Key, Principal, Touch};
-use crate::raft::apply::Waiter;
+use crate::model::{Demand, Key, Principal, Timestamp, Touch};
+use crate::raft::apply::{StreamMarks, Waiter};
 use crate::raft::read::Route;
 use crate::raft::{ReadError, WriteError};
 use crate::store::{Fault, View};
@@ -63,10 +63,25 @@ impl Node {
         self.at_leader(&[], deadline, attempt).await
     }
 
-    /// Lines up for elements of these keys.
-    pub(crate) fn waiter(&self, demands: Vec<(Key, Demand)>) -> Waiter {
+    /// Follows the last ids of these streams through the entries whose time is at most `until`.
+    pub(crate) fn mark_streams(&self, keys: &[Key], until: Timestamp) -> StreamMarks {
+        self.group.replica.stream_ends.mark(keys, until, &self.group.replica.store)
+    }
+
+    /// A random number that tells this process from all others.
+    pub(crate) fn boot_id(&self) -> u64 {
+        self.group.leader.roster.me().boot as u64
+    }
+
+    /// The cluster time at which a client of this node begins to wait. It never goes back.
+    pub(crate) fn arrival(&self) -> Timestamp {
+        self.group.replica.blocked.arrival(self.now())
+    }
+
+    /// Lines up for elements of these keys, for a client that has waited `since` then.
+    pub(crate) fn waiter(&self, demands: Vec<(Key, Demand)>, since: Timestamp) -> Waiter {
         let replica = Arc::clone(&self.group.replica);
         let supply = Box::new(move |key: &Key, demand: &Demand| replica.store.read().supply(key, demand));
-        Waiter::new(Arc::clone(&self.group.replica.blocked), demands, supply)
+        Waiter::new(Arc::clone(&self.group.replica.blocked), demands, since, supply)
     }
 }

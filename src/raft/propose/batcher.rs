@@ -22,7 +22,7 @@ use super::disks::{DiskSpace, Disks, SPACE_CHECK_INTERVAL};
 use super::queue::{Content, Next, Parcel, Phase, Queue, QueuedTransaction};
 use super::rounds::{self, Evaluation, Plan, Waiting};
 use super::script_thread::ScriptThread;
-use crate::commands::{self, Census};
+use crate::commands::{self, Census, Turns};
 use crate::model::limits::MAX_ROUND_BYTES;
 use crate::model::{Command, Fence, LogEntry, Query, Tag, Touch, Transaction, codec};
 use crate::raft::apply::{LruSample, MemoryLimit, Raft, Replica};
@@ -58,6 +58,8 @@ pub(crate) struct Batcher {
     pub(crate) scripts: ScriptThread,
     /// The subscribers of all nodes, while this node leads.
     census: Arc<Census>,
+    /// The blocked clients of all nodes, while this node leads.
+    turns: Arc<Turns>,
     /// Transactions that were accepted and not answered yet.
     pub(super) pending: AtomicU64,
 }
@@ -88,6 +90,7 @@ impl Batcher {
             disks: DiskSpace::new(wal),
             scripts: ScriptThread::default(),
             census: Arc::default(),
+            turns: Arc::default(),
             pending: AtomicU64::new(0),
         }
     }
@@ -187,6 +190,7 @@ impl Batcher {
         self.leads.store(0, Ordering::Release);
         self.disks.set_quorum_full(false);
         self.census.clear();
+        self.turns.clear();
         let mut queue = self.queue.lock();
         queue.phase = Phase::Follows;
         queue.tick = false;
@@ -335,7 +339,8 @@ impl Batcher {
         }
         let (at, commands) = (time.now(), batches.iter().map(|waiting| waiting.batch.len()).sum());
         let census = Arc::clone(&self.census);
-        let plan = Plan { replica: Arc::clone(replica), census, at, free_bytes: self.free_bytes() };
+        let turns = Arc::clone(&self.turns);
+        let plan = Plan { replica: Arc::clone(replica), census, turns, at, free_bytes: self.free_bytes() };
         let Evaluation { round, held, mut stages, touches } =
             rounds::run(plan, &mut batches, &self.scripts).await;
         self.requeue(batches);

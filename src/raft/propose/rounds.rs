@@ -25,7 +25,7 @@ use tokio::time::{Duration, Instant};
 
 use super::script_thread::{Lost, ScriptThread};
 use crate::commands::{
-    Batch, Call, Census, Leader, Pace, Replies, ScriptConfig, Stop, Terms, Watchdog, evaluate,
+    Batch, Call, Census, Leader, Pace, Replies, ScriptConfig, Stop, Terms, Turns, Watchdog, evaluate,
 };
 use crate::model::limits::MAX_ROUND_BYTES;
 use crate::model::{Key, Level, Mutation, Principal, Round, Tag, Tags, Timestamp, Touch, codec};
@@ -64,6 +64,7 @@ pub(super) struct Waiting {
 pub(super) struct Plan {
     pub(super) replica: Arc<Replica>,
     pub(super) census: Arc<Census>,
+    pub(super) turns: Arc<Turns>,
     pub(super) at: Timestamp,
     /// The memory of this node.
     pub(super) free_bytes: u64,
@@ -180,7 +181,7 @@ impl Plan {
         (scripts, watchdog): (ScriptConfig, &Watchdog),
         current: &AtomicUsize,
     ) -> Outcome {
-        let Plan { replica, census, at, free_bytes } = self;
+        let Plan { replica, census, turns, at, free_bytes } = self;
         let source = |key: &Key| replica.store.read().fetch(key);
         let list = |scan: &KeyScan| {
             let store = replica.store.read();
@@ -215,7 +216,7 @@ impl Plan {
                 true if Instant::now() < next.deadline => Pace::Yield,
                 true => Pace::Stop,
             };
-            let leader = Leader { list: &list, census, watchdog, scripts, deadline: next.deadline };
+            let leader = Leader { list: &list, census, turns, watchdog, scripts, deadline: next.deadline };
             let replies = evaluate(&mut view, Some(&leader), calls, &terms, &pace);
             if replies.is_deferred() {
                 next.is_claimed.store(false, Ordering::Release);

@@ -2,9 +2,14 @@
 //!
 //! The command runs in its non-blocking form whenever its waiter is due, until it has a reply other than null.
 //!
-//! Invariants: no attempt starts for a client that has gone. Only the wait is ever interrupted, so a timeout hides no
-//! element that was popped. An attempt with an unknown outcome is not repeated. All attempts of an XREAD read from the
-//! same id.
+//! Invariants:
+//!
+//! * No attempt starts for a client that has gone. An attempt with an unknown outcome is not repeated.
+//! * Only the wait is ever interrupted, so a timeout hides no element that was popped.
+//! * A timeout ends the wait only after the command has found its keys without an element for it.
+//! * Workers exit on error replies, but reconnect after a lost connection. So a missing leader is only a delay, and a
+//!   node that stops or has lost its quorum closes the connection.
+//! * All attempts of an XREAD read from the same id.
 
 use std::future::{pending, poll_fn};
 use std::pin::pin;
@@ -16,31 +21,77 @@ use tokio::time::{Duration, Instant, sleep, sleep_until};
 
 use super::evaluate;
 use super::outlet::Outlet;
-use crate::commands::{Call, Failure, Output, Replies, Wait};
+use crate::commands::{Call, Failure, Output, Protocol, Replies, Terms, Wait};
 use crate::resp::session::{Session, Unblock};
-use crate::service::{Consistency, Error, Waiter};
+use crate::service::{Consistency, Error, Kv, Waiter};
 
-/// How often a waiter checks that its node has a quorum, and repeats an attempt that found no leader.
+/// How often a waiter checks that its node has a quorum.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-const UNBLOCKED: Failure = Failure::of("UNBLOCKED client unblocked via CLIENT UNBLOCK");
-const STOPPING: Failure = Failure::of("UNBLOCKED the node is stopping: connect to another one");
+/// The delay after an attempt that found no leader.
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 
-/// Runs a blocking command. Returns its reply; `None` if the wait ended without an element.
+/// The delay after an attempt that yielded to a waiter of another node, which may never come.
+const YIELD_DELAY: Duration = Duration::from_millis(10);
+
+const UNBLOCKED: Failure = Failure::of("UNBLOCKED client unblocked via CLIENT UNBLOCK");
+
+/// How a blocking command ends, unless it fails.
+pub(super) enum End {
+    Reply(Replies),
+    /// The wait has ended without an element.
+    Timeout,
+    /// The connection closes without a reply.
+    Close,
+}
+
+/// A command that waits.
+struct Blocked<'a> {
+    kv: &'a Kv,
+    call: Call<'a>,
+    protocol: Protocol,
+    waiter: Waiter<'a>,
+    deadline: Option<Instant>,
+    progress: Progress,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Progress {
+    New,
+    /// Its attempts so far have failed or yielded, so its keys may have had elements all the time.
+    Unanswered,
+    /// It has found no element.
+    Waiting,
+}
+
+/// What follows an attempt.
+enum Next {
+    End(End),
+    /// Wait for a change of the keys, at most for this time.
+    Wait(Duration),
+}
+
+/// Runs a blocking command.
 pub(super) async fn run(
     session: &mut Session,
     call: Call<'_>,
     output: &Output,
     outlet: &mut Outlet<'_>,
-) -> Result<Option<Replies>, Failure> {
+) -> Result<End, Failure> {
     let Some(mut wait) = call.spec.wait(&call.request) else {
         // The handler rejects the command, with the first of its errors.
-        return Ok(Some(evaluate::pipeline(session, &[call], output.protocol).await?));
+        return Ok(End::Reply(evaluate::pipeline(session, &[call], output.protocol).await?));
     };
     if wait.unresolved.is_empty() {
         return repeat(session, (call, wait), output, outlet).await;
     }
-    let ids = session.shared.gate.kv()?.last_ids(&session.principal(), &wait.unresolved_keys()).await?;
+    let kv = session.shared.gate.kv()?;
+    let ids = match kv.last_ids(&session.principal(), &wait.unresolved_keys()).await {
+        Ok(ids) => ids,
+        // A second try would read the ids of a later time.
+        Err(error) if kv.is_outage(&error) => return Ok(End::Close),
+        Err(error) => return Err(error.into()),
+    };
     let resolved = wait.resolve(&call.request, &ids);
     let request = resolved.iter().next().ok_or(Failure::INTERNAL)?.in_database(call.request.database);
     repeat(session, (Call { request, ..call }, wait), output, outlet).await
@@ -51,31 +102,27 @@ async fn repeat(
     (call, Wait { timeout, demands, .. }): (Call<'_>, Wait),
     output: &Output,
     outlet: &mut Outlet<'_>,
-) -> Result<Option<Replies>, Failure> {
+) -> Result<End, Failure> {
     let (shared, stopping) = (Arc::clone(&session.shared), session.stopping.clone());
     let kv = shared.gate.kv()?;
-    let mut waiter = kv.waiter(demands);
+    let waiter = kv.waiter(demands, session.client.id, timeout);
     let deadline = timeout.and_then(|timeout| Instant::now().checked_add(timeout));
-    if waiter.has_predecessors() {
-        // This node must know of every push that they may take.
-        let principal = session.principal();
-        let barrier = pin!(kv.settle(&principal, Consistency::Linearizable));
-        kv.read_with_quorum(Instant::now(), Consistency::Linearizable, barrier).await?;
-    }
+    let mut blocked =
+        Blocked { kv, call, protocol: output.protocol, waiter, deadline, progress: Progress::New };
+    blocked.catch_up(session).await?;
     let (sender, mut unblocked) = oneshot::channel();
     let (mut sender, mut stopped) = (Some(sender), pin!(stopping.begun()));
     loop {
-        if !waiter.is_due() {
-            waiter.park();
-        } else if shared.pause.left(|| call.spec.writes()).is_none() {
+        let mut delay = CHECK_INTERVAL;
+        if blocked.is_due() && shared.pause.left(|| call.spec.writes()).is_none() {
             let has_waited = sender.is_none();
             if has_waited && outlet.closed().now_or_never().is_some() {
                 break;
             }
-            let failover_deadline = session.failover_deadline();
-            let attempt = pin!(attempt(session, call, output, &mut waiter, has_waited));
-            if let Some(replies) = outlet.attend(failover_deadline, attempt).await? {
-                return Ok(Some(replies));
+            let next = outlet.attend(session.failover_deadline(), pin!(blocked.attempt(session))).await?;
+            match next {
+                Next::End(end) => return Ok(end),
+                Next::Wait(time) => delay = time,
             }
         }
         if let Some(sender) = sender.take() {
@@ -85,38 +132,99 @@ async fn repeat(
             break;
         }
         let _blocked = kv.count_blocked();
+        let is_waiting = blocked.progress == Progress::Waiting;
+        let deadline = deadline.filter(|_| is_waiting || !blocked.is_late());
         tokio::select! {
             biased;
             () = outlet.closed() => break,
-            reason = &mut unblocked => return if reason == Ok(Unblock::Error) { Err(UNBLOCKED) } else { Ok(None) },
-            () = expiry(deadline) => return Ok(None),
-            () = &mut stopped => {
-                session.is_closing = true;
-                return Err(STOPPING);
-            }
-            () = waiter.changed() => {}
+            reason = &mut unblocked => match reason {
+                Ok(Unblock::Error) => return Err(UNBLOCKED),
+                Ok(Unblock::Close) => break,
+                _ => return Ok(End::Timeout),
+            },
+            () = expiry(deadline) => if is_waiting { return Ok(End::Timeout) },
+            () = &mut stopped => break,
+            () = blocked.waiter.changed() => {}
             () = poll_fn(|context| session.client.mailbox.poll(context)) => {}
-            () = sleep(CHECK_INTERVAL) => kv.check_quorum()?,
+            () = sleep(delay) => if kv.check_quorum().is_err() { break },
         }
     }
-    session.is_closing = true;
-    Ok(None)
+    Ok(End::Close)
 }
 
-/// Runs the command once. A client that has waited goes on waiting through a change of leader.
-async fn attempt(
-    session: &mut Session,
-    call: Call<'_>,
-    output: &Output,
-    waiter: &mut Waiter<'_>,
-    has_waited: bool,
-) -> Result<Option<Replies>, Error> {
-    match evaluate::pipeline(session, &[call], output.protocol).await {
-        Ok(replies) if replies.is_null() => waiter.park(),
-        Err(Error::NoLeader | Error::Overloaded | Error::Misrouted) if has_waited => {}
-        other => return other.map(Some),
+impl Blocked<'_> {
+    /// Lets this node apply every push that the earlier waiters of the keys may take.
+    async fn catch_up(&mut self, session: &Session) -> Result<(), Error> {
+        if !self.waiter.has_predecessors() {
+            return Ok(());
+        }
+        let principal = session.principal();
+        let barrier = pin!(self.kv.settle(&principal, Consistency::Linearizable));
+        match self.kv.read_with_quorum(Instant::now(), Consistency::Linearizable, barrier).await {
+            Err(error) if self.kv.is_outage(&error) => self.progress = Progress::Unanswered,
+            other => _ = other?,
+        }
+        Ok(())
     }
-    Ok(None)
+
+    fn is_late(&self) -> bool {
+        self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
+    }
+
+    /// Whether the next attempt decides between an element and the timeout.
+    fn is_last_attempt(&self) -> bool {
+        self.progress == Progress::Unanswered && self.is_late()
+    }
+
+    /// Whether the command should run now. Otherwise it takes its place in the lines.
+    fn is_due(&mut self) -> bool {
+        if self.waiter.is_due() || self.is_last_attempt() {
+            return true;
+        }
+        self.waiter.park();
+        if self.progress == Progress::New {
+            self.progress = Progress::Waiting;
+        }
+        false
+    }
+
+    /// Runs the command once.
+    async fn attempt(&mut self, session: &mut Session) -> Result<Next, Error> {
+        let turn =
+            Some(self.waiter.begin_attempt()).filter(|_| self.call.spec.writes() && !self.is_last_attempt());
+        let terms = Terms { turn, ..evaluate::terms(session, self.protocol) };
+        let delay = match evaluate::pipeline_with(session, &[self.call], terms).await {
+            Ok(replies) if replies.has_yielded => {
+                self.waiter.note_yield();
+                YIELD_DELAY
+            }
+            Ok(replies) if replies.is_null() => {
+                self.waiter.park();
+                self.progress = Progress::Waiting;
+                CHECK_INTERVAL
+            }
+            Ok(replies) => return Ok(Next::End(End::Reply(replies))),
+            Err(error) if self.must_close(&error, session) => return Ok(Next::End(End::Close)),
+            Err(Error::Overloaded) if self.progress == Progress::Waiting => RETRY_DELAY,
+            Err(Error::NoLeader | Error::Misrouted) => RETRY_DELAY,
+            Err(error) => return Err(error),
+        };
+        if self.progress == Progress::New {
+            self.progress = Progress::Unanswered;
+        }
+        Ok(Next::Wait(delay))
+    }
+
+    fn must_close(&self, error: &Error, session: &Session) -> bool {
+        match error {
+            Error::NoLeader | Error::Misrouted => self.is_last_attempt() || self.kv.check_quorum().is_err(),
+            // The node may have stopped waiting for the outcome only because it stops or has no leader.
+            Error::UnknownOutcome => {
+                !self.kv.has_leader() || session.stopping.begun().now_or_never().is_some()
+            }
+            _ => self.kv.is_outage(error),
+        }
+    }
 }
 
 async fn expiry(deadline: Option<Instant>) {

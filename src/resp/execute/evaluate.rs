@@ -27,7 +27,15 @@ pub(super) async fn pipeline(
     calls: &[Call<'_>],
     protocol: Protocol,
 ) -> Result<Replies, Error> {
-    let mut terms = terms(session, protocol);
+    pipeline_with(session, calls, terms(session, protocol)).await
+}
+
+/// As [`pipeline`], with the given options.
+pub(super) async fn pipeline_with(
+    session: &mut Session,
+    calls: &[Call<'_>],
+    mut terms: Terms,
+) -> Result<Replies, Error> {
     if session.watched.has_absent {
         terms.watched =
             session.watched.versions.iter().map(|(key, version)| (key.clone(), *version)).collect();

@@ -8,7 +8,7 @@ use tokio::task::coop::consume_budget;
 use tokio::time::{Duration, Instant, sleep};
 
 use super::batch::{self, Batch, Rest};
-use super::blocking;
+use super::blocking::{self, End};
 use super::outlet::Outlet;
 use super::{retries, transaction};
 use crate::commands::{Call, Control, Failure, Output, Request, Requests, Spec, named};
@@ -271,18 +271,19 @@ async fn carry_out(
 ) -> Result<(), Failure> {
     let Call { spec, request } = call;
     if spec.may_block(&request) {
-        let replies = blocking::run(session, call, output, outlet).await?;
+        let end = blocking::run(session, call, output, outlet).await?;
         // The wait is no latency of the node.
         let begun = Instant::now();
-        match replies {
-            Some(replies) => {
+        match end {
+            End::Reply(replies) => {
                 batch::count(session, &[call], &replies, begun);
                 replies.write(output);
             }
-            None => {
+            End::Timeout => {
                 session.shared.figures.called(&[(spec, None)], begun);
                 output.null_array();
             }
+            End::Close => session.is_closing = true,
         }
         return Ok(());
     }

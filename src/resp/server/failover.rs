@@ -12,7 +12,7 @@ use tokio::time::{Duration, Instant, sleep};
 
 use crate::model::NodeId;
 use crate::resp::control::split_address;
-use crate::resp::session::Shared;
+use crate::resp::session::{Shared, Unblock};
 use crate::service::{ClusterView, Kv, Push};
 
 /// How often the node checks its own quorum, and the other members.
@@ -42,7 +42,12 @@ async fn close_on_lost_quorum(shared: &Shared) {
             let mut clients = shared.clients.list();
             clients.retain(|client| !client.is_readonly.load(Relaxed));
             tracing::info!(connections = clients.len(), "the quorum is lost: closing Redis connections");
-            clients.iter().for_each(|client| client.dismissal.notify_one());
+            for client in clients {
+                client.dismissal.notify_one();
+                if let Some(blocked) = client.unblock.lock().take() {
+                    _ = blocked.send(Unblock::Close);
+                }
+            }
         }
         had_quorum = has_quorum;
     }

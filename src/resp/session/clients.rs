@@ -57,11 +57,12 @@ pub(crate) struct Client {
     pub(crate) watch: Arc<Watch>,
 }
 
-/// The reply with which CLIENT UNBLOCK ends a wait.
+/// How another task ends a wait: CLIENT UNBLOCK with a reply, or the loss of the quorum without one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Unblock {
     Timeout,
     Error,
+    Close,
 }
 
 /// Names that a client has sent, and its user.

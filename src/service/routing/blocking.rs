@@ -10,14 +10,15 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use crate::model::{Demand, HashSlot, Key, Shard};
+use crate::commands::Turn;
+use crate::model::{Demand, HashSlot, Key, Shard, Timestamp};
 use crate::raft;
 use crate::raft::message::{AwaitRequest, DemandMessage, ShardCall, ShardReply};
 use crate::service::error::Error;
 use crate::service::kv::Kv;
 use crate::service::shards::{MALFORMED, Shards};
 
-/// How long a request waits in the other shard. The next one lines up at the end again.
+/// How long a request waits in the other shard.
 const AWAIT_TIME: Duration = Duration::from_secs(30);
 
 /// How much longer its sender waits for the response.
@@ -29,11 +30,16 @@ const TURN_TIME: Duration = Duration::from_millis(100);
 
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
+/// A waiter that sees others take the elements makes an attempt this often, because the leader may not know of it.
+const REMINDER_INTERVAL: Duration = Duration::from_millis(100);
+
 /// A place in the lines of some keys.
 pub(crate) struct Waiter<'a> {
     kv: &'a Kv,
     demands: Vec<(Key, Demand)>,
     place: Place,
+    turn: Turn,
+    last_attempt: Instant,
 }
 
 enum Place {
@@ -42,9 +48,18 @@ enum Place {
 }
 
 impl Kv {
-    /// Lines up for elements of these keys, behind the clients that already wait for them.
-    pub(crate) fn waiter(&self, demands: Vec<(Key, Demand)>) -> Waiter<'_> {
-        Waiter { kv: self, place: self.place(&demands), demands }
+    /// Lines `client` up for elements of these keys, behind the clients that already wait for them.
+    pub(crate) fn waiter(
+        &self,
+        demands: Vec<(Key, Demand)>,
+        client: u64,
+        timeout: Option<Duration>,
+    ) -> Waiter<'_> {
+        let since = self.node.arrival();
+        let timeout_ms = timeout.map_or(u64::MAX, |timeout| timeout.as_millis() as u64);
+        let until = Timestamp(since.0.saturating_add(timeout_ms));
+        let turn = Turn { since, boot: self.node.boot_id(), client, until };
+        Waiter { kv: self, place: self.place(&demands, since), demands, turn, last_attempt: Instant::now() }
     }
 
     /// The shard of the first key, unless it is this one.
@@ -54,17 +69,18 @@ impl Kv {
         Some(map.owner(HashSlot::of(key.as_bytes()))).filter(|owner| !self.shards.is_own(owner)).cloned()
     }
 
-    fn place(&self, demands: &[(Key, Demand)]) -> Place {
+    fn place(&self, demands: &[(Key, Demand)], since: Timestamp) -> Place {
         match self.other_owner(demands) {
             Some(shard) => Place::There { shard, is_due: true, request: None },
-            None => Place::Here(self.node.waiter(demands.to_vec())),
+            None => Place::Here(self.node.waiter(demands.to_vec(), since)),
         }
     }
 
     /// Waits for the client of another shard. Returns whether it should run its command.
     pub(super) async fn answer_await(&self, request: AwaitRequest, deadline: Instant) -> Result<bool, Error> {
         let demands = request.demands.into_iter().map(DemandMessage::decode).collect::<Option<_>>();
-        let mut waiter = self.node.waiter(demands.ok_or(MALFORMED)?);
+        let since = if request.since == 0 { self.node.arrival() } else { Timestamp(request.since) };
+        let mut waiter = self.node.waiter(demands.ok_or(MALFORMED)?, since);
         waiter.park();
         let deadline = deadline.min(Instant::now() + AWAIT_TIME);
         while timeout_at(deadline, waiter.changed()).await.is_ok() {
@@ -87,11 +103,32 @@ impl Waiter<'_> {
     pub(crate) fn is_due(&mut self) -> bool {
         let known = if let Place::There { shard, .. } = &self.place { Some(shard.cluster) } else { None };
         if self.kv.other_owner(&self.demands).map(|owner| owner.cluster) != known {
-            self.place = self.kv.place(&self.demands);
+            self.place = self.kv.place(&self.demands, self.turn.since);
         }
         match &self.place {
-            Place::Here(waiter) => waiter.is_due(),
+            Place::Here(waiter) => {
+                let saw_change = waiter.take_change();
+                waiter.is_due() || saw_change && self.needs_reminder()
+            }
             Place::There { is_due, .. } => *is_due,
+        }
+    }
+
+    fn needs_reminder(&self) -> bool {
+        let competes = !matches!(self.demands.first(), Some((_, Demand::After(_))));
+        competes && self.last_attempt.elapsed() >= REMINDER_INTERVAL
+    }
+
+    /// Returns the turn that the attempt carries to the leader.
+    pub(crate) fn begin_attempt(&mut self) -> Turn {
+        self.last_attempt = Instant::now();
+        self.turn
+    }
+
+    /// Keeps its place after an attempt that has yielded. It stays due while its keys have elements.
+    pub(crate) fn note_yield(&mut self) {
+        if let Place::Here(waiter) = &mut self.place {
+            waiter.park();
         }
     }
 
@@ -107,13 +144,16 @@ impl Waiter<'_> {
     pub(crate) async fn changed(&mut self) {
         let (shard, is_due, request) = match &mut self.place {
             Place::Here(waiter) => return waiter.changed().await,
+            // A request cannot be cancelled, and would keep its place after the next attempt has succeeded.
+            Place::There { is_due: true, .. } => return std::future::pending().await,
             Place::There { shard, is_due, request } => (shard, is_due, request),
         };
         let open = || {
             // The members of the shard may have changed.
             let shard = self.kv.other_owner(&self.demands).unwrap_or_else(|| shard.clone());
             let demands = self.demands.iter().map(DemandMessage::encode).collect();
-            ask(Arc::clone(&self.kv.shards), shard, AwaitRequest { demands }).boxed()
+            ask(Arc::clone(&self.kv.shards), shard, AwaitRequest { demands, since: self.turn.since.0 })
+                .boxed()
         };
         *is_due |= request.get_or_insert_with(open).await;
         *request = None;

@@ -59,6 +59,10 @@ impl Kv {
             (Spread::Keyspace | Spread::Shards, _) => self.fan_out(route, first, job).await,
             (Spread::Keys, None) => self.split(route, first, job).await,
             (_, None) if route.map.is_split() && !is_one_slot(first.key_names()) => Err(Error::CrossSlot),
+            // A blocked client needs its error as such, and its turn fits into no parcel.
+            (_, Some(slot)) if calls.len() == 1 && first.spec.may_block(&first.request) => {
+                self.execute_in(route, Some(slot), calls, job).await
+            }
             (_, None) => {
                 self.execute_in(route, first.key_names().next().map(HashSlot::of), &calls[..1], job).await
             }

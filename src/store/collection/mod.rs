@@ -21,6 +21,7 @@ mod measure;
 mod packed;
 mod splice;
 mod stream;
+mod supply;
 #[cfg(test)]
 mod tests;
 mod tree;
@@ -28,4 +29,5 @@ mod value;
 
 pub(crate) use packed::Packed;
 pub(crate) use stream::Stream;
+pub(super) use supply::supply;
 pub(crate) use value::Collection;

@@ -4,8 +4,10 @@ use bytes::Bytes;
 
 use super::entry::{Entry, Fault, Value};
 use super::state::{Opened, View, opened};
-use crate::model::{Access, Answer, Database, Found, Item, Key, Kind, Page, Query, Role, Touch, Version};
-use crate::store::collection::Collection;
+use crate::model::{
+    Access, Answer, Database, Demand, Found, Item, Key, Kind, Page, Query, Role, Touch, Version,
+};
+use crate::store::collection::{Collection, supply};
 
 impl View<'_> {
     /// A key of any type. This is no use of it.
@@ -34,6 +36,17 @@ impl View<'_> {
                 *empty = Collection::new(kind);
                 Ok(empty)
             }
+        }
+    }
+
+    /// The number of elements that a key has for a blocked client. This is no use of it.
+    pub(crate) fn supply(&mut self, key: &Key, demand: &Demand) -> Result<usize, Fault> {
+        match self.peek(key)?.map(|entry| &entry.value) {
+            Some(Value::Collection(all)) if all.kind() == demand.kind() => {
+                Ok(supply(Some(all.clone()), demand))
+            }
+            Some(_) => Err(Fault::WrongType),
+            None => Ok(supply(None, demand)),
         }
     }
 

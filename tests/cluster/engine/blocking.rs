@@ -1,5 +1,7 @@
 //! Clients that wait for elements.
 
+use std::sync::mpsc;
+use std::thread;
 use std::time::Duration;
 
 use rustix::process::Signal;
@@ -45,9 +47,8 @@ fn waiters_are_served_in_order_from_any_node() {
 fn first_come_first_served(node: &mut Node, producer: &mut Link) {
     let mut observer = Link::to_node(node);
     let mut waiters = [(); 4].map(|()| blocked(node, "BLPOP other q 0"));
-    observer.wait_for_blocked(4);
-    // A waiter belongs to its node.
-    producer.wait_for_blocked(0);
+    assert_eq!(observer.info("clients", "blocked_clients"), 4);
+    assert_eq!(producer.info("clients", "blocked_clients"), 0, "a waiter belongs to its node");
     producer.check(&[("RPUSH q a b c", "3")]);
     // A newcomer does not overtake those who have waited.
     let mut newcomer = Link::to_node(node);
@@ -57,7 +58,7 @@ fn first_come_first_served(node: &mut Node, producer: &mut Link) {
     observer.wait_for_blocked(2);
     producer.check(&[("RPUSH q d e", "2")]);
     assert_eq!([waiters[3].text(), newcomer.text()], ["[q d]", "[q e]"]);
-    observer.wait_for_blocked(0);
+    assert_eq!(observer.info("clients", "blocked_clients"), 0);
 }
 
 fn those_who_leave_take_nothing(node: &mut Node, producer: &mut Link) {
@@ -105,7 +106,7 @@ fn every_form_wakes(node: &mut Node, producer: &mut Link) {
 }
 
 /// Goal: a wait outlasts a transfer of leadership, a snapshot install and the death of the leader. A node that stops
-/// sends its waiters away.
+/// closes their connections without a reply.
 #[test]
 fn a_waiter_outlasts_changes_of_the_cluster() {
     let places = places();
@@ -132,7 +133,101 @@ fn a_waiter_outlasts_changes_of_the_cluster() {
 
     let mut waiter = blocked(&mut b, "BLPOP never 0");
     assert_eq!(b.terminate().status, Some(0));
-    assert!(waiter.text().starts_with("-UNBLOCKED the node is stopping"));
+    assert_eq!(waiter.rest(), b"");
+}
+
+/// Goal: a node without a quorum sends a blocked client no error and no timeout that it cannot vouch for, whether the
+/// client has waited before or not. It closes the connection.
+#[test]
+fn a_node_without_a_quorum_closes_its_blocked_connections() {
+    let places = places().with("resp.quorum_timeout_ms", "1000");
+    let [leader, mut alone, other] = by_role(places.start_all());
+    Link::to_node(&mut alone).check(&[("RPUSH full a", "1")]);
+    let mut links = vec![blocked(&mut alone, "BLPOP q 0")];
+    let commands = ["BLPOP q 0", "BLPOP full 0.01", "XREAD BLOCK 0 STREAMS s $", "XREAD BLOCK 0 STREAMS s 0"];
+    links.extend(commands.map(|_| Link::to_node(&mut alone)));
+    links[1..].iter_mut().for_each(|link| link.check(&[("PING", "PONG")]));
+    other.kill();
+    leader.kill();
+    links[1..].iter_mut().zip(commands).for_each(|(link, command)| link.begin(&[command, "PING"]));
+    for (n, link) in links.iter_mut().enumerate() {
+        assert_eq!(String::from_utf8_lossy(&link.rest()), "", "connection {n}");
+    }
+}
+
+/// Blocks a worker at each of `homes`, and adds single jobs. Returns the number of jobs that each worker gets.
+pub(crate) fn shares(
+    nodes: &mut [Node],
+    homes: &[usize],
+    (take, add): (&str, &str),
+    jobs: usize,
+) -> Vec<usize> {
+    let (done, served) = mpsc::channel();
+    let (mut producer, mut counts) = (Link::to_node(&mut nodes[0]), vec![0; homes.len()]);
+    let mut observers: Vec<_> = nodes.iter_mut().map(Link::to_node).collect();
+    let mut ids = Vec::new();
+    thread::scope(|scope| {
+        for (worker, home) in homes.iter().enumerate() {
+            let (address, done) = (nodes[*home].redis_address(), done.clone());
+            scope.spawn(move || {
+                let mut link = Link::to_address(address);
+                done.send(link.number("CLIENT ID") as usize).expect("the test listens");
+                while link.call(take) != "nil" {
+                    done.send(worker).expect("the test listens");
+                }
+            });
+            ids.push(served.recv().expect("the worker sends its id"));
+        }
+        for job in 0..=jobs {
+            for (node, observer) in observers.iter_mut().enumerate() {
+                observer.wait_for_blocked(homes.iter().filter(|home| **home == node).count() as u64);
+            }
+            if job < jobs {
+                producer.call(add);
+                let Ok(worker) = served.recv_timeout(Duration::from_secs(30)) else { break };
+                counts[worker] += 1;
+            }
+        }
+        for (home, id) in homes.iter().zip(&ids) {
+            observers[*home].call(&format!("CLIENT UNBLOCK {id}"));
+        }
+    });
+    counts
+}
+
+/// Goal: workers share single jobs evenly, although the leader's worker is always the first to ask.
+#[test]
+fn workers_of_all_nodes_share_a_queue() {
+    let places = places();
+    let mut nodes = by_role(places.start_all());
+    Link::to_node(&mut nodes[0]).check(&[("XGROUP CREATE s g $ MKSTREAM", "OK")]);
+    for queue in [
+        ("BRPOP other list 0", "LPUSH list job"),
+        ("BZPOPMIN set 0", "ZADD set 1 job"),
+        ("XREADGROUP GROUP g c BLOCK 0 STREAMS s >", "XADD s * f v"),
+    ] {
+        let counts = shares(&mut nodes, &[0, 1, 1, 1, 2], queue, 50);
+        assert_eq!(counts.iter().sum::<usize>(), 50, "{queue:?}");
+        assert!(counts.iter().all(|count| (5..=20).contains(count)), "{queue:?}: {counts:?}");
+    }
+}
+
+/// Goal: the turn of a worker that has left, or whose node has died, strands no job and causes no timeout.
+#[test]
+fn an_absent_worker_keeps_no_job_from_the_others() {
+    let places = places();
+    let [mut leader, mut a, mut b] = by_role(places.start_all());
+    let (left, _dead) = (blocked(&mut a, "BLPOP first 0"), blocked(&mut b, "BLPOP second 0"));
+    let mut waiter = blocked(&mut leader, "BLPOP second 0");
+    drop(left);
+    Link::to_node(&mut a).wait_for_blocked(0);
+    b.kill();
+    Link::to_node(&mut leader).check(&[
+        ("RPUSH first a", "1"),
+        ("BLPOP first 0.001", "[first a]"),
+        ("RPUSH second b", "1"),
+    ]);
+    assert_eq!(waiter.text(), "[second b]");
 }
 
 /// Goal: a client gets the element that was popped for it, although its timeout passes during the commit.

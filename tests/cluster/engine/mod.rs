@@ -13,7 +13,7 @@
 //! | `access` | grants and feature levels |
 
 mod access;
-mod blocking;
+pub(crate) mod blocking;
 mod durability;
 mod failures;
 mod forwarding;

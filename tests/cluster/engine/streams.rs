@@ -1,9 +1,10 @@
 //! Clients that wait for the entries of a stream.
 
 use super::blocking::blocked;
-use super::trio::{by_role, last_log_index, places, transfer_to};
-use crate::harness::cluster::one_history;
+use super::trio::{by_role, last_log_index, places, roles, transfer_to};
+use crate::harness::cluster::{members, one_history};
 use crate::harness::link::Link;
+use crate::harness::network::Network;
 use crate::harness::{Node, eventually};
 
 /// The reply with one entry of the stream `s`.
@@ -38,6 +39,28 @@ fn an_entry_wakes_all_readers() {
     readers.iter_mut().for_each(|reader| assert_eq!(reader.text(), entry(2)));
     add(&mut producer, 3);
     assert_eq!(patient.each_mut().map(Link::text), [3; 3].map(entry));
+}
+
+/// Goal: `$` is the last id when XREAD arrives, although its node learns that id only after later entries.
+#[test]
+fn a_reader_that_is_cut_off_for_a_while_misses_no_entry() {
+    let places = places();
+    let network = Network::between(&places);
+    let mut nodes = network.start_all(&places);
+    let [leader, a, b] = roles(&nodes);
+    let mut producer = Link::to_node(&mut nodes[leader]);
+    let mut reader = Link::to_node(&mut nodes[a]);
+    reader.check(&[("EXISTS s", "0")]);
+    network.cut(&[(leader, a), (a, leader), (a, b), (b, a)]);
+    // The reader's node has not applied this entry, but it is older than the XREAD.
+    add(&mut producer, 1);
+    reader.begin(&["XREAD BLOCK 1000 STREAMS s $"]);
+    eventually("the member is missed", || {
+        members(&nodes[leader]).iter().any(|(_, _, state)| state != "ok").then_some(())
+    });
+    add(&mut producer, 2);
+    network.heal();
+    assert_eq!(reader.text(), entry(2));
 }
 
 /// Goal: each group delivers each entry once, to the consumers of a node in their order. A consumer whose group is

@@ -146,6 +146,16 @@ fn events_cross_shards() {
     }
 }
 
+/// Goal: workers share a queue evenly with those at the nodes of its own shard.
+#[test]
+fn workers_of_all_shards_share_a_queue() {
+    let (_places, mut nodes) = pair();
+    let counts =
+        crate::engine::blocking::shares(&mut nodes, &[0, 0, 1], ("BRPOP {a}q 0", "LPUSH {a}q job"), 30);
+    assert_eq!(counts.iter().sum::<usize>(), 30);
+    assert!(counts.iter().all(|count| (5..=20).contains(count)), "{counts:?}");
+}
+
 /// Goal: connections whose commands share requests get their own replies, in their own database and protocol. Large
 /// replies cut such a request short, and no write runs twice because of that.
 #[test]

@@ -2,9 +2,9 @@
 
 use bytes::Bytes;
 
-use crate::commands::{Batch, Counts, Protocol, Replies, Requests, Status, Terms};
+use crate::commands::{Batch, Counts, Protocol, Replies, Requests, Status, Terms, Turn};
 use crate::model::code::Code;
-use crate::model::{Check, Condition, Database, HashSlot, Mode, Transaction};
+use crate::model::{Check, Condition, Database, HashSlot, Mode, Timestamp, Transaction};
 
 /// A [`Batch`]. Its principal, its mode and its watched keys travel as a transaction without commands.
 #[derive(Clone, PartialEq, prost::Message)]
@@ -32,6 +32,33 @@ pub(crate) struct BatchMessage {
     origin: u64,
     #[prost(fixed64, tag = "10")]
     digest: u64,
+    /// An older leader ignores it.
+    #[prost(message, optional, tag = "20")]
+    turn: Option<TurnMessage>,
+}
+
+/// A [`Turn`].
+#[derive(Clone, Copy, PartialEq, prost::Message)]
+struct TurnMessage {
+    #[prost(uint64, tag = "1")]
+    since: u64,
+    #[prost(fixed64, tag = "2")]
+    boot: u64,
+    #[prost(uint64, tag = "3")]
+    client: u64,
+    #[prost(uint64, tag = "4")]
+    until: u64,
+}
+
+impl TurnMessage {
+    fn encode(Turn { since, boot, client, until }: Turn) -> TurnMessage {
+        TurnMessage { since: since.0, boot, client, until: until.0 }
+    }
+
+    fn decode(self) -> Turn {
+        let TurnMessage { since, boot, client, until } = self;
+        Turn { since: Timestamp(since), boot, client, until: Timestamp(until) }
+    }
 }
 
 impl BatchMessage {
@@ -58,6 +85,7 @@ impl BatchMessage {
             free_bytes: terms.free_bytes,
             origin: terms.origin,
             digest: terms.digest,
+            turn: terms.turn.map(TurnMessage::encode),
         };
         (transaction, message)
     }
@@ -84,6 +112,7 @@ impl BatchMessage {
             free_bytes: self.free_bytes,
             origin: self.origin,
             digest: self.digest,
+            turn: self.turn.map(TurnMessage::decode),
         };
         Some(Batch {
             requests: Requests { spans: spans.collect(), bytes: self.words, ends },
@@ -118,6 +147,8 @@ pub(crate) struct RepliesMessage {
     /// Set if it has written and no count shows it, which is so for messages.
     #[prost(bool, tag = "9")]
     has_published: bool,
+    #[prost(bool, tag = "20")]
+    has_yielded: bool,
 }
 
 impl RepliesMessage {
@@ -132,6 +163,7 @@ impl RepliesMessage {
             lengths: replies.iter().map(|reply| reply.len() as u32).collect(),
             wanted_bytes: replies.wanted_bytes as u64,
             saw_change: replies.saw_change,
+            has_yielded: replies.has_yielded,
             misrouted: replies.misrouted.map(|slot| slot.map_or(HashSlot::COUNT, HashSlot::number).into()),
             counts: vec![hits, misses, sets, deletes, expires, increments, clears],
         }
@@ -148,6 +180,7 @@ impl RepliesMessage {
             bytes,
             wanted_bytes: usize::try_from(self.wanted_bytes).ok()?,
             saw_change: self.saw_change,
+            has_yielded: self.has_yielded,
             misrouted: self.misrouted.map(HashSlot::new),
             counts: Counts { hits, misses, sets, deletes, expires, increments, clears },
         })
