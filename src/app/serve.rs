@@ -178,7 +178,7 @@ async fn run((loaded, reread): (Loaded, Reread), config: Config, raft: Handle) -
         let peer = config.peer.advertise.clone().or(config.peer.listen.map(|listen| listen.to_string()));
         tasks.spawn("resp-cluster", port.serve(peer, tasks.stopped(), config.shutdown.deadline));
     }
-    tasks.spawn("shards", Arc::clone(&gate).serve_shards(tasks.stopped()));
+    start_background_work(&gate, &tasks);
     if let Some(admin) = admin {
         tasks.spawn("first-admin", make_admin(Arc::clone(&gate), admin, tasks.stopped()));
     }
@@ -205,9 +205,15 @@ async fn run((loaded, reread): (Loaded, Reread), config: Config, raft: Handle) -
     gate.drain();
     tracing::info!(signal, "stopping");
     tokio::select! {
-        stopped = stop(&config, &tasks, (node, history), socket, exporter) => stopped,
+        stopped = stop(&config, &tasks, &gate, (node, history), socket, exporter) => stopped,
         _ = signals.another() => Err(Error::Interrupted),
     }
+}
+
+/// Starts the background work of the service.
+fn start_background_work(gate: &Arc<Gate>, tasks: &Tasks) {
+    tasks.spawn("pops", Arc::clone(gate).settle_pops(tasks.stopped()));
+    tasks.spawn("shards", Arc::clone(gate).serve_shards(tasks.stopped()));
 }
 
 /// Starts to export telemetry, if the configuration asks for it.
@@ -395,6 +401,7 @@ fn open(config: &Config, raft: &Handle, disk: &Arc<dyn Disk>) -> JoinHandle<Resu
 async fn stop(
     config: &Config,
     tasks: &Tasks,
+    gate: &Gate,
     (node, history): (Node, History),
     socket: Option<SocketName>,
     exporter: Option<Exporter>,
@@ -404,6 +411,9 @@ async fn stop(
     let requests = deadline - CLOSING.min(config.shutdown.deadline / 2);
     if !tasks.stop(requests).await {
         tracing::warn!("some requests did not finish in time and were aborted");
+    }
+    if let Ok(kv) = gate.kv() {
+        kv.report_pops().await;
     }
     if let Some(exporter) = exporter {
         // The exporter's last report needs the node.

@@ -1,6 +1,7 @@
 //! The commands that one client runs together, and their replies.
 
 use std::ops::{AddAssign, Range};
+use std::sync::Arc;
 
 use bytes::{Buf, Bytes};
 
@@ -9,7 +10,7 @@ use super::protocol::{Failure, Output, Protocol, Request, Requests, Token, Token
 use super::spec::{Flags, Spec};
 use super::table::Lookup;
 use crate::model::code::Code;
-use crate::model::{Command, Database, HashSlot, Key, Mutation, Principal, Version};
+use crate::model::{Command, Database, HashSlot, Key, Mutation, PopId, Principal, Receipts, Version};
 
 /// An upper bound for the encoding of a word, or of a watched key, without its bytes.
 const WORD_BYTES: usize = 4;
@@ -43,6 +44,10 @@ pub(crate) struct Terms {
     pub(crate) digest: u64,
     /// Set for the attempt of a blocked client that competes with others for elements.
     pub(crate) turn: Option<Turn>,
+    /// Set if the store is to hold the elements that the only command pops.
+    pub(crate) pop_id: Option<PopId>,
+    /// The fate of earlier pops. A batch with receipts has no commands.
+    pub(crate) receipts: Option<Arc<Receipts>>,
 }
 
 /// Commands on their way to the leader.
@@ -132,9 +137,10 @@ impl Terms {
         !self.is_atomic && self.origin == 0 && self.digest == 0 && self.watched.is_empty()
     }
 
-    /// An upper bound for the size of the watched keys in a message.
+    /// An upper bound for the size of the watched keys and the receipts in a message.
     pub(crate) fn size(&self) -> usize {
-        self.watched.iter().map(|(key, _)| WATCH_BYTES + key.as_bytes().len()).sum()
+        let watched = self.watched.iter().map(|(key, _)| WATCH_BYTES + key.as_bytes().len());
+        watched.chain(self.receipts.iter().map(|receipts| receipts.size())).sum()
     }
 }
 

@@ -14,7 +14,7 @@ use super::protocol::{Failure, Output};
 use super::script;
 use super::spec::Spread;
 use crate::model::limits::MAX_READ_BYTES;
-use crate::model::{HashSlot, Mutation, Signal};
+use crate::model::{HashSlot, Mutation, Receipts, Signal};
 use crate::store::{Fault, Lookups, Reach, View};
 
 /// A script stops this long before its client's deadline, so that the error still reaches the client.
@@ -114,6 +114,10 @@ fn evaluate_calls(
 ) -> Replies {
     view.is_touching = terms.is_touching;
     let mutations = view.mutations().len();
+    view.pop_id = terms.pop_id;
+    if let Some(receipts) = &terms.receipts {
+        view.settle_pops(Receipts::clone(receipts));
+    }
     let output = Output::bounded(terms.protocol, terms.reply_bytes);
     let ends = Vec::with_capacity(calls.len());
     let mut evaluation = Evaluation { view, terms, leader, pace, output, ends, counts: Counts::default() };

@@ -1,4 +1,4 @@
-//! Changes of the registry: the scripts and the notification setting of a cluster.
+//! Changes of the registry: the scripts, the held pops and two settings of a cluster.
 //!
 //! A change has one encoding for the log and for snapshots:
 //!
@@ -7,6 +7,10 @@
 //! 2, source     AddScript, pinned
 //! 3             FlushScripts
 //! 4, letters    Notifications, as CONFIG GET shows them
+//! 5, 0 or 1     Redelivery       from level 5 on, as `model::pops` encodes them
+//! 6, pop        HoldPop
+//! 7, key        ForgetPops
+//! 8, receipts   SettlePops       only in the log
 //! ```
 
 use std::fmt::{self, Write};
@@ -14,7 +18,8 @@ use std::fmt::{self, Write};
 use bytes::Bytes;
 use sha1::{Digest, Sha1};
 
-use super::Notifications;
+use super::pops::{decode_key, encode_key};
+use super::{HeldPop, Key, Notifications, Receipts};
 
 /// `Debug` prints the length of a script only: it may hold values.
 #[derive(Clone, PartialEq, Eq)]
@@ -26,6 +31,13 @@ pub(crate) enum RegistryChange {
     },
     FlushScripts,
     Notifications(Notifications),
+    /// Whether nodes ask the store to hold the elements of blocking pops.
+    Redelivery(bool),
+    /// Keeps elements that the next mutation removes.
+    HoldPop(Box<HeldPop>),
+    /// Drops the held pops of a key that a command has deleted.
+    ForgetPops(Key),
+    SettlePops(Box<Receipts>),
 }
 
 impl RegistryChange {
@@ -36,6 +48,10 @@ impl RegistryChange {
             }
             RegistryChange::FlushScripts => vec![3],
             RegistryChange::Notifications(setting) => [&[4], setting.to_string().as_bytes()].concat(),
+            RegistryChange::Redelivery(is_on) => vec![5, u8::from(*is_on)],
+            RegistryChange::HoldPop(pop) => coded(6, |out| pop.encode(out)),
+            RegistryChange::ForgetPops(key) => coded(7, |out| encode_key(key, out)),
+            RegistryChange::SettlePops(receipts) => coded(8, |out| receipts.encode(out)),
         }
     }
 
@@ -47,14 +63,35 @@ impl RegistryChange {
             }),
             [3] => Some(RegistryChange::FlushScripts),
             [4, letters @ ..] => Notifications::parse(letters).map(RegistryChange::Notifications),
+            [5, flag @ (0 | 1)] => Some(RegistryChange::Redelivery(*flag == 1)),
+            [6, pop @ ..] => Some(RegistryChange::HoldPop(Box::new(HeldPop::decode(pop)?))),
+            [7, key @ ..] => {
+                let mut rest = key;
+                decode_key(&mut rest).filter(|_| rest.is_empty()).map(RegistryChange::ForgetPops)
+            }
+            [8, receipts @ ..] => Some(RegistryChange::SettlePops(Box::new(Receipts::decode(receipts)?))),
             _ => None,
         }
     }
 
     /// An upper bound for the length of its encoding.
     pub(crate) fn size(&self) -> usize {
-        16 + if let RegistryChange::AddScript { source, .. } = self { source.len() } else { 0 }
+        16 + match self {
+            RegistryChange::AddScript { source, .. } => source.len(),
+            RegistryChange::HoldPop(pop) => pop.size(),
+            RegistryChange::ForgetPops(key) => key.as_bytes().len(),
+            RegistryChange::SettlePops(receipts) => receipts.size(),
+            RegistryChange::FlushScripts
+            | RegistryChange::Notifications(_)
+            | RegistryChange::Redelivery(_) => 0,
+        }
     }
+}
+
+fn coded(code: u8, encode: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
+    let mut out = vec![code];
+    encode(&mut out);
+    out
 }
 
 impl fmt::Debug for RegistryChange {
@@ -65,6 +102,10 @@ impl fmt::Debug for RegistryChange {
             }
             RegistryChange::FlushScripts => f.write_str("FlushScripts"),
             RegistryChange::Notifications(setting) => write!(f, "Notifications({setting})"),
+            RegistryChange::Redelivery(is_on) => write!(f, "Redelivery({is_on})"),
+            RegistryChange::HoldPop(pop) => pop.fmt(f),
+            RegistryChange::ForgetPops(key) => write!(f, "ForgetPops({key:?})"),
+            RegistryChange::SettlePops(receipts) => receipts.fmt(f),
         }
     }
 }
@@ -76,4 +117,55 @@ pub(crate) fn sha1_hex(source: &[u8]) -> String {
         let _ = write!(digits, "{byte:02x}");
         digits
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::{Database, Elements, Kind, PopId, Score, Timestamp};
+
+    /// Goal: the encodings of redelivery never change, their sizes are never underestimated, and damage causes no panic.
+    #[test]
+    fn held_pops_are_encoded_as_their_golden_file_says() {
+        let id = |sequence| PopId { node: 1, boot: 2, sequence };
+        let key = Key::new("k").unwrap().in_database(Database::new(15).unwrap());
+        let list = HeldPop {
+            id: id(3),
+            renewed: Timestamp(4),
+            key: key.clone(),
+            kind: Kind::List,
+            deadline: None,
+            is_head: true,
+            elements: Elements::from_names(["a", ""]),
+        };
+        let elements = Elements::from_pairs([("m", Score::new(-1.5))]);
+        let set = HeldPop {
+            kind: Kind::SortedSet,
+            deadline: Some(Timestamp(5)),
+            is_head: false,
+            elements,
+            ..list.clone()
+        };
+        let receipts =
+            Receipts { confirmed: vec![id(3)], returned: vec![id(5), id(4)], renewed: vec![id(6)] };
+        let changes = [
+            RegistryChange::Redelivery(true),
+            RegistryChange::HoldPop(Box::new(list)),
+            RegistryChange::HoldPop(Box::new(set)),
+            RegistryChange::ForgetPops(key),
+            RegistryChange::SettlePops(Box::new(receipts)),
+        ];
+        let lines = changes.map(|change| {
+            let bytes = change.encode();
+            assert!(bytes.len() <= change.size());
+            assert_eq!(RegistryChange::decode(&bytes).as_ref(), Some(&change));
+            assert!(
+                (0..bytes.len()).all(|end| RegistryChange::decode(&bytes[..end]).as_ref() != Some(&change))
+            );
+            let digits: Vec<_> = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+            format!("{change:?}\n---\n{}\n\n", digits.join(" "))
+        });
+        let text = lines.concat();
+        assert!(text == include_str!("../../tests/golden/pops.txt"), "the encoding is now:\n{text}");
+    }
 }

@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 
+use super::caller::{Caller, Origin};
 use super::error::Error;
 use super::kv::Kv;
 use crate::commands::{self, Call, Lookup, Protocol, Replies, Request, Requests, Terms, Token, Tokens};
@@ -10,6 +11,8 @@ use crate::raft::Consistency;
 
 /// Most bytes of an unknown name in an error.
 const SHOWN_BYTES: usize = 64;
+
+const SET_REDELIVERY: [&[u8]; 3] = [b"config", b"set", b"redeliver-pops"];
 
 impl Kv {
     /// Runs one data command that does not block, and returns its reply in RESP3. `consistency` applies if it only reads.
@@ -23,6 +26,16 @@ impl Kv {
         words: &[&[u8]],
         consistency: Consistency,
     ) -> Result<Bytes, Error> {
+        if let [name @ .., value] = words
+            && name.len() == SET_REDELIVERY.len()
+            && name.iter().zip(SET_REDELIVERY).all(|(word, wanted)| word.eq_ignore_ascii_case(wanted))
+        {
+            // The released settings of the API cannot grow, so this is its way to that one.
+            let is_on = Kv::parse_switch(value).map_err(|why| Error::InvalidArgument(why.to_owned()))?;
+            let caller = Caller { principal: *principal, origin: Origin::current() };
+            Box::pin(self.set_redelivery(&caller, is_on)).await?;
+            return Ok(Bytes::from_static(b"+OK\r\n"));
+        }
         self.run(principal, database, &Requests::of(words), consistency).await
     }
 

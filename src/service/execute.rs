@@ -75,7 +75,7 @@ impl Kv {
         let free_reply_bytes = BATCH_REPLY_BYTES + calls.len() * COMMAND_REPLY_BYTES;
         let granted = if Share::try_grow(Part::Values, terms.reply_bytes) { terms.reply_bytes } else { 0 };
         terms.reply_bytes = free_reply_bytes + granted;
-        let mut is_local = !calls.iter().any(|call| call.spec.needs_leader());
+        let mut is_local = terms.receipts.is_none() && !calls.iter().any(|call| call.spec.needs_leader());
         loop {
             let replies = match is_local {
                 true => self.read_locally(calls, &mut terms, consistency, times).await?,

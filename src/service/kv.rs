@@ -15,6 +15,7 @@ use super::edit_locks::EditLocks;
 use super::error::{Error, administration};
 use super::history::{NO_HISTORY, Series, StatsHistory, Timed};
 use super::logins::{AccountsConfig, Logins};
+use super::own_pops::OwnPops;
 use super::pubsub::Hub;
 use super::request::{
     Countdown, Delete, Describe, Entry, Expire, Get, Incr, Page, Precondition, Put, Scan, Sum, Written,
@@ -68,6 +69,7 @@ pub struct Kv {
     pub(super) backups: Backups,
     /// Each blocked client holds a clone.
     pub(super) blocked: Arc<()>,
+    pub(super) own_pops: Arc<OwnPops>,
     past: Option<StatsHistory>,
     started: Instant,
 }
@@ -90,6 +92,7 @@ impl Kv {
             parcels: Arc::new(Parcels::new(Arc::clone(&shards))),
             shards,
             blocked: Arc::default(),
+            own_pops: Arc::default(),
             past,
             started: Instant::now(),
         }

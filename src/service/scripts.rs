@@ -1,4 +1,4 @@
-//! The settings of scripts and notifications, and SCRIPT KILL.
+//! The settings of scripts, notifications and redelivery, and SCRIPT KILL.
 
 use std::pin::pin;
 
@@ -7,7 +7,7 @@ use super::command::check;
 use super::error::Error;
 use super::kv::Kv;
 use crate::commands::{Call, Lookup, Requests, ScriptConfig, Terms};
-use crate::model::Notifications;
+use crate::model::{Level, Notifications};
 use crate::raft::Consistency;
 use crate::raft::message::{ShardCall, ShardReply};
 use futures_util::future::join_all;
@@ -57,13 +57,39 @@ impl Kv {
         setting: Notifications,
     ) -> Result<(), Error> {
         self.require_types("notify-keyspace-events").await?;
-        let letters = setting.to_string();
-        let requests = Requests::of(&[b"config", b"set", b"notify-keyspace-events", letters.as_bytes()]);
+        self.set_in_registry(caller, "notify-keyspace-events", &setting.to_string()).await
+    }
+
+    /// Reads the value of `redeliver-pops`.
+    pub(crate) fn parse_switch(word: &[u8]) -> Result<bool, &'static str> {
+        match &word.to_ascii_lowercase()[..] {
+            b"yes" => Ok(true),
+            b"no" => Ok(false),
+            _ => Err("argument must be 'yes' or 'no'"),
+        }
+    }
+
+    /// Switches the redelivery of blocking pops on or off, in all shards.
+    pub(crate) async fn set_redelivery(&self, caller: &Caller, is_on: bool) -> Result<(), Error> {
+        self.administers(&caller.principal).await?;
+        // This node may not have applied a raise of the level yet.
+        self.node.barrier(Consistency::Linearizable, self.patience()).await?;
+        if self.node.level() >= Level::TAGS {
+            self.set_in_registry(caller, "redeliver-pops", if is_on { "yes" } else { "no" }).await
+        } else if is_on {
+            Err(Error::Conflict(Level::TAGS.requirement("redeliver-pops").into()))
+        } else {
+            Ok(())
+        }
+    }
+
+    async fn set_in_registry(&self, caller: &Caller, name: &str, value: &str) -> Result<(), Error> {
+        let requests = Requests::of(&[b"config", b"set", name.as_bytes(), value.as_bytes()]);
         let request = requests.iter().next().expect("there is one request");
         let calls = [Call { spec: Lookup::default().find(&request).expect("the table has it"), request }];
         let terms = Terms { principal: caller.principal, ..Terms::default() };
         let write =
             pin!(async { check(&self.execute("config", &calls, terms, Consistency::Linearizable).await?) });
-        self.as_admin(caller, "settings", &format!("notify-keyspace-events={letters}"), write).await
+        self.as_admin(caller, "settings", &format!("{name}={value}"), write).await
     }
 }

@@ -11,7 +11,7 @@
 
 use super::effects::Effects;
 use super::level::{LIMIT_STEPS, WEIGHT_UNIT};
-use super::limits::{Limits, Need};
+use super::limits::Need;
 use super::state::Store;
 use crate::model::{Eviction, Key, Reason, Touch};
 use crate::store::keyspace::{Place, cost_of};
@@ -29,7 +29,7 @@ impl Store {
 
     /// Whether a further log entry, even an empty one, would evict towards a lowered limit.
     pub fn has_more_to_evict(&self) -> bool {
-        let is_over = Need::over(self.databases.totals(), Limits::targets(&self.settings)).is_some();
+        let is_over = Need::over(self.databases.totals(), self.targets(&self.settings)).is_some();
         is_over
             && match self.settings.eviction {
                 Eviction::NoEviction => false,
@@ -44,7 +44,7 @@ impl Store {
         protected: impl Iterator<Item = &'a Key> + Clone,
         effects: &mut Effects,
     ) {
-        let limits = Limits::targets(&self.settings);
+        let limits = self.targets(&self.settings);
         let need = Need::over(self.databases.totals(), limits);
         if need.is_some() {
             self.guard.arm(&mut self.databases, protected, self.now);

@@ -11,6 +11,7 @@
 use super::effects::Effects;
 use super::level::cost;
 use super::limits::{Limits, Need};
+use super::pops::deleted_key;
 use super::state::Store;
 use super::verdict::Verdict;
 use super::write::Target;
@@ -63,6 +64,9 @@ impl Store {
                 (Verdict::Refuse(_, Some((at, outcome))), None) if *at == n => *outcome,
                 (Verdict::Refuse(outcome, _), None) => *outcome,
             };
+            if let Some(key) = deleted_key(command, outcome) {
+                self.forget_pops(key);
+            }
             if self.registry.notifications().is_enabled() {
                 self.notify(command, outcome, effects);
             }

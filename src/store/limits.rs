@@ -32,6 +32,11 @@ impl Limits {
         Limits { max_bytes: raise(self.max_bytes), max_keys: raise(self.max_keys).min(MAX_KEYS) }
     }
 
+    /// Leaves `bytes` to other uses.
+    pub(super) fn less(self, bytes: u64) -> Limits {
+        Limits { max_bytes: self.max_bytes.saturating_sub(bytes), ..self }
+    }
+
     /// Raises the limits to `totals`, so that a store above them may stay as large as it is.
     pub(super) fn at_least(self, totals: Totals) -> Limits {
         Limits { max_bytes: self.max_bytes.max(totals.bytes), max_keys: self.max_keys.max(totals.keys) }

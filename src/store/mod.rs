@@ -15,7 +15,7 @@
 //! 3. Recencies and slots of entries are unique, and so are versions unless keys came from another shard. Revision and
 //!    recency never fall.
 //! 4. Accounted bytes and keys never exceed the effective limits when a transaction ends (asserted). Only a round that
-//!    drains a `noeviction` store can raise these limits, by a bounded reserve.
+//!    drains a `noeviction` store can raise these limits, by a bounded reserve. Held pops lower the limits by their cost.
 //! 5. An entry whose deadline is at or before `now` is absent to every command and read.
 //! 6. No call does more than a constant amount of work beyond its own commands, touches and the evictions that its
 //!    own bytes need.
@@ -38,7 +38,9 @@ mod keyspace;
 mod level;
 mod limits;
 mod ownership;
+mod pops;
 mod read;
+mod redelivery;
 mod registry;
 mod round;
 mod shard;

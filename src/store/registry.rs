@@ -1,4 +1,4 @@
-//! The registry: the scripts of a cluster, its notification setting, and its state as a shard.
+//! The registry: the scripts of a cluster, its held pops, two settings, and its state as a shard.
 //!
 //! Pinned scripts stay until a flush, so the leader rejects one that does not fit. Cached scripts leave in the order
 //! of their arrival. Clients send a script again after `NOSCRIPT`.
@@ -9,6 +9,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::hash::{value_hash, words};
+use super::pops::Pops;
 use crate::model::codec::encode_shard_state;
 use crate::model::{Notifications, RegistryChange, ShardState, sha1_hex};
 
@@ -31,6 +32,8 @@ pub(crate) struct Registry {
     /// The sum of the hashes of the scripts.
     hash: u64,
     notifications: Notifications,
+    redelivers: bool,
+    pops: Pops,
     /// The state as a shard, and its hash.
     shard: Option<(Arc<ShardState>, u64)>,
 }
@@ -71,6 +74,18 @@ impl Registry {
         self.notifications
     }
 
+    pub(crate) fn redelivers(&self) -> bool {
+        self.redelivers
+    }
+
+    pub(crate) fn pops(&self) -> &Pops {
+        &self.pops
+    }
+
+    pub(super) fn pops_mut(&mut self) -> &mut Pops {
+        &mut self.pops
+    }
+
     pub(crate) fn shard(&self) -> Option<&Arc<ShardState>> {
         self.shard.as_ref().map(|(state, _)| state)
     }
@@ -84,24 +99,30 @@ impl Registry {
     pub(super) fn hash(&self) -> u64 {
         let setting = Some(self.notifications).filter(|setting| *setting != Notifications::default());
         let setting = setting.map_or(0, |setting| value_hash(setting.to_string().as_bytes()));
-        self.hash.wrapping_add(setting).wrapping_add(self.shard.as_ref().map_or(0, |(_, hash)| *hash))
+        let shard = self.shard.as_ref().map_or(0, |(_, hash)| *hash);
+        [setting, shard, u64::from(self.redelivers), self.pops.hash()]
+            .into_iter()
+            .fold(self.hash, u64::wrapping_add)
     }
 
     pub(super) fn apply(&mut self, change: &RegistryChange) {
         match change {
             RegistryChange::AddScript { source, is_pinned } => self.add(source, *is_pinned),
             RegistryChange::FlushScripts => {
-                *self = Registry {
-                    notifications: self.notifications,
-                    shard: self.shard.take(),
-                    ..Registry::default()
-                }
+                self.scripts.clear();
+                self.cached.clear();
+                (self.bytes, self.hash) = ([0; 2], 0);
             }
             RegistryChange::Notifications(setting) => self.notifications = *setting,
+            RegistryChange::Redelivery(is_on) => self.redelivers = *is_on,
+            RegistryChange::HoldPop(pop) => self.pops.hold(pop),
+            RegistryChange::ForgetPops(key) => self.pops.forget(key),
+            // It changes keys, so the store applies it.
+            RegistryChange::SettlePops(_) => {}
         }
     }
 
-    /// The changes that make its scripts and its setting from an empty registry.
+    /// The changes that make its scripts and its settings from an empty registry. All shards have these.
     pub(crate) fn changes(&self) -> impl Iterator<Item = RegistryChange> {
         let pinned = self.scripts.values().filter(|script| script.is_pinned);
         let scripts = pinned.chain(self.cached.iter().filter_map(|sha| self.script(sha)));
@@ -112,6 +133,7 @@ impl Registry {
                 is_pinned: script.is_pinned,
             })
             .chain(setting.map(RegistryChange::Notifications))
+            .chain(self.redelivers.then_some(RegistryChange::Redelivery(true)))
     }
 
     fn add(&mut self, source: &[u8], is_pinned: bool) {

@@ -13,12 +13,12 @@ use std::sync::Arc;
 use super::effects::Effects;
 use super::hash::words;
 use super::level::SWEEP_STEPS;
-use super::limits::{Limits, Need};
+use super::limits::Need;
 use super::state::Store;
 use super::view::{Fault, HEAVY_ELEMENTS, Source, Space, Stored, Value, View};
 use super::write::Target;
 use crate::model::{
-    Database, Edit, Eviction, Key, Kind, Mutation, Patch, Principal, Round, Timestamp, Touch,
+    Database, Edit, Eviction, Key, Kind, Mutation, Patch, Principal, RegistryChange, Round, Timestamp, Touch,
 };
 use crate::store::collection::Collection;
 use crate::store::keyspace::{Keyspace, Payload, Record, Totals, cost_of};
@@ -69,7 +69,7 @@ impl Store {
     /// The view of a round at `now`. The store must not change until the round is proposed.
     pub(crate) fn round_view<'a>(&self, now: Timestamp, source: Source<'a>) -> View<'a> {
         let limits = match self.settings.eviction {
-            Eviction::NoEviction => Limits::targets(&self.settings),
+            Eviction::NoEviction => self.targets(&self.settings),
             _ => self.limits(&self.settings),
         };
         let mut space = Space { limits: Some(limits), ..self.space() };
@@ -100,6 +100,7 @@ impl Store {
             evictable: Default::default(),
             eviction: self.settings.eviction,
             limits: None,
+            newly_held: 0,
         }
     }
 
@@ -167,6 +168,7 @@ impl Store {
             Mutation::Edit { key, kind, edit } => self.edit((key, *kind), edit, prebuilt, effects),
             Mutation::Store { key, kind, elements } => {
                 let build = || edited(Collection::new(*kind), &Edit::fill(*kind, elements.clone()));
+                self.forget_pops(key);
                 let target = self.open(key, effects);
                 self.put_collection(target, prebuilt.map_or_else(build, |(_, built)| built), None, effects);
             }
@@ -174,8 +176,10 @@ impl Store {
                 let source = self.open(from, effects);
                 let Some(Stored { entry, .. }) = self.fetch(from) else { return };
                 if matches!(mutation, Mutation::Move { .. }) {
+                    self.forget_pops(from);
                     self.delete(source, effects);
                 }
+                self.forget_pops(to);
                 let target = self.open(to, effects);
                 match entry.value {
                     Value::String(string) => {
@@ -187,6 +191,7 @@ impl Store {
                 }
             }
             Mutation::Clear(database) => _ = self.clear(*database, effects),
+            Mutation::Registry(RegistryChange::SettlePops(receipts)) => self.settle_pops(receipts, effects),
             Mutation::Registry(change) => Arc::make_mut(&mut self.registry).apply(change),
             Mutation::Signal(signal) => effects.push_signal(self.registry.notifications(), signal),
         }
@@ -206,7 +211,7 @@ impl Store {
         self.write(target, Payload::Bytes(Kind::String, string.into()), deadline, effects);
     }
 
-    fn edit(
+    pub(super) fn edit(
         &mut self,
         (key, kind): (&Key, Kind),
         edit: &Edit,
@@ -240,7 +245,7 @@ impl Store {
         self.put_collection(target, collection, deadline, effects);
     }
 
-    fn put_collection(
+    pub(super) fn put_collection(
         &mut self,
         target: Target<'_>,
         mut collection: Collection,

@@ -14,7 +14,7 @@ use super::collection::Collection;
 use super::effects::Effects;
 use super::keyspace::{Payload, Place, Record, Stamp, WINDOW, cost_of};
 use super::level::{PURGE_SLOTS, cost};
-use super::limits::{Limits, Need};
+use super::limits::Need;
 use super::state::Store;
 use super::view::Stored;
 use crate::model::limits::MAX_DEADLINE_MS;
@@ -202,7 +202,7 @@ impl Store {
         let mut totals = self.databases.totals();
         old.iter().for_each(|old| totals.subtract(cost_of(old)));
         totals.add(cost(key.as_bytes().len(), size));
-        if Need::over(totals, Limits::targets(&self.settings)).is_some() {
+        if Need::over(totals, self.targets(&self.settings)).is_some() {
             return Err(Outcome::OutOfMemory);
         }
         if *version == Version::ABSENT {

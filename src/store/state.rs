@@ -172,7 +172,7 @@ impl Store {
 
     /// The limits in force now, perhaps still above a lowered setting; 0 means no limit.
     pub fn effective_limits(&self) -> Limits {
-        let limits = self.limits(&self.settings);
+        let limits = Limits::targets(&self.settings).at_least(self.databases.totals());
         Limits {
             max_bytes: if self.settings.max_bytes == 0 { 0 } else { limits.max_bytes },
             max_keys: if self.settings.max_keys == 0 { 0 } else { limits.max_keys },
@@ -364,7 +364,12 @@ impl Store {
     /// The limits in force under `settings`. While the totals are above a lowered target, they are the limit. It sinks
     /// with them, and rises only with the target.
     pub(super) fn limits(&self, settings: &Settings) -> Limits {
-        Limits::targets(settings).at_least(self.databases.totals())
+        self.targets(settings).at_least(self.databases.totals())
+    }
+
+    /// The part of the limits of `settings` that the held pops leave to the keys.
+    pub(super) fn targets(&self, settings: &Settings) -> Limits {
+        Limits::targets(settings).less(self.pops().bytes())
     }
 
     /// Gives the cut an entry that is about to change.
@@ -391,6 +396,7 @@ impl Store {
 
     /// Removes an entry: one place for deletion, expiry and eviction.
     pub(super) fn remove(&mut self, place: Place, reason: Reason, effects: &mut Effects) {
+        self.note_removal(place, reason);
         let record = self.databases.at(place);
         if !self.owns(record.key()) {
             return self.discard(place, effects);
@@ -427,6 +433,7 @@ impl Store {
     /// Counts an entry that was written with a deadline in the past.
     pub(super) fn vanished(&mut self, key: &Key, version: u64, effects: &mut Effects) {
         self.expirations += 1;
+        self.forget_pops(key);
         effects.push_removal(
             (key.database(), key.as_bytes()),
             Kind::String,
@@ -438,6 +445,7 @@ impl Store {
     /// Replaces a keyspace by an empty one, in O(1) whatever its size. Returns how many keys there were.
     pub(super) fn clear(&mut self, database: Database, effects: &mut Effects) -> u64 {
         self.abort_staging();
+        self.forget_pops_in(database);
         self.revision += 1;
         effects.push_removal((database, &[]), Kind::String, Version(self.revision), Reason::Cleared);
         let Some(old) = self.databases.take(database) else { return 0 };

@@ -51,6 +51,7 @@ impl Store {
                 address
             }
         };
+        self.note_write(key, Place { database, address }, found.is_none());
         effects.push_put(database, &self.databases.at(Place { database, address }));
         Version(stamp.version)
     }

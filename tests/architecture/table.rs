@@ -72,8 +72,8 @@ pub(crate) const FLOORS: &[Layer] = &[
     ),
     (
         "store",
-        "level hash registry accounts globals collection keyspace ghosts limits transaction view copy events effects state write read \
-         ownership eviction shard verdict execute round",
+        "level hash pops registry accounts globals collection keyspace ghosts limits transaction view copy events effects state write \
+         read ownership eviction shard verdict execute round redelivery",
     ),
 ];
 

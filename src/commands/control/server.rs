@@ -3,7 +3,7 @@
 use crate::commands::leader::Leader;
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Control, Family, Spread, row};
-use crate::model::{Notifications, RegistryChange, Role, Timestamp};
+use crate::model::{Level, Notifications, RegistryChange, Role, Timestamp};
 use crate::store::{Fault, View};
 
 #[rustfmt::skip]
@@ -33,7 +33,7 @@ pub(crate) const COMMANDS: Family = Family::new("server", &[
     row("config|rewrite", 2, "", "2.8.0", "admin noscript loading stale")
         .summary("Always fails: cluster settings are stored in the Raft log, node settings in the node's file").control(Control::ConfigRewrite),
     row("config|set", -4, "parameter value [parameter value ...]", "2.0.0", "admin noscript loading stale")
-        .summary("Changes cluster settings").spread(Spread::Shards).control(Control::ConfigSet).on_leader(set_notifications),
+        .summary("Changes cluster settings").spread(Spread::Shards).control(Control::ConfigSet).on_leader(set_in_registry),
     row("info", -1, "[section [section ...]]", "1.0.0", "loading stale dangerous")
         .summary("Returns node and cluster information and statistics").control(Control::Info),
     row("latency", -2, "", "2.8.13", "").summary("Reports latency statistics").control(Control::Container),
@@ -69,17 +69,22 @@ pub(crate) const COMMANDS: Family = Family::new("server", &[
         .summary("Returns the current time of this node").control(Control::Time).run(time),
 ]);
 
-/// `CONFIG SET notify-keyspace-events`, as the connection passes it on. The setting is part of the registry.
-fn set_notifications(
+/// CONFIG SET of one setting that is part of the registry, as the service passes it on.
+fn set_in_registry(
     request: &Request<'_>,
     view: &mut View<'_>,
     _: &Leader<'_>,
     output: &mut Output,
 ) -> Result<(), Failure> {
     view.rights().as_role(Role::Admin).map_err(Fault::Denied)?;
-    view.change_registry(RegistryChange::Notifications(
-        Notifications::parse(request.word(3)).ok_or(Failure::SYNTAX)?,
-    ));
+    let change = if !request.is(2, "REDELIVER-POPS") {
+        RegistryChange::Notifications(Notifications::parse(request.word(3)).ok_or(Failure::SYNTAX)?)
+    } else if view.level() < Level::TAGS {
+        return Err(Failure::new(format!("ERR {}", Level::TAGS.requirement("redeliver-pops"))));
+    } else {
+        RegistryChange::Redelivery(request.is(3, "YES"))
+    };
+    view.change_registry(change);
     output.simple("OK");
     Ok(())
 }

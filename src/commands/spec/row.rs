@@ -254,6 +254,11 @@ impl Spec {
         }
     }
 
+    /// Whether it is a blocking pop that leaves its elements nowhere else, as a move or a consumer group does.
+    pub(crate) fn is_blocking_pop(&self) -> bool {
+        matches!(self.blocking, Some(Blocking::Always { .. })) && self.keys[1].is_none()
+    }
+
     /// The wait of a request. `None` if its handler replies at once, whatever its keys hold.
     pub(crate) fn wait(&self, request: &Request<'_>) -> Option<Wait> {
         let (kind, timeout_at) = match self.blocking? {

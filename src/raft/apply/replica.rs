@@ -466,7 +466,7 @@ impl Replica {
 }
 
 fn unlimited_bytes(store: &Store) -> u64 {
-    if store.settings().max_bytes == 0 { store.bytes() } else { u64::MAX }
+    if store.settings().max_bytes == 0 { store.bytes() + store.pops().bytes() } else { u64::MAX }
 }
 
 /// Decodes an entry. Fails if this version cannot apply it.

@@ -116,6 +116,7 @@ pub fn build(
             + globals.bytes
             + accounts * ACCOUNT_BYTES
             + scripts
+            + registry.pops().bytes()
             + meta.membership.len() as u64,
     )?;
     let temporary = folder.temporary()?;
@@ -214,7 +215,8 @@ impl Copy<'_> {
         if let Some(shard) = registry.shard() {
             self.writer.block(Kind::Shard, 1, &encode_shard_state(shard))?;
         }
-        registry.changes().try_for_each(|change| self.writer.block(Kind::Registry, 1, &change.encode()))
+        let mut changes = registry.changes().chain(registry.pops().changes());
+        changes.try_for_each(|change| self.writer.block(Kind::Registry, 1, &change.encode()))
     }
 
     /// Writes all records that the walk finds, and those that writes displace meanwhile.

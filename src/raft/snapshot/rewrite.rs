@@ -142,7 +142,7 @@ impl Rewrite {
                     }
                     Content::Registry(change) => {
                         was.add_registry(&change);
-                        if applies(place, &change) {
+                        if let Some(change) = rewrite.changed_registry(place, change) {
                             becomes.add_registry(&change);
                         }
                     }
@@ -282,11 +282,10 @@ impl Rewrite {
                     let accounts = accounts.into_iter().filter(|account| stays(place, account));
                     copy.accounts(accounts.inspect(|account| tally.add_account(account)))
                 }
-                Content::Registry(change) if !applies(place, &change) => Ok(()),
-                Content::Registry(change) => {
+                Content::Registry(change) => self.changed_registry(place, change).map_or(Ok(()), |change| {
                     tally.add_registry(&change);
                     copy.writer.block(Kind::Registry, 1, &change.encode())
-                }
+                }),
                 Content::Shard(_) => self.shard.iter().try_for_each(|state| {
                     tally.add_shard(state);
                     copy.writer.block(Kind::Shard, 1, &encode_shard_state(state))
@@ -318,24 +317,44 @@ impl Rewrite {
         kind: Kind,
         mut record: RecordRef<'a>,
     ) -> Option<RecordRef<'a>> {
-        let Source { state, shift_ms, .. } = &self.sources[place];
-        if state.as_ref().is_some_and(|state| !state.owned.contains(HashSlot::of(record.key))) {
+        let source = &self.sources[place];
+        if !source.owns(record.key) {
             return None;
         }
         if let Some(numbering) = numbering {
             numbering.renumber(place, kind, &mut record);
         }
-        let moved =
-            |deadline: Timestamp| Timestamp(deadline.0.saturating_add(*shift_ms).min(MAX_DEADLINE_MS));
         Some(RecordRef {
             version: Version(record.version.0.saturating_add(self.revisions)),
-            deadline: record.deadline.map(moved),
+            deadline: record.deadline.map(|deadline| source.moved(deadline)),
             ..record
         })
+    }
+
+    /// A script, a setting or a held pop from the source at `place`, if the new cluster keeps it.
+    fn changed_registry(&self, place: usize, mut change: RegistryChange) -> Option<RegistryChange> {
+        let source = &self.sources[place];
+        let stays = match &mut change {
+            RegistryChange::AddScript { .. } => true,
+            RegistryChange::HoldPop(pop) => {
+                pop.deadline = pop.deadline.map(|deadline| source.moved(deadline));
+                source.owns(pop.key.as_bytes())
+            }
+            _ => place == 0,
+        };
+        stays.then_some(change)
     }
 }
 
 impl Source {
+    fn owns(&self, key: &[u8]) -> bool {
+        self.state.as_ref().is_none_or(|state| state.owned.contains(HashSlot::of(key)))
+    }
+
+    fn moved(&self, deadline: Timestamp) -> Timestamp {
+        Timestamp(deadline.0.saturating_add(self.shift_ms).min(MAX_DEADLINE_MS))
+    }
+
     fn bytes(&self) -> u64 {
         self.section.range.end - self.section.range.start
     }
@@ -376,11 +395,6 @@ fn stays(place: usize, account: &AccountRecord) -> bool {
         AccountRecord::User(_) => place == 0,
         AccountRecord::Credential(held) => place == 0 && !held.kind.is_session(),
     }
-}
-
-/// Whether the new cluster keeps a script or a setting of the source at `place`.
-fn applies(place: usize, change: &RegistryChange) -> bool {
-    place == 0 || matches!(change, RegistryChange::AddScript { .. })
 }
 
 /// The content of a block.

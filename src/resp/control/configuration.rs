@@ -7,6 +7,7 @@ use crate::model::{Database, Eviction, Level, Notifications, SettingsChange};
 use crate::net::KEEP_ALIVE;
 use crate::resp::session::Session;
 use crate::resp::wire::MAX_BULK_BYTES;
+use crate::service::Kv;
 
 const NO_SIZE: &str = "argument must be a memory value";
 
@@ -34,6 +35,7 @@ async fn parameters(session: &Session) -> Result<Vec<(&'static str, String)>, Fa
         ("notify-keyspace-events", kv.notifications().to_string()),
         ("port", address.port().to_string()),
         ("proto-max-bulk-len", settings.max_value_bytes.min(MAX_BULK_BYTES as u64).to_string()),
+        ("redeliver-pops", own(if kv.redelivers() { "yes" } else { "no" })),
         ("requirepass", String::new()),
         ("save", String::new()),
         // -1: there is no slow log.
@@ -70,6 +72,7 @@ pub(super) async fn set(
         return Err(Failure::SYNTAX);
     }
     let (mut change, mut notifications) = (SettingsChange::default(), None);
+    let mut redelivery = None;
     let kv = session.shared.gate.kv()?;
     let (present, mut seen) = (parameters(session).await?, Vec::new());
     for at in (2..request.len()).step_by(2) {
@@ -89,6 +92,9 @@ pub(super) async fn set(
             "notify-keyspace-events" => {
                 notifications =
                     Some(Notifications::parse(value.as_bytes()).ok_or_else(|| refused(&name, NO_CLASS))?);
+            }
+            "redeliver-pops" => {
+                redelivery = Some(Kv::parse_switch(value.as_bytes()).map_err(|why| refused(&name, why))?);
             }
             "proto-max-bulk-len" => {
                 let bytes = bytes(&value).ok_or_else(|| refused(&name, NO_SIZE))?;
@@ -110,6 +116,9 @@ pub(super) async fn set(
     }
     if let Some(setting) = notifications.filter(|setting| *setting != kv.notifications()) {
         Box::pin(kv.set_notifications(&session.caller(), setting)).await?;
+    }
+    if let Some(is_on) = redelivery {
+        Box::pin(kv.set_redelivery(&session.caller(), is_on)).await?;
     }
     ok(output)
 }

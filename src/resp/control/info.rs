@@ -128,6 +128,7 @@ fn clients(session: &Session, lines: &mut Lines) {
         "blocked_clients",
         session.shared.clients.list().iter().filter(|client| client.is_blocked()).count(),
     );
+    lines.add("held_pops", session.shared.gate.kv().map_or(0, |kv| kv.held_pops()));
     let pubsub = pubsub(session);
     lines.add("tracking_clients", pubsub.trackers);
     lines.add("pubsub_clients", pubsub.subscribers);

@@ -4,7 +4,8 @@
 //!
 //! Invariants:
 //!
-//! * No attempt starts for a client that has gone. An attempt with an unknown outcome is not repeated.
+//! * No attempt starts for a client that has gone. An attempt with an unknown outcome is repeated only if the store
+//!   holds its elements, and so returns them.
 //! * Only the wait is ever interrupted, so a timeout hides no element that was popped.
 //! * A timeout ends the wait only after the command has found its keys without an element for it.
 //! * Workers exit on error replies, but reconnect after a lost connection. So a missing leader is only a delay, and a
@@ -121,7 +122,11 @@ async fn repeat(
             }
             let next = outlet.attend(session.failover_deadline(), pin!(blocked.attempt(session))).await?;
             match next {
-                Next::End(end) => return Ok(end),
+                Next::End(end) => {
+                    // Dropping the pop of a client that has gone returns its elements.
+                    let lost = session.open_pop.take_if(|_| outlet.closed().now_or_never().is_some());
+                    return Ok(if lost.is_some() { End::Close } else { end });
+                }
                 Next::Wait(time) => delay = time,
             }
         }
@@ -192,8 +197,17 @@ impl Blocked<'_> {
     async fn attempt(&mut self, session: &mut Session) -> Result<Next, Error> {
         let turn =
             Some(self.waiter.begin_attempt()).filter(|_| self.call.spec.writes() && !self.is_last_attempt());
-        let terms = Terms { turn, ..evaluate::terms(session, self.protocol) };
-        let delay = match evaluate::pipeline_with(session, &[self.call], terms).await {
+        let key = self.call.spec.is_blocking_pop().then(|| self.call.key_names().next()).flatten();
+        let pop = key.and_then(|key| self.kv.begin_pop(key));
+        let pop_id = pop.as_ref().map(|pop| pop.id);
+        let terms = Terms { turn, pop_id, ..evaluate::terms(session, self.protocol) };
+        let result = evaluate::pipeline_with(session, &[self.call], terms).await;
+        match (pop, &result) {
+            (Some(pop), Ok(replies)) if !replies.is_null() => session.open_pop = Some(pop),
+            (Some(pop), result) if !matches!(result, Err(Error::UnknownOutcome)) => pop.cancel(),
+            _ => {}
+        }
+        let delay = match result {
             Ok(replies) if replies.has_yielded => {
                 self.waiter.note_yield();
                 YIELD_DELAY
@@ -205,6 +219,7 @@ impl Blocked<'_> {
             }
             Ok(replies) => return Ok(Next::End(End::Reply(replies))),
             Err(error) if self.must_close(&error, session) => return Ok(Next::End(End::Close)),
+            Err(Error::UnknownOutcome) if pop_id.is_some() => RETRY_DELAY,
             Err(Error::Overloaded) if self.progress == Progress::Waiting => RETRY_DELAY,
             Err(Error::NoLeader | Error::Misrouted) => RETRY_DELAY,
             Err(error) => return Err(error),

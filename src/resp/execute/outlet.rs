@@ -59,6 +59,15 @@ impl Outlet<'_> {
         self.count(output)
     }
 
+    /// Sends the replies if the last one has the elements of a held pop, and then confirms that pop.
+    pub(super) async fn deliver_pop(&mut self, session: &mut Session, output: &mut Output) -> io::Result<()> {
+        if let Some(pop) = session.open_pop.take() {
+            self.send(session, output).await?;
+            pop.confirm();
+        }
+        Ok(())
+    }
+
     /// Sends the replies if they hold much memory, or if no further command may run.
     pub(super) async fn send_if_full(
         &mut self,

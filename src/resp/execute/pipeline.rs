@@ -36,10 +36,8 @@ pub(crate) async fn execute(
         if let (Ok(spec), Some(_)) = (&found, &session.listening) {
             has_written |= spec.may_write() || spec.control == Some(Control::Exec);
             // EXEC tracks the reads of a transaction. CLIENT CACHING reaches across these commands.
-            if session.queue.is_none()
-                && spec.control != Some(Control::Multi)
-                && !spec.name.starts_with("client|")
-            {
+            let is_transaction = session.queue.is_some() || spec.control == Some(Control::Multi);
+            if !is_transaction && !spec.name.starts_with("client|") {
                 session.track(&[Call { spec, request }]);
             }
         }
@@ -62,6 +60,7 @@ pub(crate) async fn execute(
                 } else {
                     command.await;
                 }
+                outlet.deliver_pop(session, output).await?;
                 // The command may have changed the store's limits.
                 batch = Batch::new(session);
             }

@@ -18,7 +18,7 @@ use super::sentinel::Sentinel;
 use crate::commands::{Lookup, Output, Protocol, Request, Requests, Span, Spec};
 use crate::model::{Database, Key, Principal, Version};
 use crate::net::{Neighbours, Stopping, Watch};
-use crate::service::{Caller, Connected, Consistency, Gate, Kv, Origin, is_own_shard_only};
+use crate::service::{Caller, Connected, Consistency, Gate, Kv, OpenPop, Origin, is_own_shard_only};
 
 /// The state that all connections of both ports share.
 pub(crate) struct Shared {
@@ -148,6 +148,8 @@ pub(crate) struct Session {
     pub(crate) replies: Replies,
     /// Whether it ends after the replies so far.
     pub(crate) is_closing: bool,
+    /// The held pop whose reply is the next to be written.
+    pub(crate) open_pop: Option<OpenPop>,
     /// Finds commands.
     pub(crate) lookup: Lookup,
 }
@@ -171,6 +173,7 @@ impl Session {
             database: Database::DEFAULT,
             reply_bytes: 0,
             stopping: Stopping::default(),
+            open_pop: None,
             queue: None,
             watched: Watched::default(),
             listening: None,

@@ -2,6 +2,7 @@
 //!
 //! Invariant: frozen hash slots are thawed or released only by the decision in the target's log, never after a timeout.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,7 +10,9 @@ use tokio::time::{Instant, sleep};
 
 use super::catalog::state_of;
 use super::sender::{CANCELLED, Halt, Sender};
-use crate::model::{Attempt, Move, Operation, Outcome, Phase, Shard, ShardId, ShardState, Slot, Transfer};
+use crate::model::{
+    Attempt, HashSlot, Move, Operation, Outcome, Phase, Shard, ShardId, ShardState, Slot, SlotRange, Transfer,
+};
 use crate::raft::Consistency;
 use crate::raft::message::ShardCall;
 use crate::service::error::Error;
@@ -17,6 +20,11 @@ use crate::service::kv::Kv;
 
 /// How often a freeze is proposed while expired keys wait for the sweep.
 const FREEZE_ATTEMPTS: usize = 20;
+
+/// How long a move waits for the held pops of its hash slots: before it begins, and while they are frozen.
+const POPS_TIMEOUT: Duration = Duration::from_secs(10);
+const FROZEN_POPS_TIMEOUT: Duration = Duration::from_millis(500);
+const POPS_INTERVAL: Duration = Duration::from_millis(2);
 
 /// The pause between two purges, in which writes have the log.
 const PURGE_PAUSE: Duration = Duration::from_millis(1);
@@ -68,6 +76,8 @@ impl Kv {
     async fn run_move(&self, state: &ShardState, running: &Move) -> Result<(), Halt> {
         let map = self.shards.map()?;
         let target = map.shard(running.to)?;
+        // No pop returns to a frozen hash slot, so those of a dead node must return first.
+        self.await_pops(&running.slots, POPS_TIMEOUT).await?;
         let attempt = self.begin_attempt(state, running, target).await?;
         let (started, mut sender) = (Instant::now(), Sender::new(self, target, attempt, &running.slots));
         sender.copy().await?;
@@ -76,6 +86,7 @@ impl Kv {
         self.freeze(attempt).await?;
         // The feed must have every entry before the freeze.
         self.node.barrier(Consistency::Linearizable, self.patience()).await.map_err(Error::from)?;
+        self.await_pops(&running.slots, FROZEN_POPS_TIMEOUT).await?;
         sender.send_changes().await?;
         let sums =
             self.node.inspect(|store| (store.tally(|slot| slot.is_in(&running.slots)), store.revision()));
@@ -94,6 +105,25 @@ impl Kv {
             pause_ms = frozen_at.elapsed().as_millis() as u64,
             "hash slots have moved to another shard"
         );
+        Ok(())
+    }
+
+    /// Waits until the pops that are held in these hash slots now are settled. They do not move with their keys.
+    async fn await_pops(&self, slots: &SlotRange, timeout: Duration) -> Result<(), Halt> {
+        let held = || {
+            let ids = self.node.inspect(|store| {
+                let pops = store.pops().iter().filter(|pop| HashSlot::of(pop.key.as_bytes()).is_in(slots));
+                pops.map(|pop| pop.id).collect::<BTreeSet<_>>()
+            });
+            ids.ok_or(Error::NoLeader)
+        };
+        let (awaited, deadline) = (held()?, Instant::now() + timeout);
+        while !awaited.is_disjoint(&held()?) {
+            if Instant::now() >= deadline {
+                return Err(Halt::Retry("the reply to a blocking pop is still on its way".into()));
+            }
+            sleep(POPS_INTERVAL).await;
+        }
         Ok(())
     }
 

@@ -20,6 +20,7 @@ mod fan_out;
 mod follow;
 mod keys;
 mod plans;
+mod redelivery;
 mod route;
 mod scan;
 mod watch;

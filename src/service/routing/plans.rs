@@ -24,7 +24,7 @@ impl Kv {
         consistency: Consistency,
         deadline: Instant,
     ) -> Result<Replies, Error> {
-        if terms.is_ordinary() {
+        if terms.is_ordinary() && !calls.is_empty() {
             match self.perform_plans(calls, &terms, consistency, deadline).await {
                 // A view or a round finds the commands that can run.
                 Ok(None)

@@ -14,6 +14,7 @@
 //! * The view records the deadline of each key that it loads, and the use of each key that it reads.
 
 mod entry;
+mod pops;
 mod reach;
 mod read;
 mod signals;

@@ -17,9 +17,16 @@ pub(crate) struct Space {
     pub(crate) eviction: Eviction,
     /// `None` if the store itself judges the space.
     pub(crate) limits: Option<Limits>,
+    /// The cost of the pops that `limits` does not allow for yet. It counts from the next unit on, so a pop always fits.
+    pub(crate) newly_held: u64,
 }
 
 impl Space {
+    pub(super) fn begin_unit(&mut self) {
+        let held = std::mem::take(&mut self.newly_held);
+        self.limits = self.limits.map(|limits| limits.less(held));
+    }
+
     pub(super) fn bytes(&self) -> u64 {
         self.totals.iter().map(|totals| totals.bytes).sum()
     }

@@ -8,7 +8,7 @@ use super::entry::{Entry, Fault, Stored};
 use super::space::Space;
 use crate::model::limits::MAX_READ_BYTES;
 use crate::model::{
-    Access, Database, Denial, HashSlot, Key, Kind, Level, Mutation, ShardState, Timestamp, Touch,
+    Access, Database, Denial, HashSlot, Key, Kind, Level, Mutation, PopId, ShardState, Timestamp, Touch,
 };
 use crate::store::accounts::Permit;
 use crate::store::collection::Collection;
@@ -105,6 +105,10 @@ pub(crate) struct View<'a> {
     /// Whether reads count as uses in the LRU order.
     pub(crate) is_touching: bool,
     pub(crate) lookups: Lookups,
+    /// The id under which the store holds the next [pop](View::pop).
+    pub(crate) pop_id: Option<PopId>,
+    /// Whether a mutation has held or settled a pop.
+    pub(super) has_pops: bool,
 }
 
 impl Opened {
@@ -150,6 +154,8 @@ impl<'a> View<'a> {
             touches: Vec::new(),
             is_touching: true,
             lookups: Lookups::default(),
+            pop_id: None,
+            has_pops: false,
         }
     }
 

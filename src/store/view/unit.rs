@@ -14,6 +14,7 @@ impl View<'_> {
         self.mark = Mark { mutations, log_bytes, spent_bytes, ..Mark::default() };
         self.abort = None;
         self.reach = Reach::Any;
+        self.space.begin_unit();
     }
 
     /// Checks that the unit may go on.
@@ -79,7 +80,8 @@ impl View<'_> {
     }
 
     /// The mutations for the log. Splices of one string are joined while no other mutation names it.
-    pub(crate) fn into_mutations(self) -> Vec<Mutation> {
+    pub(crate) fn into_mutations(mut self) -> Vec<Mutation> {
+        self.put_settlements_last();
         let mut joined = Vec::with_capacity(self.mutations.len());
         let mut splices = BTreeMap::<Key, usize>::new();
         for mutation in self.mutations {

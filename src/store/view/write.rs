@@ -1,7 +1,5 @@
 //! Writes to a view. Each is checked first, then applied to the open keys and kept as a mutation.
 
-use std::sync::Arc;
-
 use bytes::Bytes;
 
 use super::entry::{Entry, Fault, Value};
@@ -11,6 +9,7 @@ use crate::model::{
     Timestamp, Version,
 };
 use crate::store::collection::Collection;
+use crate::store::pops::deleted_key;
 use crate::store::transaction::{Current, Decision, decide};
 
 /// An edit of more elements takes long enough that apply builds it outside the store's lock.
@@ -30,15 +29,22 @@ impl View<'_> {
         let entry = opened(&mut self.keys, key).entry(self.now);
         let created = entry.is_none();
         let version = Version::ABSENT;
-        let outcome = match decision(&command, entry, self.now, self.max_value_bytes) {
-            Decision::Leave(Outcome::Unmet { .. }) => return Ok(Outcome::Unmet { version }),
-            Decision::Leave(outcome) => return Ok(outcome),
+        let decision = decision(&command, entry, self.now, self.max_value_bytes);
+        let has_effect = !matches!(decision, Decision::Leave(_));
+        let outcome = match decision {
+            Decision::Leave(Outcome::Unmet { .. }) => Outcome::Unmet { version },
+            Decision::Leave(outcome) => outcome,
             Decision::Write(value, deadline) => value.outcome(version, created, deadline),
             Decision::Restamp(deadline) => Outcome::Written { version, created, deadline },
             Decision::Vanish(deadline) => Outcome::Written { version, created, deadline: Some(deadline) },
             Decision::Delete => Outcome::Deleted,
         };
-        self.mutate(Mutation::Command(command));
+        if let Some(key) = deleted_key(&command, outcome) {
+            self.forget_pops(key);
+        }
+        if has_effect {
+            self.mutate(Mutation::Command(command));
+        }
         Ok(outcome)
     }
 
@@ -100,7 +106,14 @@ impl View<'_> {
             return Ok(());
         }
         if matches!(edit, Edit::RemoveRanges(_)) && count >= length {
-            return self.delete(key).map(drop);
+            // Unlike a delete by a command, this keeps the held pops of the key.
+            if length > 0 {
+                self.mutate(Mutation::Command(Command::Delete {
+                    key: key.clone(),
+                    condition: Condition::Always,
+                }));
+            }
+            return Ok(());
         }
         if count > HEAVY_ELEMENTS && opened.written.is_some() && self.mark.mutations > 0 {
             // Apply can build it ahead only from the stored collection.
@@ -194,9 +207,7 @@ impl View<'_> {
                 self.cleared[database.index()] = true;
                 self.space.clear(*database);
             }
-            Mutation::Registry(change) => {
-                self.registry.iter_mut().for_each(|registry| Arc::make_mut(registry).apply(change));
-            }
+            Mutation::Registry(change) => self.apply_registry(change),
             Mutation::Signal(_) => {}
         }
         self.log_bytes += mutation.size();

@@ -6,6 +6,7 @@
 //! | `forwarding` | order, size and cost of commands that a follower sends to the leader |
 //! | `failures` | replies of a leader that is cut off or killed |
 //! | `blocking` | clients that wait for elements |
+//! | `redelivery` | blocking pops whose reply is lost |
 //! | `scripts` | stored scripts, and scripts that pass a limit |
 //! | `pubsub` | subscribers and tracking clients |
 //! | `streams` | clients that wait for the entries of a stream |
@@ -18,6 +19,7 @@ mod durability;
 mod failures;
 mod forwarding;
 mod pubsub;
+pub(crate) mod redelivery;
 mod scripts;
 mod streams;
 mod trio;

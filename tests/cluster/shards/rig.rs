@@ -60,7 +60,7 @@ pub(crate) fn at_rest(node: &Node) -> Value {
 }
 
 /// Plans moves, once all shards have a leader.
-fn plan(node: &Node, path: &str, body: &Value) {
+pub(super) fn plan(node: &Node, path: &str, body: &Value) {
     accepted(&eventually("the shards are ready", || {
         Some(post(node, path, body)).filter(|plan| plan.status != 503)
     }));

@@ -156,6 +156,29 @@ fn workers_of_all_shards_share_a_queue() {
     assert!(counts.iter().all(|count| (5..=20).contains(count)), "{counts:?}");
 }
 
+/// Goal: the shard of a queue holds the pops of another shard's node, and a move of the queue waits for them.
+#[test]
+fn pops_are_redelivered_across_shards_and_moves() {
+    use crate::engine::redelivery::{stalled_worker, switch_on, wait_for_held, wait_for_return};
+
+    let (_places, mut nodes) = pair();
+    switch_on(&mut nodes);
+    let mut link = Link::to_node(&mut nodes[0]);
+    link.check(&[("RPUSH {a}small job", "1"), ("BLPOP {a}small 0", "[{a}small job]")]);
+    wait_for_held(&mut nodes[1], 0);
+    link.check(&[("EXISTS {a}small", "0")]);
+
+    let worker = stalled_worker(&mut nodes[0], "{a}q");
+    wait_for_held(&mut nodes[1], 1);
+    super::rig::plan(&nodes[0], "/v1/shards/remove", &serde_json::json!({ "shard": 1 }));
+    // Longer than the lease, which the worker's node renews, and than the move would take.
+    link.check(&[("BLPOP {b}idle 7", "nil"), ("LLEN {a}q", "1")]);
+    drop(worker);
+    super::rig::at_rest(&nodes[0]);
+    assert_eq!(Link::to_node(&mut nodes[1]).info("clients", "held_pops"), 0);
+    wait_for_return(&mut nodes[0], "{a}q");
+}
+
 /// Goal: connections whose commands share requests get their own replies, in their own database and protocol. Large
 /// replies cut such a request short, and no write runs twice because of that.
 #[test]

@@ -5,7 +5,7 @@ use std::ops::Range;
 use super::end::End::{self, Left, Right};
 use crate::commands::protocol::{Failure, Output, Request, integer};
 use crate::commands::spec::{Blocking, Family, row};
-use crate::model::{Edit, Kind, Level};
+use crate::model::{Kind, Level};
 use crate::store::{Collection, View};
 
 #[rustfmt::skip]
@@ -33,8 +33,8 @@ struct Pop {
 }
 
 impl Pop {
-    /// Replies with the elements of a non-empty list, and returns the edit that removes them.
-    fn reply(self, list: &Collection, output: &mut Output) -> Edit {
+    /// Replies with the elements of a non-empty list, and returns their ranks.
+    fn reply(self, list: &Collection, output: &mut Output) -> Range<usize> {
         let ranks = self.end.ranks(self.count.unwrap_or(1), list.len());
         if self.count.is_some() {
             output.array(ranks.len());
@@ -43,7 +43,7 @@ impl Pop {
             Left => list.range(ranks.clone()).for_each(|(element, _)| output.bulk(element)),
             Right => list.range_rev(ranks.clone()).for_each(|(element, _)| output.bulk(element)),
         }
-        Edit::remove_range(ranks)
+        ranks
     }
 }
 
@@ -61,8 +61,8 @@ fn pop(request: &Request<'_>, view: &mut View<'_>, output: &mut Output, end: End
     let key = request.key(1)?;
     let list = view.collection(&key, Kind::List)?;
     if !list.is_empty() {
-        let edit = Pop { end, count }.reply(list, output);
-        view.edit(&key, Kind::List, edit)?;
+        let ranks = Pop { end, count }.reply(list, output);
+        view.pop(&key, Kind::List, ranks, end == Left)?;
     } else if count.is_some() {
         output.null_array();
     } else {
@@ -119,8 +119,8 @@ fn pop_first(
         if !list.is_empty() {
             output.array(2);
             output.bulk(key.as_bytes());
-            let edit = pop.reply(list, output);
-            return Ok(view.edit(&key, Kind::List, edit)?);
+            let ranks = pop.reply(list, output);
+            return Ok(view.pop(&key, Kind::List, ranks, pop.end == Left)?);
         }
     }
     output.null_array();

@@ -5,7 +5,7 @@ use std::ops::Range;
 use crate::commands::data::keyed::{self, Listing, Pair};
 use crate::commands::protocol::{Failure, Output, Protocol, Request, integer};
 use crate::commands::spec::{Blocking, Family, row};
-use crate::model::{Edit, Key, Kind, Level};
+use crate::model::{Key, Kind, Level};
 use crate::store::View;
 
 #[rustfmt::skip]
@@ -105,7 +105,7 @@ impl Pop {
             End::Min => self.shape.write(key, set.range(ranks.clone()), output),
             End::Max => self.shape.write(key, set.range_rev(ranks.clone()), output),
         }
-        Ok(view.edit(key, Kind::SortedSet, Edit::remove_range(ranks))?)
+        Ok(view.pop(key, Kind::SortedSet, ranks, matches!(self.end, End::Min))?)
     }
 }
 

@@ -1,10 +1,12 @@
 //! A batch of commands that a member forwards to the leader, and the description of its replies. From level 4 on.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 
 use crate::commands::{Batch, Counts, Protocol, Replies, Requests, Status, Terms, Turn};
 use crate::model::code::Code;
-use crate::model::{Check, Condition, Database, HashSlot, Mode, Timestamp, Transaction};
+use crate::model::{Check, Condition, Database, HashSlot, Mode, PopId, Receipts, Timestamp, Transaction};
 
 /// A [`Batch`]. Its principal, its mode and its watched keys travel as a transaction without commands.
 #[derive(Clone, PartialEq, prost::Message)]
@@ -35,6 +37,11 @@ pub(crate) struct BatchMessage {
     /// An older leader ignores it.
     #[prost(message, optional, tag = "20")]
     turn: Option<TurnMessage>,
+    /// These two as `model::pops` encodes them, or empty. From level 5 on.
+    #[prost(bytes = "vec", tag = "21")]
+    pop_id: Vec<u8>,
+    #[prost(bytes = "vec", tag = "22")]
+    receipts: Vec<u8>,
 }
 
 /// A [`Turn`].
@@ -74,6 +81,9 @@ impl BatchMessage {
         let word_lengths: Vec<u32> = batch.requests.spans.iter().map(|(start, end)| end - start).collect();
         let mut words = Vec::with_capacity(word_lengths.iter().sum::<u32>() as usize);
         batch.iter().flat_map(|request| request.words(0)).for_each(|word| words.extend_from_slice(word));
+        let (mut pop_id, mut receipts) = (Vec::new(), Vec::new());
+        terms.pop_id.iter().for_each(|id| id.encode(&mut pop_id));
+        terms.receipts.iter().for_each(|all| all.encode(&mut receipts));
         let message = BatchMessage {
             words: words.into(),
             word_lengths,
@@ -86,6 +96,8 @@ impl BatchMessage {
             origin: terms.origin,
             digest: terms.digest,
             turn: terms.turn.map(TurnMessage::encode),
+            pop_id,
+            receipts,
         };
         (transaction, message)
     }
@@ -113,6 +125,12 @@ impl BatchMessage {
             origin: self.origin,
             digest: self.digest,
             turn: self.turn.map(TurnMessage::decode),
+            pop_id: if self.pop_id.is_empty() { None } else { Some(PopId::decode(&mut &self.pop_id[..])?) },
+            receipts: if self.receipts.is_empty() {
+                None
+            } else {
+                Some(Arc::new(Receipts::decode(&self.receipts)?))
+            },
         };
         Some(Batch {
             requests: Requests { spans: spans.collect(), bytes: self.words, ends },

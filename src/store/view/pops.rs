@@ -1,0 +1,66 @@
+//! The pops of a view, and the mutations that hold and settle them. The view does not follow the table of held pops.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use super::entry::{Entry, Fault, Value};
+use super::state::View;
+use crate::model::{Edit, Elements, HeldPop, Key, Kind, Level, Mutation, Receipts, RegistryChange};
+use crate::store::pops::cost_of_pop;
+
+impl View<'_> {
+    /// Removes the elements at one end of a list or a sorted set. The store holds them if [`View::pop_id`] is set.
+    pub(crate) fn pop(
+        &mut self,
+        key: &Key,
+        kind: Kind,
+        ranks: Range<usize>,
+        is_head: bool,
+    ) -> Result<(), Fault> {
+        let renewed = self.now;
+        if let Some(id) = self.pop_id.take().filter(|_| self.level >= Level::TAGS && !ranks.is_empty())
+            && let Some(Entry { value: Value::Collection(all), deadline }) = self.peek(key)?
+        {
+            let elements = Elements::from_pairs(all.range(ranks.clone()));
+            let pop = HeldPop { id, renewed, key: key.clone(), kind, deadline: *deadline, is_head, elements };
+            self.change_registry(RegistryChange::HoldPop(Box::new(pop)));
+        }
+        self.edit(key, kind, Edit::remove_range(ranks))
+    }
+
+    /// Takes effect at the end of the round, so no command of the round sees a returned element.
+    pub(crate) fn settle_pops(&mut self, receipts: Receipts) {
+        if self.level >= Level::TAGS {
+            self.change_registry(RegistryChange::SettlePops(Box::new(receipts)));
+        }
+    }
+
+    /// Adds the mutation that tells a delete from the removal of the last element, if the key may have held pops.
+    pub(super) fn forget_pops(&mut self, key: &Key) {
+        if self.has_pops || self.registry.as_ref().is_some_and(|registry| registry.pops().has(key)) {
+            self.change_registry(RegistryChange::ForgetPops(key.clone()));
+        }
+    }
+
+    /// Applies a change to the registry of the view. For those of pops, a copy of the registry would cost too much.
+    pub(super) fn apply_registry(&mut self, change: &RegistryChange) {
+        match change {
+            RegistryChange::HoldPop(pop) => {
+                self.has_pops = true;
+                self.space.newly_held += cost_of_pop(pop);
+            }
+            RegistryChange::ForgetPops(_) => {}
+            RegistryChange::SettlePops(_) => self.has_pops = true,
+            _ => self.registry.iter_mut().for_each(|registry| Arc::make_mut(registry).apply(change)),
+        }
+    }
+
+    /// Moves the settlements behind the other mutations, whose ranks count without the returned elements.
+    pub(super) fn put_settlements_last(&mut self) {
+        if self.has_pops {
+            self.mutations.sort_by_key(|mutation| {
+                matches!(mutation, Mutation::Registry(RegistryChange::SettlePops(_)))
+            });
+        }
+    }
+}
