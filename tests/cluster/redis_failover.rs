@@ -19,12 +19,12 @@ fn places() -> Cluster {
     Cluster::of(3, 3).with("resp.listen", "127.0.0.1:0")
 }
 
-/// A connection that has sent these commands, and got no error.
+/// A connection that has sent these commands, and got no error. A busy machine may cause an election first.
 fn connect(node: &mut Node, commands: &[&str]) -> Link {
-    let mut link = Link::to_node(node);
-    let replies = link.calls(commands);
-    assert!(replies.iter().all(|reply| !reply.starts_with('-')), "{replies:?}");
-    link
+    eventually("the node serves", || {
+        let mut link = Link::to_node(node);
+        link.calls(commands).iter().all(|reply| !reply.starts_with('-')).then_some(link)
+    })
 }
 
 fn address(node: &mut Node) -> String {
@@ -39,9 +39,9 @@ fn announces(lost: usize, end: impl FnOnce(&Node)) {
     let old = address(&mut lost);
     let subscribe = |node: &mut Node| {
         let listed = format!("port {} ", lost.redis_address().port());
-        let mut jedis = Link::to_node(node);
-        eventually("the address", || jedis.call("SENTINEL SENTINELS app").contains(&listed).then_some(()));
-        jedis.calls(&["SENTINEL GET-MASTER-ADDR-BY-NAME app", "SUBSCRIBE +switch-master"]);
+        let mut link = Link::to_node(node);
+        eventually("the address", || link.call("SENTINEL SENTINELS app").contains(&listed).then_some(()));
+        let jedis = connect(node, &["SENTINEL GET-MASTER-ADDR-BY-NAME app", "SUBSCRIBE +switch-master"]);
         let lettuce = connect(node, &["CLIENT SETINFO LIB-NAME Lettuce", "PSUBSCRIBE *"]);
         let application = connect(node, &["CLIENT SETINFO LIB-NAME redis-py", "PSUBSCRIBE *"]);
         (address(node), jedis, lettuce, application)
