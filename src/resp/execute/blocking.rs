@@ -23,6 +23,7 @@ use tokio::time::{Duration, Instant, sleep, sleep_until};
 use super::evaluate;
 use super::outlet::Outlet;
 use crate::commands::{Call, Failure, Output, Protocol, Replies, Terms, Wait};
+use crate::model::Level;
 use crate::resp::session::{Session, Unblock};
 use crate::service::{Consistency, Error, Kv, Waiter};
 
@@ -220,6 +221,10 @@ impl Blocked<'_> {
             Ok(replies) => return Ok(Next::End(End::Reply(replies))),
             Err(error) if self.must_close(&error, session) => return Ok(Next::End(End::Close)),
             Err(Error::UnknownOutcome) if pop_id.is_some() => RETRY_DELAY,
+            // From this level on, the outcome stays unknown only if the failover has not ended in time.
+            Err(Error::UnknownOutcome) if self.kv.level_in_force() >= Level::TAGS => {
+                return Ok(Next::End(End::Close));
+            }
             Err(Error::Overloaded) if self.progress == Progress::Waiting => RETRY_DELAY,
             Err(Error::NoLeader | Error::Misrouted) => RETRY_DELAY,
             Err(error) => return Err(error),
