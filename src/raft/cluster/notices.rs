@@ -120,7 +120,12 @@ impl Notices {
             };
             let answers = members.unanswered_for(*id) < PRESENCE_TIMEOUT;
             let delay = if answers { STREAM_TROUBLE_DELAY } else { Duration::ZERO };
-            if self.members.entry(*id).or_insert_with(Trouble::begin).is_due(delay) {
+            let trouble = self.members.entry(*id).or_insert_with(Trouble::begin);
+            if answers && members.leader.roster.rolled_back(*id).is_some() {
+                // The log has reported the rollback as an error, so only the reminders follow.
+                trouble.logged_at.get_or_insert_with(Instant::now);
+            }
+            if trouble.is_due(delay) {
                 let what =
                     if answers { "a member does not accept entries" } else { "a member does not respond" };
                 tracing::warn!(member = id, address = member.advertise, reason, "{what}");

@@ -66,7 +66,7 @@ enum Progress {
     Waiting,
 }
 
-/// What follows an attempt.
+/// The step after an attempt.
 enum Next {
     End(End),
     /// Wait for a change of the keys, at most for this time.
@@ -168,7 +168,7 @@ impl Blocked<'_> {
         let barrier = pin!(self.kv.settle(&principal, Consistency::Linearizable));
         match self.kv.read_with_quorum(Instant::now(), Consistency::Linearizable, barrier).await {
             Err(error) if self.kv.is_outage(&error) => self.progress = Progress::Unanswered,
-            other => _ = other?,
+            other => other?,
         }
         Ok(())
     }
