@@ -56,11 +56,14 @@ fn only_an_undelivered_job_returns() {
     switch_on(&mut nodes);
     let [mut leader, mut follower, _other] = nodes;
     let worker = stalled_worker(&mut follower, "large");
+    let mut link = Link::to_node(&mut follower);
+    eventually("the node writes the reply", || {
+        (link.info("stats", "total_net_output_bytes") > LARGE_BYTES as u64).then_some(())
+    });
     wait_for_held(&mut leader, 1);
     drop(worker);
     wait_for_return(&mut leader, "large");
 
-    let mut link = Link::to_node(&mut follower);
     link.check(&[("RPUSH q a b c d e", "5"), ("ZADD z 1 a 2 b 3 c", "3"), ("SCRIPT FLUSH", "OK")]);
     assert_eq!(link.calls(&["MULTI", "BLPOP q 0", "EXEC"])[2], "[[q a]]");
     assert_eq!(link.eval("return redis.call('blpop', 'q', 0)", "0"), "[q b]");
