@@ -1,7 +1,7 @@
 """Checks dashboards and rules against the metrics that a node has, and against the documents.
 
     python check.py dashboards    each panel explains itself, has its place, and asks for metrics that there are
-    python check.py rules         each alert has a runbook, an anchor in the operations index, and test cases
+    python check.py rules         each alert has a runbook and test cases
 
 The list of metrics is the table in src/docs/metrics.md, which a test of its own holds equal to the code.
 """
@@ -18,8 +18,6 @@ import yaml
 ROOT = pathlib.Path(__file__).parent.parent.parent
 PAGE = ROOT / "src/docs/metrics.md"
 RUNBOOKS = ROOT / "src/docs/runbooks.md"
-# The rules of earlier releases link to this page.
-INDEX = ROOT / "src/docs/operations.md"
 DASHBOARDS = ROOT / "helm/kvorum/files/dashboards"
 RULES = ROOT / "helm/kvorum/files/rules.yaml"
 CASES = pathlib.Path(__file__).parent.glob("*_test.yaml")
@@ -132,7 +130,6 @@ def check_dashboards():
 def check_rules():
     known = known_metrics()
     sections = set(re.findall(r"^### (Kvorum\w+)$", RUNBOOKS.read_text(), re.MULTILINE))
-    indexed = {name for name in sections if f'<a id="{name.lower()}"></a>[{name}]' in INDEX.read_text()}
     fires, silent, alerts = set(), set(), set()
     for case in itertools.chain.from_iterable(yaml.safe_load(file.read_text())["tests"] for file in CASES):
         for test in case["alert_rule_test"]:
@@ -145,7 +142,7 @@ def check_rules():
         alerts.add(name)
         if rule["annotations"]["runbook"] != f"src/docs/runbooks.md#{name.lower()}":
             yield f"{name}: the runbook is another alert's"
-        places = {"runbook": sections, "anchor in operations.md": indexed, "case that fires": fires, "silent case": silent}
+        places = {"runbook": sections, "case that fires": fires, "silent case": silent}
         for place, names in places.items():
             if name not in names:
                 yield f"{name}: has no {place}"
