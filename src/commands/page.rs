@@ -1,4 +1,4 @@
-//! The commands as a Markdown table, for the page on Redis clients.
+//! The commands as a Markdown table, for the page of Redis commands.
 
 use super::spec::Spec;
 use super::table::all;

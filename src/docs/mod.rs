@@ -83,6 +83,10 @@ pub mod pubsub {}
 pub mod redis {}
 
 #[doc = include_str!("links.txt")]
+#[doc = include_str!("redis_commands.md")]
+pub mod redis_commands {}
+
+#[doc = include_str!("links.txt")]
 #[doc = include_str!("runbooks.md")]
 pub mod runbooks {}
 
