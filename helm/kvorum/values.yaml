@@ -55,7 +55,7 @@ store:
   # Maximum number of keys in each shard; 0: no limit
   # @schema {"minimum": 0}
   maxKeys: 0
-  # Eviction policy at the limit
+  # Eviction policy at the limit. All but `noeviction` can evict locks and queues
   # @schema {"enum": ["lru", "volatile-lru", "volatile-ttl", "noeviction", "lfu"]}
   eviction: lru
   # Maximum value size, at most `8MiB`
@@ -139,7 +139,7 @@ service:
   # Type of the client Service
   # @schema {"enum": ["ClusterIP", "NodePort", "LoadBalancer"]}
   type: ClusterIP
-  # Number of shards, from shard 0 up, whose nodes are behind the client Service. Raise it only after `shards`
+  # Number of shards, from shard 0 up, whose nodes are behind the client Service. In an upgrade, raise it only after `shards`
   # @schema {"minimum": 1}
   shards: 1
   # Annotations for the client Services

@@ -1,4 +1,4 @@
-"""As much of an API server as Helm needs for `--dry-run=server`: a namespace with given ConfigMaps.
+"""As much of an API server as Helm needs for `--dry-run=server`: a namespace with given objects.
 
 Templates that look at the cluster find nothing without one, and then refuse to generate secrets.
 """
@@ -12,7 +12,7 @@ import threading
 KINDS = {
     "v1": ["ConfigMap", "PersistentVolumeClaim", "Pod", "Secret", "Service", "ServiceAccount"],
     "apps/v1": ["StatefulSet"],
-    "batch/v1": ["Job"],
+    "batch/v1": ["CronJob", "Job"],
     "networking.k8s.io/v1": ["NetworkPolicy"],
     "policy/v1": ["PodDisruptionBudget"],
     "rbac.authorization.k8s.io/v1": ["Role", "RoleBinding"],
@@ -21,6 +21,10 @@ KINDS = {
 
 def plural(kind):
     return kind.lower().removesuffix("y") + ("ies" if kind.endswith("y") else "s")
+
+
+def root_of(group):
+    return f"/apis/{group}" if "/" in group else f"/api/{group}"
 
 
 def answers():
@@ -36,19 +40,20 @@ def answers():
     }
     for group, kinds in KINDS.items():
         resources = [{"name": plural(kind), "namespaced": True, "kind": kind, "verbs": ["get"]} for kind in kinds]
-        path = f"/apis/{group}" if "/" in group else f"/api/{group}"
-        found[path] = {"kind": "APIResourceList", "apiVersion": "v1", "groupVersion": group, "resources": resources}
+        found[root_of(group)] = {"kind": "APIResourceList", "apiVersion": "v1", "groupVersion": group, "resources": resources}
     return found
 
 
 @contextlib.contextmanager
-def namespace_with(namespace, config_maps=()):
+def namespace_with(namespace, objects=()):
     """The text of a kubeconfig for the server."""
     known = answers()
     # Every namespace has it.
     root = {"kind": "ConfigMap", "apiVersion": "v1", "metadata": {"name": "kube-root-ca.crt"}}
-    for config_map in (root, *config_maps):
-        known[f"/api/v1/namespaces/{namespace}/configmaps/{config_map['metadata']['name']}"] = config_map
+    for thing in (root, *objects):
+        path = f"{root_of(thing['apiVersion'])}/namespaces/{namespace}/{plural(thing['kind'])}"
+        known[f"{path}/{thing['metadata']['name']}"] = thing
+        known.setdefault(path, {"kind": f"{thing['kind']}List", "apiVersion": thing["apiVersion"], "items": []})["items"].append(thing)
 
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):

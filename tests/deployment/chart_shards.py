@@ -1,4 +1,4 @@
-"""Checks the objects that the chart renders for several shards, and for a change of their number."""
+"""Checks the objects that the chart renders for several shards, and for a change of a release that exists."""
 
 import json
 import tempfile
@@ -18,19 +18,43 @@ def sharded(count, **values):
     return render(merged(SOUND, {"shards": count, **values}))
 
 
-def against(installed, **values):
-    """The objects and hooks that Helm renders while the objects in `installed` exist."""
-    # Without these annotations Helm would not take the objects for its own.
-    owner = {"meta.helm.sh/release-name": "kvorum", "meta.helm.sh/release-namespace": NAMESPACE}
-    maps = [merged(thing, {"metadata": {"annotations": owner}}) for thing in installed.values()]
-    maps = [thing for thing in maps if thing["kind"] == "ConfigMap" and not hooks_of(thing)]
-    with api_server.namespace_with(NAMESPACE, maps) as kubeconfig, tempfile.NamedTemporaryFile("w") as file:
+def dry_run(installed, **values):
+    """The release that Helm makes while the objects in `installed` exist."""
+    # Without these Helm would not take the objects for its own.
+    owner = {
+        "labels": {"app.kubernetes.io/managed-by": "Helm"},
+        "annotations": {"meta.helm.sh/release-name": "kvorum", "meta.helm.sh/release-namespace": NAMESPACE},
+    }
+    things = [merged(thing, {"metadata": owner}) for thing in installed.values() if not hooks_of(thing)]
+    with api_server.namespace_with(NAMESPACE, things) as kubeconfig, tempfile.NamedTemporaryFile("w") as file:
         print(kubeconfig, file=file, flush=True)
         flags = ["--dry-run=server", "--output=json", "--kubeconfig", file.name]
-        release = json.loads(helm("install", "kvorum", CHART, *flags, values=merged(SOUND, values)))
+        return json.loads(helm("install", "kvorum", CHART, *flags, values=merged(SOUND, values)))
+
+
+def against(installed, **values):
+    """The objects and hooks of that release."""
+    release = dry_run(installed, **values)
     texts = [release["manifest"], *(hook["manifest"] for hook in release["hooks"])]
     parts = [part for text in texts for part in yaml.load_all(text, yaml.CSafeLoader) if part]
     return {(part["kind"], part["metadata"]["name"]): part for part in parts}
+
+
+def claims(objects, **metadata):
+    """The volume claim that Kubernetes makes for the first pod of each StatefulSet."""
+    found = {}
+    for (kind, name), thing in objects.items():
+        if kind == "StatefulSet":
+            (template,) = thing["spec"]["volumeClaimTemplates"]
+            claim = merged(template, {"metadata": {"name": f"data-{name}-0", **metadata}})
+            found[claim["kind"], claim["metadata"]["name"]] = claim
+    return found
+
+
+def kept(objects):
+    """The objects that an uninstall leaves."""
+    policy = ("helm.sh/resource-policy", "keep")
+    return {key: thing for key, thing in objects.items() if policy in thing["metadata"].get("annotations", {}).items()}
 
 
 def rejection(installed, **values):
@@ -43,6 +67,10 @@ def rejection(installed, **values):
 
 def hooks_of(thing):
     return thing["metadata"].get("annotations", {}).get("helm.sh/hook")
+
+
+def weight(hook):
+    return int(hook["metadata"]["annotations"].get("helm.sh/hook-weight", 0))
 
 
 def job(objects, prefix):
@@ -117,6 +145,77 @@ def test_clients_reach_no_new_shard():
     assert rejection(sharded(3), shards=3, service={"shards": 3}) == "accepted"
 
 
+def test_one_values_file_installs():
+    """Goal: an install puts all shards behind the Service, unless a client could write to one before it is added."""
+    values = {"shards": 2, "service": {"shards": 2}}
+    two = against({}, **values)
+    assert selected(two, {"matchLabels": two["Service", "kvorum"]["spec"]["selector"]}) == SETS[:2]
+    for auth in ({"enabled": False}, {"registration": "open"}):
+        assert "service.shards is 2: set 1 now" in rejection({}, auth=auth, **values)
+    assert rejection(claims(two) | kept(two), auth={"enabled": False}, **values) == "accepted"
+
+
+def test_an_install_leaves_out_no_shard():
+    """Goal: the claims of this release count unless their shard was drained, also those that an older chart left."""
+    three = against({}, shards=3)
+    volumes = claims(three)
+    for left in (volumes | kept(three), volumes):
+        assert "shards is 2, but the release has the volumes of 3 shards: set shards=3" in rejection(left, shards=2)
+    assert rejection(volumes | kept(three), shards=3) == "accepted"
+    assert "volumes of 2 shards" in rejection(volumes | kept(against(three | volumes, shards=2)))
+    assert rejection(volumes | kept(against(three | volumes, shards=1))) == "accepted"
+    # An older chart has drained the shards, and then comes an upgrade to this one.
+    assert rejection(volumes | kept(against(sharded(1) | volumes))) == "accepted"
+    foreign = {"labels": {"app.kubernetes.io/instance": "other"}}
+    for metadata in (foreign, {"deletionTimestamp": "2026-01-01T00:00:00Z"}):
+        assert rejection(claims(three, **metadata) | kept(three)) == "accepted"
+    assert not kept(against({}))
+
+
+def test_a_rejected_shard_ends_the_upgrade():
+    """Goal: before shards are added, and again after a rejection, a job asks once, in a container that Helm prints."""
+    key = ("Job", "kvorum-shard-check")
+    objects = against(sharded(1), shards=3, resharding={"rate": "1MiB"})
+    check, shards = objects[key], objects["Job", "kvorum-shards"]
+    (container,) = check["spec"]["template"]["spec"]["containers"]
+    assert " ".join(container["args"]) == add(2).replace("--yes", "--dry-run")
+    assert {"name": "KVORUM_WAIT", "value": "3600s"} in container["env"]
+    assert check["spec"]["podFailurePolicy"]["rules"][0]["onExitCodes"]["containerName"] == container["name"]
+    assert weight(check) < weight(shards)
+    for rule in (chart.check_schemas, chart.check_security, chart.check_mounts):
+        assert list(rule({key: check})) == []
+    assert key not in against({}, shards=2) and key not in against(sharded(2), shards=2)
+    failed = {**check, "metadata": {"name": key[1]}}
+    assert key in against(sharded(2) | {key: failed}, shards=2)
+
+
+def test_only_new_settings_take_a_backup():
+    """Goal: other upgrades displace no nightly backup, unless the volume is unbound or the first job unfinished."""
+    backup = {"enabled": True}
+
+    def jobs(installed, **values):
+        objects = against(installed, **merged({"backup": backup}, values))
+        return [key for key in objects if key[0] == "Job" and "backup" in key[1]]
+
+    first = against({}, backup=backup)
+    (name,) = jobs({})
+    claim = ("PersistentVolumeClaim", "kvorum-backup")
+    running = first | {claim: merged(first[claim], {"status": {"phase": "Bound"}})}
+    done = running | {name: merged(first[name], {"status": {"succeeded": 1}})}
+    assert jobs(done, image={"tag": "next"}, shards=2, backup={"schedule": "0 1 * * *"}) == []
+    # Maintenance removes the job.
+    assert jobs({key: thing for key, thing in done.items() if key != name}) == []
+    assert jobs(running) == [name]
+    assert len(jobs(done, backup={"keep": 3})) == len(jobs(first, image={"tag": "next"})) == 1
+
+
+def test_notes_warn_of_eviction():
+    """Goal: the notes say so whenever a limit and a policy can evict a key."""
+    stores = [{}, {"maxBytes": 0, "maxKeys": 5}, {"maxBytes": 0}, {"eviction": "noeviction"}]
+    notes = [dry_run({}, store=store)["info"]["notes"] for store in stores]
+    assert ["store.eviction=noeviction" in text for text in notes] == [True, True, False, False]
+
+
 def test_shards_reach_each_other():
     """Goal: the policy, the certificates and the monitor cover every shard."""
     objects = sharded(3, tls=TLS, metrics={"enabled": True})
@@ -140,8 +239,7 @@ def test_raising_adds_and_rebalances():
     assert commands(shards) == [add(1), add(2), "shard rebalance --rate=1048576"]
     assert "--ttl=7200s" in next(steps(shards))[0] and shards["spec"]["activeDeadlineSeconds"] == 7200
     assert hooks_of(shards) == hooks_of(settings) == "post-install,post-upgrade,post-rollback"
-    weights = [int(hook["metadata"]["annotations"].get("helm.sh/hook-weight", 0)) for hook in (shards, settings)]
-    assert weights[0] < weights[1]
+    assert weight(shards) < weight(settings)
     assert commands(job(sharded(2, resharding={"rebalance": False}), "kvorum-shards")) == [add(1)]
 
 
@@ -159,6 +257,8 @@ def test_lowering_drains_first():
     objects = against(three, shards=1)
     drain = objects["Job", "kvorum-drain"]
     assert hooks_of(drain) == "pre-upgrade"
+    # The nodes of the removed shards forward until they have stopped.
+    assert objects["NetworkPolicy", "kvorum-shards"] == three["NetworkPolicy", "kvorum-shards"]
     assert commands(drain) == [add(1), add(2), "shard remove 2 --yes", "shard remove 1 --yes"]
     for check in (chart.check_schemas, chart.check_security, chart.check_mounts):
         assert list(check(objects)) == []

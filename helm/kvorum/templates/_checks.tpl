@@ -69,8 +69,16 @@
 {{- if gt $serving $shards -}}
 {{- fail (printf "service.shards is %d: set at most %d, the value of shards" $serving $shards) -}}
 {{- end -}}
-{{- if and (gt $serving $installed) (include "kvorum.hasCluster" .) -}}
-{{- fail (printf "service.shards is %d: set %d now and raise it in a later upgrade, because clients must not reach a shard before it is added" $serving $installed) -}}
+{{- $stored := include "kvorum.storedShards" . | int -}}
+{{- if and (lt $shards $stored) (lt $installed $stored) -}}
+{{- $claims := printf "app.kubernetes.io/instance=%s,kvorum-shard=%d" .Release.Name (sub $stored 1) -}}
+{{- fail (printf "shards is %d, but the release has the volumes of %d shards: set shards=%d. If shard %d holds no keys that you need, run `kubectl delete pvc --namespace %s --selector %s` instead" $shards $stored $stored (sub $stored 1) .Release.Namespace $claims) -}}
+{{- end -}}
+{{- /* A new release has no clients to disturb, and nobody can log in to a shard and write to it before it is added. */ -}}
+{{- $isLocked := and (not (include "kvorum.isInstalled" .)) .Values.auth.enabled (eq .Values.auth.registration "closed") -}}
+{{- $added := max $installed $stored | int -}}
+{{- if and (gt $serving $added) (not $isLocked) (include "kvorum.hasCluster" .) -}}
+{{- fail (printf "service.shards is %d: set %d now and raise it in a later upgrade, because clients must not reach a shard before it is added" $serving $added) -}}
 {{- end -}}
 {{- if and (lt $shards $installed) (not (include "kvorum.isRunning" .)) -}}
 {{- fail (printf "shards is %d: set %d while replicaCount is 0 or maintenance.pods is set, because only running shards can be drained" $shards $installed) -}}
@@ -99,7 +107,7 @@ and the process itself.
 
 {{/* Refuses an override without a matching object, because it would have no effect. */}}
 {{- define "kvorum.checkOverrides" -}}
-{{- $names := list "account" "adminSecret" "alerts" "autoscaler" "backendTLSPolicy" "backup" "backupClaim" "bindingSecret" "clientCertificate" "clusterSecret" "configMap" "drainJob" "headlessService" "httpRoute" "ingress" "leaderService" "monitor" "networkPolicy" "peerCertificate" "podDisruptionBudget" "readReplicas" "readService" "restore" "restoreClaim" "role" "roleBinding" "rollbackGuard" "service" "settingsJob" "shardMarker" "shardsJob" "shardsNetworkPolicy" "statefulSet" "test" -}}
+{{- $names := list "account" "adminSecret" "alerts" "autoscaler" "backendTLSPolicy" "backup" "backupClaim" "bindingSecret" "clientCertificate" "clusterSecret" "configMap" "drainJob" "headlessService" "httpRoute" "ingress" "leaderService" "monitor" "networkPolicy" "peerCertificate" "podDisruptionBudget" "readReplicas" "readService" "restore" "restoreClaim" "role" "roleBinding" "rollbackGuard" "service" "settingsJob" "shardCheckJob" "shardCount" "shardMarker" "shardsJob" "shardsNetworkPolicy" "statefulSet" "test" -}}
 {{- range $name, $_ := .Values.overrides -}}
 {{- if not (has $name $names) }}{{ fail (printf "overrides.%s: unknown object; set one of %s" $name (join ", " $names)) }}{{ end -}}
 {{- end -}}

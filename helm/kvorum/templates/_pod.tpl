@@ -314,7 +314,7 @@ spec:
   automountServiceAccountToken: false
 {{- end -}}
 
-{{/* A step of a job that runs one admin command. Takes the `root`, a `name`, the `url` of the servers and the `args`. */}}
+{{/* A step of a job that runs one admin command. Takes the `root`, a `name`, the `url` of the servers, the `args`, and any `env`. */}}
 {{- define "kvorum.adminStep" -}}
 name: {{ .name }}
 {{ include "kvorum.anyContainer" .root }}
@@ -322,6 +322,9 @@ args: {{ toJson .args }}
 env:
   - {name: KVORUM_URL, value: {{ quote .url }}}
   {{- include "kvorum.credentials" (list .root "settings") | nindent 2 }}
+  {{- range .env }}
+  - {{ toJson . }}
+  {{- end }}
 {{- with include "kvorum.jobMounts" .root }}
 volumeMounts:
   {{- . | nindent 2 }}

@@ -78,9 +78,12 @@ metadata:
 {{- end }}
 {{- end }}
 
-{{/* Policies add up. This one is separate, so that the shards stay connected if `shards` falls and a tool deletes nothing. */}}
+{{/*
+Policies add up. This one is separate, so that the shards stay connected if `shards` falls and a tool deletes nothing. The
+upgrade that removes the last further shard keeps it too, because that shard's nodes forward requests until they have stopped.
+*/}}
 {{- define "kvorum.shardsNetworkPolicy" }}
-{{- if and .Values.networkPolicy.enabled (ne (include "kvorum.shards" .) "1") }}
+{{- if and .Values.networkPolicy.enabled (gt (max (include "kvorum.shards" .) (include "kvorum.installedShards" .)) 1) }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -19,6 +19,8 @@ apiVersion: batch/v1
 kind: CronJob
 metadata:
   name: {{ include "kvorum.fullname" . }}-backup
+  annotations:
+    checksum/backup: {{ include "kvorum.backupChecksum" . }}
 spec:
   schedule: {{ .Values.backup.schedule | quote }}
   {{- with .Values.backup.timeZone }}
@@ -34,19 +36,31 @@ spec:
 {{- end }}
 {{- end }}
 
+{{- define "kvorum.backupChecksum" -}}
+{{ omit .Values.backup "schedule" "timeZone" | toJson | sha256sum }}
+{{- end }}
+
 {{/*
 One backup at once: it shows whether the settings work, and it makes Kubernetes bind the volume. Most classes bind one only for a
-pod, and `helm install --wait` would wait for that until night. Other settings are another job: Kubernetes refuses to change one.
+pod, and `helm install --wait` would wait for that until night. Each backup displaces a nightly one, so an upgrade with the same
+settings only lets an unfinished job go on. Another spec needs another name: Kubernetes refuses to change a job.
 */}}
 {{- define "kvorum.firstBackup" }}
 {{- if and .Values.backup.enabled (include "kvorum.isRunning" .) }}
 {{- $job := include "kvorum.backupJob" . | fromYaml }}
+{{- $cronJob := print (include "kvorum.fullname" .) "-backup" }}
+{{- $name := printf "%s-%s" $cronJob (toJson $job | sha256sum | trunc 8) }}
+{{- $checksum := lookup "batch/v1" "CronJob" .Release.Namespace $cronJob | dig "metadata" "annotations" "checksum/backup" "" }}
+{{- $phase := lookup "v1" "PersistentVolumeClaim" .Release.Namespace (include "kvorum.backupClaimName" .) | dig "status" "phase" "" }}
+{{- $earlier := lookup "batch/v1" "Job" .Release.Namespace $name }}
+{{- if or (ne $checksum (include "kvorum.backupChecksum" .)) (ne $phase "Bound") (and $earlier (not (dig "status" "succeeded" 0 $earlier))) }}
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ include "kvorum.fullname" . }}-backup-{{ toJson $job | sha256sum | trunc 8 }}
+  name: {{ $name }}
 spec:
   {{- toYaml $job | nindent 2 }}
+{{- end }}
 {{- end }}
 {{- end }}
 

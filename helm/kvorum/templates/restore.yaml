@@ -84,8 +84,10 @@ spec:
 {{- $namespace := .Release.Namespace }}
 {{- $job := lookup "batch/v1" "Job" $namespace (print $full "-restore") }}
 {{- if and $job (not (dig "status" "succeeded" 0 $job)) (not (lookup "apps/v1" "StatefulSet" $namespace $full)) }}
-{{- $delete := printf "kubectl delete job/%s-restore pvc/data-%s-0 --namespace %s" $full $full $namespace }}
+{{- $release := printf "--namespace %s --selector app.kubernetes.io/instance=%s" $namespace .Release.Name }}
+{{- /* The claim of the backups has no component, and must stay. */}}
+{{- $delete := printf "kubectl delete job %s && kubectl delete pvc %s,app.kubernetes.io/component" $release $release }}
 {{- if .Release.IsUpgrade }}{{ $delete = printf "helm uninstall %s --namespace %s && %s" .Release.Name $namespace $delete }}{{ end }}
-{{- fail (printf "restore.enabled: an earlier restore did not finish; if you do not need its volume, run `%s` and install again" $delete) }}
+{{- fail (printf "restore.enabled: an earlier restore did not finish; if you do not need its volumes, run `%s` and install again" $delete) }}
 {{- end }}
 {{- end }}

@@ -5,26 +5,23 @@
 {{ include "kvorum.object" (list $root .) }}
 {{- end }}
 {{- end }}
+{{ include "kvorum.object" (list . "shardCheckJob") }}
 {{ include "kvorum.object" (list . "shardsJob") }}
 {{ include "kvorum.object" (list . "drainJob") }}
 {{ include "kvorum.object" (list . "rollbackGuard") }}
 
-{{/* The number of shards whose objects exist in the cluster; 1 for a new release, and without cluster access. */}}
-{{- define "kvorum.installedShards" -}}
-{{- $count := 1 -}}
-{{- range $id := untilStep 1 256 1 -}}
-{{- if eq $id $count -}}
-{{- $name := include "kvorum.inShard" (list $ $id "kvorum.shardName") -}}
-{{- $labels := lookup "v1" "ConfigMap" $.Release.Namespace $name | dig "metadata" "labels" dict -}}
-{{- if eq (get $labels "app.kubernetes.io/instance") $.Release.Name }}{{ $count = add1 $id | int }}{{ end -}}
-{{- end -}}
-{{- end -}}
-{{- $count -}}
-{{- end }}
-
 {{/* Bytes per second. With --reuse-values an older release lacks all values of `resharding`. */}}
 {{- define "kvorum.moveRate" -}}
 {{- .Values.resharding | default dict | dig "rate" 0 | include "kvorum.bytes" -}}
+{{- end }}
+
+{{- define "kvorum.reshardingDeadline" -}}
+{{- .Values.resharding | default dict | dig "deadlineSeconds" 3600 | int -}}
+{{- end }}
+
+{{/* The peer address by which a shard is added. */}}
+{{- define "kvorum.firstPeer" -}}
+{{- include "kvorum.seeds" . | splitList "," | first -}}
 {{- end }}
 
 {{/*
@@ -34,15 +31,16 @@ in order makes each id equal to the number in the shard's name. Adding a shard t
 {{- define "kvorum.reshardingSpec" }}
 {{- $root := .root }}
 {{- $pod := include "kvorum.jobPod" (list $root "resharding") | fromYaml }}
-{{- $deadline := $root.Values.resharding | default dict | dig "deadlineSeconds" 3600 | int }}
+{{- $deadline := include "kvorum.reshardingDeadline" $root }}
 {{- $steps := list }}
 {{- range $id := until .count | rest }}
-{{- $peer := include "kvorum.inShard" (list $root $id "kvorum.seeds") | splitList "," | first }}
+{{- $peer := include "kvorum.inShard" (list $root $id "kvorum.firstPeer") }}
 {{- $steps = append $steps (dict "name" (print "add-" $id) "args" (list "shard" "add" $peer "--yes")) }}
 {{- end }}
 {{- $rate := include "kvorum.moveRate" $root }}
 {{- range .steps }}
-{{- $steps = append $steps (eq $rate "0" | ternary . (dict "name" .name "args" (append .args (print "--rate=" $rate)))) }}
+{{- if and .moves (ne $rate "0") }}{{ $_ := set . "args" (append .args (print "--rate=" $rate)) }}{{ end }}
+{{- $steps = append $steps . }}
 {{- end }}
 {{- range $steps }}{{ $_ := set . "url" (include "kvorum.nodeUrls" $root) }}{{ end -}}
 activeDeadlineSeconds: {{ $deadline }}
@@ -55,6 +53,39 @@ template:
 {{- end }}
 
 {{/*
+The job that adds shards repeats every failure, but a rejection is final: a feature level that is too low, for example. So an
+upgrade that raises `shards` first asks whether the highest one can be added, and so does each upgrade after a rejection. This is
+a job of its own because Helm prints no logs of init containers. The wait is a variable because an older image rejects the flag.
+*/}}
+{{- define "kvorum.shardCheckJob" }}
+{{- $shards := include "kvorum.shards" . | int }}
+{{- $name := print (include "kvorum.fullname" .) "-shard-check" }}
+{{- $isDue := or (gt $shards (include "kvorum.installedShards" . | int)) (lookup "batch/v1" "Job" .Release.Namespace $name) }}
+{{- if and (gt $shards 1) $isDue (include "kvorum.isInstalled" .) (include "kvorum.isRunning" .) }}
+{{- $args := list "shard" "add" (include "kvorum.inShard" (list . (sub $shards 1) "kvorum.firstPeer")) "--dry-run" }}
+{{- $wait := dict "name" "KVORUM_WAIT" "value" (print (include "kvorum.reshardingDeadline" .) "s") }}
+{{- $steps := list (dict "name" "check" "args" $args "env" (list $wait)) }}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $name }}
+  labels: {app.kubernetes.io/component: resharding}
+  annotations:
+    helm.sh/hook: post-upgrade
+    helm.sh/hook-weight: "-2"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
+spec:
+  backoffLimit: 3
+  podFailurePolicy:
+    rules:
+      - action: FailJob
+        onExitCodes: {containerName: check, operator: In, values: [5]}
+  {{- include "kvorum.reshardingSpec" (dict "root" . "count" 1 "steps" $steps "restartPolicy" "Never") | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{/*
 Adds and rebalances. It runs before the settings job, because a smaller limit would evict keys that are about to move. Restored
 shards are left to the operator: nobody can log in before shard 0 is readmitted. It is named like the settings job.
 */}}
@@ -64,7 +95,7 @@ shards are left to the operator: nobody can log in before shard 0 is readmitted.
 {{- $offline := not (include "kvorum.hasCluster" .) }}
 {{- $steps := list }}
 {{- if .Values.resharding | default dict | dig "rebalance" true }}
-{{- $steps = list (dict "name" "rebalance" "args" (list "shard" "rebalance")) }}
+{{- $steps = list (dict "name" "rebalance" "moves" true "args" (list "shard" "rebalance")) }}
 {{- end }}
 apiVersion: batch/v1
 kind: Job
@@ -94,7 +125,7 @@ them, and removing an unknown shard is an error: so the job adds all shards firs
 {{- if lt $shards $installed }}
 {{- $steps := list }}
 {{- range $id := untilStep $shards $installed 1 | reverse }}
-{{- $steps = append $steps (dict "name" (print "remove-" $id) "args" (list "shard" "remove" (toString $id) "--yes")) }}
+{{- $steps = append $steps (dict "name" (print "remove-" $id) "moves" true "args" (list "shard" "remove" (toString $id) "--yes")) }}
 {{- end }}
 apiVersion: batch/v1
 kind: Job
@@ -104,6 +135,7 @@ metadata:
   annotations:
     helm.sh/hook: pre-upgrade
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
 spec:
   backoffLimit: 2
   {{- include "kvorum.reshardingSpec" (dict "root" . "count" $installed "steps" $steps "restartPolicy" "Never") | nindent 2 }}
