@@ -59,6 +59,10 @@ pub mod http {}
 pub mod kubernetes {}
 
 #[doc = include_str!("links.txt")]
+#[doc = include_str!("kubernetes_shards.md")]
+pub mod kubernetes_shards {}
+
+#[doc = include_str!("links.txt")]
 #[doc = include_str!("memory.md")]
 pub mod memory {}
 

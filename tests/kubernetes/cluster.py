@@ -5,11 +5,14 @@ outside of the API: see `run`.
 """
 
 import base64
+import importlib.metadata
 import json
 import os
 import pathlib
 import subprocess
+import tempfile
 import time
+import zipfile
 
 HERE = pathlib.Path(__file__).parent
 CHART = HERE.parent.parent / "helm/kvorum"
@@ -213,6 +216,15 @@ class Release:
         eventually(f"{count} voters and no other member", lambda: self.is_whole(range(count), number), patience_s)
 
 
+def pack(path, *packages):
+    """Writes installed packages into an archive that Python can import. Pods cannot reach a package index."""
+    with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED) as archive:
+        for file in (file for package in packages for file in importlib.metadata.files(package)):
+            if file.suffix == ".py" or file.name == "METADATA":
+                archive.write(file.locate(), file)
+    return path
+
+
 class Load:
     """The client of load.py, in a pod of the release's namespace."""
 
@@ -220,9 +232,11 @@ class Load:
         self.release = release
         # A machine that runs a node: others may be closed to pods.
         machine = release.pods()[release.pod(0)]["spec"]["nodeName"]
-        url = f"http://{release.name}:8080"
-        release.kubectl("create", "configmap", "load", f"--from-file={HERE / 'load.py'}")
-        text = (HERE / "load.yaml").read_text().replace("MACHINE", machine).replace("URL", url)
+        with tempfile.TemporaryDirectory() as directory:
+            packages = pack(f"{directory}/packages.zip", "redis", "async-timeout")
+            release.kubectl("create", "configmap", "load", f"--from-file={HERE / 'load.py'}", f"--from-file={packages}")
+        is_old = json.dumps(0 < release.values["config"].get("cluster", {}).get("max_level", 0) < 5)
+        text = (HERE / "load.yaml").read_text().replace("MACHINE", machine).replace("HOST", release.name).replace("IS_OLD", is_old)
         has_accounts = release.values.get("auth", {}).get("enabled", True)
         token = release.run(0, "token", "create", "load", "--user", "admin", "--role", "editor") if has_accounts else ""
         release.kubectl("apply", "-f", "-", text=text.replace("SECRET", token))
@@ -231,6 +245,15 @@ class Load:
 
     def ask(self, path):
         return json.loads(kubectl("get", "--raw", f"/api/v1/namespaces/{self.release.namespace}/pods/load:8000/proxy/{path}"))
+
+    def connect_to(self, addresses):
+        """Reconnects through the service until the node at each of these addresses has a Redis client."""
+
+        def has_all():
+            self.ask("reconnect")
+            return set(addresses) <= set(eventually("all clients are connected", lambda: all(nodes := self.ask("nodes")) and nodes))
+
+        eventually(f"clients at {addresses}", has_all)
 
     def assert_nothing_lost(self):
         found = self.ask("verify")
@@ -253,4 +276,4 @@ class Step:
         faults = figures.pop("faults")
         print(f"\n{self.name}: {figures}", *faults[:8], sep="\n    ", flush=True)
         if kind is None and self.planned:
-            assert figures["failed"] == 0, f"{self.name}: {figures['failed']} requests failed twice: {faults}"
+            assert figures["failed"] == 0, f"{self.name}: {figures['failed']} requests failed: {faults}"

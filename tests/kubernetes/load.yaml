@@ -16,8 +16,11 @@ spec:
     - name: load
       image: python:3.13-slim-bookworm
       imagePullPolicy: IfNotPresent
-      command: [python3, -u, /load/load.py, URL]
-      env: [{name: KVORUM_TOKEN, value: "SECRET"}]
+      command: [python3, -u, /load/load.py, HOST]
+      env:
+        - {name: KVORUM_TOKEN, value: "SECRET"}
+        - {name: PYTHONPATH, value: /load/packages.zip}
+        - {name: UNKNOWN_OUTCOMES, value: "IS_OLD"}
       readinessProbe: {httpGet: {path: /figures, port: 8000}, periodSeconds: 1}
       securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
       volumeMounts: [{name: load, mountPath: /load}]

@@ -16,7 +16,7 @@ class Manual:
 
     def __init__(self, directory, namespace):
         self.directory = directory
-        self.blocks = blocks_of("kubernetes.md")
+        self.blocks = blocks_of("kubernetes.md") + blocks_of("kubernetes_shards.md")
         self.blocks += [block for block in blocks_of("upgrade.md") if block.startswith(("helm ", "kubectl "))]
         self.unused = set(self.blocks)
         about = shutil.copytree(CHART, directory / "helm/kvorum") / "Chart.yaml"
@@ -50,15 +50,7 @@ class Manual:
 
 
 def blocks_of(page):
-    return blocks_in((PAGES / page).read_text())
-
-
-def shard_blocks():
-    return blocks_in((PAGES / "kubernetes.md").read_text().split("\n## Shards\n")[1].split("\n## ")[0])
-
-
-def blocks_in(text):
-    return re.findall(r"```sh\n(.*?)```", text, re.DOTALL)
+    return re.findall(r"```sh\n(.*?)```", (PAGES / page).read_text(), re.DOTALL)
 
 
 def commands_of(notes):

@@ -65,8 +65,8 @@ def test_a_release_that_begins_with_a_backup(release):
 
 
 def test_work_on_the_data_of_one_node(release, load, step):
-    """Goal: one pod keeps its volume and runs no node, while the others serve."""
-    last = release.pod(2)
+    """Goal: one pod keeps its volume and runs no node, while the others serve. The upgrades take no backup."""
+    last, before = release.pod(2), backups(release)
     with step("maintenance of one node"):
         release.upgrade(wait=False, maintenance={"pods": [last]})
         release.kubectl("delete", "pod", last)
@@ -80,6 +80,7 @@ def test_work_on_the_data_of_one_node(release, load, step):
         release.upgrade(wait=False, maintenance={"pods": []})
         release.await_whole(3)
     load.assert_nothing_lost()
+    assert backups(release) == before
 
 
 def test_a_lost_quorum(release):

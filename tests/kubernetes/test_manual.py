@@ -6,7 +6,7 @@ import re
 import pytest
 
 from cluster import Release, eventually, recycle_volumes
-from manual import Manual, commands_of, shard_blocks
+from manual import Manual, blocks_of, commands_of
 
 pytestmark = pytest.mark.short
 
@@ -52,7 +52,7 @@ def test_a_restore_of_a_wrong_file(manual, release):
     with pytest.raises(RuntimeError, match="again-kvorum-restore"):
         manual.shell(install.replace("latest", "wrong"))
     assert release.kubectl("get", "job/again-kvorum-restore", "-o", "jsonpath={.status.failed}") == "1"
-    with pytest.raises(RuntimeError, match="kubectl delete job/again-kvorum-restore"):
+    with pytest.raises(RuntimeError, match="kubectl delete job .*instance=again"):
         manual.shell(install.replace("helm install", "helm upgrade --install"))
     assert re.search(r"kvorum-\w+\.backup", manual.run("helm uninstall again"))
     recycle_volumes()
@@ -104,11 +104,23 @@ def test_larger_volumes_and_scaling(manual, release):
     assert release.kubectl("get", "pvc/data-kvorum-4", "-o", "jsonpath={.spec.resources.requests.storage}") == "20Gi"
 
 
+def test_uninstall(manual, release):
+    """Goal: the objects that the manual lists stay, and its commands delete the nodes' claims, and then the rest."""
+
+    def left(kinds):
+        return set(release.kubectl("get", kinds, "--selector=app.kubernetes.io/instance=kvorum", "-o", "name").split())
+
+    manual.run("helm uninstall kvorum")
+    assert len(left("pvc")) == 6
+    manual.run("instance=kvorum,app.kubernetes.io/component\n")
+    assert left("pvc,secret") == {"persistentvolumeclaim/kvorum-backup", "secret/kvorum-admin", "secret/kvorum-cluster"}
+    manual.run("pvc,secret,configmap")
+    assert not left("all,pvc,secret,configmap,networkpolicy,role,rolebinding,serviceaccount")
+    recycle_volumes()
+
+
 def test_gitops(manual, release):
     """Goal: the rendered objects can be applied again with other values, which then take effect."""
-    release.uninstall()
-    release.kubectl("delete", "pvc", "--selector", "app.kubernetes.io/component=node")
-    recycle_volumes()
     manual.run("openssl rand")
     apply = manual.block("helm template")
     manual.shell(apply)
@@ -119,5 +131,5 @@ def test_gitops(manual, release):
 
 def test_no_command_is_left_out(manual):
     """Goal: a new block in the manual needs a test here or in test_shards.py. Only the image comes from outside."""
-    unused = manual.unused - set(shard_blocks())
+    unused = manual.unused - set(blocks_of("kubernetes_shards.md"))
     assert [block for block in unused if not block.startswith("docker build")] == []

@@ -1,18 +1,20 @@
-"""One shard becomes two and one again under load, by the commands of the manual. The tests follow one release."""
+"""The commands of the manual for several shards. The tests follow three releases, one after the other."""
 
 import json
+import re
 
 import pytest
 
-from cluster import eventually, is_ready
+from cluster import Release, eventually, is_ready, recycle_volumes
 from load import KEYS, WRITERS
-from manual import Manual, shard_blocks
+from manual import Manual, blocks_of, commands_of
 
 pytestmark = pytest.mark.short
 
 LOAD_KEYS = KEYS * WRITERS
 # The load writes its keys again and again, which would hide a loss. These are written once.
 KEPT = {f"kept:{n}": f"value {n}" for n in range(20)}
+RAISE = "--reuse-values --set shards=2"
 SECOND = [f"kvorum-shard-1-{n}" for n in range(3)]
 
 
@@ -48,6 +50,10 @@ def behind_service(release):
     return sorted(endpoint["targetRef"]["name"] for endpoint in endpoints)
 
 
+def connect_to_second(release, load):
+    load.connect_to([pod["status"]["podIP"] for pod in second_pods(release).values()])
+
+
 def assert_keys_are_kept(release, load):
     assert load.assert_nothing_lost() == LOAD_KEYS
     assert {key: release.run(0, "get", key) for key in KEPT} == KEPT
@@ -58,6 +64,25 @@ def assert_two_even_shards(release):
     assert [(shard["id"], shard["state"]) for shard in listed] == [(0, "ok"), (1, "ok")]
     keys = [shard["keys"] for shard in listed]
     assert sum(keys) == LOAD_KEYS + len(KEPT) and min(keys) > 0.4 * sum(keys)
+
+
+def delete_release(manual):
+    manual.run("helm uninstall kvorum")
+    manual.run("pvc,secret,configmap")
+    recycle_volumes()
+
+
+def test_a_rejected_shard(manual, release):
+    """Goal: Helm prints the node's message after one attempt, also if it does not wait for the new pods."""
+    release.install(replicaCount=1, config={"cluster": {"max_level": 3}})
+    for command in (re.sub(" --wait.*", "", manual.block(RAISE)), manual.block(RAISE)):
+        with pytest.raises(RuntimeError, match="a second shard needs feature level 4"):
+            manual.shell(command)
+        assert release.kubectl("get", "job/kvorum-shard-check", "-o", "jsonpath={.status.failed}") == "1"
+    manual.run("poddisruptionbudget")
+    upgrade(manual, "shards=1")
+    assert not second_pods(release)
+    delete_release(manual)
 
 
 def test_install(release):
@@ -74,7 +99,7 @@ def test_a_second_shard(manual, release, load, step):
     eventually("the load has written all its keys", lambda: load.assert_nothing_lost() == LOAD_KEYS)
     before = release.uids()
     with step("raise shards to 2"):
-        manual.run("--set shards=2")
+        manual.run(RAISE)
     assert_two_even_shards(release)
     assert release.uids() == before
     assert behind_service(release) == sorted(before)
@@ -87,6 +112,7 @@ def test_the_service_includes_it(manual, release, load, step):
         manual.run("--set service.shards=2")
         eventually("six endpoints", lambda: behind_service(release) == sorted([*release.uids(), *SECOND]))
         assert all(map(is_ready, second_pods(release).values()))
+        connect_to_second(release, load)
         assert_keys_are_kept(release, load)
     release.test()
 
@@ -117,7 +143,8 @@ def test_keys_that_do_not_fit_stop_the_upgrade(manual, release, load, step):
 
 
 def test_back_to_one_shard(manual, release, load, step):
-    """Goal: all keys return before the pods of shard 1 go."""
+    """Goal: all keys return before the pods of shard 1 go, and the Redis clients of those pods get no error."""
+    connect_to_second(release, load)
     with step("lower shards to 1"):
         manual.run("--set shards=1")
         eventually("the pods of shard 1 are gone", lambda: not second_pods(release))
@@ -125,10 +152,19 @@ def test_back_to_one_shard(manual, release, load, step):
     assert_keys_are_kept(release, load)
 
 
+def test_drained_volumes_do_not_count(manual, release, load):
+    """Goal: the release can be installed again with one shard, beside the claims of the drained one."""
+    release.uninstall()
+    assert len(release.kubectl("get", "pvc", "--selector=kvorum-shard=1", "-o", "name").split()) == 3
+    release.install(**release.values)
+    release.await_whole(3)
+    assert_keys_are_kept(release, load)
+
+
 def test_the_shard_returns_to_its_volumes(manual, release, load, step):
     """Goal: a removed shard can be added again, and its nodes leave it when they are scaled away."""
     with step("raise shards to 2 again"):
-        manual.run("--set shards=2")
+        manual.run(RAISE)
     assert_two_even_shards(release)
     with step("scale both shards to 1"):
         upgrade(manual, "replicaCount=1")
@@ -136,6 +172,50 @@ def test_the_shard_returns_to_its_volumes(manual, release, load, step):
     assert_keys_are_kept(release, load)
 
 
+def test_the_release_is_deleted(manual, release):
+    """Goal: no claim of any shard stays."""
+    release.kubectl("delete", "pod", "load")
+    delete_release(manual)
+    assert not release.kubectl("get", "pvc", "-o", "name")
+
+
+def test_two_shards_from_the_start(manual, release):
+    """Goal: one command installs both shards behind the Service."""
+    manual.run("shards=2,service.shards=2")
+    assert behind_service(release) == sorted([*release.uids(), *SECOND])
+    for key, value in KEPT.items():
+        release.run(0, "set", key, value)
+    assert [shard["keys"] > 0 for shard in shards(release)] == [True, True]
+
+
+def test_two_shards_after_an_uninstall(manual, release):
+    """Goal: an install with one shard fails and starts nothing, and the former command brings all keys back."""
+    manual.run("helm uninstall kvorum")
+    with pytest.raises(RuntimeError, match="the volumes of 2 shards: set shards=2"):
+        manual.run("helm upgrade --install")
+    assert not release.kubectl("get", "statefulsets", "-o", "name")
+    manual.run("shards=2,service.shards=2")
+    assert {key: release.run(0, "get", key) for key in KEPT} == KEPT
+
+
+def test_two_shards_are_restored(manual, release):
+    """Goal: the manual cleans up after a failed restore, and the notes of the next one readmit both shards."""
+    manual.run("create job now")
+    # A test cluster has too few volumes for two such releases.
+    manual.run("helm uninstall kvorum")
+    manual.run("instance=kvorum,app.kubernetes.io/component\n")
+    install = manual.block("restore.file=latest").strip() + " --set shards=2,service.shards=2"
+    with pytest.raises(RuntimeError, match="again-kvorum-restore"):
+        manual.shell(install.replace("latest", "wrong"))
+    manual.run("helm uninstall again")
+    assert release.kubectl("get", "pvc", "-o", "name") == "persistentvolumeclaim/kvorum-backup"
+    recycle_volumes()
+    notes = manual.shell(install)
+    manual.shell("\n".join(commands_of(notes.split("Wait for the nodes")[0])))
+    restored = Release(release.chart, release.namespace, "again-kvorum")
+    assert {key: restored.run(0, "get", key) for key in KEPT} == KEPT
+
+
 def test_no_command_is_left_out(manual):
-    """Goal: a new block in the manual's section on shards needs a test here."""
-    assert [block for block in shard_blocks() if block in manual.unused] == []
+    """Goal: a new block on the manual's page about shards needs a test here."""
+    assert [block for block in blocks_of("kubernetes_shards.md") if block in manual.unused] == []
