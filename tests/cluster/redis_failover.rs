@@ -95,7 +95,9 @@ fn closes_once_for_each_loss(kept: usize) {
     let places = places();
     let mut nodes = start(&places);
     let mut node = nodes.remove(kept);
-    let mut reader = connect(&mut node, &["SET k v", "GET k", "READONLY"]);
+    let mut reader = connect(&mut node, &["SET k v", "READONLY"]);
+    // The leader replies to a write, so a follower may not have applied it yet.
+    eventually("the node has the key", || (reader.call("GET k") == "v").then_some(()));
     let mut writer = connect(&mut node, &["READONLY", "READWRITE"]);
     for _ in 0..2 {
         let mut busy = connect(&mut node, &["PING"]);

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use super::load::{Load, nothing_is_lost};
-use crate::harness::cluster::{Cluster, cluster, leader_of, one_history, settled, term};
+use crate::harness::cluster::{Cluster, leader_of, one_history, settled, term};
 use crate::harness::http::Connection;
 use crate::harness::shim::{self, SlowDisk};
 use crate::harness::{Node, eventually};
@@ -33,7 +33,11 @@ struct Slow {
 
 /// Three nodes, each with a disk that can be made slow.
 fn start() -> Slow {
-    let places = Cluster::of(3, 3)
+    start_on(Cluster::of(3, 3))
+}
+
+fn start_on(places: Cluster) -> Slow {
+    let places = places
         .with("raft.election_min_ms", "500")
         .with("raft.election_max_ms", "1000")
         .with("log.level", "info,openraft::core=info")
@@ -155,27 +159,29 @@ fn a_slow_disk_of_the_leader_makes_nobody_stand() {
     one_history(&nodes);
 }
 
-/// Goal: if a leader dies with a write, no node sends that write to the next leader without the client. Its
-/// outcome is unknown, and it is applied at most once.
+/// Goal: if a leader dies with an uncommitted write, its client gets the result, and the write is applied once.
 #[test]
-fn a_write_that_is_lost_with_its_leader_is_not_sent_again() {
-    let Slow { places: _places, disks, mut nodes } = start();
+fn a_write_outlives_its_leader_and_runs_once() {
+    // The election waits for the slow syncs that have begun.
+    let Slow { places: _places, disks, mut nodes } =
+        start_on(Cluster::of(3, 3).with("http.request_timeout_ms", "50000"));
     let leader = leader_of(&nodes);
     let mut follower = nodes[(leader + 1) % 3].connect();
-    let last = |node: &Node| cluster(node)["last_log_index"].as_u64().expect("an index");
+    let last =
+        |node: &Node| node.get("/v1/stats").json()["raft"]["last_log_index"].as_u64().expect("an index");
     let before = last(&nodes[leader]);
     // The disks are so slow that no entry is committed for a while.
     disks.iter().for_each(|disk| disk.take(4 * SLOW_SYNC_TIME));
     let json = [("Content-Type", "application/json")];
     let counting = std::thread::spawn(move || follower.send("POST", "/v1/kv/n/incr", &json, br#"{"by": 1}"#));
-    eventually("the leader has it", || (last(&nodes[leader]) > before).then_some(()));
+    eventually("all nodes have it", || nodes.iter().all(|node| last(node) > before).then_some(()));
     nodes.remove(leader).kill();
     disks.iter().for_each(|disk| disk.take(Duration::ZERO));
     let told = counting.join().expect("an answer");
-    assert_eq!(told.status, 504, "{told:?}");
+    assert_eq!((told.status, told.json()["value"].as_u64()), (200, Some(1)), "{told:?}");
     let found = eventually("another one leads", || {
         let found = nodes[0].get("/v1/kv/n");
         (found.status < 500).then_some(found)
     });
-    assert!(found.status == 404 || found.body == b"1", "{found:?}");
+    assert_eq!(found.body, b"1", "{found:?}");
 }
