@@ -346,12 +346,12 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
         tokio::pin!(cancel);
         let index = snapshot.meta.last_log_id.as_ref().map_or(0, |id| id.index);
+        let bytes = snapshot.snapshot.bytes;
         tokio::select! {
-            ready = self.ready_for_snapshot(index) => ready.map_err(failed)?,
+            ready = self.ready_for_snapshot(index, bytes) => ready.map_err(failed)?,
             closed = &mut cancel => return Err(StreamingError::Closed(closed)),
         }
         let opened = self.snapshots.send(&snapshot.snapshot).await;
-        let bytes = snapshot.snapshot.bytes;
         let installed = match opened {
             Err(error) => Err(CallError::Unsent(format!("it cannot be read: {error}"))),
             Ok(sending) => tokio::select! {

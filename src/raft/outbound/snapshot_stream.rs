@@ -22,16 +22,17 @@ const PRESENCE_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 impl PeerNetwork {
     /// Waits until a member answers and the back-off after the last failed snapshot is over. `index` is the
-    /// end of the snapshot.
+    /// end of the snapshot, and `bytes` its size.
     ///
     /// # Errors
     /// There is a newer snapshot. It is sent instead, since it may fit where the last one did not.
-    pub(super) async fn ready_for_snapshot(&self, index: u64) -> Result<(), CallError> {
+    pub(super) async fn ready_for_snapshot(&self, index: u64, bytes: u64) -> Result<(), CallError> {
         let backoff = self.backoff();
         loop {
             let is_heard =
                 self.roster.last_answer(self.id).is_some_and(|at| at.elapsed() <= PRESENCE_TIMEOUT);
-            if is_heard && backoff.is_ready() {
+            let free_bytes = self.roster.report(self.id).and_then(|report| report.free_disk_bytes);
+            if is_heard && backoff.try_start(free_bytes.is_some_and(|free_bytes| free_bytes < bytes)) {
                 return Ok(());
             }
             if is_heard && self.snapshots.index() > Some(index) {

@@ -58,6 +58,8 @@ struct State {
     failures: Option<Failures>,
     /// The reason of the last failure, and when the present series of failures began; `None` after a success.
     reason: Option<(String, Instant)>,
+    /// Whether the member's disk had too little space at the start of the last attempt.
+    lacked_space: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -124,6 +126,18 @@ impl PeerBackoff {
         if let Some(failures) = &mut self.state.lock().failures {
             failures.retry_at = Instant::now();
         }
+    }
+
+    /// Whether an attempt may start now; then it counts as started. A member that lacked disk space for the last attempt
+    /// gets the next one as soon as it has the space.
+    pub(crate) fn try_start(&self, lacks_space: bool) -> bool {
+        let is_ready = self.is_ready();
+        let mut state = self.state.lock();
+        let may_start = is_ready || state.lacked_space && !lacks_space;
+        if may_start {
+            state.lacked_space = lacks_space;
+        }
+        may_start
     }
 
     /// Waits until the next attempt may start.
@@ -204,6 +218,16 @@ mod tests {
         tokio::time::advance(LIGHT_PACE.longest).await;
         backoff.unanswered(&error);
         assert!(backoff.is_ready());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn freed_space_ends_the_delay_once() {
+        let (backoff, error) = (PeerBackoff::new(Purpose::Snapshots), CallError::Unsent("full".into()));
+        assert!(backoff.try_start(true));
+        backoff.failed(&error);
+        assert!(!backoff.try_start(true) && backoff.try_start(false));
+        backoff.failed(&error);
+        assert!(!backoff.try_start(true) && !backoff.try_start(false));
     }
 
     #[tokio::test(start_paused = true)]
