@@ -58,14 +58,26 @@ impl Logins {
         if let Some(is_right) = self.attempts.result(&attempt) {
             return self.record(&name, address, if is_right { Verdict::Right } else { Verdict::Repeated });
         }
+        // A client that sees no quick success knows that it guessed wrong. So count before it can leave the queue.
+        let is_counted = attempt.has_shortcut;
+        if is_counted {
+            self.record(&name, address, Verdict::Wrong)?;
+        }
         let logins = Arc::clone(self);
         // The hashing thread records the result, so a guess counts even if its client disconnects.
         let check = move || {
-            logins.check_throttle(&name, address)?;
+            if !is_counted {
+                logins.check_throttle(&name, address)?;
+            }
             let is_right = password.is(stored.as_ref());
             let verdict = if is_right { Verdict::Right } else { Verdict::Wrong };
-            // A throttled guess is not remembered: it was not counted, and repeating it would be free.
-            logins.record(&name, address, verdict)?;
+            if !is_counted {
+                // A throttled guess is not remembered: it was not counted, and repeating it would be free.
+                logins.record(&name, address, verdict)?;
+            } else if is_right {
+                // It is another encoding of the accepted password.
+                logins.throttle.succeeded(&name, address);
+            }
             logins.attempts.finish(attempt, is_right);
             Ok(verdict)
         };
@@ -128,7 +140,55 @@ impl Drop for Renewal<'_> {
 
 #[cfg(test)]
 mod tests {
+    use futures_util::FutureExt;
+
     use super::*;
+
+    fn password(text: &str) -> Password {
+        Password::shown(text.into()).expect("short")
+    }
+
+    /// Logins that have accepted `right one` for `ada`, and a blocked hashing queue until the sender is dropped.
+    async fn accepted() -> (Arc<Logins>, PasswordHash, std::sync::mpsc::Sender<()>) {
+        let logins = Arc::new(Logins::default());
+        let stored = password("right one").hash();
+        let verdict =
+            logins.verify("ada".to_owned(), None, password("right one"), Some(stored.clone())).await;
+        assert_eq!(verdict, Ok(Verdict::Right));
+        let (release, released) = std::sync::mpsc::channel();
+        let released = Arc::new(Mutex::new(released));
+        let block = || {
+            let released = Arc::clone(&released);
+            logins.passwords.work(move || released.lock().recv()).now_or_never()
+        };
+        (0..16).for_each(|_| assert!(block().is_none()));
+        (logins, stored, release)
+    }
+
+    /// Goal: the accepted password needs no hashing, but only against the same stored hash.
+    #[tokio::test]
+    async fn a_repeated_login_is_not_hashed() {
+        let (logins, stored, _release) = accepted().await;
+        let verify = |stored| {
+            logins.verify("ada".to_owned(), None, password("right one"), Some(stored)).now_or_never()
+        };
+        assert_eq!(verify(stored), Some(Ok(Verdict::Right)));
+        assert_eq!(verify(password("the next one").hash()), None);
+    }
+
+    /// Goal: a client that waits only for the quick success gets no more guesses than any other.
+    #[tokio::test]
+    async fn abandoned_guesses_are_throttled() {
+        let (logins, stored, _release) = accepted().await;
+        let address = Some(IpAddr::from([192, 0, 2, 1]));
+        let guess = |text: &str| {
+            logins.verify("ada".to_owned(), address, password(text), Some(stored.clone())).now_or_never()
+        };
+        (0..10).for_each(|n| assert_eq!(guess(&format!("guess {n}")), None));
+        for text in ["another guess", "right one"] {
+            assert!(matches!(guess(text), Some(Err(Error::RateLimited { .. }))), "{text}");
+        }
+    }
 
     #[test]
     fn a_refused_renewal_does_not_end_the_running_one() {
