@@ -1,8 +1,8 @@
 """Opens /docs in headless Chromium with the network cut, and uses it.
 
 Fails if the page loads anything from elsewhere, writes an error to the console, breaks its own policy, leaves an operation
-of the document out, hides Authorize or a key operation below the first screen, or if "Try it out" does not write and
-read a key.
+of the document out, hides Authorize or a key operation below the first screen, or if "Try it out" and Execute
+without typing fail for an operation on keys, or change anything with another operation.
 """
 
 import itertools
@@ -20,6 +20,22 @@ PATIENCE_S = 60
 BROWSERS = ["chromium", "chromium-browser", "google-chrome"]
 WIDTH, HEIGHT = 1280, 800
 
+# A part of the result that each operation on keys must show.
+SHOWN = {
+    "putKey": '"created": true',
+    "getKey": '"value": "hello"',
+    "headKey": "etag",
+    "deleteKey": "204",
+    "scanKeys": '"key": "greeting"',
+    "batch": '"value": "9"',
+    "runCommand": '"result": 2',
+    "incrKey": '"value": 1',
+    "putKeyTtl": '"expires_at"',
+    "getKeyTtl": '"expires_at"',
+    "deleteKeyTtl": '"ttl_ms": null',
+    "watch": "event: progress",
+}
+
 
 class Page:
     """A tab, driven through the DevTools protocol."""
@@ -28,6 +44,8 @@ class Page:
         self.socket = websocket.create_connection(address, timeout=PATIENCE_S, suppress_origin=True)
         self.numbers = itertools.count(1)
         self.events = []
+        self.questions = []
+        self.confirms = False
 
     def call(self, method, **params):
         number = next(self.numbers)
@@ -40,6 +58,10 @@ class Page:
                 return message["result"]
             if "method" in message:
                 self.events.append(message)
+            if message.get("method") == "Page.javascriptDialogOpening":
+                self.questions.append(message["params"]["message"])
+                choice = {"method": "Page.handleJavaScriptDialog", "params": {"accept": self.confirms}}
+                self.socket.send(json.dumps({"id": next(self.numbers), **choice}))
 
     def run(self, script):
         """The value of a script."""
@@ -121,15 +143,24 @@ def fill(page, operation_id, selector, text):
     )
 
 
-def execute(page, operation_id, key):
-    """Opens an operation, tries it out on a key, and returns the answer as the page shows it."""
+def try_out(page, operation_id):
+    """Opens an operation, and presses "Try it out"."""
     block = operation(operation_id)
     page.run(f"{block}.querySelector('.opblock-summary-control').click()")
     page.wait(f"{block}.querySelector('.try-out__btn')", f"the button of {operation_id}")
     page.run(f"{block}.querySelector('.try-out__btn').click()")
-    page.wait(f"{block}.querySelector('tr[data-param-name=\"key\"] input')", f"the field of {operation_id}")
-    fill(page, operation_id, 'tr[data-param-name="key"] input', key)
+    page.wait(f"{block}.querySelector('.execute')", f"Execute of {operation_id}")
     return block
+
+
+def close(page, block):
+    """Closes an operation. Each open one slows the page down."""
+    page.run(f"{block}.querySelector('.opblock-summary-control').click()")
+
+
+def get(url, path):
+    with urllib.request.urlopen(f"{url}{path}", timeout=PATIENCE_S) as response:
+        return json.load(response)
 
 
 def answer(page, block, what):
@@ -140,14 +171,17 @@ def answer(page, block, what):
 
 
 def check_operations(page, url):
-    with urllib.request.urlopen(f"{url}/openapi.json", timeout=PATIENCE_S) as document:
-        paths = json.load(document)["paths"]
-    ids = [operation["operationId"] for path in paths.values() for operation in path.values()]
-    page.wait(operation(ids[0]), "the first operation")
-    missing = [operation_id for operation_id in ids if page.run(f"{operation(operation_id)} === null")]
-    if missing:
-        sys.exit(f"docs: not shown: {', '.join(missing)}")
-    return len(ids)
+    """Returns the method and the group of each operation, by its id, in the order of the page."""
+    listed = {
+        entry["operationId"]: (method, entry["tags"][0])
+        for path in get(url, "/openapi.json")["paths"].values()
+        for method, entry in path.items()
+    }
+    page.wait(operation(next(iter(listed))), "the first operation")
+    shown = page.run("[...document.querySelectorAll('.opblock')].map(block => block.id.split('-').pop())")
+    if sorted(shown) != sorted(listed):
+        sys.exit(f"docs: not shown: {', '.join(set(listed) - set(shown))}")
+    return {operation_id: listed[operation_id] for operation_id in shown}
 
 
 def check_first_screen(page):
@@ -161,32 +195,52 @@ def check_first_screen(page):
             sys.exit(f"docs: {name} is not on the first screen at {WIDTH}x{HEIGHT}: {box}")
 
 
-def check_trying(page):
-    key = "written-in-the-browser"
-    block = execute(page, "deleteKey", key)
-    status, shown = answer(page, block, "deleteKey")
-    if "404" not in status:
-        sys.exit(f"docs: deleteKey of an absent key showed {status}: {shown}")
-    block = execute(page, "incrKey", key)
-    status, shown = answer(page, block, "incrKey")
-    if "200" not in status or '"version"' not in shown:
-        sys.exit(f"docs: incrKey showed {status}: {shown}")
-    block = execute(page, "getKeyTtl", key)
-    status, shown = answer(page, block, "getKeyTtl")
-    if "200" not in status or "ttl_ms" not in shown:
-        sys.exit(f"docs: getKeyTtl showed {status}: {shown}")
+def check_keys(page, url, operations):
+    """Each operation on keys succeeds with its defaults, shows its result as text, and leaves other keys alone."""
+    urllib.request.urlopen(urllib.request.Request(f"{url}/v1/kv/greeting", b"mine", method="PUT"), timeout=PATIENCE_S).close()
+    for operation_id, (_, group) in operations.items():
+        if group != "Keys" or operation_id == "clearKeys":
+            continue
+        block = try_out(page, operation_id)
+        status, shown = answer(page, block, operation_id)
+        if not status.startswith("20") or SHOWN[operation_id] not in shown or "Download file" in shown:
+            sys.exit(f"docs: {operation_id} showed {status}: {shown}")
+        close(page, block)
+    others = {item["key"]: item["value"] for item in get(url, "/v1/kv?values=true&type=string")["items"]}
+    others = {key: value for key, value in others.items() if not key.startswith("example:")}
+    if others != {"greeting": "mine"}:
+        sys.exit(f"docs: the examples left these keys: {others}")
 
 
-def check_command(page):
-    """The first example of a command runs as the page offers it."""
-    block = operation("runCommand")
-    page.run(f"{block}.querySelector('.opblock-summary-control').click()")
-    page.wait(f"{block}.querySelector('.try-out__btn')", "the button of runCommand")
-    page.run(f"{block}.querySelector('.try-out__btn').click()")
-    page.wait(f"{block}.querySelector('textarea')?.value.includes('HSET')", "the example of runCommand")
-    status, shown = answer(page, block, "runCommand")
-    if "200" not in status or '"result": 2' not in shown:
-        sys.exit(f"docs: runCommand showed {status}: {shown}")
+def sent(page):
+    """The writes that the page has sent."""
+    # All earlier events of the page arrive before this answer.
+    page.run("1")
+    requests = [event["params"]["request"] for event in page.events if event["method"] == "Network.requestWillBeSent"]
+    return [(request["method"], request["url"]) for request in requests if request["method"] not in ("GET", "HEAD")]
+
+
+def check_accidents(page, url, operations):
+    """No other write is sent unless the user types something or confirms it."""
+    before = sent(page)
+    for operation_id, (method, group) in operations.items():
+        if method == "get" or operation_id == "login" or (group == "Keys" and operation_id != "clearKeys"):
+            continue
+        block = try_out(page, operation_id)
+        page.run(f"{block}.querySelector('.execute').click()")
+        cancelled = f"{block}.querySelector('.live-responses-table')?.innerText.includes('not sent')"
+        page.wait(f"{cancelled} || {block}.querySelector('.validation-errors')", f"the rejection of {operation_id}")
+        if operation_id != "clearKeys":
+            close(page, block)
+    if sent(page) != before:
+        sys.exit(f"docs: sent by accident: {sent(page)[len(before):]}")
+
+    block = operation("clearKeys")
+    fill(page, "clearKeys", 'tr[data-param-name="confirm"] input', "all")
+    page.confirms = True
+    status, shown = answer(page, block, "clearKeys")
+    if "200" not in status or "deletes all keys" not in page.questions[-1] or get(url, "/v1/kv")["items"]:
+        sys.exit(f"docs: a confirmed clearKeys showed {status}: {shown}")
 
 
 def check_quiet(page, url):
@@ -202,10 +256,7 @@ def check_quiet(page, url):
         if event["method"] == "Runtime.consoleAPICalled" and params["type"] in ("error", "assert"):
             sys.exit(f"docs: the console says: {params['args']}")
         if event["method"] == "Log.entryAdded" and params["entry"]["level"] == "error":
-            # Chromium notes every answer of 4xx as an error: the absent key was asked for on purpose.
-            wanted = params["entry"]["source"] == "network" and "written-in-the-browser" in params["entry"].get("url", "")
-            if not wanted:
-                sys.exit(f"docs: the log says: {params['entry']}")
+            sys.exit(f"docs: the log says: {params['entry']}")
 
 
 def main():
@@ -221,17 +272,17 @@ def main():
             page.call("Emulation.setDeviceMetricsOverride", width=WIDTH, height=HEIGHT, deviceScaleFactor=1, mobile=False)
             page.call("Page.navigate", url=f"{url}/docs")
             page.wait("document.querySelector('.swagger-ui .opblock')", "the page")
-            count = check_operations(page, url)
+            operations = check_operations(page, url)
             check_first_screen(page)
-            check_trying(page)
-            check_command(page)
+            check_keys(page, url, operations)
+            check_accidents(page, url, operations)
             # All earlier events of the page arrive before this answer.
             page.run("1")
             check_quiet(page, url)
         finally:
             browser.terminate()
             browser.wait()
-    print(f"docs: {count} operations shown, four tried out, nothing asked of anybody else")
+    print(f"docs: {len(operations)} operations shown, those on keys and all writes tried out, nothing asked of anybody else")
 
 
 main()

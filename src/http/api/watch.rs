@@ -1,6 +1,7 @@
 //! Follows the changes of keys.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use poem_openapi::OpenApi;
 
@@ -8,7 +9,7 @@ use super::context::{ApiContext, Group};
 use super::operations::{Failure, WatchChanges};
 use crate::http::codec::{AcceptsEvents, Param, Refusal};
 use crate::http::documents::{After, Events, LastEventId, Prefix, WatchedKey};
-use crate::model::Database;
+use crate::model::{Database, Ttl};
 use crate::service::{Caller, Watch, WatchKeys};
 
 /// The watch operation.
@@ -25,7 +26,7 @@ impl Watches {
     /// A change is an unnamed event. A `progress` event acknowledges the watch, and advances the position after
     /// 5 seconds without a change. An `error` event carries a problem document and ends the stream.
     ///
-    /// The response does not end by itself, so "Try it out" cannot show it. Use curl:
+    /// "Try it out" shows the events only when the response ends, so it needs `duration_ms`. curl shows them at once:
     ///
     /// ```sh
     /// curl -sN 'http://127.0.0.1:8080/v1/watch?prefix=user:&values=true'
@@ -45,6 +46,8 @@ impl Watches {
         after: Param<After>,
         /// Includes the value in each `put` of a string.
         values: Param<bool>,
+        /// Ends the response after this many milliseconds. Omit it to watch until the client disconnects.
+        duration_ms: Param<Option<Ttl>>,
         /// Overrides `after`. Browsers send it when they reconnect.
         #[oai(name = "Last-Event-ID")]
         last_event_id: Param<LastEventId>,
@@ -57,6 +60,7 @@ impl Watches {
         };
         let after = last_event_id.0.0.or(after.0.0);
         let watch = Watch { database: database.0, keys, after, values: values.0 };
-        Ok(Events(self.0.gate.watch(caller.principal, watch).await?))
+        let duration = duration_ms.0.map(|duration| Duration::from_millis(duration.millis()));
+        Ok(Events { watcher: self.0.gate.watch(caller.principal, watch).await?, duration })
     }
 }

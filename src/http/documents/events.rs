@@ -9,6 +9,7 @@
 //! Each update is one frame of the body, so that the events of a transaction arrive together.
 
 use std::io;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::StreamExt;
@@ -79,11 +80,22 @@ impl From<Event> for EventBody {
 }
 
 /// A watch on its way to the client.
-pub(crate) struct Events(pub(crate) Watcher);
+pub(crate) struct Events {
+    pub(crate) watcher: Watcher,
+    /// The response ends after this time, between two updates.
+    pub(crate) duration: Option<Duration>,
+}
 
 impl IntoResponse for Events {
     fn into_response(self) -> Response {
-        let frames = self.0.into_stream().map(|update| Ok::<_, io::Error>(frame(update)));
+        let Events { watcher, duration } = self;
+        let end = async move {
+            match duration {
+                Some(duration) => tokio::time::sleep(duration).await,
+                None => std::future::pending().await,
+            }
+        };
+        let frames = watcher.into_stream().take_until(end).map(|update| Ok::<_, io::Error>(frame(update)));
         // A proxy that buffers or compresses the stream would delay the events.
         Response::builder()
             .header(header::CONTENT_TYPE, HeaderValue::from_static(EVENTS))

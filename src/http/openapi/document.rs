@@ -10,11 +10,11 @@ use poem_openapi::types::ToJSON;
 use poem_openapi::{LicenseObject, OpenApiService};
 use serde_json::{Map, Value, json};
 
-use super::examples::{commands, examples};
+use super::examples::{commands, examples, prefill};
 use super::order::{GROUPS, Ordered};
 use super::{links, schemas};
 use crate::http::api::{Api, api, operations};
-use crate::http::codec::{EVENTS, JSON, PROBLEM, problem, status};
+use crate::http::codec::{EVENTS, JSON, PROBLEM, TEXT, problem, status};
 use crate::http::documents::MAX_BATCH_BYTES;
 use crate::model::{Level, Reason, Timestamp, Version};
 use crate::service::{Code, Consistency, Error, Gone, Removal};
@@ -32,10 +32,8 @@ const STYLE: &str = "\
 /// The call that starts Swagger UI in poem-openapi's page.
 const START: &str = "    SwaggerUIBundle({";
 
-/// Makes the page send its requests below the path that it was loaded from.
-const FIND_SERVER: &str = r#"    const base = location.pathname.slice(0, -"/docs".length);
-    if (base) spec.servers = [{ url: location.origin + base }];
-"#;
+/// Runs before that call. It adapts the document to the page, and defines `confirmChange`.
+const BEFORE_START: &str = include_str!("start.js");
 
 /// The example of a watch. That of its schema is the data of one event.
 const STREAM: &str = r#"event: progress
@@ -73,7 +71,7 @@ pub(crate) fn page() -> String {
     let service = documented();
     let bare = service.spec();
     let html = service.swagger_ui_html().replace(&bare, &completed(&bare));
-    let html = html.replacen(START, &format!("{FIND_SERVER}{START}"), 1);
+    let html = html.replacen(START, &format!("{BEFORE_START}{START} requestInterceptor: confirmChange,"), 1);
     // An empty icon, so that browsers do not ask for one. Without the viewport a phone shrinks the page.
     html.replacen(
         "<title>Swagger UI</title>",
@@ -102,12 +100,14 @@ fn completed(bare: &str) -> String {
     for operation in paths.values_mut().filter_map(Value::as_object_mut).flat_map(Map::values_mut) {
         complete(operation, &schemas);
         links::complete(operation);
+        prefill(operation);
     }
     if let Some(tags) = document["tags"].as_array_mut() {
         tags.sort_by_key(|tag| GROUPS.iter().position(|group| tag["name"] == *group));
     }
     replaced_example(&mut document["paths"]["/v1/kv/{key}"]["put"]["responses"]["200"]["content"]);
     document["paths"]["/v1/watch"]["get"]["responses"]["200"]["content"][EVENTS]["example"] = STREAM.into();
+    document["paths"]["/v1/kv/{key}"]["put"]["requestBody"]["content"][TEXT]["example"] = "hello".into();
     document["paths"]["/v1/command"]["post"]["requestBody"]["content"][JSON]["examples"] = commands();
     let mut text = serde_json::to_string_pretty(&Ordered(&document)).expect("a JSON value can be written");
     text.push('\n');

@@ -1,6 +1,28 @@
 //! Examples of requests and answers, for the document.
+//!
+//! The requests on keys succeed in the order of the page, any number of times and on any number of shards. They touch only
+//! keys that start with `example:`.
 
 use serde_json::{Value, json};
+
+/// Operations, one of their parameters, and the value that the page fills in.
+const PARAMETERS: [(&[&str], &str, &str); 3] = [
+    (&["putKey", "getKey", "headKey", "deleteKey"], "key", "example:greeting"),
+    (&["incrKey", "putKeyTtl", "getKeyTtl", "deleteKeyTtl"], "key", "example:visits"),
+    (&["watch"], "duration_ms", "3000"),
+];
+
+/// Sets the examples of the parameters of `operation`.
+pub(super) fn prefill(operation: &mut Value) {
+    for (ids, name, example) in PARAMETERS {
+        if !ids.iter().any(|id| operation["operationId"] == *id) {
+            continue;
+        }
+        let mut parameters = operation["parameters"].as_array_mut().into_iter().flatten();
+        let parameter = parameters.find(|parameter| parameter["name"] == name).expect("the operation has it");
+        parameter["example"] = example.parse::<u64>().map_or_else(|_| example.into(), Value::from);
+    }
+}
 
 /// An example of each schema that is sent as a whole.
 pub(super) fn examples() -> [(&'static str, Value); 33] {
@@ -54,10 +76,10 @@ pub(super) fn examples() -> [(&'static str, Value); 33] {
             "Batch",
             json!({
                 "steps": [
-                    { "op": "check", "key": "stock", "present": true },
-                    { "op": "incr", "key": "stock", "by": -1 },
-                    { "op": "set", "key": "order:7", "value": "1 poem", "ttl_ms": 86_400_000 },
-                    { "op": "get", "key": "stock" },
+                    { "op": "set", "key": "example:{shop}:stock", "value": "10" },
+                    { "op": "incr", "key": "example:{shop}:stock", "by": -1 },
+                    { "op": "set", "key": "example:{shop}:order", "value": "1 poem", "ttl_ms": 86_400_000 },
+                    { "op": "get", "key": "example:{shop}:stock" },
                 ],
             }),
         ),
@@ -70,29 +92,33 @@ pub(super) fn commands() -> Value {
         (
             "1-hset",
             "Set fields of a hash",
-            json!({ "command": ["HSET", "user:1", "name", "Ada", "born", 1815] }),
+            json!({ "command": ["HSET", "example:user:1", "name", "Ada", "born", 1815] }),
         ),
-        ("2-hgetall", "Read a hash", json!({ "command": ["HGETALL", "user:1"] })),
+        ("2-hgetall", "Read a hash", json!({ "command": ["HGETALL", "example:user:1"] })),
         (
             "3-rpush",
             "Append to a list in database 1",
-            json!({ "command": ["RPUSH", "jobs", "a", "b"], "database": 1 }),
+            json!({ "command": ["RPUSH", "example:jobs", "a", "b"], "database": 1 }),
         ),
         (
             "4-lrange",
             "Read a list in database 1",
-            json!({ "command": ["LRANGE", "jobs", 0, -1], "database": 1 }),
+            json!({ "command": ["LRANGE", "example:jobs", 0, -1], "database": 1 }),
         ),
         (
             "5-zadd",
             "Add to a sorted set",
-            json!({ "command": ["ZADD", "scores", 9.5, "ada", "inf", "grace"] }),
+            json!({ "command": ["ZADD", "example:scores", 9.5, "ada", "inf", "grace"] }),
         ),
-        ("6-zrange", "Read a sorted set", json!({ "command": ["ZRANGE", "scores", 0, -1, "WITHSCORES"] })),
+        (
+            "6-zrange",
+            "Read a sorted set",
+            json!({ "command": ["ZRANGE", "example:scores", 0, -1, "WITHSCORES"] }),
+        ),
         (
             "7-sadd",
             "Add binary data to a set",
-            json!({ "command": ["SADD", "ids", { "value_base64": "/wA=" }] }),
+            json!({ "command": ["SADD", "example:ids", { "value_base64": "/wA=" }] }),
         ),
     ];
     let example = |(name, summary, value)| (name, json!({ "summary": summary, "value": value }));

@@ -56,3 +56,15 @@ fn the_number_of_watchers_is_limited() {
     drop(first);
     eventually("the slot is free", || open().ok());
 }
+
+/// Goal: a watch with a duration delivers its events and then ends without an error.
+#[test]
+fn a_watch_ends_after_its_duration() {
+    let (_directory, node) = start(&[]);
+    let position = node.get("/v1/kv").json()["position"].as_str().expect("a position").to_owned();
+    put(&node, "k", b"v");
+    let mut events = watch(&node, &format!("after={position}&duration_ms=3000"), &[]);
+    assert_eq!(change(&mut events).data["key"], "k");
+    assert!(events.next().is_none());
+    node.get("/v1/watch?duration_ms=0").problem(400, "invalid-argument");
+}

@@ -1,0 +1,25 @@
+    // Send requests below the path that the page was loaded from.
+    const base = location.pathname.slice(0, -"/docs".length);
+    if (base) spec.servers = [{ url: location.origin + base }];
+
+    // The page offers the first media type, and shows bytes only as a file. The document itself keeps bytes first,
+    // because generated clients take the first type.
+    const prefer = (holder, start) => {
+        const type = Object.keys(holder.content).find((type) => type.startsWith(start));
+        holder.content = { [type]: holder.content[type], ...holder.content };
+    };
+    const key = spec.paths["/v1/kv/{key}"];
+    prefer(key.put.requestBody, "text/plain");
+    prefer(key.get.responses["200"], "application/json");
+    prefer(key.head.responses["200"], "application/json");
+
+    // The examples of these writes touch only example keys. Every other write asks first.
+    const harmless = /^\/v1\/(kv\/.+|batch|command|auth\/login)$/;
+    const confirmChange = (request) => {
+        const path = new URL(request.url, location.href).pathname.slice(base.length);
+        if (["GET", "HEAD"].includes(request.method) || harmless.test(path)) return request;
+        const effect = path === "/v1/kv" ? "deletes all keys of the database" : "changes the running cluster or its accounts";
+        if (confirm(`${request.method} ${path} ${effect}. Send it?`)) return request;
+        throw Object.assign(new Error("The request was not sent."), { name: "Cancelled" });
+    };
+
