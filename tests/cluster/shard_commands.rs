@@ -156,6 +156,20 @@ fn the_second_shard_needs_a_confirmation() {
     assert_eq!(node.get("/v1/kv/a").status, 404);
 }
 
+/// Goal: with `--wait`, `add` outlasts the start of the new shard, but not a rejection that cannot end.
+#[test]
+fn an_addition_waits_only_for_transient_failures() {
+    let Pair { first, second, places } = Pair::start(1);
+    let [own, new] = places.each_ref().map(|places| places.peers[0].to_string());
+    assert_has(&run(&second, &["shard", "add", &own, "--yes", "--wait", "1h"], 5).1, &["has 200 keys"]);
+    second.kill();
+    let mut adding = Follower::start(&first, &["shard", "add", &new, "--yes", "--wait", "1h"]);
+    adding.wait_for("retrying");
+    let _second = places[1].start(0);
+    assert!(wait(&mut adding.child).success());
+    assert_eq!(column(&first, "id"), [0, 1]);
+}
+
 /// Goal: `rebalance` and `remove` return only when the keys are where they belong, and dry runs move nothing.
 #[test]
 fn keys_move_to_a_shard_and_back() {

@@ -3,6 +3,7 @@
 use clap::{Args, Subcommand};
 
 use super::server::Server;
+use crate::cli::load::Time;
 use crate::config::Size;
 
 #[derive(Debug, Subcommand)]
@@ -43,6 +44,9 @@ pub(crate) struct Addition {
     /// Readmit shard 0 although other shards do not respond; they must be lost for good
     #[arg(long)]
     pub(crate) force: bool,
+    /// Retry for this long while a node is unreachable or has no leader, as in 30s or 10m
+    #[arg(long, env = "KVORUM_WAIT", value_name = "TIME")]
+    pub(crate) wait: Option<Time>,
     /// Only check that the cluster can be added
     #[arg(long)]
     pub(crate) dry_run: bool,

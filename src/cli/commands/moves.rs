@@ -143,18 +143,36 @@ async fn follow(server: &Server, moves: &[Value]) -> Result<Value, Failure> {
 
 /// Reads the shards, and outlasts a restart or an election.
 async fn poll(server: &Server) -> Result<Value, Failure> {
-    let (deadline, mut is_reported) = (Instant::now() + MAX_OUTAGE, false);
+    let view = retry(server, MAX_OUTAGE, async || request(server, "GET", "/v1/shards", None).await).await;
+    view.map_err(|failure| Failure { message: format!("{}; {MOVES_GO_ON}", failure.message), ..failure })
+}
+
+/// Sends a POST that may be repeated, and retries transient failures for `timeout`.
+pub(super) fn post(
+    server: &Server,
+    path: &'static str,
+    body: &Value,
+    timeout: Duration,
+) -> Result<Value, Failure> {
+    let runtime =
+        Builder::new_current_thread().enable_time().build().map_err(|error| Failure::of(Exit::Io, &error))?;
+    runtime.block_on(retry(server, timeout, async || request(server, "POST", path, Some(body.clone())).await))
+}
+
+async fn retry(
+    server: &Server,
+    timeout: Duration,
+    attempt: impl AsyncFn() -> Result<Value, Failure>,
+) -> Result<Value, Failure> {
+    let (deadline, mut is_reported) = (Instant::now() + timeout, false);
     loop {
-        match request(server, "GET", "/v1/shards", None).await {
-            Ok(view) => return Ok(view),
+        match attempt().await {
             Err(failure) if is_transient(&failure) && Instant::now() < deadline => {
                 if !std::mem::replace(&mut is_reported, true) {
                     notice(server, &format!("{}; retrying", failure.message));
                 }
             }
-            Err(failure) => {
-                return Err(Failure { message: format!("{}; {MOVES_GO_ON}", failure.message), ..failure });
-            }
+            result => return result,
         }
         sleep(POLL_INTERVAL).await;
     }

@@ -42,10 +42,10 @@ fn report(server: &Server, result: &Value, text: &str) -> Result<Exit, Failure> 
     output::line(&if server.json { result.to_string() } else { text.to_owned() })
 }
 
-fn add(Addition { address, yes, force, dry_run, server }: &Addition) -> Result<Exit, Failure> {
+fn add(Addition { address, yes, force, wait, dry_run, server }: &Addition) -> Result<Exit, Failure> {
     let request = |dry_run: bool| {
         let body = json!({ "address": address, "dry_run": dry_run, "force": force });
-        document(server, "POST", "/v1/shards", Some(&body))
+        moves::post(server, "/v1/shards", &body, wait.map(|wait| wait.0).unwrap_or_default())
     };
     let checked = request(true)?;
     let warning = checked["cross_slot_requests"].as_u64().map(|count| {
