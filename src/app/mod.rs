@@ -15,6 +15,7 @@
 //! if the deadline passes.
 
 mod check;
+mod first_admin;
 mod memory;
 mod reload;
 mod serve;

@@ -11,18 +11,16 @@ use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-use super::check::admin_password;
+use super::first_admin;
 use super::reload::{Reread, end_of_maintenance, follow_hang_ups};
 use crate::clock::SystemClock;
-use crate::config::{
-    Config, Extras, FirstAdmin, Loaded, fit_open_files, memory_limit_bytes, raise_open_files, usage,
-};
+use crate::config::{Config, Extras, Loaded, fit_open_files, memory_limit_bytes, raise_open_files, usage};
 use crate::disk::{Disk, Real, SocketName, listen_at};
 use crate::grpc::{self, Grpc};
 use crate::history::History;
 use crate::http::{self, AdminSocket, Server};
 use crate::kubernetes::{ApiServer, Duties, Pod};
-use crate::net::{Neighbours, ServerTls, TlsFiles};
+use crate::net::{Neighbours, ProxyProtocol, ServerTls, TlsFiles};
 use crate::raft::{ADMIN_SOCKET, Failure, Node, OpenError, Options};
 use crate::resp;
 use crate::service::{Gate, Kv, StatsHistory};
@@ -38,6 +36,10 @@ const LAST_TELEMETRY: Duration = Duration::from_millis(500);
 
 /// How long requests may still take after the node failed.
 const AFTER_FAILURE: Duration = Duration::from_secs(1);
+
+/// How long a node of a removed shard stays a member after its clients have left. Such nodes stop together, and the last
+/// one needs a quorum until its own clients have left.
+const REMOVED_SHARD_DELAY: Duration = Duration::from_secs(3);
 
 /// Share of the memory limit that values may take; the rest is for keys' overhead, the log and requests.
 const MEMORY_SHARE_PERCENT: u64 = 75;
@@ -121,7 +123,7 @@ fn stand_in<T>(config: &Config, end: impl Future<Output = T>) -> Result<Option<T
         let mut signals = Signals::listen()?;
         let tasks = Tasks::new();
         let gate = Arc::new(Gate::closed("the node is under maintenance: its data directory is not in use"));
-        listen_to_probes(config, &gate, &tasks).await?;
+        listen_to_probes(config, ProxyProtocol::default(), &gate, &tasks).await?;
         tracing::info!(data_dir = %config.data_dir.display(), "under maintenance; the node is not running");
         let ended = tokio::select! {
             signal = signals.next() => {
@@ -180,7 +182,7 @@ async fn run((loaded, reread): (Loaded, Reread), config: Config, raft: Handle) -
     }
     start_background_work(&gate, &tasks);
     if let Some(admin) = admin {
-        tasks.spawn("first-admin", make_admin(Arc::clone(&gate), admin, tasks.stopped()));
+        tasks.spawn("first-admin", first_admin::create(Arc::clone(&gate), admin, tasks.stopped()));
     }
     tasks.spawn("sampler", sample(Arc::clone(&gate), config.history.sample, tasks.stopped()));
     if let Some(duties) = duties(&config, &gate, &disk) {
@@ -247,26 +249,6 @@ fn duties(config: &Config, gate: &Arc<Gate>, disk: &Arc<dyn Disk>) -> Option<Dut
     }
 }
 
-/// Makes the admin that a cluster without users begins with.
-async fn make_admin(gate: Arc<Gate>, admin: FirstAdmin, stopped: impl Future<Output = ()>) {
-    let make = async {
-        let FirstAdmin { name, password_file } = admin;
-        let shown = password_file.display().to_string();
-        let read = tokio::task::spawn_blocking(move || admin_password(&password_file));
-        let password = read.await.map_err(|panic| panic.to_string())??;
-        let kv = gate.kv().map_err(|error| error.to_string())?;
-        kv.begin_with_admin(&name, password).await.map_err(|error| format!("{shown}: {error}"))
-    };
-    let mut stopped = std::pin::pin!(stopped);
-    tokio::select! {
-        made = make => if let Err::<(), String>(error) = made {
-            tracing::error!(error, "cannot create the first admin from auth.admin_password_file");
-        },
-        () = &mut stopped => return,
-    }
-    stopped.await;
-}
-
 /// Samples the node's figures at regular intervals.
 async fn sample(gate: Arc<Gate>, every: Duration, stopped: impl Future<Output = ()>) {
     let mut ticks = tokio::time::interval(every);
@@ -289,6 +271,7 @@ async fn listen(
     gate: &Arc<Gate>,
     tasks: &Tasks,
 ) -> Result<(Option<String>, Option<resp::ClusterPort>), Error> {
+    tasks.spawn("proxies", extras.proxies.clone().resolve(tasks.stopped()));
     let address = config.http.listen;
     let mut http = config.http.clone();
     // The machine's own name is safe to allow: no page of another site can have it.
@@ -300,14 +283,14 @@ async fn listen(
         source,
     })?;
     tracing::info!(address = %server.address(), version = env!("CARGO_PKG_VERSION"), "http listens");
-    listen_to_probes(config, gate, tasks).await?;
+    listen_to_probes(config, extras.proxies.clone(), gate, tasks).await?;
     // The pages offer commands for Redis clients only if this node has the port.
     let (redis, cluster_port) = listen_to_redis_clients(config, extras, gate, tasks).await?.unzip();
     let bound = redis.as_ref().map(|redis| redis.address.to_string());
     let server = server.with_pages(ui::Pages::endpoint(Arc::clone(gate), redis));
     let http::Config { default_consistency, body_timeout, max_connections, .. } = config.http;
     let grpc = grpc::Config { default_consistency, body_timeout, max_connections };
-    let server = server.with_grpc(Grpc::endpoint(gate, &grpc));
+    let server = server.with_grpc(Grpc::endpoint(gate, &grpc)).behind(extras.proxies.clone());
     let (gate, stopped, patience) = (Arc::clone(gate), tasks.stopped(), config.shutdown.deadline);
     tasks.spawn("http", server.serve(gate, stopped, patience));
     Ok((bound.map(|bound| config.resp.advertise.clone().unwrap_or(bound)), cluster_port))
@@ -349,19 +332,25 @@ async fn listen_to_redis_clients(
     tracing::info!(address = %resp.address(), "resp listens");
     let redis = ui::Redis { address: resp.address(), is_encrypted: config.resp.tls.is_some() };
     let (gate, stopped, patience) = (Arc::clone(gate), tasks.stopped(), config.shutdown.deadline);
-    let resp = resp.with_neighbours(Neighbours::read(&Real)).with_extras(extras.resp);
+    let resp =
+        resp.with_neighbours(Neighbours::read(&Real)).with_extras(extras.resp).behind(extras.proxies.clone());
     let (plain, cluster_port) = resp.split(gate, stopped, patience);
     tasks.spawn("resp", plain);
     Ok(Some((redis, cluster_port)))
 }
 
-async fn listen_to_probes(config: &Config, gate: &Arc<Gate>, tasks: &Tasks) -> Result<(), Error> {
+async fn listen_to_probes(
+    config: &Config,
+    proxies: ProxyProtocol,
+    gate: &Arc<Gate>,
+    tasks: &Tasks,
+) -> Result<(), Error> {
     let Some(address) = config.http.ops_listen else { return Ok(()) };
     let probes = Server::bind_probes(address, config.http.clone()).await;
     let probes = probes.map_err(|source| Error::Listen { setting: "ops.listen", address, source })?;
     tracing::info!(address = %probes.address(), "ops listens");
     let (gate, stopped) = (Arc::clone(gate), tasks.stopped());
-    tasks.spawn("ops", probes.serve_probes(gate, stopped, Duration::ZERO));
+    tasks.spawn("ops", probes.behind(proxies).serve_probes(gate, stopped, Duration::ZERO));
     Ok(())
 }
 
@@ -414,6 +403,9 @@ async fn stop(
     }
     if let Ok(kv) = gate.kv() {
         kv.report_pops().await;
+        if kv.is_removed_shard() {
+            tokio::time::sleep_until(requests.min(Instant::now() + REMOVED_SHARD_DELAY)).await;
+        }
     }
     if let Some(exporter) = exporter {
         // The exporter's last report needs the node.

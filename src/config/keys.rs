@@ -171,6 +171,11 @@ pub const KEYS: &[Key] = &[
         "Listen address for `/healthz`, `/readyz` and `/metrics` only; empty disables the listener",
     ),
     key(
+        "proxy_protocol.from",
+        "",
+        "Comma-separated addresses, networks and DNS names of TCP proxies that may name their clients with a PROXY protocol header",
+    ),
+    key(
         "peer.listen",
         "",
         "Listen address for peer traffic; port 0 picks a free port; empty runs a standalone node",

@@ -59,7 +59,8 @@ impl Loaded {
         for Setting { key, value, origin } in self.settings.iter().filter(|setting| !setting.key.secret) {
             in_force.insert(key.name, (Value::from(value.as_str()), origin.clone()));
         }
-        Extras::from_raw(&raw(&in_force).expect("`load` has read the same values"))
+        let raw = raw(&in_force).expect("`load` has read the same values");
+        Extras::from_raw(&raw).expect("`load` has checked the same values")
     }
 }
 
@@ -137,7 +138,9 @@ fn parse(
     in_force: &BTreeMap<&'static str, (Value, Origin)>,
     variables: &[(OsString, OsString)],
 ) -> Result<Config, Error> {
-    Config::from_raw(raw(in_force)?, variables).map_err(|invalid| match invalid.key {
+    let raw = raw(in_force)?;
+    let config = Extras::from_raw(&raw).and_then(|_| Config::from_raw(raw, variables));
+    config.map_err(|invalid| match invalid.key {
         Some(key) => {
             let origin = in_force.get(key).map_or(Origin::Default, |(_, origin)| origin.clone());
             Error::BadValue { key: key.to_owned(), origin, reason: redact(&invalid.reason) }
@@ -209,9 +212,11 @@ fn from_environment(variables: &[(OsString, OsString)]) -> Result<Vec<Found>, Er
 }
 
 fn setting_of(variable: &str) -> Option<(&str, &str)> {
-    // Versions without this setting reject its regular name and ignore this one, so it survives a rollback.
-    if variable == "KVORUM_RESP_ADVERTISE" {
-        return Some(("resp", "advertise"));
+    // Versions without these settings reject their regular names and ignore these, so they survive a rollback.
+    match variable {
+        "KVORUM_RESP_ADVERTISE" => return Some(("resp", "advertise")),
+        "KVORUM_PROXY_PROTOCOL_FROM" => return Some(("proxy_protocol", "from")),
+        _ => {}
     }
     let (section, key) = variable.strip_prefix("KVORUM_")?.split_once("__")?;
     if section.is_empty() || key.is_empty() { None } else { Some((section, key)) }

@@ -12,6 +12,7 @@ pub(super) struct Raw {
     pub(super) http: Http,
     pub(super) resp: Resp,
     pub(super) ops: Ops,
+    pub(super) proxy_protocol: ProxyProtocol,
     pub(super) peer: Peer,
     pub(super) data: Data,
     pub(super) store: Store,
@@ -89,6 +90,13 @@ pub(super) struct Resp {
 #[serde(deny_unknown_fields)]
 pub(super) struct Ops {
     pub(super) listen: String,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ProxyProtocol {
+    #[serde(deserialize_with = "list")]
+    pub(super) from: String,
 }
 
 #[derive(Debug, Deserialize)]

@@ -102,7 +102,7 @@ impl From<String> for Invalid {
     }
 }
 
-fn invalid(key: &'static str, reason: impl Into<String>) -> Invalid {
+pub(super) fn invalid(key: &'static str, reason: impl Into<String>) -> Invalid {
     Invalid { key: Some(key), reason: reason.into() }
 }
 

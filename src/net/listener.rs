@@ -5,6 +5,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::task::{Context, Poll};
 
+use futures_util::future::{BoxFuture, FutureExt, TryFutureExt};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{UnixListener, UnixStream};
 
@@ -19,7 +20,18 @@ pub trait Listener: Send + Sync + 'static {
     /// Waits for the next connection. Returns the address of the client too, if it has one. A client that is
     /// slow to open its connection delays no other.
     fn accept(&self) -> impl Future<Output = io::Result<(Self::Opening, Option<SocketAddr>)>> + Send;
+
+    /// Like [`Listener::accept`], but the opening returns the address. A proxy sends it only after the accept.
+    fn accept_client(&self) -> impl Future<Output = io::Result<Arrival<Self::Stream>>> + Send {
+        async {
+            let (opening, remote) = self.accept().await?;
+            Ok(opening.map_ok(move |stream| (stream, remote)).boxed())
+        }
+    }
 }
+
+/// Prepares a connection, and returns it with the address of its client.
+pub type Arrival<S> = BoxFuture<'static, io::Result<(S, Option<SocketAddr>)>>;
 
 /// A connection that carries bytes both ways.
 pub trait Stream: AsyncRead + AsyncWrite + Unpin + Send + Sync + 'static {

@@ -1,7 +1,7 @@
 //! Connections of clients, for all protocols: accepting, limits, time limits, draining.
 //!
 //! ```text
-//! Listener -> serve: accept (with back-off), one place for each connection -> TLS, if any -> Protocol::converse
+//! Listener -> serve: accept (with back-off), one place for each connection -> PROXY header and TLS, if any -> Protocol::converse
 //!                    connection_watch: ends idle and slow connections, and makes room for new ones
 //!             stop:  idle connections end, busy ones after their request, the rest after `patience`
 //! ```
@@ -12,12 +12,14 @@ mod connection_watch;
 mod listener;
 mod neighbours;
 mod port;
+mod proxy_protocol;
 mod serve;
 mod tls;
 
 pub use connection_watch::{Busy, Timeouts, Watch};
-pub use listener::{Listener, Stream};
+pub use listener::{Arrival, Listener, Stream};
 pub(crate) use neighbours::Neighbours;
 pub use port::{KEEP_ALIVE, Port, Socket};
+pub(crate) use proxy_protocol::{ProxyProtocol, parse_network};
 pub use serve::{Limits, Protocol, Stopping, serve};
 pub use tls::{ServerTls, TlsFiles};

@@ -16,7 +16,8 @@ use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
-use super::listener::{Listener, Stream};
+use super::listener::{Arrival, Listener, Stream};
+use super::proxy_protocol::{ProxyProtocol, read_header};
 use super::tls::ServerTls;
 
 /// Most connections that wait to be accepted. The system may allow fewer (`net.core.somaxconn`).
@@ -34,6 +35,7 @@ pub struct Port {
     listener: TcpListener,
     address: SocketAddr,
     tls: Option<Arc<ServerTls>>,
+    proxies: ProxyProtocol,
 }
 
 impl Port {
@@ -47,7 +49,12 @@ impl Port {
         set_tcp_keepidle(&socket, KEEP_ALIVE)?;
         socket.bind(address)?;
         let listener = socket.listen(BACKLOG)?;
-        Ok(Port { address: listener.local_addr()?, listener, tls })
+        Ok(Port { address: listener.local_addr()?, listener, tls, proxies: ProxyProtocol::default() })
+    }
+
+    /// Lets `proxies` name the clients of their connections.
+    pub(crate) fn behind(self, proxies: ProxyProtocol) -> Port {
+        Port { proxies, ..self }
     }
 
     /// The address with the real port, also if port 0 was asked for.
@@ -62,16 +69,29 @@ impl Listener for Port {
 
     async fn accept(&self) -> io::Result<(Self::Opening, Option<SocketAddr>)> {
         let (stream, remote) = self.listener.accept().await?;
-        // If the client is gone already, the first read reports it.
-        let _ = stream.set_nodelay(true);
-        let opening = match &self.tls {
-            None => Either::Left(ready(Ok(Socket::Tcp(stream)))),
-            Some(tls) => {
-                let handshake = timeout(HANDSHAKE_TIMEOUT, TlsAcceptor::from(tls.config()).accept(stream));
-                Either::Right(Box::pin(async { Ok(Socket::Tls(Box::new(handshake.await??))) }) as BoxFuture<_>)
-            }
-        };
-        Ok((opening, Some(remote)))
+        Ok((open(stream, self.tls.as_deref()), Some(remote)))
+    }
+
+    async fn accept_client(&self) -> io::Result<Arrival<Socket>> {
+        let (mut stream, remote) = self.listener.accept().await?;
+        let is_proxy = self.proxies.trusts(remote.ip());
+        let tls = self.tls.clone();
+        Ok(Box::pin(async move {
+            let client = if is_proxy { read_header(&mut stream).await? } else { None };
+            Ok((open(stream, tls.as_deref()).await?, client.or(Some(remote))))
+        }))
+    }
+}
+
+fn open(stream: TcpStream, tls: Option<&ServerTls>) -> <Port as Listener>::Opening {
+    // If the client is gone already, the first read reports it.
+    let _ = stream.set_nodelay(true);
+    match tls {
+        None => Either::Left(ready(Ok(Socket::Tcp(stream)))),
+        Some(tls) => {
+            let handshake = timeout(HANDSHAKE_TIMEOUT, TlsAcceptor::from(tls.config()).accept(stream));
+            Either::Right(Box::pin(async { Ok(Socket::Tls(Box::new(handshake.await??))) }))
+        }
     }
 }
 

@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::connection_watch::{Timeouts, Watch, Watches};
-use super::listener::{Listener, Stream};
+use super::listener::{Arrival, Listener, Stream};
 
 /// First and longest delay after a failed accept.
 const BACK_OFF: (Duration, Duration) = (Duration::from_millis(5), Duration::from_secs(1));
@@ -124,7 +124,7 @@ async fn accept_all<L: Listener, P: Protocol>(
 ) {
     let places = Arc::new(Semaphore::new(limits.connections));
     'accept: loop {
-        let (opening, remote) = accept(&listener).await;
+        let opening = accept(&listener).await;
         let place = loop {
             if let Ok(place) = Arc::clone(&places).try_acquire_owned() {
                 break place;
@@ -145,14 +145,14 @@ async fn accept_all<L: Listener, P: Protocol>(
         let protocol = Arc::clone(protocol);
         let stopping = stopping.clone();
         tracker.spawn(async move {
-            let stream = tokio::select! {
+            let opened = tokio::select! {
                 biased;
                 // An error in a handshake concerns only the client, who sees it.
                 opened = opening => opened.ok(),
                 () = watched.watch.ended() => None,
                 () = stopping.begun() => None,
             };
-            if let Some(stream) = stream {
+            if let Some((stream, remote)) = opened {
                 protocol.converse(stream, remote, Arc::clone(&watched.watch), stopping).await;
             }
             drop((watched, place));
@@ -161,20 +161,17 @@ async fn accept_all<L: Listener, P: Protocol>(
 }
 
 /// Answers a client that finds no place.
-async fn turn_away<S: Stream>(
-    opening: impl Future<Output = io::Result<S>>,
-    farewell: &'static [u8],
-) -> io::Result<()> {
-    let mut stream = opening.await?;
+async fn turn_away<S: Stream>(opening: Arrival<S>, farewell: &'static [u8]) -> io::Result<()> {
+    let (mut stream, _) = opening.await?;
     stream.write_all(farewell).await?;
     stream.shutdown().await
 }
 
 /// Accepts the next connection. Waits if the system lacks resources for one.
-async fn accept<L: Listener>(listener: &L) -> (L::Opening, Option<SocketAddr>) {
+async fn accept<L: Listener>(listener: &L) -> Arrival<L::Stream> {
     let mut wait = BACK_OFF.0;
     loop {
-        match listener.accept().await {
+        match listener.accept_client().await {
             Ok(accepted) => return accepted,
             Err(error) if is_of_one_connection(&error) => {}
             Err(error) => {

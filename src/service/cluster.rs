@@ -81,9 +81,11 @@ impl Kv {
         Ok(self.node.status().node)
     }
 
-    /// Asks whether this node may stop without the others losing their quorum.
+    /// Asks whether this node may stop without the others losing their quorum. A removed shard needs none.
     pub async fn ask_to_stop(&self, caller: &Caller) -> Result<NodeId, Error> {
-        let stop = async { self.node.ask_to_stop(self.patience()).await };
+        let stop = async {
+            if self.is_removed_shard() { Ok(()) } else { self.node.ask_to_stop(self.patience()).await }
+        };
         self.as_admin(caller, "stop", "", stop).await?;
         Ok(self.node.status().node)
     }

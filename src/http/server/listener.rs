@@ -148,6 +148,11 @@ impl Server {
         Ok(Server { port: Port::bind(address, None)?, config, pages: None, grpc: None })
     }
 
+    /// Lets `proxies` name their clients with the PROXY protocol.
+    pub(crate) fn behind(self, proxies: net::ProxyProtocol) -> Server {
+        Server { port: self.port.behind(proxies), ..self }
+    }
+
     /// Lets `pages` answer the paths that the API does not have.
     pub fn with_pages(self, pages: BoxEndpoint<'static>) -> Server {
         Server { pages: Some(pages), ..self }

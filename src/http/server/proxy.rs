@@ -12,6 +12,7 @@ use poem::http::{HeaderMap, HeaderValue, Uri, header};
 
 use super::hosts::Authority;
 use crate::http::codec::Refusal;
+use crate::net::parse_network;
 use crate::service::Forwarded;
 
 /// Maximum length of a base path.
@@ -34,8 +35,7 @@ impl Proxies {
     /// Trusts a comma-separated list of addresses and networks.
     pub(crate) fn trusting(list: &str) -> Result<Proxies, String> {
         let network = |entry: &str| {
-            let address = entry.parse().map(|address: IpAddr| IpNet::from(address.to_canonical()));
-            address.or_else(|_| entry.parse()).map_err(|_| {
+            parse_network(entry).ok_or_else(|| {
                 format!("{entry:?} is not an IP address or network, such as 10.0.0.7 or 10.0.0.0/8")
             })
         };

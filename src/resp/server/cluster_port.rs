@@ -9,13 +9,14 @@ use std::time::Duration;
 
 use super::config::Config;
 use super::protocol::Resp;
-use crate::net::{self, Port, ServerTls};
+use crate::net::{self, Port, ProxyProtocol, ServerTls};
 use crate::resp::session::Shared;
 
 /// A listener that is not bound yet. It shares clients, counters and certificate with the plain port.
 pub(crate) struct ClusterPort {
     pub(super) shared: Arc<Shared>,
     pub(super) tls: Option<Arc<ServerTls>>,
+    pub(super) proxies: ProxyProtocol,
     pub(super) config: Config,
 }
 
@@ -56,6 +57,6 @@ impl ClusterPort {
             }
         }
         tracing::info!(%address, "resp cluster listens");
-        Some(port)
+        Some(port.behind(self.proxies.clone()))
     }
 }

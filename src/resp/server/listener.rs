@@ -10,7 +10,7 @@ use super::cluster_port::ClusterPort;
 use super::config::{Config, Extras};
 use super::failover;
 use super::protocol::Resp;
-use crate::net::{self, Neighbours, Port, Protocol, ServerTls, Stopping, Stream, Watch};
+use crate::net::{self, Neighbours, Port, Protocol, ProxyProtocol, ServerTls, Stopping, Stream, Watch};
 use crate::resp::session::{ReadUsage, Usage};
 use crate::service::Gate;
 
@@ -22,6 +22,7 @@ pub struct Server {
     extras: Extras,
     usage: ReadUsage,
     neighbours: Neighbours,
+    proxies: ProxyProtocol,
 }
 
 impl Server {
@@ -39,12 +40,18 @@ impl Server {
             extras: Extras::default(),
             usage,
             neighbours: Neighbours::default(),
+            proxies: ProxyProtocol::default(),
         })
     }
 
     /// Sets the clients that are never sent to an advertised loopback address.
     pub(crate) fn with_neighbours(self, neighbours: Neighbours) -> Server {
         Server { neighbours, ..self }
+    }
+
+    /// Lets `proxies` name their clients with the PROXY protocol.
+    pub(crate) fn behind(self, proxies: ProxyProtocol) -> Server {
+        Server { proxies, ..self }
     }
 
     pub(crate) fn with_extras(self, extras: Extras) -> Server {
@@ -68,7 +75,8 @@ impl Server {
         stop: impl Future<Output = ()>,
         patience: Duration,
     ) -> (impl Future<Output = ()>, ClusterPort) {
-        let Server { port, tls, config, extras, usage, neighbours } = self;
+        let Server { port, tls, config, extras, usage, neighbours, proxies } = self;
+        let port = port.behind(proxies.clone());
         let dismissal = gate.dismissal();
         let resp = Resp::new(gate, port.address(), &config, extras, neighbours, usage);
         let (limits, shared) = (config.limits(), Arc::clone(&resp.shared));
@@ -79,7 +87,7 @@ impl Server {
                 () = failover::watch(&watched) => {}
             }
         };
-        (serve, ClusterPort { shared, tls, config })
+        (serve, ClusterPort { shared, tls, proxies, config })
     }
 }
 

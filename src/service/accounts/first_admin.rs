@@ -18,6 +18,15 @@ impl Kv {
         self.logins.awaits_admin.store(true, Ordering::Relaxed);
     }
 
+    /// Ends that wait if the cluster has got a user in another way. Returns whether it has one.
+    pub(crate) fn end_admin_wait(&self) -> bool {
+        let has_users = self.node.has_users();
+        if has_users {
+            self.logins.awaits_admin.store(false, Ordering::Relaxed);
+        }
+        has_users
+    }
+
     /// Makes an admin called `name` if there is no user. Returns once there is one. All nodes try, and one succeeds.
     /// Below feature level 3 it waits until the level is raised.
     ///

@@ -56,6 +56,11 @@ impl Kv {
         self.node.is_sharded() && self.shards.known().is_some_and(|map| map.is_split())
     }
 
+    /// Whether this node belongs to a shard that was removed. It only forwards requests.
+    pub(crate) fn is_removed_shard(&self) -> bool {
+        self.shards.map().is_ok_and(|map| !map.catalog.shards.iter().any(|shard| self.shards.is_own(shard)))
+    }
+
     /// Whether there has ever been a second shard.
     pub(crate) fn is_sharded(&self) -> bool {
         self.node.is_sharded()

@@ -1,8 +1,12 @@
 //! Shards that are down, and moves that are interrupted.
 
+use rustix::process::Signal;
 use serde_json::json;
 
-use super::rig::{accepted, add, at_rest, column, fill, pair, places, post, rebalance_slowly, shards};
+use super::rig::{
+    accepted, add, at_rest, column, fill, pair, places, post, rebalance, rebalance_slowly, remove, shards,
+};
+use crate::harness::cluster::settled;
 use crate::harness::eventually;
 use crate::harness::link::Link;
 use crate::harness::tmpfs::Tmpfs;
@@ -77,4 +81,29 @@ fn a_move_waits_for_a_full_disk() {
     let all = at_rest(&nodes[0]);
     assert!(column(&all, "keys").iter().all(|keys| *keys > 400), "{all}");
     link.check(&[("GET {a}k", "during"), ("DBSIZE", "1001")]);
+}
+
+/// Goal: all nodes of a removed shard may stop at once, and the last one still forwards after the others have closed
+/// their listeners.
+#[test]
+fn a_removed_shard_stops_as_a_whole() {
+    let all = [places(1), places(3)];
+    let (first, mut nodes) = (all[0].start(0), all[1].start_all());
+    settled(&nodes[0], 3, 3);
+    add(&first, &all[1]);
+    rebalance(&first);
+    remove(&first, 1);
+    for node in &nodes {
+        eventually("it may stop", || {
+            (post(node, "/v1/cluster/stop", &json!({})).status == 200).then_some(())
+        });
+    }
+    let mut links: Vec<_> = nodes.iter_mut().map(Link::to_node).collect();
+    links.iter_mut().for_each(|link| link.check(&[("PING", "PONG")]));
+    let mut last = links.pop().expect("three links");
+    nodes[..2].iter().for_each(|node| node.signal(Signal::TERM));
+    links.iter_mut().for_each(|link| assert_eq!(link.rest(), b""));
+    // This read needs a quorum of the removed shard.
+    assert_eq!(nodes[2].get("/v1/cluster/settings").status, 200);
+    last.check(&[("SET k v", "OK"), ("GET k", "v")]);
 }

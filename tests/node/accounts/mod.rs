@@ -7,6 +7,7 @@
 mod attacks;
 mod backups;
 mod everywhere;
+mod first_admin;
 mod grants;
 mod guessing;
 mod holder;
@@ -14,5 +15,6 @@ mod leaks;
 mod pages;
 mod pools;
 mod proxies;
+mod proxy_protocol;
 mod upgrade;
 mod watch;
