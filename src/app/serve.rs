@@ -287,13 +287,23 @@ async fn listen(
     // The pages offer commands for Redis clients only if this node has the port.
     let (redis, cluster_port) = listen_to_redis_clients(config, extras, gate, tasks).await?.unzip();
     let bound = redis.as_ref().map(|redis| redis.address.to_string());
-    let server = server.with_pages(ui::Pages::endpoint(Arc::clone(gate), redis));
+    let commands = node_commands(gate, cluster_port.as_ref());
+    let server = server.with_pages(ui::Pages::with_console(Arc::clone(gate), redis, Some(commands)));
     let http::Config { default_consistency, body_timeout, max_connections, .. } = config.http;
     let grpc = grpc::Config { default_consistency, body_timeout, max_connections };
     let server = server.with_grpc(Grpc::endpoint(gate, &grpc)).behind(extras.proxies.clone());
     let (gate, stopped, patience) = (Arc::clone(gate), tasks.stopped(), config.shutdown.deadline);
     tasks.spawn("http", server.serve(gate, stopped, patience));
     Ok((bound.map(|bound| config.resp.advertise.clone().unwrap_or(bound)), cluster_port))
+}
+
+/// Lets the dashboard's console run the commands that the Redis front-end answers by itself.
+fn node_commands(gate: &Arc<Gate>, port: Option<&resp::ClusterPort>) -> ui::NodeCommands {
+    let loopback = Arc::new(resp::Loopback::new(Arc::clone(gate), port, || usage(&Real)));
+    Box::new(move |caller, database, requests| {
+        let loopback = Arc::clone(&loopback);
+        Box::pin(async move { loopback.run(&caller, database, &requests).await })
+    })
 }
 
 /// Reads the certificate of a listener, if it has one, and keeps up with changes of its files.

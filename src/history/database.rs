@@ -8,7 +8,7 @@
 //!
 //! sled panics on files that it does not expect. So each call is fenced, which turns a panic into an error.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use super::audit::Audit;
 use super::sample::Sample;
-use super::slow::Slow;
+use super::slow::{Slow, SlowDetails};
 use crate::clock::Stopwatch;
 use crate::disk::{Disk, LockError, Real};
 use crate::model::Timestamp;
@@ -50,6 +50,8 @@ pub(super) struct Database {
     db: sled::Db,
     samples: sled::Tree,
     slow: sled::Tree,
+    /// The details of the newest slow requests since the start, under their keys in `slow`.
+    details: BTreeMap<Vec<u8>, SlowDetails>,
     audit: sled::Tree,
     next_number: u32,
 }
@@ -71,7 +73,15 @@ impl Database {
             let db = config.mode(sled::Mode::LowSpace).open()?;
             let (samples, slow) = (db.open_tree("samples")?, db.open_tree("slow")?);
             let audit = db.open_tree("audit")?;
-            Ok(Database { dir: dir.to_owned(), db, samples, slow, audit, next_number: 0 })
+            Ok(Database {
+                dir: dir.to_owned(),
+                db,
+                samples,
+                slow,
+                details: BTreeMap::new(),
+                audit,
+                next_number: 0,
+            })
         })
     }
 
@@ -81,8 +91,12 @@ impl Database {
         fenced(|| self.db.flush().map(|_| ()))
     }
 
-    pub(super) fn add_slow(&mut self, slow: &Slow) -> io::Result<()> {
+    pub(super) fn add_slow(&mut self, slow: &Slow, details: SlowDetails) -> io::Result<()> {
         let key = self.next_key(slow.at);
+        self.details.insert(key.clone(), details);
+        if self.details.len() > SLOW_ENTRIES {
+            self.details.pop_first();
+        }
         fenced(|| self.slow.insert(key, slow.encode()).map(|_| ()))
     }
 
@@ -112,10 +126,13 @@ impl Database {
     }
 
     /// The newest slow requests, newest first.
-    pub(super) fn slow(&self, most: usize) -> io::Result<Vec<Slow>> {
+    pub(super) fn slow(&self, most: usize) -> io::Result<Vec<(Slow, SlowDetails)>> {
+        let details = |key: &[u8]| self.details.get(key).cloned().unwrap_or_default();
         fenced(|| {
             let newest = self.slow.iter().rev().take(most);
-            let slow = newest.map(|pair| pair.map(|(at, bytes)| Slow::decode(time_of(&at)?, &bytes)));
+            let slow = newest.map(|pair| {
+                pair.map(|(at, bytes)| Some((Slow::decode(time_of(&at)?, &bytes)?, details(&at))))
+            });
             slow.filter_map(Result::transpose).collect()
         })
     }
@@ -264,12 +281,17 @@ mod tests {
         let (_dir, mut database) = database();
         for n in 0..(SLOW_ENTRIES as u64 + 50) {
             let (operation, duration) = ("get".to_owned(), Duration::from_millis(n));
-            database.add_slow(&Slow { at: Timestamp(n / 10), operation, duration, bytes: n }).expect("added");
+            let details = SlowDetails { user: Some(n.to_string()), ..SlowDetails::default() };
+            database
+                .add_slow(&Slow { at: Timestamp(n / 10), operation, duration, bytes: n }, details)
+                .expect("added");
         }
         database.thin(Timestamp(0)).expect("thinned");
         let slow = database.slow(usize::MAX).expect("read");
         assert_eq!(slow.len(), SLOW_ENTRIES);
-        assert_eq!((slow[0].bytes, slow[SLOW_ENTRIES - 1].bytes), (SLOW_ENTRIES as u64 + 49, 50));
+        assert_eq!((slow[0].0.bytes, slow[SLOW_ENTRIES - 1].0.bytes), (SLOW_ENTRIES as u64 + 49, 50));
+        assert!(slow.iter().all(|(slow, details)| details.user == Some(slow.bytes.to_string())));
+        assert_eq!(database.details.len(), SLOW_ENTRIES);
         assert_eq!(database.slow(3).expect("read").len(), 3);
     }
 

@@ -14,7 +14,7 @@ use tokio::sync::oneshot;
 use super::audit::Audit;
 use super::database::Database;
 use super::sample::Sample;
-use super::slow::Slow;
+use super::slow::{Slow, SlowDetails};
 use crate::clock::{Clock, Stopwatch};
 use crate::disk::{Disk, is_full};
 use crate::model::Timestamp;
@@ -31,10 +31,10 @@ const SET_ASIDE: u32 = 2;
 /// A task for the keeper.
 enum Note {
     Sample(Box<Sample>),
-    Slow(Slow),
+    Slow(Slow, SlowDetails),
     Audit(Audit),
     Samples(Timestamp, oneshot::Sender<Vec<Sample>>),
-    SlowLog(usize, oneshot::Sender<Vec<Slow>>),
+    SlowLog(usize, oneshot::Sender<Vec<(Slow, SlowDetails)>>),
     AuditTrail(Timestamp, usize, oneshot::Sender<Vec<Audit>>),
 }
 
@@ -77,7 +77,12 @@ impl History {
 
     /// Notes a request that took long. Never waits.
     pub fn add_slow(&self, slow: Slow) {
-        self.note(Note::Slow(slow));
+        self.add_detailed_slow(slow, SlowDetails::default());
+    }
+
+    /// As [`History::add_slow`], with the request's key and client.
+    pub(crate) fn add_detailed_slow(&self, slow: Slow, details: SlowDetails) {
+        self.note(Note::Slow(slow, details));
     }
 
     /// Notes an entry of the audit trail. Never waits.
@@ -94,6 +99,11 @@ impl History {
 
     /// The newest slow requests, newest first.
     pub async fn slow(&self, most: usize) -> Result<Vec<Slow>, Ask> {
+        Ok(self.detailed_slow(most).await?.into_iter().map(|(slow, _)| slow).collect())
+    }
+
+    /// As [`History::slow`], with keys and clients.
+    pub(crate) async fn detailed_slow(&self, most: usize) -> Result<Vec<(Slow, SlowDetails)>, Ask> {
         let (sender, receiver) = oneshot::channel();
         self.note(Note::SlowLog(most, sender));
         receiver.await.map_err(|_| Ask)
@@ -163,7 +173,7 @@ impl Keeper {
         // The receiver of an answer may be gone.
         let done = match note {
             Note::Sample(sample) => database.add_sample(&sample),
-            Note::Slow(slow) => database.add_slow(&slow),
+            Note::Slow(slow, details) => database.add_slow(&slow, details),
             Note::Audit(audit) => database.add_audit(&audit),
             Note::Samples(since, answer) => database.samples(since).map(|samples| drop(answer.send(samples))),
             Note::SlowLog(most, answer) => database.slow(most).map(|slow| drop(answer.send(slow))),

@@ -7,7 +7,7 @@
 //! ```
 //!
 //! Invariants: history belongs to one node and is never consensus data. Only queries wait for it. Damage to it never
-//! stops the node: a database that cannot be used is set aside, and a new one begins. It holds no key and no value.
+//! stops the node: a database that cannot be used is set aside, and a new one begins. Its files hold no key and no value.
 //!
 //! It deliberately does not promise to survive a power cut, because sled's flush does not reach the disk.
 
@@ -23,3 +23,4 @@ pub use config::Config;
 pub use keeper::{Ask, History};
 pub use sample::{Durations, FIGURES, Figure, Kind, Sample};
 pub use slow::Slow;
+pub(crate) use slow::SlowDetails;

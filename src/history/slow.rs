@@ -7,13 +7,25 @@
 //!   17  operation       its name, to the end
 //! ```
 
+use std::net::IpAddr;
 use std::time::Duration;
 
-use crate::model::Timestamp;
+use crate::model::{Key, Timestamp};
 
 const VERSION: u8 = 1;
 
-/// A request that took long. Neither its key nor its value is kept.
+/// The key and the client of a slow request. Only admins may see them. They stay in memory, because a key may be a
+/// secret, such as the ID of a session.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct SlowDetails {
+    /// The first key, if the request has one.
+    pub(crate) key: Option<Key>,
+    /// `None` without a login.
+    pub(crate) user: Option<String>,
+    pub(crate) address: Option<IpAddr>,
+}
+
+/// A request that took long, without its key, its value and its client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Slow {
     /// The time of its end, by the node's wall clock.

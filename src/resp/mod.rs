@@ -23,7 +23,7 @@ mod session;
 
 mod wire;
 
-pub(crate) use server::{ClusterPort, Extras};
+pub(crate) use server::{ClusterPort, Extras, Loopback};
 pub use server::{Config, Server, serve_connection};
 pub use session::{ReadUsage, Usage};
 pub use wire::{Parser, Violation};

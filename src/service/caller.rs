@@ -64,8 +64,8 @@ pub struct Origin {
 }
 
 impl Origin {
-    /// Runs `work` for the client at `address`. Operations on keys take only a principal, so the audit trail finds the
-    /// address here.
+    /// Runs `work` for the client at `address`. Operations on keys take only a principal, so the audit trail and the
+    /// slow log find the address here.
     pub(crate) fn scope<F: Future>(address: Option<IpAddr>, work: F) -> impl Future<Output = F::Output> {
         CLIENT.scope(address, work)
     }

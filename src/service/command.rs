@@ -39,6 +39,17 @@ impl Kv {
         self.run(principal, database, &Requests::of(words), consistency).await
     }
 
+    /// As [`Kv::command`], but the reply is in RESP2, and may be an error reply.
+    pub(crate) async fn command_reply(
+        &self,
+        principal: &Principal,
+        database: Database,
+        requests: &Requests,
+        consistency: Consistency,
+    ) -> Result<Bytes, Error> {
+        Ok(self.replies(principal, database, requests, (consistency, Protocol::Two)).await?.bytes)
+    }
+
     /// Removes every key of a database. Returns how many there were.
     pub(crate) async fn clear_database(
         &self,
@@ -76,6 +87,18 @@ impl Kv {
         requests: &Requests,
         consistency: Consistency,
     ) -> Result<Bytes, Error> {
+        let replies = self.replies(principal, database, requests, (consistency, Protocol::Three)).await?;
+        check(&replies)?;
+        Ok(replies.bytes)
+    }
+
+    async fn replies(
+        &self,
+        principal: &Principal,
+        database: Database,
+        requests: &Requests,
+        (consistency, protocol): (Consistency, Protocol),
+    ) -> Result<Replies, Error> {
         self.admits(principal)?;
         let calls = requests.iter().map(|request| call(request.in_database(database)));
         let calls = calls.collect::<Result<Vec<_>, _>>()?;
@@ -86,15 +109,13 @@ impl Kv {
         self.require_database(database).await?;
         let terms = Terms {
             principal: *principal,
-            protocol: Protocol::Three,
+            protocol,
             is_atomic: calls.len() > 1,
             is_touching: true,
             ..Terms::default()
         };
         let operation = calls.last().map_or("", |call| call.spec.name);
-        let replies = self.execute(operation, &calls, terms, consistency).await?;
-        check(&replies)?;
-        Ok(replies.bytes)
+        self.execute(operation, &calls, terms, consistency).await
     }
 }
 

@@ -40,7 +40,7 @@ impl Kv {
         key: &Key,
         consistency: Consistency,
     ) -> Result<Content, Error> {
-        let timed = self.begin(&self.counters.get, "get");
+        let timed = self.begin(&self.counters.get, "get", principal, Some(key));
         self.require_database(key.database()).await?;
         let deadline = self.deadline(&timed);
         let held = match self.node.is_sharded() {

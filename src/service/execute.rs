@@ -51,7 +51,7 @@ impl Kv {
         terms: Terms,
         consistency: Consistency,
     ) -> Result<Replies, Error> {
-        let timed = self.time(operation);
+        let timed = self.time(operation, &terms.principal, calls.iter().flat_map(Call::keys).next());
         let deadline = self.deadline(&timed);
         let replies = match self.node.is_sharded() {
             true => Box::pin(self.execute_routed(calls, &terms, (consistency, deadline))).await?,

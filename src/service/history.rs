@@ -5,12 +5,14 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use super::caller::Origin;
 use super::error::Error;
 use super::percentiles::Percentiles;
 use super::stats::Stats;
 use crate::clock::Clock;
-use crate::history::{Audit, Durations, FIGURES, History, Kind, Sample, Slow};
-use crate::model::Timestamp;
+use crate::history::{Audit, Durations, FIGURES, History, Kind, Sample, Slow, SlowDetails};
+use crate::model::{Key, Principal, Timestamp};
+use crate::raft::Node;
 
 /// Most points of a series.
 pub const MAX_POINTS: u64 = 2_000;
@@ -94,8 +96,8 @@ impl StatsHistory {
     }
 
     /// The latest slow requests, newest first.
-    pub(super) async fn slow(&self, most: usize) -> Result<Vec<Slow>, Error> {
-        self.history.slow(most).await.map_err(|_| NO_HISTORY)
+    pub(super) async fn slow(&self, most: usize) -> Result<Vec<(Slow, SlowDetails)>, Error> {
+        self.history.detailed_slow(most).await.map_err(|_| NO_HISTORY)
     }
 }
 
@@ -210,16 +212,25 @@ fn sample(at: Timestamp, stats: &Stats, requests: Durations) -> Sample {
 /// Times a request. When this is dropped, it notes a slow request.
 pub(super) struct Timed<'a> {
     past: Option<&'a StatsHistory>,
+    node: &'a Node,
     operation: &'static str,
+    principal: Principal,
+    key: Option<Key>,
     started: Instant,
     /// Bytes of the value that was read or written.
     pub(super) bytes: u64,
 }
 
 impl<'a> Timed<'a> {
-    pub(super) fn begin(past: Option<&'a StatsHistory>, operation: &'static str) -> Timed<'a> {
+    pub(super) fn begin(
+        past: Option<&'a StatsHistory>,
+        node: &'a Node,
+        operation: &'static str,
+        principal: Principal,
+        key: Option<Key>,
+    ) -> Timed<'a> {
         let past = past.filter(|past| !past.slow.is_zero());
-        Timed { past, operation, started: Instant::now(), bytes: 0 }
+        Timed { past, node, operation, principal, key, started: Instant::now(), bytes: 0 }
     }
 
     /// When it began.
@@ -234,7 +245,16 @@ impl Drop for Timed<'_> {
         let duration = self.started.elapsed();
         if duration >= past.slow {
             let (at, operation) = (past.clock.wall(), self.operation.to_owned());
-            past.history.add_slow(Slow { at, operation, duration, bytes: self.bytes });
+            let user = self.node.known_accounts(|accounts, now| {
+                accounts.rights(&self.principal, now).user().map(|user| user.name.to_string())
+            });
+            // A copy, because a key may share the memory of a whole pipeline.
+            let key = self
+                .key
+                .as_ref()
+                .and_then(|key| Some(Key::new(key.as_bytes().to_vec()).ok()?.in_database(key.database())));
+            let details = SlowDetails { key, user, address: Origin::current().address };
+            past.history.add_detailed_slow(Slow { at, operation, duration, bytes: self.bytes }, details);
         }
     }
 }

@@ -24,10 +24,10 @@ use super::request::{
 use super::shards::{Parcels, Shards};
 use super::stats::{Log, Stats};
 use super::watchers::{WatchConfig, Watchers};
-use crate::history::{Durations, Sample, Slow};
+use crate::history::{Durations, Sample, Slow, SlowDetails};
 use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{
-    Answer, Check, Command, Condition, Database, Expiry, Mode, Outcome, Principal, Query, Timestamp,
+    Answer, Check, Command, Condition, Database, Expiry, Key, Mode, Outcome, Principal, Query, Timestamp,
     Transaction, Version,
 };
 use crate::raft::{Compaction, Node, Reply, Taken};
@@ -106,7 +106,7 @@ impl Kv {
 
     /// Reads a string. [`Error::NotFound`] if there is none, [`Error::WrongType`] for a collection.
     pub async fn get(&self, principal: &Principal, request: Get) -> Result<Entry, Error> {
-        let mut timed = self.begin(&self.counters.get, "get");
+        let mut timed = self.begin(&self.counters.get, "get", principal, Some(&request.key));
         let query = Query::Get(request.key);
         let read = self.read(principal, &query, request.consistency, self.deadline(&timed), true).await?;
         let found = match read.answer {
@@ -122,7 +122,7 @@ impl Kv {
 
     /// Reads a key's time to live. [`Error::NotFound`] if there is none.
     pub async fn ttl(&self, principal: &Principal, request: Describe) -> Result<Countdown, Error> {
-        let timed = self.begin(&self.counters.ttl, "ttl");
+        let timed = self.begin(&self.counters.ttl, "ttl", principal, Some(&request.key));
         let query = Query::Describe(request.key);
         let read = self.look(principal, &query, request.consistency, self.deadline(&timed)).await?;
         let Answer::Item(item) = read.answer else { return Err(Error::unexpected("the answer to a ttl")) };
@@ -136,7 +136,7 @@ impl Kv {
 
     /// Writes a value.
     pub async fn put(&self, principal: &Principal, request: Put) -> Result<Written, Error> {
-        let mut timed = self.begin(&self.counters.set, "set");
+        let mut timed = self.begin(&self.counters.set, "set", principal, Some(&request.key));
         let Put { key, value, expiry, condition } = request;
         timed.bytes = value.len() as u64;
         let set = |condition| {
@@ -154,7 +154,7 @@ impl Kv {
 
     /// Removes a key. [`Error::NotFound`] if there is none.
     pub async fn delete(&self, principal: &Principal, request: Delete) -> Result<(), Error> {
-        let timed = self.begin(&self.counters.delete, "delete");
+        let timed = self.begin(&self.counters.delete, "delete", principal, Some(&request.key));
         let Delete { key, condition } = request;
         let delete = |condition| single(principal, Command::Delete { key: key.clone(), condition });
         match only(self.attempt(&timed, condition, delete).await?.outcomes)? {
@@ -167,7 +167,7 @@ impl Kv {
 
     /// Adds to a number.
     pub async fn incr(&self, principal: &Principal, request: Incr) -> Result<Sum, Error> {
-        let timed = self.begin(&self.counters.incr, "incr");
+        let timed = self.begin(&self.counters.incr, "incr", principal, Some(&request.key));
         let Incr { key, by, ttl, condition } = request;
         let add = |condition| {
             let mut transaction = single(principal, Command::Add { key: key.clone(), by });
@@ -204,7 +204,7 @@ impl Kv {
 
     /// Changes a deadline. [`Error::NotFound`] if there is no such key. A deadline that has passed removes the key.
     pub async fn expire(&self, principal: &Principal, request: Expire) -> Result<Countdown, Error> {
-        let timed = self.begin(&self.counters.expire, "expire");
+        let timed = self.begin(&self.counters.expire, "expire", principal, Some(&request.key));
         let Expire { key, expiry, condition } = request;
         let expire = |condition| single(principal, Command::Expire { key: key.clone(), expiry, condition });
         let reply = self.attempt(&timed, condition, expire).await?;
@@ -222,7 +222,7 @@ impl Kv {
     /// Reads a page of keys, in no order that means anything. A client that follows all cursors gets each key that was
     /// there all the time exactly once.
     pub async fn scan(&self, principal: &Principal, request: Scan) -> Result<Page, Error> {
-        let timed = self.begin(&self.counters.scan, "scan");
+        let timed = self.begin(&self.counters.scan, "scan", principal, None);
         let Scan { prefix, cursor, limit, values, consistency } = request;
         let query = Query::Scan { cursor, limit, prefix, values };
         let read = self.read(principal, &query, consistency, self.deadline(&timed), true).await?;
@@ -232,7 +232,7 @@ impl Kv {
 
     /// Removes every key of database 0. Returns how many there were.
     pub async fn clear(&self, principal: &Principal) -> Result<u64, Error> {
-        let timed = self.begin(&self.counters.clear, "clear");
+        let timed = self.begin(&self.counters.clear, "clear", principal, None);
         if self.node.is_sharded() {
             return Box::pin(self.clear_shards(principal, Database::DEFAULT)).await;
         }
@@ -317,8 +317,19 @@ impl Kv {
 
     /// The latest slow requests, newest first.
     pub async fn slow(&self, principal: &Principal, most: usize) -> Result<Vec<Slow>, Error> {
+        Ok(self.detailed_slow(principal, most).await?.into_iter().map(|(slow, _)| slow).collect())
+    }
+
+    /// As [`Kv::slow`]. Admins also get the key and the client of each request.
+    pub(crate) async fn detailed_slow(
+        &self,
+        principal: &Principal,
+        most: usize,
+    ) -> Result<Vec<(Slow, Option<SlowDetails>)>, Error> {
         self.knows(principal)?;
-        self.past.as_ref().ok_or(NO_HISTORY)?.slow(most).await
+        let is_admin = self.trusts(principal).is_ok();
+        let slow = self.past.as_ref().ok_or(NO_HISTORY)?.slow(most).await?;
+        Ok(slow.into_iter().map(|(slow, details)| (slow, is_admin.then_some(details))).collect())
     }
 
     /// Requests this long or longer are slow; zero: none.
@@ -342,14 +353,20 @@ impl Kv {
     }
 
     /// Counts a request and times it.
-    pub(super) fn begin(&self, counter: &AtomicU64, operation: &'static str) -> Timed<'_> {
+    pub(super) fn begin(
+        &self,
+        counter: &AtomicU64,
+        operation: &'static str,
+        principal: &Principal,
+        key: Option<&Key>,
+    ) -> Timed<'_> {
         Counters::bump(counter);
-        self.time(operation)
+        self.time(operation, principal, key.cloned())
     }
 
-    /// Times a request that is counted elsewhere.
-    pub(super) fn time(&self, operation: &'static str) -> Timed<'_> {
-        Timed::begin(self.past.as_ref(), operation)
+    /// Times a request that is counted elsewhere. `key` is its first key, for the slow log.
+    pub(super) fn time(&self, operation: &'static str, principal: &Principal, key: Option<Key>) -> Timed<'_> {
+        Timed::begin(self.past.as_ref(), &self.node, operation, *principal, key)
     }
 
     /// Writes if the precondition holds. A command checks one version. If the key has another one, the outcome names

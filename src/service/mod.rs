@@ -101,6 +101,7 @@ pub(crate) use watch::{EventStream, Watcher};
 pub use watchers::WatchConfig;
 
 pub use crate::commands::{ScriptConfig, integer};
+pub(crate) use crate::history::SlowDetails;
 pub use crate::history::{Audit, FIGURES, Kind, Sample, Slow};
 pub(crate) use crate::raft::for_client;
 pub use crate::raft::{

@@ -51,7 +51,7 @@ impl Kv {
         consistency: Consistency,
         is_use: bool,
     ) -> Result<Read, Error> {
-        let timed = self.time(operation);
+        let timed = self.time(operation, principal, query.first_key().cloned());
         self.counters.asked(query);
         let deadline = self.deadline(&timed);
         if let Query::Many(queries) = query {
@@ -71,7 +71,7 @@ impl Kv {
         scan: &KeyScan,
         consistency: Consistency,
     ) -> Result<(Listing, Timestamp), Error> {
-        let timed = self.time("scan");
+        let timed = self.time("scan", principal, None);
         self.require_database(scan.database).await?;
         Counters::bump(&self.counters.scan);
         let deadline = self.deadline(&timed);
@@ -121,7 +121,7 @@ impl Kv {
         transaction: Transaction,
         reads: Vec<(usize, Query)>,
     ) -> Result<Reply, Error> {
-        let timed = self.time(operation);
+        let timed = self.time(operation, &transaction.principal, transaction.keys().next().cloned());
         reads.iter().for_each(|(_, query)| self.counters.asked(query));
         self.counters.wanted(&transaction.commands);
         self.wait_for_leader(timed.started()).await?;
@@ -142,7 +142,7 @@ impl Kv {
         edit: Edit<'_>,
         task: impl FnMut(&mut Draft) -> T + Send,
     ) -> Result<Edited<T>, Error> {
-        let timed = self.time(edit.operation);
+        let timed = self.time(edit.operation, principal, None);
         self.edit_keys(principal, edit, Vec::new(), (timed.started(), self.deadline(&timed)), task).await
     }
 

@@ -2,6 +2,8 @@
 
 use std::pin::pin;
 
+use bytes::Bytes;
+
 use super::caller::Caller;
 use super::command::check;
 use super::error::Error;
@@ -23,6 +25,12 @@ impl Kv {
     pub(crate) fn scripts(&self) -> (usize, usize) {
         let registry = self.node.registry();
         (registry.script_count(), registry.script_bytes())
+    }
+
+    /// The source of a stored script, if this node has it.
+    pub(crate) fn script_source(&self, sha: &[u8]) -> Option<Bytes> {
+        let sha = String::from_utf8_lossy(sha).to_ascii_lowercase();
+        self.node.registry().script(&sha).map(|script| script.source.clone())
     }
 
     /// Stops the running script. Returns whether there was one.

@@ -11,7 +11,7 @@ use crate::raft::{Consistency, Reply};
 impl Kv {
     /// Does all steps or none. A batch that only reads is one linearizable read.
     pub async fn batch(&self, principal: &Principal, mut steps: Vec<Step>) -> Result<Vec<StepDone>, Error> {
-        let timed = self.begin(&self.counters.batch, "batch");
+        let timed = self.begin(&self.counters.batch, "batch", principal, steps.first().map(Step::key));
         self.check_slots(steps.iter().map(|step| step.key().as_bytes()))?;
         let mut guesses = self.guess(principal, &steps, self.deadline(&timed)).await?;
         let (plan, reply) = loop {

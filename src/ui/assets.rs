@@ -13,14 +13,17 @@ pub(super) const ROOT: &str = "/assets/";
 const SCRIPT: &str = "text/javascript; charset=utf-8";
 
 /// Name, media type and content of each file.
-const FILES: [(&str, &str, &str); 13] = [
+const FILES: &[(&str, &str, &str)] = &[
     ("style.css", "text/css; charset=utf-8", include_str!("assets/style.css")),
     ("icon.svg", "image/svg+xml", include_str!("assets/icon.svg")),
     ("main.js", SCRIPT, include_str!("assets/main.js")),
     ("plain.css", "text/css; charset=utf-8", include_str!("assets/plain.css")),
     ("charts.js", SCRIPT, include_str!("assets/charts.js")),
+    ("console.js", SCRIPT, include_str!("assets/console.js")),
     ("copy.js", SCRIPT, include_str!("assets/copy.js")),
     ("editor.js", SCRIPT, include_str!("assets/editor.js")),
+    ("events.js", SCRIPT, include_str!("assets/events.js")),
+    ("hints.js", SCRIPT, include_str!("assets/hints.js")),
     ("keys.js", SCRIPT, include_str!("assets/keys.js")),
     ("live.js", SCRIPT, include_str!("assets/live.js")),
     ("say.js", SCRIPT, include_str!("assets/say.js")),

@@ -3,11 +3,15 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+
 use super::health::Pulse;
-use super::slots::Slots;
+use super::slots::{Slot, Slots, Viewer};
 use super::visit::Visit;
-use crate::model::Principal;
-use crate::service::{Consistency, Error, Gate, Kv};
+use crate::commands::Requests;
+use crate::model::{Database, Principal};
+use crate::service::{Caller, Consistency, Error, Gate, Kv};
 
 /// The node's listener for Redis clients.
 #[derive(Clone, Copy, Debug)]
@@ -18,11 +22,17 @@ pub struct Redis {
     pub is_encrypted: bool,
 }
 
+/// Runs a command that the Redis front-end answers by itself, such as INFO or SCAN. Returns its reply in RESP2.
+pub(crate) type NodeCommands =
+    Box<dyn Fn(Caller, Database, Requests) -> BoxFuture<'static, Bytes> + Send + Sync>;
+
 /// The node behind the pages.
 pub(super) struct Context {
     pub(super) gate: Arc<Gate>,
     pub(super) pulse: Pulse,
     pub(super) redis: Option<Redis>,
+    /// Without it, the console runs only commands on keys.
+    pub(super) node_commands: Option<NodeCommands>,
     /// Places for open pages that get events.
     pub(super) listeners: Arc<Slots>,
 }
@@ -31,6 +41,19 @@ impl Context {
     /// The service, or [`Error::Unavailable`] while the node starts.
     pub(super) fn kv(&self) -> Result<&Kv, Error> {
         self.gate.kv()
+    }
+
+    /// Takes a place for a stream of events. [`Error::Overloaded`] if none is free.
+    pub(super) fn slot(&self, visit: &Visit) -> Result<Slot, Error> {
+        let anonymous = Viewer::Anonymous(visit.caller.origin.address);
+        let viewer = self.kv()?.known_user(&visit.principal).map_or(anonymous, |user| Viewer::User(user.id));
+        self.listeners.take(viewer).ok_or(Error::Overloaded)
+    }
+
+    /// The databases that the cluster's feature level has.
+    pub(super) fn databases(&self) -> Vec<Database> {
+        let has_types = self.kv().is_ok_and(|kv| kv.has_types());
+        Database::all().filter(|database| has_types || *database == Database::DEFAULT).collect()
     }
 
     /// Whether a page offers to write a key, or for `None` to create keys.

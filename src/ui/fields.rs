@@ -89,6 +89,12 @@ pub(super) fn link(path: &str, fields: &[(&str, &[u8])]) -> String {
     link
 }
 
+/// The address of a key's page.
+pub(super) fn key_link(database: Database, key: &[u8]) -> String {
+    let number = if database == Database::DEFAULT { String::new() } else { database.to_string() };
+    link("/keys", &[("database", number.as_bytes()), ("key", key)])
+}
+
 /// Bytes as a segment of a path.
 pub(super) fn segment(bytes: &[u8]) -> String {
     percent_encode(bytes, SEGMENT).collect()

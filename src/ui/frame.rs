@@ -25,6 +25,8 @@ const OPENER_POLICY: HeaderName = HeaderName::from_static("cross-origin-opener-p
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Section {
     Keys,
+    Console,
+    Events,
     Stats,
     Cluster,
     Slow,
@@ -74,6 +76,8 @@ impl Frame {
     pub(super) fn destinations(&self) -> Vec<Destination> {
         let all = [
             ("Keys", "/keys", Section::Keys),
+            ("Console", "/console", Section::Console),
+            ("Live", "/events", Section::Events),
             ("Stats", "/stats", Section::Stats),
             ("Cluster", "/cluster", Section::Cluster),
             ("Slow log", "/slow", Section::Slow),
@@ -83,7 +87,8 @@ impl Frame {
         let is_admin = self.user.as_ref().is_some_and(|user| user.permissions.role() == Role::Admin);
         let count = match (&self.health, is_admin) {
             (None, _) => 0,
-            (Some(_), false) => 4,
+            // The last two are for admins.
+            (Some(_), false) => all.len() - 2,
             (Some(_), true) => all.len(),
         };
         let destination =

@@ -14,7 +14,7 @@ use tokio::time::{Interval, MissedTickBehavior, interval};
 use super::changes::Changes;
 use super::context::Context;
 use super::health::Health;
-use super::slots::{Slot, Viewer};
+use super::slots::Slot;
 use super::stats::{Latest, View, leader, values};
 use super::visit::Visit;
 use crate::model::Principal;
@@ -27,7 +27,7 @@ const BEAT: Duration = Duration::from_secs(1);
 const RETRY_MS: u32 = 1_000;
 
 /// The last event of a page without a session. An error response would only make the browser retry.
-const LOGGED_OUT: &str = "data: {\"isStranger\":true}\n\n";
+pub(super) const LOGGED_OUT: &str = "data: {\"isStranger\":true}\n\n";
 
 /// An open page.
 struct Listener {
@@ -49,9 +49,7 @@ pub(super) fn events(context: &Arc<Context>, visit: &Visit) -> Result<Response, 
     if kv.knows(&visit.principal).is_err() {
         return Ok(response(LOGGED_OUT.into()));
     }
-    let anonymous = Viewer::Anonymous(visit.caller.origin.address);
-    let viewer = kv.known_user(&visit.principal).map_or(anonymous, |user| Viewer::User(user.id));
-    let slot = context.listeners.take(viewer).ok_or(Error::Overloaded)?;
+    let slot = context.slot(visit)?;
     let mut beats = interval(BEAT);
     beats.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let listener = Listener {
@@ -73,7 +71,7 @@ pub(super) fn events(context: &Arc<Context>, visit: &Visit) -> Result<Response, 
 }
 
 /// A stream of events that proxies neither buffer nor compress: both would delay the events.
-fn response(events: Body) -> Response {
+pub(super) fn response(events: Body) -> Response {
     Response::builder()
         .header(header::CONTENT_TYPE, HeaderValue::from_static("text/event-stream"))
         .header(header::CACHE_CONTROL, HeaderValue::from_static("no-store, no-transform"))

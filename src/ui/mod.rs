@@ -4,6 +4,8 @@
 //! ```text
 //! http (connections, allowed sites) --all but the API--> pages --+- accounts login, sessions, tokens, users, audit
 //!                                                                +- keys     look, write, delete
+//!                                                                +- console  Redis commands
+//!                                                                +- events   the live view of keys and channels
 //!                                                                +- stats    figures and charts
 //!                                                                +- cluster  members, settings
 //!                                                                +- slow     slow requests
@@ -19,13 +21,15 @@
 //! `http` refuses requests of other sites' pages before they come here, so forms need no secret of their own.
 //!
 //! It deliberately knows no other front-end. If a page needs more than the service offers, the service gets an
-//! operation.
+//! operation. Only the console gets a function from `app`, for commands such as INFO.
 
 mod accounts;
 mod assets;
 mod changes;
 mod cluster;
+mod console;
 mod context;
+mod events;
 mod fields;
 mod frame;
 mod health;
@@ -40,5 +44,6 @@ mod stats;
 mod visit;
 mod words;
 
+pub(crate) use context::NodeCommands;
 pub use context::Redis;
 pub use pages::Pages;

@@ -7,11 +7,11 @@ use poem::error::{MethodNotAllowedError, NotFoundError};
 use poem::http::{HeaderValue, Method, StatusCode, header};
 use poem::{Endpoint, EndpointExt, Request, Response, Result};
 
-use super::context::{Context, Redis};
+use super::context::{Context, NodeCommands, Redis};
 use super::frame::{nowhere, own_path, see_other, trouble, wants_page};
 use super::health::Pulse;
 use super::visit::{THEME_COOKIE, Theme, Visit};
-use super::{accounts, assets, cluster, keys, live, slow, stats};
+use super::{accounts, assets, cluster, console, events, keys, live, slow, stats};
 use crate::service::{Error, Gate};
 
 /// Seconds for which a browser remembers a theme: a year.
@@ -23,12 +23,16 @@ pub struct Pages {
 }
 
 /// The paths of the pages.
-const PAGES: [&str; 15] = [
+const PAGES: &[&str] = &[
     "/",
     "/account",
     "/audit",
     "/cluster",
     "/cluster/remove",
+    "/console",
+    "/console/commands",
+    "/events",
+    "/events/stream",
     "/keys",
     "/keys/clear",
     "/live",
@@ -42,7 +46,7 @@ const PAGES: [&str; 15] = [
 ];
 
 /// The paths that take forms.
-const FORMS: [&str; 26] = [
+const FORMS: &[&str] = &[
     "/account/password",
     "/account/revoke",
     "/account/revoke-others",
@@ -52,6 +56,7 @@ const FORMS: [&str; 26] = [
     "/cluster/remove",
     "/cluster/settings",
     "/cluster/transfer",
+    "/console",
     "/keys/clear",
     "/keys/collection/delete",
     "/keys/collection/expire",
@@ -77,13 +82,25 @@ const FORM: &str = "application/x-www-form-urlencoded";
 impl Pages {
     /// The pages of the node behind `gate`. `redis` is its listener for Redis clients, if it has one.
     pub fn endpoint(gate: Arc<Gate>, redis: Option<Redis>) -> BoxEndpoint<'static> {
+        Pages::with_console(gate, redis, None)
+    }
+
+    /// As [`Pages::endpoint`], with a console that also runs commands on the node.
+    pub(crate) fn with_console(
+        gate: Arc<Gate>,
+        redis: Option<Redis>,
+        node_commands: Option<NodeCommands>,
+    ) -> BoxEndpoint<'static> {
         let listeners = Arc::default();
-        Pages { context: Arc::new(Context { gate, pulse: Pulse::default(), redis, listeners }) }.boxed()
+        Pages {
+            context: Arc::new(Context { gate, pulse: Pulse::default(), redis, node_commands, listeners }),
+        }
+        .boxed()
     }
 
     /// Whether a path of the dashboard starts with this segment.
     pub(crate) fn has_root(segment: &str) -> bool {
-        PAGES.iter().chain(&FORMS).chain(&[assets::ROOT]).any(|path| path.split('/').nth(1) == Some(segment))
+        PAGES.iter().chain(FORMS).chain(&[assets::ROOT]).any(|path| path.split('/').nth(1) == Some(segment))
     }
 
     async fn read(&self, path: &str, visit: &Visit) -> Result<Response, Error> {
@@ -93,6 +110,10 @@ impl Pages {
             "/audit" => accounts::audit(context, visit).await,
             "/cluster" => cluster::show(context, visit).await,
             "/cluster/remove" => cluster::confirm(context, visit).await,
+            "/console" => console::show(context, visit).await,
+            "/console/commands" => console::table(context, visit),
+            "/events" => events::show(context, visit).await,
+            "/events/stream" => events::stream(context, visit),
             "/keys" => keys::show(context, visit).await,
             "/keys/clear" => keys::count(context, visit).await,
             "/live" => live::events(context, visit),
@@ -123,6 +144,7 @@ impl Pages {
             "/cluster/remove" => cluster::remove(context, visit).await,
             "/cluster/settings" => cluster::configure(context, visit).await,
             "/cluster/transfer" => cluster::transfer(context, visit).await,
+            "/console" => console::submit(context, visit).await,
             "/keys/clear" => keys::clear(context, visit).await,
             "/keys/collection/delete" => keys::delete_collection(context, visit).await,
             "/keys/collection/expire" => keys::expire(context, visit).await,

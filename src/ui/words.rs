@@ -94,14 +94,36 @@ impl Moment {
     }
 }
 
-/// Writes bytes as a line of text. Escapes bytes that are no text, and letters that are invisible or move others.
+/// Writes bytes as a line of text. Bytes that are no text, and letters that are invisible or move others, get the
+/// escapes of redis-cli.
 pub(super) fn line(bytes: &[u8]) -> String {
+    escaped(bytes, &[])
+}
+
+/// A [`line()`] in double quotes, which redis-cli and the console read back as the same bytes.
+pub(super) fn quoted(bytes: &[u8]) -> String {
+    format!("\"{}\"", escaped(bytes, &['"', '\\']))
+}
+
+/// A [`line()`] in which the letters of `special` follow a backslash.
+fn escaped(bytes: &[u8], special: &[char]) -> String {
     let mut text = String::with_capacity(bytes.len());
+    let hex =
+        |text: &mut String, bytes: &[u8]| text.extend(bytes.iter().map(|byte| format!("\\x{byte:02x}")));
     for chunk in bytes.utf8_chunks() {
         for letter in chunk.valid().chars() {
-            if is_plain(letter) { text.push(letter) } else { text.extend(letter.escape_unicode()) }
+            match letter {
+                '\n' => text.push_str("\\n"),
+                '\r' => text.push_str("\\r"),
+                '\t' => text.push_str("\\t"),
+                '\x07' => text.push_str("\\a"),
+                '\x08' => text.push_str("\\b"),
+                _ if special.contains(&letter) => text.extend(['\\', letter]),
+                _ if is_plain(letter) => text.push(letter),
+                _ => hex(&mut text, letter.encode_utf8(&mut [0; 4]).as_bytes()),
+            }
         }
-        chunk.invalid().iter().for_each(|byte| text.push_str(&format!("\\x{byte:02x}")));
+        hex(&mut text, chunk.invalid());
     }
     text
 }
@@ -159,8 +181,9 @@ mod tests {
     #[test]
     fn what_cannot_be_seen_is_escaped() {
         assert_eq!(line("größe:1".as_bytes()), "größe:1");
-        assert_eq!(line(b"a\x00\xff\n"), "a\\u{0}\\xff\\u{a}");
-        assert_eq!(line("a\u{202e}b".as_bytes()), "a\\u{202e}b");
+        assert_eq!(line(b"a\x00\xff\x01\r\n\t\x07\x08"), r"a\x00\xff\x01\r\n\t\a\b");
+        assert_eq!([line(br#"a"\"#), quoted(br#"a"\"#)], [r#"a"\"#, r#""a\"\\""#]);
+        assert_eq!(line("a\u{202e}b".as_bytes()), r"a\xe2\x80\xaeb");
         assert_eq!([beginning("äbc", 2), beginning("äb", 2)], ["äb…", "äb"]);
         assert_eq!([1, 2, 3, 4].map(|most| excerpt("aäb".as_bytes(), most)), ["a…", "a…", "aä…", "aäb"]);
     }

@@ -25,7 +25,7 @@ pub(crate) const LAYERS: &[Layer] = &[
     // Front-ends translate between a protocol and the service, and do not know each other.
     ("http", "net service commands clock model text auth telemetry shutdown"),
     ("resp", "net service commands clock model auth telemetry shutdown"),
-    ("ui", "net service clock model text auth telemetry shutdown"),
+    ("ui", "net service commands clock model text auth telemetry shutdown"),
     ("grpc", "net service clock model auth telemetry shutdown"),
     // Queries to the orchestrator, and the tasks that a node performs for it.
     ("kubernetes", "service certificate model text disk"),

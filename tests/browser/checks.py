@@ -13,6 +13,7 @@ from playwright.sync_api import expect
 
 PLACES = ["/keys", "/keys?prefix=session:&key=session:1", "/keys?key=gone", "/keys/clear?prefix=session:", "/stats", "/cluster", "/cluster/remove?node=3", "/slow"]
 PLACES += ["/keys?key=user:1", "/keys?key=jobs", "/keys?key=tags", "/keys?key=scores", "/keys?key=scores&element=ada", "/keys?key=jobs&add=1", "/keys?key=orders"]
+PLACES += ["/console", "/events", "/events?pattern=*"]
 ADMIN_PLACES = ["/account", "/users", "/users/remove?name=ada", "/audit"]
 PASSWORD = "correct horse battery"
 PICTURES = Path(__file__).resolve().parents[2] / "src/docs/pictures"
@@ -164,6 +165,156 @@ def keys_update_live(pages, cluster):
     expect(page.get_by_role("searchbox")).to_have_value("typing")
     _press(page, "Save", 412)
     expect(page.get_by_role("region", name="Current value")).to_contain_text("theirs")
+
+
+def _run(page, line):
+    """Runs a line in the console, and returns its entry."""
+    entries = page.locator(".entry:has(.asked)")
+    before = entries.count()
+    page.get_by_label("Command", exact=True).fill(line)
+    page.keyboard.press("Enter")
+    expect(entries).to_have_count(before + 1, timeout=20_000)
+    return entries.last
+
+
+def _inspect(page, name):
+    """Checks a page in its present state with axe, and for its width."""
+    axe, screenshots = Axe(), os.environ.get("KVORUM_SCREENSHOTS")
+    for width, scheme in ([(360, "light"), (1280, "dark")] if screenshots else []) + [(360, "dark"), (1280, "light")]:
+        page.set_viewport_size({"width": width, "height": 800})
+        page.emulate_media(color_scheme=scheme, reduced_motion="reduce")
+        found = axe.run(page)
+        assert found.violations_count == 0, f"{name}, {width}, {scheme}:\n{found.generate_report()}"
+        assert page.evaluate("document.documentElement.scrollWidth") <= width, f"{name} is wider than {width} pixels"
+        if screenshots:
+            page.screenshot(path=f"{screenshots}/{name}-{width}-{scheme}.png")
+
+
+def the_console_helps(pages, cluster):
+    """The console completes, hints, remembers all but passwords, and asks before a flush."""
+    _collections(cluster)
+    page = pages.open("/register")
+    _register(page)
+    expect(page.get_by_role("link", name="ada")).to_be_visible(timeout=20_000)
+    page.get_by_role("link", name="Console").click()
+    field, keyboard = page.get_by_label("Command", exact=True), page.keyboard
+    expect(field).to_be_focused()
+    keyboard.type("hgeta")
+    expect(page.locator("#choices li")).to_contain_text(["HGETALL"])
+    keyboard.press("Tab")
+    expect(field).to_have_value("HGETALL ")
+    for line, current in [("set k ", ["value"]), ('set k "a b" ex ', ["seconds"]), ("xadd s * f v ", ["field"]), ("config get ", ["parameter"])]:
+        field.fill(line)
+        expect(page.locator("#syntax mark")).to_have_text(current)
+    field.fill("set k v ex 5 n")
+    keyboard.press("Tab")
+    expect(field).to_have_value("set k v ex 5 NX ")
+
+    expect(_run(page, "ZRANGE scores 0 1 WITHSCORES").locator("pre")).to_have_text('1) "ada"\n2) "1815.5"\n3) "grace"\n4) "1906"')
+    expect(_run(page, "AUTH ada hunter2")).to_contain_text("AUTH (redacted)")
+    expect(_run(page, "HGET user:1").locator(".note")).to_have_text("Syntax: HGET key field")
+    _run(page, "flushall").get_by_role("link", name="Cancel").click()
+    expect(_run(page, "DBSIZE")).to_contain_text("(integer) 5")
+    question = _run(page, "flushall")
+    field.fill("zr")
+    _inspect(page, "console-flush")
+    field.fill("SET greeting hello EX ")
+    question.get_by_role("button", name="Yes, run it").click()
+    expect(page.locator(".entry pre").last).to_have_text("OK", timeout=20_000)
+    assert "hunter2" not in page.content() + str(page.context.storage_state())
+    _inspect(page, "console-hint")
+
+    page.reload()
+    expect(field).to_have_attribute("role", "combobox")
+    field.focus()
+    for line in ["flushall", "DBSIZE", "HGET user:1", "ZRANGE scores 0 1 WITHSCORES"]:
+        keyboard.press("ArrowUp")
+        expect(field).to_have_value(line)
+    expect(_run(page, "DBSIZE")).to_contain_text("(integer) 0")
+
+    # Each pasted line is a command of its own, and SELECT holds for the next one.
+    page.context.grant_permissions(["clipboard-write"])
+    page.evaluate("text => navigator.clipboard.writeText(text)", "SELECT 2\nINCR n\n")
+    for key in ["Control+V", "Enter", "Enter"]:
+        keyboard.press(key)
+    expect(page.locator(".entry").last).to_contain_text(re.compile(r"db 2> INCR n.*\(integer\) 1", re.DOTALL), timeout=20_000)
+
+    plain = pages.open("/console?database=2", java_script_enabled=False, storage_state=page.context.storage_state())
+    plain.get_by_label("Command", exact=True).fill("FLUSHDB")
+    _press(plain, "Run", 200)
+    expect(plain.get_by_role("alert")).to_contain_text("Delete all keys of database 2?")
+    _press(plain, "Yes, run it", 200)
+    expect(plain.locator("pre")).to_have_text("OK")
+    expect(_run(page, "GET n")).to_contain_text("(nil)")
+
+    page.get_by_role("link", name="ada").click()
+    page.get_by_role("button", name="Log out", exact=True).click()
+    expect(page.get_by_role("heading", name="Log in")).to_be_visible()
+    assert "DBSIZE" not in str(page.context.storage_state())
+
+
+def the_live_view_goes_on(pages, cluster):
+    """The live view pauses, stays bounded, outlasts its leader, and says when it has lost its node."""
+    pages.expected = ["ERR_INCOMPLETE_CHUNKED_ENCODING", "ERR_CONNECTION", "status of 503"]
+    health = pages.open("/slow").locator(".health")
+    expect(health).to_contain_text("3 of 3 nodes · 1 can fail", timeout=60_000)
+    health.page.close()
+    leader = cluster.leader()[0]
+    node, other = (leader + 1) % 3, (leader + 2) % 3
+    client = redis.Redis(port=cluster.resp[other], host="127.0.0.1")
+    keys, channels = pages.open("/events?prefix=job:", node=node), pages.open("/events?pattern=news.*", node=node)
+    rows, messages = keys.locator("tbody tr"), channels.locator("tbody tr")
+    for page in (keys, channels):
+        expect(page.locator("#flow")).to_have_text("Listening", timeout=20_000)
+    client.hset("job:1", "state", "new")
+    client.delete("job:1")
+    client.set("job:2", "x", px=200)
+    expect(rows.locator(".cause")).to_have_text(["expired", "written", "deleted", "written"], timeout=20_000)
+    client.publish("news.sport", '{"match":"Ajax - Porto","score":[2,1],"minute":78}')
+    client.publish("news.raw", b"\xff\x00<b>")
+    expect(messages.first).to_contain_text(r"\xff\x00<b>")
+    _inspect(keys, "live-keys")
+    _inspect(channels, "live-channels")
+
+    keys.get_by_role("button", name="Pause").click()
+    client.set("job:3", "x")
+    expect(keys.locator("#tally")).to_have_text("4 events, 1 new")
+    keys.get_by_role("button", name="Resume").click()
+    expect(rows.first).to_contain_text("job:3")
+    for burst in range(5):
+        client.mset({f"job:{burst}:{number}": 1 for number in range(300)})
+        expect(rows.first).to_contain_text(f"job:{burst}:")
+    expect(rows).to_have_count(1_000)
+    expect(keys.locator(".gap").first).to_contain_text("Skipped 50 events")
+    keys.get_by_role("button", name="Clear").click()
+    expect(rows).to_have_count(0)
+
+    cluster.kill(leader)
+    _wait(lambda: cluster.ask(other, "PUT", "/v1/kv/job:failover", b"x")[0] < 300)
+    client.publish("news.failover", "x")
+    expect(rows.first).to_contain_text("job:failover", timeout=20_000)
+    expect(messages.first).to_contain_text("news.failover", timeout=20_000)
+
+    cluster.start(leader)
+    cluster.wait(leader)
+    cluster.kill(node)
+    for page in (keys, channels):
+        expect(page.locator("#flow")).to_contain_text("Not listening")
+    cluster.start(node)
+    expect(channels.locator(".gap")).to_contain_text("Events may be missing", timeout=60_000)
+    for page in (keys, channels):
+        expect(page.locator("#flow")).to_have_text("Listening", timeout=60_000)
+    _inspect(channels, "live-gap")
+
+    # Without scripts, the page listens for a while.
+    plain = pages.open("/events?pattern=plain", node=node, java_script_enabled=False)
+    plain.get_by_role("button", name="Listen for 5 s").click(no_wait_after=True)
+    _wait(lambda: client.publish("plain", "hello"))
+    expect(plain.locator("tbody tr").first).to_contain_text("hello", timeout=20_000)
+
+
+# Requests outlast a busy machine.
+the_console_helps.settings = the_live_view_goes_on.settings = {"http.request_timeout_ms": "30000", "resp.quorum_timeout_ms": "30000"}
 
 
 def collections_are_edited(pages, cluster):

@@ -5,6 +5,7 @@
 
 pub mod authority;
 pub mod cluster;
+pub mod dashboard;
 pub mod events;
 pub mod http;
 pub mod link;

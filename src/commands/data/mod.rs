@@ -15,4 +15,5 @@ mod sorted_set;
 mod stream;
 mod string;
 
+pub(crate) use bits::hyperloglog::cardinality;
 pub(super) use families::FAMILIES;

@@ -6,6 +6,7 @@ mod failure;
 mod output;
 mod request;
 mod tokens;
+mod words;
 
 pub use args::integer;
 pub(crate) use args::{Args, float, lenient_float};
@@ -15,3 +16,4 @@ pub(crate) use output::{Output, Protocol, error_code};
 pub(crate) use request::Span;
 pub use request::{Request, Requests};
 pub(crate) use tokens::{Token, Tokens};
+pub(crate) use words::split_words;

@@ -254,9 +254,14 @@ impl Spec {
         }
     }
 
+    /// Whether every request needs a connection that can wait.
+    pub(crate) fn always_blocks(&self) -> bool {
+        matches!(self.blocking, Some(Blocking::Always { .. }))
+    }
+
     /// Whether it is a blocking pop that leaves its elements nowhere else, as a move or a consumer group does.
     pub(crate) fn is_blocking_pop(&self) -> bool {
-        matches!(self.blocking, Some(Blocking::Always { .. })) && self.keys[1].is_none()
+        self.always_blocks() && self.keys[1].is_none()
     }
 
     /// The wait of a request. `None` if its handler replies at once, whatever its keys hold.

@@ -13,7 +13,7 @@ use crate::http::documents::{
 };
 use crate::model::limits::MAX_SCAN_ITEMS;
 use crate::model::{Database, Kind};
-use crate::service::{Caller, Consistency, KeyScan, ListKeys, Origin};
+use crate::service::{Caller, Consistency, KeyScan, ListKeys};
 
 /// Operations on many keys.
 pub(crate) struct Many(pub(super) Arc<ApiContext>);
@@ -86,8 +86,7 @@ impl Many {
         coding: Coding,
     ) -> Result<Encoded<Cleared>, Failure<ClearKeys>> {
         let Param(ConfirmAll) = confirm;
-        let clear = self.0.kv()?.clear_database(&caller.principal, database.0);
-        let keys = Origin::scope(caller.origin.address, clear).await?;
+        let keys = self.0.kv()?.clear_database(&caller.principal, database.0).await?;
         Ok(Encoded(coding, Cleared { keys }))
     }
 
@@ -149,6 +148,6 @@ impl Many {
         let (database, words) = words(document)?;
         let words: Vec<_> = words.iter().map(Vec::as_slice).collect();
         let run = kv.command(&caller.principal, database, &words, self.0.consistency(consistency.0));
-        Ok(CommandResult::new(coding, Origin::scope(caller.origin.address, run).await?))
+        Ok(CommandResult::new(coding, run.await?))
     }
 }

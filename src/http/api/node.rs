@@ -92,7 +92,8 @@ impl Node {
 
     /// Get the slow log
     ///
-    /// Returns requests that took at least `history.slow_ms`, newest first. Keys and values are not recorded.
+    /// Returns requests that took at least `history.slow_ms`, newest first. Admins also get the key and the
+    /// client of each. Values are not recorded.
     ///
     /// ```sh
     /// curl -s 'http://127.0.0.1:8080/v1/stats/slow?limit=10'
@@ -105,7 +106,7 @@ impl Node {
         limit: Param<Limit<1_000>>,
         coding: Coding,
     ) -> Result<Encoded<SlowBody>, Failure<GetSlow>> {
-        let slow = self.0.kv()?.slow(&caller.principal, limit.0.0).await?;
+        let slow = self.0.kv()?.detailed_slow(&caller.principal, limit.0.0).await?;
         Ok(Encoded(coding, slow.into()))
     }
 

@@ -3,11 +3,13 @@
 use poem::Request;
 use poem_openapi::Object;
 use poem_openapi::registry::{MetaParamIn, MetaSchema};
+use poem_openapi::types::Base64;
 
+use super::keys::text_or_base64;
 use crate::http::codec::{Parameter, Refusal, number, query};
 use crate::model::Timestamp;
 use crate::model::limits::MAX_DEADLINE_MS;
-use crate::service::{Percentiles, Point, Series, Slow};
+use crate::service::{Percentiles, Point, Series, Slow, SlowDetails};
 
 /// Longest step of a series, in seconds: 7 days.
 const MAX_STEP_S: u64 = 7 * 24 * 3_600;
@@ -138,7 +140,7 @@ pub(crate) struct SlowBody {
 
 /// Slow log entry.
 #[derive(Debug, Object)]
-#[oai(rename = "SlowRequest")]
+#[oai(rename = "SlowRequest", skip_serializing_if_is_none)]
 struct SlowItem {
     /// Completion time in Unix milliseconds, by the node's clock.
     at: u64,
@@ -148,15 +150,35 @@ struct SlowItem {
     duration_ms: f64,
     /// Size in bytes of the value read or written; 0 if there is none.
     bytes: u64,
+    /// For admins: the first key of the request, if it is valid UTF-8.
+    key: Option<String>,
+    /// For admins: that key in Base64, if it is not valid UTF-8.
+    key_base64: Option<Base64<Vec<u8>>>,
+    /// For admins: the database of that key.
+    database: Option<u8>,
+    /// For admins: the user, if the client has logged in.
+    user: Option<String>,
+    /// For admins: the IP address of the client.
+    address: Option<String>,
 }
 
-impl From<Vec<Slow>> for SlowBody {
-    fn from(slow: Vec<Slow>) -> SlowBody {
-        let item = |slow: Slow| SlowItem {
-            at: slow.at.0,
-            operation: slow.operation,
-            duration_ms: slow.duration.as_secs_f64() * 1_000.0,
-            bytes: slow.bytes,
+impl From<Vec<(Slow, Option<SlowDetails>)>> for SlowBody {
+    fn from(slow: Vec<(Slow, Option<SlowDetails>)>) -> SlowBody {
+        let item = |(slow, details): (Slow, Option<SlowDetails>)| {
+            let SlowDetails { key, user, address } = details.unwrap_or_default();
+            let database = key.as_ref().map(|key| key.database().number());
+            let (key, key_base64) = key.map_or((None, None), |key| text_or_base64(key.as_bytes()));
+            SlowItem {
+                at: slow.at.0,
+                operation: slow.operation,
+                duration_ms: slow.duration.as_secs_f64() * 1_000.0,
+                bytes: slow.bytes,
+                key,
+                key_base64,
+                database,
+                user,
+                address: address.map(|address| address.to_string()),
+            }
         };
         SlowBody { items: slow.into_iter().map(item).collect() }
     }

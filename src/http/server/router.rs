@@ -1,5 +1,6 @@
 //! The outermost endpoint: a short way for plain reads and writes, and one form for all errors.
 
+use std::pin::pin;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -14,7 +15,7 @@ use tokio::time::Instant;
 use super::exposition::{self, METRICS};
 use super::hosts::Hosts;
 use super::identification::{caller, identify};
-use super::proxy::{Proxies, forwarded, relocate};
+use super::proxy::{Proxies, client_address, forwarded, relocate};
 use super::routes::{GET, OTHER, Operation, Routes, SET, command_name, commands};
 use super::site_policy::SitePolicy;
 use crate::http::api::{self, Api, api};
@@ -22,7 +23,7 @@ use crate::http::codec::{Bodies, Coding, Form, Incoming, JSON, KEYS, Refusal, is
 use crate::http::document;
 use crate::http::openapi::{Page, below, page, service};
 use crate::model::{Expiry, Principal};
-use crate::service::{Consistency, Error, Gate, Identity, Precondition, Put, SessionChange, Traffic};
+use crate::service::{Consistency, Error, Gate, Identity, Origin, Precondition, Put, SessionChange, Traffic};
 use crate::telemetry::trace;
 
 /// The path of the OpenAPI document.
@@ -173,13 +174,17 @@ impl Router {
         asked: &Asked<'_>,
         request: Request,
     ) -> Result<Response, Refusal> {
-        match request.uri().path().strip_prefix(KEYS).filter(|_| asked.is_plain) {
-            Some(segment) if asked.command == SET => {
-                self.plain_write(principal, segment.to_owned(), request).await
+        let address = client_address(&request);
+        let serve = pin!(async {
+            match request.uri().path().strip_prefix(KEYS).filter(|_| asked.is_plain) {
+                Some(segment) if asked.command == SET => {
+                    self.plain_write(principal, segment.to_owned(), request).await
+                }
+                Some(segment) => self.plain_read(principal, segment).await,
+                None => self.routed(asked.operation, principal, request).await,
             }
-            Some(segment) => self.plain_read(principal, segment).await,
-            None => self.routed(asked.operation, principal, request).await,
-        }
+        });
+        Origin::scope(address, serve).await
     }
 
     /// Serves a read that names only a key, without routing and parameters. Most requests are of this kind.

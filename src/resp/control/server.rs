@@ -1,12 +1,13 @@
 //! TIME, SLOWLOG, LATENCY and MEMORY.
 
+use std::net::SocketAddr;
 use std::sync::atomic::Ordering::Relaxed;
 
 use super::connection::ok;
 use crate::clock::{Clock, SystemClock};
 use crate::commands::{Failure, Output, Request, all, named};
 use crate::resp::session::Session;
-use crate::service::Slow;
+use crate::service::{Slow, SlowDetails};
 
 /// Entries that SLOWLOG GET returns by default.
 const SLOW_REQUESTS: i64 = 10;
@@ -24,7 +25,7 @@ pub(super) async fn kill_script(session: &Session, output: &mut Output) -> Resul
     Ok(())
 }
 
-/// The slow log of the node, for all protocols. It holds no keys, no values and no clients.
+/// The slow log of the node, for all protocols. An entry has the first key and the client's address, but no port.
 pub(super) async fn slow_log(
     session: &Session,
     request: &Request<'_>,
@@ -38,25 +39,27 @@ pub(super) async fn slow_log(
     let count = count.ok_or(Failure::of("ERR count should be greater than or equal to -1"))?;
     let slow = slow_requests(session, usize::try_from(count).unwrap_or(usize::MAX)).await?;
     output.array(slow.len());
-    for slow in &slow {
+    for (slow, details) in &slow {
+        let SlowDetails { key, address, .. } = details.clone().unwrap_or_default();
         output.array(6);
         // The time serves as the id: the history has no numbers.
         output.integer(slow.at.0 as i64);
         output.integer((slow.at.0 / 1_000) as i64);
         output.integer(slow.duration.as_micros() as i64);
-        output.array(1);
+        output.array(1 + key.iter().len());
         output.bulk(slow.operation.as_bytes());
-        output.bulk(b"");
+        key.iter().for_each(|key| output.bulk(key.as_bytes()));
+        output.bulk(address.map(|ip| SocketAddr::new(ip, 0).to_string()).unwrap_or_default().as_bytes());
         output.bulk(b"");
     }
     Ok(())
 }
 
 /// The newest slow requests since the last SLOWLOG RESET, newest first.
-async fn slow_requests(session: &Session, most: usize) -> Result<Vec<Slow>, Failure> {
-    let mut slow = session.shared.gate.kv()?.slow(&session.principal(), most).await?;
+async fn slow_requests(session: &Session, most: usize) -> Result<Vec<(Slow, Option<SlowDetails>)>, Failure> {
+    let mut slow = session.shared.gate.kv()?.detailed_slow(&session.principal(), most).await?;
     let since_ms = session.shared.slow_since_ms.load(Relaxed);
-    slow.retain(|slow| slow.at.0 > since_ms);
+    slow.retain(|(slow, _)| slow.at.0 > since_ms);
     Ok(slow)
 }
 

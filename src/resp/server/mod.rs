@@ -5,9 +5,11 @@ mod config;
 mod connection;
 mod failover;
 mod listener;
+mod loopback;
 mod protocol;
 
 pub(crate) use cluster_port::ClusterPort;
 pub use config::Config;
 pub(crate) use config::Extras;
 pub use listener::{Server, serve_connection};
+pub(crate) use loopback::Loopback;

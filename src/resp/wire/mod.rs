@@ -1,7 +1,6 @@
 //! The Redis serialization protocol: bytes to requests. No I/O, and no command is known here.
 
 mod request;
-mod words;
 
 pub(crate) use request::{MAX_BULK_BYTES, MAX_REQUEST_BYTES, WORD_BYTES};
 pub use request::{Parser, Violation};

@@ -10,7 +10,7 @@
 
 use bytes::BytesMut;
 
-use crate::commands::{Requests, Span, integer};
+use crate::commands::{Requests, Span, integer, split_words};
 
 /// Longest line: an inline command, or the head of an array or a bulk string.
 const MAX_LINE_BYTES: usize = 64 << 10;
@@ -217,7 +217,7 @@ impl Parser {
             line => line,
         };
         let (start, words) = (self.at as u32, self.spans.len());
-        super::words::split(line, |from, to| self.spans.push((start + from as u32, start + to as u32)))
+        split_words(line, |from, to| self.spans.push((start + from as u32, start + to as u32)))
             .ok_or(Violation::Quotes)?;
         self.at += length + 1;
         if self.spans.len() > words {

@@ -1,7 +1,9 @@
 // Scripts that make a page more pleasant; it works without them. Each part looks after its own elements, once a page is
 // loaded and whenever its content has changed.
+import * as terminal from "./console.js";
 import * as copy from "./copy.js";
 import * as editor from "./editor.js";
+import * as events from "./events.js";
 import * as keys from "./keys.js";
 import * as live from "./live.js";
 import * as swap from "./swap.js";
@@ -9,10 +11,10 @@ import * as theme from "./theme.js";
 import * as times from "./times.js";
 
 function refresh() {
-  [copy, keys, live, times].forEach((part) => part.refresh());
+  [copy, events, keys, live, terminal, times].forEach((part) => part.refresh());
   if (document.querySelector("[data-series]")) import("./charts.js").then((charts) => charts.start());
 }
 
-[theme, editor, live, times].forEach((part) => part.start());
+[theme, editor, live, terminal, times].forEach((part) => part.start());
 [keys, swap].forEach((part) => part.start(refresh));
 refresh();

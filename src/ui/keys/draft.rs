@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 
 use serde::de::IgnoredAny;
 
-use super::json::laid_out;
+use super::json::{Spacing, laid_out};
 use crate::ui::fields::Fields;
 use crate::ui::notice::Notice;
 
@@ -67,8 +67,8 @@ pub(super) struct Tab {
 pub(super) struct Draft {
     pub(super) view: View,
     pub(super) text: String,
-    /// Whether the stored JSON has no spaces. It is saved without them again.
-    pub(super) is_dense: bool,
+    /// Set if the stored JSON is one line. It is shown laid out, and saved with this spacing again.
+    pub(super) spacing: Option<Spacing>,
     /// Whether lines end in CR LF.
     pub(super) has_crlf: bool,
 }
@@ -76,7 +76,7 @@ pub(super) struct Draft {
 impl Draft {
     /// An empty draft.
     pub(super) fn new() -> Draft {
-        Draft { view: View::Text, text: String::new(), is_dense: false, has_crlf: false }
+        Draft { view: View::Text, text: String::new(), spacing: None, has_crlf: false }
     }
 
     /// The value in the view that suits it: JSON objects and lists, other text, and the rest as hexadecimal.
@@ -102,12 +102,12 @@ impl Draft {
                 "The value contains characters that a text field would change. Edit it as Hex.".to_owned()
             );
         }
-        let mut draft = Draft { view, text: text.replace("\r\n", "\n"), is_dense: false, has_crlf };
+        let mut draft = Draft { view, text: text.replace("\r\n", "\n"), spacing: None, has_crlf };
         if view == View::Json {
             check_json(text)?;
-            draft.is_dense = laid_out(text, false) == text;
-            if draft.is_dense {
-                draft.text = laid_out(text, true);
+            draft.spacing = Spacing::of(&draft.text);
+            if draft.spacing.is_some() {
+                draft.text = laid_out(&draft.text);
             }
         }
         Ok(draft)
@@ -123,7 +123,7 @@ impl Draft {
             };
             write!(text, "{gap}{byte:02x}").expect("a String takes all that is written to it");
         }
-        Draft { view: View::Hex, text, is_dense: false, has_crlf: false }
+        Draft { view: View::Hex, text, spacing: None, has_crlf: false }
     }
 
     /// Reads the draft in a form.
@@ -132,7 +132,8 @@ impl Draft {
         Draft {
             view: form.text("view").and_then(View::named).unwrap_or(View::Text),
             text: text.replace("\r\n", "\n"),
-            is_dense: form.text("dense") == Some("1"),
+            spacing: (form.text("dense") == Some("1"))
+                .then(|| Spacing(form.shown("spaces").parse().unwrap_or(0))),
             has_crlf: form.text("crlf") == Some("1"),
         }
     }
@@ -143,7 +144,8 @@ impl Draft {
             View::Hex => parse_hex(&self.text),
             View::Json => {
                 check_json(&self.text)?;
-                let text = if self.is_dense { laid_out(&self.text, false) } else { self.text.clone() };
+                let text =
+                    self.spacing.map_or_else(|| self.text.clone(), |spacing| spacing.apply(&self.text));
                 Ok(self.with_ends(text))
             }
             View::Text => Ok(self.with_ends(self.text.clone())),
@@ -215,10 +217,12 @@ mod tests {
     fn sent(draft: &Draft) -> Draft {
         let flag = |flag| if flag { "1" } else { "" };
         let text = draft.text.replace('\n', "\r\n");
+        let spaces = draft.spacing.map(|spacing| spacing.0.to_string()).unwrap_or_default();
         let fields = [
+            ("spaces", spaces.as_bytes()),
             ("value", text.as_bytes()),
             ("view", draft.view.name().as_bytes()),
-            ("dense", flag(draft.is_dense).as_bytes()),
+            ("dense", flag(draft.spacing.is_some()).as_bytes()),
             ("crlf", flag(draft.has_crlf).as_bytes()),
         ];
         let link = crate::ui::fields::link("", &fields);
@@ -232,6 +236,7 @@ mod tests {
         fn what_is_not_edited_stays_as_it_is(
             value in prop_oneof![
                 prop::collection::vec(any::<u8>(), 0..40),
+                r#"\{ ?"a" ?: ?\[1, ?2\], ?"b": ?\{\} ?\}(\n|\r\n)?"#.prop_map(String::into_bytes),
                 "(a|\r\n|\n|\r|\t|ü| |\\x00){0,12}".prop_map(String::into_bytes),
                 r#"(\{"a ":\[1\.50,"x, y\\""(,| , )\{\}\](,\r\n|,\n|, )"b":null\})|\[\]|1e400|"a""#.prop_map(String::into_bytes),
             ],

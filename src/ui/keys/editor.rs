@@ -6,19 +6,22 @@ use super::compare::Line;
 use super::draft::{Draft, Tab, beginning_of_long};
 use super::list::Left;
 use super::place::Place;
+use crate::commands::cardinality;
 use crate::model::{Key, Kind, Version};
 use crate::service::Entry;
 use crate::ui::context::Context;
 use crate::ui::life::Life;
 use crate::ui::notice::Notice;
 use crate::ui::visit::Visit;
-use crate::ui::words::{line, number, size};
+use crate::ui::words::{count, line, number, size};
 
 /// The facts about a key beside its value.
 pub(super) struct Facts {
     pub(super) left: Option<Left>,
     pub(super) version: String,
     pub(super) size: String,
+    /// The estimated number of elements, if the value is a HyperLogLog.
+    pub(super) distinct: Option<String>,
     /// The address that downloads the value.
     pub(super) download: String,
     pub(super) commands: Vec<ShellCommand>,
@@ -109,6 +112,7 @@ impl Editor {
                 left: entry.ttl_ms.map(Left::new),
                 version: number(entry.version.0),
                 size: size(entry.value.len() as u64),
+                distinct: cardinality(&entry.value).map(|elements| count(elements, "distinct element")),
                 download: path(key, None),
                 commands: commands(server, key, &entry.value, entry.ttl_ms),
                 needs_token: server.needs_token,

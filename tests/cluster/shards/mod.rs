@@ -1,6 +1,7 @@
 //! Several shards of real nodes: routing, moves, accounts, and shards that are down.
 
 mod access;
+mod console;
 mod errors;
 mod failures;
 mod moves;

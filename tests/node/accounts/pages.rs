@@ -1,10 +1,11 @@
-//! The Keys page offers only the changes that its visitor may make.
+//! The dashboard shows and changes only what its visitor may.
 
 use serde_json::json;
 
 use super::holder::{Holder, PASSWORD, first_admin};
-use crate::harness::Node;
+use crate::harness::dashboard::{LiveView, reply, submit};
 use crate::harness::link::Link;
+use crate::harness::{Node, eventually};
 
 const PAGE: (&str, &str) = ("Accept", "text/html");
 const FORM: (&str, &str) = ("Content-Type", "application/x-www-form-urlencoded");
@@ -40,4 +41,69 @@ fn readers_see_no_controls() {
         assert_eq!(reader.send_with(&node, "POST", &path, &[PAGE, FORM], form).status, 403, "{action}");
     }
     assert_eq!([link.ask(&["SCARD", "a:set"]), link.ask(&["PERSIST", "a:set"])], [b":1\r\n", b":0\r\n"]);
+}
+
+/// Goal: the console and the live view apply the user's role and grants, and end with the login.
+#[test]
+fn the_console_and_the_live_view_apply_grants() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let mut node = Node::start_with(directory.path(), &[("resp.listen", "127.0.0.1:0")]);
+    let admin = first_admin(&node, "ada");
+    let bob = admin.add(&node, "bob", "editor", &json!([{ "prefix": "a:", "access": "write" }]));
+    let (token, id) = bob.token(&node, &json!({ "label": "it" }));
+    let bearer = format!("Bearer {}", token.secret());
+    let login = [("Authorization", bearer.as_str())];
+    let mut views = ["prefix=", "pattern=*"].map(|query| LiveView::open(&node, query, &login));
+    let mut link = Link::to_node(&mut node);
+    link.ask(&["AUTH", "ada", PASSWORD]);
+    link.pipeline(&["SET secret 1", "PUBLISH secret 1", "SET a:1 1", "PUBLISH a:1 hello"]);
+    assert_eq!(views.each_mut().map(|view| view.until("a:1")), [["written a:1 string"], ["a:1 hello"]]);
+
+    let run = |line| reply(&submit(&node, &login, line, "sure=1"));
+    assert_eq!(["INCR a:1", "KEYS *", "ACL WHOAMI"].map(run), ["(integer) 2", "1) \"a:1\"", "\"bob\""]);
+    for line in ["GET secret", "FLUSHALL", "CONFIG SET maxmemory 1", "CLIENT LIST", "SLOWLOG GET"] {
+        assert!(run(line).starts_with("(error) NOPERM"), "{line}: {}", run(line));
+    }
+    assert_eq!(link.ask(&["DBSIZE"]), b":2\r\n");
+
+    assert_eq!(admin.send(&node, "DELETE", &format!("/v1/auth/tokens/{id}")).status, 204);
+    link.pipeline(&["SET a:late 1", "PUBLISH a:late 1"]);
+    for rest in views.map(LiveView::rest) {
+        assert!(rest.ends_with("{\"isStranger\":true}") && !rest.contains("a:late"), "{rest}");
+    }
+    assert_eq!(submit(&node, &login, "PING", "").status, 401);
+    assert_eq!(node.get("/console/commands").status, 401);
+}
+
+/// Goal: the slow log names the key and the client of a request over either protocol, but only to admins.
+#[test]
+fn only_admins_see_the_keys_and_clients_of_slow_requests() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let mut node =
+        Node::start_with(directory.path(), &[("resp.listen", "127.0.0.1:0"), ("history.slow_ms", "1")]);
+    let admin = first_admin(&node, "ada");
+    let bob = admin.add(&node, "bob", "editor", &json!([]));
+    let mut link = Link::to_node(&mut node);
+    link.ask(&["AUTH", "ada", PASSWORD]);
+    link.ask(&["SELECT", "2"]);
+    let value = "v".repeat(1 << 20);
+    let items = eventually("both writes are slow", || {
+        link.ask(&["HSET", "slow:resp", "field", &value]);
+        bob.send_with(&node, "PUT", "/v1/kv/slow:http", &[], value.as_bytes());
+        let log = admin.send(&node, "GET", "/v1/stats/slow").json();
+        let find = |key: &str| log["items"].as_array()?.iter().find(|item| item["key"] == key).cloned();
+        Some([find("slow:resp")?, find("slow:http")?])
+    });
+    let facts = items.map(|item| json!([item["operation"], item["database"], item["user"], item["address"]]));
+    assert_eq!(facts, [json!(["hset", 2, "ada", "127.0.0.1"]), json!(["set", 0, "bob", "127.0.0.1"])]);
+    let entries = String::from_utf8(link.ask(&["SLOWLOG", "GET", "-1"])).expect("text");
+    assert!(entries.contains("hset\r\n$9\r\nslow:resp\r\n$11\r\n127.0.0.1:0\r\n"), "{entries}");
+    for path in ["/slow", "/v1/stats/slow"] {
+        for (holder, is_admin) in [(&admin, true), (&bob, false)] {
+            let text = String::from_utf8(holder.send(&node, "GET", path).body).expect("text");
+            assert!(text.to_lowercase().contains("hset"), "{text}");
+            assert_eq!(text.contains("slow:resp"), is_admin, "{text}");
+            assert_eq!(text.contains("\"127.0.0.1\"") || text.contains(">127.0.0.1<"), is_admin, "{text}");
+        }
+    }
 }

@@ -2,10 +2,12 @@
 
 mod api;
 mod command;
+mod console;
 mod databases;
 mod element_pages;
 mod http2;
 mod limits;
+mod live_view;
 mod manual;
 mod many;
 mod openapi;

@@ -28,6 +28,13 @@ fn sketch(string: Option<&Bytes>) -> Result<Sketch<'_>, Failure> {
     string.map_or(Ok(Sketch::EMPTY), |string| Sketch::parse(string))
 }
 
+/// The reply of PFCOUNT for a string. `None` if it is no HyperLogLog.
+pub(crate) fn cardinality(string: &[u8]) -> Option<u64> {
+    let mut registers = [0; REGISTERS];
+    Sketch::parse(string).ok()?.merge_into(&mut registers).ok()?;
+    estimate::count(&registers).try_into().ok()
+}
+
 fn pfadd(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
     let raised = request.words(2).map(estimate::register).collect();
     output.integer(raise(view, &request.key(1)?, raised, false)?.into());

@@ -1,15 +1,20 @@
 //! The rows of a stream: its entries, which are read-only, and its consumer groups.
 
+use std::ops::Range;
+
 use super::window::{Pair, ROWS};
-use crate::model::{Pairs, Section};
+use crate::model::{Pairs, Section, Timestamp};
 use crate::service::Stream;
-use crate::ui::words::{excerpt, number};
+use crate::ui::words::{Moment, excerpt, number};
 
 /// Shown fields of an entry.
 const SHOWN_FIELDS: usize = 8;
 
 /// Shown bytes of a name or a value.
 const SHOWN_BYTES: usize = 120;
+
+/// The IDs that are taken for times, in milliseconds: the years 2000 to 2099. Clients also choose IDs such as `1-0`.
+const TIMES_MS: Range<u64> = 946_684_800_000..4_102_444_800_000;
 
 /// A page of a stream.
 pub(in crate::ui::keys) struct StreamRows {
@@ -21,6 +26,8 @@ pub(in crate::ui::keys) struct StreamRows {
 
 pub(in crate::ui::keys) struct EntryRow {
     pub(in crate::ui::keys) id: String,
+    /// The time in its ID.
+    pub(in crate::ui::keys) at: Option<Moment>,
     pub(in crate::ui::keys) fields: Vec<(String, String)>,
     pub(in crate::ui::keys) has_more: bool,
 }
@@ -35,8 +42,10 @@ impl StreamRows {
     /// `elements` are the entries of the page.
     pub(super) fn new(stream: &Stream, elements: &[Pair<'_>]) -> StreamRows {
         let shown = |bytes: &[u8]| excerpt(bytes, SHOWN_BYTES);
+        let time = |ms| TIMES_MS.contains(&ms).then(|| Moment::new(Timestamp(ms), Timestamp(ms)));
         let entries = elements.iter().map(|(name, fields)| EntryRow {
             id: Section::entries().id_of(name).to_string(),
+            at: time(Section::entries().id_of(name).millis()),
             fields: Pairs(fields)
                 .take(SHOWN_FIELDS)
                 .map(|(field, value)| (shown(field), shown(value)))

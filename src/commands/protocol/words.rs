@@ -1,7 +1,7 @@
 //! Words of a line, quoted as in a shell: `SET key "two\nlines"`.
 
 /// Finds the words of `line` and unquotes them in place: no word becomes longer. `None` if quotes do not balance.
-pub(super) fn split(line: &mut [u8], mut found: impl FnMut(usize, usize)) -> Option<()> {
+pub(crate) fn split_words(line: &mut [u8], mut found: impl FnMut(usize, usize)) -> Option<()> {
     let mut at = 0;
     loop {
         while line.get(at).is_some_and(|byte| is_space(*byte)) {
@@ -82,7 +82,7 @@ mod tests {
 
     fn words(line: &str) -> Option<Vec<Vec<u8>>> {
         let (mut bytes, mut spans) = (line.as_bytes().to_vec(), Vec::new());
-        split(&mut bytes, |from, to| spans.push((from, to)))?;
+        split_words(&mut bytes, |from, to| spans.push((from, to)))?;
         Some(spans.into_iter().map(|(from, to)| bytes[from..to].to_vec()).collect())
     }
 

@@ -1,0 +1,77 @@
+//! [`Loopback`]: runs commands on the node, such as INFO and SCAN, for callers that have no Redis connection.
+
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::{Arc, OnceLock};
+
+use bytes::Bytes;
+
+use super::cluster_port::ClusterPort;
+use super::config::{Config, Extras};
+use super::protocol::Resp;
+use crate::commands::{Call, Failure, Output, Requests};
+use crate::model::Database;
+use crate::net::{Neighbours, Watch};
+use crate::resp::control;
+use crate::resp::session::{Session, Shared, Usage};
+use crate::service::{Caller, Gate};
+
+/// The name of its sessions in CLIENT LIST.
+const NAME: &str = "dashboard";
+
+/// Gives each command a session of its own, without a socket.
+pub(crate) struct Loopback {
+    gate: Arc<Gate>,
+    /// The state of the listener. A node without one makes it on first use, because that adds the metrics of RESP.
+    shared: OnceLock<Arc<Shared>>,
+    usage: fn() -> Usage,
+}
+
+impl Loopback {
+    /// Shares clients and counters with `port`, if the node serves Redis clients.
+    pub(crate) fn new(gate: Arc<Gate>, port: Option<&ClusterPort>, usage: fn() -> Usage) -> Loopback {
+        let shared = port.map_or_else(OnceLock::new, |port| Arc::clone(&port.shared).into());
+        Loopback { gate, shared, usage }
+    }
+
+    /// Runs the first request with the caller's permissions, and returns its reply in RESP2. The command must be one
+    /// that a connection runs by itself.
+    pub(crate) async fn run(&self, caller: &Caller, database: Database, requests: &Requests) -> Bytes {
+        let mut output = Output::default();
+        if let Err(failure) = run(&mut self.session(caller, database), requests, &mut output).await {
+            output.clear(0);
+            output.fail(&failure);
+        }
+        output.pieces().collect::<Vec<_>>().concat().into()
+    }
+
+    fn session(&self, caller: &Caller, database: Database) -> Session {
+        let shared = self.shared.get_or_init(|| {
+            let (gate, address) = (Arc::clone(&self.gate), SocketAddr::from((Ipv4Addr::LOCALHOST, 0)));
+            Resp::new(
+                gate,
+                address,
+                &Config::default(),
+                Extras::default(),
+                Neighbours::default(),
+                Box::new(self.usage),
+            )
+            .shared
+        });
+        let ends = (caller.origin.address.map(|ip| SocketAddr::new(ip, 0)), shared.address);
+        let mut session = Session::new(Arc::clone(shared), ends, Arc::new(Watch::new(Arc::default())));
+        session.login = Some(caller.principal);
+        session.select(database);
+        let user = self.gate.kv().ok().and_then(|kv| kv.name_of(&caller.principal));
+        let mut labels = session.client.labels.lock();
+        (labels.name, labels.user) = (NAME.to_owned(), user);
+        drop(labels);
+        session
+    }
+}
+
+async fn run(session: &mut Session, requests: &Requests, output: &mut Output) -> Result<(), Failure> {
+    let request = requests.iter().next().ok_or(Failure::NOT_HERE)?.in_database(session.database);
+    let spec = session.lookup.find(&request)?;
+    control::admit(session, &Call { spec, request })?;
+    control::run(spec.control.ok_or(Failure::NOT_HERE)?, session, request, output).await
+}

@@ -1,0 +1,124 @@
+//! Runs the command of a line, unless it needs a confirmation or a Redis connection.
+
+use bytes::Bytes;
+
+use super::help::{BLOCKS, help, obstacle, title, usage};
+use super::reply::Reply;
+use crate::commands::{Control, Failure, Request, Requests, Spec, find, named};
+use crate::model::Database;
+use crate::service::{Consistency, Kv};
+use crate::ui::context::Context;
+use crate::ui::visit::Visit;
+use crate::ui::words::excerpt;
+
+/// Shown bytes of an unknown name.
+const NAME_BYTES: usize = 64;
+
+/// The commands whose reply is a text for people.
+const REPORTS: [&str; 6] =
+    ["info", "client|list", "cluster|info", "cluster|nodes", "latency|doctor", "memory|doctor"];
+
+/// The result of a line.
+pub(super) enum Outcome {
+    Reply(Reply),
+    /// The command has not run. It does once the visitor confirms this question.
+    Question(String),
+}
+
+/// The console of one request.
+pub(super) struct Console<'a> {
+    pub(super) context: &'a Context,
+    pub(super) visit: &'a Visit,
+    /// SELECT changes it.
+    pub(super) database: Database,
+    pub(super) is_confirmed: bool,
+}
+
+impl Console<'_> {
+    /// Runs the only request.
+    pub(super) async fn run(&mut self, kv: &Kv, requests: &Requests) -> Outcome {
+        let request = requests.iter().next().expect("a line has one request");
+        let spec = match runnable(&request) {
+            Ok(spec) => spec,
+            Err(reply) => return Outcome::Reply(reply),
+        };
+        if let Some(question) = self.question(kv, spec, &request).filter(|_| !self.is_confirmed) {
+            return Outcome::Question(question);
+        }
+        Outcome::Reply(match self.execute(kv, spec, requests, &request).await {
+            Ok(bytes) => Reply::of(&bytes, REPORTS.contains(&spec.name)),
+            Err(failure) => Reply::error(failure.text()),
+        })
+    }
+
+    /// The question before a command that flushes.
+    fn question(&self, kv: &Kv, spec: &Spec, request: &Request<'_>) -> Option<String> {
+        let names_flush = |text: &[u8]| text.windows(5).any(|part| part.eq_ignore_ascii_case(b"flush"));
+        let script_may_flush = || {
+            // A script that this node does not have may be on the leader, or on another shard.
+            let is_stored_flush =
+                || kv.script_source(request.word(1)).is_none_or(|source| names_flush(&source));
+            request.words(1).any(names_flush) || (spec.name == "evalsha" && is_stored_flush())
+        };
+        match spec.name {
+            "flushall" => Some("Delete all keys of all databases?".to_owned()),
+            "flushdb" => Some(format!("Delete all keys of database {}?", self.database)),
+            "script|flush" => Some("Delete all stored scripts?".to_owned()),
+            "eval" | "evalsha" if script_may_flush() => {
+                Some("Run a script that may delete all keys?".to_owned())
+            }
+            _ => None,
+        }
+    }
+
+    async fn execute(
+        &mut self,
+        kv: &Kv,
+        spec: &Spec,
+        requests: &Requests,
+        request: &Request<'_>,
+    ) -> Result<Bytes, Failure> {
+        let Visit { caller, principal, .. } = self.visit;
+        match (spec.control, &self.context.node_commands) {
+            (Some(Control::Select), _) => {
+                let database = request.args(1).database()?;
+                kv.require_database(database).await?;
+                self.database = database;
+                Ok(Bytes::from_static(b"+OK\r\n"))
+            }
+            (Some(_), Some(run)) => Ok(run(caller.clone(), self.database, requests.clone()).await),
+            _ => Ok(kv.command_reply(principal, self.database, requests, Consistency::Linearizable).await?),
+        }
+    }
+}
+
+/// The command of a request. The error is the reply if nothing is to run.
+fn runnable(request: &Request<'_>) -> Result<&'static Spec, Reply> {
+    let noted = |reply: Reply, note: String| Reply { note: Some(note), ..reply };
+    if request.is(0, "HELP") {
+        return Err(help(request));
+    }
+    if named(request.word(0)).is_none() {
+        // Unlike Redis, this does not repeat the arguments, which may hold a password.
+        let reply = Reply::error(&format!("ERR unknown command '{}'", excerpt(request.word(0), NAME_BYTES)));
+        let note = if request.is(0, "MONITOR") {
+            "The page Live shows changes of keys."
+        } else {
+            "HELP lists the commands."
+        };
+        return Err(noted(reply, note.to_owned()));
+    }
+    let spec = find(request).map_err(|failure| Reply::error(failure.text()))?;
+    let takes = spec.takes(request.len());
+    if let Some(reason) = obstacle(spec).or((takes && spec.may_block(request)).then_some(BLOCKS)) {
+        return Err(Reply::error(&format!("ERR the console cannot run {}: {reason}", title(spec))));
+    }
+    if !takes {
+        let note = match spec.is_container() {
+            true => format!("HELP {} lists the subcommands.", title(spec)),
+            false => format!("Syntax: {}", usage(spec)),
+        };
+        return Err(noted(Reply::error(Failure::arity(spec.name).text()), note));
+    }
+    Ok(spec)
+}
