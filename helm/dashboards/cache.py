@@ -1,9 +1,11 @@
 """What the keys do: hits, memory, expiry and eviction. All nodes of a shard hold the same keys, so this is about one shard."""
 
-from panels import GOOD, NOTICE, PLAIN, WARNING, board, graph, name_tile, slow_traces, tile
+from panels import board, graph, slow_traces, text_tile, tile
+from queries import GOOD, LEADERLESS, NOTICE, WARNING, State, relabel, scraped
 
 HITS = "sum(rate(kvorum_hits_total{cluster}[$rate]))"
 MISSES = "sum(rate(kvorum_misses_total{cluster}[$rate]))"
+FILLED = "max(kvorum_store_bytes{cluster} / (kvorum_store_limit_bytes{cluster} > 0))"
 
 
 def dashboard():
@@ -12,37 +14,43 @@ def dashboard():
         tile(
             "Memory in use",
             "Accounted bytes of keys and values, as a fraction of the limit.",
-            "max(kvorum_store_bytes{cluster} / (kvorum_store_limit_bytes{cluster} > 0))",
+            FILLED,
             "percentunit",
-            (PLAIN,),
-            none="no limit",
+            otherwise=[State("no limit")],
         ),
-        name_tile(
+        text_tile(
             "Eviction",
             "Eviction policy. With noeviction, a full store rejects writes that need more memory.",
-            "max by (policy) (kvorum_eviction_policy_info{cluster})",
-            "{{policy}}",
-            "unknown",
+            relabel("max by (policy) (kvorum_eviction_policy_info{cluster})", "text", "$1", "policy", "(.*)"),
         ),
-        tile("Hit ratio", "Fraction of reads that found a value.", f"{HITS} / ({HITS} + {MISSES})", "percentunit", none="no reads"),
+        tile(
+            "Hit ratio",
+            "Fraction of reads that found a value.",
+            f"{HITS} / ({HITS} + {MISSES} > 0)",
+            "percentunit",
+            otherwise=[State("no reads")],
+        ),
         tile(
             "Full in",
             "Time until the store reaches its limit, at the growth rate of the last 15 minutes.",
             "max(kvorum_store_limit_bytes{cluster} - kvorum_store_bytes{cluster} > 0)"
-            " / max(deriv(kvorum_store_bytes{cluster}[15m]) > 1)",
+            f" / max({scraped('deriv(kvorum_store_bytes{cluster}[15m]) > 1')})",
             "s",
             (WARNING, (3600, NOTICE), (86400, GOOD)),
-            none="not growing",
-            line=False,
+            LEADERLESS,
+            [
+                State("no limit", condition=f"absent({FILLED})"),
+                State("nearly full", NOTICE, f"{FILLED} > 0.9"),
+                State("not growing"),
+            ],
         ),
         tile(
             "Eviction turnover",
             "How long an unread key survives at the current eviction rate. If that is too short, give the store"
             " more memory.",
-            "max(kvorum_keys{cluster}) / max(rate(kvorum_evictions_total{cluster}[15m]) > 0)",
+            f"max(kvorum_keys{{cluster}}) / max({scraped('rate(kvorum_evictions_total{cluster}[15m]) > 0')})",
             "s",
-            none="nothing evicted",
-            line=False,
+            otherwise=[State("nothing evicted")],
         ),
     ]
     reads = [

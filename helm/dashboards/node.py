@@ -1,45 +1,30 @@
 """One node, or several side by side: its process, its log and its disk."""
 
-from panels import BAD, GOOD, NOTICE, WARNING, board, distribution, graph, tile
+from panels import board, distribution, graph, node_tile, tile
+from queries import BAD, GOOD, NOTICE, WARNING, State
 
 NODE = "node {{node}}"
+CPU = "sum by (node) (rate(process_cpu_seconds_total{nodes}[$rate]))"
 
 
 def dashboard():
     state = [
-        tile(
-            "Uptime",
-            "Time since the process started.",
-            "kvorum_uptime_seconds{nodes}",
-            "s",
-            (NOTICE, (600, GOOD)),
-            legend=NODE,
-            line=False,
-        ),
-        tile(
-            "CPU",
-            "CPU cores used by the process.",
-            "rate(process_cpu_seconds_total{nodes}[$rate])",
-            "none",
-            legend=NODE,
-            decimals=2,
-        ),
-        tile("Memory", "Resident memory of the process.", "process_resident_memory_bytes{nodes}", "bytes", legend=NODE),
-        tile(
+        node_tile("Uptime", "Time since the process started.", "kvorum_uptime_seconds{nodes}", "s", (NOTICE, (600, GOOD))),
+        node_tile("CPU", "CPU cores used by the process.", CPU, "none").decimals(2),
+        node_tile("Memory", "Resident memory of the process.", "process_resident_memory_bytes{nodes}", "bytes"),
+        node_tile(
             "Disk free",
             "Free fraction of the data directory's file system. An alert fires below 10 %.",
             "kvorum_disk_free_bytes{nodes} / kvorum_disk_size_bytes{nodes}",
             "percentunit",
             (BAD, (0.1, NOTICE), (0.2, GOOD)),
-            legend=NODE,
         ),
-        tile(
+        node_tile(
             "Open files",
             "Open files and connections, as a fraction of the open-file limit.",
             "process_open_fds{nodes} / process_max_fds{nodes}",
             "percentunit",
             (GOOD, (0.7, NOTICE), (0.9, BAD)),
-            legend=NODE,
         ),
         tile(
             "Last backup",
@@ -47,21 +32,21 @@ def dashboard():
             "time() - max(max_over_time(kvorum_backup_last_success_timestamp_seconds{cluster}[7d]))",
             "s",
             (GOOD, (2 * 86400, WARNING)),
-            none="none in a week",
-            line=False,
+            unless=(),
+            otherwise=[State("none in a week", NOTICE)],
         ),
     ]
     process = [
         graph(
             "CPU",
             "CPU cores used by the process.",
-            {NODE: "rate(process_cpu_seconds_total{nodes}[$rate])"},
+            {NODE: CPU},
             "none",
         ),
         graph(
             "Memory",
             "Resident memory of the process. It exceeds the store size: the log, snapshots and connections also use memory.",
-            {NODE: "process_resident_memory_bytes{nodes}", "store": "max(kvorum_store_bytes{cluster})"},
+            {NODE: "max by (node) (process_resident_memory_bytes{nodes})", "store": "max(kvorum_store_bytes{cluster})"},
             "bytes",
         ),
         graph(
@@ -69,7 +54,7 @@ def dashboard():
             "Open client connections. Rejected: connections in the last minute that were rejected, or closed while idle,"
             " at the connection limit.",
             {
-                NODE + ", {{protocol}}": "kvorum_connections{nodes}",
+                NODE + ", {{protocol}}": "max by (node, protocol) (kvorum_connections{nodes})",
                 "rejected": "sum(increase(kvorum_connections_turned_away_total{nodes}[1m]))",
             },
             "short",
@@ -98,21 +83,21 @@ def dashboard():
             "Entries per fsync",
             "Log entries per fsync. Batches grow under load, so one fsync serves many writes.",
             {
-                NODE: "rate(kvorum_wal_batch_entries_sum{nodes}[$rate])"
-                " / (rate(kvorum_wal_batch_entries_count{nodes}[$rate]) > 0)"
+                NODE: "sum by (node) (rate(kvorum_wal_batch_entries_sum{nodes}[$rate]))"
+                " / (sum by (node) (rate(kvorum_wal_batch_entries_count{nodes}[$rate])) > 0)"
             },
             "short",
         ),
         graph(
             "WAL write rate",
             "Bytes appended to the WAL per second.",
-            {NODE: "rate(kvorum_wal_appended_bytes_total{nodes}[$rate])"},
+            {NODE: "sum by (node) (rate(kvorum_wal_appended_bytes_total{nodes}[$rate]))"},
             "Bps",
         ),
         graph(
             "WAL size",
             "Bytes of WAL records on disk. The node compacts the log after a snapshot.",
-            {NODE: "kvorum_wal_bytes{nodes}"},
+            {NODE: "max by (node) (kvorum_wal_bytes{nodes})"},
             "bytes",
         ),
     ]
@@ -120,7 +105,7 @@ def dashboard():
         graph(
             "Free space",
             "Free space on the file system of the data directory. With a full disk, a node rejects writes and serves reads.",
-            {NODE: "kvorum_disk_free_bytes{nodes}"},
+            {NODE: "min by (node) (kvorum_disk_free_bytes{nodes})"},
             "bytes",
             width=6,
         ),
@@ -128,8 +113,8 @@ def dashboard():
             "Snapshots",
             "Mean snapshot duration. Writes continue during a snapshot.",
             {
-                NODE: "increase(kvorum_snapshot_duration_seconds_sum{nodes}[$rate])"
-                " / (increase(kvorum_snapshot_duration_seconds_count{nodes}[$rate]) > 0)"
+                NODE: "sum by (node) (increase(kvorum_snapshot_duration_seconds_sum{nodes}[$rate]))"
+                " / (sum by (node) (increase(kvorum_snapshot_duration_seconds_count{nodes}[$rate])) > 0)"
             },
             "s",
             width=6,
@@ -137,15 +122,15 @@ def dashboard():
         ),
         graph(
             "Certificate expires in",
-            "Time until the node's certificate expires. An alert fires below 14 days. Empty without TLS.",
-            {NODE: "kvorum_tls_certificate_expiry_timestamp_seconds{nodes} - time()"},
+            "Time until the first of the node's certificates expires. An alert fires below 14 days. Empty without TLS.",
+            {NODE: "min by (node) (kvorum_tls_certificate_expiry_timestamp_seconds{nodes}) - time()"},
             "s",
             width=6,
         ),
         graph(
             "Dropped telemetry",
             "Spans and metric exports dropped per second. Requests are unaffected, but traces are incomplete.",
-            {NODE + ", {{signal}}": "rate(kvorum_telemetry_dropped_total{nodes}[$rate])"},
+            {NODE + ", {{signal}}": "sum by (node, signal) (rate(kvorum_telemetry_dropped_total{nodes}[$rate]))"},
             "ops",
             width=6,
         ),

@@ -1,12 +1,16 @@
 """The first dashboard to open: is the cluster well, and what does it do?"""
 
-from panels import BAD, GOOD, NOTICE, PLAIN, WARNING, board, graph, name_tile, roles, rows, slow_traces, tile, timeline
+from panels import board, graph, node_text, roles, rows, slow_traces, text_tile, tile, timeline
+from queries import BAD, DOWN, GOOD, LEADERLESS, NO_METRICS, NOTICE, PLAIN, WARNING, State, or_down, scraped
 from grafana_foundation_sdk.builders.dashboard import DashboardLink
 from grafana_foundation_sdk.models.dashboard import ValueMap, ValueMappingResult
 
 FAILED = 'outcome=~"internal|no-leader|out-of-disk|out-of-memory|overloaded|timeout-unknown-outcome|unavailable"'
 
-READY = [ValueMap(options={"0": ValueMappingResult(text="no", color=BAD), "1": ValueMappingResult(text="yes", color=GOOD)})]
+ALERTS = 'ALERTS{cluster, alertname=~"Kvorum.+", alertstate="%s"}'
+
+READINESS = ((DOWN, "down", BAD), (0, "no", BAD), (1, "yes", GOOD))
+READY = [ValueMap(options={str(value): ValueMappingResult(text=text, color=color) for value, text, color in READINESS})]
 FIRES = [ValueMap(options={"1": ValueMappingResult(text="Firing", color=BAD)})]
 UP = [ValueMap(options={"0": ValueMappingResult(text="Down", color=BAD), "1": ValueMappingResult(text="Up", color=GOOD)})]
 
@@ -14,7 +18,16 @@ TO_SHARD = "/d/kvorum-overview?${datasource:queryparam}&var-cluster=${__field.la
 
 
 def shard_tile(title, description, metric, unit="none", limits=(PLAIN,)):
-    return tile(title, description, f"max({metric}{{cluster}})", unit, limits, none="no shards", line=False)
+    """A shard without a leader learns of no change, so it cannot vouch for a good figure."""
+    unless = LEADERLESS if GOOD in limits else (NO_METRICS,)
+    return tile(title, description, f"max({metric}{{cluster}})", unit, limits, unless, [State("no shards")])
+
+
+def percentiles(buckets):
+    return {
+        name: f"histogram_quantile({share}, sum by (le) (rate({buckets}{{cluster}}[$rate])))"
+        for name, share in (("p50", 0.5), ("p95", 0.95), ("p99", 0.99))
+    }
 
 
 def by_shard(title, description, aggregation, series, unit):
@@ -64,28 +77,35 @@ def shards():
 
 def dashboard():
     health = [
-        name_tile(
+        text_tile(
             "Leader",
             "The node that orders all writes. Without a leader, the cluster accepts no writes.",
-            "kvorum_raft_is_leader{cluster} == 1",
-            "node {{node}}",
-            "none",
+            node_text("max by (node) (kvorum_raft_is_leader{cluster} == 1)"),
+            LEADERLESS,
         ),
         tile(
             "Failures tolerated",
             "How many more voters may fail before writes stop. A cluster of one node tolerates none.",
             "min((kvorum_raft_voters_reachable{cluster} - floor(kvorum_raft_voters{cluster} / 2) - 1)"
-            " and kvorum_raft_is_leader{cluster} == 1)",
+            " and kvorum_raft_is_leader{cluster} == 1) >= 0",
             "none",
-            (BAD, (0, WARNING), (1, GOOD)),
-            none="no leader",
+            (WARNING, (1, GOOD)),
+            LEADERLESS,
         ),
         tile(
             "Alerts",
-            "Alerts firing for this cluster. The last panel lists them, and src/docs/runbooks.md has a runbook for each.",
-            'count(ALERTS{cluster, alertname=~"Kvorum.+", alertstate="firing"}) or vector(0)',
+            "Alerts firing for this cluster. The last panel lists them, and src/docs/runbooks.md has a runbook for each."
+            " Pending: the condition of an alert holds, but not yet for long enough. No rules: Prometheus lacks rules.yaml.",
+            f"count({ALERTS % 'firing'})",
             "none",
-            (GOOD, (1, BAD)),
+            (BAD,),
+            unless=(),
+            otherwise=[
+                *LEADERLESS,
+                State("pending", WARNING, ALERTS % "pending"),
+                State("no rules", WARNING, "absent(kvorum_cluster:kvorum_commands:rate5m{cluster})"),
+                State("0", GOOD),
+            ],
         ),
         tile(
             "Failed commands",
@@ -94,11 +114,12 @@ def dashboard():
             " / (sum(rate(kvorum_commands_total{cluster}[$rate])) > 0)",
             "percentunit",
             (GOOD, (0.001, NOTICE), (0.01, BAD)),
-            none="no commands",
+            LEADERLESS,
+            [State("no commands")],
         ),
         tile(
             "Commands",
-            "Client commands per second, across all nodes.",
+            "Client commands per second, across all nodes. Requests that other shards forward do not count.",
             "sum(rate(kvorum_commands_total{cluster}[$rate]))",
             "ops",
         ),
@@ -108,8 +129,7 @@ def dashboard():
             " eviction is off.",
             "max(kvorum_store_bytes{cluster} / (kvorum_store_limit_bytes{cluster} > 0))",
             "percentunit",
-            (PLAIN,),
-            none="no limit",
+            otherwise=[State("no limit")],
         ),
     ]
     requests = [
@@ -123,11 +143,7 @@ def dashboard():
         graph(
             "Latency",
             "Percentiles of the time from a command's arrival to its response.",
-            {
-                name: f"histogram_quantile({share},"
-                " sum by (le) (rate(kvorum_command_duration_seconds_bucket{cluster}[$rate])))"
-                for name, share in (("p50", 0.5), ("p95", 0.95), ("p99", 0.99))
-            },
+            percentiles("kvorum_command_duration_seconds_bucket"),
             "s",
         ).links([slow_traces("100ms")]),
         graph(
@@ -138,6 +154,21 @@ def dashboard():
             bars=True,
             stack=True,
         ),
+        graph(
+            "Requests from other shards",
+            "Reads and writes per second that this shard serves for the clients of other shards. Pipelined commands may"
+            " share a request. Empty without shards.",
+            {"served": "sum(rate(kvorum_shard_served_duration_seconds_count{cluster}[$rate]))"},
+            "ops",
+            width=12,
+        ),
+        graph(
+            "Latency for other shards",
+            "Percentiles of the time to serve a request of another shard, without the network between the shards.",
+            percentiles("kvorum_shard_served_duration_seconds_bucket"),
+            "s",
+            width=12,
+        ),
     ]
     nodes = [
         roles(),
@@ -145,10 +176,10 @@ def dashboard():
             "Nodes",
             "Click a node for its metrics.",
             [
-                ("Ready", "max by (node) (kvorum_ready{cluster})", READY),
+                ("Ready", or_down("max by (node) (kvorum_ready{cluster})"), READY),
                 ("Uptime", "max by (node) (kvorum_uptime_seconds{cluster})", "s"),
-                ("Commands", "sum by (node) (rate(kvorum_commands_total{cluster}[1m]))", "ops"),
-                ("CPU", "max by (node) (rate(process_cpu_seconds_total{cluster}[1m]))", "percentunit"),
+                ("Commands", scraped("sum by (node) (rate(kvorum_commands_total{cluster}[1m]))"), "ops"),
+                ("CPU", scraped("sum by (node) (rate(process_cpu_seconds_total{cluster}[1m]))"), "percentunit"),
                 ("Memory", "max by (node) (process_resident_memory_bytes{cluster})", "bytes"),
                 ("Disk free", "min by (node) (kvorum_disk_free_bytes{cluster} / kvorum_disk_size_bytes{cluster})", "percentunit"),
             ],
@@ -184,7 +215,7 @@ def dashboard():
         timeline(
             "Alerts",
             "When each alert fired. An empty panel means no alerts, provided that Prometheus has loaded the Kvorum rules.",
-            'max by (alertname) (ALERTS{cluster, alertname=~"Kvorum.+", alertstate="firing"})',
+            f"max by (alertname) ({ALERTS % 'firing'})",
             "{{alertname}}",
             FIRES,
             width=24,

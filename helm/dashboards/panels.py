@@ -1,8 +1,6 @@
 """What all dashboards share: the look of their panels, their variables and their links.
 
-Expressions write `{cluster}` for the chosen cluster and `{nodes}` for the chosen nodes of it; more matchers may follow, as
-in `{nodes, outcome!="ok"}`. `[$rate]` is a window that fits the resolution of the graph. A legend with `node {{node}}` or
-`node {{peer}}` also gets the name of that member.
+queries.py explains the expressions. A legend with `node {{node}}` or `node {{peer}}` also gets the name of that member.
 """
 
 import json
@@ -14,43 +12,21 @@ from grafana_foundation_sdk.models import dashboard as model
 from grafana_foundation_sdk.models import heatmap as heatmap_options
 from grafana_foundation_sdk.models.prometheus import PromQueryFormat
 
+from queries import BAD, DOWN, GOOD, NO_METRICS, PLAIN, UNKNOWN, State, clusters, expand, first_of, named, or_down, relabel
+
 TAG = "kvorum"
 METRICS = model.DataSourceRef(type_val="prometheus", uid="${datasource}")
-
-# One colour for one meaning, on all dashboards.
-GOOD, NOTICE, WARNING, BAD, PLAIN = "green", "yellow", "orange", "red", "blue"
 
 ROLES = [
     model.ValueMap(
         options={
-            "0": model.ValueMappingResult(text="No leader", color=BAD, index=0),
-            "1": model.ValueMappingResult(text="Follower", color=PLAIN, index=1),
-            "2": model.ValueMappingResult(text="Leader", color=GOOD, index=2),
+            str(DOWN): model.ValueMappingResult(text="Down", color="dark-red", index=0),
+            "0": model.ValueMappingResult(text="No leader", color=BAD, index=1),
+            "1": model.ValueMappingResult(text="Follower", color=PLAIN, index=2),
+            "2": model.ValueMappingResult(text="Leader", color=GOOD, index=3),
         }
     )
 ]
-
-
-def expand(expression):
-    """The expression with Grafana's variables."""
-    selected = 'kvorum_cluster="$cluster"'
-    return (
-        expression.replace("{cluster", "{" + selected)
-        .replace("{nodes", "{" + selected + ', node=~"$node"')
-        .replace("[$rate]", "[$__rate_interval]")
-    )
-
-
-def named(expression, label="node"):
-    """Adds the label `name` to each series: the host, without its domain, of the member whose id is in `label`.
-
-    A series stays as it is if its member reports no name. The last hour counts, so that a member that is down keeps its name.
-    """
-    names = "topk by (node) (1, last_over_time(kvorum_node_info{cluster}[1h]))"
-    names = f'label_replace({names}, "name", "$1", "name", "([a-zA-Z][^.:]*)[.:].*")'
-    if label != "node":
-        names = f'label_replace({names}, "{label}", "$1", "node", "(.*)")'
-    return f"({expression}) * on ({label}) group_left (name) {names} or on ({label}) ({expression})"
 
 
 def query(expression, legend="", instant=False):
@@ -77,29 +53,46 @@ def _panel(kind, title, description, queries, width, height):
     return panel
 
 
-def tile(title, description, expression, unit, limits=(PLAIN,), width=4, legend="", none=None, decimals=None, line=True):
-    """One large figure. A background of colour would shout, so only the figure itself has the colour of its limit."""
-    panel = (
-        _panel(stat.Panel, title, description, [query(expression, legend, instant=not line)], width, 4)
+def _stat(title, description, expression, states, legend, unit, limits):
+    """Shows the present. With a range query, Grafana would show the last figure until it leaves the time range."""
+    texts = {str(value): model.ValueMappingResult(text=state.text, color=state.color) for value, state in states.items()}
+    # A query that fails has no value, which would get the colour below the first limit.
+    missing = model.ValueMappingResult(text=NO_METRICS.text, color=NO_METRICS.color)
+    null = model.DashboardSpecialValueMapOptions(match=model.SpecialValueMatch.NULL, result=missing)
+    return (
+        _panel(stat.Panel, title, description, [query(expression, legend, instant=True)], 4, 4)
         .unit(unit)
         .thresholds(steps(*limits))
+        .mappings([model.ValueMap(options=texts), model.SpecialValueMap(options=null)])
         .color_scheme(dashboard.FieldColor().mode(model.FieldColorModeId.THRESHOLDS))
+        # A background of colour would shout.
         .color_mode(options.BigValueColorMode.VALUE)
-        .graph_mode(options.BigValueGraphMode.AREA if line else options.BigValueGraphMode.NONE)
+        .graph_mode(options.BigValueGraphMode.NONE)
         .reduce_options(common.ReduceDataOptions().calcs(["lastNotNull"]).values(False).fields(""))
     )
-    if none is not None:
-        panel.no_value(none)
-    if decimals is not None:
-        panel.decimals(decimals)
-    return panel
 
 
-def name_tile(title, description, expression, legend, none, width=4):
-    """A tile that shows the name of a series instead of its value."""
-    return tile(title, description, expression, "none", width=width, legend=legend, none=none, line=False).text_mode(
-        options.BigValueTextMode.NAME
-    )
+def tile(title, description, expression, unit, limits=(PLAIN,), unless=(NO_METRICS,), otherwise=(UNKNOWN,)):
+    """One large figure. The states in `unless` replace it, and those in `otherwise` apply if there is no figure."""
+    return _stat(title, description, *first_of([*unless, expression, *otherwise]), "", unit, limits)
+
+
+def node_tile(title, description, expression, unit, limits=(PLAIN,)):
+    """A figure for each chosen node."""
+    expression = or_down(f"max by (node) ({expression})", chosen=True)
+    return _stat(title, description, expression, {DOWN: State("down", BAD)}, "node {{node}}", unit, limits)
+
+
+def text_tile(title, description, expression, unless=(NO_METRICS,)):
+    """Shows the label `text` of a series. Grafana leaves such a tile blank if there is no series."""
+    panel = _stat(title, description, *first_of([*unless, expression, UNKNOWN]), "{{text}}", "none", (PLAIN,))
+    return panel.text_mode(options.BigValueTextMode.NAME)
+
+
+def node_text(expression):
+    """Adds the label `text`, which names the node as the legends do."""
+    number = relabel(named(expression), "number", "(node $1)", "node", "(.*)")
+    return f'label_join({number}, "text", " ", "name", "number")'
 
 
 def graph(title, description, queries, unit, width=8, height=8, stack=False, bars=False, least=0, limit=None, legend="list"):
@@ -151,8 +144,8 @@ def timeline(title, description, expression, legend, mappings, width=12, height=
 def roles(width=12, height=8):
     return timeline(
         "Roles",
-        "Raft role of each node. Writes wait during a leader change. Red: the node has no leader.",
-        "kvorum_raft_is_leader{cluster} + kvorum_raft_has_leader{cluster}",
+        "Raft role of each node. Writes wait during a leader change. Down: Prometheus does not reach the node.",
+        or_down("max by (node) (kvorum_raft_is_leader{cluster} + kvorum_raft_has_leader{cluster})"),
         "node {{node}}",
         ROLES,
         width,
@@ -258,9 +251,10 @@ def variables(nodes):
     yield (
         dashboard.QueryVariable("cluster")
         .label("Cluster")
-        .description("Each shard is a cluster of its own. The row Shards of the overview links to all of them.")
+        .description("Namespace, shard and the start of the cluster ID. Each shard is a cluster of its own.")
         .datasource(METRICS)
-        .query("label_values(kvorum_uptime_seconds, kvorum_cluster)")
+        .query(f"query_result({clusters()})")
+        .regex('/kvorum_cluster="(?<value>[^"]+)|text="(?<text>[^"]+)/g')
         .refresh(loaded)
         .sort(model.VariableSort.ALPHABETICAL_ASC)
     )

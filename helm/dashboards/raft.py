@@ -1,6 +1,10 @@
 """How the nodes agree: leadership, replication, and the trust between members."""
 
-from panels import BAD, GOOD, NOTICE, WARNING, board, graph, roles, tile
+from panels import board, graph, roles, tile
+from queries import BAD, GOOD, LEADERLESS, NOTICE, UNKNOWN, WARNING, State
+
+# A voter that is down does not lag while nothing is written.
+VOTER_DOWN = State("voter down", WARNING, "kvorum_raft_voters{cluster} > kvorum_raft_voters_reachable{cluster}")
 
 
 def dashboard():
@@ -10,25 +14,25 @@ def dashboard():
             "Voters that respond to the leader, including the leader.",
             "max(kvorum_raft_voters_reachable{cluster} and kvorum_raft_is_leader{cluster} == 1)",
             "none",
-            none="no leader",
+            unless=LEADERLESS,
         ),
         tile("Voters", "Members that vote. A majority commits each write.", "max(kvorum_raft_voters{cluster})", "none"),
         tile(
             "Leader changes",
             "Leader changes in the selected time range. Restarting the leader causes one.",
-            "max(increase(kvorum_raft_leader_changes_total{cluster}[$__range]))",
+            "max(sum by (node) (increase(kvorum_raft_leader_changes_total{cluster}[$__range])))",
             "none",
             (GOOD, (3, NOTICE), (10, WARNING)),
-            decimals=0,
-            line=False,
-        ),
+            LEADERLESS,
+        ).decimals(0),
         tile(
             "Maximum lag",
             "Log entries by which the slowest member trails the leader.",
             "max(kvorum_raft_peer_lag_entries{cluster})",
             "short",
             (GOOD, (1000, NOTICE), (10000, WARNING)),
-            none="no other members",
+            (*LEADERLESS, VOTER_DOWN),
+            [State("no other members", condition="kvorum_raft_is_leader{cluster} == 1"), UNKNOWN],
         ),
         tile(
             "State mismatches",
@@ -36,6 +40,7 @@ def dashboard():
             "sum(kvorum_raft_state_hash_mismatches_total{cluster})",
             "none",
             (GOOD, (1, BAD)),
+            LEADERLESS,
         ),
         tile("Term", "Current Raft term. Each election starts a new one.", "max(kvorum_raft_term{cluster})", "none"),
     ]
@@ -69,7 +74,7 @@ def dashboard():
         graph(
             "Apply lag",
             "Committed entries that a node has not applied yet. Reads on that node wait for them.",
-            {"node {{node}}": "kvorum_raft_commit_index{nodes} - kvorum_raft_applied_index{nodes}"},
+            {"node {{node}}": "max by (node) (kvorum_raft_commit_index{nodes} - kvorum_raft_applied_index{nodes})"},
             "short",
         ),
     ]
@@ -77,19 +82,19 @@ def dashboard():
         graph(
             "Writes in flight",
             "Writes that the leader has accepted and not yet acknowledged.",
-            {"node {{node}}": "kvorum_raft_proposals_pending{nodes}"},
+            {"node {{node}}": "max by (node) (kvorum_raft_proposals_pending{nodes})"},
             "short",
         ),
         graph(
             "Forwarded writes",
             "Writes per second forwarded to the leader. Each costs an extra hop.",
-            {"node {{node}}": "rate(kvorum_forwarded_total{nodes}[$rate])"},
+            {"node {{node}}": "sum by (node) (rate(kvorum_forwarded_total{nodes}[$rate]))"},
             "ops",
         ),
         graph(
             "Read index rounds",
             "Rounds per second in which a majority confirmed the leader. Concurrent reads share a round.",
-            {"node {{node}}": "rate(kvorum_raft_barrier_rounds_total{nodes}[$rate])"},
+            {"node {{node}}": "sum by (node) (rate(kvorum_raft_barrier_rounds_total{nodes}[$rate]))"},
             "ops",
         ),
     ]
@@ -98,7 +103,7 @@ def dashboard():
             "Clock offset",
             "Wall clock of each node minus cluster time, which decides when keys expire. The dashed line is the alert"
             " threshold, which applies in both directions.",
-            {"node {{node}}": "kvorum_clock_offset_seconds{nodes}"},
+            {"node {{node}}": "max by (node) (kvorum_clock_offset_seconds{nodes})"},
             "s",
             least=None,
             limit=1,
@@ -106,14 +111,14 @@ def dashboard():
         graph(
             "Rejected peer messages",
             "Peer messages rejected per second, by reason. See Rejected members in src/docs/runbooks.md.",
-            {"node {{node}}: {{reason}}": "rate(kvorum_raft_refused_peers_total{nodes}[$rate])"},
+            {"node {{node}}: {{reason}}": "sum by (node, reason) (rate(kvorum_raft_refused_peers_total{nodes}[$rate]))"},
             "ops",
         ),
         graph(
             "Log truncations",
             "Truncations of a node's log because it conflicted with a new leader's. This is normal after an"
             " election, and never loses an acknowledged write.",
-            {"node {{node}}": "increase(kvorum_wal_truncations_total{nodes}[$rate])"},
+            {"node {{node}}": "sum by (node) (increase(kvorum_wal_truncations_total{nodes}[$rate]))"},
             "none",
             bars=True,
         ),

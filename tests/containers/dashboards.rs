@@ -1,29 +1,15 @@
-//! Dashboards and alerts tell the truth: Prometheus scrapes the nodes of compose.yaml, and every expression of every panel and
-//! rule is asked.
+//! Dashboards and alerts work with the Prometheus of compose.yaml. tests/deployment/states.py checks what each panel shows.
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
 use crate::cluster::{Cluster, NODES, eventually, printed, root, say};
 use crate::image;
 
-/// Expressions without data here, because members speak without TLS.
-const NEED_TLS: &str = "kvorum_tls_certificate_expiry_timestamp_seconds";
-
-/// Expressions without data here, because there is one shard. shards.py asks for them.
-const NEED_SHARDS: &str = "kvorum_shard";
-
-/// Longest time until every expression has had data. The slowest is an alert that needs four changes of the leader.
-const PATIENCE: Duration = Duration::from_secs(180);
-
 /// Grafana's variables. A rate needs four scrapes.
 const VARIABLES: [(&str, &str); 3] = [("$__rate_interval", "20s"), ("$__range", "30m"), ("$node", ".*")];
-
-/// Most keys after the limit has been lowered: fewer than there are, so that the store evicts.
-const MAX_KEYS: &str = "200";
 
 /// The Prometheus of compose.yaml.
 struct Prometheus {
@@ -93,26 +79,6 @@ fn asked_by(file: &Path, cluster: &str) -> Vec<Asked> {
     asked
 }
 
-/// A little of everything that a panel shows.
-fn cause_events(cluster: &Cluster, round: usize) {
-    for at in 0..40 {
-        let (node, key) = (NODES[at % NODES.len()], format!("round-{round}-{at}"));
-        // A change of the leader may refuse a request. That is an event, too.
-        let _ = cluster.send(node, "PUT", &format!("/v1/kv/{key}?ttl_ms=5000"), "value");
-        let _ = cluster.send(node, "GET", &format!("/v1/kv/{key}"), "");
-    }
-    // The store has to grow, or there is no time until it is full.
-    let _ = cluster.send(NODES[0], "PUT", "/v1/kv/growing", &"x".repeat(1_000 * (round + 1)));
-    // One command that has to fail.
-    let _ = cluster.inside(NODES[0], &["set", "text", "no number"]);
-    let _ = cluster.inside(NODES[0], &["incr", "text"]);
-    let _ = cluster.inside(NODES[0], &["snapshot", "take"]);
-    let _ = cluster.inside(NODES[0], &["backup", "/tmp/backup", "--force"]);
-    if round.is_multiple_of(3) {
-        let _ = cluster.inside(NODES[0], &["cluster", "transfer"]);
-    }
-}
-
 /// Sends a request until it has one of these answers: a change of the leader may refuse some, which do not count as `ok`.
 fn ask_until(cluster: &Cluster, (node, method, path): (&str, &str, &str), answers: [u16; 2]) {
     eventually(path, || {
@@ -153,11 +119,10 @@ fn assert_metrics_are_clean(cluster: &Cluster) {
     assert_eq!(verdict, Ok(String::new()));
 }
 
-/// Goal: every panel, mark and rule gets data from a real cluster, where need be after the event that it is about; and the
-/// figures are those that the test knows.
+/// Goal: Prometheus has the figures that the test knows, and evaluates every panel, mark and rule.
 #[test]
 #[ignore = "needs Docker: tests/containers/run"]
-fn every_panel_shows_true_figures() {
+fn prometheus_has_true_figures() {
     let image = image();
     let cluster = Cluster::up(&image, "dashboards");
     let prometheus = Prometheus::beside(&cluster);
@@ -166,21 +131,11 @@ fn every_panel_shows_true_figures() {
 
     let series = prometheus.get("query", "kvorum_uptime_seconds")["result"].clone();
     let id = series[0]["metric"]["kvorum_cluster"].as_str().expect("the id of the cluster").to_owned();
-    let mut waiting = asked_by_dashboards(&id);
-    assert!(waiting.len() > 50, "the dashboards are read");
-    waiting.retain(|asked| !asked.expression.contains(NEED_TLS));
-    waiting.retain(|asked| !asked.expression.contains(NEED_SHARDS));
-    cluster.inside(NODES[0], &["cluster", "settings", "--max-keys", MAX_KEYS]).expect("a lower limit");
-    let deadline = Instant::now() + PATIENCE;
-    for round in 0.. {
-        waiting.retain(|asked| prometheus.values(&asked.expression).is_empty());
-        if waiting.is_empty() {
-            break;
-        }
-        let missing: Vec<String> =
-            waiting.iter().map(|asked| format!("\n{}: {}", asked.place, asked.expression)).collect();
-        assert!(Instant::now() < deadline, "no data for {}", missing.concat());
-        cause_events(&cluster, round);
+    let panels = asked_by_dashboards(&id);
+    assert!(panels.len() > 50, "the dashboards are read");
+    for asked in panels {
+        // It fails if Prometheus rejects the expression.
+        prometheus.get("query", &asked.expression);
     }
     assert_rules_work(&prometheus);
 }
@@ -212,7 +167,9 @@ fn panels_stay_true_after_a_restart_at_other_addresses() {
     let leader = cluster.leader();
     let follower = NODES.into_iter().find(|node| *node != leader).expect("a follower");
     cluster.compose(&["kill", leader, follower]).expect("two nodes are killed");
-    prometheus.reads(roles, 0.0);
+    // Two nodes are down, and the last has no leader.
+    prometheus.reads(&format!("count(({roles}) == -1)"), 2.0);
+    prometheus.reads(&format!("max({roles})"), 0.0);
     prometheus.reads("kvorum_raft_voters", 3.0);
 }
 
@@ -247,23 +204,14 @@ fn metrics_have_the_same_names_when_they_are_sent() {
     assert_eq!(names(scraped), names(sent));
 }
 
-/// Every rule can be evaluated, and every recorded series exists.
+/// Every rule can be evaluated.
 fn assert_rules_work(prometheus: &Prometheus) {
     let groups = prometheus.get("rules", "")["groups"].clone();
     let groups = groups.as_array().expect("a list of groups");
     let rules: Vec<&Value> = groups.iter().filter_map(|group| group["rules"].as_array()).flatten().collect();
     assert!(rules.len() > 15, "the rules are loaded");
     for rule in rules {
-        let name = rule["name"].as_str().expect("a name");
         assert_ne!(rule["health"], "err", "{rule}");
-        let query = rule["query"].as_str().expect("an expression");
-        if rule["type"] == "alerting" {
-            prometheus.values(query);
-        } else {
-            // Some have no data for a moment while the leader changes.
-            eventually(&format!("{name} records something"), || {
-                (!prometheus.values(query).is_empty()).then_some(())
-            });
-        }
+        prometheus.get("query", rule["query"].as_str().expect("an expression"));
     }
 }

@@ -1,6 +1,7 @@
 """Checks dashboards and rules against the metrics that a node has, and against the documents.
 
     python check.py dashboards    each panel explains itself, has its place, and asks for metrics that there are
+    python check.py grafana       the version in compose.yaml is known to honour its anonymous role
     python check.py rules         each alert has a runbook and test cases
 
 The list of metrics is the table in src/docs/metrics.md, which a test of its own holds equal to the code.
@@ -29,6 +30,9 @@ OWN_LABELS = {"kvorum_cluster", "namespace", "node", "shard"}
 VARIABLES = {"$__rate_interval": "1m", "$__range": "30m", "$cluster": "c", "$node": ".*"}
 
 GRID_WIDTH = 24
+
+# Grafana has deprecated every anonymous role but Viewer. Up to this version it only logs a warning.
+ANONYMOUS_EDITOR_UNTIL = "13.1.3"
 
 
 def known_metrics():
@@ -127,6 +131,16 @@ def check_dashboards():
         yield from (f"{file.name}: {fault}" for fault in faults)
 
 
+def check_grafana():
+    grafana = yaml.safe_load((ROOT / "compose.yaml").read_text())["services"]["grafana"]
+    version = re.search(r":([\d.]+)", grafana["image"])[1]
+    if grafana["environment"]["GF_AUTH_ANONYMOUS_ORG_ROLE"] != "Viewer" and version != ANONYMOUS_EDITOR_UNTIL:
+        yield (
+            f"Grafana {version} may ignore the anonymous role Editor, which the links to traces need:"
+            " run tests/deployment/bundle.py with it, then set ANONYMOUS_EDITOR_UNTIL in tests/deployment/check.py"
+        )
+
+
 def check_rules():
     known = known_metrics()
     sections = set(re.findall(r"^### (Kvorum\w+)$", RUNBOOKS.read_text(), re.MULTILINE))
@@ -150,7 +164,7 @@ def check_rules():
 
 
 def main():
-    faults = list({"dashboards": check_dashboards, "rules": check_rules}[sys.argv[1]]())
+    faults = list({"dashboards": check_dashboards, "grafana": check_grafana, "rules": check_rules}[sys.argv[1]]())
     print(*faults, sep="\n", end="\n" if faults else "")
     sys.exit(1 if faults else 0)
 

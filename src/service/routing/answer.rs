@@ -57,7 +57,14 @@ impl Gate {
                 });
             }
             None => Err(MALFORMED),
-            Some(call) => kv.answer(call, deadline).await,
+            Some(call) => {
+                let started = is_for_keys(&call).then(Instant::now);
+                let reply = kv.answer(call, deadline).await;
+                if let Some(started) = started {
+                    kv.shards.served.record_micros(started.elapsed());
+                }
+                reply
+            }
         };
         let newer =
             kv.shards.known().filter(|map| map.stored.id == catalog && map.version() > request.version);
@@ -80,11 +87,9 @@ impl Kv {
         call: ShardCall,
         deadline: Instant,
     ) -> BoxFuture<'_, Result<ShardReply, Error>> {
-        match call {
-            ShardCall::Write(_) | ShardCall::Read(_) | ShardCall::Execute(_) => {
-                self.answer_keys(call, deadline).boxed()
-            }
-            call => self.answer_other(call, deadline).boxed(),
+        match is_for_keys(&call) {
+            true => self.answer_keys(call, deadline).boxed(),
+            false => self.answer_other(call, deadline).boxed(),
         }
     }
 
@@ -193,6 +198,10 @@ impl Kv {
         });
         read.map(|()| status).ok_or(Error::Unavailable("the node is not serving reads"))
     }
+}
+
+fn is_for_keys(call: &ShardCall) -> bool {
+    matches!(call, ShardCall::Write(_) | ShardCall::Read(_) | ShardCall::Execute(_))
 }
 
 fn failure(error: &Error) -> ShardReply {

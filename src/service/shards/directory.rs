@@ -23,6 +23,7 @@ use crate::raft::message::{
 };
 use crate::raft::{CallError, Consistency, Link, Node};
 use crate::service::error::Error;
+use crate::telemetry::metrics::{DURATION_BOUNDS_US, Histogram};
 
 /// The pause after all members of a shard have failed.
 const RETRY_DELAY: Duration = Duration::from_millis(25);
@@ -64,12 +65,15 @@ pub(crate) struct Shards {
     pub(in crate::service) copying: tokio::sync::Mutex<()>,
     /// Requests that this node has sent to other shards.
     pub(in crate::service) sent: AtomicU64,
+    /// Microseconds taken to serve each read and write of another shard.
+    pub(in crate::service) served: Histogram,
 }
 
 impl Shards {
     pub(in crate::service) fn new(node: Node) -> Shards {
         let (map, peers, redis_address, cross_slot, copying, sent) = Default::default();
-        Shards { node, map, peers, redis_address, cross_slot, copying, sent }
+        let served = Histogram::new(DURATION_BOUNDS_US);
+        Shards { node, map, peers, redis_address, cross_slot, copying, sent, served }
     }
 
     /// The newest map. `None` if the cluster has never had a second shard.

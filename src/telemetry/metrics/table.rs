@@ -160,6 +160,8 @@ metrics! {
         "1 if the last plan of moves failed or was cancelled. The next plan resets it.";
     SHARD_REQUESTS: Counter "kvorum_shard_requests_total" [] Node
         "Requests that this node sent to other shards.";
+    SHARD_SERVED_DURATION: Histogram "kvorum_shard_served_duration_seconds" [] Node
+        "Time to serve a read or write that another shard forwarded. Pipelined commands may share one.";
     CROSS_SLOT_REQUESTS: Counter "kvorum_cross_slot_requests_total" [] Node
         "Atomic requests with keys in several hash slots. They fail if there are several shards.";
     CLOCK_OFFSET: Gauge "kvorum_clock_offset_seconds" [] Node
