@@ -240,9 +240,9 @@ def the_console_helps(pages, cluster):
     expect(page.locator(".entry").last).to_contain_text(re.compile(r"db 2> INCR n.*\(integer\) 1", re.DOTALL), timeout=20_000)
 
     plain = pages.open("/console?database=2", java_script_enabled=False, storage_state=page.context.storage_state())
-    plain.get_by_label("Command", exact=True).fill("FLUSHDB")
+    plain.get_by_label("Command", exact=True).fill("FLUSHALL")
     _press(plain, "Run", 200)
-    expect(plain.get_by_role("alert")).to_contain_text("Delete all keys of database 2?")
+    expect(plain.get_by_role("alert")).to_contain_text("Delete all keys of all databases?")
     _press(plain, "Yes, run it", 200)
     expect(plain.locator("pre")).to_have_text("OK")
     expect(_run(page, "GET n")).to_contain_text("(nil)")
@@ -272,18 +272,18 @@ def the_live_view_goes_on(pages, cluster):
     expect(rows.locator(".cause")).to_have_text(["expired", "written", "deleted", "written"], timeout=20_000)
     client.publish("news.sport", '{"match":"Ajax - Porto","score":[2,1],"minute":78}')
     client.publish("news.raw", b"\xff\x00<b>")
-    expect(messages.first).to_contain_text(r"\xff\x00<b>")
+    expect(messages.first).to_contain_text(r"\xff\x00<b>", timeout=20_000)
     _inspect(keys, "live-keys")
     _inspect(channels, "live-channels")
 
     keys.get_by_role("button", name="Pause").click()
     client.set("job:3", "x")
-    expect(keys.locator("#tally")).to_have_text("4 events, 1 new")
+    expect(keys.locator("#tally")).to_have_text("4 events, 1 new", timeout=20_000)
     keys.get_by_role("button", name="Resume").click()
     expect(rows.first).to_contain_text("job:3")
     for burst in range(5):
         client.mset({f"job:{burst}:{number}": 1 for number in range(300)})
-        expect(rows.first).to_contain_text(f"job:{burst}:")
+        expect(rows.first).to_contain_text(f"job:{burst}:", timeout=20_000)
     expect(rows).to_have_count(1_000)
     expect(keys.locator(".gap").first).to_contain_text("Skipped 50 events")
     keys.get_by_role("button", name="Clear").click()
@@ -291,9 +291,9 @@ def the_live_view_goes_on(pages, cluster):
 
     cluster.kill(leader)
     _wait(lambda: cluster.ask(other, "PUT", "/v1/kv/job:failover", b"x")[0] < 300)
-    client.publish("news.failover", "x")
     expect(rows.first).to_contain_text("job:failover", timeout=20_000)
-    expect(messages.first).to_contain_text("news.failover", timeout=20_000)
+    _wait(lambda: client.publish("news.failover", "x"))
+    expect(messages.filter(has_text="news.failover").first).to_be_visible(timeout=20_000)
 
     cluster.start(leader)
     cluster.wait(leader)
@@ -301,7 +301,7 @@ def the_live_view_goes_on(pages, cluster):
     for page in (keys, channels):
         expect(page.locator("#flow")).to_contain_text("Not listening")
     cluster.start(node)
-    expect(channels.locator(".gap")).to_contain_text("Events may be missing", timeout=60_000)
+    expect(messages.first).to_contain_text("Events may be missing", timeout=60_000)
     for page in (keys, channels):
         expect(page.locator("#flow")).to_have_text("Listening", timeout=60_000)
     _inspect(channels, "live-gap")

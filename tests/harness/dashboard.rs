@@ -83,6 +83,6 @@ impl LiveView {
         };
         let rows =
             data["rows"].as_str().expect("rows").rsplit("</tr>").map(text).filter(|row| !row.is_empty());
-        Some(rows.collect::<Vec<_>>()).filter(|rows| data["error"].is_null() || !rows.is_empty())
+        Some(rows.collect::<Vec<_>>()).filter(|rows| data["isOpen"] == true || !rows.is_empty())
     }
 }

@@ -23,7 +23,8 @@ class View {
   timer = null;
   // Where a new stream of key events resumes.
   position = null;
-  // Why no events arrive; null while they do.
+  // Whether events arrive, and the reason if they do not.
+  isOpen = false;
   error = null;
   hasListened = false;
   isPaused = false;
@@ -76,13 +77,13 @@ class View {
     this.show();
   }
 
-  receive({ rows, position, error, isStranger }) {
+  receive({ rows, position, error, isOpen, isStranger }) {
     if (isStranger) {
       this.close();
       return reload();
     }
     this.wait(() => this.lose(), SILENCE_MS);
-    Object.assign(this, { position, error, hasListened: this.hasListened || !error });
+    Object.assign(this, { position, error, isOpen, hasListened: this.hasListened || isOpen });
     const template = document.createElement("template");
     template.innerHTML = rows.trim();
     for (const time of template.content.querySelectorAll("time")) time.textContent = clock.format(new Date(time.dateTime));
@@ -120,7 +121,7 @@ class View {
   }
 
   show() {
-    let [tone, text] = this.hasListened ? ["good", "Listening"] : ["warning", "Connecting"];
+    let [tone, text] = this.isOpen ? ["good", "Listening"] : ["warning", "Connecting"];
     if (this.isPaused) [tone, text] = ["warning", "Paused"];
     if (this.error) [tone, text] = ["bad", `Not listening. ${this.error} Retrying.`];
     const flow = this.card.querySelector("#flow");

@@ -42,6 +42,10 @@ impl Follower {
         Follower { gate, principal, filter, source: None, delay: Duration::ZERO, position, error: None }
     }
 
+    pub(super) fn is_open(&self) -> bool {
+        self.source.is_some()
+    }
+
     /// The events that arrive within `window` of the first one. Returns at once when the source has opened or failed,
     /// and at the latest after [`HEARTBEAT`].
     pub(super) async fn next(&mut self, window: Duration) -> Batch {

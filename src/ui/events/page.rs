@@ -98,6 +98,7 @@ pub(in crate::ui) fn stream(context: &Context, visit: &Visit) -> Result<Response
             }
             let news = json!({
                 "rows": batch.rows(&base, columns).to_string(),
+                "isOpen": follower.is_open(),
                 "position": follower.position.as_ref().map(Bookmark::to_string),
                 "error": follower.error.as_ref().map(|error| sentence(&error.to_string())),
             });

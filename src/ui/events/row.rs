@@ -123,7 +123,7 @@ impl Row {
         let (word, text) = match (event.cause, event.deadline) {
             (Cause::Put, None) => ("written", kind.to_owned()),
             (Cause::Put, Some(deadline)) => {
-                ("written", format!("{kind}, expires in {}", span(deadline.millis_since(at))))
+                ("written", format!("{kind}, expires in {}", span(deadline.millis_since(at).max(1))))
             }
             (Cause::Delete, _) => ("deleted", format!("{kind}, a client deleted it")),
             (Cause::Expire, _) => ("expired", format!("{kind}, its TTL ran out")),
