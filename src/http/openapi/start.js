@@ -20,6 +20,8 @@
         if (["GET", "HEAD"].includes(request.method) || harmless.test(path)) return request;
         const effect = path === "/v1/kv" ? "deletes all keys of the database" : "changes the running cluster or its accounts";
         if (confirm(`${request.method} ${path} ${effect}. Send it?`)) return request;
-        throw Object.assign(new Error("The request was not sent."), { name: "Cancelled" });
+        // Swagger UI cannot show an error of this function, but it shows one of `fetch`.
+        const cancelled = Object.assign(new Error("The request was not sent."), { name: "Cancelled" });
+        return { ...request, userFetch: () => Promise.reject(cancelled) };
     };
 
