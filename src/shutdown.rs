@@ -72,6 +72,17 @@ impl Tasks {
         });
     }
 
+    /// As [`Tasks::spawn`], for a task that ends after [`Tasks::ended`]. [`Tasks::stop`] does not wait for it.
+    pub(crate) fn spawn_last(&self, name: &'static str, task: impl Future<Output = ()> + Send + 'static) {
+        Tasks { tracker: TaskTracker::new(), ..self.clone() }.spawn(name, task);
+    }
+
+    /// Completes when all tasks of [`Tasks::spawn`] have stopped.
+    pub(crate) fn ended(&self) -> impl Future<Output = ()> + Send + 'static {
+        let tracker = self.tracker.clone();
+        async move { tracker.wait().await }
+    }
+
     /// Completes when a task has ended too early.
     pub fn broken(&self) -> impl Future<Output = ()> + Send + 'static {
         self.broken.clone().cancelled_owned()

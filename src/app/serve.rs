@@ -359,8 +359,9 @@ async fn listen_to_probes(
     let probes = Server::bind_probes(address, config.http.clone()).await;
     let probes = probes.map_err(|source| Error::Listen { setting: "ops.listen", address, source })?;
     tracing::info!(address = %probes.address(), "ops listens");
-    let (gate, stopped) = (Arc::clone(gate), tasks.stopped());
-    tasks.spawn("ops", probes.behind(proxies).serve_probes(gate, stopped, Duration::ZERO));
+    // A proxy takes a closed probe port for a dead node, and would cut the requests that are still in flight.
+    let (gate, ended) = (Arc::clone(gate), tasks.ended());
+    tasks.spawn_last("ops", probes.behind(proxies).serve_probes(gate, ended, Duration::ZERO));
     Ok(())
 }
 
