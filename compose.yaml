@@ -1,10 +1,11 @@
 # A three-node cluster on one machine, with monitoring: `docker compose up -d --wait`. See src/docs/docker.md.
 #
 # COMPOSE_PROFILES selects the services beside the nodes; .env sets its default. KVORUM_IMAGE overrides the image
-# name. KVORUM_PORT_1 to _5, KVORUM_REDIS_PORT_1 to _5, KVORUM_GRAFANA_PORT and KVORUM_PROMETHEUS_PORT set the host
-# ports; an empty value picks a free port. KVORUM_GRAFANA_DIGEST and the like pin an image by digest: `@sha256:...`.
+# name. KVORUM_PROXY_HTTP_PORT, KVORUM_PROXY_REDIS_PORT, KVORUM_PORT_1 to _5, KVORUM_REDIS_PORT_1 to _5,
+# KVORUM_GRAFANA_PORT and KVORUM_PROMETHEUS_PORT set the host ports; an empty value picks a free port.
+# KVORUM_HAPROXY_DIGEST, KVORUM_GRAFANA_DIGEST and the like pin an image by digest: `@sha256:...`.
 #
-# The monitoring services run as their own users, so their mounted files must be world-readable.
+# The proxy and the monitoring services run as their own users, so their mounted files must be world-readable.
 
 name: kvorum
 
@@ -53,12 +54,19 @@ x-once: &once
   healthcheck:
     disable: true
 
-# Shared by the optional services. The nodes depend on none of them.
+# Shared by the services beside the nodes. The nodes depend on none of them.
 x-beside: &beside
   restart: unless-stopped
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   logging: *logging
+
+x-haproxy: &haproxy
+  image: haproxy:3.0.25${KVORUM_HAPROXY_DIGEST:-}
+  read_only: true
+  # Docker's DNS server then forwards no query for an absent node to the host's resolver.
+  dns: [127.0.0.1]
+  volumes: ["./docker/proxy:/etc/proxy:ro,z"]
 
 x-settings: &settings
   # The nodes are reachable from the host's loopback and from every container on this network. All clients must log in.
@@ -69,7 +77,10 @@ x-settings: &settings
   KVORUM_AUTH__ADMIN_PASSWORD_FILE: /secrets/admin
   # Names allowed in the Host header, besides IP addresses and `localhost`. A node checks them until it has loaded its
   # accounts.
-  KVORUM_HTTP__ALLOWED_HOSTS: kvorum,kvorum-1,kvorum-2,kvorum-3,kvorum-4,kvorum-5
+  KVORUM_HTTP__ALLOWED_HOSTS: kvorum,kvorum-proxy,kvorum-1,kvorum-2,kvorum-3,kvorum-4,kvorum-5
+  # The proxy passes on each client's address. An older image ignores this spelling of `proxy_protocol.from`, so a
+  # rollback works.
+  KVORUM_PROXY_PROTOCOL_FROM: kvorum-proxy
   # Health checks and Prometheus metrics. This port is not published.
   KVORUM_OPS__LISTEN: 0.0.0.0:9100
   # Traces 1 % of requests. An empty endpoint turns export off. Compose can only test whether any profile is on: with
@@ -81,7 +92,8 @@ x-settings: &settings
   KVORUM_PEER__LISTEN: 0.0.0.0:7000
   KVORUM_CLUSTER__SEEDS: kvorum-1:7000,kvorum-2:7000,kvorum-3:7000
   KVORUM_CLUSTER__SECRET_FILE: /secrets/cluster
-  # These seed a new cluster and have no effect on an existing one.
+  # This seeds a new cluster and has no effect on an existing one. A full store evicts any key, even a lock or a queue,
+  # until you run `kvorum cluster settings --eviction noeviction`.
   KVORUM_STORE__MAX_BYTES: 512MiB
 
 # Shared by the nodes of the second shard. They lack the name `kvorum`, because clients must not reach a shard before it
@@ -141,6 +153,40 @@ services:
     ports: ["127.0.0.1:${KVORUM_PORT_3-8083}:8080", "127.0.0.1:${KVORUM_REDIS_PORT_3-6383}:6379"]
     volumes: ["data-3:/data", "secrets:/secrets:ro"]
 
+  # One HTTP address and one Redis address for all nodes of the first shard. It depends on no node, so it starts while
+  # one is down, and stays when one is replaced.
+  proxy:
+    <<: [*beside, *haproxy]
+    command: [haproxy, -db, -f, /etc/proxy/haproxy.cfg]
+    mem_limit: 512m
+    # The image's own signal waits for the clients to disconnect.
+    stop_signal: SIGTERM
+    init: true
+    depends_on:
+      quorum:
+        condition: service_completed_successfully
+    ports: ["127.0.0.1:${KVORUM_PROXY_HTTP_PORT-8090}:8080", "127.0.0.1:${KVORUM_PROXY_REDIS_PORT-6390}:6379"]
+    networks:
+      default:
+        aliases: [kvorum-proxy]
+    # It is healthy while it listens, whatever the state of the nodes.
+    healthcheck:
+      test: [CMD, bash, -c, ": </dev/tcp/127.0.0.1/9100"]
+      interval: 2s
+      timeout: 3s
+      start_period: 60s
+      retries: 5
+
+  # `up --wait` fails at once on an unhealthy container, such as a node that has lost its quorum. This service delays
+  # that check until the nodes which `up` starts have restored the quorum.
+  quorum:
+    <<: *haproxy
+    command: [bash, /etc/proxy/wait-for-quorum]
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    mem_limit: 64m
+    init: true
+
   # Nodes 4 and 5 join the first three, whose settings do not change.
   kvorum-4:
     <<: *node
@@ -190,6 +236,8 @@ services:
     profiles: [shards]
     command: shard add shard1-1:7000 --yes --data-dir /node
     depends_on:
+      # Compose checks the nodes only after the proxy has started, and so after `quorum`.
+      proxy: {condition: service_started}
       kvorum-1: {condition: service_healthy}
       kvorum-2: {condition: service_healthy}
       kvorum-3: {condition: service_healthy}
@@ -227,8 +275,8 @@ services:
     command: >-
       token create load --user admin --role editor --write load: --data-dir /node --output /data/token
     depends_on:
-      kvorum-1:
-        condition: service_healthy
+      proxy: {condition: service_started}
+      kvorum-1: {condition: service_healthy}
     volumes: ["data-1:/node:ro", "load:/data"]
 
   # A light mixed workload that fills the dashboards. Its keys start with `load:` and expire.

@@ -2,7 +2,7 @@
 #
 #   docker compose -f compose.yaml -f docker/tls.yaml up -d --wait
 #   docker compose cp kvorum-1:/certificates/ca.pem .
-#   curl --cacert ca.pem https://localhost:8081/readyz
+#   curl --cacert ca.pem https://localhost:8090/readyz
 #
 # The first start generates a CA and a certificate in a separate volume. A later start renews the certificate if it
 # expires within two months, and running nodes reload it. See src/docs/security.md.
@@ -32,7 +32,8 @@ services:
       - generate
       - certificates
       - /secrets
-      - --host=localhost,127.0.0.1,kvorum,kvorum-1,kvorum-2,kvorum-3,kvorum-4,kvorum-5,shard1,shard1-1,shard1-2,shard1-3
+      - --host=localhost,127.0.0.1,kvorum,kvorum-proxy,kvorum-1,kvorum-2,kvorum-3,kvorum-4,kvorum-5
+      - --host=shard1,shard1-1,shard1-2,shard1-3
     network_mode: none
     read_only: true
     cap_drop: [ALL]

@@ -18,6 +18,9 @@ pub(crate) const PATIENCE: Duration = Duration::from_secs(120);
 /// The nodes that compose.yaml starts by default.
 pub(crate) const NODES: [&str; 3] = ["kvorum-1", "kvorum-2", "kvorum-3"];
 
+/// The service with one address for all nodes.
+pub(crate) const PROXY: &str = "proxy";
+
 /// The port on which a node takes requests inside its container.
 pub(crate) const PORT: u16 = 8080;
 
@@ -98,6 +101,8 @@ pub(crate) struct Cluster {
     files: Vec<&'static str>,
     ports: [SocketAddr; NODES.len()],
     redis_ports: [SocketAddr; NODES.len()],
+    proxy_port: SocketAddr,
+    proxy_redis_port: SocketAddr,
 }
 
 /// A port of loopback that nobody listens on, below those that the system gives to connections.
@@ -129,6 +134,8 @@ impl Cluster {
             files: [&["compose.yaml"], overrides].concat(),
             ports: NODES.map(|_| free_port()),
             redis_ports: NODES.map(|_| free_port()),
+            proxy_port: free_port(),
+            proxy_redis_port: free_port(),
         };
         cluster.compose(&["up", "-d", "--wait", "--wait-timeout", "120"]).expect("the cluster starts");
         cluster
@@ -151,6 +158,8 @@ impl Cluster {
                 command.env(format!("{variable}_{n}"), port);
             }
         }
+        command.env("KVORUM_PROXY_HTTP_PORT", self.proxy_port.port().to_string());
+        command.env("KVORUM_PROXY_REDIS_PORT", self.proxy_redis_port.port().to_string());
         command.env("KVORUM_PROMETHEUS_PORT", "");
         command
     }
@@ -164,7 +173,9 @@ impl Cluster {
 
     /// Runs commands of the manual on this cluster, with its ports in place of the default ones.
     pub(crate) fn shell(&self, script: &str) -> Result<String, String> {
-        let script = script.replace(":8081", ":$KVORUM_PORT_1").replace("-p 6382", "-p $KVORUM_REDIS_PORT_2");
+        let script = script
+            .replace(":8090", ":$KVORUM_PROXY_HTTP_PORT")
+            .replace("-p 6390", "-p $KVORUM_PROXY_REDIS_PORT");
         printed(self.program("bash").args(["-euo", "pipefail", "-c", &script]))
     }
 
@@ -187,7 +198,7 @@ impl Cluster {
         serde_json::from_str::<Value>(&known).expect("JSON")[0].clone()
     }
 
-    /// Sends a request to a node from this machine.
+    /// Sends a request to a node or the proxy from this machine.
     pub(crate) fn send(
         &self,
         node: &str,
@@ -195,8 +206,11 @@ impl Cluster {
         path: &str,
         body: &str,
     ) -> Result<(u16, String), String> {
-        let at = NODES.iter().position(|known| *known == node).expect("one of the three");
-        send(self.ports[at], &self.token, method, path, body)
+        let address = match node {
+            PROXY => self.proxy_port,
+            _ => self.ports[NODES.iter().position(|known| *known == node).expect("one of the three")],
+        };
+        send(address, &self.token, method, path, body)
     }
 
     pub(crate) fn put(&self, node: &str, key: &str, value: &str) {
@@ -209,11 +223,12 @@ impl Cluster {
         assert_eq!(found, (200, value.to_owned()), "{key} on {node}");
     }
 
-    /// The command in the README prints a password that logs the admin in, and strangers are rejected.
+    /// The command in the README prints a password that logs the admin in from the dashboard, and strangers are rejected.
     pub(crate) fn assert_needs_the_admin_password(&self) {
         let password = self.shell("docker compose cp kvorum-1:/secrets/admin - | tar -xO").expect("a file");
-        let address = self.ports[0];
+        let address = self.proxy_port;
         let session = ureq::post(format!("http://{address}/v1/auth/login"))
+            .header("Origin", format!("http://{address}"))
             .header("Content-Type", "application/json")
             .send(json!({ "name": "admin", "password": password }).to_string());
         assert_eq!(session.expect("the password is right").status(), 200);

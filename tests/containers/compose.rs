@@ -15,7 +15,7 @@ mod upkeep;
 
 use std::time::{Duration, Instant};
 
-use cluster::{Cluster, NODES, PORT, docker, eventually, printed, run_shell, say};
+use cluster::{Cluster, NODES, PORT, PROXY, docker, eventually, printed, run_shell, say};
 use serde_json::{Value, json};
 use testcontainers::core::WaitFor;
 use testcontainers::core::wait::ExitWaitStrategy;
@@ -77,17 +77,17 @@ fn everybody_has_to_log_in() {
 }
 
 /// Goal: one command makes a cluster that programs of this machine, other containers and Redis clients can use through any
-/// node. A Redis cluster client on this machine outlives its node.
+/// node and through the proxy. Redis clients on this machine and the proxy's addresses outlive a node.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs Docker: tests/containers/run"]
 async fn one_command_makes_a_cluster() {
     let image = image();
     let cluster = Cluster::up(&image, "first");
     assert_few_rights(&cluster);
-    cluster.put(NODES[0], "here", "written on 1");
-    for node in NODES {
-        cluster.assert_holds(node, "here", "written on 1");
-        cluster.assert_gives_redis_clients(node, "here", "written on 1");
+    cluster.put(PROXY, "here", "written on the host");
+    for node in NODES.into_iter().chain([PROXY]) {
+        cluster.assert_holds(node, "here", "written on the host");
+        cluster.assert_gives_redis_clients(node, "here", "written on the host");
     }
     let url = |host: &str| format!("http://{host}:{PORT}");
     run_beside(&cluster, &image, &url(NODES[1]), &["set", "beside", "written in a container"]).await;
@@ -103,6 +103,9 @@ async fn one_command_makes_a_cluster() {
     let mut client = cluster.program("python3");
     client.arg("tests/containers/cluster_client.py").env("KVORUM_TOKEN", &cluster.token);
     say(&(printed(&mut client).expect("the cluster client fails over") + "\n"));
+    for _ in NODES {
+        cluster.assert_holds(PROXY, "after", "the kill");
+    }
 }
 
 /// Goal: Redis cluster clients in containers are not sent to the published ports, which they cannot reach.

@@ -19,13 +19,6 @@ fn others(node: &str) -> Vec<&'static str> {
     NODES.into_iter().filter(|other| *other != node).collect()
 }
 
-/// Gives the key `k` its new value. While a leader has just gone, a write may end with an unknown outcome: this one may be
-/// repeated.
-fn overwrite(cluster: &Cluster, node: &str) {
-    let write = || cluster.send(node, "PUT", "/v1/kv/k", "new").ok().filter(|(status, _)| *status == 200);
-    eventually("the write is acknowledged", write);
-}
-
 /// Goal: when the container of the leader is killed, writes go on within two seconds and nothing acknowledged is lost.
 /// Started again, it catches up.
 #[test]
@@ -63,7 +56,7 @@ fn a_paused_leader_is_replaced() {
     let leader = cluster.leader();
     cluster.put(leader, "k", "old");
     cluster.compose(&["pause", leader]).expect("it is paused");
-    overwrite(&cluster, others(leader)[0]);
+    cluster.put(others(leader)[0], "k", "new");
     cluster.compose(&["unpause", leader]).expect("it goes on");
     let read = || cluster.send(leader, "GET", "/v1/kv/k", "").ok().filter(|(status, _)| *status == 200);
     assert_eq!(eventually("it serves again", read).1, "new");
@@ -82,7 +75,7 @@ fn a_leader_without_a_network_is_replaced() {
     let container = cluster.inspect(leader)["Id"].as_str().expect("an id").to_owned();
     let network = format!("{}_default", cluster.project);
     docker(&["network", "disconnect", &network, &container]).expect("it is cut off");
-    overwrite(&cluster, others(leader)[0]);
+    cluster.put(others(leader)[0], "k", "new");
     assert!(cluster.inside(leader, &["set", "lonely", "lost"]).is_err(), "it has no majority");
     // Compose gives a container these names. The engine alone would not.
     let names = ["--alias", leader, "--alias", "kvorum"];

@@ -1,63 +1,22 @@
-"""The profile `shards` turns a running cluster into two shards, and the manual's commands turn it back.
+"""The profile `shards` turns a running cluster into two shards. The manual's commands upgrade, restore and undo them.
 
 `tests/containers/run shards` runs it with the image in KVORUM_IMAGE.
 """
 
 import json
-import os
-import pathlib
-import re
-import subprocess
-import time
+import tempfile
 import urllib.parse
 import urllib.request
 
 from redis import Redis, RedisCluster
 
-from ports import free_port
+from project import ENVIRONMENT, PORTS, REDIS_PORT, ROOT, admin, eventually, manual, running, shell, upgrade
 
-ROOT = pathlib.Path(__file__).parent.parent.parent
-TIMEOUT_S = 300
 KEYS = {f"key:{n}": f"value {n}".encode() for n in range(1000)}
-
-PORTS = {f"KVORUM_{kind}PORT_{n}": free_port() for kind in ("", "REDIS_", "CLUSTER_", "SHARD1_") for n in (1, 2, 3)}
-PORTS["KVORUM_PROMETHEUS_PORT"] = free_port()
-ENVIRONMENT = {
-    **os.environ,
-    **{variable: str(port) for variable, port in PORTS.items()},
-    "COMPOSE_PROJECT_NAME": f"kvorum-shards-{os.getpid()}",
-    "COMPOSE_PROFILES": "",
-    "KVORUM_OTLP_ENDPOINT": "",
-}
-
-
-def shell(script):
-    command = ["bash", "-euo", "pipefail", "-c", script]
-    done = subprocess.run(command, cwd=ROOT, env=ENVIRONMENT, capture_output=True, text=True, timeout=TIMEOUT_S)
-    assert done.returncode == 0, f"{script}\n{done.stdout}{done.stderr}"
-    return done.stdout.strip()
-
-
-def manual(words):
-    """The commands of the Docker page that contain these words. Grafana and Tempo need a registry."""
-    blocks = re.findall(r"```sh\n(.*?)```", (ROOT / "src/docs/docker.md").read_text(), re.DOTALL)
-    block = next(block for block in blocks if words in block)
-    return block.replace("monitoring,", "").replace("compose exec", "compose exec -T")
-
-
-def admin(command):
-    return shell(f"docker compose exec -T kvorum-1 kvorum {command} --data-dir /data")
 
 
 def shards():
     return json.loads(admin("shard list --json"))["shards"]
-
-
-def eventually(what, look):
-    deadline = time.monotonic() + 60
-    while not look():
-        assert time.monotonic() < deadline, f"waited in vain for {what}"
-        time.sleep(0.5)
 
 
 def query(expression):
@@ -91,10 +50,39 @@ def check_panels(listed):
         eventually("the keys of each shard", lambda: by_shard(ask("Keys by shard")) == keys)
 
 
-def check():
+def check_upgrade(token):
+    """Goal: the upgrade covers both shards, and both raise their feature level."""
+
+    def levels():
+        return [json.loads(admin("cluster level show --json", node))["level"] for node in ("kvorum-2", "shard1-2")]
+
+    assert levels() == [4, 4]
+    del ENVIRONMENT["COMPOSE_FILE"]
+    upgrade(token)
+    shell(manual("shard1-1 kvorum cluster level raise", "upgrade"))
+    eventually("the new level", lambda: min(levels()) > 4)
+
+
+def check_lost_quorum():
+    """Goal: `up --wait` restores a lost quorum, although the remaining nodes are unhealthy when it starts."""
+    shell("docker compose kill kvorum-2 kvorum-3 shard1-1 shard1-2")
+    eventually("unhealthy containers", lambda: shell("docker compose ps").count("unhealthy") == 2)
     shell("docker compose up -d --wait")
-    token = admin("token create tests --user admin")
-    plain = Redis("127.0.0.1", PORTS["KVORUM_REDIS_PORT_1"], password=token)
+
+
+def check_restore(client):
+    """Goal: a backup of two shards comes back as two shards, with its tokens and without later writes."""
+    with tempfile.TemporaryDirectory() as directory:
+        shell("umask 022; " + manual("kvorum backup").replace("kvorum.snap", f"{directory}/kvorum.snap"))
+        client.set("later", "than the backup")
+        shell(manual("restore /backup").replace("$PWD", directory))
+    keys = [shard["keys"] for shard in shards()]
+    assert sum(keys) == len(KEYS) and len(keys) == 2 and min(keys) > 400, keys
+    assert_serves_all_keys(client)
+
+
+def check(token):
+    plain = Redis("127.0.0.1", REDIS_PORT, password=token)
     plain.mset(KEYS)
     containers = shell("docker compose ps --quiet kvorum-1 kvorum-2 kvorum-3")
 
@@ -106,15 +94,22 @@ def check():
         assert sum(shard["keys"] for shard in listed) == len(KEYS) and min(shard["keys"] for shard in listed) > 400
     assert shell("docker compose ps --quiet kvorum-1 kvorum-2 kvorum-3") == containers
     assert_serves_all_keys(plain)
-    assert_serves_all_keys(RedisCluster("127.0.0.1", PORTS["KVORUM_REDIS_PORT_1"], password=token))
+    assert_serves_all_keys(RedisCluster("127.0.0.1", REDIS_PORT, password=token))
     check_panels(listed)
+
+    ENVIRONMENT["COMPOSE_PROFILES"] = "shards"
+    check_upgrade(token)
+    check_lost_quorum()
+    assert_serves_all_keys(plain)
+    check_restore(plain)
+    ENVIRONMENT["COMPOSE_PROFILES"] = ""
 
     # With the override, a cluster client on the host connects to both shards.
     shell("COMPOSE_PROFILES=shards docker compose -f compose.yaml -f docker/cluster-ports.yaml up -d --wait")
     published = {port for variable, port in PORTS.items() if "CLUSTER" in variable or "SHARD1" in variable}
 
     def connect():
-        return RedisCluster("127.0.0.1", PORTS["KVORUM_REDIS_PORT_1"], password=token)
+        return RedisCluster("127.0.0.1", REDIS_PORT, password=token)
 
     eventually("all cluster ports", lambda: {node.port for node in connect().get_nodes()} == published)
     assert len(connect().get_primaries()) == 2
@@ -122,12 +117,11 @@ def check():
 
     shell(manual("shard remove"))
     assert [shard["keys"] for shard in shards()] == [len(KEYS)]
-    assert_serves_all_keys(Redis("127.0.0.1", PORTS["KVORUM_REDIS_PORT_1"], password=token))
+    assert_serves_all_keys(plain)
 
 
 if __name__ == "__main__":
-    try:
-        check()
-    finally:
-        shell("docker compose --profile '*' down --volumes --timeout 5")
+    ENVIRONMENT["COMPOSE_FILE"] = "compose.yaml:tests/containers/released.yaml"
+    with running() as token:
+        check(token)
     print("the profile shards works")

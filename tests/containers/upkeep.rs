@@ -2,11 +2,11 @@
 
 use serde_json::Value;
 
-use crate::cluster::{Cluster, NODES, docker, eventually};
+use crate::cluster::{Cluster, NODES, docker};
 use crate::image;
 use crate::manual::{UPGRADE, block};
 
-/// Goal: the upgrade node by node, with `up -d --no-deps --wait`, keeps data and secret. Clients that try once more notice
+/// Goal: the upgrade node by node keeps data and secret. Clients that try once more notice
 /// nothing. And a node that is stopped ends by itself and in time.
 #[test]
 #[ignore = "needs Docker: tests/containers/run"]
@@ -17,7 +17,7 @@ fn nodes_are_replaced_one_by_one() {
     let before = containers();
     let written = cluster.loaded(|| {
         // The image is the same, so Compose would keep the containers.
-        let upgrade = block(UPGRADE, "compose build").replace("--wait", "--wait --force-recreate");
+        let upgrade = block(UPGRADE, "compose build").replace("--wait \"", "--wait --force-recreate \"");
         cluster.shell(&upgrade).expect("the nodes are replaced");
     });
     assert!(containers().iter().zip(&before).all(|(new, old)| new != old), "all containers are others");
@@ -52,14 +52,9 @@ fn three_nodes_become_five_and_three_again() {
         for node in ["kvorum-5", "kvorum-4"] {
             five(&["rm", "--stop", "--force", node]);
             let id = members.iter().find(|(name, _)| name == node).expect("it was a member").1;
-            eventually("it is removed", || {
-                // The leader may change meanwhile, so that the result is unknown.
-                let _ = cluster.shell(&format!(
-                    "docker compose exec kvorum-1 kvorum cluster remove {id} --data-dir /data"
-                ));
-                let members = cluster.document(NODES[0], "/v1/cluster")?["members"].clone();
-                members.as_array()?.iter().all(|member| member["node"] != id).then_some(())
-            });
+            cluster
+                .shell(&format!("docker compose exec kvorum-1 kvorum cluster remove {id} --data-dir /data"))
+                .expect("it is removed");
             let volume = node.replace("kvorum", "data");
             docker(&["volume", "rm", &format!("{}_{volume}", cluster.project)]).expect("it is not in use");
         }
