@@ -94,7 +94,7 @@ def check(token):
         assert sum(shard["keys"] for shard in listed) == len(KEYS) and min(shard["keys"] for shard in listed) > 400
     assert shell("docker compose ps --quiet kvorum-1 kvorum-2 kvorum-3") == containers
     assert_serves_all_keys(plain)
-    assert_serves_all_keys(RedisCluster("127.0.0.1", REDIS_PORT, password=token))
+    assert_serves_all_keys(RedisCluster("127.0.0.1", PORTS["KVORUM_REDIS_PORT_1"], password=token))
     check_panels(listed)
 
     ENVIRONMENT["COMPOSE_PROFILES"] = "shards"
