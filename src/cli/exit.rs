@@ -52,7 +52,7 @@ pub enum Exit {
     UncleanBoot = 79,
     /// The node is no longer a member of its cluster.
     Retired = 80,
-    /// A second signal ended a node, or a signal ended the wait for moves.
+    /// A second signal ended a node, or a signal ended an analysis or the wait for moves.
     Interrupted = 130,
 }
 

@@ -8,7 +8,7 @@ use clap::{CommandFactory, FromArgMatches};
 
 use super::arguments::root::{Arguments, Command};
 use super::commands::{
-    accounts, backup, cluster, command, files, generate, keys, lifecycle, many, node, secret, serve,
+    accounts, analyze, backup, cluster, command, files, generate, keys, lifecycle, many, node, secret, serve,
     settings, shard, watch,
 };
 use super::exit::{Exit, Failure};
@@ -74,6 +74,7 @@ fn dispatch(arguments: Arguments) -> Result<Exit, Failure> {
         Some(Command::Incr(incr)) => keys::incr(&incr),
         Some(Command::Ttl(ttl)) => keys::ttl(&ttl),
         Some(Command::Keys(keys)) => many::keys(&keys),
+        Some(Command::Analyze(arguments)) => analyze::analyze(&arguments),
         Some(Command::Watch(arguments)) => watch::watch(&arguments),
         Some(Command::Clear(clear)) => many::clear(&clear),
         Some(Command::Batch(batch)) => many::batch(&batch),

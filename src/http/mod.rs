@@ -28,6 +28,7 @@ mod server;
 mod tests;
 
 pub use codec::json;
+pub(crate) use documents::AnalysisBody;
 pub use openapi::document;
 pub use probe::{Document, Head};
 pub use server::{AdminSocket, Config, Hosts, Proxies, Server, TLS_PROTOCOLS};

@@ -128,9 +128,16 @@ pub(crate) struct Listing {
     pub(crate) items: Vec<(Item, Kind)>,
     /// The next page; `None` at the end.
     pub(crate) cursor: Option<u64>,
+    /// The share of the slots that lie before the cursor.
+    pub(crate) passed_percent: u8,
 }
 
 impl Listing {
+    /// How far the scan has come. Only the last page has 100.
+    pub(crate) fn progress_percent(&self) -> u8 {
+        if self.cursor.is_some() { self.passed_percent.min(99) } else { 100 }
+    }
+
     /// The bytes of its keys and values.
     pub(crate) fn bytes(&self) -> usize {
         let size =
@@ -140,7 +147,7 @@ impl Listing {
 }
 
 impl From<Listing> for Page {
-    fn from(Listing { items, cursor }: Listing) -> Page {
+    fn from(Listing { items, cursor, .. }: Listing) -> Page {
         Page { items: items.into_iter().map(|(item, _)| item).collect(), cursor }
     }
 }

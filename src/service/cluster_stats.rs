@@ -1,50 +1,89 @@
 //! Stats of the whole cluster: the samples of all members, merged on the time axis of the node that asks.
 //!
 //! Each member counts the requests of its own clients, so those counters add up. Replicated values, such as the
-//! number of keys or of evictions, must count once.
+//! number of keys or of evictions, must count once in each shard.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::FutureExt;
+use futures_util::future::join_all;
+use tokio::time::Instant;
 
 use super::error::Error;
 use super::gate::Gate;
 use super::history::{MAX_POINTS, NO_HISTORY, Point, growth};
+use super::kv::Kv;
 use super::percentiles::Percentiles;
+use super::shards::reply_of;
 use crate::history::{Durations, FIGURES, Sample};
-use crate::model::{NodeId, Principal, Timestamp};
+use crate::model::{Level, NodeId, Principal, Shard, ShardId, Timestamp};
+use crate::raft::message::{ShardCall, ShardStats};
 use crate::raft::{StatsReply, StatsRequest, StatsSample};
 
 /// The counters of clients' requests.
 const SUMMED: [&str; 6] = ["gets", "sets", "deletes", "others", "hits", "misses"];
+
+/// The replicated values that add up over the shards.
+const SHARDED: [&str; 4] = ["keys", "bytes", "evictions", "expirations"];
+
+/// Timeout of a request for the stats of a shard, which itself waits a second for a member that hangs.
+const SHARD_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The members to ask.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct StatsScope {
+    /// `None` for all shards, or with a node for this node's shard.
+    pub(crate) shard: Option<ShardId>,
+    /// `None` for all members.
+    pub(crate) node: Option<NodeId>,
+}
+
+impl StatsScope {
+    /// The selected shard at a node of the shard `own`; `None` for all.
+    pub(crate) fn shard_or(self, own: ShardId) -> Option<ShardId> {
+        self.shard.or(self.node.map(|_| own))
+    }
+}
 
 /// The samples of the members that were asked.
 #[derive(Debug)]
 pub(crate) struct ClusterStats {
     pub(crate) now: Timestamp,
     /// Members that sent no samples.
-    pub(crate) unresponsive: Vec<NodeId>,
+    pub(crate) unresponsive: Vec<(ShardId, NodeId)>,
+    /// Shards that sent nothing, and why. [`Error::Conflict`] means that the feature level is too low to ask.
+    pub(crate) missing: Vec<(ShardId, Error)>,
+    /// The keys with a TTL.
+    pub(crate) expiring: u64,
     request: StatsRequest,
     /// Oldest first; the last is the current one.
-    samples: BTreeMap<NodeId, Vec<Sample>>,
+    samples: BTreeMap<(ShardId, NodeId), Vec<Sample>>,
 }
 
 impl ClusterStats {
-    fn new(now: Timestamp, request: StatsRequest, replies: Vec<(NodeId, StatsReply)>) -> ClusterStats {
+    fn new(now: Timestamp, request: StatsRequest) -> ClusterStats {
+        let (unresponsive, missing, expiring, samples) = Default::default();
+        ClusterStats { now, unresponsive, missing, expiring, request, samples }
+    }
+
+    /// Adds the members of a shard, or `only` one of them.
+    fn add(&mut self, shard: ShardId, stats: &ShardStats, only: Option<NodeId>) {
+        let now = self.now;
         let decode = |sample: &StatsSample| {
             Sample::decode(Timestamp(now.0.saturating_sub(sample.age_ms)), &sample.encoded)
         };
-        let mut stats = ClusterStats { now, unresponsive: Vec::new(), request, samples: BTreeMap::new() };
-        for (node, reply) in replies {
+        self.expiring += stats.expiring;
+        for (node, reply) in stats.members.iter().filter(|(node, _)| only.is_none_or(|only| only.0 == **node))
+        {
             let samples = reply.samples.iter().map(decode).collect::<Option<Vec<_>>>().unwrap_or_default();
             if samples.is_empty() {
-                stats.unresponsive.push(node);
+                self.unresponsive.push((shard, NodeId(*node)));
             } else {
-                stats.samples.insert(node, samples);
+                self.samples.insert((shard, NodeId(*node)), samples);
             }
         }
-        stats
     }
 
     /// The current sample of each member that responded.
@@ -60,15 +99,14 @@ impl ClusterStats {
             requests: None,
             syncs: None,
         };
-        self.current().map(total).reduce(merge)
+        merge(self.samples.iter().filter_map(|((shard, _), samples)| Some((*shard, total(samples.last()?)))))
     }
 
     /// The rates since an earlier reading, over the members that responded to both.
     pub(crate) fn since(&self, earlier: &ClusterStats) -> Option<Point> {
-        let intervals = self
-            .samples
-            .iter()
-            .filter_map(|(node, samples)| earlier.samples.get(node)?.last().zip(samples.last()));
+        let intervals = self.samples.iter().filter_map(|(member, samples)| {
+            Some((member.0, earlier.samples.get(member)?.last()?, samples.last()?))
+        });
         point(&intervals.collect::<Vec<_>>())
     }
 
@@ -78,13 +116,13 @@ impl ClusterStats {
         let samples = self.samples.values().flat_map(|samples| samples.iter().skip(1));
         let steps: BTreeSet<u64> = samples.map(step).collect();
         let point_of = |wanted: u64| {
-            let intervals = self.samples.values().filter_map(|samples| {
+            let intervals = self.samples.iter().filter_map(|((shard, _), samples)| {
                 let end = samples.partition_point(|sample| step(sample) > wanted).max(1);
                 let (before, last) = samples.get(end - 1).zip(samples.get(end))?;
                 // Members sample at different times. One that skipped this step counts if it was running.
                 let started_ms_ago = self.now.millis_since(last.at) + uptime_ms(last);
                 let was_running = started_ms_ago >= (wanted + 1) * self.request.step_ms;
-                (step(last) == wanted || was_running).then_some((before, last))
+                (step(last) == wanted || was_running).then_some((*shard, before, last))
             });
             let step_end = Timestamp(self.now.0.saturating_sub(wanted * self.request.step_ms));
             point(&intervals.collect::<Vec<_>>()).map(|point| Point { at: point.at.min(step_end), ..point })
@@ -105,11 +143,11 @@ impl Gate {
         }));
     }
 
-    /// The stats of all members, or of `only`: their current samples, and one per step of the last `span_s` seconds.
+    /// The stats of the members in `scope`: their current samples, and one per step of the last `span_s` seconds.
     pub(crate) async fn cluster_stats(
         &self,
         principal: &Principal,
-        only: Option<NodeId>,
+        scope: StatsScope,
         span_s: u64,
         step_s: u64,
     ) -> Result<ClusterStats, Error> {
@@ -117,7 +155,24 @@ impl Gate {
         kv.knows(principal)?;
         let now = kv.past().ok_or(NO_HISTORY)?.now();
         let request = StatsRequest { span_ms: span_s * 1_000, step_ms: step_s * 1_000 };
-        Ok(ClusterStats::new(now, request, kv.node.member_stats(request, only).await))
+        let (mut stats, own) = (ClusterStats::new(now, request), kv.shard_id());
+        let wanted = scope.shard_or(own);
+        let Some(map) = kv.shards.known().filter(|_| wanted != Some(own)) else {
+            stats.add(own, &kv.shard_stats(request, scope.node).await, scope.node);
+            return Ok(stats);
+        };
+        let shards = match wanted {
+            Some(wanted) => std::slice::from_ref(map.shard(wanted)?),
+            None => map.catalog.shards.as_slice(),
+        };
+        let replies = shards.iter().map(|shard| async move { (shard.id, kv.stats_of(shard, request).await) });
+        for (shard, reply) in join_all(replies).await {
+            match reply {
+                Ok(reply) => stats.add(shard, &reply, scope.node),
+                Err(error) => stats.missing.push((shard, error)),
+            }
+        }
+        Ok(stats)
     }
 
     async fn local_stats(&self, request: StatsRequest) -> Result<StatsReply, Error> {
@@ -129,6 +184,27 @@ impl Gate {
             stored = past.samples(since).await.unwrap_or_default();
         }
         Ok(reply(request, stored, current))
+    }
+}
+
+impl Kv {
+    /// The stats of all members of this shard, or of `only`.
+    pub(super) async fn shard_stats(&self, request: StatsRequest, only: Option<NodeId>) -> ShardStats {
+        let members = self.node.member_stats(request, only).await;
+        let members = members.into_iter().map(|(node, reply)| (node.0, reply)).collect();
+        ShardStats { members, expiring: self.node.store_status().expiring }
+    }
+
+    async fn stats_of(&self, shard: &Shard, request: StatsRequest) -> Result<ShardStats, Error> {
+        if !self.shards.is_own(shard) && self.node.level() < Level::TAGS {
+            return Err(Error::Conflict(
+                Level::TAGS.requirement("reading the stats of another shard").into(),
+            ));
+        }
+        reply_of!(
+            self.call_shard(shard, ShardCall::Stats(request), Instant::now() + SHARD_TIMEOUT).await?,
+            Stats
+        )
     }
 }
 
@@ -155,24 +231,8 @@ fn uptime_ms(sample: &Sample) -> u64 {
     sample.figure("uptime_seconds").saturating_mul(1_000)
 }
 
-/// Merges one interval of each member. `None` if there is no interval.
-fn point(intervals: &[(&Sample, &Sample)]) -> Option<Point> {
-    let percentiles = |durations: fn(&Sample) -> &Durations| {
-        let counts = |bucket: usize| {
-            intervals
-                .iter()
-                .map(|(before, last)| growth(durations(before)[bucket], durations(last)[bucket]))
-                .sum()
-        };
-        Percentiles::of(&std::array::from_fn(counts))
-    };
-    let merged = intervals.iter().map(|(before, last)| Point::between(before, last)).reduce(merge)?;
-    let (requests, syncs) = (percentiles(|sample| &sample.requests), percentiles(|sample| &sample.syncs));
-    Some(Point { requests, syncs, ..merged })
-}
-
 /// Adds up the counters of requests, takes the leader of the newer term, and the maximum of all other values.
-fn merge(a: Point, b: Point) -> Point {
+fn merge_members(a: Point, b: Point) -> Point {
     let rank = |point: &Point| (point.figure("leader") > 0.0, point.figure("term"));
     let newer = if rank(&a) >= rank(&b) { &a } else { &b };
     let values = std::array::from_fn(|index| match FIGURES[index].name {
@@ -181,6 +241,43 @@ fn merge(a: Point, b: Point) -> Point {
         _ => a.values[index].max(b.values[index]),
     });
     Point { at: a.at.max(b.at), values, ..a }
+}
+
+/// Adds up requests and contents, and takes the maximum of all other values. Several shards have no common leader, and
+/// a limit only if each has one.
+fn merge_shards(a: Point, b: Point) -> Point {
+    let values = std::array::from_fn(|index| match (FIGURES[index].name, a.values[index], b.values[index]) {
+        (name, a, b) if SUMMED.contains(&name) || SHARDED.contains(&name) => a + b,
+        ("max_bytes", a, b) if a.min(b) > 0.0 => a + b,
+        ("max_bytes" | "leader" | "term", ..) => 0.0,
+        (_, a, b) => a.max(b),
+    });
+    Point { at: a.at.max(b.at), values, ..a }
+}
+
+/// Merges one point of each member.
+fn merge(points: impl Iterator<Item = (ShardId, Point)>) -> Option<Point> {
+    let mut shards = BTreeMap::new();
+    for (shard, point) in points {
+        shards.entry(shard).and_modify(|known| *known = merge_members(*known, point)).or_insert(point);
+    }
+    shards.into_values().reduce(merge_shards)
+}
+
+/// Merges one interval of each member. `None` if there is no interval.
+fn point(intervals: &[(ShardId, &Sample, &Sample)]) -> Option<Point> {
+    let percentiles = |durations: fn(&Sample) -> &Durations| {
+        let counts = |bucket: usize| {
+            intervals
+                .iter()
+                .map(|(_, before, last)| growth(durations(before)[bucket], durations(last)[bucket]))
+                .sum()
+        };
+        Percentiles::of(&std::array::from_fn(counts))
+    };
+    let merged = merge(intervals.iter().map(|(shard, before, last)| (*shard, Point::between(before, last))))?;
+    let (requests, syncs) = (percentiles(|sample| &sample.requests), percentiles(|sample| &sample.syncs));
+    Some(Point { requests, syncs, ..merged })
 }
 
 #[cfg(test)]
@@ -207,7 +304,33 @@ mod tests {
     }
 
     fn cluster(replies: Vec<StatsReply>) -> ClusterStats {
-        ClusterStats::new(NOW, REQUEST, (1..).map(NodeId).zip(replies).collect())
+        shards(vec![replies])
+    }
+
+    fn shards(replies: Vec<Vec<StatsReply>>) -> ClusterStats {
+        let mut stats = ClusterStats::new(NOW, REQUEST);
+        for (shard, replies) in (0..).zip(replies) {
+            stats.add(
+                ShardId(shard),
+                &ShardStats { members: (1..).zip(replies).collect(), expiring: 0 },
+                None,
+            );
+        }
+        stats
+    }
+
+    /// Goal: keys count once in each shard, and a shard without a limit leaves the whole without one.
+    #[test]
+    fn shards_add_up() {
+        let shard = || vec![member(NOW.0, 10, 500, &[21, 11, 1]), member(NOW.0, 1, 500, &[21, 11, 1])];
+        let points = shards(vec![shard(), shard()]).points();
+        let figures: Vec<_> =
+            points.iter().map(|point| (point.figure("gets"), point.figure("keys"))).collect();
+        assert_eq!(figures, [(22.0, 14.0); 2]);
+        let limited = |limit| vec![reply(REQUEST, Vec::new(), sample(NOW.0, &[("max_bytes", limit)]))];
+        let limit =
+            |limits: [u64; 3]| shards(limits.map(limited).into()).totals().map(|all| all.figure("max_bytes"));
+        assert_eq!([limit([1, 2, 4]), limit([1, 0, 4])], [Some(7.0), Some(0.0)]);
     }
 
     fn gets(stats: &ClusterStats) -> Vec<f64> {
@@ -226,7 +349,7 @@ mod tests {
         assert!(stats.points().is_sorted_by(|a, b| a.at < b.at));
         let totals = stats.totals().expect("two members responded");
         assert_eq!((totals.figure("gets"), totals.figure("keys")), (55_000.0, 7.0));
-        assert_eq!(stats.unresponsive, [NodeId(3)]);
+        assert_eq!(stats.unresponsive, [(ShardId(0), NodeId(3))]);
     }
 
     /// Goal: a member counts only for the time in which it ran.

@@ -16,6 +16,7 @@
 //! may only refuse earlier.
 
 mod accounts;
+mod analysis;
 mod backup;
 mod batch;
 mod bodies;
@@ -49,6 +50,7 @@ mod read_limit;
 mod request;
 mod routing;
 mod scripts;
+mod search;
 mod shards;
 mod startup;
 mod stats;
@@ -61,13 +63,17 @@ pub use crate::model::code::Code;
 pub use accounts::{
     CredentialView, Credentials, Door, Identity, Me, NewToken, NewUser, UserChange, UserView,
 };
+pub(crate) use analysis::{
+    Analysis, Analyze, DEFAULT_DELIMITER, LargeKey, MAX_DELIMITER_CHARS, MAX_PREFIXES, MAX_STEP_KEYS,
+    TTL_RANGES, Usage,
+};
 pub use backup::Backup;
 pub use batch::{Step, StepDone};
 pub(crate) use bodies::{Bodies, Chunk, TooSlow};
 pub use caller::{Caller, Origin, SessionChange};
 pub(crate) use caller::{Forwarded, with_deadline};
 pub use cluster::{ClusterView, MAX_VOTERS};
-pub(crate) use cluster_stats::ClusterStats;
+pub(crate) use cluster_stats::{ClusterStats, StatsScope};
 pub use condition::{MemberState, Quorum};
 pub(crate) use content::{CollectionEntry, Content};
 pub use counters::Operations;
@@ -94,6 +100,7 @@ pub use request::{
 };
 pub(crate) use request::{KeyPage, ListKeys};
 pub(crate) use routing::{LAYOUT_CHANGED, Waiter};
+pub(crate) use search::Search;
 pub(crate) use shards::{is_own_shard_only, own_shard_only};
 pub use stats::{Log, Stats};
 pub use traffic::{Connected, Traffic, failure};

@@ -81,6 +81,12 @@ impl Kv {
         }
     }
 
+    /// The consistency for the later pages of a scan. This node's state only moves forward from the first page. With
+    /// several shards, though, any page may be the first of its shard.
+    pub(crate) fn later_consistency(&self, first: Consistency) -> Consistency {
+        if self.is_split() { first } else { Consistency::Stale }
+    }
+
     /// A page of the keys of this shard.
     pub(super) async fn list_here(
         &self,

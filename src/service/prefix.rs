@@ -102,10 +102,8 @@ impl Kv {
         cursor: u64,
         limit: usize,
     ) -> Result<Listing, Error> {
-        // The first page waits for every acknowledged write. This node's state only moves forward from there.
-        // With several shards, any page may be the first of its shard.
-        let consistency =
-            if cursor == 0 || self.is_split() { Consistency::Linearizable } else { Consistency::Stale };
+        let first = Consistency::Linearizable;
+        let consistency = if cursor == 0 { first } else { self.later_consistency(first) };
         let scan = KeyScan { database, prefix: prefix.clone(), cursor, limit, values: false };
         Ok(self.list(principal, &scan, consistency).await?.0)
     }

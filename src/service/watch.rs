@@ -131,7 +131,7 @@ impl Kv {
             true => Box::pin(self.fresh_bookmark(consistency, deadline)).await?,
             false => self.position(),
         };
-        let (Listing { mut items, cursor }, now) =
+        let (Listing { mut items, cursor, .. }, now) =
             with_deadline(Some(deadline), self.list(principal, &scan, consistency)).await?;
         items.retain(|(_, found)| kind.is_none_or(|kind| kind == *found));
         Ok(KeyPage { items, cursor, now, position })

@@ -157,7 +157,8 @@ impl Store {
             }
             at += 1;
         }
-        Listing { items, cursor: (at < end).then_some(u64::from(at)) }
+        let passed_percent = (100 * u64::from(at) / u64::from(end.max(1))) as u8;
+        Listing { items, cursor: (at < end).then_some(u64::from(at)), passed_percent }
     }
 }
 

@@ -18,6 +18,8 @@ const FILES: &[(&str, &str, &str)] = &[
     ("icon.svg", "image/svg+xml", include_str!("assets/icon.svg")),
     ("main.js", SCRIPT, include_str!("assets/main.js")),
     ("plain.css", "text/css; charset=utf-8", include_str!("assets/plain.css")),
+    ("analysis.css", "text/css; charset=utf-8", include_str!("assets/analysis.css")),
+    ("analysis.js", SCRIPT, include_str!("assets/analysis.js")),
     ("charts.js", SCRIPT, include_str!("assets/charts.js")),
     ("console.js", SCRIPT, include_str!("assets/console.js")),
     ("copy.js", SCRIPT, include_str!("assets/copy.js")),

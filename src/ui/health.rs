@@ -1,4 +1,4 @@
-//! The health line on every page: the node that serves it, the leader, and whether the cluster can lose a node now.
+//! The health line on every page: the node that serves it, its shard and leader, and whether a node can fail now.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -8,7 +8,7 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 
 use crate::model::{NodeId, Principal};
-use crate::service::{Cluster, ClusterView, Kv, Quorum};
+use crate::service::{Cluster, ClusterView, Kv, Quorum, ShardsView};
 
 /// Longest age of the health line. Many open pages share it, because each question costs the leader an answer.
 const FRESH: Duration = Duration::from_millis(900);
@@ -76,6 +76,19 @@ impl Health {
         };
         Health { tone, headline, detail }
     }
+
+    /// Names the shard that the line describes, and the other shards that serve no keys.
+    fn among(self, all: &ShardsView) -> Health {
+        let down =
+            all.shards.iter().filter(|shard| !shard.is_own && matches!(shard.state(), "down" | "detached"));
+        let headline = format!("Shard {}: {}", all.own, self.headline);
+        let down = match down.collect::<Vec<_>>().as_slice() {
+            [] => return Health { headline, ..self },
+            [shard] => format!("shard {} is {}", shard.id, shard.state()),
+            shards => format!("{} shards are down", shards.len()),
+        };
+        Health { tone: Tone::Bad, headline: format!("{headline} · {down}"), ..self }
+    }
 }
 
 /// Short names of the members: the first label of the host name where it is unique, else the peer address.
@@ -84,17 +97,22 @@ pub(super) struct Names(BTreeMap<NodeId, String>);
 
 impl Names {
     pub(super) fn of(cluster: &Cluster) -> Names {
+        Names::new(cluster.members.iter().map(|member| (member.node, member.name.as_str())).collect())
+    }
+
+    /// The names of the members with these peer addresses.
+    pub(super) fn new(members: Vec<(NodeId, &str)>) -> Names {
         let host = |name: &str| {
             let host = name.rsplit_once(':').map_or(name, |(host, _)| host).trim_matches(['[', ']']);
             let first = host.split('.').next().unwrap_or_default().to_owned();
             (host.parse::<IpAddr>().is_err() && !first.is_empty() && first != "localhost").then_some(first)
         };
-        let hosts: Vec<_> = cluster.members.iter().map(|member| host(&member.name)).collect();
+        let hosts: Vec<_> = members.iter().map(|(_, address)| host(address)).collect();
         let is_unique =
             |name: &String| hosts.iter().filter(|other| other.as_ref() == Some(name)).count() == 1;
-        let names = cluster.members.iter().zip(&hosts).map(|(member, host)| {
-            let address = Some(member.name.clone()).filter(|address| !address.is_empty());
-            (member.node, host.clone().filter(is_unique).or(address).unwrap_or_else(|| numbered(member.node)))
+        let names = members.into_iter().zip(&hosts).map(|((node, address), host)| {
+            let address = Some(address.to_owned()).filter(|address| !address.is_empty());
+            (node, host.clone().filter(is_unique).or(address).unwrap_or_else(|| numbered(node)))
         });
         Names(names.collect())
     }
@@ -157,6 +175,10 @@ impl Pulse {
                 let headline = "The leader does not respond".to_owned();
                 (Health { tone: Tone::Warning, headline, detail }, names)
             }
+        };
+        let health = match kv.several_shards() {
+            Some(all) => health.among(&all),
+            None => health,
         };
         last.insert(Seen { at: Instant::now(), health, names }).clone()
     }

@@ -15,7 +15,7 @@ use super::changes::Changes;
 use super::context::Context;
 use super::health::Health;
 use super::slots::Slot;
-use super::stats::{Latest, View, leader, values};
+use super::stats::{Latest, Roster, View, values};
 use super::visit::Visit;
 use crate::model::Principal;
 use crate::service::{ClusterStats, Error};
@@ -107,16 +107,14 @@ impl Listener {
 
     /// The figures since the last event.
     async fn figures(&mut self, view: View) -> Option<Value> {
-        let stats = self.context.gate.cluster_stats(&self.principal, view.node, 0, 0).await.ok()?;
-        let kv = self.context.kv().ok()?;
-        let names = self.context.pulse.names(kv).await;
+        let stats = self.context.gate.cluster_stats(&self.principal, view.scope, 0, 0).await.ok()?;
+        let roster = Roster::new(&self.context, view).await.ok()?;
         let point = self.before.as_ref().and_then(|before| stats.since(before));
-        let latest =
-            Latest::new(&stats, point.as_ref(), kv.stats(&self.principal).ok()?.store.expiring, &names);
+        let latest = Latest::new(&stats, point.as_ref(), &roster);
         let figures = json!({
             "at": stats.now.0,
             "values": point.as_ref().map(values),
-            "leader": stats.totals().and_then(|totals| leader(&totals, &names)),
+            "leader": stats.totals().and_then(|totals| roster.leader(&totals)),
             "latest": latest.to_json(),
         });
         // The first reading has no rates yet.

@@ -7,6 +7,7 @@
 //!                                                                +- console  Redis commands
 //!                                                                +- events   the live view of keys and channels
 //!                                                                +- stats    figures and charts
+//!                                                                +- analysis memory by prefix, type and TTL
 //!                                                                +- cluster  members, settings
 //!                                                                +- slow     slow requests
 //!                                                                +- live     events for open pages
@@ -24,6 +25,7 @@
 //! operation. Only the console gets a function from `app`, for commands such as INFO.
 
 mod accounts;
+mod analysis;
 mod assets;
 mod changes;
 mod cluster;

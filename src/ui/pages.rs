@@ -11,7 +11,7 @@ use super::context::{Context, NodeCommands, Redis};
 use super::frame::{nowhere, own_path, see_other, trouble, wants_page};
 use super::health::Pulse;
 use super::visit::{THEME_COOKIE, Theme, Visit};
-use super::{accounts, assets, cluster, console, events, keys, live, slow, stats};
+use super::{accounts, analysis, assets, cluster, console, events, keys, live, slow, stats};
 use crate::service::{Error, Gate};
 
 /// Seconds for which a browser remembers a theme: a year.
@@ -26,6 +26,8 @@ pub struct Pages {
 const PAGES: &[&str] = &[
     "/",
     "/account",
+    "/analysis",
+    "/analysis/steps",
     "/audit",
     "/cluster",
     "/cluster/remove",
@@ -107,6 +109,8 @@ impl Pages {
         let context = &self.context;
         match path {
             "/account" => accounts::show(context, visit).await,
+            "/analysis" => analysis::show(context, visit).await,
+            "/analysis/steps" => analysis::steps(context, visit),
             "/audit" => accounts::audit(context, visit).await,
             "/cluster" => cluster::show(context, visit).await,
             "/cluster/remove" => cluster::confirm(context, visit).await,

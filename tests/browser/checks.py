@@ -14,6 +14,7 @@ from playwright.sync_api import expect
 PLACES = ["/keys", "/keys?prefix=session:&key=session:1", "/keys?key=gone", "/keys/clear?prefix=session:", "/stats", "/cluster", "/cluster/remove?node=3", "/slow"]
 PLACES += ["/keys?key=user:1", "/keys?key=jobs", "/keys?key=tags", "/keys?key=scores", "/keys?key=scores&element=ada", "/keys?key=jobs&add=1", "/keys?key=orders"]
 PLACES += ["/console", "/events", "/events?pattern=*"]
+PLACES += ["/analysis", "/analysis?prefix=session:", "/keys?prefix=*s&type=list"]
 ADMIN_PLACES = ["/account", "/users", "/users/remove?name=ada", "/audit"]
 PASSWORD = "correct horse battery"
 PICTURES = Path(__file__).resolve().parents[2] / "src/docs/pictures"
@@ -559,6 +560,47 @@ def stats_cover_the_cluster(pages, cluster):
     expect(pages.open("/stats", java_script_enabled=False).locator("#unresponsive")).to_contain_text(names[1])
     cluster.processes[1].send_signal(signal.SIGCONT)
     expect(page.locator("#unresponsive")).to_be_hidden()
+
+
+def memory_is_analyzed(pages, cluster):
+    """Cancel an analysis, complete it, follow a prefix to its largest key, and search by pattern and type."""
+    client = redis.Redis(port=cluster.resp[0], host="127.0.0.1")
+    for start in range(0, 21_000, 1_000):
+        client.mset({f"cache:{number}": "v" for number in range(start, start + 1_000)})
+    client.hset("user:7:<img src=x>", "photo", "v" * 400_000)
+    page, held = pages.open("/slow"), []
+    page.route("**/analysis/steps*", lambda route: held.append(route), times=1)
+    page.get_by_role("link", name="Memory").click()
+    progress, keys = page.locator("#progress"), page.locator(".tile .figure").nth(1)
+    _wait(lambda: progress.count() and held)
+    expect(page.get_by_role("progressbar")).to_be_visible()
+    with page.expect_event("requestfailed", lambda request: "/analysis/steps" in request.url):
+        page.get_by_role("button", name="Cancel").click()
+    expect(progress).to_contain_text(re.compile(r"Cancelled\. The result covers about \d\d % of the database"))
+    expect(keys).to_have_text(re.compile(r"[12]0,000"))
+    page.get_by_role("button", name="Start again").click()
+    _wait(lambda: not progress.count())
+    expect(keys).to_have_text("21,001")
+    expect(page.locator("#by-prefixes tbody th")).to_have_text(["cache:", "user:"])
+    longest, shorter = (bar.bounding_box()["width"] for bar in page.locator("#by-prefixes rect").all())
+    assert 0.24 < shorter / longest < 0.27, "0.4 MB beside 1.6 MB"
+    page.get_by_role("link", name="user:", exact=True).click()
+    expect(page.locator("#by-prefixes tbody th")).to_have_text(["user:7:"])
+    page.locator("#by-largest").get_by_role("link").click()
+    expect(page.locator("#detail-title")).to_have_text("user:7:<img src=x>")
+
+    names = page.locator(".rows tbody a")
+    page.get_by_role("searchbox").fill("*:7*x>")
+    page.get_by_role("button", name="Search").click()
+    expect(names).to_have_text(["user:7:<img src=x>"])
+    page.get_by_label("Filter by type").select_option("string")
+    expect(page.locator("#list")).to_contain_text("No key of type string matches *:7*x>")
+    cluster.put("new:7x%3E", "v")
+    expect(names).to_have_text(["new:7x>"])
+
+
+# The large writes must not cause an election on a busy machine.
+memory_is_analyzed.settings = {"resp.quorum_timeout_ms": "30000", "http.request_timeout_ms": "30000", "raft.election_min_ms": "2000", "raft.election_max_ms": "3000"}
 
 
 def an_early_leader_change_is_marked(pages, cluster):

@@ -1,6 +1,7 @@
 //! The definition of the command line. `root` has the list of commands.
 
 pub(super) mod accounts;
+pub(super) mod analyze;
 pub(super) mod cluster;
 pub(super) mod database;
 pub(super) mod generate;

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 
 use super::accounts::{Audit, Login, Token, User};
+use super::analyze::Analyze;
 use super::cluster::{Cluster, Lifecycle};
 use super::database::{DataCommand, Database};
 use super::generate::{Completions, Generate, Man};
@@ -78,6 +79,8 @@ pub(crate) enum Command {
     /// List keys
     #[command(visible_alias = "list")]
     Keys(Keys),
+    /// Show memory usage by prefix, type and TTL, and the largest keys
+    Analyze(Analyze),
     /// Print changes of keys as they happen
     Watch(Watch),
     /// Delete all keys of a database

@@ -1,6 +1,7 @@
 //! The commands, a file for each subject. `bench` has a folder of its own.
 
 pub(super) mod accounts;
+pub(super) mod analyze;
 pub(super) mod backup;
 pub(super) mod certificates;
 pub(super) mod cluster;

@@ -15,6 +15,9 @@ const LOOK: &str = "{prefix} [{bar:30}] {bytes} of {total_bytes}, {binary_bytes_
 /// The look for work that is counted in keys.
 const KEYS_LOOK: &str = "{prefix} [{bar:30}] {human_pos} of {human_len} keys, {eta} left";
 
+/// The look for work that is counted in percent.
+const PERCENT_LOOK: &str = "{prefix} [{bar:30}] {pos} %, {eta} left";
+
 /// The progress of work on a known number of bytes or keys. Dropping it removes the bar.
 pub(crate) struct Progress {
     what: &'static str,
@@ -32,6 +35,11 @@ impl Progress {
     /// Counts keys instead of bytes.
     pub(crate) fn of_keys(what: &'static str) -> Progress {
         Progress { what, look: KEYS_LOOK, begun: Stopwatch::start(), bar: None }
+    }
+
+    /// Counts percent instead of bytes.
+    pub(crate) fn of_percent(what: &'static str) -> Progress {
+        Progress { what, look: PERCENT_LOOK, begun: Stopwatch::start(), bar: None }
     }
 
     /// Shows that `done` of `of` are done.

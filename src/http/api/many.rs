@@ -5,15 +5,15 @@ use std::sync::Arc;
 use poem_openapi::OpenApi;
 
 use super::context::{ApiContext, Group};
-use super::operations::{Batch, ClearKeys, Failure, RunCommand, ScanKeys};
+use super::operations::{Batch, ClearKeys, Failure, GetAnalysis, RunCommand, ScanKeys};
 use crate::http::codec::{Coding, Document, Encoded, Param};
 use crate::http::documents::{
-    BatchBody, Cleared, CommandBody, CommandResult, ConfirmAll, Cursor, Limit, MAX_BATCH_BYTES, PageBody,
-    Prefix, Results, steps, words,
+    AnalysisBody, BatchBody, Cleared, CommandBody, CommandResult, ConfirmAll, Cursor, Delimiter, Limit,
+    MAX_BATCH_BYTES, PageBody, Prefix, Results, steps, words,
 };
 use crate::model::limits::MAX_SCAN_ITEMS;
 use crate::model::{Database, Kind};
-use crate::service::{Caller, Consistency, KeyScan, ListKeys};
+use crate::service::{Analyze, Caller, Consistency, KeyScan, ListKeys, MAX_STEP_KEYS};
 
 /// Operations on many keys.
 pub(crate) struct Many(pub(super) Arc<ApiContext>);
@@ -66,6 +66,49 @@ impl Many {
         };
         let list = ListKeys { scan, kind: kind.0, consistency: self.0.consistency(consistency.0) };
         Ok(Encoded(coding, self.0.kv()?.scan_with_position(&caller.principal, list).await?.into()))
+    }
+
+    /// Analyze memory
+    ///
+    /// Returns the keys and accounted bytes of a database by prefix, type and TTL, and its largest keys. It covers
+    /// all shards, and only the keys that the caller may read. It counts as no use of a key.
+    ///
+    /// One request is one step of about 250 ms. If `cursor` is not null, pass it to get the next step, and add up the
+    /// steps; `kvorum analyze` does this. Any node can take the next step. To cancel, send no further request.
+    ///
+    /// ```sh
+    /// curl -s 'http://127.0.0.1:8080/v1/analysis?prefix=user:'
+    /// ```
+    #[oai(path = "/v1/analysis", method = "get", operation_id = "getAnalysis", tag = "Group::Keys")]
+    #[expect(clippy::too_many_arguments, reason = "each is a part of the request")]
+    async fn get_analysis(
+        &self,
+        caller: Caller,
+        /// Analyzes only keys with this prefix, percent-encoded, and groups them by their next part.
+        prefix: Param<Prefix>,
+        /// Separates the parts of a key.
+        delimiter: Param<Delimiter>,
+        /// Database, from 0 to 15.
+        database: Param<Database>,
+        /// Maximum number of keys in this step.
+        limit: Param<Limit<MAX_STEP_KEYS, MAX_STEP_KEYS>>,
+        /// The `cursor` value of the previous step. Omit it to start an analysis.
+        cursor: Param<Cursor>,
+        /// Read consistency: `linearizable`, `lease` or `stale`. Defaults to `http.default_consistency`.
+        consistency: Param<Option<Consistency>>,
+        coding: Coding,
+    ) -> Result<Encoded<AnalysisBody>, Failure<GetAnalysis>> {
+        let kv = self.0.kv()?;
+        let request = Analyze {
+            database: database.0,
+            prefix: prefix.0.0.into(),
+            delimiter: delimiter.0.0,
+            cursor: cursor.0.checked(kv.is_sharded())?,
+            limit: limit.0.0,
+            consistency: self.0.consistency(consistency.0),
+        };
+        kv.admits(&caller.principal)?;
+        Ok(Encoded(coding, AnalysisBody::from(&kv.analyze(&caller.principal, &request).await?)))
     }
 
     /// Delete all keys

@@ -85,6 +85,9 @@ operations! {
     /// Reads a page of keys.
     ScanKeys, "scanKeys", false,
         [InvalidArgument, Unauthenticated, NotAcceptable, Conflict, NoLeader, Overloaded, Unavailable];
+    /// Analyzes the memory of some keys.
+    GetAnalysis, "getAnalysis", false,
+        [InvalidArgument, Unauthenticated, NotAcceptable, Conflict, NoLeader, Overloaded, Unavailable];
     /// Streams changes.
     WatchChanges, "watch", false,
         [InvalidArgument, Unauthenticated, KeyTooLarge, NotAcceptable, Compacted, Conflict, NoLeader, Overloaded,

@@ -1,5 +1,6 @@
 //! The documents of requests and answers, each with its description for the OpenAPI document.
 
+mod analysis;
 mod backups;
 mod batch;
 mod cluster;
@@ -16,6 +17,7 @@ mod shards;
 mod stats;
 mod users;
 
+pub(crate) use analysis::{AnalysisBody, Delimiter};
 pub(crate) use backups::{SnapshotBody, Streamed};
 pub(crate) use batch::{BatchBody, MAX_BATCH_BYTES, steps};
 pub(crate) use cluster::{

@@ -131,22 +131,22 @@ impl Parameter for Cursor {
 }
 
 /// `limit` of a list: at most `MOST`.
-pub(crate) struct Limit<const MOST: usize>(pub(crate) usize);
+pub(crate) struct Limit<const MOST: usize, const DEFAULT: usize = DEFAULT_ITEMS>(pub(crate) usize);
 
-impl<const MOST: usize> Parameter for Limit<MOST> {
+impl<const MOST: usize, const DEFAULT: usize> Parameter for Limit<MOST, DEFAULT> {
     const IN: MetaParamIn = MetaParamIn::Query;
 
     fn schema() -> MetaSchema {
         MetaSchema {
             minimum: Some(1.0),
             maximum: Some(MOST as f64),
-            default: Some(DEFAULT_ITEMS.into()),
+            default: Some(DEFAULT.into()),
             ..MetaSchema::new_with_format("integer", "int32")
         }
     }
 
-    fn parse(request: &Request, name: &str) -> Result<Limit<MOST>, Refusal> {
-        let Some(text) = query(request, name)? else { return Ok(Limit(DEFAULT_ITEMS)) };
+    fn parse(request: &Request, name: &str) -> Result<Self, Refusal> {
+        let Some(text) = query(request, name)? else { return Ok(Limit(DEFAULT)) };
         let limit = number(&text).and_then(|limit| usize::try_from(limit).ok());
         limit
             .filter(|limit| (1..=MOST).contains(limit))

@@ -25,7 +25,7 @@ pub(super) fn prefill(operation: &mut Value) {
 }
 
 /// An example of each schema that is sent as a whole.
-pub(super) fn examples() -> [(&'static str, Value); 33] {
+pub(super) fn examples() -> [(&'static str, Value); 34] {
     [
         ("Entry", json!({ "key": "greeting", "value": "hello", "version": 7, "ttl_ms": 59_874 })),
         ("Written", json!({ "key": "greeting", "version": 7, "created": true })),
@@ -58,6 +58,7 @@ pub(super) fn examples() -> [(&'static str, Value); 33] {
         ("Deadline", json!({ "ttl_ms": 60_000 })),
         ("LogLevel", json!({ "level": "info,kvorum::raft=debug" })),
         ("LogLevelChange", json!({ "level": "info,kvorum::raft=debug", "before": "info" })),
+        ("Analysis", analysis()),
         ("History", history()),
         (
             "SlowLog",
@@ -169,6 +170,24 @@ fn stats() -> Value {
             "clock_offset_ms": 0,
             "ready": true,
         },
+    })
+}
+
+fn analysis() -> Value {
+    json!({
+        "keys": 3,
+        "bytes": 1_500,
+        "prefixes": [{ "prefix": "user:", "keys": 2, "bytes": 1_423 }, { "prefix": "", "keys": 1, "bytes": 77 }],
+        "prefixes_exact": true,
+        "types": [{ "type": "string", "keys": 1, "bytes": 77 }, { "type": "hash", "keys": 2, "bytes": 1_423 }],
+        "ttls": [{ "ttl": "minute", "keys": 1, "bytes": 77 }, { "ttl": "none", "keys": 2, "bytes": 1_423 }],
+        "largest": [
+            { "key": "user:1", "type": "hash", "bytes": 1_200 },
+            { "key": "user:2", "type": "hash", "bytes": 223 },
+            { "key": "greeting", "type": "string", "bytes": 77, "ttl_ms": 59_874 },
+        ],
+        "cursor": "10000",
+        "progress_percent": 40,
     })
 }
 

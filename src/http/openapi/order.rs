@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::http::codec::{OCTETS, TEXT};
 
 /// Names that stand before all others of their object, in this order. The others follow by the alphabet.
-const FIRST: [&str; 34] = [
+const FIRST: [&str; 35] = [
     "openapi",
     "info",
     "servers",
@@ -19,6 +19,7 @@ const FIRST: [&str; 34] = [
     "/v1/command",
     "/v1/kv/{key}/incr",
     "/v1/kv/{key}/ttl",
+    "/v1/analysis",
     "/v1/watch",
     "/v1/cluster",
     "/v1/cluster/members",

@@ -9,7 +9,8 @@ use crate::model::Eviction;
 use crate::service::MAX_VOTERS;
 
 /// Fields of answers that may be null.
-const NULLABLE: [(&str, &str); 31] = [
+const NULLABLE: [(&str, &str); 32] = [
+    ("Analysis", "cursor"),
     ("CommandResult", "result"),
     ("Credential", "ends_at"),
     ("Me", "credential"),

@@ -89,6 +89,7 @@ impl Asked {
             "deleteKeyTtl" => (Method::DELETE, "/v1/kv/k/ttl", None),
             "incrKey" => (Method::POST, "/v1/kv/new/incr", Some("{}")),
             "scanKeys" => (Method::GET, "/v1/kv", None),
+            "getAnalysis" => (Method::GET, "/v1/analysis", None),
             "watch" => (Method::GET, "/v1/watch", None),
             "clearKeys" => (Method::DELETE, "/v1/kv?confirm=all", None),
             "batch" => {

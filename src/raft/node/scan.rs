@@ -51,7 +51,7 @@ impl Node {
                 continue;
             }
             page.items.extend(more.items);
-            page.cursor = more.cursor;
+            (page.cursor, page.passed_percent) = (more.cursor, more.passed_percent);
             match page.cursor {
                 Some(cursor) if is_sparse(&page, scan.limit) && begun.elapsed() < PAGE_TIME_BUDGET => {
                     (rest.cursor, rest.limit) = (cursor, scan.limit - page.items.len());

@@ -135,7 +135,7 @@ impl Kv {
                 let consistency = consistency_of(request.work.consistency);
                 let page =
                     self.list_covering(&principal, (&scan, request.digest), consistency, deadline).await?;
-                ShardReply::List(ListReply::encode(page))
+                ShardReply::List(ListReply::encode(page, self.node.level()))
             }
             ShardCall::Content(work) => ShardReply::Records(self.answer_content(&work, deadline).await?),
             ShardCall::LastIds(work) => ShardReply::Records(self.answer_last_ids(&work).await?),
@@ -152,6 +152,7 @@ impl Kv {
             ShardCall::CopyAccounts(()) => {
                 ShardReply::Flag(self.copy_accounts(deadline).await.map(|()| true)?)
             }
+            ShardCall::Stats(request) => ShardReply::Stats(self.shard_stats(request, None).await),
             ShardCall::TakeBackup(()) => ShardReply::Backup(self.backups.lender.lend().await?),
             ShardCall::Backup(request) => ShardReply::Piece(self.backups.lender.answer(request).await?),
             ShardCall::KillScript(()) => {

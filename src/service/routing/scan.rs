@@ -62,6 +62,8 @@ impl Kv {
                 // Hash slots may have left the shard and come back, which its response shows.
                 Ok((mut page, now)) if self.shards.map()?.catalog.layout == layout => {
                     let next = (place + 1 < shards.len()).then(|| cursor(layout, place + 1, 0));
+                    page.passed_percent =
+                        ((100 * place + usize::from(page.progress_percent())) / shards.len().max(1)) as u8;
                     page.cursor = page.cursor.map(|within| cursor(layout, place, within)).or(next);
                     return Ok((page, now));
                 }

@@ -67,6 +67,8 @@ async function update({ detail: reported }) {
   if (!main) return;
   reported.forEach((id) => outdated.add(id));
   deferred.forEach((id) => isInUse(document.getElementById(id)) || outdated.add(id));
+  // Its search is too costly to repeat.
+  if (main.querySelector("[data-static]")) outdated.delete("list");
   if (isFetching || isSending() || !outdated.size) return;
   const ids = [...outdated];
   outdated.clear();
@@ -97,5 +99,5 @@ export function refresh() {
 export function start(whenChanged) {
   changed = whenChanged;
   document.addEventListener("changes", update);
-  document.addEventListener("change", ({ target }) => target.id === "db" && target.form.requestSubmit());
+  document.addEventListener("change", ({ target }) => ["db", "kind"].includes(target.id) && target.form.requestSubmit());
 }

@@ -46,7 +46,7 @@ function open() {
 
 export function refresh() {
   const stats = document.querySelector("[data-series]")?.dataset;
-  const figures = stats ? `?figures=1${stats.node ? `&node=${stats.node}` : ""}` : "";
+  const figures = stats ? `?figures=1&${stats.view}` : "";
   const main = document.querySelector("main");
   const path = main.dataset.live ?? `/live${figures}`;
   const wanted = document.hidden || !document.querySelector(".health") ? null : `${BASE}${path}`;

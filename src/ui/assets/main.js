@@ -1,5 +1,6 @@
 // Scripts that make a page more pleasant; it works without them. Each part looks after its own elements, once a page is
 // loaded and whenever its content has changed.
+import * as analysis from "./analysis.js";
 import * as terminal from "./console.js";
 import * as copy from "./copy.js";
 import * as editor from "./editor.js";
@@ -11,7 +12,7 @@ import * as theme from "./theme.js";
 import * as times from "./times.js";
 
 function refresh() {
-  [copy, events, keys, live, terminal, times].forEach((part) => part.refresh());
+  [analysis, copy, events, keys, live, terminal, times].forEach((part) => part.refresh());
   if (document.querySelector("[data-series]")) import("./charts.js").then((charts) => charts.start());
 }
 

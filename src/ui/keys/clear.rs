@@ -51,10 +51,10 @@ pub(in crate::ui) async fn count(context: &Context, visit: &Visit) -> Result<Res
 /// Deletes the keys with the prefix.
 pub(in crate::ui) async fn clear(context: &Context, visit: &Visit) -> Result<Response, Error> {
     let place = Place::of(&visit.query)?;
-    if place.prefix.is_empty() {
+    if place.search.text.is_empty() {
         return Ok(see_other(&place.list()));
     }
-    let prefix = Bytes::from(place.prefix);
+    let prefix = Bytes::from(place.search.text);
     let notice = match context.kv()?.delete_all_in(&visit.principal, place.database, &prefix).await {
         Ok(Tally { keys, is_whole: true, .. }) => {
             Notice::new(Tone::Good, format!("{} deleted", counted(keys, "key")), "")
@@ -73,10 +73,10 @@ pub(in crate::ui) async fn clear(context: &Context, visit: &Visit) -> Result<Res
 
 async fn ask(context: &Context, visit: &Visit, notice: Option<Notice>) -> Result<Response, Error> {
     let place = Place::of(&visit.query)?;
-    if place.prefix.is_empty() {
+    if place.search.text.is_empty() {
         return Ok(see_other(&place.list()));
     }
-    let prefix = Bytes::from(place.prefix.clone());
+    let prefix = Bytes::from(place.search.text.clone());
     let tally = context.kv()?.count_in(&visit.principal, place.database, &prefix, EXAMPLES).await?;
     let keys = counted(tally.keys, "key");
     let others = tally.keys.saturating_sub(tally.examples.len() as u64);
@@ -85,7 +85,7 @@ async fn ask(context: &Context, visit: &Visit, notice: Option<Notice>) -> Result
         Notice::error(notice.as_ref()),
         &ClearPage {
             frame: Frame::new(context, visit, Section::Keys).await,
-            prefix: line(&place.prefix),
+            prefix: line(&place.search.text),
             keys: if tally.is_whole { keys } else { format!("more than {keys}") },
             is_whole: tally.is_whole,
             is_empty: tally.keys == 0 && tally.is_whole,

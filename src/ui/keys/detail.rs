@@ -93,7 +93,7 @@ impl Detail {
         visit: &Visit,
         place: &Place,
     ) -> Result<Option<Detail>, Error> {
-        let Ok(key) = place.named(&place.prefix) else { return Ok(None) };
+        let Ok(key) = place.named(&place.search.text) else { return Ok(None) };
         let describe = Describe { key: key.clone(), consistency: Consistency::Stale };
         match context.kv()?.ttl(&visit.principal, describe).await {
             Err(Error::NotFound(None) | Error::Forbidden) => Ok(None),

@@ -1,4 +1,4 @@
-//! The list: one page of the keys that begin with a prefix.
+//! The list: one page of the keys that match a search.
 
 use std::time::Duration;
 
@@ -6,14 +6,17 @@ use tokio::time::Instant;
 
 use super::place::Place;
 use crate::model::{Database, Item, Key, Kind, Principal, Timestamp};
-use crate::service::{Consistency, Error, KeyScan, Kv, remaining};
+use crate::service::{Consistency, Error, Kv, remaining};
 use crate::ui::words::{Moment, beginning, count, line, number, size, span};
 
 /// Most keys on a page.
 const ROWS: usize = 50;
 
-/// Longest search for the keys of a page. In a large store few may have the prefix.
-const LOOKING: Duration = Duration::from_millis(60);
+/// Longest search for the keys of a page. In a large store few may match.
+const LOOKING: Duration = Duration::from_secs(2);
+
+/// A list that took more pages of a scan is too costly to read again each second.
+const MAX_LIVE_SCANS: usize = 12;
 
 /// Longest key in the list, in letters.
 const SHOWN_LETTERS: usize = 200;
@@ -59,6 +62,10 @@ pub(super) struct List {
     pub(super) next: Option<String>,
     /// Whether time ran out before the page was full.
     pub(super) is_unfinished: bool,
+    /// The share of the database that this page and the earlier ones have searched.
+    pub(super) searched_percent: u8,
+    /// Whether it follows changes.
+    pub(super) is_live: bool,
 }
 
 impl List {
@@ -70,11 +77,19 @@ impl List {
         open: Option<&Key>,
         consistency: Consistency,
     ) -> Result<List, Error> {
-        let mut page = Reading { kv, principal, place, items: Vec::new(), now: Timestamp(0), cursor: None };
+        let mut page = Reading {
+            kv,
+            principal,
+            place,
+            items: Vec::new(),
+            now: Timestamp(0),
+            cursor: None,
+            percent: 0,
+            scans: 0,
+        };
         let until = Instant::now() + LOOKING;
         page.add(place.cursor.from, ROWS, consistency).await?;
-        // A later part may be the first of another shard, which has not passed a read barrier.
-        let later = if kv.is_split() { consistency } else { Consistency::Stale };
+        let later = kv.later_consistency(consistency);
         while let Some(cursor) = page.cursor
             && page.items.len() < ROWS
             && Instant::now() < until
@@ -83,7 +98,7 @@ impl List {
         }
         let is_unfinished = page.items.len() < ROWS && page.cursor.is_some();
         let next = page.next(until).await?;
-        let Reading { mut items, now, .. } = page;
+        let Reading { mut items, now, percent, scans, .. } = page;
         items.sort_unstable_by(|(a, _), (b, _)| a.key.as_bytes().cmp(b.key.as_bytes()));
         let has_others = next.is_some() || place.cursor.from > 0;
         Ok(List {
@@ -94,20 +109,22 @@ impl List {
             previous: place.previous().map(|place| place.list()),
             next: next.map(|cursor| place.next(cursor).list()),
             is_unfinished,
+            searched_percent: percent,
+            is_live: scans <= MAX_LIVE_SCANS + kv.several_shards().map_or(0, |all| all.shards.len()),
         })
     }
 }
 
 /// A database in the selector.
-pub(super) struct Choice {
-    pub(super) database: Database,
+pub(in crate::ui) struct Choice {
+    pub(in crate::ui) database: Database,
     /// `db 1 · 12 keys`.
-    pub(super) title: String,
+    pub(in crate::ui) title: String,
 }
 
 impl Choice {
     /// All databases; none while the feature level has only one.
-    pub(super) fn all(kv: &Kv, principal: &Principal) -> Vec<Choice> {
+    pub(in crate::ui) fn all(kv: &Kv, principal: &Principal) -> Vec<Choice> {
         let counts = kv.databases(principal).unwrap_or_default();
         let shard = kv.is_split().then(|| kv.shard_id());
         let choice = |database| {
@@ -131,20 +148,24 @@ struct Reading<'a> {
     items: Vec<(Item, Kind)>,
     now: Timestamp,
     cursor: Option<u64>,
+    percent: u8,
+    /// The pages of the scan that it has taken.
+    scans: usize,
 }
 
 impl Reading<'_> {
     async fn add(&mut self, cursor: u64, limit: usize, consistency: Consistency) -> Result<(), Error> {
-        let prefix = self.place.prefix.clone().into();
-        let scan = KeyScan { database: self.place.database, prefix, cursor, limit, values: false };
-        let (page, now) = self.kv.list(self.principal, &scan, consistency).await?;
+        let keys = (self.place.database, &self.place.search);
+        let (page, now) = self.kv.search(self.principal, keys, (cursor, limit), consistency).await?;
+        (self.percent, self.scans) = (page.progress_percent(), self.scans + 1);
         self.items.extend(page.items);
         (self.now, self.cursor) = (self.now.max(now), page.cursor);
+        tokio::task::yield_now().await;
         Ok(())
     }
 
     /// The cursor of the next page. `None` if there are no more keys.
-    async fn next(&self, until: Instant) -> Result<Option<u64>, Error> {
+    async fn next(&mut self, until: Instant) -> Result<Option<u64>, Error> {
         let mut ahead = Reading { items: Vec::new(), ..*self };
         while let Some(cursor) = ahead.cursor
             && ahead.items.is_empty()
@@ -152,6 +173,7 @@ impl Reading<'_> {
         {
             ahead.add(cursor, 1, Consistency::Stale).await?;
         }
+        self.scans = ahead.scans;
         let is_end = ahead.items.is_empty() && ahead.cursor.is_none();
         Ok(if is_end { None } else { self.cursor })
     }

@@ -28,5 +28,6 @@ pub(super) use clear::{clear, count};
 pub(super) use elements::{
     delete_collection, expire, find_element, remove_element, save_element, view_element,
 };
+pub(super) use list::Choice;
 pub(super) use save::{delete, save, view};
 pub(super) use show::show;

@@ -1,7 +1,7 @@
 //! The browser's place in the list of keys.
 
-use crate::model::{Database, Key};
-use crate::service::Error;
+use crate::model::{Database, Key, Kind};
+use crate::service::{Error, Search};
 use crate::ui::fields::{Fields, link};
 
 /// Most earlier pages that a link remembers.
@@ -19,11 +19,12 @@ pub(super) struct Cursor {
     trail: Vec<u64>,
 }
 
-/// A database, a prefix and a page of its keys.
+/// A database, a search and a page of its keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Place {
     pub(super) database: Database,
-    pub(super) prefix: Vec<u8>,
+    /// Its text is the field `prefix` of an address.
+    pub(super) search: Search,
     pub(super) cursor: Cursor,
 }
 
@@ -62,8 +63,14 @@ impl Cursor {
 impl Place {
     /// Reads the place in an address.
     pub(super) fn of(query: &Fields) -> Result<Place, Error> {
-        let prefix = query.bytes("prefix").unwrap_or_default().to_owned();
-        Ok(Place { database: query.database()?, prefix, cursor: Cursor::of(query, CURSOR) })
+        let text = query.bytes("prefix").unwrap_or_default().to_owned();
+        let kind = query.bytes("type").filter(|name| !name.is_empty()).map(|name| {
+            let names = || Kind::ALL.map(Kind::name).join(", ");
+            Kind::named(name)
+                .ok_or_else(|| Error::InvalidArgument(format!("the type must be one of {}", names())))
+        });
+        let search = Search { text, kind: kind.transpose()? };
+        Ok(Place { database: query.database()?, search, cursor: Cursor::of(query, CURSOR) })
     }
 
     /// The key of this name in the database.
@@ -74,6 +81,11 @@ impl Place {
     /// The first page of all keys of the database.
     pub(super) fn all(&self) -> Place {
         Place { database: self.database, ..Place::default() }
+    }
+
+    /// The first page of all keys with the prefix that every match has.
+    pub(super) fn widened(&self) -> Place {
+        Place { search: Search { text: self.search.prefix().to_vec(), kind: None }, ..self.all() }
     }
 
     /// The first page of the same keys.
@@ -106,8 +118,9 @@ impl Place {
         let database =
             if self.database == Database::DEFAULT { String::new() } else { self.database.to_string() };
         let cursor = self.cursor.fields(CURSOR);
+        let kind = self.search.kind.map_or("", Kind::name);
         let mut fields: Vec<(&str, &[u8])> =
-            vec![("database", database.as_bytes()), ("prefix", &self.prefix)];
+            vec![("database", database.as_bytes()), ("prefix", &self.search.text), ("type", kind.as_bytes())];
         fields.extend(cursor.iter().map(|(name, value)| (*name, value.as_bytes())));
         fields.extend(more);
         link(path, &fields)
@@ -127,10 +140,11 @@ mod tests {
     #[test]
     fn the_way_back_is_kept() {
         let database = Database::new(3).expect("a database");
-        let first = Place { database, prefix: b"a b".to_vec(), ..Place::default() };
+        let search = Search { text: b"a b".to_vec(), kind: Some(Kind::Hash) };
+        let first = Place { database, search, ..Place::default() };
         let second = followed(&first.next(7).list());
         let third = followed(&second.next(99).key(b"x&y"));
-        assert_eq!((third.cursor.from, third.prefix.as_slice()), (99, &b"a b"[..]));
+        assert_eq!((third.cursor.from, &third.search), (99, &first.search));
         let back = third.previous().expect("a page before");
         assert_eq!(back, second);
         assert_eq!(back.previous().expect("a page before"), first);

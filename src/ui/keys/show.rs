@@ -25,8 +25,13 @@ struct KeysPage {
     databases: Vec<Choice>,
     /// Whether the visitor's role can create keys.
     may_create: bool,
-    /// The prefix in the search field.
+    /// The prefix or pattern in the search field.
     prefix: String,
+    is_pattern: bool,
+    /// The name of the selected type; empty for all.
+    kind: &'static str,
+    /// Whether this is not the first page.
+    is_later: bool,
     /// The error says why the list could not be read.
     list: Result<List, String>,
     detail: Detail,
@@ -68,7 +73,7 @@ pub(in crate::ui) async fn show(context: &Context, visit: &Visit) -> Result<Resp
         }
         None if is_new || place.cursor.from > 0 => (new(), None),
         None => match Detail::of_search(context, visit, &place).await? {
-            Some(detail) => (detail, place.named(&place.prefix).ok()),
+            Some(detail) => (detail, place.named(&place.search.text).ok()),
             None => (new(), None),
         },
     };
@@ -147,7 +152,10 @@ pub(super) async fn render(
     let key = open.as_ref().map_or(&[][..], Key::as_bytes);
     let after = visit.position.as_ref().map(|position| position.to_string()).unwrap_or_default();
     let source = if let Detail::Collection(panel) = &detail { panel.link("/keys") } else { place.key(key) };
-    let may_clear = !place.prefix.is_empty() && context.may_write(visit, Some(&place.prefix));
+    let (search, widened) = (&place.search, place.widened());
+    // Deleting goes by prefix, so it would take more than the matches of another search.
+    let may_clear =
+        search.is_prefix() && !search.prefix().is_empty() && context.may_write(visit, Some(search.prefix()));
     Ok(page_with(
         error,
         &KeysPage {
@@ -155,8 +163,11 @@ pub(super) async fn render(
             database: place.database,
             databases: Choice::all(kv, &visit.principal),
             may_create: context.may_write(visit, None),
-            prefix: String::from_utf8_lossy(&place.prefix).into_owned(),
-            is_empty: list.as_ref().is_ok_and(is_empty) && place.prefix.is_empty() && place.cursor.from == 0,
+            prefix: String::from_utf8_lossy(&search.text).into_owned(),
+            is_pattern: search.is_pattern(),
+            kind: search.kind.map_or("", Kind::name),
+            is_later: place.cursor.from > 0,
+            is_empty: list.as_ref().is_ok_and(is_empty) && *place == place.all(),
             list,
             detail,
             is_open,
@@ -165,8 +176,8 @@ pub(super) async fn render(
             back: place.list(),
             all: place.all().list(),
             new: place.link("/keys", &[("new", b"1")]),
-            clear: if may_clear { place.link("/keys/clear", &[]) } else { String::new() },
-            live: place.first().link("/live", &[("key", key), ("after", after.as_bytes())]),
+            clear: if may_clear { widened.link("/keys/clear", &[]) } else { String::new() },
+            live: widened.link("/live", &[("key", key), ("after", after.as_bytes())]),
             source,
         },
     ))

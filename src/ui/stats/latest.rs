@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::charts::{Unit, hit_percent};
+use super::roster::Roster;
 use crate::service::{ClusterStats, Point};
-use crate::ui::health::Names;
 use crate::ui::words::{count, number, size, span};
 
 /// A value with an explanation.
@@ -20,18 +20,13 @@ pub(in crate::ui) struct Tile {
 /// The tiles of one moment.
 pub(in crate::ui) struct Latest {
     pub(super) tiles: [Tile; 8],
-    /// Names the nodes that do not respond; empty if all do.
+    /// Names the shards and nodes that do not respond; empty if all do.
     pub(super) warning: String,
 }
 
 impl Latest {
-    /// `rates` is the latest interval, if there is one. `expiring` is the number of keys with a TTL.
-    pub(in crate::ui) fn new(
-        stats: &ClusterStats,
-        rates: Option<&Point>,
-        expiring: u64,
-        names: &Names,
-    ) -> Latest {
+    /// `rates` is the latest interval, if there is one.
+    pub(in crate::ui) fn new(stats: &ClusterStats, rates: Option<&Point>, roster: &Roster) -> Latest {
         let totals = stats.totals();
         let total = |name: &str| totals.map_or(0, |totals| totals.figure(name) as u64);
         let rate = |name: &str| rates.map_or(0.0, |rates| rates.figure(name));
@@ -67,7 +62,7 @@ impl Latest {
                 ..tile("Evictions", number(total("evictions")), per_second(rate("evictions")))
             },
             tile("Expirations", number(total("expirations")), per_second(rate("expirations"))),
-            tile("Keys", number(total("keys")), format!("{} with a TTL", number(expiring))),
+            tile("Keys", number(total("keys")), format!("{} with a TTL", number(stats.expiring))),
             Tile {
                 share: (bytes * 100).checked_div(max_bytes).map(|share| share.min(100)),
                 ..tile("Memory", size(bytes), limit)
@@ -75,21 +70,12 @@ impl Latest {
             tile("WAL size", size(total("wal_bytes")), wal_note.to_owned()),
             tile("Uptime", span(total("uptime_seconds") * 1_000), uptime_note),
         ];
-        Latest { tiles, warning: warning(stats, names) }
+        Latest { tiles, warning: roster.warning(stats) }
     }
 
     /// The tiles and the warning for `assets/charts.js`.
     pub(in crate::ui) fn to_json(&self) -> Value {
         let tile = |tile: &Tile| json!({ "value": tile.value, "note": tile.note, "bad": tile.is_bad, "share": tile.share });
         json!({ "tiles": self.tiles.iter().map(tile).collect::<Vec<_>>(), "warning": self.warning })
-    }
-}
-
-fn warning(stats: &ClusterStats, names: &Names) -> String {
-    let nodes: Vec<String> = stats.unresponsive.iter().map(|node| names.of_node(*node)).collect();
-    match nodes.as_slice() {
-        [] => String::new(),
-        [node] => format!("{node} does not respond. Its requests are not counted."),
-        nodes => format!("{} do not respond. Their requests are not counted.", nodes.join(", ")),
     }
 }

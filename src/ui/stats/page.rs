@@ -5,6 +5,7 @@ use poem::Response;
 
 use super::charts::{CHARTS, Chart};
 use super::latest::Latest;
+use super::roster::{Choice, Roster};
 use super::view::{RANGES, View};
 use crate::model::Timestamp;
 use crate::service::{Error, Point};
@@ -22,8 +23,10 @@ const ROWS: u64 = 12;
 struct StatsPage {
     frame: Frame,
     view: View,
-    /// The cluster, and each of its nodes.
-    scopes: Vec<Choice>,
+    /// The label and the links of each selector of nodes.
+    scopes: [(&'static str, Vec<Choice>); 2],
+    /// Says which shards the values cover.
+    coverage: String,
     ranges: [Choice; 4],
     latest: Latest,
     charts: Vec<Plot>,
@@ -37,24 +40,18 @@ struct Plot {
     rows: Vec<(Moment, Vec<String>)>,
 }
 
-/// A link to another view.
-struct Choice {
-    title: String,
-    view: View,
-}
-
-/// Shows the stats of the cluster or of one node.
+/// Shows the stats of all shards, of one shard or of one node.
 pub(in crate::ui) async fn show(context: &Context, visit: &Visit) -> Result<Response, Error> {
     let view = View::new(visit);
     let stats = view.read(context, visit, view.range.span_s / ROWS).await?;
-    let (kv, points) = (context.kv()?, stats.points());
-    let names = context.pulse.names(kv).await;
-    let latest = Latest::new(&stats, points.last(), kv.stats(&visit.principal)?.store.expiring, &names);
-    let nodes = names.iter().map(|(node, name)| (Some(node), name));
-    let scopes = [(None, "All nodes")].into_iter().chain(nodes);
-    let scopes =
-        scopes.map(|(node, title)| Choice { title: title.to_owned(), view: View { node, ..view } }).collect();
-    let ranges = RANGES.map(|range| Choice { title: range.title.to_owned(), view: View { range, ..view } });
+    let (roster, points) = (Roster::new(context, view).await?, stats.points());
+    let latest = Latest::new(&stats, points.last(), &roster);
+    let scopes = [("Shard", roster.shard_choices()), ("Node", roster.node_choices())];
+    let ranges = RANGES.map(|range| Choice {
+        title: range.title.to_owned(),
+        view: View { range, ..view },
+        is_current: range == view.range,
+    });
     let mut first_line = 0;
     let charts = CHARTS.iter().map(|chart| {
         let plot = Plot { chart, first_line, rows: rows(chart, &points, stats.now) };
@@ -63,7 +60,7 @@ pub(in crate::ui) async fn show(context: &Context, visit: &Visit) -> Result<Resp
     });
     let charts = charts.collect();
     let frame = Frame::new(context, visit, Section::Stats).await;
-    Ok(page(&StatsPage { frame, view, scopes, ranges, latest, charts }))
+    Ok(page(&StatsPage { frame, view, scopes, coverage: roster.coverage(), ranges, latest, charts }))
 }
 
 /// The rows of a table, newest first.

@@ -5,11 +5,10 @@ use poem::http::{HeaderValue, header};
 use serde_json::json;
 
 use super::charts::values;
+use super::roster::Roster;
 use super::view::View;
-use crate::model::NodeId;
-use crate::service::{Error, Point};
+use crate::service::Error;
 use crate::ui::context::Context;
-use crate::ui::health::Names;
 use crate::ui::visit::Visit;
 
 /// The values of all lines, for `assets/charts.js`.
@@ -17,9 +16,9 @@ pub(in crate::ui) async fn series(context: &Context, visit: &Visit) -> Result<Re
     let view = View::new(visit);
     let stats = view.read(context, visit, view.range.step_s).await?;
     let (points, totals) = (stats.points(), stats.totals());
-    let names = context.pulse.names(context.kv()?).await;
+    let roster = Roster::new(context, view).await?;
     // A node without stored samples has no point, but it knows the current leader.
-    let leaders = points.iter().chain(&totals).filter_map(|point| Some((point.at.0, leader(point, &names)?)));
+    let leaders = points.iter().chain(&totals).filter_map(|point| Some((point.at.0, roster.leader(point)?)));
     let mut leaders: Vec<_> = leaders.collect();
     leaders.dedup_by_key(|(_, (id, _))| *id);
     let document = json!({
@@ -32,10 +31,4 @@ pub(in crate::ui) async fn series(context: &Context, visit: &Visit) -> Result<Re
     let response =
         Response::builder().header(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
     Ok(response.body(document.to_string()))
-}
-
-/// The leader at a point, as its id and the label of its mark. `assets/charts.js` marks each change of the id.
-pub(in crate::ui) fn leader(point: &Point, names: &Names) -> Option<(u64, String)> {
-    let id = point.figure("leader") as u64;
-    (id > 0).then(|| (id, format!("{} elected", names.of_node(NodeId(id)))))
 }

@@ -1,7 +1,7 @@
-//! The selection of the Stats page: a time range, and the cluster or one node.
+//! The selection of the Stats page: a time range, and all shards, one shard or one node.
 
-use crate::model::NodeId;
-use crate::service::{ClusterStats, Error};
+use crate::model::{NodeId, ShardId};
+use crate::service::{ClusterStats, Error, StatsScope};
 use crate::ui::context::Context;
 use crate::ui::visit::Visit;
 
@@ -24,27 +24,28 @@ pub(super) const RANGES: [Range; 4] = [
     Range { name: "7d", title: "7 d", span_s: 604_800, step_s: 1_800 },
 ];
 
-/// The selected range and node.
+/// The selected range and nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::ui) struct View {
     pub(super) range: Range,
-    /// `None` for the whole cluster.
-    pub(in crate::ui) node: Option<NodeId>,
+    pub(in crate::ui) scope: StatsScope,
 }
 
 impl View {
-    /// The view that a URL names. The default is the cluster in the shortest range.
+    /// The view that a URL names. The default is all nodes of all shards in the shortest range.
     pub(in crate::ui) fn new(visit: &Visit) -> View {
         let name = visit.query.text("range");
         let [shortest, ..] = RANGES;
         let range = RANGES.into_iter().find(|range| name == Some(range.name)).unwrap_or(shortest);
-        View { range, node: visit.query.number("node").map(NodeId) }
+        let shard = visit.query.number("shard").and_then(|shard| shard.try_into().ok()).map(ShardId);
+        View { range, scope: StatsScope { shard, node: visit.query.number("node").map(NodeId) } }
     }
 
     /// The query string that names this view.
     pub(super) fn query(self) -> String {
-        let node = self.node.map(|node| format!("&node={}", node.0)).unwrap_or_default();
-        format!("range={}{node}", self.range.name)
+        let shard = self.scope.shard.map(|shard| format!("&shard={shard}")).unwrap_or_default();
+        let node = self.scope.node.map(|node| format!("&node={}", node.0)).unwrap_or_default();
+        format!("range={}{shard}{node}", self.range.name)
     }
 
     /// Reads the stats of this view.
@@ -54,6 +55,6 @@ impl View {
         visit: &Visit,
         step_s: u64,
     ) -> Result<ClusterStats, Error> {
-        context.gate.cluster_stats(&visit.principal, self.node, self.range.span_s, step_s).await
+        context.gate.cluster_stats(&visit.principal, self.scope, self.range.span_s, step_s).await
     }
 }

@@ -2,6 +2,7 @@
 
 mod access;
 mod console;
+mod dashboard;
 mod errors;
 mod failures;
 mod moves;

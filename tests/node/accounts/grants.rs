@@ -103,6 +103,19 @@ fn a_scan_shows_granted_keys_only() {
     token.send(&node, "GET", "/v1/kv/app:1").problem(403, "forbidden");
 }
 
+/// Goal: an analysis and a search neither name nor count a key without a grant.
+#[test]
+fn an_analysis_covers_granted_keys_only() {
+    let (_directory, node, _admin, bob) = stage();
+    let analysis = bob.send(&node, "GET", "/v1/analysis").json();
+    assert_eq!([&analysis["keys"], &analysis["bytes"]], [2, 143]);
+    for path in ["/v1/analysis", "/analysis", "/analysis/steps", "/keys?prefix=*1"] {
+        let text = String::from_utf8(bob.send(&node, "GET", path).body).expect("text");
+        assert!(text.contains("shared:1") && !text.contains("other:"), "{path}: {text}");
+        assert_eq!(Holder::nobody().send(&node, "GET", path).status, 401, "{path}");
+    }
+}
+
 /// Goal: Redis clients have the same limits, also inside of a transaction.
 #[test]
 fn redis_clients_have_the_same_limits() {

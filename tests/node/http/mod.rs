@@ -1,5 +1,6 @@
 //! The HTTP API and the dashboard.
 
+mod analysis;
 mod api;
 mod command;
 mod console;
@@ -14,5 +15,6 @@ mod openapi;
 mod pages;
 mod readme_tour;
 mod scan;
+mod search;
 mod sites;
 mod tls;

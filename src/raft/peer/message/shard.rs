@@ -11,6 +11,7 @@ use prost::{DecodeError, Message};
 use super::backup::{BackupRequest, HeldBackup};
 use super::envelope::Id;
 use super::leader::Subscribers;
+use super::stats::{ShardStats, StatsRequest};
 use super::work::{
     DemandMessage, ExecuteReply, ExecuteRequest, KeyMessage, ListReply, ListRequest, ReplyMessage, Work,
 };
@@ -30,7 +31,7 @@ pub(crate) struct ShardRequest {
     pub(crate) left_ms: u64,
     #[prost(
         oneof = "ShardCall",
-        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 40, 41"
+        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 30, 40, 41"
     )]
     pub(crate) call: Option<ShardCall>,
 }
@@ -73,6 +74,9 @@ pub(crate) enum ShardCall {
     CopyAccounts(()),
     #[prost(message, tag = "24")]
     KillScript(()),
+    /// Asks for the stats of all members. From level 5 on.
+    #[prost(message, tag = "30")]
+    Stats(StatsRequest),
     /// Makes the responder take a snapshot and hold it open.
     #[prost(message, tag = "40")]
     TakeBackup(()),
@@ -91,7 +95,7 @@ pub(crate) struct ShardResponse {
     /// The leader of the responder; 0 if it has none.
     #[prost(uint64, tag = "3")]
     pub(crate) leader: u64,
-    #[prost(oneof = "ShardReply", tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 40, 41")]
+    #[prost(oneof = "ShardReply", tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 30, 40, 41")]
     pub(crate) reply: Option<ShardReply>,
 }
 
@@ -120,6 +124,8 @@ pub(crate) enum ShardReply {
     Accounts(AccountsReply),
     #[prost(bool, tag = "20")]
     Flag(bool),
+    #[prost(message, tag = "30")]
+    Stats(ShardStats),
     #[prost(message, tag = "40")]
     Backup(HeldBackup),
     #[prost(bytes = "bytes", tag = "41")]

@@ -2,6 +2,8 @@
 //!
 //! Times are ages, so that the members' wall clocks need not agree.
 
+use std::collections::BTreeMap;
+
 use futures_util::future::BoxFuture;
 
 /// Produces this node's response to a [`StatsRequest`].
@@ -23,6 +25,17 @@ pub(crate) struct StatsReply {
     /// Oldest first; the last is the current one. Empty while the member starts.
     #[prost(message, repeated, tag = "1")]
     pub(crate) samples: Vec<StatsSample>,
+}
+
+/// The stats of the members of a shard.
+#[derive(Clone, PartialEq, prost::Message)]
+pub(crate) struct ShardStats {
+    /// By the id of the member.
+    #[prost(btree_map = "uint64, message", tag = "1")]
+    pub(crate) members: BTreeMap<u64, StatsReply>,
+    /// The keys with a TTL.
+    #[prost(uint64, tag = "2")]
+    pub(crate) expiring: u64,
 }
 
 /// The counters and gauges of a member at one time.

@@ -69,6 +69,9 @@ pub(crate) struct ListReply {
     cursor: Option<u64>,
     #[prost(uint64, tag = "4")]
     now_ms: u64,
+    /// 0 below level 5.
+    #[prost(uint32, tag = "5")]
+    passed_percent: u32,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -173,10 +176,11 @@ impl ListRequest {
 }
 
 impl ListReply {
-    pub(crate) fn encode((listing, now): (Listing, Timestamp)) -> ListReply {
+    pub(crate) fn encode((listing, now): (Listing, Timestamp), level: Level) -> ListReply {
         let (items, kinds) =
             listing.items.iter().map(|(item, kind)| (ItemMessage::from(item), *kind as u8)).unzip();
-        ListReply { items, kinds, cursor: listing.cursor, now_ms: now.0 }
+        let passed_percent = if level >= Level::TAGS { listing.passed_percent.into() } else { 0 };
+        ListReply { items, kinds, cursor: listing.cursor, now_ms: now.0, passed_percent }
     }
 
     pub(crate) fn decode(self, database: Database) -> Option<(Listing, Timestamp)> {
@@ -185,7 +189,8 @@ impl ListReply {
             item.key = item.key.in_database(database);
             Some((item, Kind::from_code(kind)?))
         });
-        Some((Listing { items: items.collect::<Option<_>>()?, cursor: self.cursor }, Timestamp(self.now_ms)))
+        let (items, passed_percent) = (items.collect::<Option<_>>()?, self.passed_percent.try_into().ok()?);
+        Some((Listing { items, cursor: self.cursor, passed_percent }, Timestamp(self.now_ms)))
     }
 }
 

@@ -1,0 +1,59 @@
+//! The keys that the Memory page analyzes.
+
+use crate::model::{Database, Principal};
+use crate::service::{Analysis, Analyze, DEFAULT_DELIMITER, Error};
+use crate::ui::context::Context;
+use crate::ui::fields::{Fields, link};
+
+#[derive(Clone)]
+pub(super) struct Selection {
+    pub(super) database: Database,
+    pub(super) prefix: Vec<u8>,
+    pub(super) delimiter: String,
+}
+
+impl Selection {
+    /// Reads the selection in an address.
+    pub(super) fn of(query: &Fields) -> Result<Selection, Error> {
+        let delimiter = query.text("delimiter").filter(|delimiter| !delimiter.is_empty());
+        Ok(Selection {
+            database: query.database()?,
+            prefix: query.bytes("prefix").unwrap_or_default().to_owned(),
+            delimiter: delimiter.unwrap_or(DEFAULT_DELIMITER).to_owned(),
+        })
+    }
+
+    /// Adds the next step of up to `limit` keys to an analysis, which may be empty.
+    pub(super) async fn step(
+        &self,
+        context: &Context,
+        principal: &Principal,
+        analysis: &mut Analysis,
+        limit: usize,
+    ) -> Result<(), Error> {
+        let request = Analyze {
+            database: self.database,
+            prefix: self.prefix.clone().into(),
+            delimiter: self.delimiter.clone(),
+            cursor: analysis.cursor.unwrap_or(0),
+            limit,
+            consistency: context.consistency(),
+        };
+        analysis.merge(&context.kv()?.analyze(principal, &request).await?);
+        Ok(())
+    }
+
+    /// An address in the same database.
+    pub(super) fn link(&self, path: &str, fields: &[(&str, &[u8])]) -> String {
+        let database =
+            if self.database == Database::DEFAULT { String::new() } else { self.database.to_string() };
+        link(path, &[&[("database", database.as_bytes())], fields].concat())
+    }
+
+    /// The address of the analysis of a prefix. `all` asks for every step at once.
+    pub(super) fn analysis(&self, path: &str, prefix: &[u8], all: bool) -> String {
+        let delimiter = if self.delimiter == DEFAULT_DELIMITER { "" } else { &self.delimiter };
+        let all = if all { "1" } else { "" };
+        self.link(path, &[("prefix", prefix), ("delimiter", delimiter.as_bytes()), ("all", all.as_bytes())])
+    }
+}

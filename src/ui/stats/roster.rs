@@ -1,0 +1,109 @@
+//! The shards and nodes that the Stats page names.
+
+use super::view::View;
+use crate::model::{NodeId, ShardId};
+use crate::service::{ClusterStats, Error, Point, ShardsView, StatsScope};
+use crate::ui::context::Context;
+use crate::ui::health::Names;
+use crate::ui::notice::sentence;
+
+/// A link to another view.
+pub(super) struct Choice {
+    pub(super) title: String,
+    pub(super) view: View,
+    pub(super) is_current: bool,
+}
+
+/// The names for one view.
+pub(in crate::ui) struct Roster {
+    view: View,
+    /// The members of this node's shard.
+    own: Names,
+    /// `None` if there is only one.
+    shards: Option<ShardsView>,
+}
+
+impl Roster {
+    pub(in crate::ui) async fn new(context: &Context, view: View) -> Result<Roster, Error> {
+        let kv = context.kv()?;
+        Ok(Roster { view, own: context.pulse.names(kv).await, shards: kv.several_shards() })
+    }
+
+    /// The leader at a point, as its id and the label of its mark. `assets/charts.js` marks each change of the id.
+    /// The view of all shards has no marks.
+    pub(in crate::ui) fn leader(&self, point: &Point) -> Option<(u64, String)> {
+        let (id, names) = (point.figure("leader") as u64, self.names(self.shown()?));
+        (id > 0).then(|| (id, format!("{} elected", names.of_node(NodeId(id)))))
+    }
+
+    /// All shards together, and each of them. Empty if there is only one.
+    pub(super) fn shard_choices(&self) -> Vec<Choice> {
+        let Some(all) = &self.shards else { return Vec::new() };
+        let shards = all.shards.iter().map(|shard| (Some(shard.id), format!("Shard {}", shard.id)));
+        let choice = |(shard, title)| {
+            let view = View { scope: StatsScope { shard, node: None }, ..self.view };
+            Choice { title, view, is_current: shard == self.shown() }
+        };
+        [(None, "All shards".to_owned())].into_iter().chain(shards).map(choice).collect()
+    }
+
+    /// All nodes of the selected shard together, and each of them. Empty in the view of all shards.
+    pub(super) fn node_choices(&self) -> Vec<Choice> {
+        let Some(shown) = self.shown() else { return Vec::new() };
+        let (shard, names) = (self.shards.as_ref().map(|_| shown), self.names(shown));
+        let choice = |(node, title): (_, &str)| {
+            let view = View { scope: StatsScope { shard, node }, ..self.view };
+            Choice { title: title.to_owned(), view, is_current: node == self.view.scope.node }
+        };
+        let nodes = names.iter().map(|(node, name)| (Some(node), name));
+        [(None, "All nodes")].into_iter().chain(nodes).map(choice).collect()
+    }
+
+    /// Says which shards the values cover. Empty if there is only one.
+    pub(super) fn coverage(&self) -> String {
+        match (&self.shards, self.shown()) {
+            (None, _) => String::new(),
+            (Some(_), Some(shard)) => format!("These values cover only shard {shard}."),
+            (Some(_), None) => "These values are the totals of all shards.".to_owned(),
+        }
+    }
+
+    /// Names the shards and nodes that the values leave out. Empty if all respond.
+    pub(super) fn warning(&self, stats: &ClusterStats) -> String {
+        let shards = stats.missing.iter().map(|(shard, error)| match error {
+            Error::Conflict(reason) => format!("Shard {shard} is not counted. {}", sentence(reason)),
+            _ => format!("Shard {shard} does not respond. Its keys and requests are not counted."),
+        });
+        let name = |(shard, node): &(ShardId, NodeId)| match (&self.shards, self.names(*shard).of_node(*node))
+        {
+            (None, name) => name,
+            (Some(_), name) => format!("{name} (shard {shard})"),
+        };
+        let nodes = match stats.unresponsive.iter().map(name).collect::<Vec<_>>().as_slice() {
+            [] => None,
+            [node] => Some(format!("{node} does not respond. Its requests are not counted.")),
+            nodes => Some(format!("{} do not respond. Their requests are not counted.", nodes.join(", "))),
+        };
+        shards.chain(nodes).collect::<Vec<_>>().join(" ")
+    }
+
+    /// The shard of the view; `None` for all of several.
+    fn shown(&self) -> Option<ShardId> {
+        match &self.shards {
+            None => Some(ShardId::FIRST),
+            Some(all) => self.view.scope.shard_or(all.own),
+        }
+    }
+
+    fn names(&self, shard: ShardId) -> Names {
+        let mut shards = self.shards.iter().flat_map(|all| &all.shards);
+        shards.find(|other| other.id == shard && !other.is_own).map_or_else(
+            || self.own.clone(),
+            |other| {
+                Names::new(
+                    other.members.iter().map(|member| (NodeId(member.node), member.peer.as_str())).collect(),
+                )
+            },
+        )
+    }
+}
