@@ -33,6 +33,7 @@ SHOWN = {
     "putKeyTtl": '"expires_at"',
     "getKeyTtl": '"expires_at"',
     "deleteKeyTtl": '"ttl_ms": null',
+    "getAnalysis": '"prefix": "example:"',
     "watch": "event: progress",
 }
 
