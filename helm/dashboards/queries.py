@@ -95,7 +95,7 @@ def first_of(cases: Sequence[State | str]) -> tuple[str, dict[int, State]]:
 def clusters() -> str:
     """A series for each cluster of the time range, with a label `text` such as `shop, shard 1, cluster 5f3a9c01`."""
     sharded = "group by (kvorum_cluster, namespace, shard) (last_over_time(kvorum_shard_id[$__range]))"
-    others = "group by (kvorum_cluster, namespace) (last_over_time(kvorum_uptime_seconds[$__range]))"
+    others = 'group by (kvorum_cluster, namespace) (last_over_time(kvorum_uptime_seconds{node!=""}[$__range]))'
     series = f"{sharded} or on (kvorum_cluster) {others}"
     series = relabel(series, "namespace", "$1, ", "namespace", "(.+)")
     series = relabel(series, "shard", "shard $1, ", "shard", "(.+)")

@@ -90,8 +90,9 @@ class Dashboard:
         for series in self.prometheus.query(re.fullmatch(r"query_result\((.+)\)", query)[1], self.now):
             line = ",".join(f'{label}="{value}"' for label, value in series["metric"].items())
             matches = list(re.finditer(pattern, "{" + line + "}"))
-            text, value = (next(match[group] for match in matches if match[group]) for group in ("text", "value"))
-            options.setdefault(value, text)
+            text, value = (next((one[group] for one in matches if one[group]), None) for group in ("text", "value"))
+            if matches:
+                options.setdefault(value or text, text or value)
         assert variable["sort"] == 1, "alphabetical"
         return sorted((text, value) for value, text in options.items())
 

@@ -29,8 +29,8 @@ class Shard:
         directory.mkdir()
         for node in range(size):
             own = {"http.listen": self.http[node], "peer.listen": self.peers[node], "ops.listen": self.targets[node]}
-            own |= {"resp.listen": "127.0.0.1:0", **SETTINGS, **settings}
             own |= {"data.dir": directory / str(node), "cluster.seeds": ",".join(self.peers)}
+            own |= {"resp.listen": "127.0.0.1:0", **SETTINGS, **settings}
             command = [os.environ["KVORUM_BIN"], *(f"--set={key}={value}" for key, value in own.items())]
             with open(directory / f"{node}.log", "wb") as log:
                 self.processes.append(subprocess.Popen(command, stdout=log, stderr=log))

@@ -16,6 +16,7 @@ import time
 
 from check import DASHBOARDS, rules
 from grafana import Dashboard, Shown, display
+from ports import free_port
 from prometheus import Prometheus
 from shard import Shard, eventually
 
@@ -170,7 +171,7 @@ class Scenario:
         return view
 
     def idle(self):
-        self.reach("idle", self.first.is_led() + self.second.is_led())
+        self.reach("idle", [*self.first.is_led(), *self.second.is_led(), 'kvorum_uptime_seconds{node=""}'])
         for shard in (self.first, self.second):
             shard.identify(self.prometheus, self.now)
         view = self.expect_led(self.first)
@@ -265,7 +266,10 @@ def main():
         stack.callback(first.stop)
         second = Shard(directory / "second", 1, {})
         stack.callback(second.stop)
-        prometheus = Prometheus(directory, first.targets + second.targets, {"namespace": "shop"})
+        # This node finds no cluster, so its metrics name none.
+        starting = Shard(directory / "starting", 1, {"cluster.seeds": f"127.0.0.1:{free_port()}"})
+        stack.callback(starting.stop)
+        prometheus = Prometheus(directory, first.targets + second.targets + starting.targets, {"namespace": "shop"})
         stack.callback(prometheus.stop)
         eventually("Prometheus", prometheus.is_ready)
         scenario = Scenario(prometheus, first, second)
