@@ -21,7 +21,9 @@ spec:
         - {name: KVORUM_TOKEN, value: "SECRET"}
         - {name: PYTHONPATH, value: /load/packages.zip}
         - {name: UNKNOWN_OUTCOMES, value: "IS_OLD"}
-      readinessProbe: {httpGet: {path: /figures, port: 8000}, periodSeconds: 1}
+      readinessProbe: {httpGet: {path: /figures, port: 8000}, periodSeconds: 1, timeoutSeconds: 5}
+      # Without a request, a busy machine gives it next to no processor time.
+      resources: {requests: {cpu: 250m}}
       securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
       volumeMounts: [{name: load, mountPath: /load}]
   volumes: [{name: load, configMap: {name: load}}]

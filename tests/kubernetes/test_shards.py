@@ -185,7 +185,7 @@ def test_two_shards_from_the_start(manual, release):
     assert behind_service(release) == sorted([*release.uids(), *SECOND])
     for key, value in KEPT.items():
         release.run(0, "set", key, value)
-    assert [shard["keys"] > 0 for shard in shards(release)] == [True, True]
+    eventually("keys in both shards", lambda: [bool(shard["keys"]) for shard in shards(release)] == [True, True])
 
 
 def test_two_shards_after_an_uninstall(manual, release):

@@ -72,7 +72,7 @@
 {{- $stored := include "kvorum.storedShards" . | int -}}
 {{- if and (lt $shards $stored) (lt $installed $stored) -}}
 {{- $claims := printf "app.kubernetes.io/instance=%s,kvorum-shard=%d" .Release.Name (sub $stored 1) -}}
-{{- fail (printf "shards is %d, but the release has the volumes of %d shards: set shards=%d. If shard %d holds no keys that you need, run `kubectl delete pvc --namespace %s --selector %s` instead" $shards $stored $stored (sub $stored 1) .Release.Namespace $claims) -}}
+{{- fail (printf "shards is %d, but the release has the volumes of %d shards: set shards=%d. Only if shard %d was drained or never added, run `kubectl delete pvc --namespace %s --selector %s` instead" $shards $stored $stored (sub $stored 1) .Release.Namespace $claims) -}}
 {{- end -}}
 {{- /* A new release has no clients to disturb, and nobody can log in to a shard and write to it before it is added. */ -}}
 {{- $isLocked := and (not (include "kvorum.isInstalled" .)) .Values.auth.enabled (eq .Values.auth.registration "closed") -}}
