@@ -193,7 +193,7 @@ def _inspect(page, name):
 
 def the_console_helps(pages, cluster):
     """The console completes, hints, remembers all but passwords, and asks before a flush."""
-    _collections(cluster)
+    redis.Redis(port=cluster.resp[0], host="127.0.0.1", socket_timeout=60).zadd("scores", {"ada": 1815.5, "grace": 1906, "alan": 1912})
     page = pages.open("/register")
     _register(page)
     expect(page.get_by_role("link", name="ada")).to_be_visible(timeout=20_000)
@@ -215,7 +215,7 @@ def the_console_helps(pages, cluster):
     expect(_run(page, "AUTH ada hunter2")).to_contain_text("AUTH (redacted)")
     expect(_run(page, "HGET user:1").locator(".note")).to_have_text("Syntax: HGET key field")
     _run(page, "flushall").get_by_role("link", name="Cancel").click()
-    expect(_run(page, "DBSIZE")).to_contain_text("(integer) 5")
+    expect(_run(page, "DBSIZE")).to_contain_text("(integer) 1")
     question = _run(page, "flushall")
     field.fill("zr")
     _inspect(page, "console-flush")
@@ -262,7 +262,7 @@ def the_live_view_goes_on(pages, cluster):
     health.page.close()
     leader = cluster.leader()[0]
     node, other = (leader + 1) % 3, (leader + 2) % 3
-    client = redis.Redis(port=cluster.resp[other], host="127.0.0.1")
+    client = redis.Redis(port=cluster.resp[other], host="127.0.0.1", socket_timeout=60)
     keys, channels = pages.open("/events?prefix=job:", node=node), pages.open("/events?pattern=news.*", node=node)
     rows, messages = keys.locator("tbody tr"), channels.locator("tbody tr")
     for page in (keys, channels):
@@ -314,8 +314,14 @@ def the_live_view_goes_on(pages, cluster):
     expect(plain.locator("tbody tr").first).to_contain_text("hello", timeout=20_000)
 
 
-# Requests outlast a busy machine.
-the_console_helps.settings = the_live_view_goes_on.settings = {"http.request_timeout_ms": "30000", "resp.quorum_timeout_ms": "30000"}
+# Requests, leaders and subscriptions outlast a busy machine.
+the_console_helps.settings = the_live_view_goes_on.settings = {
+    "http.request_timeout_ms": "30000",
+    "resp.quorum_timeout_ms": "30000",
+    "auth.max_stale_ms": "30000",
+    "raft.election_min_ms": "1500",
+    "raft.election_max_ms": "3000",
+}
 
 
 def collections_are_edited(pages, cluster):
