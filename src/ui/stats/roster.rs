@@ -64,7 +64,7 @@ impl Roster {
         match (&self.shards, self.shown()) {
             (None, _) => String::new(),
             (Some(_), Some(shard)) => format!("These values cover only shard {shard}."),
-            (Some(_), None) => "These values are the totals of all shards.".to_owned(),
+            (Some(_), None) => "These values are the totals of all shards that respond.".to_owned(),
         }
     }
 
