@@ -38,9 +38,11 @@ const RESOLVED_TTL: Duration = Duration::from_secs(10);
 pub(crate) struct ProxyProtocol {
     networks: Vec<IpNet>,
     names: Vec<String>,
-    /// The addresses of each name, and the time of that lookup.
-    resolved: Arc<RwLock<HashMap<String, (Vec<IpAddr>, Instant)>>>,
+    resolved: Arc<RwLock<HashMap<String, Lookup>>>,
 }
+
+/// The addresses of a name, and the time at which it had them.
+type Lookup = (Vec<IpAddr>, Instant);
 
 impl ProxyProtocol {
     /// Trusts a comma-separated list of addresses, networks and DNS names.
@@ -84,9 +86,7 @@ impl ProxyProtocol {
 
     pub(super) fn trusts(&self, peer: IpAddr) -> bool {
         let peer = peer.to_canonical();
-        let has_peer = |(addresses, at): &(Vec<IpAddr>, Instant)| {
-            addresses.contains(&peer) && at.elapsed() < RESOLVED_TTL
-        };
+        let has_peer = |(addresses, at): &Lookup| addresses.contains(&peer) && at.elapsed() < RESOLVED_TTL;
         self.networks.iter().any(|network| network.contains(&peer))
             || self.resolved.read().values().any(has_peer)
     }
