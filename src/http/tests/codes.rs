@@ -332,7 +332,9 @@ impl Stage {
             Code::WrongType => (&self.serving, asked.key("hash")),
             Code::Conflict if id == "runCommand" => (&self.older, asked.body(r#"{"command":["HLEN","k"]}"#)),
             Code::Conflict
-                if ["/v1/kv", "/v1/batch", "/v1/watch"].iter().any(|path| asked.path.starts_with(path)) =>
+                if ["/v1/kv", "/v1/batch", "/v1/watch", "/v1/analysis"]
+                    .iter()
+                    .any(|path| asked.path.starts_with(path)) =>
             {
                 let path = format!("{}{}database=1", asked.path, joined(&asked));
                 (&self.older, asked.path(path))

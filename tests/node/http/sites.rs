@@ -190,6 +190,6 @@ fn the_sample_cluster_allows_its_names() {
     let services = text.lines().filter_map(|line| line.strip_prefix("  ")?.strip_suffix(':'));
     let nodes: Vec<&str> = services.filter(|name| name.starts_with("kvorum-")).collect();
     assert_eq!(nodes.len(), 5, "three, and two more for a larger cluster");
-    // The name that leads to any of them stands first.
-    assert_eq!(allowed.split_first(), Some((&"kvorum", nodes.as_slice())));
+    // The names that lead to any of them stand first.
+    assert_eq!(allowed, [&["kvorum", "kvorum-proxy"], nodes.as_slice()].concat());
 }
