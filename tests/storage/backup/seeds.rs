@@ -18,8 +18,8 @@ use super::support::*;
 /// Longest wait for a start.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Crashes that are tried at a time: most of each is waiting.
-const AT_ONCE: u64 = 8;
+/// Crashes that are tried at a time: much of each is waiting. With more, a busy machine lets no cluster keep a leader.
+const AT_ONCE: u64 = 4;
 
 /// Three addresses, by name, that nobody else has: all of 127.0.0.0/8 is this machine.
 fn peers(place: u64) -> Vec<SocketAddr> {
