@@ -24,11 +24,7 @@ SMALL = {
     "resources": {"requests": {"cpu": "50m", "memory": "128Mi"}, "limits": {"memory": "1Gi"}},
     "persistence": {"size": "900Mi"},
     # Three machines that are one, and share its processors with a whole Kubernetes.
-    "config": {
-        "raft": {"heartbeat_ms": 200, "election_min_ms": 1000, "election_max_ms": 2000},
-        # Elections are four times as slow, so Redis commands wait as long as HTTP requests do.
-        "resp": {"quorum_timeout_ms": 5000},
-    },
+    "config": {"raft": {"heartbeat_ms": 200, "election_min_ms": 1000, "election_max_ms": 2000}},
 }
 
 
