@@ -26,6 +26,9 @@ use tokio_util::sync::CancellationToken;
 /// Time between two sweeps, unless a limit is shorter.
 const SWEEP_INTERVAL: Duration = Duration::from_millis(250);
 
+/// The most that one sweep advances the clock. A pause of the process does not count against a client.
+const MAX_CLOCK_STEP: Duration = Duration::from_millis(500);
+
 /// While the node stops, a client may read nothing of its answer for this time.
 const MAX_STALL_WHILE_STOPPING: Duration = Duration::from_secs(1);
 
@@ -272,8 +275,7 @@ impl Drop for Busy {
 
 /// The connections of one listener.
 pub(super) struct Watches {
-    started: Instant,
-    /// Milliseconds from the start to the last sweep.
+    /// Milliseconds from the start to the last sweep, without the pauses of the process.
     clock: Arc<AtomicU64>,
     timeouts: Timeouts,
     stopping: AtomicBool,
@@ -288,13 +290,7 @@ struct All {
 
 impl Watches {
     pub(super) fn new(timeouts: Timeouts) -> Watches {
-        Watches {
-            started: Instant::now(),
-            clock: Arc::default(),
-            timeouts,
-            stopping: AtomicBool::new(false),
-            all: Mutex::default(),
-        }
+        Watches { clock: Arc::default(), timeouts, stopping: AtomicBool::new(false), all: Mutex::default() }
     }
 
     /// Shortens the time limits while the node stops, so that a client which reads nothing does not delay it.
@@ -324,9 +320,12 @@ impl Watches {
         let shortest = head.min(idle).min(send);
         let mut ticks = interval(SWEEP_INTERVAL.min(shortest / 4).max(Duration::from_millis(1)));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let (mut swept_at, mut running) = (Instant::now(), Duration::ZERO);
         loop {
             ticks.tick().await;
-            let now_ms = self.now_ms();
+            let now = Instant::now();
+            running += (now - std::mem::replace(&mut swept_at, now)).min(MAX_CLOCK_STEP);
+            let now_ms = u64::try_from(running.as_millis()).unwrap_or(u64::MAX);
             self.clock.store(now_ms, Relaxed);
             let timeouts = self.timeouts();
             let all = self.all.lock();
@@ -337,7 +336,7 @@ impl Watches {
 
     /// Ends the connection that has kept its place longest without using it. Returns whether there is one.
     pub(super) fn make_room(&self) -> bool {
-        self.make_room_at(self.now_ms())
+        self.make_room_at(self.clock.load(Relaxed))
     }
 
     fn make_room_at(&self, now_ms: u64) -> bool {
@@ -349,10 +348,6 @@ impl Watches {
             watch.end("its place is needed");
         }
         longest.is_some()
-    }
-
-    fn now_ms(&self) -> u64 {
-        u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX)
     }
 }
 
@@ -438,6 +433,20 @@ mod tests {
         watches.stop();
         assert_eq!(overdue(1_000), [false, false]);
         assert_eq!(overdue(1_001), [true, false]);
+    }
+
+    /// Goal: a client that connects right after a pause of the process has its whole timeout.
+    #[tokio::test(start_paused = true)]
+    async fn a_pause_of_the_process_ends_no_connection() {
+        let watches = Arc::new(Watches::new(Timeouts { head: LONG * 10, idle: LONG * 60, send: LONG * 60 }));
+        let mut sweep = std::pin::pin!(watches.sweep());
+        assert!(tokio::time::timeout(LONG, &mut sweep).await.is_err());
+        tokio::time::advance(LONG * 30).await;
+        let fresh = watches.add();
+        assert!(tokio::time::timeout(LONG * 9, &mut sweep).await.is_err());
+        assert!(!fresh.watch.end.is_cancelled());
+        assert!(tokio::time::timeout(LONG * 2, &mut sweep).await.is_err());
+        assert!(fresh.watch.end.is_cancelled());
     }
 
     /// Goal: the connection that has been idle longest makes room, never one that is being served.

@@ -378,6 +378,10 @@ impl Node {
             }
             Err(_) => tracing::info!("this node did not transfer leadership in time before stopping"),
         }
+        // The next leader commits the entries in flight. Below feature level 5, only this node can tell their senders.
+        while self.group.batcher.pending() > 0 && Instant::now() < deadline {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
     }
 
     /// Stops the node: transfers leadership, refuses new requests, stops raft, flushes and closes the log,

@@ -48,9 +48,13 @@ impl Gate {
         let is_foreign = own.is_some_and(|own| !own.owned.is_empty());
         let leader = || kv.node.contact().leader().filter(|_| is_meant && !is_foreign);
         let deadline = Instant::now() + MAX_REQUEST_TIME.min(Duration::from_millis(request.left_ms));
+        // A write that is in flight when this node ends has an unknown outcome.
+        let is_leaving = self.is_draining()
+            && request.call.as_ref().is_some_and(is_for_keys)
+            && kv.node.peer_addresses().len() > 1;
         let reply = match request.call {
             // The sender turns to another member.
-            _ if leader().is_none() => {
+            _ if is_leaving || leader().is_none() => {
                 return Ok(ShardResponse {
                     reply: Some(failure(&Error::NoLeader)),
                     ..ShardResponse::default()

@@ -1,5 +1,8 @@
 //! Shards that are down, and moves that are interrupted.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Instant;
+
 use rustix::process::Signal;
 use serde_json::json;
 
@@ -7,9 +10,9 @@ use super::rig::{
     accepted, add, at_rest, column, fill, pair, places, post, rebalance, rebalance_slowly, remove, shards,
 };
 use crate::harness::cluster::settled;
-use crate::harness::eventually;
 use crate::harness::link::Link;
 use crate::harness::tmpfs::Tmpfs;
+use crate::harness::{PATIENCE, eventually};
 
 /// Goal: without shard 0 the other shard serves its keys, also after a restart. Requests that need both fail as a
 /// whole and change nothing, and the outage costs the log one line.
@@ -106,4 +109,32 @@ fn a_removed_shard_stops_as_a_whole() {
     // This read needs a quorum of the removed shard.
     assert_eq!(nodes[2].get("/v1/cluster/settings").status, 200);
     last.check(&[("SET k v", "OK"), ("GET k", "v")]);
+}
+
+/// Goal: a rolling restart of another shard fails no write, and runs none twice.
+#[test]
+fn a_rolling_restart_of_another_shard_fails_no_write() {
+    let all = [places(1), places(3).with("shutdown.drain_ms", "2000")];
+    let (mut first, mut nodes) = (all[0].start(0), all[1].start_all());
+    settled(&nodes[0], 3, 3);
+    add(&first, &all[1]);
+    rebalance(&first);
+    let is_done = AtomicBool::new(false);
+    std::thread::scope(|scope| {
+        for writer in 0..2 {
+            let (mut link, is_done) = (Link::to_node(&mut first), &is_done);
+            scope.spawn(move || {
+                let deadline = Instant::now() + 3 * PATIENCE;
+                for n in (1..).take_while(|_| !is_done.load(Ordering::Relaxed) && Instant::now() < deadline) {
+                    assert_eq!(link.call(&format!("INCR {{a}}{writer}")), n.to_string());
+                }
+            });
+        }
+        for place in 0..3 {
+            assert_eq!(nodes.remove(0).terminate().status, Some(0));
+            nodes.push(all[1].start(place));
+            settled(&nodes[2], 3, 3);
+        }
+        is_done.store(true, Ordering::Relaxed);
+    });
 }
