@@ -122,9 +122,9 @@ fn a_rolling_restart_of_another_shard_fails_no_write() {
     let is_done = AtomicBool::new(false);
     std::thread::scope(|scope| {
         for writer in 0..2 {
-            let (mut link, is_done) = (Link::to_node(&mut first), &is_done);
+            let (address, is_done) = (first.redis_address(), &is_done);
             scope.spawn(move || {
-                let deadline = Instant::now() + 3 * PATIENCE;
+                let (mut link, deadline) = (Link::to_address(address), Instant::now() + 3 * PATIENCE);
                 for n in (1..).take_while(|_| !is_done.load(Ordering::Relaxed) && Instant::now() < deadline) {
                     assert_eq!(link.call(&format!("INCR {{a}}{writer}")), n.to_string());
                 }
