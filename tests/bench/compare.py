@@ -18,6 +18,7 @@ import tempfile
 import threading
 import time
 
+from bulk import fill, pipelined
 from cluster import cluster, failover, mixed
 from datatypes import elements, hot, queue, ranges, scale, strings
 from resp import redis
@@ -384,6 +385,8 @@ COMPARISONS = {
     "grpc": grpc,
     "feed": feed,
     "hot": hot,
+    "pipelined": pipelined,
+    "fill": fill,
     "ranges": ranges,
     "elements": elements,
     "scale": scale,

@@ -18,6 +18,9 @@ from rig import START_TIMEOUT_S, VALUE_BYTES, Valkey, key_of, note, resp, row, v
 UNIQUE = 2_000_000_000
 VALUE = "v" * VALUE_BYTES
 
+# Valkey syncs each write. Like the nodes, it does not compact its log.
+DURABLE = ["--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0"]
+
 # For each type: the command that adds elements, and the words of element n. Names and values have 16 bytes.
 TYPES = {
     "hash": (b"HSET", lambda n: (key_of(n), b"%016d" % n)),
@@ -51,13 +54,12 @@ def three(options, kind=KvorumForRedisClients):
 
 @contextlib.contextmanager
 def replicated_valkey(options):
-    """A primary with two replicas, all with `appendfsync always`. Like the nodes, they do not compact their logs."""
-    durable = ["--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0"]
+    """A primary with two replicas, all with `appendfsync always`."""
     with (
-        single(options, with_options(Valkey, *durable, "--repl-diskless-sync-delay", "0")) as primary,
+        single(options, with_options(Valkey, *DURABLE, "--repl-diskless-sync-delay", "0")) as primary,
         tempfile.TemporaryDirectory(dir=options.dir) as directory,
     ):
-        replica = with_options(Valkey, *durable, "--replicaof", "127.0.0.1", str(primary.port))
+        replica = with_options(Valkey, *DURABLE, "--replicaof", "127.0.0.1", str(primary.port))
         primary.replicas = [replica(tempfile.mkdtemp(dir=directory)) for _ in range(2)]
         with Members(primary.replicas):
             deadline = time.monotonic() + START_TIMEOUT_S
@@ -146,6 +148,9 @@ HOT_WRITES = [
     "INCRBYFLOAT hot 0.5",
 ]
 
+# At pipeline 16 and at the leader, `pipelined` compares these commands with Valkey.
+IN_PIPELINED = ("LPUSH", "HSET", "ZADD")
+
 
 def hot(options):
     """Writes of all clients to one key on three nodes, against INCR and against Valkey."""
@@ -172,6 +177,8 @@ def hot(options):
                     what = f"{command.split()[0]} on one key, pipeline {pipeline}, at {place}"
                     if command in HOT_WRITES:
                         rate_row(options, f"{what}, vs INCR", our, incr, ">= 0.8")
+                    if pipeline == 16 and place == "the leader" and command.startswith(IN_PIPELINED):
+                        continue
                     has_goal = command in HOT_WRITES and pipeline == 16
                     rate_row(options, f"{what}, vs Valkey", our, theirs, ">= 0.8" if has_goal else "reported")
 
