@@ -23,7 +23,7 @@ jobs:
       fail-fast: false
       matrix:
         steps:
-          - release install portability
+          - release install million portability
           - upgrade calm simulate linearize fuzz
           - planted
     uses: $/.github/workflows/steps.yaml

@@ -24,7 +24,7 @@ jobs:
         steps:
           - build test bugs
           - fmt python deny lint doc deployment
-          - contract clients grpc browser
+          - contract clients large grpc browser
     uses: $/.github/workflows/steps.yaml
     with:
       steps: ${{ matrix.steps }}

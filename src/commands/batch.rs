@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::{Buf, Bytes};
 
 use super::leader::Turn;
-use super::protocol::{Failure, Output, Protocol, Request, Requests, Token, Tokens};
+use super::protocol::{Failure, Output, Protocol, Request, Requests, Tail, Token, Tokens};
 use super::spec::{Flags, Spec};
 use super::table::Lookup;
 use crate::model::code::Code;
@@ -48,6 +48,8 @@ pub(crate) struct Terms {
     pub(crate) pop_id: Option<PopId>,
     /// The fate of earlier pops. A batch with receipts has no commands.
     pub(crate) receipts: Option<Arc<Receipts>>,
+    /// Whether the client takes a [tail](Replies::tail). Only a read on its own node has one.
+    pub(crate) takes_tail: bool,
 }
 
 /// Commands on their way to the leader.
@@ -76,6 +78,8 @@ pub(crate) enum Status {
 pub(crate) struct Replies {
     pub(crate) status: Status,
     pub(crate) bytes: Bytes,
+    /// The rest of the last reply.
+    pub(crate) tail: Option<Box<Tail>>,
     /// The end of each reply in `bytes`.
     pub(crate) ends: Vec<u32>,
     /// The start in `bytes` and the code of each [`Failure`].
@@ -274,6 +278,7 @@ impl Replies {
         }
         self.bytes.advance(from);
         output.encoded(self.bytes);
+        output.tail = self.tail.map(|tail| *tail);
     }
 
     pub(crate) fn len(&self) -> usize {

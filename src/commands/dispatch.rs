@@ -31,7 +31,9 @@ pub(super) fn dispatch(
 ) -> Result<(), Failure> {
     admit(call, view)?;
     let mutations = view.mutations().len();
-    run(call, view, leader, output)?;
+    let result = run(call, view, leader, output);
+    view.end_command();
+    result?;
     if view.notifications().is_enabled() {
         notify::send(call, view, mutations);
     }

@@ -20,6 +20,10 @@ use crate::store::{Fault, Lookups, Reach, View};
 /// A script stops this long before its client's deadline, so that the error still reaches the client.
 const REPLY_TIME: Duration = Duration::from_millis(200);
 
+/// The reply of a script may exceed the client's memory for replies by this much, because a second run would hold up all
+/// writes again.
+const SCRIPT_OVERRUN_BYTES: usize = 16 << 20;
+
 /// Whether more commands may run on a view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Pace {
@@ -118,7 +122,8 @@ fn evaluate_calls(
     if let Some(receipts) = &terms.receipts {
         view.settle_pops(Receipts::clone(receipts));
     }
-    let output = Output::bounded(terms.protocol, terms.reply_bytes);
+    let mut output = Output::bounded(terms.protocol, terms.reply_bytes);
+    output.may_stream = terms.takes_tail && !terms.is_atomic && leader.is_none();
     let ends = Vec::with_capacity(calls.len());
     let mut evaluation = Evaluation { view, terms, leader, pace, output, ends, counts: Counts::default() };
     let mut replies = Replies::default();
@@ -137,7 +142,7 @@ fn evaluate_calls(
             replies.status = Status::Aborted;
         }
     }
-    let Evaluation { view, output, ends, counts, .. } = evaluation;
+    let Evaluation { view, mut output, ends, counts, .. } = evaluation;
     // Every fault is in the replies now.
     view.begin();
     let has_written = view.mutations()[mutations..].iter().any(|mutation| {
@@ -146,8 +151,8 @@ fn evaluate_calls(
             Mutation::Registry(_) | Mutation::Signal(Signal::Origin(_) | Signal::Notify { .. })
         )
     });
-    let failures = output.failures().to_vec();
-    Replies { bytes: output.into_bytes(), ends, failures, has_written, counts, ..replies }
+    let (failures, tail) = (output.failures().to_vec(), output.tail.take().map(Box::new));
+    Replies { bytes: output.into_bytes(), tail, ends, failures, has_written, counts, ..replies }
 }
 
 impl Evaluation<'_, '_> {
@@ -158,7 +163,8 @@ impl Evaluation<'_, '_> {
 
     fn pipeline(&mut self, calls: &[Call<'_>], replies: &mut Replies) -> Result<(), Setback> {
         let ended = calls.chunks(1).enumerate().try_for_each(|(n, call)| {
-            if n > 0 && (self.pace)(self.view) != Pace::Go {
+            let is_full = self.output.tail.is_some() || self.output.is_overfull();
+            if n > 0 && (is_full || (self.pace)(self.view) != Pace::Go) {
                 return Err(Setback::Deferred);
             }
             match self.unit(call) {
@@ -204,7 +210,11 @@ impl Evaluation<'_, '_> {
         let _armed = scripted.map(|leader| {
             leader.watchdog.arm((Instant::now() + leader.scripts.max_time).min(leader.deadline - REPLY_TIME))
         });
+        if scripted.is_some() {
+            self.output.set_max_bytes(self.terms.reply_bytes.saturating_add(SCRIPT_OVERRUN_BYTES));
+        }
         let ended = catch_unwind(AssertUnwindSafe(|| self.run_all(calls, start)));
+        self.output.set_max_bytes(self.terms.reply_bytes);
         let ended = ended.unwrap_or(Err(Setback::Failed(Failure::INTERNAL)));
         if ended.is_ok() {
             self.view.mutations()[mutations..].iter().for_each(|mutation| self.counts.add(mutation));
@@ -269,5 +279,40 @@ impl Evaluation<'_, '_> {
         }
         self.ends.push(self.output.end() as u32);
         Ok(drains)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::commands::leader::{Census, ScriptConfig, Turns, Watchdog};
+    use crate::commands::protocol::Requests;
+    use crate::commands::table::find;
+    use crate::model::{Command, Key, Level, Timestamp, Transaction};
+    use crate::store::{Effects, Rights, Store};
+
+    /// Goal: a reply above the client's memory does not make its script run again, and ends the pipeline.
+    #[test]
+    fn a_script_with_a_long_reply_runs_once() {
+        let mut store = Store::new();
+        store.transact(&Transaction::single(Command::Raise(Level::LATEST)), &[], &mut Effects::new());
+        let source = |key: &Key| store.fetch(key);
+        let mut view = store.round_view(Timestamp(1), &source);
+        view.act_as(Rights::All.permit());
+        let leader = Leader {
+            list: &|_| Default::default(),
+            census: &Census::default(),
+            turns: &Turns::default(),
+            watchdog: &Watchdog::default(),
+            scripts: ScriptConfig { max_time: Duration::from_secs(60), ..ScriptConfig::default() },
+            deadline: Instant::now() + Duration::from_secs(60),
+        };
+        let requests = Requests::of(&[&b"EVAL"[..], b"return string.rep('x', 100000)", b"0"]);
+        let request = requests.iter().next().unwrap();
+        let call = Call { spec: find(&request).unwrap(), request };
+        let terms = Terms { reply_bytes: 1_000, ..Terms::default() };
+        let replies = evaluate(&mut view, Some(&leader), &[call, call], &terms, &|_| Pace::Go);
+        assert_eq!((replies.status, replies.len(), replies.wanted_bytes), (Status::Partial, 1, 0));
+        assert!(replies.bytes.len() > 100_000);
     }
 }

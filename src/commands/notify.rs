@@ -4,7 +4,7 @@
 
 use super::batch::Call;
 use super::protocol::integer;
-use crate::model::{Command, Edit, Key, Mutation, Notifications, Timestamp};
+use crate::model::{Command, Key, Mutation, Notifications, Timestamp};
 use crate::store::View;
 
 type Event = (Notifications, &'static str);
@@ -44,7 +44,7 @@ fn events(call: &Call<'_>, mutation: &Mutation, now: Timestamp, send: &mut dyn F
             (Some(key), None) => command.notifications(now).iter().for_each(|event| send(key, *event)),
             (None, _) => {}
         },
-        Mutation::Edit { key, edit: Edit::Remove(_) | Edit::RemoveRanges(_), .. } => {
+        Mutation::Edit { key, edit, .. } if edit.is_removal() => {
             removal(call).into_iter().for_each(|event| send(key, event));
         }
         Mutation::Edit { key, .. } | Mutation::Splice { key, .. } | Mutation::Store { key, .. } => {

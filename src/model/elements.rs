@@ -40,7 +40,15 @@ impl Elements {
     pub(crate) fn from_pairs<N: AsRef<[u8]>, V: AsRef<[u8]>>(
         pairs: impl IntoIterator<Item = (N, V)>,
     ) -> Elements {
-        let (mut bytes, mut count) = (Vec::new(), 0);
+        Elements::with_size(0, pairs)
+    }
+
+    /// As [`Elements::from_pairs`], if their encoded size is known.
+    pub(crate) fn with_size<N: AsRef<[u8]>, V: AsRef<[u8]>>(
+        size: usize,
+        pairs: impl IntoIterator<Item = (N, V)>,
+    ) -> Elements {
+        let (mut bytes, mut count) = (Vec::with_capacity(size), 0);
         for (name, value) in pairs {
             encode_element(&mut bytes, &[name.as_ref()], value.as_ref());
             count += 1;

@@ -22,6 +22,13 @@ pub(crate) const MAX_MULTI_COMMANDS: usize = 1 << 17;
 /// transaction of the largest size room for its framing, and fits into a peer message.
 pub(crate) const MAX_ROUND_BYTES: usize = MAX_TRANSACTION_BYTES + (512 << 10);
 
+/// Most accounted bytes of a result that a command stores, and most bytes that a transaction or a script writes, from
+/// feature level 5 on.
+pub(crate) const MAX_RESULT_BYTES: usize = 128 << 20;
+
+/// As [`MAX_ROUND_BYTES`], for a round that is staged over several log entries.
+pub(crate) const MAX_STAGED_BYTES: usize = MAX_RESULT_BYTES + (512 << 10);
+
 /// Last deadline that can be set, and the longest time to live: 2^53 - 1 ms, exact in every JSON reader.
 pub const MAX_DEADLINE_MS: u64 = (1 << 53) - 1;
 

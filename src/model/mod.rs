@@ -45,7 +45,7 @@ pub(crate) use event::{Bookmark, Cause, InvalidPosition, Position};
 pub use ids::{Level, NodeId, Recency, Slot, Version};
 pub use key::{Key, KeyError};
 pub(crate) use message::{Message, Notifications, Scope, Signal};
-pub(crate) use mutation::{Edit, Mutation, Patch, Round};
+pub(crate) use mutation::{Edit, Element, Mutation, Patch, Round};
 pub use outcome::{FailedCheck, Outcome, Reason};
 pub(crate) use pops::{HeldPop, PopId, Receipts};
 pub use query::{Answer, Found, Item, Page, Query};

@@ -66,6 +66,10 @@ pub(crate) struct Patch {
     pub(crate) bytes: Bytes,
 }
 
+/// One element of a list. `Debug` prints its length only: values never reach logs.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) struct Element(pub(crate) Bytes);
+
 /// A change of a collection. Ranks count from 0: in a list from its head, in a sorted set from the lowest score,
 /// in a stream from the lowest name.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -80,6 +84,25 @@ pub(crate) enum Edit {
     Remove(Elements),
     /// Removes elements by rank from a list, sorted set or stream. The ranges ascend and do not overlap.
     RemoveRanges(Vec<Range<usize>>),
+    /// Removes the elements of a list at these ranks that equal `element`. Needs feature level 5.
+    RemoveEqual { ranks: Range<usize>, element: Element },
+}
+
+impl Round {
+    /// An upper bound for the size of its mutations in the log.
+    pub(crate) fn size(&self) -> usize {
+        self.mutations.iter().map(Mutation::size).sum()
+    }
+
+    /// The number of elements that its mutations name. It tells how long they take to apply.
+    pub(crate) fn element_count(&self) -> usize {
+        let counts = self.mutations.iter().map(|mutation| match mutation {
+            Mutation::Edit { edit, .. } => edit.count(),
+            Mutation::Store { elements, .. } => elements.len(),
+            _ => 0,
+        });
+        counts.fold(0, usize::saturating_add)
+    }
 }
 
 impl Mutation {
@@ -104,6 +127,7 @@ impl Mutation {
                 patches.iter().map(|patch| PART_BYTES + patch.bytes.len()).sum()
             }
             Mutation::Edit { edit: Edit::RemoveRanges(ranges), .. } => ranges.len() * PART_BYTES,
+            Mutation::Edit { edit: Edit::RemoveEqual { element, .. }, .. } => PART_BYTES + element.0.len(),
             Mutation::Edit { edit, .. } => edit.elements().map_or(0, |elements| elements.as_bytes().len()),
             Mutation::Store { elements, .. } => elements.as_bytes().len(),
             Mutation::Registry(change) => change.size(),
@@ -134,6 +158,12 @@ impl fmt::Debug for Patch {
     }
 }
 
+impl fmt::Debug for Element {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Element({} bytes)", self.0.len())
+    }
+}
+
 impl Edit {
     /// Removes one range of ranks.
     pub(crate) fn remove_range(ranks: Range<usize>) -> Edit {
@@ -149,7 +179,7 @@ impl Edit {
         match self {
             Edit::Insert { elements, .. } | Edit::Replace { elements, .. } => Some(elements),
             Edit::Put(elements) | Edit::Remove(elements) => Some(elements),
-            Edit::RemoveRanges(_) => None,
+            Edit::RemoveRanges(_) | Edit::RemoveEqual { .. } => None,
         }
     }
 
@@ -157,7 +187,12 @@ impl Edit {
     pub(crate) fn count(&self) -> usize {
         match self {
             Edit::RemoveRanges(ranges) => ranges.iter().map(Range::len).fold(0, usize::saturating_add),
+            Edit::RemoveEqual { ranks, .. } => ranks.len(),
             _ => self.elements().map_or(0, Elements::len),
         }
+    }
+
+    pub(crate) fn is_removal(&self) -> bool {
+        matches!(self, Edit::Remove(_) | Edit::RemoveRanges(_) | Edit::RemoveEqual { .. })
     }
 }

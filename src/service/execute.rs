@@ -172,6 +172,7 @@ impl Kv {
                 self.read_with_quorum(started, consistency, view).await?
             };
             terms.reply_bytes = granted.max(READ_REPLY_BYTES);
+            view.spare_bytes = self.node.spare_bytes();
             let replies = evaluate(&mut view, None, calls, terms, &|view| pace(view, deadline));
             terms.reply_bytes = granted;
             if !view.take_missing().is_empty() {
@@ -194,6 +195,7 @@ impl Kv {
         (started, deadline): (Instant, Instant),
     ) -> Result<Replies, Error> {
         self.admits(&terms.principal)?;
+        terms.takes_tail = false;
         terms.free_bytes = self.node.free_bytes();
         if self.node.level() < Level::TYPES
             && let Some(replies) = Box::pin(self.write_with_checks(calls, terms, (started, deadline))).await?

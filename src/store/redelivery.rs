@@ -56,7 +56,7 @@ impl Store {
         let present = self.databases.at(place).collection().filter(|present| present.kind() == pop.kind);
         if let Some(edit) = present.map(|present| restoration(&pop, &present)).filter(|edit| edit.count() > 0)
         {
-            self.edit((&key, pop.kind), &edit, None, effects);
+            self.edit((&key, pop.kind), &[&edit], None, effects);
         }
     }
 

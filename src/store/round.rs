@@ -7,45 +7,21 @@
 //! The leader has judged rights, types and space, so apply judges nothing. A mutation that does not suit its key is
 //! skipped, on all replicas alike.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::effects::Effects;
 use super::hash::words;
 use super::level::SWEEP_STEPS;
 use super::limits::Need;
+use super::prebuilt::{Prebuilt, Step, steps};
 use super::state::Store;
-use super::view::{Fault, HEAVY_ELEMENTS, Source, Space, Stored, Value, View};
+use super::view::{Fault, Source, Space, Stored, Value, View};
 use super::write::Target;
 use crate::model::{
     Database, Edit, Eviction, Key, Kind, Mutation, Patch, Principal, RegistryChange, Round, Timestamp, Touch,
 };
 use crate::store::collection::Collection;
 use crate::store::keyspace::{Keyspace, Payload, Record, Totals, cost_of};
-
-/// The results of a round's heavy edits, built outside the store's lock. They are found by the number of their mutation,
-/// and hold for a key of the given version.
-#[derive(Default)]
-pub(crate) struct Prebuilt(BTreeMap<usize, (u64, Collection)>);
-
-impl Prebuilt {
-    /// Applies the edits to the clones that [`Store::prebuild`] took. This takes long.
-    pub(crate) fn build(&mut self, round: &Round) {
-        for (number, (_, collection)) in &mut self.0 {
-            match &round.mutations[*number] {
-                Mutation::Edit { edit, .. } => collection.apply(edit),
-                Mutation::Store { kind, elements, .. } => {
-                    collection.apply(&Edit::fill(*kind, elements.clone()))
-                }
-                _ => {}
-            }
-        }
-    }
-
-    pub(crate) fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-}
 
 impl Store {
     /// A view at `now` for `principal`, with these keys. The store judges the space for its changes later.
@@ -115,23 +91,6 @@ impl Store {
         words([hash.contents, hash.order, hash.globals])
     }
 
-    /// Clones the collections that the heavy edits of a round begin from.
-    pub(crate) fn prebuild(&self, round: &Round) -> Prebuilt {
-        let clones = round.mutations.iter().enumerate().filter_map(|(number, mutation)| match mutation {
-            Mutation::Store { kind, elements, .. } if elements.len() > HEAVY_ELEMENTS => {
-                Some((number, (0, Collection::new(*kind))))
-            }
-            Mutation::Edit { key, kind, edit } if edit.count() > HEAVY_ELEMENTS => {
-                let record = self.databases.record(key).filter(|record| record.kind() == *kind);
-                let collection =
-                    record.and_then(|record| record.collection()).unwrap_or(Collection::new(*kind));
-                Some((number, (record.map_or(0, |record| record.version()), collection)))
-            }
-            _ => None,
-        });
-        Prebuilt(clones.collect())
-    }
-
     /// Applies a log entry with a round, in place of [`Store::open_entry`]. Returns `false` if the round was evaluated
     /// on another state; the entry then only moves time on.
     pub(crate) fn apply_round(
@@ -147,8 +106,8 @@ impl Store {
         }
         self.begin_entry(at, touches);
         let limits = self.limits(&self.settings);
-        for (number, mutation) in round.mutations.iter().enumerate() {
-            self.mutate(mutation, prebuilt.0.remove(&number), effects);
+        for (number, (mutation, step)) in round.mutations.iter().zip(steps(round)).enumerate() {
+            self.mutate((mutation, step), prebuilt.0.remove(&number), effects);
         }
         self.maintain(touches, effects);
         let keys = round.mutations.iter().flat_map(Mutation::keys);
@@ -161,13 +120,21 @@ impl Store {
         true
     }
 
-    fn mutate(&mut self, mutation: &Mutation, prebuilt: Option<(u64, Collection)>, effects: &mut Effects) {
+    fn mutate(
+        &mut self,
+        (mutation, step): (&Mutation, Step<'_>),
+        prebuilt: Option<(u64, Collection)>,
+        effects: &mut Effects,
+    ) {
         match mutation {
             Mutation::Command(command) => _ = self.carry_out(command, None, effects),
             Mutation::Splice { key, patches } => self.splice(key, patches, effects),
-            Mutation::Edit { key, kind, edit } => self.edit((key, *kind), edit, prebuilt, effects),
+            Mutation::Edit { key, kind, .. } => match step {
+                Step::First(edits) => self.edit((key, *kind), &edits, prebuilt, effects),
+                Step::Joined | Step::Other => self.take_version((key, *kind), effects),
+            },
             Mutation::Store { key, kind, elements } => {
-                let build = || edited(Collection::new(*kind), &Edit::fill(*kind, elements.clone()));
+                let build = || edited(Collection::new(*kind), &[&Edit::fill(*kind, elements.clone())]);
                 self.forget_pops(key);
                 let target = self.open(key, effects);
                 self.put_collection(target, prebuilt.map_or_else(build, |(_, built)| built), None, effects);
@@ -214,7 +181,7 @@ impl Store {
     pub(super) fn edit(
         &mut self,
         (key, kind): (&Key, Kind),
-        edit: &Edit,
+        edits: &[&Edit],
         prebuilt: Option<(u64, Collection)>,
         effects: &mut Effects,
     ) {
@@ -226,23 +193,33 @@ impl Store {
         let deadline = record.and_then(|record| record.deadline());
         let version = record.map_or(0, |record| record.version());
         // An edit that may leave nothing does not run in place.
-        let keeps_some = |large: &Collection| {
-            edit.elements().is_some() && !matches!(edit, Edit::Remove(_)) || edit.count() < large.len()
-        };
+        let removed = edits.iter().filter(|edit| edit.is_removal()).map(|edit| edit.count());
+        let removed = removed.fold(0, usize::saturating_add);
+        let keeps_some = |large: &Collection| removed < large.len();
         let collection = match prebuilt {
             Some((base, built)) if base == version => built,
             _ if record.and_then(|record| record.large()).is_some_and(keeps_some) => {
                 let mut retained = 0;
                 let in_place = |large: &mut Collection| {
-                    large.apply(edit);
+                    large.apply_all(edits);
                     retained = large.take_retained();
                 };
                 self.restamp(target, deadline, in_place, effects);
                 return self.charge_cut(retained, effects);
             }
-            _ => edited(record.as_ref().and_then(Record::collection).unwrap_or(Collection::new(kind)), edit),
+            _ => edited(record.as_ref().and_then(Record::collection).unwrap_or(Collection::new(kind)), edits),
         };
         self.put_collection(target, collection, deadline, effects);
+    }
+
+    /// Gives a collection a new version, for an edit that has been applied with an earlier one.
+    fn take_version(&mut self, (key, kind): (&Key, Kind), effects: &mut Effects) {
+        let target = self.open(key, effects);
+        let record = target.found.map(|place| self.databases.at(place));
+        if let Some(deadline) = record.filter(|record| record.kind() == kind).map(|record| record.deadline())
+        {
+            self.restamp(target, deadline, |_| {}, effects);
+        }
     }
 
     pub(super) fn put_collection(
@@ -261,8 +238,8 @@ impl Store {
     }
 }
 
-fn edited(mut collection: Collection, edit: &Edit) -> Collection {
-    collection.apply(edit);
+fn edited(mut collection: Collection, edits: &[&Edit]) -> Collection {
+    collection.apply_all(edits);
     collection
 }
 

@@ -49,7 +49,7 @@ fn elements(kind: Kind, from: usize, count: usize) -> Elements {
 fn step() -> impl Strategy<Value = Step> {
     let key = || prop::sample::select(all_keys());
     let kind = || prop::sample::select(&Kind::ALL[1..]);
-    let count = || prop_oneof![30 => 1..5_usize, 6 => 100..200_usize, 1 => Just(1_100)];
+    let count = || prop_oneof![30 => 1..5_usize, 6 => 100..200_usize, 1 => Just(view::HEAVY_ELEMENTS + 1)];
     let after = (1..40_u64).prop_map(|ms| Expiry::After(Ttl::from_millis(ms).unwrap()));
     let expiry = prop_oneof![Just(Expiry::Never), Just(Expiry::Keep), Just(Expiry::At(Timestamp(1))), after];
     let condition =
@@ -78,6 +78,19 @@ fn run(view: &mut View<'_>, step: &Step) -> Result<(), Fault> {
     match step {
         Step::Plain(command) => view.execute(command.clone()).map(drop),
         Step::Splice(key, offset) => view.splice(key, *offset, Bytes::from(offset.to_string())),
+        // Odd numbers leave the edit pending.
+        Step::Add(key, Kind::List, from, count) if from % 2 == 1 => {
+            let rank = if from % 4 == 1 {
+                view.length_to_push(key)?
+            } else {
+                view.length_to_push(key).map(|_| 0)?
+            };
+            view.push(key, rank, elements(Kind::List, *from, *count))
+        }
+        Step::Add(key, kind, from, count) if from % 2 == 1 && *kind != Kind::Stream => {
+            let elements = elements(*kind, *from, *count);
+            view.put_elements(key, *kind, Vec::from_iter(elements.iter()).into_iter(), |_, _| true).map(drop)
+        }
         Step::Add(key, kind, from, count) => {
             view.edit(key, *kind, Edit::fill(*kind, elements(*kind, *from, *count)))
         }
@@ -88,7 +101,7 @@ fn run(view: &mut View<'_>, step: &Step) -> Result<(), Fault> {
         Step::Remove(key, kind, from, count) => {
             view.edit(key, *kind, Edit::Remove(elements(*kind, *from, *count)))
         }
-        Step::Store(key, kind, count) => view.store(key, *kind, elements(*kind, 0, *count)),
+        Step::Store(key, kind, count) => view.store(key, *kind, elements(*kind, 0, *count).iter()),
         Step::Copy(from, to) | Step::Rename(from, to) if from == to => Ok(()),
         Step::Copy(from, to) => view.copy(from, to),
         Step::Rename(from, to) => view.rename(from, to),
@@ -250,6 +263,59 @@ fn a_heavy_edit_keeps_earlier_edits_of_its_round() {
     assert!(!prebuilt.is_empty());
     assert!(store.apply_round((store.now(), &[]), &round, prebuilt, &mut Effects::new()));
     assert_eq!(contents(&store), shown);
+}
+
+/// Goal: a heavy edit that follows another mutation of its key does not begin from the stored collection.
+#[test]
+fn a_heavy_edit_follows_the_replacement_of_its_key() {
+    let (a, b) = (key(0, "a"), key(0, "b"));
+    let delete = Step::Plain(Command::Delete { key: a.clone(), condition: Condition::Always });
+    for replace in [delete, Step::Copy(b.clone(), a.clone()), Step::Clear(a.database())] {
+        let mut store = new_store(Settings::default());
+        write(&mut store, &[Step::Add(a.clone(), Kind::Set, 0, 1), Step::Add(b.clone(), Kind::Set, 1, 1)]);
+        let heavy = Step::Add(a.clone(), Kind::Set, 2, view::HEAVY_ELEMENTS + 1);
+        let (round, shown) = evaluate(&store, store.now(), &[vec![replace, heavy]]);
+        let mut prebuilt = store.prebuild(&round);
+        prebuilt.build(&round);
+        assert!(store.apply_round((store.now(), &[]), &round, prebuilt, &mut Effects::new()));
+        assert_eq!(contents(&store), shown);
+    }
+}
+
+/// Goal: pending edits see each other, and count against the limit exactly as the stored result does.
+#[test]
+fn pending_edits_are_seen_and_counted() {
+    for kind in [Kind::List, Kind::Set, Kind::Hash, Kind::SortedSet] {
+        let add = |from, count| Step::Add(key(0, "a"), kind, from, count);
+        let steps = [Step::Store(key(0, "a"), kind, 150), add(101, 90), add(151, 75), add(3, 7)];
+        let mut unlimited = new_store(Settings::default());
+        write(&mut unlimited, &steps);
+        for (max_bytes, fits) in [(unlimited.bytes(), true), (unlimited.bytes() - 1, false)] {
+            let mut store =
+                new_store(Settings { max_bytes, eviction: Eviction::NoEviction, ..Settings::default() });
+            write(&mut store, &steps);
+            assert_eq!(store.len(), u64::from(fits), "{kind:?}");
+        }
+    }
+}
+
+/// Goal: open keys, working memory and results count against the memory that the node can spare.
+#[test]
+fn a_view_keeps_to_the_spare_memory() {
+    let store = new_store(Settings::default());
+    let source = |key: &Key| store.fetch(key);
+    let check = |spare_bytes: u64, work: &dyn Fn(&mut View<'_>)| {
+        let mut view = store.round_view(store.now(), &source);
+        view.act_as(Rights::All.permit());
+        view.spare_bytes = spare_bytes;
+        work(&mut view);
+        view.check()
+    };
+    let open = |view: &mut View<'_>| (0..170_000).for_each(|n| _ = view.get(&key(0, &n.to_string())));
+    let glance = |view: &mut View<'_>| (0..170_000).for_each(|n| _ = view.get_once(&key(0, &n.to_string())));
+    let allocate = |view: &mut View<'_>| _ = view.allocate(100 << 20);
+    assert_eq!([check(0, &open), check(0, &allocate)], [Err(Fault::NoSpareMemory); 2]);
+    assert_eq!([check(0, &glance), check(101 << 20, &allocate)], [Ok(()); 2]);
 }
 
 #[test]

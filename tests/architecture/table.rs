@@ -73,7 +73,7 @@ pub(crate) const FLOORS: &[Layer] = &[
     (
         "store",
         "level hash pops registry accounts globals collection keyspace ghosts limits transaction view copy events effects state write \
-         read ownership eviction shard verdict execute round redelivery",
+         read ownership eviction shard verdict execute prebuilt round redelivery",
     ),
 ];
 

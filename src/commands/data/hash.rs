@@ -140,22 +140,19 @@ fn hlen(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Resu
 fn hgetall(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
     let hash = hash(request, view)?;
     output.map(hash.len());
-    for (field, value) in hash.iter() {
-        output.bulk(field);
-        output.bulk(value);
-    }
+    output.elements(hash.slice(0..usize::MAX, false), Listing::WithValues.writer(false));
     Ok(())
 }
 
 fn hkeys(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
-    Listing::Names.write(hash(request, view)?.iter(), output);
+    Listing::Names.write_slice(hash(request, view)?.slice(0..usize::MAX, false), output);
     Ok(())
 }
 
 fn hvals(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
     let hash = hash(request, view)?;
     output.array(hash.len());
-    hash.iter().for_each(|(_, value)| output.bulk(value));
+    output.elements(hash.slice(0..usize::MAX, false), |(_, value), output| output.bulk(value));
     Ok(())
 }
 

@@ -11,7 +11,7 @@ use super::keyed::sort_intset;
 use super::object::is_intset;
 use crate::commands::protocol::{Failure, Output, Request, float};
 use crate::commands::spec::{Family, row};
-use crate::model::{Access, Database, Elements, Key, Kind, Level};
+use crate::model::{Access, Database, Key, Kind, Level};
 use crate::store::{Collection, Fault, Value, View};
 
 #[rustfmt::skip]
@@ -22,11 +22,14 @@ pub(crate) const COMMANDS: Family = Family::new("generic", &[
         .summary("Sorts a list, set or sorted set, and returns the result").key(1, "RO access").run(|request, view, output| sort(request, view, output, false)),
 ]).needs(Level::TYPES);
 
-/// The work for each element that is sorted or returned, in addition to its bytes.
-const ELEMENT_BYTES: u64 = 48;
+/// The memory of each element that is sorted.
+const ELEMENT_BYTES: usize = 32;
 
-/// The work for each key that a pattern opens, in addition to its name and value.
-const LOOKUP_BYTES: u64 = 128;
+/// The work for each key that a pattern opens, in addition to its value.
+const LOOKUP_BYTES: u64 = 16;
+
+/// This many bytes of a name count as one byte of work.
+const NAME_BYTES: usize = 8;
 
 /// A value that a pattern has found.
 type Found<'e> = Option<Cow<'e, [u8]>>;
@@ -62,20 +65,22 @@ impl<'a> Pattern<'a> {
         database: Database,
         view: &mut View<'_>,
     ) -> Result<Found<'e>, Fault> {
-        view.spend(ELEMENT_BYTES + element.len() as u64)?;
+        view.spend((element.len() / NAME_BYTES) as u64)?;
         let Pattern::Key { prefix, suffix, field } = self else {
             return Ok((self == Pattern::Element).then_some(element.into()));
         };
-        view.spend(LOOKUP_BYTES + (prefix.len() + suffix.len() + field.map_or(0, <[u8]>::len)) as u64)?;
+        view.spend(
+            LOOKUP_BYTES + ((prefix.len() + suffix.len() + field.map_or(0, <[u8]>::len)) / NAME_BYTES) as u64,
+        )?;
         let Ok(key) = Key::new([prefix, element, suffix].concat()) else { return Ok(None) };
-        let value = match (view.get(&key.in_database(database))?.map(|entry| &entry.value), field) {
+        let value = match (view.get_once(&key.in_database(database))?.map(|entry| entry.value), field) {
             (Some(Value::String(string)), None) => Some(string.to_vec()),
             (Some(Value::Collection(hash)), Some(field)) if hash.kind() == Kind::Hash => {
                 hash.get(field).map(<[u8]>::to_vec)
             }
             _ => None,
         };
-        view.spend(value.as_ref().map_or(0, Vec::len) as u64)?;
+        view.allocate(value.as_ref().map_or(0, Vec::len))?;
         Ok(value.map(Cow::Owned))
     }
 }
@@ -147,9 +152,10 @@ impl<'a> Options<'a> {
     fn select<'e>(&self, source: &'e Collection, view: &mut View<'_>) -> Result<Vec<&'e [u8]>, Failure> {
         let window = self.window(source.len());
         let Some(by) = self.by else {
-            view.spend(window.len() as u64 * ELEMENT_BYTES)?;
+            view.allocate(window.len() * size_of::<&[u8]>())?;
             return Ok(self.unsorted(source, window));
         };
+        view.allocate(source.len() * ELEMENT_BYTES)?;
         let weighted = elements(source).map(|element| Ok((by.find(element, self.database, view)?, element)));
         if self.is_alpha {
             let mut items = weighted.collect::<Result<Vec<_>, Failure>>()?;
@@ -216,15 +222,18 @@ fn sort(
         // A set has no order that could be stored.
         options = Options { by: Some(Pattern::Element), is_alpha: true, ..options };
     }
-    let mut values = Vec::new();
-    for element in options.select(&source, view)? {
+    let selected = options.select(&source, view)?;
+    let count = selected.len().saturating_mul(options.get.len());
+    view.allocate(count.saturating_mul(size_of::<Found<'_>>()))?;
+    let mut values = Vec::with_capacity(count);
+    for element in selected {
         for pattern in &options.get {
             values.push(pattern.find(element, options.database, view)?);
         }
     }
     if let Some(destination) = destination {
         output.count(values.len());
-        let elements = Elements::from_names(values.into_iter().map(Option::unwrap_or_default));
+        let elements = values.iter().map(|value| (value.as_deref().unwrap_or_default(), []));
         view.store(&destination, Kind::List, elements)?;
     } else {
         output.array(values.len());

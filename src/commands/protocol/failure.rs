@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use super::request::Request;
 use crate::model::code::Code;
-use crate::model::limits::{MAX_READ_BYTES, MAX_TRANSACTION_BYTES};
+use crate::model::limits::MAX_READ_BYTES;
 use crate::model::{Denial, KeyError, Level, Outcome};
 use crate::store::Fault;
 
@@ -136,9 +136,13 @@ impl From<Fault> for Failure {
             Fault::TooMuchWork => Failure::new(format!(
                 "ERR a request may read or compute at most {MAX_READ_BYTES} bytes of values"
             )),
-            Fault::TooLarge => Failure::new(format!(
-                "ERR a command or transaction may write at most {MAX_TRANSACTION_BYTES} bytes"
-            )),
+            Fault::TooLarge(bytes) => {
+                Failure::new(format!("ERR a command or transaction may write at most {bytes} bytes"))
+            }
+            Fault::NoSpareMemory => Failure::coded(
+                Code::OutOfMemory,
+                "OOM the command needs more memory than the node has free below its memory limit",
+            ),
             Fault::OutOfMemory => Failure::OUT_OF_MEMORY,
             Fault::CrossSlot => Failure::CROSS_SLOT,
             Fault::Misrouted(_) | Fault::Denied(Denial::Misrouted) => {

@@ -12,7 +12,7 @@ pub use args::integer;
 pub(crate) use args::{Args, float, lenient_float};
 pub(crate) use double::Double;
 pub(crate) use failure::Failure;
-pub(crate) use output::{Output, Protocol, error_code};
+pub(crate) use output::{Output, Protocol, Tail, WriteElement, error_code};
 pub(crate) use request::Span;
 pub use request::{Request, Requests};
 pub(crate) use tokens::{Token, Tokens};

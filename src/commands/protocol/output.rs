@@ -5,6 +5,7 @@ use bytes::Bytes;
 use super::double::Double;
 use super::failure::Failure;
 use crate::model::code::Code;
+use crate::store::Slice;
 
 /// Values of at least this many bytes are not copied into the buffer, but sent from their own memory.
 const SHARED_BYTES: usize = 16 << 10;
@@ -12,6 +13,19 @@ const SHARED_BYTES: usize = 16 << 10;
 /// Once the buffer is this long, values from [`MIN_SHARED_BYTES`] on are not copied either.
 const LONG_BUFFER_BYTES: usize = 256 << 10;
 const MIN_SHARED_BYTES: usize = 128;
+
+/// Elements of more bytes than this are written while they are sent, where that is possible.
+const STREAMED_BYTES: u64 = 128 << 10;
+
+/// Writes the name and the value of an element.
+pub(crate) type WriteElement = for<'a> fn((&'a [u8], &'a [u8]), &mut Output);
+
+/// The elements that end the last reply, and are not written yet.
+#[derive(Clone, Debug)]
+pub(crate) struct Tail {
+    slice: Slice,
+    write: WriteElement,
+}
 
 /// The protocol of a connection.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -43,6 +57,10 @@ pub(crate) struct Output {
     max_bytes: Option<usize>,
     /// Bytes that did not fit.
     dropped_bytes: usize,
+    /// Whether a reply may have a tail.
+    pub(crate) may_stream: bool,
+    /// Nothing may be written until it is sent.
+    pub(crate) tail: Option<Tail>,
 }
 
 impl Output {
@@ -54,6 +72,34 @@ impl Output {
     /// An output that keeps at most about `max_bytes`.
     pub(crate) fn bounded(protocol: Protocol, max_bytes: usize) -> Output {
         Output { max_bytes: Some(max_bytes), ..Output::new(protocol) }
+    }
+
+    /// Changes the maximum of a bounded output.
+    pub(crate) fn set_max_bytes(&mut self, max_bytes: usize) {
+        self.max_bytes = Some(max_bytes);
+    }
+
+    /// Ends a reply with elements of a collection. Many become the tail, if the output may have one.
+    pub(crate) fn elements(&mut self, mut slice: Slice, write: WriteElement) {
+        if self.may_stream && slice.estimated_bytes() > STREAMED_BYTES {
+            self.tail = Some(Tail { slice, write });
+            return;
+        }
+        slice.take(|pair| {
+            write(pair, self);
+            true
+        });
+    }
+
+    /// Writes about this many bytes of the tail.
+    pub(crate) fn write_tail(&mut self, bytes: usize) {
+        let Some(mut tail) = self.tail.take() else { return };
+        let end = self.end() + bytes;
+        tail.slice.take(|pair| {
+            (tail.write)(pair, self);
+            self.end() < end
+        });
+        self.tail = Some(tail).filter(|tail| !tail.slice.is_empty());
     }
 
     /// The bytes of a bounded output, with those that it has dropped.
@@ -69,6 +115,7 @@ impl Output {
     /// Takes a bounded output back to an earlier [`Output::end`] and [`Output::wanted_bytes`].
     pub(crate) fn truncate(&mut self, end: usize, wanted_bytes: usize) {
         self.buffer.truncate(end);
+        self.tail = None;
         self.failures.truncate(self.failures.partition_point(|(at, _)| *at < end));
         self.dropped_bytes = wanted_bytes - end;
     }
@@ -139,7 +186,7 @@ impl Output {
         error_code(self.buffer.get(at..)?)
     }
 
-    /// Forgets everything. Keeps up to `most` bytes of memory.
+    /// Forgets everything but the tail. Keeps up to `most` bytes of memory.
     pub(crate) fn clear(&mut self, most: usize) {
         self.buffer.clear();
         self.buffer.shrink_to(most);
@@ -177,6 +224,7 @@ impl Output {
             return;
         }
         let start = self.buffer.len();
+        self.tail = other.tail;
         self.buffer.extend_from_slice(&other.buffer);
         self.shared.extend(other.shared.into_iter().map(|(at, value)| (start + at, value)));
         self.shared_bytes += other.shared_bytes;

@@ -73,7 +73,7 @@ impl<'a> Request<'a> {
     }
 
     /// The words from a position on.
-    pub fn words(&self, from: usize) -> impl ExactSizeIterator<Item = &'a [u8]> + use<'a> {
+    pub fn words(&self, from: usize) -> impl ExactSizeIterator<Item = &'a [u8]> + Clone + use<'a> {
         let request = *self;
         (from..self.len().max(from)).map(move |at| request.word(at))
     }

@@ -9,6 +9,10 @@ pub(super) const FORMAT_ROUND: u8 = 2;
 /// First byte of an entry that has tags.
 pub(super) const FORMAT_TAGS: u8 = 3;
 
+/// First byte of a part of a staged entry, and of the entry that commits the parts.
+pub(super) const FORMAT_PART: u8 = 4;
+pub(super) const FORMAT_COMMIT: u8 = 5;
+
 pub(super) const OP_SET: u8 = 1;
 pub(super) const OP_DELETE: u8 = 2;
 pub(super) const OP_EXPIRE: u8 = 3;
@@ -41,6 +45,7 @@ pub(super) const OP_PUBLISH_SHARDED: u8 = 29;
 pub(super) const OP_NOTIFY: u8 = 30;
 pub(super) const OP_ORIGIN: u8 = 31;
 pub(super) const OP_SHARD: u8 = 32;
+pub(super) const OP_REMOVE_EQUAL: u8 = 33;
 
 pub(super) const RECORD_USER: u8 = 1;
 pub(super) const RECORD_CREDENTIAL: u8 = 2;

@@ -32,8 +32,8 @@
 //! mode         0 each, 1 multi, 2 all        eviction  0 lru, 1 volatile-lru, 2 volatile-ttl, 3 noeviction, 4 lfu
 //! ```
 //!
-//! `round` has the encoding of an entry with mutations, `tags` that of the tags before an entry, and `shard` that of
-//! command 32.
+//! `round` has the encoding of an entry with mutations, `tags` that of the tags before an entry, `stage` that of an
+//! entry in several parts, and `shard` that of command 32.
 //!
 //! Texts and secrets are binary. Settings that the level of the entry does not have yet are left out.
 //!
@@ -56,6 +56,7 @@ mod decode;
 mod encode;
 mod round;
 mod shard;
+mod stage;
 mod tags;
 #[cfg(test)]
 mod tests;
@@ -68,5 +69,6 @@ pub(crate) use round::{decode_any, encode_round};
 pub(crate) use shard::{
     decode_catalog, decode_import, decode_shard_state, encode_catalog, encode_import, encode_shard_state,
 };
+pub(crate) use stage::{Assembly, COMMIT, Part, Stage, decode_stage, encode_parts};
 pub use tags::decode;
 pub(crate) use tags::split_tags;

@@ -18,6 +18,7 @@
 //!            [29, channel, payload]                                      Publish, sharded
 //!            [30, key, event]                                            Notify
 //!            [31, origin]                                                Origin
+//!            [33, key, start, end, element]                      Edit: RemoveEqual, from level 5 on
 //! type       1 list, 2 set, 3 sorted set, 4 hash
 //! elements   binary, as `model::elements` encodes them
 //! ```
@@ -26,16 +27,16 @@ use bytes::Bytes;
 
 use super::codes::{
     FORMAT_ROUND, OP_ADD, OP_CLEAR_DATABASE, OP_COPY, OP_INSERT, OP_MOVE, OP_NOTIFY, OP_ORIGIN, OP_PUBLISH,
-    OP_PUBLISH_SHARDED, OP_PUT, OP_REGISTRY, OP_REMOVE, OP_REMOVE_RANGES, OP_REPLACE, OP_SET, OP_SPLICE,
-    OP_STORE,
+    OP_PUBLISH_SHARDED, OP_PUT, OP_REGISTRY, OP_REMOVE, OP_REMOVE_EQUAL, OP_REMOVE_RANGES, OP_REPLACE,
+    OP_SET, OP_SPLICE, OP_STORE,
 };
 use super::decode::{DecodeError, Reader, decode_untagged, unknown};
 use super::encode::Writer;
 use super::tags::split_tags;
 use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{
-    Edit, Elements, Key, Kind, Level, LogEntry, Message, Mutation, Patch, RegistryChange, Round, Signal,
-    Tags, Timestamp, Touch,
+    Edit, Element, Elements, Key, Kind, Level, LogEntry, Message, Mutation, Patch, RegistryChange, Round,
+    Signal, Tags, Timestamp, Touch,
 };
 
 /// Encodes an entry that has a round instead of transactions.
@@ -46,8 +47,7 @@ pub(crate) fn encode_round(
     touches: &[Touch],
     round: &Round,
 ) -> Bytes {
-    let size: usize = round.mutations.iter().map(Mutation::size).sum();
-    let mut out = Writer::with_tags(tags, 48 + touches.len() * 14 + size, level);
+    let mut out = Writer::with_tags(tags, 48 + touches.len() * 14 + round.size(), level);
     out.0.push(FORMAT_ROUND);
     out.array(5);
     out.uint(u64::from(level.0));
@@ -142,6 +142,13 @@ impl Writer {
             Edit::Replace { rank, elements } => self.elements(OP_REPLACE, target, Some(*rank), elements),
             Edit::Put(elements) => self.elements(OP_PUT, target, None, elements),
             Edit::Remove(elements) => self.elements(OP_REMOVE, target, None, elements),
+            Edit::RemoveEqual { ranks, element } => {
+                self.operation(OP_REMOVE_EQUAL, 5);
+                self.key(target.0);
+                self.uint(ranks.start as u64);
+                self.uint(ranks.end as u64);
+                self.binary(&element.0);
+            }
             Edit::RemoveRanges(ranges) => {
                 self.operation(OP_REMOVE_RANGES, 4);
                 self.target(target);
@@ -186,6 +193,14 @@ impl Reader<'_> {
                 key: self.key()?,
                 kind: self.collection_kind()?,
                 edit: self.edit(operation)?,
+            },
+            (OP_REMOVE_EQUAL, 5) if self.level >= Level::TAGS => Mutation::Edit {
+                key: self.key()?,
+                kind: Kind::List,
+                edit: Edit::RemoveEqual {
+                    ranks: self.position()?..self.position()?,
+                    element: Element(self.binary("an element")?),
+                },
             },
             (OP_REGISTRY, 2) => {
                 let change = RegistryChange::decode(&self.binary("a change of the registry")?);
@@ -232,7 +247,7 @@ impl Reader<'_> {
         if is_within { Ok(patch) } else { Err(self.malformed("a patch within the longest string")) }
     }
 
-    fn position(&mut self) -> Result<usize, DecodeError> {
+    pub(super) fn position(&mut self) -> Result<usize, DecodeError> {
         usize::try_from(self.uint("a position")?).map_err(|_| self.malformed("a position"))
     }
 
@@ -320,6 +335,17 @@ mod tests {
         });
         let text: String = lines.collect();
         assert!(text == golden, "the encoding is now:\n{text}");
+    }
+
+    #[test]
+    fn a_removal_of_equal_elements_needs_level_5() {
+        let edit = Edit::RemoveEqual { ranks: 1..300, element: Element("e".into()) };
+        let mutations = vec![Mutation::Edit { key: Key::new("k").unwrap(), kind: Kind::List, edit }];
+        let round = Round { base: 7, mutations };
+        let bytes = encode_round(&Tags::default(), Level::TAGS, Timestamp(9), &[], &round);
+        assert_eq!(bytes[..], *b"\x02\x95\x05\x09\x90\x07\x91\x95\x21\xc4\x01k\x01\xcd\x01\x2c\xc4\x01e");
+        assert_eq!(decode_any(&bytes).unwrap().1.as_ref(), Some(&round));
+        assert!(decode_any(&encoded(&round)).is_err());
     }
 
     #[test]

@@ -3,7 +3,7 @@
 //! Apply never asks: a committed entry has the same effect on every node, whatever its memory.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
 use super::replica::Replica;
 use crate::model::{Answer, Command, Query, Transaction};
@@ -20,16 +20,28 @@ pub(crate) struct MemoryLimit {
     replica: Arc<Replica>,
     limit_bytes: u64,
     is_critical: AtomicBool,
+    resident_bytes: AtomicU64,
 }
 
 impl MemoryLimit {
     pub(crate) fn new(replica: Arc<Replica>, limit_bytes: u64) -> MemoryLimit {
-        MemoryLimit { replica, limit_bytes, is_critical: AtomicBool::new(false) }
+        MemoryLimit {
+            replica,
+            limit_bytes,
+            is_critical: AtomicBool::new(false),
+            resident_bytes: AtomicU64::new(0),
+        }
     }
 
     /// Notes the resident memory of the process.
     pub(crate) fn observe(&self, resident_bytes: u64) {
         self.is_critical.store(resident_bytes >= self.limit_bytes / 100 * CRITICAL_PERCENT, Relaxed);
+        self.resident_bytes.store(resident_bytes, Relaxed);
+    }
+
+    /// The memory that a command may take while it runs.
+    pub(crate) fn spare_bytes(&self) -> u64 {
+        self.limit_bytes.saturating_sub(self.resident_bytes.load(Relaxed))
     }
 
     /// The accounted bytes that the store may still grow by.

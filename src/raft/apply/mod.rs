@@ -9,6 +9,7 @@
 
 mod applied_index;
 mod blocked;
+mod entry;
 mod feed;
 mod lru_sample;
 mod memory_limit;
@@ -17,6 +18,7 @@ mod replica;
 mod round;
 mod settlement;
 mod snapshots;
+mod staging;
 mod state_hash;
 mod state_machine;
 mod stream_ends;

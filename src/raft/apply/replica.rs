@@ -21,20 +21,22 @@ use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use parking_lot::{Mutex, RwLock, RwLockReadGuard};
+use parking_lot::{Mutex, MutexGuard, RwLock, RwLockReadGuard};
 use tokio::sync::{Notify, OwnedMutexGuard, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::applied_index::AppliedIndex;
 use super::blocked::Blocked;
+use super::entry::Prepared;
 use super::feed::Feed;
 use super::removals::{Noted, Removals};
 use super::settlement::Settlements;
+use super::staging::Staging;
 use super::state_hash::Checkpoints;
 use super::stream_ends::StreamEnds;
 use super::transactions::Progress;
-use crate::model::codec::{self, DecodeError};
-use crate::model::{Command, Level, LogEntry, Round, ShardState, Tags, Timestamp, Touch};
+use crate::model::codec::{self, DecodeError, Stage};
+use crate::model::{Level, ShardState, Tags, Timestamp, Touch};
 use crate::raft::log::{EntryTraces, GroupLog};
 use crate::raft::proposal::{Batch, Pending, Proposal};
 use crate::raft::types::{LogId, StoredMembership};
@@ -45,9 +47,6 @@ use crate::telemetry::trace::Span;
 /// A transaction with more commands than this may delay other tasks. It is not interrupted, because readers
 /// must not see a part of it.
 pub(super) const LONG_TRANSACTION: usize = 1_000;
-
-/// Decoding a larger entry may delay other tasks.
-const LONG_ENTRY_BYTES: usize = 512 << 10;
 
 /// A reader that has waited this long for the store leaves its thread to the other tasks.
 const LONG_WAIT: Duration = Duration::from_millis(2);
@@ -86,6 +85,7 @@ pub(crate) struct Replica {
     pub(crate) applied: Mutex<Applied>,
     pub(crate) pending: Arc<Pending>,
     pub(crate) settlements: Settlements,
+    pub(crate) staging: Staging,
     pub(crate) removals: Arc<Removals>,
     pub(crate) feed: Arc<Feed>,
     pub(crate) blocked: Arc<Blocked>,
@@ -158,6 +158,7 @@ impl Replica {
             applied,
             pending,
             settlements: Settlements::default(),
+            staging: Staging::default(),
             removals: Arc::default(),
             blocked: Arc::default(),
             stream_ends: Arc::default(),
@@ -267,15 +268,14 @@ impl Replica {
     /// Applies one log entry and answers its callers. Pauses when `yield_policy` says so. `commands` counts
     /// the commands since the last pause.
     pub(super) async fn apply(
-        &self,
+        self: &Arc<Self>,
         id: &LogId,
         proposal: &Proposal,
         effects: &mut Effects,
         (yield_policy, commands): (&dyn YieldPolicy, &mut usize),
     ) -> io::Result<()> {
-        let read = || decode(proposal, self.max_level).map_err(|error| self.refuse(id, &error));
-        let (tags, entry, round) =
-            if proposal.bytes().len() > LONG_ENTRY_BYTES { run_long(read) } else { read() }?;
+        let prepared = self.prepare(id, proposal).await.map_err(|error| self.refuse(id, &error))?;
+        let Some(Prepared { tags, entry, round }) = prepared else { return Ok(()) };
         let mut batch = self.pending.applied(id.index);
         let _span = self.traces().find(id.index).and_then(|context| Span::child("apply", context));
         if let Some(Batch { span: Some(_), callers, .. }) = &mut batch {
@@ -291,6 +291,7 @@ impl Replica {
         );
         let _between = self.entry_lock.lock().await;
         self.begin(id);
+        self.staging.end();
         let own = self.settlements.begin_entry(id.leader_id.term, &tags);
         // On the node that has proposed the entry, the batch answers every caller.
         let awaited = match batch {
@@ -300,11 +301,11 @@ impl Replica {
         effects.begin(id.index, false);
         effects.events();
         let mut progress = Progress::new(&entry, awaited);
-        let mut is_current = true;
-        match &round {
+        let (mut is_current, has_round) = (true, round.is_some());
+        match round {
             Some(round) => {
+                *commands += round.0.mutations.len();
                 is_current = self.apply_round(&entry, round, effects);
-                *commands += round.mutations.len();
             }
             None => self.apply_transactions(&mut progress, effects, yield_policy, commands).await,
         }
@@ -321,10 +322,36 @@ impl Replica {
             Some(batch) if is_current => batch.answer(replies),
             // Nothing was applied, so the callers' nodes send their commands again.
             Some(batch) => batch.fail(WriteError::NoLeader),
-            None if round.is_some() => own.settle_round(is_current.then_some(&tags.replies)),
+            None if has_round => own.settle_round(is_current.then_some(&tags.replies)),
             None => own.settle_transactions(replies),
         }
         Ok(())
+    }
+
+    /// The entry to apply. `None` for a part, and for a commit without its parts: those are applied here.
+    async fn prepare(
+        self: &Arc<Self>,
+        id: &LogId,
+        proposal: &Proposal,
+    ) -> Result<Option<Prepared>, DecodeError> {
+        match codec::decode_stage(proposal.bytes())? {
+            None => return Prepared::new(proposal.bytes(), self.max_level, &self.store).map(Some),
+            Some(Stage::Part(part)) => {
+                let _between = self.entry_lock.lock().await;
+                let (replica, last) = (Arc::clone(self), self.applied.lock().last);
+                self.staging
+                    .push(&part, last, move |bytes| Prepared::new(&bytes, replica.max_level, &replica.store));
+                self.pass(id, self.applied.lock());
+            }
+            Some(Stage::Commit) => {
+                if let Some(prepared) = self.staging.take().await {
+                    return prepared.map(Some);
+                }
+                self.apply_other(id, None);
+                self.pending.applied(id.index).into_iter().for_each(|batch| batch.fail(WriteError::NoLeader));
+            }
+        }
+        Ok(None)
     }
 
     async fn apply_transactions(
@@ -383,14 +410,21 @@ impl Replica {
 
     /// Applies an entry that does not change the store.
     pub(super) fn apply_other(&self, id: &LogId, membership: Option<StoredMembership>) {
-        self.begin(id);
-        self.settlements.begin_entry(id.leader_id.term, &Tags::default());
         let mut applied = self.applied.lock();
-        self.checkpoints.note(id.index, || self.store.read().state_hash());
-        applied.last = Some(*id);
+        self.staging.end();
         if let Some(membership) = membership {
             applied.membership = membership;
         }
+        self.pass(id, applied);
+    }
+
+    /// Moves the position past an entry that does not change the store.
+    fn pass(&self, id: &LogId, mut applied: MutexGuard<'_, Applied>) {
+        applied.expect_later(id);
+        self.begun_index.store(id.index, Ordering::Release);
+        self.settlements.begin_entry(id.leader_id.term, &Tags::default());
+        self.checkpoints.note(id.index, || self.store.read().state_hash());
+        applied.last = Some(*id);
         self.feed.push(id.index, None);
         self.publish(id);
     }
@@ -454,6 +488,7 @@ impl Replica {
         self.is_unloaded.store(false, Ordering::Relaxed);
         drop(current);
         *applied = Applied { last, membership };
+        self.staging.end();
         if let Some(last) = last {
             self.settlements.skip_to(last.leader_id.term);
             self.feed.reset(last.index);
@@ -469,21 +504,6 @@ fn unlimited_bytes(store: &Store) -> u64 {
     if store.settings().max_bytes == 0 { store.bytes() + store.pops().bytes() } else { u64::MAX }
 }
 
-/// Decodes an entry. Fails if this version cannot apply it.
-fn decode(proposal: &Proposal, max_level: Level) -> Result<(Tags, LogEntry, Option<Round>), DecodeError> {
-    let (tags, bytes) = codec::split_tags(proposal.bytes())?;
-    let (entry, round) = codec::decode_any(&bytes)?;
-    let commands = entry.transactions.iter().flat_map(|transaction| &transaction.commands);
-    let raised = commands.filter_map(|command| match command {
-        Command::Raise(level) => Some(*level),
-        _ => None,
-    });
-    match raised.chain([entry.level]).find(|level| *level > max_level) {
-        Some(level) => Err(DecodeError::Unknown { what: "level", code: u64::from(level.0) }),
-        None => Ok((tags, entry, round)),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::path::Path;
@@ -492,7 +512,9 @@ mod tests {
 
     use super::*;
     use crate::disk::Faulty;
-    use crate::model::{Condition, Expiry, Key, Mutation, Query, Reason, Transaction};
+    use crate::model::{
+        Command, Condition, Expiry, Key, LogEntry, Mutation, Query, Reason, Round, Transaction,
+    };
     use crate::raft::Pause;
     use crate::raft::apply::Settlement;
     use crate::raft::types::{GroupId, from_wal};
@@ -507,12 +529,12 @@ mod tests {
         }
     }
 
-    fn replica() -> Replica {
+    fn replica() -> Arc<Replica> {
         let identity = wal::Identity { cluster: 7, node: 1, incarnation: 1 };
         let disk = Arc::new(Faulty::new());
         let wal = Wal::open(disk, Path::new("wal"), identity, wal::Config::default()).expect("a new log");
         let log = GroupLog::new(&wal, GroupId(0));
-        Replica::new(Store::new(), Applied::default(), Arc::default(), log, (Level::LATEST, 4_096))
+        Arc::new(Replica::new(Store::new(), Applied::default(), Arc::default(), log, (Level::LATEST, 4_096)))
     }
 
     fn key(name: &'static str) -> Key {
@@ -546,6 +568,32 @@ mod tests {
                 .expect("it can be read");
             effects.clear();
             assert_eq!(write.settlement().now_or_never(), Some(Some(expected)));
+        }
+    }
+
+    /// Goal: a staged entry applies at its commit, and only if no other entry has come between.
+    #[tokio::test]
+    async fn a_staged_entry_needs_its_commit_directly_after_its_parts() {
+        for is_interrupted in [false, true] {
+            let (replica, mut effects) = (replica(), Effects::new());
+            let add = Mutation::Command(Command::Add { key: key("n"), by: 1 });
+            let round = Round { base: replica.store.read().base(), mutations: vec![add] };
+            let staged = codec::encode_round(&Tags::default(), Level::TAGS, Timestamp(1), &[], &round);
+            let id = |index| from_wal(wal::LogId { term: 1, leader: 0, index });
+            let yielding = &crate::raft::Cooperative;
+            replica.apply_other(&id(1), None);
+            let part = Proposal::replicated(codec::encode_parts(staged).next().expect("a part"));
+            replica.apply(&id(2), &part, &mut effects, (yielding, &mut 0)).await.expect("it can be read");
+            replica.staging.built().await;
+            assert_eq!((replica.applied_index(), replica.store.read().len()), (2, 0));
+            assert_eq!(replica.staging.snapshot_position(Some(id(2))), Some(id(1)));
+            if is_interrupted {
+                replica.apply_other(&id(3), None);
+            }
+            let (last, commit) = (id(3 + u64::from(is_interrupted)), Proposal::replicated(codec::COMMIT));
+            replica.apply(&last, &commit, &mut effects, (yielding, &mut 0)).await.expect("it can be read");
+            assert_eq!(replica.store.read().len(), u64::from(!is_interrupted));
+            assert_eq!(replica.staging.snapshot_position(Some(last)), Some(last));
         }
     }
 

@@ -4,19 +4,22 @@ use super::removals::Noted;
 use super::replica::{LONG_TRANSACTION, Replica};
 use crate::model::{LogEntry, Mutation, Round};
 use crate::raft::run_long;
-use crate::store::Effects;
+use crate::store::{Effects, Prebuilt};
 
 impl Replica {
     /// Applies the whole round under one hold of the store's lock. Returns whether it was evaluated on this state.
-    pub(super) fn apply_round(&self, entry: &LogEntry, round: &Round, effects: &mut Effects) -> bool {
-        let mut prebuilt = self.store.read().prebuild(round);
+    pub(super) fn apply_round(
+        &self,
+        entry: &LogEntry,
+        (round, prebuilt): (Round, Prebuilt),
+        effects: &mut Effects,
+    ) -> bool {
         // A short copy can evict many keys.
         let has_copy = round.mutations.iter().any(|mutation| matches!(mutation, Mutation::Copy { .. }));
         let is_long = !prebuilt.is_empty() || has_copy || round.mutations.len() > LONG_TRANSACTION;
         let apply = || {
-            prebuilt.build(round);
             let mut store = self.store.write();
-            let is_current = store.apply_round((entry.at, &entry.touches), round, prebuilt, effects);
+            let is_current = store.apply_round((entry.at, &entry.touches), &round, prebuilt, effects);
             effects.events().end_transaction();
             self.end_entry(&store, effects, &mut Noted::default());
             is_current

@@ -281,13 +281,15 @@ impl Snapshots {
     /// snapshot has the same state and is not known to be damaged.
     fn mark(&self, replica: &Replica) -> Result<Option<Marked>, TakeError> {
         let applied = replica.applied.lock();
-        let is_new = |last: &&LogId| self.index() != Some(last.index) || self.is_damaged();
-        let Some(last) = applied.last.as_ref().filter(is_new) else { return Ok(None) };
+        let is_new = |last: &LogId| self.index() != Some(last.index) || self.is_damaged();
+        let Some(last) = replica.staging.snapshot_position(applied.last).filter(is_new) else {
+            return Ok(None);
+        };
         let cut = replica.store.write().begin_cut(self.0.side_buffer_bytes);
         let globals = cut.map_err(|_| TakeError::Busy)?;
         let meta = Meta {
             cluster: self.0.cluster,
-            last_log: to_wal(last),
+            last_log: to_wal(&last),
             membership: encode_membership(applied.membership.membership()),
             membership_log: applied.membership.log_id().as_ref().map(to_wal),
         };

@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use bytes::Bytes;
 use openraft::EntryPayload;
 use parking_lot::RwLock;
 
@@ -22,7 +23,7 @@ use super::identity::{ADMIN_SOCKET, Directory, GROUP, RECOVERY};
 use super::restore::{Created, Restored, create};
 use crate::clock::Clock;
 use crate::disk::Disk;
-use crate::model::codec;
+use crate::model::codec::{self, Assembly, DecodeError, Stage};
 use crate::raft::log::GroupLog;
 use crate::raft::member::hex;
 use crate::raft::snapshot::{self, Folder, Progress};
@@ -106,6 +107,41 @@ fn unfinished_run(directory: &Directory) -> Result<Option<(PathBuf, String)>, Op
     Ok(aside.map(|aside| (found.path, aside)))
 }
 
+/// Applies the entries of a log.
+#[derive(Default)]
+struct Replay {
+    effects: Effects,
+    /// The parts that directly precede the next entry, and their entry if they are complete.
+    staged: (Assembly, Option<Bytes>),
+}
+
+impl Replay {
+    fn apply(&mut self, store: &mut Store, index: u64, bytes: &Bytes) -> Result<(), DecodeError> {
+        let (mut assembly, whole) = std::mem::take(&mut self.staged);
+        let bytes = match (codec::decode_stage(bytes)?, &whole) {
+            (None, _) => bytes,
+            (Some(Stage::Commit), Some(whole)) => whole,
+            (Some(Stage::Commit), None) => return Ok(()),
+            (Some(Stage::Part(part)), _) => {
+                let whole = assembly.push(&part);
+                self.staged = (assembly, whole);
+                return Ok(());
+            }
+        };
+        let ((entry, round), effects) = (codec::decode_any(bytes)?, &mut self.effects);
+        effects.begin(index, false);
+        match round {
+            Some(round) => {
+                _ = store.apply_round((entry.at, &entry.touches), &round, Prebuilt::default(), effects)
+            }
+            None => store.open_entry(entry.at, &entry.touches, effects),
+        }
+        entry.transactions.iter().for_each(|transaction| store.transact(transaction, &[], effects));
+        effects.clear();
+        Ok(())
+    }
+}
+
 /// Writes a snapshot of everything on the disk.
 fn snapshot_everything(
     directory: &Directory,
@@ -128,7 +164,7 @@ fn snapshot_everything(
     let wal = Wal::open_surveyed(Arc::clone(disk), &directory.wal(), identity, config, survey)?;
     let log = GroupLog::new(&wal, GROUP);
     let end = log.state().last.map_or(0, |id| id.index);
-    let mut effects = Effects::default();
+    let mut replay = Replay::default();
     let mut next = last.map_or(0, |id| id.index + 1);
     while next <= end {
         let entries = log.read(next..end + 1, LOG_READ_BYTES)?;
@@ -136,27 +172,13 @@ fn snapshot_everything(
             let id = record.id;
             let entry = from_record(record).map_err(|error| OpenError::io(directory.wal(), error))?;
             match &entry.payload {
-                EntryPayload::Blank => {}
-                EntryPayload::Membership(changed) => membership = changed.clone(),
-                EntryPayload::Normal(proposal) => {
-                    let entry = codec::decode_any(proposal.bytes());
-                    let (entry, round) = entry.map_err(|error| OpenError::LevelTooHigh(error.to_string()))?;
-                    effects.begin(id.index, false);
-                    match round {
-                        Some(round) => {
-                            _ = store.apply_round(
-                                (entry.at, &entry.touches),
-                                &round,
-                                Prebuilt::default(),
-                                &mut effects,
-                            )
-                        }
-                        None => store.open_entry(entry.at, &entry.touches, &mut effects),
-                    }
-                    entry.transactions.iter().for_each(|t| store.transact(t, &[], &mut effects));
-                    effects.clear();
-                    effects.garbage.clear();
+                EntryPayload::Blank => replay.staged = Default::default(),
+                EntryPayload::Membership(changed) => {
+                    (membership, replay.staged) = (changed.clone(), Default::default())
                 }
+                EntryPayload::Normal(proposal) => replay
+                    .apply(&mut store, id.index, proposal.bytes())
+                    .map_err(|error| OpenError::LevelTooHigh(error.to_string()))?,
             }
             last = Some(id);
             next = id.index + 1;

@@ -28,6 +28,11 @@ impl Node {
         self.group.batcher.free_bytes()
     }
 
+    /// The memory that a command may take while it runs.
+    pub(crate) fn spare_bytes(&self) -> u64 {
+        self.group.batcher.spare_bytes()
+    }
+
     /// Whether this node has the memory for a transaction. The leader checks a forwarded one again.
     pub(crate) fn has_memory_for(&self, transaction: &Transaction) -> bool {
         self.group.batcher.has_memory_for(transaction)

@@ -120,7 +120,7 @@ struct Inner {
 }
 
 impl Proposal {
-    /// An entry that came from another node. It has no callers here.
+    /// An entry that has no callers here, such as one from another node.
     pub(crate) fn replicated(bytes: Bytes) -> Proposal {
         Proposal(Arc::new(Inner { bytes, batch: Mutex::new(None), grant: Mutex::new(None), trace: None }))
     }

@@ -22,6 +22,7 @@ use super::disks::{DiskSpace, Disks, SPACE_CHECK_INTERVAL};
 use super::queue::{Content, Next, Parcel, Phase, Queue, QueuedTransaction};
 use super::rounds::{self, Evaluation, Plan, Waiting};
 use super::script_thread::ScriptThread;
+use super::staging;
 use crate::commands::{self, Census, Turns};
 use crate::model::limits::MAX_ROUND_BYTES;
 use crate::model::{Command, Fence, LogEntry, Query, Tag, Touch, Transaction, codec};
@@ -108,6 +109,11 @@ impl Batcher {
     /// The accounted bytes that this node has the memory for.
     pub(crate) fn free_bytes(&self) -> u64 {
         self.memory.get().map_or(u64::MAX, MemoryLimit::free_bytes)
+    }
+
+    /// The memory that a command may take while it runs.
+    pub(crate) fn spare_bytes(&self) -> u64 {
+        self.memory.get().map_or(u64::MAX, MemoryLimit::spare_bytes)
     }
 
     /// Queues a batch for a round, and waits for its replies until `deadline`.
@@ -268,7 +274,9 @@ impl Batcher {
         while let Some(Next { content, term, place }) = self.next().await {
             let entry = match content {
                 Content::Parcel(parcel) => self.parcel_entry(parcel, place, &time, &replica),
-                Content::Round(batches) => self.round_entry(batches, (term, place), &time, &replica).await,
+                Content::Round(batches) => {
+                    self.round_entry(batches, (term, place), (&raft, &time, &replica)).await
+                }
             };
             let Some((bytes, batch)) = entry else { continue };
             let is_empty = batch.callers.is_empty() && batch.held.is_empty();
@@ -325,13 +333,12 @@ impl Batcher {
         Some((bytes, Batch { callers, held: Vec::new(), _place: place, span }))
     }
 
-    /// Evaluates a round, and encodes its entry if it needs one.
+    /// Evaluates a round, and encodes its entry if it needs one. That of a heavy round commits parts that go first.
     async fn round_entry(
         &self,
         mut batches: VecDeque<Waiting>,
         (term, place): (u64, InFlightSlot),
-        time: &ClusterTime,
-        replica: &Arc<Replica>,
+        (raft, time, replica): (&Raft, &ClusterTime, &Arc<Replica>),
     ) -> Option<(Bytes, Batch)> {
         if let Disks::Closed(error) = self.disks.state() {
             batches.into_iter().for_each(|waiting| waiting.fail(error));
@@ -340,7 +347,8 @@ impl Batcher {
         let (at, commands) = (time.now(), batches.iter().map(|waiting| waiting.batch.len()).sum());
         let census = Arc::clone(&self.census);
         let turns = Arc::clone(&self.turns);
-        let plan = Plan { replica: Arc::clone(replica), census, turns, at, free_bytes: self.free_bytes() };
+        let (free_bytes, spare_bytes) = (self.free_bytes(), self.spare_bytes());
+        let plan = Plan { replica: Arc::clone(replica), census, turns, at, free_bytes, spare_bytes };
         let Evaluation { round, held, mut stages, touches } =
             rounds::run(plan, &mut batches, &self.scripts).await;
         self.requeue(batches);
@@ -349,8 +357,30 @@ impl Batcher {
             held.into_iter().for_each(|held| held.release(Some(term)));
             return None;
         };
+        let is_staged = staging::is_needed(&round, replica.level());
         let bytes = rounds::encode(replica.level(), at, &self.entry_touches(replica, commands), round, &held);
-        Some((bytes, Batch { callers: Vec::new(), held, _place: place, span: batch_span(stages.iter_mut()) }))
+        let batch = Batch { callers: Vec::new(), held, _place: place, span: batch_span(stages.iter_mut()) };
+        if !is_staged {
+            return Some((bytes, batch));
+        }
+        let staged = tokio::select! {
+            staged = Box::pin(staging::stage(bytes, term, (raft, &self.disks, replica))) => staged,
+            () = self.lead_ended(term) => Err(WriteError::NoLeader),
+        };
+        match staged {
+            Ok(()) => return Some((codec::COMMIT, batch)),
+            Err(error) => batch.fail(error),
+        }
+        // Any entry makes the members drop the parts.
+        self.tick();
+        None
+    }
+
+    /// Returns once this node no longer leads in `term`.
+    async fn lead_ended(&self, term: u64) {
+        while self.term() == Some(term) && !self.queue.lock().closed {
+            sleep(SPACE_CHECK_INTERVAL).await;
+        }
     }
 
     /// The touches of an entry with this many commands.

@@ -10,6 +10,7 @@ mod forwarder;
 mod queue;
 mod rounds;
 mod script_thread;
+mod staging;
 
 pub(crate) use batcher::Batcher;
 pub(crate) use forwardable::Write;

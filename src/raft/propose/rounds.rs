@@ -28,7 +28,7 @@ use crate::commands::{
     Batch, Call, Census, Leader, Pace, Replies, ScriptConfig, Stop, Terms, Turns, Watchdog, evaluate,
 };
 use crate::model::limits::MAX_ROUND_BYTES;
-use crate::model::{Key, Level, Mutation, Principal, Round, Tag, Tags, Timestamp, Touch, codec};
+use crate::model::{Key, Level, Principal, Round, Tag, Tags, Timestamp, Touch, codec};
 use crate::raft::apply::Replica;
 use crate::raft::peer::message::encode_replies;
 use crate::raft::proposal::{BudgetShare, Held, RoundSender};
@@ -68,6 +68,8 @@ pub(super) struct Plan {
     pub(super) at: Timestamp,
     /// The memory of this node.
     pub(super) free_bytes: u64,
+    /// The memory that the view may take.
+    pub(super) spare_bytes: u64,
 }
 
 /// The parts of a [`Waiting`] that its evaluation needs.
@@ -181,7 +183,7 @@ impl Plan {
         (scripts, watchdog): (ScriptConfig, &Watchdog),
         current: &AtomicUsize,
     ) -> Outcome {
-        let Plan { replica, census, turns, at, free_bytes } = self;
+        let Plan { replica, census, turns, at, free_bytes, spare_bytes } = self;
         let source = |key: &Key| replica.store.read().fetch(key);
         let list = |scan: &KeyScan| {
             let store = replica.store.read();
@@ -190,10 +192,11 @@ impl Plan {
         let store = replica.store.read();
         let (mut view, base) = (store.round_view(*at, &source), store.base());
         drop(store);
+        view.spare_bytes = *spare_bytes;
         let (end, mut results) = (Instant::now() + ROUND_TIME, Vec::with_capacity(jobs.len()));
-        let mut logged_reply_bytes = 0;
+        let mut reply_bytes = 0;
         for (next, calls) in jobs.iter().zip(calls) {
-            if !results.is_empty() && (is_full(&view, end) || logged_reply_bytes >= ROUND_LOG_BYTES) {
+            if !results.is_empty() && (is_full(&view, end) || reply_bytes >= ROUND_LOG_BYTES) {
                 break;
             }
             current.store(results.len(), Ordering::Release);
@@ -223,8 +226,9 @@ impl Plan {
                 break;
             }
             let has_written = view.mutations().len() > mutations;
-            if has_written {
-                logged_reply_bytes += replies.bytes.len();
+            // The reply of a script may exceed the memory that its client has set aside.
+            if has_written || replies.bytes.len() > terms.reply_bytes {
+                reply_bytes += replies.bytes.len();
             }
             results.push(Ok((replies, has_written)));
         }
@@ -238,14 +242,15 @@ impl Plan {
 /// Encodes the entry of a round.
 pub(super) fn encode(level: Level, at: Timestamp, touches: &[Touch], round: Round, held: &[Held]) -> Bytes {
     // One transaction may be larger than a full round. Freeing its mutations takes long too.
-    let is_long = round.mutations.len() > ROUND_MUTATIONS;
+    let is_long = round.mutations.len() > ROUND_MUTATIONS || round.size() > MAX_ROUND_BYTES;
     let encode = move || codec::encode_round(&tags(&round, held), level, at, touches, &round);
     if is_long { run_long(encode) } else { encode() }
 }
 
 /// The tags and the replies of the batches that have written.
 fn tags(round: &Round, held: &[Held]) -> Tags {
-    let mut free_bytes = MAX_ROUND_BYTES.saturating_sub(round.mutations.iter().map(Mutation::size).sum());
+    // A round that exceeds one entry is staged, and has room for more.
+    let mut free_bytes = MAX_ROUND_BYTES.checked_sub(round.size()).unwrap_or(MAX_LOGGED_REPLY_BYTES);
     let mut tags = Tags::default();
     for (tag, replies) in
         held.iter().filter(|held| held.has_written).filter_map(|held| Some((held.tag?, &held.replies)))

@@ -3,7 +3,7 @@
 use futures_util::future::Either;
 
 use crate::commands::{Call, Protocol, Replies, Terms};
-use crate::resp::session::Session;
+use crate::resp::session::{self, Session};
 use crate::service::{Error, failure};
 use crate::telemetry::trace::{self, Parent};
 
@@ -27,7 +27,8 @@ pub(super) async fn pipeline(
     calls: &[Call<'_>],
     protocol: Protocol,
 ) -> Result<Replies, Error> {
-    pipeline_with(session, calls, terms(session, protocol)).await
+    let takes_tail = session.replies == session::Replies::On;
+    pipeline_with(session, calls, Terms { takes_tail, ..terms(session, protocol) }).await
 }
 
 /// As [`pipeline`], with the given options.

@@ -47,9 +47,10 @@ impl Outlet<'_> {
         }
         session.pipeline.has_written &= session.pipeline.is_running || self.input.has_more();
         if !output.is_empty() {
-            self.count(output)?;
-            session.shared.figures.sent_bytes.fetch_add(output.len() as u64, Relaxed);
-            self.write(output, !session.is_stranger()).await?;
+            self.send_written(session, output).await?;
+            if output.tail.is_some() {
+                Box::pin(self.send_tail(session, output)).await?;
+            }
             output.clear(KEPT_BYTES);
         }
         if unknown.is_some() {
@@ -57,6 +58,23 @@ impl Outlet<'_> {
             return Err(io::ErrorKind::ConnectionAborted.into());
         }
         self.count(output)
+    }
+
+    async fn send_written(&mut self, session: &Session, output: &Output) -> io::Result<()> {
+        self.count(output)?;
+        session.shared.figures.sent_bytes.fetch_add(output.len() as u64, Relaxed);
+        self.write(output, !session.is_stranger()).await
+    }
+
+    /// Writes and sends the rest of a long reply in parts. Other connections run between them.
+    async fn send_tail(&mut self, session: &Session, output: &mut Output) -> io::Result<()> {
+        while output.tail.is_some() {
+            output.clear(2 * MAX_OUTPUT_BYTES);
+            output.write_tail(MAX_OUTPUT_BYTES);
+            self.send_written(session, output).await?;
+            tokio::task::yield_now().await;
+        }
+        Ok(())
     }
 
     /// Sends the replies if the last one has the elements of a held pop, and then confirms that pop.
@@ -74,7 +92,9 @@ impl Outlet<'_> {
         session: &mut Session,
         output: &mut Output,
     ) -> io::Result<()> {
-        let may_wait = output.len() < MAX_OUTPUT_BYTES && retries::unknown_outcome(session, output).is_none();
+        let may_wait = output.len() < MAX_OUTPUT_BYTES
+            && output.tail.is_none()
+            && retries::unknown_outcome(session, output).is_none();
         if may_wait { self.count(output) } else { self.send(session, output).await }
     }
 

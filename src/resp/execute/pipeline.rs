@@ -126,8 +126,8 @@ impl Batch<'_> {
             Rest::None => {}
             rest => Box::pin(in_parts(rest, session, output, outlet)).await?,
         }
-        // No further command runs on a connection that is to be closed.
-        if retries::unknown_outcome(session, output).is_some() {
+        // No further command runs on a connection that is to be closed, and no reply may pass a tail.
+        if retries::unknown_outcome(session, output).is_some() || output.tail.is_some() {
             Box::pin(outlet.send(session, output)).await?;
         }
         Ok(())

@@ -104,6 +104,8 @@ impl Kv {
     ) -> Result<Replies, Error> {
         let (may_write, mut terms) =
             (scatter.calls.iter().any(|call| call.spec.may_write()), job.terms.clone());
+        // A tail must be the last of all replies.
+        terms.takes_tail &= scatter.calls.len() == 1;
         loop {
             let (groups, wave) = (scatter.groups(&route), Job { terms: &terms, ..job });
             let run = groups.values().map(|(shard, places)| {
@@ -211,6 +213,7 @@ impl Scatter<'_, '_> {
                 .extend(result.failures_in(result.range(n)).map(|(at, code)| (bytes.len() + at, code)));
             bytes.extend_from_slice(&result.bytes[result.range(n)]);
             total.ends.push(bytes.len() as u32);
+            total.tail.clone_from(&result.tail);
         }
         for result in &self.results {
             total.counts += result.counts;

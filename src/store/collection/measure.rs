@@ -68,6 +68,12 @@ impl Measure {
         self.bytes += other.bytes;
     }
 
+    /// Follows the change of a name from one value to another. `None` stands for an absent name.
+    pub(super) fn replace(&mut self, kind: Kind, name: &[u8], (old, new): (Option<&[u8]>, Option<&[u8]>)) {
+        new.into_iter().for_each(|value| self.add(Measure::element(kind, (name, value))));
+        old.into_iter().for_each(|value| self.subtract(Measure::element(kind, (name, value))));
+    }
+
     pub(super) fn subtract(&mut self, other: Measure) {
         self.hash = self.hash.wrapping_sub(other.hash);
         self.bytes -= other.bytes;
@@ -81,6 +87,11 @@ pub(super) fn cost(kind: Kind, bytes: usize, count: usize) -> u64 {
         Kind::Set | Kind::Hash | Kind::Stream => bytes + 8 * count,
         Kind::SortedSet => 2 * bytes + 8 * count,
     }
+}
+
+/// The cost of one element. That of a collection is the sum over its elements.
+pub(in crate::store) fn element_cost(kind: Kind, pair: Pair) -> u64 {
+    cost(kind, small_bytes(kind, pair), 1)
 }
 
 pub(super) fn member_hash(member: &[u8]) -> u32 {

@@ -18,7 +18,10 @@
 mod edit;
 mod iter;
 mod measure;
+mod merge;
 mod packed;
+mod reallocate;
+mod slice;
 mod splice;
 mod stream;
 mod supply;
@@ -27,7 +30,9 @@ mod tests;
 mod tree;
 mod value;
 
+pub(super) use measure::element_cost;
 pub(crate) use packed::Packed;
+pub(crate) use slice::Slice;
 pub(crate) use stream::Stream;
 pub(super) use supply::supply;
 pub(crate) use value::Collection;

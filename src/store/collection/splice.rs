@@ -1,4 +1,4 @@
-//! The one change of a tree: replace a range of ranks by other elements.
+//! Changes a tree by rank: replaces a range by other elements.
 //!
 //! A changed leaf is rebuilt at its exact size. A changed branch is copied only if a clone shares it.
 
@@ -37,10 +37,16 @@ impl Tree {
             return 0;
         }
         let mut splice = Splice { leaf_bytes, retained: 0 };
-        let mut level = match &mut self.root {
+        let siblings = match &mut self.root {
             Some(root) => splice.child(root, ranks, run),
             None => splice.cut(&run.bytes, run.count),
         };
+        self.set_root(siblings, &mut splice);
+        splice.retained
+    }
+
+    /// Makes one root of the changed root and the new siblings that follow it.
+    pub(super) fn set_root(&mut self, mut level: Vec<Child>, splice: &mut Splice) {
         if !level.is_empty() {
             level.splice(..0, self.root.take());
             let all = 0..level.len();
@@ -56,7 +62,6 @@ impl Tree {
         {
             self.root = Some(only.clone());
         }
-        splice.retained
     }
 
     /// Removes all elements. Returns the same as [`Tree::splice`].
@@ -65,9 +70,10 @@ impl Tree {
     }
 }
 
-struct Splice {
-    leaf_bytes: usize,
-    retained: usize,
+/// A running change of a tree.
+pub(super) struct Splice {
+    pub(super) leaf_bytes: usize,
+    pub(super) retained: usize,
 }
 
 impl Splice {
@@ -135,7 +141,7 @@ impl Splice {
     }
 
     /// Merges the changed children with each other and with their neighbours wherever two fit into one.
-    fn mend(&mut self, children: &mut Vec<Child>, changed: Range<usize>) {
+    pub(super) fn mend(&mut self, children: &mut Vec<Child>, changed: Range<usize>) {
         let (mut at, mut last) = (changed.start.max(1), changed.end);
         while at <= last && at < children.len() {
             if self.fit_together(&children[at - 1], &children[at]) {
@@ -174,12 +180,12 @@ impl Splice {
         }
     }
 
-    fn fits(&self, bytes: usize, count: usize) -> bool {
+    pub(super) fn fits(&self, bytes: usize, count: usize) -> bool {
         bytes <= self.leaf_bytes && count <= LEAF_ELEMENTS
     }
 
     /// Cuts encoded elements into full leaves, or into halves if they exceed one leaf only a little.
-    fn cut(&self, mut bytes: &[u8], count: usize) -> Vec<Child> {
+    pub(super) fn cut(&self, mut bytes: &[u8], count: usize) -> Vec<Child> {
         let half = |total: usize, limit: usize| {
             if total > limit && total <= limit + limit / 2 { total / 2 } else { limit }
         };
@@ -211,7 +217,7 @@ fn around<'a>(leaf: &'a [u8], count: usize, ranks: &Range<usize>) -> (&'a [u8], 
 }
 
 /// Distributes nodes evenly over as few branches as possible.
-fn group(nodes: Vec<Child>) -> Vec<Child> {
+pub(super) fn group(nodes: Vec<Child>) -> Vec<Child> {
     let branches = nodes.len().div_ceil(FAN_OUT);
     let mut nodes = nodes.into_iter();
     let branch = |remaining: usize| {
@@ -222,7 +228,7 @@ fn group(nodes: Vec<Child>) -> Vec<Child> {
 }
 
 /// The bytes of the leaves of a subtree that a clone holds too. `shared` tells whether it holds an ancestor.
-fn shared_bytes(child: &Child, shared: bool) -> usize {
+pub(super) fn shared_bytes(child: &Child, shared: bool) -> usize {
     match &child.node {
         Node::Leaf(bytes) if shared || Arc::strong_count(bytes) > 1 => bytes.len(),
         Node::Leaf(_) => 0,

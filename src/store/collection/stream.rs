@@ -2,6 +2,7 @@
 
 use std::ops::{Range, RangeInclusive};
 
+use super::slice::Slice;
 use super::value::Collection;
 use crate::model::{Consumer, Delivery, Group, Pairs, Section, StreamHeader, StreamId};
 
@@ -81,6 +82,16 @@ impl Stream {
         ranks: Range<usize>,
     ) -> impl ExactSizeIterator<Item = (StreamId, Pairs<'_>)> {
         as_entries(self.0.range_rev(ranks))
+    }
+
+    /// The entries at these ranks, as elements. [`Stream::entry_id`] decodes their names.
+    pub(crate) fn slice(&self, ranks: Range<usize>, is_reverse: bool) -> Slice {
+        self.0.slice(ranks, is_reverse)
+    }
+
+    /// The id in the name of an entry.
+    pub(crate) fn entry_id(name: &[u8]) -> StreamId {
+        Section::entries().id_of(name)
     }
 
     /// The id of the first entry, or `0-0`.

@@ -100,6 +100,7 @@ impl Model {
             Edit::Replace { rank, .. } => self.list.iter_mut().skip(*rank).zip(new).for_each(|(a, b)| *a = b),
             Edit::Put(_) => self.map.extend(new),
             Edit::Remove(_) => new.for_each(|(name, _)| drop(self.map.remove(&name))),
+            Edit::RemoveEqual { .. } => unreachable!("it has a test of its own"),
             Edit::RemoveRanges(ranges) => {
                 let covered = |rank: usize| ranges.iter().any(|ranks| ranks.contains(&rank));
                 let mut ranks = 0..;
@@ -384,7 +385,6 @@ fn invalid_edits_are_tolerated() {
             let mut collection = filled(kind, numbered(0..len));
             for (edit, added) in &edits {
                 let before = collection.len();
-                assert!(collection.work(edit) < 100);
                 collection.apply(edit);
                 assert_eq!(collection.len(), before + added, "{kind:?} {edit:?}");
                 check_trees(&collection);
@@ -396,14 +396,58 @@ fn invalid_edits_are_tolerated() {
     }
 }
 
+/// Goal: edits that are applied together give what they give one by one.
 #[test]
-fn work_counts_the_smaller_side_of_a_removal() {
-    let list = filled(Kind::List, numbered(0..1000));
-    assert_eq!(
-        [0..3, 3..1000, 0..usize::MAX].map(|ranks| list.work(&Edit::remove_range(ranks))),
-        [30, 30, 0]
-    );
-    assert_eq!(list.work(&Edit::fill(Kind::List, Elements::from_names(["abc", "de"]))), 9);
+fn runs_of_edits_match_the_model() {
+    for (seed, kind) in (11..).zip(KINDS) {
+        let (mut random, mut collection) = (Random(seed), Collection::new(kind));
+        let mut model = Model { kind, list: Vec::new(), map: BTreeMap::new() };
+        for (choices, grows) in [(40, true), (40, false), (4000, true), (4000, false)] {
+            for _ in 0..10 {
+                let next = |_| {
+                    let edit = random.edit(&model, choices, grows);
+                    model.apply(&edit);
+                    edit
+                };
+                collection.apply_all(&Vec::from_iter((0..20).map(next)));
+                check_trees(&collection);
+                check_reads(&collection, &model, &mut random);
+            }
+            check_measure(&collection, &model);
+        }
+    }
+}
+
+#[test]
+fn equal_elements_are_removed_within_their_ranks() {
+    let name = |n: usize| if n.is_multiple_of(3) { "retry".to_owned() } else { format!("{n:0100}") };
+    let mut list = filled(Kind::List, Elements::from_names((0..3000).map(name)));
+    list.apply(&Edit::RemoveEqual { ranks: 4..2990, element: crate::model::Element("retry".into()) });
+    let kept = (0..3000_usize).filter(|n| !n.is_multiple_of(3) || !(4..2990).contains(n));
+    let expected = filled(Kind::List, Elements::from_names(kept.map(name)));
+    check_trees(&list);
+    assert!(list.iter().eq(expected.iter()));
+    assert_eq!((list.hash(), list.cost()), (expected.hash(), expected.cost()));
+}
+
+/// Goal: bounded steps move every leaf of both trees, and none that a clone shares.
+#[test]
+fn reallocation_moves_the_leaves_that_are_not_shared() {
+    fn addresses(set: &Collection) -> Vec<*const u8> {
+        let trees = [&set.sequence, set.index.as_ref().unwrap()];
+        trees.into_iter().flat_map(|tree| leaves(tree, KEYED_LEAF_BYTES)).map(<[u8]>::as_ptr).collect()
+    }
+    let steps = |set: &mut Collection| {
+        std::iter::successors(Some(0), |from| set.reallocate(*from, &mut 0, 8192)).count()
+    };
+    let mut set = filled(Kind::SortedSet, numbered(0..5000));
+    let (clone, before) = (set.clone(), addresses(&set));
+    steps(&mut set);
+    assert_eq!(addresses(&set), before);
+    drop(clone);
+    assert!(steps(&mut set) > 10);
+    assert!(addresses(&set).iter().zip(&before).all(|(new, old)| new != old));
+    assert!(set.iter().eq(numbered(0..5000).iter()));
 }
 
 /// A leaf counts as retained once, and only while a clone shares it.

@@ -9,7 +9,7 @@
 use std::cmp::Ordering;
 use std::sync::Arc;
 
-use crate::model::Pairs;
+use crate::model::{Pairs, encode_element};
 
 pub(super) const FAN_OUT: usize = 16;
 pub(super) const LEAF_ELEMENTS: usize = 128;
@@ -40,11 +40,12 @@ pub(super) enum Node {
     Branch(Arc<Vec<Child>>),
 }
 
-/// A name to search for, in two parts. The heads of all names in a tree have the same length, at most 8 bytes.
+/// A name to search for: a head, and then a member. The heads of all names in a tree have one length, at most 8 bytes.
 pub(super) struct Probe<'a> {
-    head: &'a [u8],
-    member: &'a [u8],
+    /// The [`prefix`] of the name. It holds the whole head.
     prefix: u64,
+    head_bytes: usize,
+    pub(super) member: &'a [u8],
 }
 
 impl Tree {
@@ -118,28 +119,38 @@ impl Child {
         Child { node: Node::Branch(Arc::new(children)), count, prefix }
     }
 
-    fn first_name(&self) -> &[u8] {
+    pub(super) fn first_name(&self) -> &[u8] {
         match &self.node {
             Node::Leaf(bytes) => Pairs(bytes).next().unwrap_or_default().0,
             Node::Branch(children) => children[0].first_name(),
         }
     }
 
-    fn starts_at_or_before(&self, probe: &Probe) -> bool {
+    pub(super) fn starts_at_or_before(&self, probe: &Probe) -> bool {
         probe.prefix.cmp(&self.prefix).then_with(|| probe.compare(self.first_name())).is_ge()
     }
 }
 
 impl<'a> Probe<'a> {
-    pub(super) fn new(head: &'a [u8], member: &'a [u8]) -> Probe<'a> {
+    pub(super) fn new(head: &[u8], member: &'a [u8]) -> Probe<'a> {
         let rest = prefix(member).unbounded_shr(8 * head.len() as u32);
-        Probe { head, member, prefix: prefix(head) | rest }
+        Probe { prefix: prefix(head) | rest, head_bytes: head.len(), member }
     }
 
     #[inline]
-    fn compare(&self, name: &[u8]) -> Ordering {
-        let whole = || (self.head, self.member).cmp(&name.split_at(self.head.len()));
-        self.prefix.cmp(&prefix(name)).then_with(whole)
+    pub(super) fn compare(&self, name: &[u8]) -> Ordering {
+        self.prefix.cmp(&prefix(name)).then_with(|| self.member.cmp(&name[self.head_bytes..]))
+    }
+
+    /// Sorts as the names do.
+    #[inline]
+    pub(super) fn order(&self) -> (u64, &'a [u8]) {
+        (self.prefix, self.member)
+    }
+
+    /// Appends an element with this name.
+    pub(super) fn encode(&self, value: &[u8], out: &mut Vec<u8>) {
+        encode_element(out, &[&self.prefix.to_be_bytes()[..self.head_bytes], self.member], value);
     }
 }
 

@@ -84,6 +84,16 @@ impl Collection {
         self.range(0..usize::MAX)
     }
 
+    /// All elements, those of a large collection in the order of their [`Collection::member_hash`].
+    pub(crate) fn iter_by_hash(&self) -> impl Iterator<Item = Pair<'_>> {
+        let (tree, layout) = self.index.as_ref().map_or(self.ranked(), |index| (index, Layout::Hashed));
+        Forward::new(tree, layout, 0..usize::MAX)
+    }
+
+    pub(crate) fn member_hash(member: &[u8]) -> u32 {
+        member_hash(member)
+    }
+
     /// The rank of a member of a sorted set.
     pub(crate) fn rank(&self, member: &[u8]) -> Option<usize> {
         self.encoded_score(member).map(|score| self.sorted_rank(&score.0, member))

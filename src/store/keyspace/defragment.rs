@@ -1,7 +1,7 @@
 //! Moves records out of sparse pages, so that the pages return to the system.
 //!
 //! A pass visits all slots in bounded steps. A record in a sparse page moves to the page that its class is filling.
-//! So each sparse page ends up full or empty.
+//! So each sparse page ends up full or empty. A large collection may take several steps.
 //!
 //! Only addresses change. Slots, versions and the LRU order stay, so scans, snapshots and the state hash see nothing.
 
@@ -31,10 +31,17 @@ impl Keyspace {
         if self.pass.is_none() {
             self.records.begin_pass();
         }
-        let mut slot = self.pass.unwrap_or(Slot(0));
+        let (mut slot, mut position) = self.pass.unwrap_or((Slot(0), 0));
         let mut work = 0;
         while slot.0 < self.slots.end() && work < STEP_WORK {
             if let Some(old) = self.slots.get(slot) {
+                if self.records.has_sparse_nodes()
+                    && let Some(Some(next)) =
+                        self.records.edit_large(old, |large| large.reallocate(position, &mut work, STEP_WORK))
+                {
+                    position = next;
+                    break;
+                }
                 work += self.records.move_outer(old);
                 if let Some(new) = self.records.move_cell(old) {
                     self.relink(slot, old, new);
@@ -42,9 +49,9 @@ impl Keyspace {
                 }
             }
             work += VISIT_WORK;
-            slot.0 += 1;
+            (slot.0, position) = (slot.0 + 1, 0);
         }
-        self.pass = (slot.0 < self.slots.end()).then_some(slot);
+        self.pass = (slot.0 < self.slots.end()).then_some((slot, position));
     }
 
     /// Points index, slot and LRU list to the new address of a record.

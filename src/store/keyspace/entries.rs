@@ -59,8 +59,8 @@ pub(crate) struct Keyspace {
     pub(crate) contents: u64,
     pub(crate) order: u64,
     pub(crate) tallies: Tallies,
-    /// The next slot of the running pass of defragmentation.
-    pub(super) pass: Option<Slot>,
+    /// The next slot of the running pass of defragmentation, and the position in its collection.
+    pub(super) pass: Option<(Slot, usize)>,
 }
 
 /// The hashes of a key that the sums need.
@@ -173,7 +173,7 @@ impl Keyspace {
     ) -> Address {
         let hashes = KeyHashes::new(self.database, self.records.at(at).key());
         self.detach(at, hashes);
-        self.records.large_mut(at).map(edit);
+        self.records.edit_large(at, edit);
         let now_at = self.records.restamp(at, stamp);
         self.relocate(at, now_at, hash, stamp);
         self.attach(now_at, hashes);

@@ -18,35 +18,43 @@ struct Class {
     is_sparse: bool,
 }
 
-/// The bytes of values outside the cells, by size class.
-pub(super) struct Heap([Class; CLASSES]);
+/// The bytes of values outside the cells.
+pub(super) struct Heap {
+    by_size: [Class; CLASSES],
+    /// The accounted bytes of large collections. Their nodes have any size.
+    nodes: Class,
+}
 
 impl Heap {
     pub(super) fn new() -> Heap {
-        Heap([Class::default(); CLASSES])
+        Heap { by_size: [Class::default(); CLASSES], nodes: Class::default() }
     }
 
     pub(super) fn add(&mut self, length: usize) {
-        if let Some(class) = self.0.get_mut(class_of(length)) {
-            class.bytes += length;
-            class.peak = class.peak.max(class.bytes);
+        if let Some(class) = self.by_size.get_mut(class_of(length)) {
+            class.resize(0, length);
         }
     }
 
     pub(super) fn remove(&mut self, length: usize) {
-        if let Some(class) = self.0.get_mut(class_of(length)) {
-            class.bytes -= length;
+        if let Some(class) = self.by_size.get_mut(class_of(length)) {
+            class.resize(length, 0);
         }
+    }
+
+    /// Notes that a large collection has gone from one cost to another.
+    pub(super) fn resize_collection(&mut self, old: u64, new: u64) {
+        self.nodes.resize(old as usize, new as usize);
     }
 
     /// Bytes that a pass may free.
     pub(super) fn wasted_bytes(&self) -> usize {
-        self.0.iter().map(Class::wasted_bytes).sum()
+        self.by_size.iter().chain([&self.nodes]).map(Class::wasted_bytes).sum()
     }
 
     /// Picks the classes that a new pass moves.
     pub(super) fn begin_pass(&mut self) {
-        for class in &mut self.0 {
+        for class in self.by_size.iter_mut().chain([&mut self.nodes]) {
             class.is_sparse = class.wasted_bytes() > 0;
             if class.is_sparse {
                 class.peak = class.bytes;
@@ -56,11 +64,21 @@ impl Heap {
 
     /// Whether the running pass moves values of this length.
     pub(super) fn is_sparse(&self, length: usize) -> bool {
-        self.0.get(class_of(length)).is_some_and(|class| class.is_sparse)
+        self.by_size.get(class_of(length)).is_some_and(|class| class.is_sparse)
+    }
+
+    /// Whether the running pass moves the nodes of large collections.
+    pub(super) fn has_sparse_nodes(&self) -> bool {
+        self.nodes.is_sparse
     }
 }
 
 impl Class {
+    fn resize(&mut self, old: usize, new: usize) {
+        self.bytes = self.bytes + new - old;
+        self.peak = self.peak.max(self.bytes);
+    }
+
     fn wasted_bytes(&self) -> usize {
         let holes = self.peak - self.bytes;
         if holes > self.peak / 8 { holes } else { 0 }

@@ -271,14 +271,22 @@ impl Records {
         self.create_stub(slot, (kind, number), stamp)
     }
 
-    /// A collection that is not packed.
-    pub(super) fn large_mut(&mut self, address: Address) -> Option<&mut Collection> {
+    /// Changes a collection that is not packed. `None` for any other value.
+    pub(super) fn edit_large<T>(
+        &mut self,
+        address: Address,
+        edit: impl FnOnce(&mut Collection) -> T,
+    ) -> Option<T> {
         let record = self.at(address);
         let number = record.is_outer().then(|| record.outer_number())?;
-        match self.outers.get_mut(number as usize) {
-            Place::Taken(Outer { value: Shared::Large(collection), .. }) => Some(collection),
-            _ => None,
-        }
+        let Place::Taken(Outer { value: Shared::Large(collection), .. }) =
+            self.outers.get_mut(number as usize)
+        else {
+            return None;
+        };
+        let (cost, result) = (collection.cost(), edit(collection));
+        self.heap.resize_collection(cost, collection.cost());
+        Some(result)
     }
 
     /// Writes another value and stamp for the same key. Returns the address, and the old value if it was shared.
@@ -374,6 +382,11 @@ impl Records {
         copied
     }
 
+    /// Whether the running pass moves the nodes of large collections.
+    pub(super) fn has_sparse_nodes(&self) -> bool {
+        self.heap.has_sparse_nodes()
+    }
+
     pub(super) fn set_previous(&mut self, address: Address, previous: Address) {
         self.cells.at_mut(address)[..4].copy_from_slice(&previous.raw().to_le_bytes());
     }
@@ -398,7 +411,10 @@ impl Records {
 
     fn take_outer(&mut self, outer: Outer) -> u32 {
         self.heap.add(outer.key.len());
-        self.heap.add(outer.value.bytes().len());
+        match &outer.value {
+            Shared::Bytes(bytes) => self.heap.add(bytes.len()),
+            Shared::Large(collection) => self.heap.resize_collection(0, collection.cost()),
+        }
         let number = self.free_outer;
         if number == NONE {
             self.outers.push(Place::Taken(outer));
@@ -416,7 +432,10 @@ impl Records {
         match std::mem::replace(self.outers.get_mut(number as usize), free) {
             Place::Taken(outer) => {
                 self.heap.remove(outer.key.len());
-                self.heap.remove(outer.value.bytes().len());
+                match &outer.value {
+                    Shared::Bytes(bytes) => self.heap.remove(bytes.len()),
+                    Shared::Large(collection) => self.heap.resize_collection(collection.cost(), 0),
+                }
                 outer
             }
             Place::Free(_) => unreachable!("a stub names an outer value that is there"),

@@ -133,14 +133,14 @@ fn a_pop_returns_to_its_end_at_most_once() {
 #[test]
 fn no_pop_follows_the_end_of_its_key() {
     let fresh = || Elements::from_names(["n"]);
-    let other = |view: &mut View<'_>| view.store(&key("other"), Kind::List, fresh());
+    let other = |view: &mut View<'_>| view.store(&key("other"), Kind::List, fresh().iter());
     let ends: [(Step<'_>, &str); 8] = [
         (&|view| view.delete(&key("q")).map(drop), ""),
         (&|view| view.clear(Database::DEFAULT), ""),
         (&|view| view.delete(&key("q")).and_then(|_| push(view, &["n"])), "n"),
         (&|view| view.put(&key("q"), "n".into(), Expiry::At(Timestamp(1))), ""),
         (&|view| view.put(&key("q"), "n".into(), Expiry::Never), "n"),
-        (&|view| view.store(&key("q"), Kind::List, fresh()), "n"),
+        (&|view| view.store(&key("q"), Kind::List, fresh().iter()), "n"),
         (&|view| other(view).and_then(|()| view.copy(&key("other"), &key("q"))), "n"),
         (&|view| other(view).and_then(|()| view.rename(&key("other"), &key("q"))), "n"),
     ];

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use crate::model::{Denial, HashSlot, Key, Kind, Slot, Timestamp, Version};
+use crate::model::{Denial, HashSlot, Key, Kind, Slot, Timestamp, Touch, Version};
 use crate::store::collection::Collection;
 use crate::store::keyspace::Record;
 use crate::store::level::cost;
@@ -19,8 +19,10 @@ pub(crate) enum Fault {
     Denied(Denial),
     /// The unit has read or computed more than [`MAX_READ_BYTES`](crate::model::limits::MAX_READ_BYTES).
     TooMuchWork,
-    /// Its mutations exceed [`MAX_ROUND_BYTES`](crate::model::limits::MAX_ROUND_BYTES).
-    TooLarge,
+    /// Its mutations or its result exceed this many bytes.
+    TooLarge(usize),
+    /// The node has too little free memory to compute it.
+    NoSpareMemory,
     /// The store cannot free enough space for it.
     OutOfMemory,
     /// It has to open a round.
@@ -61,6 +63,15 @@ pub(crate) struct Stored {
 }
 
 impl Entry {
+    /// The start of a collection that gets elements.
+    pub(super) fn empty(kind: Kind) -> Entry {
+        Entry { value: Value::Collection(Collection::new(kind)), deadline: None }
+    }
+
+    pub(crate) fn collection(&self) -> Option<&Collection> {
+        if let Value::Collection(collection) = &self.value { Some(collection) } else { None }
+    }
+
     pub(crate) fn kind(&self) -> Kind {
         match &self.value {
             Value::String(_) => Kind::String,
@@ -91,6 +102,10 @@ impl Entry {
 }
 
 impl Stored {
+    pub(super) fn touch(&self) -> Touch {
+        Touch { slot: self.slot, version: self.version }
+    }
+
     /// Copies a record that lies in the store-wide `slot`.
     pub(crate) fn new(record: &Record<'_>, slot: Slot) -> Stored {
         let value = record.collection().map_or_else(|| Value::String(record.string()), Value::Collection);

@@ -13,7 +13,10 @@
 //! * Every access checks the rights of the acting principal, and that the shard serves the key.
 //! * The view records the deadline of each key that it loads, and the use of each key that it reads.
 
+mod edit;
 mod entry;
+mod memory;
+mod pending;
 mod pops;
 mod reach;
 mod read;
@@ -23,7 +26,7 @@ mod state;
 mod unit;
 mod write;
 
+pub(crate) use edit::HEAVY_ELEMENTS;
 pub(crate) use entry::{Entry, Fault, Stored, Value};
 pub(crate) use space::Space;
 pub(crate) use state::{Lookups, Reach, Source, View};
-pub(crate) use write::HEAVY_ELEMENTS;

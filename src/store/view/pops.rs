@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::entry::{Entry, Fault, Value};
 use super::state::View;
+use crate::model::limits::MAX_TRANSACTION_BYTES;
 use crate::model::{Edit, Elements, HeldPop, Key, Kind, Level, Mutation, Receipts, RegistryChange};
 use crate::store::pops::cost_of_pop;
 
@@ -23,6 +24,10 @@ impl View<'_> {
         {
             let elements = Elements::from_pairs(all.range(ranks.clone()));
             let pop = HeldPop { id, renewed, key: key.clone(), kind, deadline: *deadline, is_head, elements };
+            if pop.elements.as_bytes().len() > MAX_TRANSACTION_BYTES {
+                // A snapshot holds a pop in one block.
+                return Err(self.fail(Fault::TooLarge(MAX_TRANSACTION_BYTES)));
+            }
             self.change_registry(RegistryChange::HoldPop(Box::new(pop)));
         }
         self.edit(key, kind, Edit::remove_range(ranks))

@@ -2,11 +2,9 @@
 
 use bytes::Bytes;
 
-use super::entry::{Entry, Fault, Value};
+use super::entry::{Entry, Fault, Stored, Value};
 use super::state::{Opened, View, opened};
-use crate::model::{
-    Access, Answer, Database, Demand, Found, Item, Key, Kind, Page, Query, Role, Touch, Version,
-};
+use crate::model::{Access, Answer, Database, Demand, Found, Item, Key, Kind, Page, Query, Role, Version};
 use crate::store::collection::{Collection, supply};
 
 impl View<'_> {
@@ -19,6 +17,23 @@ impl View<'_> {
     /// A key of any type. It counts as used, and as a hit or a miss.
     pub(crate) fn get(&mut self, key: &Key) -> Result<Option<&Entry>, Fault> {
         Ok(self.read(key)?.0)
+    }
+
+    /// As [`View::get`], for one of very many keys: the view does not keep it.
+    pub(crate) fn get_once(&mut self, key: &Key) -> Result<Option<Entry>, Fault> {
+        let is_stored = !self.keys.contains_key(key) && !self.cleared[key.database().index()];
+        let Some(source) = self.source.filter(|_| is_stored) else {
+            let entry = self.get(key)?.cloned();
+            // The results of a view that lacks a key are void, so the command need not go on.
+            return if self.is_missing_keys() { Err(self.fail(Fault::Deferred)) } else { Ok(entry) };
+        };
+        self.admit(Access::Read, key)?;
+        let stored = source(key);
+        self.note_fetch(stored.as_ref());
+        self.touches.extend(stored.as_ref().filter(|_| self.is_touching).map(Stored::touch));
+        let entry = stored.map(|stored| stored.entry).filter(|entry| !entry.is_expired(self.now));
+        self.lookups.count(entry.is_some());
+        self.spend(0).map(|()| entry)
     }
 
     pub(crate) fn string(&mut self, key: &Key) -> Result<Option<&Bytes>, Fault> {
@@ -119,13 +134,16 @@ impl View<'_> {
 
     fn read(&mut self, key: &Key) -> Result<(Option<&Entry>, &mut Collection), Fault> {
         self.open(Access::Read, key)?;
+        self.note_use(key);
+        Ok((opened(&mut self.keys, key).entry(self.now), &mut self.empty))
+    }
+
+    /// Counts an open key as used, and as a hit or a miss.
+    pub(super) fn note_use(&mut self, key: &Key) {
         let opened = opened(&mut self.keys, key);
         if self.is_touching && !std::mem::replace(&mut opened.is_used, true) {
-            let stored = opened.stored.as_ref();
-            self.touches.extend(stored.map(|stored| Touch { slot: stored.slot, version: stored.version }));
+            self.touches.extend(opened.stored.as_ref().map(Stored::touch));
         }
-        let entry = opened.entry(self.now);
-        *if entry.is_some() { &mut self.lookups.hits } else { &mut self.lookups.misses } += 1;
-        Ok((entry, &mut self.empty))
+        self.lookups.count(opened.entry(self.now).is_some());
     }
 }

@@ -52,6 +52,11 @@ impl Space {
         new_cost.into_iter().for_each(|cost| totals.add(cost));
     }
 
+    pub(super) fn grow(&mut self, database: Database, bytes: i64) {
+        let totals = &mut self.totals[database.index()];
+        totals.bytes = totals.bytes.strict_add_signed(bytes);
+    }
+
     pub(super) fn clear(&mut self, database: Database) {
         self.totals[database.index()] = Totals::default();
         self.hidden_keys[database.index()] = 0;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::entry::{Entry, Fault, Stored};
-
+use super::entry::{Entry, Fault, Stored, Value};
+use super::pending::{Pending, Values};
 use super::space::Space;
 use crate::model::limits::MAX_READ_BYTES;
 use crate::model::{
@@ -44,6 +44,8 @@ pub(super) struct Written {
     pub(super) keeps_value: bool,
     /// Whether the last mutation of the key is a splice, which further ones join for free.
     pub(super) is_spliced: bool,
+    /// Edits that `entry` does not show yet.
+    pub(super) pending: Option<Box<Pending>>,
 }
 
 /// The start of a unit: a command of a pipeline, or a whole transaction.
@@ -81,7 +83,7 @@ pub(crate) struct View<'a> {
     pub(super) store_now: Timestamp,
     pub(super) level: Level,
     pub(super) max_value_bytes: u64,
-    source: Option<Source<'a>>,
+    pub(super) source: Option<Source<'a>>,
     pub(super) keys: BTreeMap<Key, Opened>,
     pub(super) cleared: [bool; Database::COUNT],
     pub(super) space: Space,
@@ -109,6 +111,18 @@ pub(crate) struct View<'a> {
     pub(crate) pop_id: Option<PopId>,
     /// Whether a mutation has held or settled a pop.
     pub(super) has_pops: bool,
+    /// Whether a key may have pending edits.
+    pub(super) has_pending: bool,
+    /// The memory that the node can spare for this view.
+    pub(crate) spare_bytes: u64,
+    /// The memory that the running command has taken.
+    pub(super) allocated_bytes: usize,
+}
+
+impl Lookups {
+    pub(super) fn count(&mut self, is_hit: bool) {
+        *if is_hit { &mut self.hits } else { &mut self.misses } += 1;
+    }
 }
 
 impl Opened {
@@ -117,6 +131,30 @@ impl Opened {
             Some(written) => written.entry.as_ref(),
             None => self.stored.as_ref().map(|stored| &stored.entry).filter(|entry| !entry.is_expired(now)),
         }
+    }
+
+    pub(super) fn pending(&mut self) -> Option<&mut Pending> {
+        self.written.as_mut()?.pending.as_deref_mut()
+    }
+
+    /// Makes the entry show all edits.
+    pub(super) fn apply_pending(&mut self) {
+        if let Some(Written {
+            entry: Some(Entry { value: Value::Collection(collection), .. }), pending, ..
+        }) = &mut self.written
+            && let Some(pending) = pending.take()
+        {
+            collection.apply_all(&pending.edits);
+        }
+    }
+
+    /// Takes the values that the entry does not show yet.
+    pub(super) fn take_values(&mut self) -> Values {
+        let values = self.pending().map(|pending| std::mem::take(&mut pending.values)).unwrap_or_default();
+        if values.is_empty() {
+            self.apply_pending();
+        }
+        values
     }
 }
 
@@ -156,6 +194,9 @@ impl<'a> View<'a> {
             lookups: Lookups::default(),
             pop_id: None,
             has_pops: false,
+            has_pending: false,
+            spare_bytes: u64::MAX,
+            allocated_bytes: 0,
         }
     }
 
@@ -180,15 +221,19 @@ impl<'a> View<'a> {
 
     /// Makes a key known, unless it is already.
     pub(crate) fn load(&mut self, key: Key, fetch: impl FnOnce(&Key) -> Option<Stored>) {
-        self.keys.entry(key).or_insert_with_key(|key| {
-            let stored = fetch(key);
-            let deadline = stored.as_ref().and_then(|stored| stored.entry.deadline);
-            let passed = deadline.filter(|deadline| self.store_now < *deadline && *deadline <= self.now);
-            self.passed = self.passed.max(passed);
-            self.spent_bytes +=
-                stored.as_ref().map_or(0, |stored| stored.entry.size().min(COPIED_BYTES)) as u64;
-            Opened { stored, written: None, is_used: false, is_protected: false }
-        });
+        if !self.keys.contains_key(&key) {
+            let stored = fetch(&key);
+            self.note_fetch(stored.as_ref());
+            self.keys.insert(key, Opened { stored, written: None, is_used: false, is_protected: false });
+        }
+    }
+
+    /// Records the deadline and the work of an entry that was copied out of the store.
+    pub(super) fn note_fetch(&mut self, stored: Option<&Stored>) {
+        let deadline = stored.and_then(|stored| stored.entry.deadline);
+        let passed = deadline.filter(|deadline| self.store_now < *deadline && *deadline <= self.now);
+        self.passed = self.passed.max(passed);
+        self.spent_bytes += stored.map_or(0, |stored| stored.entry.size().min(COPIED_BYTES)) as u64;
     }
 
     /// The latest deadline that has passed in the view but not yet in the store. No reply may leave before the time of
@@ -200,6 +245,10 @@ impl<'a> View<'a> {
     /// The keys that were accessed but not loaded. They counted as absent, so all results are void.
     pub(crate) fn take_missing(&mut self) -> Vec<Key> {
         std::mem::take(&mut self.missing)
+    }
+
+    pub(super) fn is_missing_keys(&self) -> bool {
+        !self.missing.is_empty()
     }
 
     /// The stored entries that were read.
@@ -233,13 +282,28 @@ impl<'a> View<'a> {
         fault
     }
 
-    /// Checks the access, and makes the key known.
-    pub(super) fn open(&mut self, access: Access, key: &Key) -> Result<(), Fault> {
+    /// Checks that the unit may access a key.
+    pub(super) fn admit(&mut self, access: Access, key: &Key) -> Result<(), Fault> {
         self.authorize(access, key.as_bytes())?;
         self.locate(key.as_bytes())?;
         if key.database() != Database::DEFAULT && self.level < Level::TYPES {
             return Err(Fault::Level);
         }
+        Ok(())
+    }
+
+    /// Checks the access, and makes the key known with all its edits.
+    pub(super) fn open(&mut self, access: Access, key: &Key) -> Result<(), Fault> {
+        self.open_as_is(access, key)?;
+        if self.has_pending {
+            opened(&mut self.keys, key).apply_pending();
+        }
+        Ok(())
+    }
+
+    /// As [`View::open`], but edits stay pending.
+    pub(super) fn open_as_is(&mut self, access: Access, key: &Key) -> Result<(), Fault> {
+        self.admit(access, key)?;
         if self.keys.contains_key(key) {
             return Ok(());
         }
@@ -257,7 +321,8 @@ impl<'a> View<'a> {
 }
 
 impl Written {
-    pub(super) const ABSENT: Written = Written { entry: None, keeps_value: false, is_spliced: false };
+    pub(super) const ABSENT: Written =
+        Written { entry: None, keeps_value: false, is_spliced: false, pending: None };
 }
 
 /// A key after [`View::open`].

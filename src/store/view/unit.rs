@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::entry::{Entry, Fault, Value};
 use super::state::{Mark, Reach, View};
-use crate::model::limits::MAX_ROUND_BYTES;
 use crate::model::{Check, Command, Condition, Database, Expiry, Key, Mutation, Version};
 
 impl View<'_> {
@@ -21,8 +20,7 @@ impl View<'_> {
     pub(crate) fn check(&self) -> Result<(), Fault> {
         match self.abort {
             Some(fault) => Err(fault),
-            None if self.log_bytes > MAX_ROUND_BYTES => Err(self.unless_deferred(Fault::TooLarge)),
-            None => Ok(()),
+            None => self.check_growth(0),
         }
     }
 
@@ -34,11 +32,6 @@ impl View<'_> {
         let has_memory = bytes <= before || bytes.saturating_sub(self.stored_space.bytes()) <= free_bytes;
         let fits = has_memory && self.space.fits(self.mark.kept, drains);
         if fits { Ok(()) } else { Err(self.unless_deferred(Fault::OutOfMemory)) }
-    }
-
-    /// A unit fails for its size only if it does so alone.
-    fn unless_deferred(&self, fault: Fault) -> Fault {
-        if self.mark.mutations > 0 { Fault::Deferred } else { fault }
     }
 
     /// Undoes the unit. This replays the earlier ones, so that no write has to keep the state before it.

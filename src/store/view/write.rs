@@ -5,15 +5,11 @@ use bytes::Bytes;
 use super::entry::{Entry, Fault, Value};
 use super::state::{Opened, View, Written, opened};
 use crate::model::{
-    Access, Command, Condition, Database, Edit, Elements, Expiry, Key, Kind, Mutation, Outcome, Patch,
-    Timestamp, Version,
+    Access, Command, Condition, Database, Edit, Expiry, Key, Kind, Mutation, Outcome, Patch, Timestamp,
+    Version,
 };
-use crate::store::collection::Collection;
 use crate::store::pops::deleted_key;
 use crate::store::transaction::{Current, Decision, decide};
-
-/// An edit of more elements takes long enough that apply builds it outside the store's lock.
-pub(crate) const HEAVY_ELEMENTS: usize = 1_000;
 
 impl View<'_> {
     /// Runs a command on keys as the store would. The outcome has no versions.
@@ -86,55 +82,6 @@ impl View<'_> {
         Ok(())
     }
 
-    /// Changes a collection, which an absent key starts empty and which is deleted once it is empty. Every edit
-    /// that names an element takes a new version, so leave out the elements that would not change.
-    pub(crate) fn edit(&mut self, key: &Key, kind: Kind, edit: Edit) -> Result<(), Fault> {
-        self.open(Access::Write, key)?;
-        if let Some(elements) = edit.elements().filter(|_| !matches!(edit, Edit::Remove(_))) {
-            self.check_sizes(kind, elements)?;
-        }
-        let opened = opened(&mut self.keys, key);
-        let (length, work) = match opened.entry(self.now).map(|entry| &entry.value) {
-            Some(Value::Collection(collection)) if collection.kind() == kind => {
-                (collection.len(), collection.work(&edit))
-            }
-            Some(_) => return Err(Fault::WrongType),
-            None => (0, 0),
-        };
-        let count = edit.count();
-        if count == 0 {
-            return Ok(());
-        }
-        if matches!(edit, Edit::RemoveRanges(_)) && count >= length {
-            // Unlike a delete by a command, this keeps the held pops of the key.
-            if length > 0 {
-                self.mutate(Mutation::Command(Command::Delete {
-                    key: key.clone(),
-                    condition: Condition::Always,
-                }));
-            }
-            return Ok(());
-        }
-        if count > HEAVY_ELEMENTS && opened.written.is_some() && self.mark.mutations > 0 {
-            // Apply can build it ahead only from the stored collection.
-            return Err(self.fail(Fault::Deferred));
-        }
-        self.spend(work)?;
-        self.mutate(Mutation::Edit { key: key.clone(), kind, edit });
-        Ok(())
-    }
-
-    /// Replaces a key of any type by a collection without a deadline. Without elements it deletes the key.
-    pub(crate) fn store(&mut self, key: &Key, kind: Kind, elements: Elements) -> Result<(), Fault> {
-        if elements.is_empty() {
-            return self.delete(key).map(drop);
-        }
-        self.open(Access::Write, key)?;
-        self.check_sizes(kind, &elements)?;
-        self.mutate(Mutation::Store { key: key.clone(), kind, elements });
-        Ok(())
-    }
-
     /// Gives `to` the value and the deadline of `from`, if that is present. The keys must differ.
     pub(crate) fn copy(&mut self, from: &Key, to: &Key) -> Result<(), Fault> {
         let Some(size) = self.get(from)?.map(Entry::size) else { return Ok(()) };
@@ -165,21 +112,17 @@ impl View<'_> {
         Ok(())
     }
 
-    fn check_sizes(&self, kind: Kind, elements: &Elements) -> Result<(), Fault> {
-        let is_too_large = |bytes: &[u8]| bytes.len() as u64 > self.max_value_bytes;
-        let has_too_large = is_too_large(elements.as_bytes())
-            && elements
-                .iter()
-                .any(|(name, value)| is_too_large(name) || kind == Kind::Hash && is_too_large(value));
-        if has_too_large { Err(Fault::ValueTooLarge) } else { Ok(()) }
-    }
-
-    /// Applies a checked mutation to the open keys, and keeps it.
-    pub(super) fn mutate(&mut self, mut mutation: Mutation) {
+    /// Notes the totals before the first write of a unit.
+    pub(super) fn note_write(&mut self) {
         if self.mark.store_bytes.is_none() {
             self.mark.store_bytes = Some(self.space.bytes());
             self.mark.kept = self.space.kept();
         }
+    }
+
+    /// Applies a checked mutation to the open keys, and keeps it.
+    pub(super) fn mutate(&mut self, mut mutation: Mutation) {
+        self.note_write();
         match &mutation {
             Mutation::Command(command) => self.apply_command(command),
             Mutation::Splice { key, patches } => self.apply_splice(key, patches),
@@ -210,6 +153,11 @@ impl View<'_> {
             Mutation::Registry(change) => self.apply_registry(change),
             Mutation::Signal(_) => {}
         }
+        self.keep(mutation);
+    }
+
+    /// Keeps a mutation for the log.
+    pub(super) fn keep(&mut self, mutation: Mutation) {
         self.log_bytes += mutation.size();
         self.mutations.push(mutation);
     }
@@ -252,7 +200,7 @@ impl View<'_> {
     /// Returns whether the key is present afterwards.
     fn apply_edit(&mut self, key: &Key, kind: Kind, edit: &Edit) -> bool {
         self.write(key, |written| {
-            let blank = || Entry { value: Value::Collection(Collection::new(kind)), deadline: None };
+            let blank = || Entry::empty(kind);
             if let Value::Collection(collection) = &mut written.entry.get_or_insert_with(blank).value {
                 collection.apply(edit);
                 if collection.is_empty() {
@@ -277,8 +225,9 @@ impl View<'_> {
     }
 
     /// Changes an open key, and keeps the totals up to date.
-    fn write<T>(&mut self, key: &Key, change: impl FnOnce(&mut Written) -> T) -> T {
+    pub(super) fn write<T>(&mut self, key: &Key, change: impl FnOnce(&mut Written) -> T) -> T {
         let opened = opened(&mut self.keys, key);
+        opened.apply_pending();
         let (old, entry) = match opened.written.take() {
             Some(Written { entry, .. }) => (entry.as_ref().map(|entry| entry.cost(key)), entry),
             None => {

@@ -11,6 +11,7 @@
 //! | `pubsub` | subscribers and tracking clients |
 //! | `streams` | clients that wait for the entries of a stream |
 //! | `durability` | collections and databases in logs, snapshots and backups |
+//! | `staging` | results that take several log entries |
 //! | `access` | grants and feature levels |
 
 mod access;
@@ -21,5 +22,6 @@ mod forwarding;
 mod pubsub;
 pub(crate) mod redelivery;
 mod scripts;
+mod staging;
 mod streams;
 mod trio;

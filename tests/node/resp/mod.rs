@@ -6,6 +6,7 @@ mod differential;
 mod edits;
 mod figures;
 mod golden;
+mod large;
 mod limits;
 mod page;
 mod program;

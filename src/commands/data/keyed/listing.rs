@@ -1,9 +1,9 @@
 //! Writes elements to a reply.
 
 use crate::commands::data::object::fits_intset;
-use crate::commands::protocol::{Failure, Output, Protocol, Request, integer};
+use crate::commands::protocol::{Failure, Output, Protocol, Request, WriteElement, integer};
 use crate::model::{Kind, Score};
-use crate::store::View;
+use crate::store::{Slice, View};
 
 /// The name and the value of an element.
 pub(crate) type Pair<'a> = (&'a [u8], &'a [u8]);
@@ -30,16 +30,23 @@ impl Listing {
         is_nested: bool,
         output: &mut Output,
     ) {
-        for (name, value) in pairs {
-            if is_nested {
-                output.array(2);
-            }
-            output.bulk(name);
-            match self {
-                Listing::Names => {}
-                Listing::WithValues => output.bulk(value),
-                Listing::WithScores => output.double(score(value)),
-            }
+        let write = self.writer(is_nested);
+        pairs.for_each(|pair| write(pair, output));
+    }
+
+    /// As [`Listing::write`], for the end of a reply.
+    pub(crate) fn write_slice(self, slice: Slice, output: &mut Output) {
+        let is_nested = self.begin(slice.len(), output);
+        output.elements(slice, self.writer(is_nested));
+    }
+
+    pub(crate) fn writer(self, is_nested: bool) -> WriteElement {
+        match (self, is_nested) {
+            (Listing::Names, _) => write_name,
+            (Listing::WithValues, false) => write_with_value,
+            (Listing::WithScores, false) => write_with_score,
+            (Listing::WithValues, true) => write_value_pair,
+            (Listing::WithScores, true) => write_score_pair,
         }
     }
 
@@ -50,6 +57,30 @@ impl Listing {
         output.array(if has_pairs && !is_nested { 2 * count } else { count });
         is_nested
     }
+}
+
+fn write_name((name, _): Pair<'_>, output: &mut Output) {
+    output.bulk(name);
+}
+
+fn write_value_pair(pair: Pair<'_>, output: &mut Output) {
+    output.array(2);
+    write_with_value(pair, output);
+}
+
+fn write_score_pair(pair: Pair<'_>, output: &mut Output) {
+    output.array(2);
+    write_with_score(pair, output);
+}
+
+fn write_with_value((name, value): Pair<'_>, output: &mut Output) {
+    output.bulk(name);
+    output.bulk(value);
+}
+
+fn write_with_score((name, value): Pair<'_>, output: &mut Output) {
+    output.bulk(name);
+    output.double(score(value));
 }
 
 /// The score in the value of an element. A member of a plain set has no value, and counts as 1.

@@ -15,7 +15,7 @@ mod random;
 mod scan;
 
 pub(super) use algebra::{Aggregate, Input, Operation, count_common, parse_limit};
-pub(super) use edit::{changes, put, remove};
+pub(super) use edit::{put, remove};
 pub(super) use listing::{Listing, Pair, length, score, sort_intset};
 pub(super) use random::{choose, choose_one, parse_pop_count, random};
 pub(super) use scan::scan;

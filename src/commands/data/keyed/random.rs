@@ -62,7 +62,7 @@ pub(crate) fn choose<'a>(
     view: &mut View<'_>,
 ) -> Result<Vec<Pair<'a>>, Failure> {
     let len = collection.len();
-    view.spend(CHOICE_BYTES * count.min(len) as u64)?;
+    view.allocate(CHOICE_BYTES as usize * count.min(len))?;
     let mut chosen: Vec<_> = if count >= len {
         collection.iter().collect()
     } else {

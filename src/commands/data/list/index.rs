@@ -64,9 +64,9 @@ fn lset(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Resu
 fn lrange(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
     let (start, stop) = (request.integer(2)?, request.integer(3)?);
     let list = view.collection(&request.key(1)?, Kind::List)?;
-    let elements = list.range(ranks(start, stop, list.len()));
+    let elements = list.slice(ranks(start, stop, list.len()), false);
     output.array(elements.len());
-    elements.for_each(|(element, _)| output.bulk(element));
+    output.elements(elements, |(element, _), output| output.bulk(element));
     Ok(())
 }
 

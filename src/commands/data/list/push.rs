@@ -34,7 +34,7 @@ fn push(
     creates: bool,
 ) -> Result<(), Failure> {
     let key = request.key(1)?;
-    let mut length = view.collection(&key, Kind::List)?.len();
+    let mut length = view.length_to_push(&key)?;
     if length > 0 || creates {
         let elements = match end {
             Left => Elements::from_names((2..request.len()).rev().map(|at| request.word(at))),
@@ -42,7 +42,7 @@ fn push(
         };
         let rank = end.edge(length);
         length += elements.len();
-        view.edit(&key, Kind::List, Edit::Insert { rank, elements })?;
+        view.push(&key, rank, elements)?;
     }
     output.count(length);
     Ok(())

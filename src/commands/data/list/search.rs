@@ -2,10 +2,12 @@
 
 use std::ops::Range;
 
+use bytes::Bytes;
+
 use super::end::End;
 use crate::commands::protocol::{Args, Failure, Output, Request, integer};
 use crate::commands::spec::{Family, row};
-use crate::model::{Edit, Elements, Kind, Level};
+use crate::model::{Edit, Element, Elements, Kind, Level};
 use crate::store::{Collection, Fault, View};
 
 #[rustfmt::skip]
@@ -18,8 +20,11 @@ pub(crate) const COMMANDS: Family = Family::new("list", &[
         .summary("Removes occurrences of an element from a list").key(1, "RW delete").run(lrem),
 ]).needs(Level::TYPES);
 
-/// The work of keeping one match.
-const MATCH_BYTES: u64 = size_of::<usize>() as u64;
+/// The memory of one match.
+const MATCH_BYTES: usize = size_of::<usize>();
+
+/// LREM logs at most this many ranges. With more, it logs the element, and apply searches for it.
+const MAX_RUNS: usize = 1_000;
 
 const ZERO_RANK: Failure = Failure::of(
     "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start \
@@ -69,7 +74,7 @@ impl<'a> Search<'a> {
                 skip -= 1;
                 continue;
             }
-            view.spend(MATCH_BYTES)?;
+            view.allocate(MATCH_BYTES)?;
             matches.push(rank);
             if matches.len() == self.max_matches {
                 break;
@@ -142,29 +147,74 @@ fn linsert(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> R
 
 fn lrem(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
     let (from, count) = directed(request.integer(2)?);
-    let search = Search { from, max_matches: zero_as_unlimited(count), ..Search::first(request.word(3)) };
-    let key = request.key(1)?;
-    let mut matches = search.run(view.collection(&key, Kind::List)?.clone(), view)?;
-    if from == End::Right {
-        matches.reverse();
+    let (key, element, may_filter) = (request.key(1)?, request.word(3), view.level() >= Level::TAGS);
+    let list = view.collection(&key, Kind::List)?;
+    let mut matches =
+        Matches { max_runs: if may_filter { MAX_RUNS } else { usize::MAX }, ..Matches::default() };
+    let is_match = |(rank, (name, _)): (usize, (&[u8], &[u8]))| (name == element).then_some(rank);
+    let (ranks, count) = (0..list.len(), zero_as_unlimited(count));
+    match from {
+        End::Left => matches.extend(ranks.zip(list.iter()).filter_map(is_match).take(count)),
+        End::Right => {
+            matches.extend(ranks.clone().rev().zip(list.range_rev(ranks)).filter_map(is_match).take(count))
+        }
     }
-    view.edit(&key, Kind::List, Edit::RemoveRanges(runs(&matches)))?;
-    output.count(matches.len());
-    Ok(())
+    output.count(matches.count);
+    Ok(view.edit(&key, Kind::List, matches.removal(request.share(3)))?)
 }
 
-/// Joins ascending ranks into as few ranges as possible.
-fn runs(ranks: &[usize]) -> Vec<Range<usize>> {
-    ranks.chunk_by(|rank, next| rank + 1 == *next).map(|run| run[0]..run[0] + run.len()).collect()
+/// The ranks that LREM removes.
+#[derive(Default)]
+struct Matches {
+    count: usize,
+    /// Adjacent ranks, in the order of the search.
+    runs: Vec<Range<usize>>,
+    /// Past this many, the last run also covers elements that do not match.
+    max_runs: usize,
+}
+
+impl Matches {
+    fn extend(&mut self, ranks: impl Iterator<Item = usize>) {
+        for rank in ranks {
+            self.count += 1;
+            let is_full = self.runs.len() > self.max_runs;
+            match self.runs.last_mut() {
+                Some(run) if is_full || run.end == rank || run.start == rank + 1 => {
+                    *run = run.start.min(rank)..run.end.max(rank + 1);
+                }
+                _ => self.runs.push(rank..rank + 1),
+            }
+        }
+    }
+
+    fn removal(mut self, element: Bytes) -> Edit {
+        self.runs.sort_unstable_by_key(|run| run.start);
+        match &self.runs[..] {
+            [first, .., last] if self.runs.len() > self.max_runs => {
+                Edit::RemoveEqual { ranks: first.start..last.end, element: Element(element) }
+            }
+            _ => Edit::RemoveRanges(self.runs),
+        }
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn removal(ranks: &[usize], max_runs: usize) -> Edit {
+        let mut matches = Matches { max_runs, ..Matches::default() };
+        matches.extend(ranks.iter().copied());
+        assert_eq!(matches.count, ranks.len());
+        matches.removal("e".into())
+    }
+
     #[test]
-    fn adjacent_ranks_form_one_range() {
-        assert_eq!(runs(&[0, 1, 2, 4, 7, 8]), [0..3, 4..5, 7..9]);
-        assert!(runs(&[]).is_empty());
+    fn adjacent_ranks_form_one_range_and_many_ranges_one_span() {
+        for ranks in [[1, 2, 3, 5, 7, 8, 11], [11, 8, 7, 5, 3, 2, 1]] {
+            assert_eq!(removal(&ranks, 4), Edit::RemoveRanges(vec![1..4, 5..6, 7..9, 11..12]));
+            assert_eq!(removal(&ranks, 2), Edit::RemoveEqual { ranks: 1..12, element: Element("e".into()) });
+        }
+        assert_eq!(removal(&[], 2).count(), 0);
     }
 }

@@ -6,7 +6,7 @@ use super::members::write_set;
 use crate::commands::data::keyed::{self, Aggregate, Input, Operation};
 use crate::commands::protocol::{Failure, Output, Request, integer};
 use crate::commands::spec::{Family, row};
-use crate::model::{Elements, Kind, Level};
+use crate::model::{Kind, Level};
 use crate::store::View;
 
 #[rustfmt::skip]
@@ -57,8 +57,7 @@ fn store(
     let (destination, inputs) = (request.key(1)?, inputs(request, 2..request.len(), view)?);
     let members = operation.apply(&inputs, Aggregate::Sum, view)?;
     output.count(members.len());
-    let elements = Elements::from_names(members.into_iter().map(|(member, _)| member));
-    Ok(view.store(&destination, Kind::Set, elements)?)
+    Ok(view.store(&destination, Kind::Set, members.iter().map(|(member, _)| (*member, [])))?)
 }
 
 fn sdiff(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {

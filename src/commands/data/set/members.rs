@@ -38,7 +38,8 @@ pub(super) fn write_set<'a, T>(members: impl ExactSizeIterator<Item = (&'a [u8],
 
 fn write_all(set: &Collection, output: &mut Output) {
     if !is_intset(set) {
-        return write_set(set.iter(), output);
+        output.set(set.len());
+        return output.elements(set.slice(0..usize::MAX, false), |(member, _), output| output.bulk(member));
     }
     let mut members: Vec<_> = set.iter().collect();
     keyed::sort_intset(&mut members);
@@ -94,7 +95,6 @@ fn spop(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Resu
             // The clone ends before the edit, which would otherwise copy the nodes that they share.
             let set = set.clone();
             let members = keyed::choose(&set, count, view)?;
-            view.spend(members.iter().map(|(member, _)| member.len() as u64).sum())?;
             write_set(members.iter().copied(), output);
             Elements::from_pairs(members)
         }

@@ -3,7 +3,7 @@
 use crate::commands::data::keyed::{self, Aggregate, Input, Listing, Operation};
 use crate::commands::protocol::{Failure, Output, Request, float};
 use crate::commands::spec::{Family, row};
-use crate::model::{Elements, Kind, Level, Score};
+use crate::model::{Kind, Level, Score};
 use crate::store::{Collection, Value, View};
 
 #[rustfmt::skip]
@@ -118,9 +118,8 @@ fn store(
     let Combination { inputs, aggregate, .. } = Combination::parse(operation, true, request, view)?;
     let members = operation.apply(&inputs, aggregate, view)?;
     output.count(members.len());
-    let elements =
-        Elements::from_pairs(members.into_iter().map(|(member, score)| (member, Score::new(score))));
-    Ok(view.store(&request.key(1)?, Kind::SortedSet, elements)?)
+    let members = members.iter().map(|(member, score)| (*member, Score::new(*score)));
+    Ok(view.store(&request.key(1)?, Kind::SortedSet, members)?)
 }
 
 fn zdiff(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {

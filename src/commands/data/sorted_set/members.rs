@@ -103,13 +103,12 @@ fn add(
     // The first score stays out of the vector, so that one member needs no allocation.
     let later_scores = (first + 2..request.len()).step_by(2).map(score_at).collect::<Result<Vec<_>, _>>()?;
     let inputs = request.words(first + 1).step_by(2).enumerate();
-    let inputs = inputs.map(|(n, member)| (member, if n == 0 { first_score } else { later_scores[n - 1] }));
-    let key = request.key(1)?;
-    let (elements, added) = keyed::changes(view.collection(&key, Kind::SortedSet)?, inputs, |old, new| {
-        options.allow(old.map(keyed::score), new).then(|| Score::new(new))
-    });
-    output.count(if options.counts_updates { elements.len() } else { added });
-    Ok(view.edit(&key, Kind::SortedSet, Edit::Put(elements))?)
+    let score = |n: usize| Score::new(if n == 0 { first_score } else { later_scores[n - 1] });
+    let inputs = inputs.map(|(n, member)| (member, score(n)));
+    let allows = |old: Option<&[u8]>, new: &Score| options.allow(old.map(keyed::score), new.number());
+    let (changed, added) = view.put_elements(&request.key(1)?, Kind::SortedSet, inputs, allows)?;
+    output.count(if options.counts_updates { changed } else { added });
+    Ok(())
 }
 
 fn increment(

@@ -6,7 +6,7 @@ use super::interval::{By, Interval};
 use crate::commands::data::keyed::Listing;
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Family, row};
-use crate::model::{Edit, Elements, Kind, Level};
+use crate::model::{Edit, Kind, Level};
 use crate::store::{Collection, View};
 
 #[rustfmt::skip]
@@ -36,9 +36,6 @@ pub(crate) const COMMANDS: Family = Family::new("sorted-set", &[
     row("zrevrangebyscore", -4, "key max min [WITHSCORES] [LIMIT offset count]", "2.2.0", "readonly sortedset")
         .summary("Lists the members between two scores, highest first").key(1, "RO access").run(zrevrangebyscore),
 ]).needs(Level::TYPES);
-
-/// The work of copying a member, besides its own bytes.
-const COPY_BYTES: u64 = 16;
 
 /// The way in which a command takes its arguments.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -118,12 +115,7 @@ impl<'a> Selection<'a> {
 fn list(form: Form, request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
     let selection = Selection::parse(form, request)?;
     let set = view.collection(&request.key(1)?, Kind::SortedSet)?;
-    let ranks = selection.ranks(set);
-    if selection.is_reverse {
-        selection.listing.write(set.range_rev(ranks), output);
-    } else {
-        selection.listing.write(set.range(ranks), output);
-    }
+    selection.listing.write_slice(set.slice(selection.ranks(set), selection.is_reverse), output);
     Ok(())
 }
 
@@ -155,9 +147,8 @@ fn zrangestore(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) 
     let (selection, destination) = (Selection::parse(Form::Store, request)?, request.key(1)?);
     let set = view.collection(&request.key(2)?, Kind::SortedSet)?.clone();
     let members = set.range(selection.ranks(&set));
-    members.clone().try_for_each(|(member, _)| view.spend(COPY_BYTES + member.len() as u64))?;
     output.count(members.len());
-    Ok(view.store(&destination, Kind::SortedSet, Elements::from_pairs(members))?)
+    Ok(view.store(&destination, Kind::SortedSet, members)?)
 }
 
 /// The ranks between the two bounds that follow the key.

@@ -168,10 +168,10 @@ fn range(
         return Ok(());
     }
     let ranks = stream.ranks(&Section::entries(), ids);
-    match is_reverse {
-        true => reply::entries(stream.entries_rev(ranks).take(count), view, output),
-        false => reply::entries(stream.entries(ranks).take(count), view, output),
-    }
+    let count = count.min(ranks.len());
+    let ranks = if is_reverse { ranks.end - count..ranks.end } else { ranks.start..ranks.start + count };
+    reply::slice(stream.slice(ranks, is_reverse), output);
+    Ok(())
 }
 
 fn xrange(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {

@@ -21,7 +21,7 @@ pub(crate) const COMMANDS: Family = Family::new("stream", &[
         .summary("Delivers new entries to a consumer, or its pending ones again").stream_keys(4, "RW access").blocks_if(wait).run(read),
 ]).needs(Level::TYPES);
 
-/// XREADGROUP delivers no further new entries after about this many bytes of entries and changes. Without this bound,
+/// XREADGROUP delivers no further entries after about this many bytes of entries and changes. Without this bound,
 /// a consumer without COUNT would pass the limits of a command on a long backlog, and never get an entry.
 const DELIVERY_BYTES: usize = 8 << 20;
 
@@ -167,7 +167,9 @@ fn read(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Resu
     for (at, start) in starts {
         let mut draft = Draft::open(request, at, view)?;
         let selection = match (start, options.member) {
-            (Start::After(id), Some(member)) => redeliver(&mut draft, member, id, options.count)?,
+            (Start::After(id), Some(member)) => {
+                redeliver(&mut draft, member, (id, options.count), &mut free_bytes)?
+            }
             (_, Some(member)) => deliver(&mut draft, member, &options, &mut free_bytes)?,
             (Start::After(id), None) => Selection::Ranks(draft.stream.after(id)),
             (Start::Newest, None) => {
@@ -215,11 +217,9 @@ fn deliver(
     let (undelivered, outline) = (stream.after(group.last_id), stream.outline());
     let mut delivered = undelivered.start..undelivered.start;
     for (id, fields) in stream.entries(undelivered).take(options.count) {
-        let bytes = fields.0.len() + PENDING_BYTES + 2 * (member.group.len() + member.consumer.len());
-        if bytes > *free_bytes && !delivered.is_empty() {
+        if !take_bytes(free_bytes, member, fields.0.len()) && !delivered.is_empty() {
             break;
         }
-        *free_bytes = free_bytes.saturating_sub(bytes);
         if options.needs_ack {
             draft.assign(member, id, Delivery { at, count: 1 })?;
         }
@@ -231,19 +231,31 @@ fn deliver(
     Ok(Selection::Ranks(delivered))
 }
 
-/// Gives a consumer its pending entries after an id again.
+/// Counts the delivery of an entry of this size. Returns whether it fits.
+fn take_bytes(free_bytes: &mut usize, member: Member<'_>, entry_bytes: usize) -> bool {
+    let bytes = entry_bytes + PENDING_BYTES + 2 * (member.group.len() + member.consumer.len());
+    let fits = bytes <= *free_bytes;
+    *free_bytes = free_bytes.saturating_sub(bytes);
+    fits
+}
+
+/// Gives a consumer its pending entries after an id again: at least one, and more while `free_bytes` last.
 fn redeliver(
     draft: &mut Draft<'_, '_>,
     member: Member<'_>,
-    after: StreamId,
-    count: usize,
+    (after, count): (StreamId, usize),
+    free_bytes: &mut usize,
 ) -> Result<Selection, Failure> {
     let (stream, at, mut ids) = (draft.stream.clone(), draft.view.now(), Vec::new());
     for (id, delivery, owner) in
         stream.pending(member.group, Some(member.consumer), after.successors()).take(count)
     {
+        let fields = stream.entry(id);
+        if !take_bytes(free_bytes, member, fields.map_or(0, |fields| fields.0.len())) && !ids.is_empty() {
+            break;
+        }
         reply::visit(draft.view, owner.len())?;
-        if stream.entry(id).is_some() {
+        if fields.is_some() {
             draft.assign(member, id, Delivery { at, count: delivery.count.saturating_add(1) })?;
         }
         ids.push(id);

@@ -2,7 +2,7 @@
 
 use crate::commands::protocol::{Failure, Output};
 use crate::model::{Pairs, StreamId};
-use crate::store::View;
+use crate::store::{Slice, Stream, View};
 
 /// The work to visit an element, beside its bytes.
 const VISIT_BYTES: usize = 32;
@@ -28,6 +28,19 @@ pub(super) fn entry(
     output: &mut Output,
 ) -> Result<(), Failure> {
     visit(view, fields.map_or(0, |fields| fields.0.len()))?;
+    write_entry(entry_id, fields, output);
+    Ok(())
+}
+
+/// Ends a reply with an array of entries.
+pub(super) fn slice(entries: Slice, output: &mut Output) {
+    output.array(entries.len());
+    output.elements(entries, |(name, fields), output| {
+        write_entry(Stream::entry_id(name), Some(Pairs(fields)), output)
+    });
+}
+
+fn write_entry(entry_id: StreamId, fields: Option<Pairs<'_>>, output: &mut Output) {
     output.array(2);
     id(entry_id, output);
     match fields {
@@ -38,7 +51,6 @@ pub(super) fn entry(
         output.bulk(field);
         output.bulk(value);
     }
-    Ok(())
 }
 
 /// An array of entries.

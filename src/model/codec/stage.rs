@@ -1,0 +1,136 @@
+//! Encoding of a staged entry, from feature level 5 on: its bytes in several log entries, and one that commits them.
+//!
+//! ```text
+//! part      0x04, [offset, total, bytes]       a slice of an entry of `total` bytes, with its tags
+//! commit    0x05
+//! ```
+//!
+//! The commit stands for the staged entry if all parts directly precede it, in order. Otherwise it does nothing. A part
+//! never changes the store.
+
+use bytes::Bytes;
+
+use super::codes::{FORMAT_COMMIT, FORMAT_PART};
+use super::decode::{DecodeError, Reader};
+use super::encode::Writer;
+use crate::model::Level;
+use crate::model::limits::{MAX_ROUND_BYTES, MAX_STAGED_BYTES};
+
+/// The entry that commits the parts before it.
+pub(crate) const COMMIT: Bytes = Bytes::from_static(&[FORMAT_COMMIT]);
+
+/// The bytes of a part. It is as long as one message to a follower.
+const PART_BYTES: usize = 1 << 20;
+
+/// The longest staged entry: its mutations, and room for its tags and touches.
+const MAX_TOTAL_BYTES: usize = MAX_STAGED_BYTES + MAX_ROUND_BYTES;
+
+/// A log entry of a staged one.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Stage {
+    Part(Part),
+    Commit,
+}
+
+/// A slice of a staged entry.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Part {
+    offset: usize,
+    total: usize,
+    bytes: Bytes,
+}
+
+/// Joins the parts of a staged entry.
+#[derive(Default)]
+pub(crate) struct Assembly(Vec<u8>);
+
+/// Encodes the parts of an entry, each when it is needed.
+pub(crate) fn encode_parts(entry: Bytes) -> impl Iterator<Item = Bytes> {
+    (0..entry.len()).step_by(PART_BYTES).map(move |offset| {
+        let bytes = &entry[offset..entry.len().min(offset + PART_BYTES)];
+        let mut out = Writer(Vec::with_capacity(32 + bytes.len()), Level::TAGS);
+        out.0.push(FORMAT_PART);
+        out.array(3);
+        out.uint(offset as u64);
+        out.uint(entry.len() as u64);
+        out.binary(bytes);
+        out.0.into()
+    })
+}
+
+/// `None` for an entry that stands by itself.
+pub(crate) fn decode_stage(bytes: &Bytes) -> Result<Option<Stage>, DecodeError> {
+    let mut input = Reader { bytes, offset: 1, level: Level::TAGS };
+    let stage = match bytes.first() {
+        Some(&FORMAT_COMMIT) => Stage::Commit,
+        Some(&FORMAT_PART) => {
+            input.array_of(3, "a part of 3 items")?;
+            let part =
+                Part { offset: input.position()?, total: input.position()?, bytes: input.binary("a part")? };
+            if part.total > MAX_TOTAL_BYTES || part.offset.saturating_add(part.bytes.len()) > part.total {
+                return Err(input.malformed("a part within the longest entry"));
+            }
+            Stage::Part(part)
+        }
+        _ => return Ok(None),
+    };
+    if input.offset == bytes.len() { Ok(Some(stage)) } else { Err(input.malformed("the end")) }
+}
+
+impl Part {
+    pub(crate) fn is_first(&self) -> bool {
+        self.offset == 0
+    }
+}
+
+impl Assembly {
+    /// Adds a part, and returns the entry if it is whole now. A part that is out of order drops all that came before.
+    pub(crate) fn push(&mut self, part: &Part) -> Option<Bytes> {
+        if part.is_first() {
+            self.0 = Vec::with_capacity(part.total);
+        } else if part.offset != self.0.len() {
+            self.0 = Vec::new();
+            return None;
+        }
+        self.0.extend_from_slice(&part.bytes);
+        (self.0.len() == part.total).then(|| std::mem::take(&mut self.0).into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn parts(entry: &Bytes) -> Vec<Part> {
+        let decode = |bytes| match decode_stage(&bytes) {
+            Ok(Some(Stage::Part(part))) => part,
+            other => panic!("{other:?}"),
+        };
+        encode_parts(entry.clone()).map(decode).collect()
+    }
+
+    /// Goal: the encoding never changes, and a truncated or oversized part is rejected.
+    #[test]
+    fn parts_and_commits_keep_their_encoding() {
+        let encoded: Vec<_> = encode_parts("ab".into()).collect();
+        assert_eq!(encoded, [&b"\x04\x93\x00\x02\xc4\x02ab"[..]]);
+        assert_eq!(decode_stage(&Bytes::from_static(b"\x05")), Ok(Some(Stage::Commit)));
+        assert!((1..encoded[0].len()).all(|length| decode_stage(&encoded[0].slice(..length)).is_err()));
+        assert!(decode_stage(&Bytes::from_static(b"\x04\x93\x00\xce\xff\xff\xff\xff\xc4\x02ab")).is_err());
+    }
+
+    #[test]
+    fn only_all_parts_in_order_give_the_entry() {
+        let entry = Bytes::from_iter((0..2 * PART_BYTES + 5).map(|n| (n % 251) as u8));
+        let parts = parts(&entry);
+        let assemble = |order: &[usize]| {
+            let mut assembly = Assembly::default();
+            order.iter().map(|at| assembly.push(&parts[*at])).last().flatten()
+        };
+        assert!(assemble(&[0, 1, 2]).is_some_and(|whole| whole == entry));
+        assert!(assemble(&[0, 1, 0, 1, 2]).is_some_and(|whole| whole == entry));
+        assert!(
+            [&[0, 1][..], &[1, 2], &[0, 2], &[0, 1, 1, 2]].into_iter().all(|order| assemble(order).is_none())
+        );
+    }
+}

@@ -1,0 +1,68 @@
+//! Stages the entry of a heavy round: proposes it in parts, and waits until its result is built.
+//!
+//! A read waits for every entry before its barrier. A part applies at once, and the commit only swaps the results in, so
+//! no read waits for the work. The other members build while the leader does.
+//!
+//! The batcher proposes nothing else meanwhile. Without the commit, the parts have no effect.
+
+use std::collections::VecDeque;
+
+use bytes::Bytes;
+use openraft::raft::ClientWriteResult;
+use tokio::sync::oneshot;
+
+use super::disks::DiskSpace;
+use crate::model::limits::MAX_ROUND_BYTES;
+use crate::model::{Level, Round, codec};
+use crate::raft::WriteError;
+use crate::raft::apply::{Raft, Replica};
+use crate::raft::proposal::Proposal;
+use crate::raft::types::{TypeConfig, committed_leader, type_config};
+use crate::wal::Urgency;
+
+/// A round that names more elements would keep reads waiting for tens of milliseconds.
+const STAGED_ELEMENTS: usize = 1 << 15;
+
+/// Parts that may be proposed and not applied.
+const PARTS_IN_FLIGHT: usize = 4;
+
+pub(super) fn is_needed(round: &Round, level: Level) -> bool {
+    level >= Level::TAGS && (round.size() > MAX_ROUND_BYTES || round.element_count() > STAGED_ELEMENTS)
+}
+
+/// Returns once the commit of this entry is due. After an error the entry has no effect.
+pub(super) async fn stage(
+    entry: Bytes,
+    term: u64,
+    (raft, disks, replica): (&Raft, &DiskSpace, &Replica),
+) -> Result<(), WriteError> {
+    let mut in_flight = VecDeque::new();
+    for part in codec::encode_parts(entry) {
+        if in_flight.len() == PARTS_IN_FLIGHT {
+            applied(in_flight.pop_front()).await?;
+        }
+        let grant = disks.room(part.len(), Urgency::Ordinary).await?;
+        let proposal = Proposal::replicated(part);
+        proposal.hold(grant);
+        let (sender, receiver) = oneshot::channel();
+        let reply = type_config::Reply::new(move |result: ClientWriteResult<TypeConfig>| {
+            // The staging may have ended.
+            let _ = sender.send(result.is_ok());
+        });
+        let write = raft.write(proposal).with_leader(committed_leader(term)).responder(reply);
+        write.await.map_err(|_| WriteError::Unavailable)?;
+        in_flight.push_back(receiver);
+    }
+    applied(in_flight).await?;
+    replica.staging.built().await;
+    Ok(())
+}
+
+async fn applied(parts: impl IntoIterator<Item = oneshot::Receiver<bool>>) -> Result<(), WriteError> {
+    for part in parts {
+        if part.await != Ok(true) {
+            return Err(WriteError::NoLeader);
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,128 @@
+//! The work on a round that needs no lock: which of its edits apply together, and the results of the heavy ones.
+//!
+//! A run is the edits of one key that no other mutation of that key separates. Its first mutation applies all of them,
+//! and the others only take their versions. Nobody sees the difference, because a round applies as a whole.
+
+use std::collections::BTreeMap;
+
+use super::collection::Collection;
+use super::state::Store;
+use super::view::HEAVY_ELEMENTS;
+use crate::model::{Command, Edit, Key, Kind, Mutation, RegistryChange, Round};
+
+/// The collections that a heavy round gives, built outside the store's lock. Each is found by the number of the first
+/// mutation of its run, and holds for a key of the given version.
+#[derive(Default)]
+pub(crate) struct Prebuilt(pub(super) BTreeMap<usize, (u64, Collection)>);
+
+/// The value of a key when a run begins.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Start {
+    Stored,
+    Absent,
+    Unknown,
+}
+
+/// The role of a mutation.
+pub(super) enum Step<'a> {
+    /// It is no edit.
+    Other,
+    /// It begins a run of these edits.
+    First(Vec<&'a Edit>),
+    /// An earlier mutation has applied its edit.
+    Joined,
+}
+
+/// The role of each mutation of a round.
+pub(super) fn steps(round: &Round) -> Vec<Step<'_>> {
+    let mut steps = Vec::with_capacity(round.mutations.len());
+    let mut open = BTreeMap::<&Key, (usize, Kind)>::new();
+    for (number, mutation) in round.mutations.iter().enumerate() {
+        let step = match mutation {
+            Mutation::Edit { key, kind, edit } => {
+                let run = open.entry(key).or_insert((number, *kind));
+                if run.1 == *kind
+                    && let Some(Step::First(edits)) = steps.get_mut(run.0)
+                {
+                    edits.push(edit);
+                    Step::Joined
+                } else {
+                    *run = (number, *kind);
+                    Step::First(vec![edit])
+                }
+            }
+            _ if changes_unnamed_keys(mutation) => {
+                open.clear();
+                Step::Other
+            }
+            _ => {
+                mutation.keys().for_each(|key| _ = open.remove(key));
+                Step::Other
+            }
+        };
+        steps.push(step);
+    }
+    steps
+}
+
+fn changes_unnamed_keys(mutation: &Mutation) -> bool {
+    matches!(mutation, Mutation::Clear(_) | Mutation::Registry(RegistryChange::SettlePops(_)))
+}
+
+impl Store {
+    /// Clones the collections that the runs of a heavy round begin from, as far as they are known.
+    pub(crate) fn prebuild(&self, round: &Round) -> Prebuilt {
+        let mut clones = BTreeMap::new();
+        if round.element_count() <= HEAVY_ELEMENTS {
+            return Prebuilt(clones);
+        }
+        let mut starts = BTreeMap::<&Key, Start>::new();
+        for (number, mutation) in round.mutations.iter().enumerate() {
+            let clone = match mutation {
+                Mutation::Store { kind, .. } => Some((0, Collection::new(*kind))),
+                Mutation::Edit { key, kind, .. } => match starts.get(key).unwrap_or(&Start::Stored) {
+                    Start::Stored => Some(self.clone_collection(key, *kind)),
+                    Start::Absent => Some((0, Collection::new(*kind))),
+                    Start::Unknown => None,
+                },
+                _ => None,
+            };
+            clones.extend(clone.map(|clone| (number, clone)));
+            let is_delete = matches!(mutation, Mutation::Command(Command::Delete { .. }));
+            starts.extend(
+                mutation.keys().map(|key| (key, if is_delete { Start::Absent } else { Start::Unknown })),
+            );
+        }
+        Prebuilt(clones)
+    }
+
+    /// The version of a key and its collection. A key that has none of this type counts as absent.
+    fn clone_collection(&self, key: &Key, kind: Kind) -> (u64, Collection) {
+        let record = self.databases.record(key).filter(|record| record.kind() == kind);
+        let found = record.and_then(|record| Some((record.version(), record.collection()?)));
+        found.unwrap_or((0, Collection::new(kind)))
+    }
+}
+
+impl Prebuilt {
+    /// Applies the edits to the clones that [`Store::prebuild`] took. This takes long.
+    pub(crate) fn build(&mut self, round: &Round) {
+        if self.is_empty() {
+            return;
+        }
+        let steps = steps(round);
+        for (number, (_, collection)) in &mut self.0 {
+            match (&steps[*number], &round.mutations[*number]) {
+                (Step::First(edits), _) => collection.apply_all(edits),
+                (_, Mutation::Store { kind, elements, .. }) => {
+                    collection.apply(&Edit::fill(*kind, elements.clone()))
+                }
+                _ => {}
+            }
+        }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+}

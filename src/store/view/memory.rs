@@ -1,0 +1,51 @@
+//! The memory that a view takes, and the limit on its mutations.
+
+use super::entry::Fault;
+use super::state::View;
+use crate::model::Level;
+use crate::model::limits::{MAX_RESULT_BYTES, MAX_ROUND_BYTES, MAX_STAGED_BYTES, MAX_TRANSACTION_BYTES};
+
+/// The memory of an open key, with its place in the map.
+const OPENED_BYTES: usize = 400;
+
+/// Mutations exist this many times at once: as such, encoded, and as the result of apply.
+const LOG_COPIES: usize = 3;
+
+/// A view may always take this much. The sizing of a node sets it aside.
+const MIN_SPARE_BYTES: u64 = 64 << 20;
+
+impl View<'_> {
+    /// Counts memory that a command is about to take until it ends. It counts as work too.
+    pub(crate) fn allocate(&mut self, bytes: usize) -> Result<(), Fault> {
+        self.spend(bytes as u64)?;
+        self.allocated_bytes += bytes;
+        self.check_growth(0).map_err(|fault| self.fail(fault))
+    }
+
+    /// Notes that a command has ended, so that its memory is free.
+    pub(crate) fn end_command(&mut self) {
+        self.allocated_bytes = 0;
+    }
+
+    /// Checks the view with this many more bytes of mutations.
+    pub(super) fn check_growth(&self, bytes: usize) -> Result<(), Fault> {
+        let log_bytes = self.log_bytes + bytes;
+        let (max_log_bytes, stated_bytes) = match self.level >= Level::TAGS {
+            true => (MAX_STAGED_BYTES, MAX_RESULT_BYTES),
+            false => (MAX_ROUND_BYTES, MAX_TRANSACTION_BYTES),
+        };
+        let memory = self.keys.len() * OPENED_BYTES + LOG_COPIES * log_bytes + self.allocated_bytes;
+        if log_bytes > max_log_bytes {
+            Err(self.unless_deferred(Fault::TooLarge(stated_bytes)))
+        } else if memory as u64 > self.spare_bytes.max(MIN_SPARE_BYTES) {
+            Err(self.unless_deferred(Fault::NoSpareMemory))
+        } else {
+            Ok(())
+        }
+    }
+
+    /// A unit fails for its size only if it does so alone.
+    pub(super) fn unless_deferred(&self, fault: Fault) -> Fault {
+        if self.mark.mutations > 0 { Fault::Deferred } else { fault }
+    }
+}
