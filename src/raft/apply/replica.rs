@@ -35,7 +35,7 @@ use super::staging::Staging;
 use super::state_hash::Checkpoints;
 use super::stream_ends::StreamEnds;
 use super::transactions::Progress;
-use crate::model::codec::{self, DecodeError, Stage};
+use crate::model::codec::DecodeError;
 use crate::model::{Level, ShardState, Tags, Timestamp, Touch};
 use crate::raft::log::{EntryTraces, GroupLog};
 use crate::raft::proposal::{Batch, Pending, Proposal};
@@ -96,7 +96,7 @@ pub(crate) struct Replica {
     pub(crate) state_machine_gone: CancellationToken,
     log: GroupLog,
     /// Held while an entry is applied.
-    entry_lock: Arc<tokio::sync::Mutex<()>>,
+    pub(super) entry_lock: Arc<tokio::sync::Mutex<()>>,
     /// Index of the last entry whose effects may show in the store.
     begun_index: AtomicU64,
     /// Index of the last applied entry. A copy that needs no lock.
@@ -118,7 +118,7 @@ pub(crate) struct Replica {
     /// Accounted bytes; `u64::MAX` if `max_bytes` limits them. A copy that needs no lock.
     unlimited_bytes: AtomicU64,
     /// The highest level that this node understands.
-    max_level: Level,
+    pub(super) max_level: Level,
     /// Hashes of the state after some of the entries.
     pub(crate) checkpoints: Checkpoints,
     /// The state differs from the state of the majority. Nothing may be read from it.
@@ -328,32 +328,6 @@ impl Replica {
         Ok(())
     }
 
-    /// The entry to apply. `None` for a part, and for a commit without its parts: those are applied here.
-    async fn prepare(
-        self: &Arc<Self>,
-        id: &LogId,
-        proposal: &Proposal,
-    ) -> Result<Option<Prepared>, DecodeError> {
-        match codec::decode_stage(proposal.bytes())? {
-            None => return Prepared::new(proposal.bytes(), self.max_level, &self.store).map(Some),
-            Some(Stage::Part(part)) => {
-                let _between = self.entry_lock.lock().await;
-                let (replica, last) = (Arc::clone(self), self.applied.lock().last);
-                self.staging
-                    .push(&part, last, move |bytes| Prepared::new(&bytes, replica.max_level, &replica.store));
-                self.pass(id, self.applied.lock());
-            }
-            Some(Stage::Commit) => {
-                if let Some(prepared) = self.staging.take().await {
-                    return prepared.map(Some);
-                }
-                self.apply_other(id, None);
-                self.pending.applied(id.index).into_iter().for_each(|batch| batch.fail(WriteError::NoLeader));
-            }
-        }
-        Ok(None)
-    }
-
     async fn apply_transactions(
         &self,
         progress: &mut Progress<'_>,
@@ -419,7 +393,7 @@ impl Replica {
     }
 
     /// Moves the position past an entry that does not change the store.
-    fn pass(&self, id: &LogId, mut applied: MutexGuard<'_, Applied>) {
+    pub(super) fn pass(&self, id: &LogId, mut applied: MutexGuard<'_, Applied>) {
         applied.expect_later(id);
         self.begun_index.store(id.index, Ordering::Release);
         self.settlements.begin_entry(id.leader_id.term, &Tags::default());
@@ -513,7 +487,7 @@ mod tests {
     use super::*;
     use crate::disk::Faulty;
     use crate::model::{
-        Command, Condition, Expiry, Key, LogEntry, Mutation, Query, Reason, Round, Transaction,
+        Command, Condition, Expiry, Key, LogEntry, Mutation, Query, Reason, Round, Transaction, codec,
     };
     use crate::raft::Pause;
     use crate::raft::apply::Settlement;

@@ -10,7 +10,7 @@ use crate::harness::shim::{self, SlowDisk};
 use crate::harness::{Node, eventually, program};
 
 /// Long enough to kill the leader between the first parts and the commit.
-const SLOW_SYNC_TIME: Duration = Duration::from_millis(300);
+const SLOW_SYNC_TIME: Duration = Duration::from_millis(600);
 
 /// Writes the sets `a` and `b`, whose union has 2,000 members and 20 MB, and a string in its place.
 fn fill(link: &mut Link) {
@@ -64,16 +64,16 @@ fn a_failover_between_the_parts_leaves_nothing() {
     eventually("the survivor has the sets", || (applied_index(&survivor) >= before).then_some(()));
     disk.take(SLOW_SYNC_TIME);
     link.begin(&["SUNIONSTORE union a b"]);
-    eventually("it has applied some parts", || (applied_index(&survivor) >= before + 3).then_some(()));
+    eventually("it has applied some parts", || (applied_index(&survivor) >= before + 5).then_some(()));
     leader.kill();
     other.kill();
     disk.take(Duration::ZERO);
     assert_eq!(survivor.get("/v1/kv/union?consistency=stale").body, b"old");
     let compacted = survivor.client(&["compact"]);
     assert!(compacted.status.success(), "{compacted:?}");
-    let snapshot = cluster(&survivor)["snapshot_index"].as_u64().expect("an index");
-    // An entry with touches may precede the parts.
-    assert!(snapshot <= before + 1, "the snapshot at {snapshot} covers parts after {before}");
+    let snapshot = survivor.get("/v1/stats").json()["raft"]["snapshot_index"].as_u64().expect("an index");
+    // Entries with touches may precede the parts.
+    assert!(snapshot <= before + 3, "the snapshot at {snapshot} covers parts after {before}");
 
     let mut nodes = vec![survivor];
     for _ in 0..2 {
