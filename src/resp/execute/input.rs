@@ -59,6 +59,12 @@ impl Input {
         self.share.record(&[(Part::Request, rest), (Part::Parsed, 0), (Part::Session, session_bytes)])
     }
 
+    /// Drops all bytes, and frees their memory.
+    pub(crate) fn discard(&mut self) -> io::Result<()> {
+        (self.buffer, self.ahead) = Default::default();
+        self.share.record(&[(Part::Request, 0), (Part::Parsed, 0), (Part::ReadAhead, 0)])
+    }
+
     /// Whether there is read-ahead. It comes before the bytes in the socket.
     pub(crate) fn has_ahead(&self) -> bool {
         !self.ahead.is_empty()

@@ -15,7 +15,8 @@ use std::task::{Context, Poll};
 use futures_util::StreamExt;
 use futures_util::future::{BoxFuture, FutureExt};
 use futures_util::stream::FuturesUnordered;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
+use tokio::time::{Duration, timeout};
 
 use crate::commands::{Output, Requests};
 use crate::net::{Stopping, Stream, Watch};
@@ -23,6 +24,16 @@ use crate::resp::execute::{Input, Outlet, execute, session_bytes};
 use crate::resp::session::Session;
 use crate::resp::wire::Parser;
 use crate::service::{Part, Share};
+
+/// Limits of the input that the node reads and drops after a protocol error.
+const MAX_DRAIN_BYTES: u64 = 1 << 30;
+const MAX_DRAIN_TIME: Duration = Duration::from_secs(30);
+
+/// A client that sends nothing for this long has finished its rejected request.
+const DRAIN_SILENCE: Duration = Duration::from_secs(2);
+
+/// Space for one read of dropped input.
+const DRAIN_READ_BYTES: usize = 16 << 10;
 
 /// The time at which a connection has to end.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -61,12 +72,22 @@ pub(super) struct Connection<S: Stream> {
     input: Input,
     parser: Parser,
     output: Output,
+    /// Whether the client has got a protocol error, and may still be sending the request.
+    is_rejected: bool,
 }
 
 impl<S: Stream> Connection<S> {
     pub(super) fn new(stream: S, session: Session, watch: Arc<Watch>) -> Connection<S> {
         let input = Input::new(Share::new(session.shared.gate.memory()));
-        Connection { stream, session, watch, input, parser: Parser::default(), output: Output::default() }
+        Connection {
+            stream,
+            session,
+            watch,
+            input,
+            parser: Parser::default(),
+            output: Output::default(),
+            is_rejected: false,
+        }
     }
 
     /// Serves the client until the connection ends.
@@ -128,9 +149,25 @@ impl<S: Stream> Connection<S> {
             };
             drop(busy);
             if !answered {
-                return self.stream.shutdown().await;
+                return Box::pin(self.close(ends)).await;
             }
         }
+    }
+
+    /// Ends the connection. A socket that closes with unread bytes is reset, and most clients read no reply before they
+    /// have sent the whole request. So the rest of a rejected request is drained first.
+    async fn close(&mut self, mut ends: Ends) -> io::Result<()> {
+        self.stream.shutdown().await?;
+        if self.is_rejected {
+            let _busy = self.watch.begin(false);
+            self.parser = Parser::default();
+            self.input.discard()?;
+            tokio::select! {
+                () = drain(&mut self.stream) => {}
+                () = poll_fn(|context| ends.poll(context)) => {}
+            }
+        }
+        Ok(())
     }
 
     /// Reads more input. `false`: the connection is to end. While it waits, it holds no buffer but that of an
@@ -171,7 +208,7 @@ impl<S: Stream> Connection<S> {
 
     /// Answers the complete requests in the buffer. `false`: the connection is to end.
     async fn answer_buffer(&mut self) -> io::Result<bool> {
-        let Connection { stream, session, watch, input, parser, output } = self;
+        let Connection { stream, session, watch, input, parser, output, is_rejected } = self;
         let result = loop {
             parser.is_strict = session.is_stranger();
             let before = input.buffer.len();
@@ -200,9 +237,40 @@ impl<S: Stream> Connection<S> {
             && !session.is_closing
         {
             session.is_closing = true;
-            output.error(&format!("ERR Protocol error: {violation}"));
+            *is_rejected = true;
+            output.error(&format!("ERR Protocol error: {}", parser.explain(&violation, &input.buffer)));
             Outlet { stream, watch, input }.send(session, output).await?;
         }
         Ok(!session.is_closing)
+    }
+}
+
+/// Reads and drops input until it ends, pauses or reaches a limit.
+async fn drain(stream: impl AsyncRead + Unpin) {
+    let mut rest = stream.take(MAX_DRAIN_BYTES);
+    let mut bytes = vec![0; DRAIN_READ_BYTES];
+    let all = async { while let Ok(Ok(1..)) = timeout(DRAIN_SILENCE, rest.read(&mut bytes)).await {} };
+    _ = timeout(MAX_DRAIN_TIME, all).await;
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::duplex;
+    use tokio::time::sleep;
+
+    use super::*;
+
+    /// Goal: neither a silent client nor one that keeps sending holds a rejected connection open.
+    #[tokio::test(start_paused = true)]
+    async fn a_drain_ends() {
+        let (near, _silent) = duplex(64);
+        timeout(2 * DRAIN_SILENCE, drain(near)).await.expect("silence ends it");
+        let (near, mut far) = duplex(64);
+        tokio::spawn(async move {
+            while far.write_all(b"x").await.is_ok() {
+                sleep(DRAIN_SILENCE / 2).await;
+            }
+        });
+        timeout(2 * MAX_DRAIN_TIME, drain(near)).await.expect("the time limit ends it");
     }
 }

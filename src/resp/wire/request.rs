@@ -6,7 +6,7 @@
 //! ```
 //!
 //! A [`Parser`] finds the requests in a buffer and notes the positions of their arguments. It copies nothing and reads
-//! no byte twice, even if requests arrive in small pieces. Texts of errors are those of Redis.
+//! no byte twice, even if requests arrive in small pieces. Errors begin with the texts of Redis.
 
 use bytes::BytesMut;
 
@@ -141,6 +141,30 @@ impl Parser {
     /// The memory that the parsed words need beside the buffer: to wait, or to run once a request is complete.
     pub(crate) fn parsed_bytes(&self) -> usize {
         self.spans.len() * if self.has_whole() { WORD_BYTES } else { size_of::<Span>() }
+    }
+
+    /// The text of a violation that [`Parser::advance`] has just returned, with the limit that the request exceeds.
+    pub(crate) fn explain(&self, violation: &Violation, buffer: &[u8]) -> String {
+        // A length beyond 32 bits comes from no real request.
+        let is_length = || matches!(number(buffer, self.at), Line::Number(0..=0xffff_ffff, _));
+        let limit = match violation {
+            Violation::ArrayLength if is_length() => {
+                format!("a command may have at most {MAX_ARGUMENTS} arguments")
+            }
+            Violation::BulkLength if is_length() => {
+                format!("an argument may have at most {MAX_BULK_BYTES} bytes")
+            }
+            Violation::StrangerArrayLength => {
+                format!("before the login, a command may have at most {} arguments", STRICT.0)
+            }
+            Violation::StrangerBulkLength => {
+                format!("before the login, an argument may have at most {} bytes", STRICT.1)
+            }
+            Violation::LongLine => format!("an inline command may have at most {MAX_LINE_BYTES} bytes"),
+            Violation::TooLarge => format!("a command may have at most {MAX_REQUEST_BYTES} bytes"),
+            _ => return violation.to_string(),
+        };
+        format!("{violation}: {limit}")
     }
 
     fn end(&mut self) {

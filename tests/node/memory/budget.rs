@@ -96,7 +96,10 @@ fn elements_of_a_request_are_limited() {
     assert_eq!(link.pipeline(&["SET k 1", &format!("EXISTS{}", " k".repeat(70_000))])[1], ":70000");
     let mut reply = String::new();
     send(node.redis_address(), "*262145\r\n").read_to_string(&mut reply).expect("the node replies");
-    assert_eq!(reply, "-ERR Protocol error: invalid multibulk length\r\n");
+    assert_eq!(
+        reply,
+        "-ERR Protocol error: invalid multibulk length: a command may have at most 262144 arguments\r\n"
+    );
     let json = format!("[{}0]", "0,".repeat(MIB)).into_bytes();
     let packed = [vec![0xdd, 0, 0x10, 0, 0], vec![0; MIB]].concat();
     for (kind, body) in [("application/json", json), ("application/msgpack", packed)] {

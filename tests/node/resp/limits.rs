@@ -98,6 +98,28 @@ fn one_command_deletes_many_keys() {
     assert_eq!(link.ask(&["DBSIZE"]), b":1\r\n");
 }
 
+/// Goal: a client that sends a whole oversized request before it reads gets an error with the limit, and no reset.
+#[test]
+fn an_oversized_request_gets_its_error() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let (_node, address) = start(directory.path(), &[]);
+    let bulk = |bytes: usize| format!("${bytes}\r\n{}\r\n", "x".repeat(bytes));
+    for (request, limit) in [
+        (format!("*300001\r\n$3\r\nDEL\r\n{}", bulk(44).repeat(300_000)), "262144 arguments"),
+        (format!("*2\r\n$4\r\nECHO\r\n{}", bulk(33 << 20)), "33554432 bytes"),
+        (format!("*4\r\n$3\r\nDEL\r\n{}", bulk(30 << 20).repeat(3)), "67108864 bytes"),
+        ("x".repeat(16 << 20), "65536 bytes"),
+    ] {
+        let mut stream = connect(address);
+        stream.write_all(b"PING\r\n").expect("the node reads");
+        stream.write_all(request.as_bytes()).expect("the node reads the whole request");
+        let mut replies = String::new();
+        stream.read_to_string(&mut replies).expect("the connection ends without a reset");
+        assert!(replies.starts_with("+PONG\r\n-ERR Protocol error: "), "{replies}");
+        assert!(replies.ends_with(&format!("at most {limit}\r\n")), "{replies}");
+    }
+}
+
 /// Goal: a request that is cut off changes nothing.
 #[test]
 fn half_a_request_changes_nothing() {
