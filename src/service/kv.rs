@@ -23,7 +23,7 @@ use super::request::{
 };
 use super::shards::{Parcels, Shards};
 use super::stats::{Log, Stats};
-use super::watchers::{WatchConfig, Watchers};
+use super::watchers::{Patrol, WatchConfig, Watchers};
 use crate::history::{Durations, Sample, Slow, SlowDetails};
 use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{
@@ -69,6 +69,7 @@ pub struct Kv {
     pub(super) backups: Backups,
     /// Each blocked client holds a clone.
     pub(super) blocked: Arc<()>,
+    pub(super) patrol: Patrol,
     pub(super) own_pops: Arc<OwnPops>,
     past: Option<StatsHistory>,
     started: Instant,
@@ -92,6 +93,7 @@ impl Kv {
             parcels: Arc::new(Parcels::new(Arc::clone(&shards))),
             shards,
             blocked: Arc::default(),
+            patrol: Patrol::new(),
             own_pops: Arc::default(),
             past,
             started: Instant::now(),

@@ -177,6 +177,11 @@ impl Waiter {
         self.signal.saw_change.swap(false, Ordering::Relaxed)
     }
 
+    /// Whether it is parked behind others in all its lines. It is woken when it becomes the first of one.
+    pub(crate) fn is_behind(&self) -> bool {
+        self.is_parked && !self.places.iter().any(|place| self.is_first(place))
+    }
+
     fn is_first(&self, Place { key, lane, .. }: &Place) -> bool {
         self.blocked.lines.lock().get(key).and_then(|lanes| lanes.get(lane)?.0.keys().next())
             == Some(&self.ticket)

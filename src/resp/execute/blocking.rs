@@ -10,6 +10,7 @@
 //! * A timeout ends the wait only after the command has found its keys without an element for it.
 //! * Workers exit on error replies, but reconnect after a lost connection. So a missing leader is only a delay, and a
 //!   node that stops or has lost its quorum closes the connection.
+//! * A wait ends with the login of its client, or with the grant for one of its keys.
 //! * All attempts of an XREAD read from the same id.
 
 use std::future::{pending, poll_fn};
@@ -23,12 +24,15 @@ use tokio::time::{Duration, Instant, sleep, sleep_until};
 use super::evaluate;
 use super::outlet::Outlet;
 use crate::commands::{Call, Failure, Output, Protocol, Replies, Terms, Wait};
-use crate::model::Level;
+use crate::model::{Access, Level};
 use crate::resp::session::{Session, Unblock};
 use crate::service::{Consistency, Error, Kv, Waiter};
 
-/// How often a waiter checks that its node has a quorum.
+/// How often the first waiter of a line checks its keys, its rights and the quorum.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The same for the waiters behind it. The node's patrol wakes them for every change but the expiry of a login.
+const DORMANT_CHECK_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The delay after an attempt that found no leader.
 const RETRY_DELAY: Duration = Duration::from_millis(50);
@@ -107,6 +111,7 @@ async fn repeat(
 ) -> Result<End, Failure> {
     let (shared, stopping) = (Arc::clone(&session.shared), session.stopping.clone());
     let kv = shared.gate.kv()?;
+    let mut lookout = kv.lookout();
     let waiter = kv.waiter(demands, session.client.id, timeout);
     let deadline = timeout.and_then(|timeout| Instant::now().checked_add(timeout));
     let mut blocked =
@@ -115,7 +120,7 @@ async fn repeat(
     let (sender, mut unblocked) = oneshot::channel();
     let (mut sender, mut stopped) = (Some(sender), pin!(stopping.begun()));
     loop {
-        let mut delay = CHECK_INTERVAL;
+        let mut delay = None;
         if blocked.is_due() && shared.pause.left(|| call.spec.writes()).is_none() {
             let has_waited = sender.is_none();
             if has_waited && outlet.closed().now_or_never().is_some() {
@@ -128,9 +133,15 @@ async fn repeat(
                     let lost = session.open_pop.take_if(|_| outlet.closed().now_or_never().is_some());
                     return Ok(if lost.is_some() { End::Close } else { end });
                 }
-                Next::Wait(time) => delay = time,
+                Next::Wait(time) => delay = Some(time),
             }
         }
+        match blocked.check_rights(session).await {
+            Err(Error::Forbidden) => return Err(Failure::NO_ACCESS),
+            Err(_) => break,
+            Ok(()) => {}
+        }
+        let delay = delay.unwrap_or_else(|| blocked.check_interval());
         if let Some(sender) = sender.take() {
             *session.client.unblock.lock() = Some(sender);
         }
@@ -152,6 +163,7 @@ async fn repeat(
             () = &mut stopped => break,
             () = blocked.waiter.changed() => {}
             () = poll_fn(|context| session.client.mailbox.poll(context)) => {}
+            () = lookout.changed() => if kv.check_quorum().is_err() { break },
             () = sleep(delay) => if kv.check_quorum().is_err() { break },
         }
     }
@@ -171,6 +183,24 @@ impl Blocked<'_> {
             other => other?,
         }
         Ok(())
+    }
+
+    /// Checks that the client may still use its keys.
+    async fn check_rights(&mut self, session: &Session) -> Result<(), Error> {
+        let (kv, call) = (self.kv, self.call);
+        let access = if call.spec.writes() { Access::Write } else { Access::Read };
+        let check = || kv.may_wait(&session.principal(), access, call.key_names());
+        if check().is_ok() {
+            return Ok(());
+        }
+        // This node may not have applied a new grant yet. Without a leader, its own accounts decide.
+        _ = Box::pin(kv.settle(&session.principal(), Consistency::Linearizable)).await;
+        check()
+    }
+
+    fn check_interval(&self) -> Duration {
+        let is_dormant = self.progress == Progress::Waiting && self.waiter.is_dormant();
+        if is_dormant { DORMANT_CHECK_INTERVAL } else { CHECK_INTERVAL }
     }
 
     fn is_late(&self) -> bool {

@@ -8,15 +8,17 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::commands::Turn;
-use crate::model::{Demand, HashSlot, Key, Shard, Timestamp};
+use crate::model::{Access, Demand, HashSlot, Key, Principal, Shard, Timestamp};
 use crate::raft;
 use crate::raft::message::{AwaitRequest, DemandMessage, ShardCall, ShardReply};
 use crate::service::error::Error;
 use crate::service::kv::Kv;
 use crate::service::shards::{MALFORMED, Shards};
+use crate::service::watchers::Conditions;
 
 /// How long a request waits in the other shard.
 const AWAIT_TIME: Duration = Duration::from_secs(30);
@@ -47,7 +49,46 @@ enum Place {
     There { shard: Shard, is_due: bool, request: Option<BoxFuture<'static, bool>> },
 }
 
+/// A blocked client's link to the patrol of its node.
+pub(crate) struct Lookout<'a> {
+    kv: &'a Kv,
+    seen: watch::Receiver<Conditions>,
+}
+
+impl Lookout<'_> {
+    /// Waits until the accounts, the shard map or the quorum change. Misses no change since its creation. Cancel safe.
+    pub(crate) async fn changed(&mut self) {
+        let kv = self.kv;
+        let check = || Conditions {
+            accounts: kv.node.known_accounts(|accounts, _| accounts.totals()),
+            map: kv.shards.known().map(|map| map.version()),
+            is_cut_off: kv.check_quorum().is_err(),
+        };
+        kv.patrol.changed(&mut self.seen, check).await;
+    }
+}
+
 impl Kv {
+    pub(crate) fn lookout(&self) -> Lookout<'_> {
+        Lookout { kv: self, seen: self.patrol.subscribe() }
+    }
+
+    /// Checks the right of a blocked client to its keys, by the accounts that this node has.
+    pub(crate) fn may_wait<'k>(
+        &self,
+        principal: &Principal,
+        access: Access,
+        mut keys: impl Iterator<Item = &'k [u8]>,
+    ) -> Result<(), Error> {
+        if *principal == Principal::Anonymous && !self.node.has_users() {
+            return Ok(());
+        }
+        self.node.known_accounts(|accounts, now| {
+            let rights = accounts.rights(principal, now);
+            Ok(keys.try_for_each(|key| rights.on_key(access, key))?)
+        })
+    }
+
     /// Lines `client` up for elements of these keys, behind the clients that already wait for them.
     pub(crate) fn waiter(
         &self,
@@ -111,6 +152,14 @@ impl Waiter<'_> {
                 waiter.is_due() || saw_change && self.needs_reminder()
             }
             Place::There { is_due, .. } => *is_due,
+        }
+    }
+
+    /// Whether only [`Waiter::changed`] or a new shard map can make it due.
+    pub(crate) fn is_dormant(&self) -> bool {
+        match &self.place {
+            Place::Here(waiter) => waiter.is_behind(),
+            Place::There { is_due, .. } => !is_due,
         }
     }
 

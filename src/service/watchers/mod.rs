@@ -1,7 +1,9 @@
-//! The state that all watches of a node share: their limits, and the monitor.
+//! The state that all waiting clients of a node share: the limits and the monitor of watches, and the patrol.
 
 mod config;
 mod monitor;
+mod patrol;
 
 pub use config::WatchConfig;
 pub(super) use monitor::{Registration, Watchers};
+pub(super) use patrol::{Conditions, Patrol};

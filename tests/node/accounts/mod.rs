@@ -6,6 +6,7 @@
 
 mod attacks;
 mod backups;
+mod blocking;
 mod everywhere;
 mod first_admin;
 mod grants;
