@@ -54,7 +54,7 @@ impl Health {
                     is_stopping = timeout(INTERVAL, gate.drained()).await.is_ok();
                 }
                 let status = status(&gate, is_known);
-                Some((Ok(HealthCheckResponse { status: status.into() }), (gate, Some(status), permit)))
+                Some((Ok(vec![HealthCheckResponse { status: status.into() }]), (gate, Some(status), permit)))
             });
         Ok(streaming(changes, call.deadline))
     }

@@ -92,7 +92,7 @@ impl Operations {
             Operation::Watch => {
                 let watch = requests::watch(self.message(call).await?)?;
                 let updates = Box::pin(self.gate.watch(*principal, watch)).await?.into_stream();
-                Ok(streaming(updates.map(|update| Ok(replies::update(update?))), call.deadline))
+                Ok(streaming(updates.map(|update| Ok(replies::updates(update?))), call.deadline))
             }
             Operation::Stats => {
                 let pb::StatsRequest {} = self.message(call).await?;
@@ -117,7 +117,7 @@ impl Operations {
         // A growing vector may have twice the room that it needs.
         let parsed_bytes = count * (2 * size_of::<pb::Step>() + size_of::<Step>());
         self.bodies.reserve(Part::Parsed, parsed_bytes, false).await?;
-        let done = kv.batch(principal, requests::batch(decode(message)?)?).await?;
+        let done = kv.bounded_batch(principal, requests::batch(decode(message)?)?).await?;
         let response = pb::BatchResponse { results: done.into_iter().map(replies::step).collect() };
         let length = response.encoded_len();
         if length <= WHOLE_RESULT_BYTES {

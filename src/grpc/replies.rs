@@ -1,11 +1,19 @@
 //! Converts the results of the service into response messages.
 
+use prost::Message;
+
 use super::messages::{self as pb, step_result};
 use crate::model::{Cause, Database, Item, Kind};
 use crate::service::{
     Countdown, Entry, Event, KeyPage, Log, Operations, Stats, Status, StepDone, StoreStatus, Sum, Update,
     Written, remaining,
 };
+
+/// The events of one watch response take at most this much, unless there is only one. Clients accept 4 MiB by default.
+const MAX_WATCH_BYTES: usize = 3 << 20;
+
+/// The tag and the length before an event, at most.
+const EVENT_HEAD_BYTES: usize = 6;
 
 pub(super) fn entry(Entry { value, version, ttl_ms }: Entry) -> pb::GetResponse {
     pb::GetResponse { value, version: version.0, ttl_ms }
@@ -49,8 +57,21 @@ pub(super) fn page(KeyPage { items, cursor, now, position }: KeyPage) -> pb::Sca
     pb::ScanResponse { items, cursor: cursor.unwrap_or(0), position: position.to_string() }
 }
 
-pub(super) fn update(Update { events, position }: Update) -> pb::WatchResponse {
-    pb::WatchResponse { events: events.into_iter().map(event).collect(), position: position.to_string() }
+/// The responses for an update. All but the last end at the position of their last event.
+pub(super) fn updates(Update { events: all, position }: Update) -> Vec<pb::WatchResponse> {
+    let (mut responses, mut events, mut bytes) = (Vec::new(), Vec::<pb::Event>::new(), 0);
+    for next in all.into_iter().map(event) {
+        let length = EVENT_HEAD_BYTES + next.encoded_len();
+        if let Some(last) = events.last().filter(|_| bytes + length > MAX_WATCH_BYTES) {
+            let position = last.position.clone();
+            responses.push(pb::WatchResponse { events: std::mem::take(&mut events), position });
+            bytes = 0;
+        }
+        bytes += length;
+        events.push(next);
+    }
+    responses.push(pb::WatchResponse { events, position: position.to_string() });
+    responses
 }
 
 fn event(event: Event) -> pb::Event {

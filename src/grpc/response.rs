@@ -23,23 +23,24 @@ use crate::service::EventStream;
 
 /// A successful response of one message.
 pub(super) fn unary(message: &impl Message) -> Response {
-    with_body(Unary { message: Some(encode(message)), has_ended: false })
+    with_body(Unary { message: Some(encode(std::slice::from_ref(message))), has_ended: false })
 }
 
 /// A successful response of one message of `length` bytes. Each part is encoded only when the client reads it.
 pub(super) fn in_parts(length: usize, parts: impl Iterator<Item = Bytes> + Send + 'static) -> Response {
-    let data = [Bytes::from(prefixed(length, 0))].into_iter().chain(parts);
+    let data = [Bytes::copy_from_slice(&prefix(length))].into_iter().chain(parts);
     let frames = data.map(Frame::data).chain([Frame::trailers(success())]);
     with_body(Frames(Mutex::new(stream::iter(frames).boxed())))
 }
 
-/// A stream of messages that ends with its first failure, or at the deadline.
+/// A stream of messages that ends with its first failure, or at the deadline. The messages of one item share a frame, so
+/// the listener counts all of them in the memory budget at once.
 pub(super) fn streaming<M: Message>(
-    messages: impl Stream<Item = Result<M, Failure>> + Send + 'static,
+    messages: impl Stream<Item = Result<Vec<M>, Failure>> + Send + 'static,
     deadline: Option<Instant>,
 ) -> Response {
-    let frames = messages.map(|message| match message {
-        Ok(message) => Frame::data(encode(&message)),
+    let frames = messages.map(|item| match item {
+        Ok(messages) => Frame::data(encode(&messages)),
         Err(failure) => Frame::trailers(trailers(failure)),
     });
     until(frames, async move {
@@ -77,18 +78,19 @@ fn with_body(body: impl Body<Data = Bytes, Error = io::Error> + Send + Sync + 's
         .body(body.boxed())
 }
 
-/// The prefix of a message of `length` bytes, with room for `capacity` more.
-fn prefixed(length: usize, capacity: usize) -> Vec<u8> {
-    let mut buffer = Vec::with_capacity(PREFIX_BYTES + capacity);
-    buffer.put_u8(0);
-    buffer.put_u32(u32::try_from(length).expect("the limit on reads is far below 4 GiB"));
-    buffer
+/// The prefix of a message of `length` bytes.
+fn prefix(length: usize) -> [u8; PREFIX_BYTES] {
+    let [a, b, c, d] = u32::try_from(length).expect("the limit on reads is far below 4 GiB").to_be_bytes();
+    [0, a, b, c, d]
 }
 
-fn encode(message: &impl Message) -> Bytes {
-    let length = message.encoded_len();
-    let mut buffer = prefixed(length, length);
-    message.encode(&mut buffer).expect("a vector grows");
+fn encode(messages: &[impl Message]) -> Bytes {
+    let mut buffer =
+        Vec::with_capacity(messages.iter().map(|message| PREFIX_BYTES + message.encoded_len()).sum());
+    for message in messages {
+        buffer.put_slice(&prefix(message.encoded_len()));
+        message.encode(&mut buffer).expect("a vector grows");
+    }
     buffer.into()
 }
 

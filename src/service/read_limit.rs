@@ -7,6 +7,7 @@ use std::collections::HashMap;
 
 use tokio::time::Instant;
 
+use super::batch::{Step, StepDone};
 use super::error::Error;
 use super::kv::Kv;
 use super::memory::{Part, Share};
@@ -26,6 +27,25 @@ impl Kv {
     /// Waits until the budget has `bytes` for a reply that a front-end collects from several reads.
     pub(crate) async fn reserve_reply(&self, bytes: usize) -> Result<(), Error> {
         Share::grow(Part::Values, bytes, Instant::now() + self.config.request_timeout).await
+    }
+
+    /// As [`Kv::batch`], for a response of one message: a batch that only reads has the limit too. Its results are
+    /// measured, because they may come from another shard.
+    pub(crate) async fn bounded_batch(
+        &self,
+        principal: &Principal,
+        steps: Vec<Step>,
+    ) -> Result<Vec<StepDone>, Error> {
+        let only_reads = steps.iter().all(|step| matches!(step, Step::Get(_) | Step::Check(_)));
+        let done = self.batch(principal, steps).await?;
+        if only_reads {
+            let length = |done: &StepDone| match done {
+                StepDone::Get(Some(entry)) => entry.value.len() as u64,
+                _ => 0,
+            };
+            check(done.len(), done.iter().map(length))?;
+        }
+        Ok(done)
     }
 
     /// Reads within the budget. An answer that does not fit is dropped, and read again once there is memory for it.

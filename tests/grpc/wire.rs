@@ -17,7 +17,7 @@ const PUT_K: &[u8] = b"\0\0\0\0\x06\x0a\x01k\x12\x01v";
 
 type Headers<'a> = &'a [(&'a str, &'a str)];
 
-fn start(settings: Headers<'_>) -> (tempfile::TempDir, Node) {
+pub(crate) fn start(settings: Headers<'_>) -> (tempfile::TempDir, Node) {
     let directory = tempfile::tempdir().unwrap();
     let node = Node::start_with(&directory.path().join("data"), settings);
     (directory, node)
@@ -52,7 +52,12 @@ async fn status(response: ResponseFuture) -> (Code, String) {
     (status.code(), status.get_details_error_info().map(|info| info.reason).unwrap_or_default())
 }
 
-async fn call(node: &Node, method: &str, headers: Headers<'_>, chunks: &[&[u8]]) -> (Code, String) {
+pub(crate) async fn call(
+    node: &Node,
+    method: &str,
+    headers: Headers<'_>,
+    chunks: &[&[u8]],
+) -> (Code, String) {
     let (response, mut body) = open(node, "localhost", method, headers).await;
     for (at, chunk) in chunks.iter().enumerate() {
         // The node may have responded already.

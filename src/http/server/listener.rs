@@ -47,8 +47,8 @@ use crate::service::{Consistency, Error, Gate, Traffic};
 /// path.
 const MAX_HEAD_BYTES: usize = 64 << 10;
 
-/// Most requests at a time on one HTTP/2 connection.
-const MAX_STREAMS: u32 = 200;
+/// Most requests at a time on one HTTP/2 connection. Each watch takes one, and clients queue further calls silently.
+const MAX_STREAMS: u32 = 1_024;
 
 /// Times that hyper can write into a header `Date`, in milliseconds since the Unix epoch. At any other time it panics,
 /// with that header or without.
