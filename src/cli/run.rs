@@ -30,8 +30,8 @@ pub fn run() -> Exit {
         Err(failure) => {
             let exit = failure.exit;
             match json {
-                true => eprintln!("{}", failure.document()),
-                false => eprintln!("kvorum: {}", failure.message),
+                true => eprintln!("{}", output::for_stderr(&failure.document().to_string())),
+                false => output::notice(&failure.message),
             }
             exit
         }

@@ -58,7 +58,7 @@ impl Session<'_> {
                 self.note(&format!("watching after {position}"));
             }
             if let Some(change) = change
-                && !output::offer(self.line(&position, change).as_bytes())?
+                && !output::offer(output::for_stdout(&self.line(&position, change)).as_bytes())?
             {
                 return Ok(());
             }
@@ -109,10 +109,9 @@ impl Session<'_> {
     }
 
     /// With `--json`, standard error carries only the final error.
-    #[expect(clippy::print_stderr, reason = "the state of the connection is no result")]
     fn note(&self, text: &str) {
         if !self.server.json {
-            eprintln!("kvorum: {text}");
+            output::notice(text);
         }
     }
 }

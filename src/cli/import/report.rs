@@ -29,12 +29,11 @@ pub(super) struct Report {
 
 impl Report {
     /// The result is negative if there are omissions.
-    #[expect(clippy::print_stderr, reason = "a warning is no result")]
     pub(super) fn print(self, as_json: bool) -> Result<Exit, Failure> {
         if as_json {
             output::line(&self.document().to_string())?;
         } else {
-            self.warnings.iter().for_each(|warning| eprintln!("kvorum: {warning}"));
+            self.warnings.iter().for_each(|warning| output::notice(warning));
             self.print_tables()?;
         }
         Ok(if self.omissions.is_empty() { Exit::Done } else { Exit::Negative })

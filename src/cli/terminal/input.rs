@@ -3,6 +3,7 @@
 use std::io::{self, BufRead, ErrorKind, IsTerminal, Read, Write};
 use std::path::Path;
 
+use super::output::for_stderr;
 use crate::cli::exit::{Exit, Failure};
 use crate::disk::{Disk, Real};
 
@@ -56,7 +57,7 @@ pub(crate) fn confirmed(question: &str, otherwise: &str) -> Result<bool, Failure
     if !io::stdin().is_terminal() {
         return Err(Failure::new(Exit::Usage, otherwise));
     }
-    eprint!("{question} Type yes to continue: ");
+    eprint!("{} Type yes to continue: ", for_stderr(question));
     let _ = io::stderr().flush();
     let mut answer = String::new();
     let read = io::stdin().lock().read_line(&mut answer);

@@ -1,5 +1,8 @@
 //! Standard output. A reader that has gone away (`| head`) is no error.
+//!
+//! A terminal obeys control characters, so text for a terminal has them escaped. Text for a pipe stays as it is.
 
+use std::borrow::Cow;
 use std::io::{self, IsTerminal, Write};
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -12,9 +15,12 @@ use crate::cli::time;
 use crate::clock::Stopwatch;
 use crate::telemetry;
 
+/// The control characters that lay text out.
+const LAYOUT: [char; 2] = ['\n', '\t'];
+
 /// Writes text.
 pub(crate) fn print(text: &str) -> Result<Exit, Failure> {
-    bytes(text.as_bytes())
+    bytes(for_stdout(text).as_bytes())
 }
 
 /// Writes a line.
@@ -25,7 +31,35 @@ pub(crate) fn line(text: &str) -> Result<Exit, Failure> {
 /// Writes a line that is no result to standard error.
 #[expect(clippy::print_stderr, reason = "a notice is no result")]
 pub(crate) fn notice(text: &str) {
-    eprintln!("kvorum: {text}");
+    eprintln!("kvorum: {}", for_stderr(text));
+}
+
+/// Text as standard output may get it.
+pub(crate) fn for_stdout(text: &str) -> Cow<'_, str> {
+    if is_terminal() { escaped(text, &LAYOUT).into() } else { text.into() }
+}
+
+/// Text as standard error may get it.
+pub(crate) fn for_stderr(text: &str) -> Cow<'_, str> {
+    if io::stderr().is_terminal() { escaped(text, &LAYOUT).into() } else { text.into() }
+}
+
+/// Text for one cell of a table. On a terminal it takes one line.
+fn cell(text: &str) -> String {
+    if is_terminal() { escaped(text, &[]) } else { text.to_owned() }
+}
+
+/// Escapes all control characters but `kept`. The notation is that of JSON, so a JSON document stays valid.
+fn escaped(text: &str, kept: &[char]) -> String {
+    let mut shown = String::with_capacity(text.len());
+    for letter in text.chars() {
+        if letter.is_control() && !kept.contains(&letter) {
+            shown += &format!("\\u{:04x}", u32::from(letter));
+        } else {
+            shown.push(letter);
+        }
+    }
+    shown
 }
 
 /// Writes a value byte for byte. On a terminal it adds a line end, and quotes a value that is no plain text: the
@@ -68,14 +102,15 @@ pub(crate) fn time(millis: u64) -> String {
 
 /// Writes the title of the rows below.
 pub(crate) fn title(text: &str) -> Result<Exit, Failure> {
-    line(&bold(text))
+    bytes((bold(&for_stdout(text)) + "\n").as_bytes())
 }
 
 /// Writes rows of name and value in two columns.
 pub(crate) fn table(rows: &[(String, String)]) -> Result<Exit, Failure> {
+    let rows: Vec<_> = rows.iter().map(|(name, value)| (cell(name), cell(value))).collect();
     let width = rows.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
     let lines = rows.iter().map(|(name, value)| format!("{}  {value}\n", dim(&format!("{name:width$}"))));
-    print(&lines.collect::<String>())
+    bytes(lines.collect::<String>().as_bytes())
 }
 
 /// A table with a head, whose rows may come in portions. On a terminal its columns are aligned; elsewhere they are
@@ -99,7 +134,8 @@ impl<const COLUMNS: usize> Table<COLUMNS> {
             let head = self.head.take().map(|head| head.join("\t") + "\n").unwrap_or_default();
             return print(&(head + &rows.iter().map(|row| row.join("\t") + "\n").collect::<String>()));
         }
-        for row in rows {
+        let rows: Vec<_> = rows.iter().map(|row| row.each_ref().map(|text| cell(text))).collect();
+        for row in &rows {
             let longer = self.widths.iter_mut().zip(row);
             longer.for_each(|(width, cell)| *width = (*width).max(cell.chars().count()));
         }
@@ -108,11 +144,11 @@ impl<const COLUMNS: usize> Table<COLUMNS> {
             text += &bold(&self.aligned(&head.map(str::to_owned)));
             text.push('\n');
         }
-        for row in rows {
+        for row in &rows {
             text += &self.aligned(row);
             text.push('\n');
         }
-        print(&text)
+        bytes(text.as_bytes())
     }
 
     fn aligned(&self, row: &[String; COLUMNS]) -> String {

@@ -10,6 +10,7 @@ mod local_administration;
 mod maintenance;
 mod many;
 mod runbook;
+mod terminal;
 mod typed_input;
 mod watch;
 mod workspace;
