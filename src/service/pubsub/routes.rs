@@ -47,6 +47,8 @@ pub(super) struct Routes {
     pub(super) clients: HashMap<u64, Client>,
     pub(super) tracked: Tracked,
     subscriptions: [HashMap<Bytes, Subscribers>; Scope::ALL.len()],
+    /// The number of subscriptions of each client that has any.
+    subscription_counts: HashMap<u64, usize>,
     /// The names whose counts the leader does not have.
     unreported: BTreeSet<(Scope, Bytes)>,
     queued_bytes: Arc<AtomicUsize>,
@@ -58,14 +60,24 @@ pub(super) struct Routes {
 
 impl Routes {
     pub(super) fn subscribe(&mut self, client: u64, (scope, name): (Scope, &Bytes), from_index: u64) {
-        self.subscriptions[scope as usize].entry(name.clone()).or_default().insert(client, from_index);
+        let subscribers = self.subscriptions[scope as usize].entry(name.clone()).or_default();
+        if subscribers.insert(client, from_index).is_none() {
+            *self.subscription_counts.entry(client).or_default() += 1;
+        }
         self.unreported.insert((scope, name.clone()));
     }
 
     pub(super) fn unsubscribe(&mut self, client: u64, (scope, name): (Scope, &Bytes)) {
         let names = &mut self.subscriptions[scope as usize];
         let Some(subscribers) = names.get_mut(name) else { return };
-        subscribers.remove(&client);
+        if subscribers.remove(&client).is_some()
+            && let Some(count) = self.subscription_counts.get_mut(&client)
+        {
+            *count -= 1;
+            if *count == 0 {
+                self.subscription_counts.remove(&client);
+            }
+        }
         if subscribers.is_empty() {
             names.remove(name);
         }
@@ -109,10 +121,9 @@ impl Routes {
     }
 
     pub(super) fn stats(&self) -> PubSubStats {
-        let subscribers = self.subscriptions.iter().flat_map(HashMap::values).flat_map(Subscribers::keys);
         PubSubStats {
             names: self.subscriptions.each_ref().map(HashMap::len),
-            subscribers: subscribers.collect::<BTreeSet<_>>().len(),
+            subscribers: self.subscription_counts.len(),
             trackers: self.clients.values().filter(|client| client.tracking.is_some()).count(),
             tracked_keys: self.tracked.key_count(),
             pushes: self.pushes,
@@ -231,4 +242,32 @@ fn encode(elements: &[&[u8]]) -> (PushKind, Bytes) {
     let mut output = Output::new(Protocol::Two);
     elements.iter().for_each(|element| output.bulk(element));
     (PushKind::Message(elements.len() as u8), output.into_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Goal: a client counts once, from its first subscription until its last one ends.
+    #[test]
+    fn subscribers_are_counted_once() {
+        let (mut routes, name) = (Routes::default(), Bytes::from("news"));
+        for (client, scope) in
+            [(1, Scope::Channel), (1, Scope::Channel), (1, Scope::Pattern), (2, Scope::Channel)]
+        {
+            routes.subscribe(client, (scope, &name), 0);
+        }
+        let leaving = [
+            (3, Scope::Channel),
+            (1, Scope::Channel),
+            (1, Scope::Channel),
+            (1, Scope::Pattern),
+            (2, Scope::Channel),
+        ];
+        let counts = leaving.map(|(client, scope)| {
+            routes.unsubscribe(client, (scope, &name));
+            routes.stats().subscribers
+        });
+        assert_eq!(counts, [2, 2, 2, 1, 0]);
+    }
 }
