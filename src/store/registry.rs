@@ -2,6 +2,8 @@
 //!
 //! Pinned scripts stay until a flush, so the leader rejects one that does not fit. Cached scripts leave in the order
 //! of their arrival. Clients send a script again after `NOSCRIPT`.
+//!
+//! A round clones the registry to change it. So its large parts are shared, and a change copies only the part it needs.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -24,16 +26,16 @@ const MAX_CACHED_BYTES: usize = 8 << 20;
 /// Replicated state that is neither a key nor an account.
 #[derive(Clone, Default)]
 pub(crate) struct Registry {
-    scripts: BTreeMap<Arc<str>, Script>,
+    scripts: Scripts,
     /// The names of the cached scripts, oldest first.
-    cached: VecDeque<Arc<str>>,
+    cached: Arc<VecDeque<Arc<str>>>,
     /// The bytes of the cached scripts, and of the pinned ones.
     bytes: [usize; 2],
     /// The sum of the hashes of the scripts.
     hash: u64,
     notifications: Notifications,
     redelivers: bool,
-    pops: Pops,
+    pops: Arc<Pops>,
     /// The state as a shard, and its hash.
     shard: Option<(Arc<ShardState>, u64)>,
 }
@@ -50,6 +52,38 @@ impl Script {
     }
 }
 
+/// The scripts by their SHA-1, in up to 256 groups by its first byte. Clones share the groups.
+#[derive(Clone, Default)]
+struct Scripts {
+    groups: BTreeMap<[u8; 2], Arc<Group>>,
+    len: usize,
+}
+
+type Group = BTreeMap<Arc<str>, Script>;
+
+impl Scripts {
+    fn get(&self, sha: &str) -> Option<&Script> {
+        self.groups.get(sha.as_bytes().first_chunk::<2>()?)?.get(sha)
+    }
+
+    /// In the order of their SHA-1.
+    fn values(&self) -> impl Iterator<Item = &Script> {
+        self.groups.values().flat_map(|group| group.values())
+    }
+
+    fn insert(&mut self, sha: Arc<str>, script: Script) {
+        let digits = *sha.as_bytes().first_chunk().expect("a SHA-1 has 40 digits");
+        let group = Arc::make_mut(self.groups.entry(digits).or_default());
+        self.len += usize::from(group.insert(sha, script).is_none());
+    }
+
+    fn remove(&mut self, sha: &str) -> Option<Script> {
+        let script = Arc::make_mut(self.groups.get_mut(sha.as_bytes().first_chunk::<2>()?)?).remove(sha)?;
+        self.len -= 1;
+        Some(script)
+    }
+}
+
 impl Registry {
     /// The script with this SHA-1 in lower-case digits.
     pub(crate) fn script(&self, sha: &str) -> Option<&Script> {
@@ -57,7 +91,7 @@ impl Registry {
     }
 
     pub(crate) fn script_count(&self) -> usize {
-        self.scripts.len()
+        self.scripts.len
     }
 
     pub(crate) fn script_bytes(&self) -> usize {
@@ -66,8 +100,7 @@ impl Registry {
 
     /// Whether a further script of this length can be pinned.
     pub(crate) fn can_pin(&self, bytes: usize) -> bool {
-        self.scripts.len() - self.cached.len() < MAX_PINNED_SCRIPTS
-            && self.bytes[1] + bytes <= MAX_PINNED_BYTES
+        self.scripts.len - self.cached.len() < MAX_PINNED_SCRIPTS && self.bytes[1] + bytes <= MAX_PINNED_BYTES
     }
 
     pub(crate) fn notifications(&self) -> Notifications {
@@ -83,7 +116,7 @@ impl Registry {
     }
 
     pub(super) fn pops_mut(&mut self) -> &mut Pops {
-        &mut self.pops
+        Arc::make_mut(&mut self.pops)
     }
 
     pub(crate) fn shard(&self) -> Option<&Arc<ShardState>> {
@@ -109,14 +142,13 @@ impl Registry {
         match change {
             RegistryChange::AddScript { source, is_pinned } => self.add(source, *is_pinned),
             RegistryChange::FlushScripts => {
-                self.scripts.clear();
-                self.cached.clear();
+                (self.scripts, self.cached) = Default::default();
                 (self.bytes, self.hash) = ([0; 2], 0);
             }
             RegistryChange::Notifications(setting) => self.notifications = *setting,
             RegistryChange::Redelivery(is_on) => self.redelivers = *is_on,
-            RegistryChange::HoldPop(pop) => self.pops.hold(pop),
-            RegistryChange::ForgetPops(key) => self.pops.forget(key),
+            RegistryChange::HoldPop(pop) => self.pops_mut().hold(pop),
+            RegistryChange::ForgetPops(key) => self.pops_mut().forget(key),
             // It changes keys, so the store applies it.
             RegistryChange::SettlePops(_) => {}
         }
@@ -147,7 +179,9 @@ impl Registry {
         let script = Script { source: Bytes::copy_from_slice(source), is_pinned };
         self.hash = self.hash.wrapping_add(script.hash());
         self.bytes[usize::from(is_pinned)] += source.len();
-        self.cached.extend((!is_pinned).then(|| Arc::clone(&sha)));
+        if !is_pinned {
+            Arc::make_mut(&mut self.cached).push_back(Arc::clone(&sha));
+        }
         self.scripts.insert(sha, script);
         while (self.cached.len() > MAX_CACHED_SCRIPTS || self.bytes[0] > MAX_CACHED_BYTES)
             && let Some(oldest) = self.cached.front().cloned()
@@ -159,7 +193,7 @@ impl Registry {
     fn remove_cached(&mut self, sha: &str) {
         let Some(script) = self.scripts.remove(sha) else { return };
         let position = self.cached.iter().position(|cached| **cached == *sha);
-        self.cached.remove(position.expect("a cached script is in the queue"));
+        Arc::make_mut(&mut self.cached).remove(position.expect("a cached script is in the queue"));
         self.hash = self.hash.wrapping_sub(script.hash());
         self.bytes[0] -= script.source.len();
     }
@@ -167,7 +201,7 @@ impl Registry {
 
 impl std::fmt::Debug for Registry {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "Registry({} scripts)", self.scripts.len())
+        write!(f, "Registry({} scripts)", self.scripts.len)
     }
 }
 
@@ -200,5 +234,31 @@ mod tests {
         assert_eq!(registry.hash(), restored.hash());
         registry.apply(&RegistryChange::FlushScripts);
         assert_eq!((registry.hash(), registry.script_bytes()), (0, 0));
+    }
+
+    /// Goal: a new script in a clone copies one group, and leaves the original as it was.
+    #[test]
+    fn a_new_script_copies_one_group() {
+        let mut original = Registry::default();
+        (0..3_000).for_each(|number| add(&mut original, number, true));
+        let mut clone = original.clone();
+        add(&mut clone, 3_000, true);
+        let pairs = original.scripts.groups.values().zip(clone.scripts.groups.values());
+        assert_eq!(pairs.filter(|(old, new)| Arc::ptr_eq(old, new)).count(), 255);
+        assert_eq!([&original, &clone].map(|registry| has(registry, 3_000)), [false, true]);
+        assert!(["", "a", "\u{20ac}"].iter().all(|sha| clone.script(sha).is_none()));
+    }
+
+    /// Goal: snapshots list the pinned scripts in the order of their SHA-1.
+    #[test]
+    fn pinned_scripts_are_listed_by_sha() {
+        let mut registry = Registry::default();
+        (0..1_000).for_each(|number| add(&mut registry, number, true));
+        let sha = |change| match change {
+            RegistryChange::AddScript { source, .. } => sha1_hex(&source),
+            other => panic!("{other:?}"),
+        };
+        let listed: Vec<_> = registry.changes().map(sha).collect();
+        assert!(listed.len() == 1_000 && listed.is_sorted());
     }
 }
