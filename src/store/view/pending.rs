@@ -1,15 +1,16 @@
-//! Edits that a view has kept for the log, but not applied to its own copy of a collection.
+//! Edits that a view has kept for the log, but not applied to its own copy of a value.
 //!
-//! Most writes are never read in their round. Their view then builds nothing, and only apply changes the tree.
+//! Most writes are never read in their round. Their view then builds nothing, and only apply changes the value.
 
 use std::collections::BTreeMap;
 
-use crate::model::Edit;
+use super::entry::Value;
+use crate::model::{Edit, Patch};
 
 /// The new value of each name, by the member hash and the name.
 pub(super) type Values = BTreeMap<(u32, Vec<u8>), Vec<u8>>;
 
-/// The edits of one collection. None of them removes an element.
+/// The edits of one collection, of which none removes an element, or one patch of a string.
 #[derive(Default)]
 pub(super) struct Pending {
     pub(super) edits: Vec<Edit>,
@@ -17,6 +18,20 @@ pub(super) struct Pending {
     pub(super) values: Values,
     /// The number of elements that they add.
     pub(super) added: usize,
+    pub(super) patch: Option<Patch>,
+}
+
+impl Pending {
+    pub(super) fn apply(self, value: &mut Value) {
+        match value {
+            Value::Collection(collection) => collection.apply_all(&self.edits),
+            Value::String(string) => {
+                let mut bytes = Vec::from(std::mem::take(string));
+                self.patch.iter().for_each(|patch| patch.apply(&mut bytes));
+                *string = bytes.into();
+            }
+        }
+    }
 }
 
 /// The effect of edits on the size of a collection.

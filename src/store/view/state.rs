@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::entry::{Entry, Fault, Stored, Value};
+use super::entry::{Entry, Fault, Stored};
 use super::pending::{Pending, Values};
 use super::space::Space;
 use crate::model::limits::MAX_READ_BYTES;
@@ -139,12 +139,10 @@ impl Opened {
 
     /// Makes the entry show all edits.
     pub(super) fn apply_pending(&mut self) {
-        if let Some(Written {
-            entry: Some(Entry { value: Value::Collection(collection), .. }), pending, ..
-        }) = &mut self.written
+        if let Some(Written { entry: Some(entry), pending, .. }) = &mut self.written
             && let Some(pending) = pending.take()
         {
-            collection.apply_all(&pending.edits);
+            pending.apply(&mut entry.value);
         }
     }
 

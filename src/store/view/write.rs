@@ -3,10 +3,11 @@
 use bytes::Bytes;
 
 use super::entry::{Entry, Fault, Value};
+use super::pending::Pending;
 use super::state::{Opened, View, Written, opened};
 use crate::model::{
-    Access, Command, Condition, Database, Edit, Expiry, Key, Kind, Mutation, Outcome, Patch, Timestamp,
-    Version,
+    Access, Command, Condition, Database, Edit, Expiry, Key, Kind, Level, Mutation, Outcome, Patch,
+    Timestamp, Version,
 };
 use crate::store::pops::deleted_key;
 use crate::store::transaction::{Current, Decision, decide};
@@ -78,7 +79,20 @@ impl View<'_> {
         // Apply copies and hashes the whole string, once for all splices in a row.
         let is_spliced = opened.written.as_ref().is_some_and(|written| written.is_spliced);
         self.spend((length.max(end) - if is_spliced { length } else { 0 }) as u64)?;
-        self.mutate(Mutation::Splice { key: key.clone(), patches: vec![Patch { offset, bytes }] });
+        let patch = Patch { offset, bytes };
+        // Below level 4, the view's own strings go to the log.
+        if is_spliced || length == 0 || self.level < Level::TYPES {
+            self.mutate(Mutation::Splice { key: key.clone(), patches: vec![patch] });
+            return Ok(());
+        }
+        self.note_write();
+        self.write(key, |written| {
+            written.pending = Some(Box::new(Pending { patch: Some(patch.clone()), ..Pending::default() }));
+            written.is_spliced = true;
+        });
+        self.space.grow(key.database(), end.saturating_sub(length) as i64);
+        self.has_pending = true;
+        self.keep(Mutation::Splice { key: key.clone(), patches: vec![patch] });
         Ok(())
     }
 

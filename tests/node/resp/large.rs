@@ -89,7 +89,7 @@ fn a_streamed_reply_is_not_changed_by_later_writes() {
     assert!(reader.text() == format!("[{}]", words(4_000, |_| job.clone())));
 }
 
-/// Goal: reading from the id 0 gives a first part of a long backlog, and the rest follows from its last id.
+/// Goal: reading from the id 0, or claiming, gives a first part of a long backlog, and the rest follows from its last id.
 #[test]
 fn pending_entries_come_in_parts() {
     let (_directory, _node, mut link) = start(&[]);
@@ -99,4 +99,6 @@ fn pending_entries_come_in_parts() {
     let mut read =
         |id: &str| link.call(&format!("XREADGROUP GROUP g c STREAMS s {id}")).matches("-1 ").count();
     assert_eq!([">", ">", "0", "7-1"].map(&mut read), [7, 5, 7, 5]);
+    let claimed = link.call("XAUTOCLAIM s g other 0 0 COUNT 100");
+    assert!(claimed.starts_with("[9-1 [[1-1 ") && claimed.matches("-1 ").count() == 9, "{claimed:.40}");
 }

@@ -1,6 +1,6 @@
 //! Commands that give pending entries to another consumer. A pending entry that was deleted is dropped instead.
 
-use super::draft::{Draft, Member};
+use super::draft::{DELIVERY_BYTES, Draft, Member};
 use super::{reply, syntax};
 use crate::commands::protocol::{Args, Failure, Output, Request, integer};
 use crate::commands::spec::{Family, row};
@@ -149,9 +149,17 @@ fn xautoclaim(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -
     find_group(&draft, request)?;
     let stream = draft.stream.clone();
     let mut ids = stream.pending(claim.member.group, None, start..=StreamId::MAX).map(|(id, ..)| id);
+    let mut free_bytes = DELIVERY_BYTES;
     for id in ids.by_ref().take(count * VISITS_PER_CLAIM) {
+        let before = claim.claimed.len() + claim.dropped.len();
         claim.attempt(&mut draft, id)?;
-        if claim.claimed.len() + claim.dropped.len() == count {
+        if claim.claimed.len() + claim.dropped.len() == before {
+            continue;
+        }
+        let fields = stream.entry(id).filter(|_| !claim.has_only_ids);
+        if before + 1 == count
+            || !claim.member.take_bytes(&mut free_bytes, fields.map_or(0, |fields| fields.0.len()))
+        {
             break;
         }
     }

@@ -14,11 +14,28 @@ use crate::store::{Stream, View};
 /// rarely writes to the log.
 const SEEN_INTERVAL_MS: u64 = 10_000;
 
+/// A command delivers no further entries after about this many bytes of entries and changes. Without this bound, a
+/// consumer without COUNT would pass the limits of a command on a long backlog, and never get an entry.
+pub(super) const DELIVERY_BYTES: usize = 8 << 20;
+
+/// The bytes of the changes for one delivery, beside the names.
+const PENDING_BYTES: usize = 64;
+
 /// The names of a group and of one of its consumers.
 #[derive(Clone, Copy)]
 pub(super) struct Member<'a> {
     pub(super) group: &'a [u8],
     pub(super) consumer: &'a [u8],
+}
+
+impl Member<'_> {
+    /// Counts the delivery of an entry of this size. Returns whether it fits.
+    pub(super) fn take_bytes(self, free_bytes: &mut usize, entry_bytes: usize) -> bool {
+        let bytes = entry_bytes + PENDING_BYTES + 2 * (self.group.len() + self.consumer.len());
+        let fits = bytes <= *free_bytes;
+        *free_bytes = free_bytes.saturating_sub(bytes);
+        fits
+    }
 }
 
 /// A stream and its changes.

@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::draft::{Draft, Member, open};
+use super::draft::{DELIVERY_BYTES, Draft, Member, open};
 use super::{reply, syntax};
 use crate::commands::protocol::{Failure, Output, Protocol, Request, integer};
 use crate::commands::spec::{Family, Wait, row};
@@ -20,13 +20,6 @@ pub(crate) const COMMANDS: Family = Family::new("stream", &[
         "5.0.0", "write blocking movablekeys stream")
         .summary("Delivers new entries to a consumer, or its pending ones again").stream_keys(4, "RW access").blocks_if(wait).run(read),
 ]).needs(Level::TYPES);
-
-/// XREADGROUP delivers no further entries after about this many bytes of entries and changes. Without this bound,
-/// a consumer without COUNT would pass the limits of a command on a long backlog, and never get an entry.
-const DELIVERY_BYTES: usize = 8 << 20;
-
-/// The bytes of the changes for one delivery, beside the names.
-const PENDING_BYTES: usize = 64;
 
 struct Options<'a> {
     member: Option<Member<'a>>,
@@ -217,7 +210,7 @@ fn deliver(
     let (undelivered, outline) = (stream.after(group.last_id), stream.outline());
     let mut delivered = undelivered.start..undelivered.start;
     for (id, fields) in stream.entries(undelivered).take(options.count) {
-        if !take_bytes(free_bytes, member, fields.0.len()) && !delivered.is_empty() {
+        if !member.take_bytes(free_bytes, fields.0.len()) && !delivered.is_empty() {
             break;
         }
         if options.needs_ack {
@@ -229,14 +222,6 @@ fn deliver(
     draft.set_group(member.group, group);
     draft.note_attempt(member, options.needs_ack && !delivered.is_empty());
     Ok(Selection::Ranks(delivered))
-}
-
-/// Counts the delivery of an entry of this size. Returns whether it fits.
-fn take_bytes(free_bytes: &mut usize, member: Member<'_>, entry_bytes: usize) -> bool {
-    let bytes = entry_bytes + PENDING_BYTES + 2 * (member.group.len() + member.consumer.len());
-    let fits = bytes <= *free_bytes;
-    *free_bytes = free_bytes.saturating_sub(bytes);
-    fits
 }
 
 /// Gives a consumer its pending entries after an id again: at least one, and more while `free_bytes` last.
@@ -251,7 +236,7 @@ fn redeliver(
         stream.pending(member.group, Some(member.consumer), after.successors()).take(count)
     {
         let fields = stream.entry(id);
-        if !take_bytes(free_bytes, member, fields.map_or(0, |fields| fields.0.len())) && !ids.is_empty() {
+        if !member.take_bytes(free_bytes, fields.map_or(0, |fields| fields.0.len())) && !ids.is_empty() {
             break;
         }
         reply::visit(draft.view, owner.len())?;
