@@ -9,7 +9,8 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
 use crate::model::{
-    Attempt, Cause, HashSlot, Import, Imported, Key, Operation, Outcome, Shard, Slot, SlotRange, Version,
+    Attempt, Cause, HashSlot, Import, Imported, Key, Operation, Outcome, Shard, Slot, SlotRange, Timestamp,
+    Version,
 };
 use crate::raft::Stored;
 use crate::service::error::Error;
@@ -52,7 +53,8 @@ pub(super) struct Sender<'a> {
     index: u64,
     changed: BTreeSet<Key>,
     chunks: u64,
-    pending: Vec<Import>,
+    /// The next chunk. Its deadlines become times to live only when it is sent, after any wait for the rate limit.
+    pending: Vec<(Import, Option<Timestamp>)>,
     pending_bytes: usize,
     sent_bytes: u64,
     /// The start of the copy, while the rate limit applies.
@@ -124,29 +126,27 @@ impl<'a> Sender<'a> {
 
     async fn push(&mut self, key: &Key, stored: Option<&Stored>) -> Result<(), Halt> {
         let Some(Stored { entry, version, .. }) = stored else {
-            return self
-                .add(Import {
-                    key: key.clone(),
-                    version: Version::ABSENT,
-                    ttl_ms: None,
-                    content: Imported::Absent,
-                })
-                .await;
+            let absent = Import {
+                key: key.clone(),
+                version: Version::ABSENT,
+                ttl_ms: None,
+                content: Imported::Absent,
+            };
+            return self.add(absent, None).await;
         };
         for import in imports(key, &entry.value, *version, None) {
-            let ttl_ms = entry.deadline.map(|deadline| deadline.millis_since(self.kv.node.now()));
-            self.add(Import { ttl_ms, ..import }).await?;
+            self.add(import, entry.deadline).await?;
         }
         Ok(())
     }
 
-    async fn add(&mut self, import: Import) -> Result<(), Halt> {
+    async fn add(&mut self, import: Import, deadline: Option<Timestamp>) -> Result<(), Halt> {
         // The largest value fills a transaction by itself.
         if self.pending_bytes + import.size() > CHUNK_BYTES || self.pending.len() >= CHUNK_IMPORTS {
             self.flush().await?;
         }
         self.pending_bytes += import.size();
-        self.pending.push(import);
+        self.pending.push((import, deadline));
         Ok(())
     }
 
@@ -154,7 +154,13 @@ impl<'a> Sender<'a> {
         if self.pending.is_empty() {
             return Ok(());
         }
-        let (attempt, number, imports) = (self.attempt, self.chunks, std::mem::take(&mut self.pending));
+        let now = self.kv.node.now();
+        let timed = |(import, deadline): (Import, Option<Timestamp>)| Import {
+            ttl_ms: deadline.map(|deadline| deadline.millis_since(now)),
+            ..import
+        };
+        let imports = self.pending.drain(..).map(timed).collect();
+        let (attempt, number) = (self.attempt, self.chunks);
         match self.kv.change_shard(self.target, Operation::Chunk { attempt, number, imports }).await {
             Ok(Outcome::Configured) => {}
             Ok(Outcome::OutOfMemory) | Err(Error::OutOfMemory) => {

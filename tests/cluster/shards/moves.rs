@@ -7,11 +7,12 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use serde_json::json;
 
 use super::rig::{
-    accepted, add, at_rest, column, fill, places, post, rebalance, rebalance_slowly, remove, scan_from,
+    accepted, add, at_rest, column, fill, places, plan, post, rebalance, rebalance_slowly, remove, scan_from,
     shards, try_add,
 };
 use crate::harness::cluster::one_history;
 use crate::harness::events::Events;
+use crate::harness::eventually;
 use crate::harness::http::Connection;
 use crate::harness::link::Link;
 use crate::harness::replies::words;
@@ -190,4 +191,28 @@ fn unsuitable_changes_are_rejected() {
     assert!(rejected["detail"].to_string().contains("would hold 2000 keys"), "{rejected}");
     assert_eq!(shards(&first)["shards"][1]["state"], "ok");
     post(&first, "/v1/shards/remove", &json!({ "shard": 0 })).problem(409, "conflict");
+}
+
+/// Goal: the second key waits 8 s for the rate limit, and its time to live runs on meanwhile.
+#[test]
+fn a_slow_move_keeps_deadlines() {
+    let places = [places(1), places(1)];
+    let [mut first, _second] = [places[0].start(0), places[1].start(0)];
+    let mut link = Link::to_node(&mut first);
+    let value = "v".repeat(500 << 10);
+    link.check(&[
+        (&format!("SET {{a}}1 {value} EX 3600"), "OK"),
+        (&format!("SET {{a}}2 {value} EX 3600"), "OK"),
+    ]);
+    let mut deadlines = || ["PEXPIRETIME {a}1", "PEXPIRETIME {a}2"].map(|line| link.number(line));
+    let before = deadlines();
+    add(&first, &places[1]);
+    plan(&first, "/v1/shards/rebalance", &json!({ "rate_bytes": 64 << 10 }));
+    assert_eq!(at_rest(&first)["failure"], serde_json::Value::Null);
+    eventually("both keys have moved", || (column(&shards(&first), "keys") == [0, 2]).then_some(()));
+    let after = deadlines();
+    assert!(
+        before.iter().zip(after).all(|(before, after)| (after - before).abs() < 5_000),
+        "{before:?} {after:?}"
+    );
 }

@@ -210,3 +210,19 @@ fn connections_share_requests_to_another_shard() {
         }
     }
 }
+
+/// Goal: a long reply is whole and in its place, whichever shard holds the key and whatever follows it.
+#[test]
+fn long_replies_come_from_both_shards() {
+    let (_places, [mut first, _second]) = pair();
+    let mut link = Link::to_node(&mut first);
+    let elements = words(3_000, |n| format!("{n:0100}"));
+    link.check(&[
+        (&format!("RPUSH {{a}}q {elements}"), "3000"),
+        (&format!("RPUSH {{b}}q {elements}"), "3000"),
+    ]);
+    let (reads, whole) = (["LRANGE {a}q 0 -1", "LRANGE {b}q 0 -1"], format!("[{elements}]"));
+    reads.iter().for_each(|read| link.check(&[(read, &whole)]));
+    let replies = link.calls(&[reads[1], reads[0], "LLEN {b}q", reads[1]]);
+    assert!(replies == [&whole[..], &whole, "3000", &whole]);
+}
