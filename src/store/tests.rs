@@ -282,6 +282,19 @@ fn a_heavy_edit_follows_the_replacement_of_its_key() {
     }
 }
 
+/// Goal: edits of one key apply together only if no other mutation of that key lies between them.
+#[test]
+fn a_mutation_between_two_edits_sees_only_the_first() {
+    let (a, b) = (key(0, "a"), key(0, "b"));
+    let add = |from| Step::Add(a.clone(), Kind::Set, from, 1);
+    for between in [Step::Copy(a.clone(), b.clone()), Step::Rename(a.clone(), b), Step::Clear(a.database())] {
+        let mut store = new_store(Settings::default());
+        let (round, shown) = evaluate(&store, store.now(), &[vec![add(0), between, add(2)]]);
+        assert!(store.apply_round((store.now(), &[]), &round, Prebuilt::default(), &mut Effects::new()));
+        assert_eq!(contents(&store), shown);
+    }
+}
+
 /// Goal: pending edits see each other, and count against the limit exactly as the stored result does.
 #[test]
 fn pending_edits_are_seen_and_counted() {
