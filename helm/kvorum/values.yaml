@@ -1,5 +1,5 @@
 # Chart values. `tests/deployment/run write` generates the table in README.md and values.schema.json from this file.
-# The comment above a key is its description. A `# @schema` line adds to its schema.
+# The comment above a key is its description. The JSON in its `# @schema` lines adds to its schema.
 
 # Number of voting nodes in each shard; must be odd. 0 stops all nodes and keeps their volumes
 replicaCount: 3
@@ -8,13 +8,21 @@ replicaCount: 3
 # @schema {"minimum": 1, "maximum": 256}
 shards: 1
 
+# Placement rules, such as `[{prefix: "bull:", mode: together}, {database: 2, mode: split}]`. They are set before
+# shards are added. A rule that leaves the list stays in the cluster: `mode: none` removes it
+# @schema {"items": {"type": "object", "additionalProperties": false, "required": ["mode"], "properties": {
+# @schema   "mode": {"enum": ["together", "split", "spread", "none"]},
+# @schema   "database": {"type": "integer", "minimum": 0, "maximum": 15},
+# @schema   "prefix": {"type": "string", "minLength": 1}}}}
+placement: []
+
 resharding:
   # Rebalance the shards after each install, upgrade and rollback. Otherwise a new shard stays empty
   rebalance: true
   # Maximum bytes per second that a rebalance or a drain moves, such as `20MiB`; at least `64KiB`. 0: no limit
   # @schema {"type": ["string", "integer"]}
   rate: 0
-  # Maximum run time of the jobs that rebalance and drain, in seconds. Helm's `--timeout` also limits the wait
+  # Maximum run time of the jobs that set rules, rebalance and drain, in seconds. Helm's `--timeout` also limits the wait
   # @schema {"minimum": 1}
   deadlineSeconds: 3600
 
@@ -56,7 +64,8 @@ store:
   # @schema {"minimum": 0}
   maxKeys: 0
   # Eviction policy at the limit. All but `noeviction` can evict locks and queues
-  # @schema {"enum": ["lru", "volatile-lru", "volatile-ttl", "noeviction", "lfu"]}
+  # @schema {"enum": ["lru", "volatile-lru", "volatile-ttl", "noeviction", "lfu",
+  # @schema "volatile-lfu", "volatile-random", "allkeys-random"]}
   eviction: lru
   # Maximum value size, at most `8MiB`
   # @schema {"type": ["string", "integer"]}

@@ -4,7 +4,7 @@
     python helm/reference --check    end with status 1 if they are not what this program writes
 
 The comment above a key is its text. A key without one is a section. A line `# @schema {...}` adds to the schema of a key,
-which otherwise follows from the type of its value.
+which otherwise follows from the type of its value. The JSON may continue in further such lines.
 """
 
 import json
@@ -46,9 +46,9 @@ def documented():
         for part in path:
             value = value[part]
         if comment:
-            extra = [json.loads(part.removeprefix("@schema")) for part in comment if part.startswith("@schema")]
+            extra = "".join(part.removeprefix("@schema") for part in comment if part.startswith("@schema"))
             words = " ".join(part for part in comment if not part.startswith("@schema"))
-            yield list(path), words, extra[0] if extra else {}, value
+            yield list(path), words, json.loads(extra or "{}"), value
             inside = indentation
         elif not isinstance(value, dict) or not value:
             raise ValueError(f"{'.'.join(path)} has no comment")

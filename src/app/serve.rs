@@ -20,6 +20,7 @@ use crate::grpc::{self, Grpc};
 use crate::history::History;
 use crate::http::{self, AdminSocket, Server};
 use crate::kubernetes::{ApiServer, Duties, Pod};
+use crate::model::Policy;
 use crate::net::{Neighbours, ProxyProtocol, ServerTls, TlsFiles};
 use crate::raft::{ADMIN_SOCKET, Failure, Node, OpenError, Options};
 use crate::resp;
@@ -149,7 +150,7 @@ async fn run((loaded, reread): (Loaded, Reread), config: Config, raft: Handle) -
     tasks.spawn("hang-ups", follow_hang_ups(HangUps::listen()?, loaded, reread, tasks.stopped()));
     let (redis, cluster_port) = listen(&config, &extras, &gate, &tasks).await?;
     let disk: Arc<dyn Disk> = Arc::new(Real);
-    let mut opening = open(&config, &raft, &disk);
+    let mut opening = open(&config, extras.policy, &raft, &disk);
     let node = tokio::select! {
         node = &mut opening => node.map_err(|panic| Error::Broken(panic.to_string()))??,
         signal = signals.next() => {
@@ -159,7 +160,7 @@ async fn run((loaded, reread): (Loaded, Reread), config: Config, raft: Handle) -
             return Ok(());
         }
     };
-    report(&config, &node, disk.as_ref());
+    report(&config, extras.policy, &node, disk.as_ref());
     node.announce_redis_address(redis);
     let history = History::start(Arc::clone(&disk), Arc::new(SystemClock), config.data_dir.join("history"))?;
     let past = StatsHistory::new(history.clone(), Arc::new(SystemClock), config.history.slow);
@@ -297,9 +298,10 @@ async fn listen(
     Ok((bound.map(|bound| config.resp.advertise.clone().unwrap_or(bound)), cluster_port))
 }
 
-/// Lets the dashboard's console run the commands that the Redis front-end answers by itself.
+/// Lets the dashboard's console run the commands that the Redis front-end answers by itself, and scripts call INFO.
 fn node_commands(gate: &Arc<Gate>, port: Option<&resp::ClusterPort>) -> ui::NodeCommands {
     let loopback = Arc::new(resp::Loopback::new(Arc::clone(gate), port, || usage(&Real)));
+    loopback.serve_scripts();
     Box::new(move |caller, database, requests| {
         let loopback = Arc::clone(&loopback);
         Box::pin(async move { loopback.run(&caller, database, &requests).await })
@@ -382,8 +384,13 @@ fn administer(config: &Config, gate: &Arc<Gate>, tasks: &Tasks) -> Option<Socket
     Some(name)
 }
 
-fn open(config: &Config, raft: &Handle, disk: &Arc<dyn Disk>) -> JoinHandle<Result<Node, OpenError>> {
-    raft.spawn(Node::open(Options {
+fn open(
+    config: &Config,
+    policy: Policy,
+    raft: &Handle,
+    disk: &Arc<dyn Disk>,
+) -> JoinHandle<Result<Node, OpenError>> {
+    let options = Options {
         raft: config.raft,
         wal: config.wal,
         wal_keep_bytes: config.wal_keep_bytes,
@@ -395,7 +402,8 @@ fn open(config: &Config, raft: &Handle, disk: &Arc<dyn Disk>) -> JoinHandle<Resu
         restore_from: config.restore_from.clone(),
         restore_shard: config.restore_shard,
         ..Options::new(&config.data_dir, Arc::clone(disk), Arc::new(SystemClock))
-    }))
+    };
+    raft.spawn(Node::open_with(options, None, policy))
 }
 
 async fn stop(
@@ -432,18 +440,19 @@ async fn stop(
 }
 
 /// Warns at the start about settings that have no effect or leave too little memory.
-fn report(config: &Config, node: &Node, disk: &dyn Disk) {
+fn report(config: &Config, policy: Policy, node: &Node, disk: &dyn Disk) {
     let store = node.store_status();
     if !store.is_initialized {
         // The node is joining a cluster, and has no settings yet.
         return;
     }
-    let (seed, is) = (config.seed, (store.max_bytes, store.max_keys, store.eviction, store.max_value_bytes));
-    if is != (seed.max_bytes, seed.max_keys, seed.eviction, seed.max_value_bytes) {
+    let (seed, is) =
+        (config.seed, (store.max_bytes, store.max_keys, node.eviction_policy(), store.max_value_bytes));
+    if is != (seed.max_bytes, seed.max_keys, policy, seed.max_value_bytes) {
         tracing::warn!(
             max_bytes = store.max_bytes,
             max_keys = store.max_keys,
-            eviction = store.eviction.name(),
+            eviction = node.eviction_policy().name(),
             max_value_bytes = store.max_value_bytes,
             "store.* in the configuration differs from the cluster settings, which apply; store.* only seeds a new cluster"
         );

@@ -39,6 +39,11 @@ impl Tls {
         Tls { ca, cert, key }
     }
 
+    /// The options, by name.
+    pub(crate) fn options(&self) -> [(&'static str, &Option<PathBuf>); 3] {
+        [("ca", &self.ca), ("cert", &self.cert), ("key", &self.key)]
+    }
+
     /// TLS settings for single requests.
     pub(crate) fn for_requests(&self) -> Result<TlsConfig, Failure> {
         let Material { authorities, own } = self.read()?;

@@ -5,12 +5,14 @@ use std::sync::Arc;
 
 use bytes::{Buf, Bytes};
 
-use super::leader::Turn;
+use super::leader::{ScriptCall, Turn};
 use super::protocol::{Failure, Output, Protocol, Request, Requests, Tail, Token, Tokens};
-use super::spec::{Flags, Spec};
-use super::table::Lookup;
+use super::spec::{Flags, Keys, Spec};
+use super::table::{Lookup, find};
 use crate::model::code::Code;
-use crate::model::{Command, Database, HashSlot, Key, Mutation, PopId, Principal, Receipts, Version};
+use crate::model::{
+    Access, Command, Database, HashSlot, Key, KeyScope, Mutation, PopId, Principal, Receipts, Version,
+};
 
 /// An upper bound for the encoding of a word, or of a watched key, without its bytes.
 const WORD_BYTES: usize = 4;
@@ -48,8 +50,11 @@ pub(crate) struct Terms {
     pub(crate) pop_id: Option<PopId>,
     /// The fate of earlier pops. A batch with receipts has no commands.
     pub(crate) receipts: Option<Arc<Receipts>>,
-    /// Whether the client takes a [tail](Replies::tail). Only a read on its own node has one.
+    /// Whether the replies go straight to a connection, which takes shared values and a [tail](Replies::tail). Only a
+    /// read on its own node has one.
     pub(crate) takes_tail: bool,
+    /// Whether the client tracks keys, and needs [`Replies::reads`].
+    pub(crate) reports_reads: bool,
 }
 
 /// Commands on their way to the leader.
@@ -94,7 +99,21 @@ pub(crate) struct Replies {
     pub(crate) has_yielded: bool,
     /// Set if the shard does not serve the next command: with the hash slot that it needs, if that is a single one.
     pub(crate) misrouted: Option<Option<HashSlot>>,
+    /// The units that have used undeclared keys of other hash slots.
+    pub(crate) crossings: Vec<Crossing>,
+    /// On request, the names of the keys that scripts and SORT have read. An empty name stands for all keys.
+    pub(crate) reads: Vec<Bytes>,
     pub(crate) counts: Counts,
+    /// The commands that its scripts have called.
+    pub(crate) script_calls: Vec<ScriptCall>,
+}
+
+/// An atomic request with keys of several hash slots.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Crossing {
+    pub(crate) scope: KeyScope,
+    /// Whether a `split` rule would allow it.
+    pub(crate) is_divisible: bool,
 }
 
 /// Operations for the statistics of the client's node.
@@ -122,11 +141,21 @@ impl Call<'_> {
         positions.map(|at| self.request.word(at))
     }
 
+    /// The declared keys, each with the right that the command needs.
+    pub(crate) fn accesses(&self) -> impl Iterator<Item = (Access, &[u8])> {
+        let of = |keys: &Keys| keys.positions(&self.request).zip(std::iter::repeat(keys.right()));
+        self.spec.declared_keys().flat_map(of).map(|(at, access)| (access, self.request.word(at)))
+    }
+
+    /// The declared keys, each with its database.
+    pub(crate) fn placed_keys(&self) -> impl Iterator<Item = (Database, &[u8])> {
+        self.key_names().map(|key| (self.request.database, key))
+    }
+
     /// Whether its work is bounded by its own size, whatever its keys hold. A pop is fast only without a count.
     pub(crate) fn is_quick(&self) -> bool {
-        self.spec.flags.has(Flags::FAST)
-            && self.spec.name != "xautoclaim"
-            && !(self.request.len() == 3 && self.spec.syntax.ends_with("[count]"))
+        let has = |flag| self.spec.flags.has(flag);
+        has(Flags::FAST) && !(has(Flags::UNBOUNDED) || has(Flags::TAKES_COUNT) && self.request.len() > 2)
     }
 
     /// An upper bound for its size in a message.
@@ -138,7 +167,19 @@ impl Call<'_> {
 impl Terms {
     /// Whether each command stands by itself, and its result is only its reply.
     pub(crate) fn is_ordinary(&self) -> bool {
-        !self.is_atomic && self.origin == 0 && self.digest == 0 && self.watched.is_empty()
+        !self.is_atomic
+            && self.origin == 0
+            && self.digest == 0
+            && self.watched.is_empty()
+            && !self.reports_reads
+    }
+
+    /// Whether a [plan](super::Plan) can meet them. It names no origin, and checks watched keys only as a transaction.
+    pub(crate) fn allows_plan(&self) -> bool {
+        self.origin == 0
+            && self.digest == 0
+            && self.receipts.is_none()
+            && (self.is_atomic || self.watched.is_empty())
     }
 
     /// An upper bound for the size of the watched keys and the receipts in a message.
@@ -175,13 +216,7 @@ impl Batch {
 
     /// Whether it may need the interpreter. Cheaper than [`Batch::calls`].
     pub(crate) fn has_script(&self) -> bool {
-        let begins = |name: &[u8], start: &[u8]| {
-            name.get(..start.len()).is_some_and(|name| name.eq_ignore_ascii_case(start))
-        };
-        self.requests
-            .iter()
-            .map(|request| request.word(0))
-            .any(|name| begins(name, b"eval") || begins(name, b"script"))
+        self.requests.iter().any(|request| find(&request).is_ok_and(|spec| spec.scripting.is_some()))
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -229,6 +264,16 @@ impl Replies {
         output.fail(failure);
         let ends = vec![output.end() as u32];
         Replies::new(output, ends)
+    }
+
+    /// Adds all that `other` reports beside its replies.
+    pub(crate) fn add_effects(&mut self, other: &Replies) {
+        self.counts += other.counts;
+        self.script_calls.extend_from_slice(&other.script_calls);
+        self.saw_change |= other.saw_change;
+        self.has_written |= other.has_written;
+        self.crossings.extend_from_slice(&other.crossings);
+        self.reads.extend_from_slice(&other.reads);
     }
 
     /// The first error reply.
@@ -316,7 +361,7 @@ impl Counts {
         match mutation {
             Mutation::Command(command) => self.add_command(command),
             Mutation::Clear(_) => self.clears += 1,
-            Mutation::Registry(_) | Mutation::Signal(_) => {}
+            Mutation::Swap(_) | Mutation::Registry(_) | Mutation::Signal(_) => {}
             _ => self.sets += 1,
         }
     }

@@ -3,6 +3,8 @@
 //! `f64` holds less, and its results differ in their last digits. So `0.1 + 0.2` is `0.3` here, as it is in Redis.
 //! Rounding is to the nearest, halves to even.
 
+use std::cmp::Ordering;
+
 /// Most digits that are written after the point.
 const FRACTION_DIGITS: u32 = 17;
 
@@ -28,7 +30,34 @@ pub(super) enum Number {
 }
 
 impl Decimal {
-    const ZERO: Decimal = Decimal { is_negative: false, mantissa: 0, exponent: 0 };
+    pub(super) const ZERO: Decimal = Decimal { is_negative: false, mantissa: 0, exponent: 0 };
+    pub(super) const MAX: Decimal =
+        Decimal { is_negative: false, mantissa: u64::MAX, exponent: *EXPONENTS.end() };
+
+    pub(super) fn of_integer(number: i64) -> Decimal {
+        Decimal::round(number < 0, number.unsigned_abs().into(), 0, false).expect("an integer is in range")
+    }
+
+    /// The exact value of a finite double.
+    pub(super) fn of_finite(number: f64) -> Decimal {
+        let (fraction, biased) = (number.to_bits() % (1 << 52), (number.abs().to_bits() >> 52) as i64);
+        let mantissa = fraction | u64::from(biased > 0) << 52;
+        Decimal::round(number < 0.0, mantissa.into(), biased.max(1) - 1_075, false)
+            .expect("a double is in range")
+    }
+
+    pub(super) fn negated(self) -> Decimal {
+        Decimal { is_negative: !self.is_negative, ..self }
+    }
+
+    /// Compares the values, so both zeros are equal.
+    pub(super) fn compare(self, other: Decimal) -> Ordering {
+        let key = |Decimal { is_negative, mantissa, exponent }| {
+            let sign = i64::from(mantissa > 0) * if is_negative { -1 } else { 1 };
+            (sign, sign * exponent, i128::from(sign) * i128::from(mantissa))
+        };
+        key(self).cmp(&key(other))
+    }
 
     /// Rounds `mantissa * 2^exponent`. `is_more`: there are bits below the last one. `None` if it is too large.
     fn round(is_negative: bool, mantissa: u128, exponent: i64, is_more: bool) -> Option<Decimal> {

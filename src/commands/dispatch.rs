@@ -1,23 +1,28 @@
 //! Runs one command on a view.
 
+use tokio::time::Instant;
+
+use super::access::check_restrictions;
 use super::batch::Call;
 use super::leader::Leader;
 use super::notify;
 use super::protocol::{Failure, Output};
 use super::spec::Plan;
+use crate::model::Level;
+use crate::model::code::Code;
 use crate::store::View;
 
 /// Checks the feature level, and the rights to the declared keys.
-pub(super) fn admit(Call { spec, request }: &Call<'_>, view: &mut View<'_>) -> Result<(), Failure> {
+pub(super) fn admit(call @ Call { spec, request }: &Call<'_>, view: &mut View<'_>) -> Result<(), Failure> {
     if spec.level > view.level() {
-        return Err(Failure::level(&format!("the '{}' command", spec.name)));
+        let requirement = spec.level.requirement(&format!("the '{}' command", spec.name));
+        return Err(Failure::with_code(Code::Conflict, format!("ERR {requirement}")));
     }
+    check_restrictions(view.rights(), call)?;
     // The view checks each access too, but a command may need a right that it happens not to use.
-    for keys in spec.declared_keys() {
-        for key in keys.positions(request).map(|at| request.word(at)) {
-            view.authorize(keys.right(), key)?;
-            view.locate(key)?;
-        }
+    for (access, key) in call.accesses() {
+        view.authorize(access, key)?;
+        view.locate(request.database, key)?;
     }
     Ok(())
 }
@@ -38,6 +43,25 @@ pub(super) fn dispatch(
         notify::send(call, view, mutations);
     }
     Ok(())
+}
+
+/// As [`dispatch`], for a command that a script calls. It counts in the statistics as a client's command does.
+pub(super) fn dispatch_in_script(
+    call: &Call<'_>,
+    view: &mut View<'_>,
+    leader: &Leader<'_>,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    let (begun, lookups) = (Instant::now(), view.lookups);
+    let result = dispatch(call, view, Some(leader), output);
+    if call.spec.writes() && call.spec.planner.is_none() {
+        // A write is neither a hit nor a miss.
+        view.lookups = lookups;
+    }
+    if view.level() >= Level::TAGS {
+        leader.called.add(call.spec.name, result.is_err(), begun.elapsed());
+    }
+    result
 }
 
 fn run(

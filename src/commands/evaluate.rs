@@ -7,14 +7,15 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use tokio::time::{Duration, Instant};
 
-use super::batch::{Call, Counts, Replies, Status, Terms};
+use super::batch::{Call, Counts, Crossing, Replies, Status, Terms};
 use super::dispatch::dispatch;
 use super::leader::{Leader, Turn};
 use super::protocol::{Failure, Output};
 use super::script;
 use super::spec::Spread;
+use super::target::Target;
 use crate::model::limits::MAX_READ_BYTES;
-use crate::model::{HashSlot, Mutation, Receipts, Signal};
+use crate::model::{HashSlot, Mutation, Receipts, Rules, Signal};
 use crate::store::{Fault, Lookups, Reach, View};
 
 /// A script stops this long before its client's deadline, so that the error still reaches the client.
@@ -61,6 +62,7 @@ struct Evaluation<'a, 'v> {
     output: Output,
     ends: Vec<u32>,
     counts: Counts,
+    crossings: Vec<Crossing>,
 }
 
 /// Runs `calls` with the rights that the view has. `pace` is asked between two commands. Only a round has a `leader`.
@@ -125,7 +127,16 @@ fn evaluate_calls(
     let mut output = Output::bounded(terms.protocol, terms.reply_bytes);
     output.may_stream = terms.takes_tail && !terms.is_atomic && leader.is_none();
     let ends = Vec::with_capacity(calls.len());
-    let mut evaluation = Evaluation { view, terms, leader, pace, output, ends, counts: Counts::default() };
+    let mut evaluation = Evaluation {
+        view,
+        terms,
+        leader,
+        pace,
+        output,
+        ends,
+        counts: Counts::default(),
+        crossings: Vec::new(),
+    };
     let mut replies = Replies::default();
     let ended = if terms.is_atomic {
         evaluation.transaction(calls, &mut replies)
@@ -142,7 +153,8 @@ fn evaluate_calls(
             replies.status = Status::Aborted;
         }
     }
-    let Evaluation { view, mut output, ends, counts, .. } = evaluation;
+    let Evaluation { view, mut output, ends, counts, crossings, .. } = evaluation;
+    replies.reads = std::mem::take(&mut view.reads).into_names();
     // Every fault is in the replies now.
     view.begin();
     let has_written = view.mutations()[mutations..].iter().any(|mutation| {
@@ -151,8 +163,9 @@ fn evaluate_calls(
             Mutation::Registry(_) | Mutation::Signal(Signal::Origin(_) | Signal::Notify { .. })
         )
     });
+    replies.script_calls = leader.map(|leader| leader.called.take()).unwrap_or_default();
     let (failures, tail) = (output.failures().to_vec(), output.tail.take().map(Box::new));
-    Replies { bytes: output.into_bytes(), tail, ends, failures, has_written, counts, ..replies }
+    Replies { bytes: output.into_bytes(), tail, ends, failures, has_written, crossings, counts, ..replies }
 }
 
 impl Evaluation<'_, '_> {
@@ -206,6 +219,10 @@ impl Evaluation<'_, '_> {
             }
             _ => Reach::ONE,
         });
+        // A quick command uses only the keys that it declares.
+        if self.terms.is_atomic || !calls.iter().all(Call::is_quick) {
+            self.view.trace();
+        }
         let scripted = self.leader.filter(|_| calls.iter().any(|call| call.spec.scripting.is_some()));
         let _armed = scripted.map(|leader| {
             leader.watchdog.arm((Instant::now() + leader.scripts.max_time).min(leader.deadline - REPLY_TIME))
@@ -216,6 +233,12 @@ impl Evaluation<'_, '_> {
         let ended = catch_unwind(AssertUnwindSafe(|| self.run_all(calls, start)));
         self.output.set_max_bytes(self.terms.reply_bytes);
         let ended = ended.unwrap_or(Err(Setback::Failed(Failure::INTERNAL)));
+        if let Some(scope) = self.view.take_crossing()
+            && matches!(ended, Ok(()) | Err(Setback::Failed(_)))
+            && self.target(calls) != Target::CrossSlot
+        {
+            self.crossings.push(Crossing { scope, is_divisible: false });
+        }
         if ended.is_ok() {
             self.view.mutations()[mutations..].iter().for_each(|mutation| self.counts.add(mutation));
         } else {
@@ -227,17 +250,26 @@ impl Evaluation<'_, '_> {
         ended
     }
 
+    fn target(&self, calls: &[Call<'_>]) -> Target {
+        Target::of(self.view.rules().unwrap_or(&Rules::default()), calls, self.terms)
+    }
+
     fn run_all(&mut self, calls: &[Call<'_>], start: usize) -> Result<(), Setback> {
         let has_origin = self.terms.origin != 0 && self.leader.is_some();
         if has_origin {
             self.view.begin_origin(self.terms.origin);
         }
         let mut drains = true;
+        let has_rules = self.view.rules().is_some_and(|rules| !rules.list().is_empty());
+        let is_divided = has_rules && self.target(calls) == Target::Divided;
         for (n, call) in calls.iter().enumerate() {
             if n > 0 && (self.pace)(self.view) == Pace::Stop {
                 return Err(Setback::Failed(Failure::of(
                     "ERR the transaction timed out and changed nothing",
                 )));
+            }
+            if is_divided {
+                self.view.confine(if call.spec.is_divisible() { Reach::Any } else { Reach::ONE });
             }
             drains &= self.run(call)?;
             if (self.output.wanted_bytes() - start) as u64 > MAX_READ_BYTES {
@@ -259,10 +291,13 @@ impl Evaluation<'_, '_> {
         let (start, wanted_bytes) = (self.output.end(), self.output.wanted_bytes());
         let mutations = self.view.mutations().len();
         self.view.lookups = Lookups::default();
+        self.view.is_scripted = call.spec.scripting.is_some();
+        self.view.reads.is_recording = self.terms.reports_reads && call.spec.reads_other_keys();
         let result = match call.spec.scripting {
             Some(scripting) => script::run((call, scripting), self.view, self.leader, &mut self.output),
             None => dispatch(call, self.view, self.leader, &mut self.output).map(|()| call.spec.drains()),
         };
+        self.view.reads.is_recording = false;
         self.view.check()?;
         let drains = !matches!(result, Ok(false));
         if let Err(failure) = result {
@@ -301,10 +336,14 @@ mod tests {
         view.act_as(Rights::All.permit());
         let leader = Leader {
             list: &|_| Default::default(),
+            copies: &|| 0,
             census: &Census::default(),
+            tap: &Default::default(),
             turns: &Turns::default(),
             watchdog: &Watchdog::default(),
             scripts: ScriptConfig { max_time: Duration::from_secs(60), ..ScriptConfig::default() },
+            info: None,
+            called: &Default::default(),
             deadline: Instant::now() + Duration::from_secs(60),
         };
         let requests = Requests::of(&[&b"EVAL"[..], b"return string.rep('x', 100000)", b"0"]);

@@ -2,8 +2,11 @@
 //!
 //! ```text
 //! evaluate   runs a batch on a view: rights, limits, and what happens when a command does not fit
-//! script     runs Lua scripts, whose calls come back to `dispatch`
+//! script     runs Lua scripts and functions, whose calls come back to `dispatch`
 //! dispatch   runs one command; `notify` names its keyspace notifications
+//! access     checks a command against the rights of a user, without running it
+//! target     decides on which shards commands run
+//! describe   COMMAND and HELP
 //! table      finds commands by name
 //! data       one file for each family: its rows of the table, and their handlers
 //! control    the commands that are not about values; a connection runs most of them by itself
@@ -22,10 +25,12 @@
 //! A handler checks its arguments before it writes, and calls `View::spend` before work that the size of its request
 //! does not bound.
 
+mod access;
 mod batch;
 mod control;
 mod data;
 mod decimal;
+mod describe;
 mod dispatch;
 mod evaluate;
 pub(crate) mod glob;
@@ -37,19 +42,27 @@ mod protocol;
 mod script;
 mod spec;
 mod table;
+mod target;
 
-pub(crate) use batch::{Batch, Call, Counts, Replies, Status, Terms};
+pub(crate) use access::{Refusal, allows, check_restrictions, is_rule_name, may_monitor, refusal};
+pub(crate) use batch::{Batch, Call, Counts, Crossing, Replies, Status, Terms};
+pub(crate) use control::absent::advice;
 pub(crate) use control::connection::pong;
+pub(crate) use control::functions::reply_to_repeat;
+pub(crate) use control::generic::wait_timeout;
 pub(crate) use control::pubsub::check_channel;
 pub(crate) use control::search::ScanOptions;
 pub(crate) use control::server::write_time;
 pub(crate) use data::cardinality;
+pub(crate) use describe::{check_search, describer};
 pub(crate) use evaluate::{Pace, evaluate};
 pub use leader::ScriptConfig;
-pub(crate) use leader::{Census, Leader, REPORT_INTERVAL, Report, ScriptStops, Turn, Turns, Watchdog};
+pub(crate) use leader::{Census, Leader, REPORT_INTERVAL, Report, ScriptStops, Tap, Turn, Turns, Watchdog};
+pub(crate) use leader::{InfoSource, ScriptCall, ScriptCalls};
 pub(crate) use lua::Stop;
 pub use page::command_table;
 pub(crate) use protocol::{Failure, Output, Protocol, Span, Token, Tokens, error_code, split_words};
 pub use protocol::{Request, Requests, integer};
-pub(crate) use spec::{Control, Flags, Keys, Plan, Results, Shape, Spec, Spread, Wait};
-pub(crate) use table::{Lookup, all, commands, find, named, subcommands};
+pub(crate) use spec::{Control, Flags, Plan, Results, Shape, Spec, Spread, Wait};
+pub(crate) use table::{Lookup, all, find, named};
+pub(crate) use target::Target;

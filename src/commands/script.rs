@@ -1,25 +1,35 @@
-//! EVAL and SCRIPT LOAD: connects the Lua interpreter to a view.
+//! EVAL, FCALL and SCRIPT LOAD: connects the Lua interpreter to a view.
 //!
 //! A script that raises an error keeps its writes, as in Redis. One that is stopped returns a failure, so its unit is
 //! rolled back.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 
+use super::access::refusal;
 use super::batch::Call;
-use super::dispatch::{admit, dispatch};
-use super::leader::Leader;
-use super::lua::{self, Host, Invocation, Stop};
+use super::describe::describer;
+use super::dispatch::{admit, dispatch, dispatch_in_script};
+use super::leader::{Leader, stopped};
+use super::lua::{self, FunctionCall, Header, Host, Invocation, Stop};
 use super::protocol::{Failure, Output, Protocol, Request, Requests};
 use super::spec::{Control, Flags, Scripting, Spec};
 use super::table::find;
 use crate::model::limits::MAX_SCRIPT_BYTES;
-use crate::model::{Database, RegistryChange, Role, sha1_hex};
+use crate::model::{Database, Library, RegistryChange, Role, sha1_hex};
 use crate::store::{Fault, MAX_PINNED_BYTES, MAX_PINNED_SCRIPTS, View};
 
 /// The work of a call beside its words. It bounds the memory of the keys that a script opens.
 const CALL_BYTES: usize = 64;
 
 const NO_SCRIPT: Failure = Failure::of("NOSCRIPT No matching script. Please use EVAL.");
+
+/// The Lua code that a command runs.
+enum Program {
+    Script { sha: String, source: Bytes },
+    Function { library: Arc<Library>, position: usize },
+}
 
 /// The server behind `redis.call`.
 struct Server<'a, 'v> {
@@ -48,12 +58,40 @@ pub(super) fn run(
         output.bulk(add(request.share(2), is_pinned, view, leader)?.as_bytes());
         return Ok(true);
     }
-    let is_named = scripting == Scripting::BySha;
+    let (program, header) = match scripting {
+        Scripting::Libraries => return dispatch(call, view, Some(leader), output).map(|()| true),
+        Scripting::Function => find_function(call, view)?,
+        _ => find_script(request, scripting == Scripting::BySha, view, leader)?,
+    };
+    let words: Vec<_> = request.words(3).collect();
+    let (keys, arguments) = words.split_at(key_count(request)?);
+    let is_read_only = call.spec.flags.has(Flags::READ_ONLY) || header.no_writes;
+    let drains = header.allow_oom.then_some(true);
+    let mut server = Server { view, leader, database: request.database, is_read_only, drains, failure: None };
+    let memory_bytes = leader.scripts.max_memory_bytes;
+    let ended = match &program {
+        Program::Script { sha, source } => {
+            lua::run(&Invocation { sha, source, keys, arguments }, memory_bytes, &mut server, output)
+        }
+        Program::Function { library, position } => {
+            let function = FunctionCall { library, position: *position, keys, arguments };
+            lua::run_function(&function, memory_bytes, &mut server, output)
+        }
+    };
+    ended.map_err(|stop| server.failure.take().unwrap_or_else(|| stopped(stop, leader)))?;
+    Ok(server.drains.unwrap_or(true))
+}
+
+fn find_script(
+    request: &Request<'_>,
+    is_named: bool,
+    view: &mut View<'_>,
+    leader: &Leader<'_>,
+) -> Result<(Program, Header), Failure> {
     if is_named && request.word(1).len() != 40 {
         return Err(NO_SCRIPT);
     }
-    let words: Vec<_> = request.words(3).collect();
-    let (keys, arguments) = words.split_at(key_count(request)?);
+    key_count(request)?;
     let (sha, source) = if is_named {
         let sha = String::from_utf8_lossy(request.word(1)).to_ascii_lowercase();
         let source = view.registry().script(&sha).ok_or(NO_SCRIPT)?.source.clone();
@@ -62,13 +100,20 @@ pub(super) fn run(
         (add(request.share(1), false, view, leader)?, request.share(1))
     };
     let header = lua::header(&source)?;
-    let is_read_only = call.spec.flags.has(Flags::READ_ONLY) || header.no_writes;
-    let drains = header.allow_oom.then_some(true);
-    let mut server = Server { view, leader, database: request.database, is_read_only, drains, failure: None };
-    let script = Invocation { sha: &sha, source: &source, keys, arguments };
-    let ended = lua::run(&script, leader.scripts.max_memory_bytes, &mut server, output);
-    ended.map_err(|stop| server.failure.take().unwrap_or_else(|| stopped(stop, leader)))?;
-    Ok(server.drains.unwrap_or(true))
+    Ok((Program::Script { sha, source }, header))
+}
+
+fn find_function(Call { spec, request }: &Call<'_>, view: &View<'_>) -> Result<(Program, Header), Failure> {
+    let found = view.registry().libraries().function(request.word(1));
+    let (library, position) = found.cloned().ok_or(Failure::of("ERR Function not found"))?;
+    request.integer(2).map_err(|_| Failure::of("ERR Bad number of keys provided"))?;
+    key_count(request)?;
+    let flags = library.functions[position].flags;
+    if spec.flags.has(Flags::READ_ONLY) && !flags.no_writes() {
+        return Err(Failure::of("ERR Can not execute a script with write flag using *_ro command."));
+    }
+    let header = Header { no_writes: flags.no_writes(), allow_oom: flags.allow_oom() };
+    Ok((Program::Function { library, position }, header))
 }
 
 fn key_count(request: &Request<'_>) -> Result<usize, Failure> {
@@ -100,11 +145,6 @@ fn add(source: Bytes, is_pinned: bool, view: &mut View<'_>, leader: &Leader<'_>)
     Ok(sha)
 }
 
-fn stopped(stop: Stop, leader: &Leader<'_>) -> Failure {
-    leader.watchdog.count(stop);
-    leader.scripts.failure(stop)
-}
-
 impl Server<'_, '_> {
     /// The command of a request, if this script may call it.
     fn lookup(&self, request: &Request<'_>) -> Result<&'static Spec, Failure> {
@@ -113,10 +153,11 @@ impl Server<'_, '_> {
             return Err(Failure::of("ERR Wrong number of args calling Redis command from script"));
         }
         let has_handler = spec.planner.is_some() || spec.handler.is_some() || spec.leader_handler.is_some();
-        if spec.flags.has(Flags::NO_SCRIPT) || !(has_handler || spec.control == Some(Control::Select)) {
+        let is_built_in = spec.control == Some(Control::Select) || spec.control.and_then(describer).is_some();
+        if spec.flags.has(Flags::NO_SCRIPT) || !(has_handler || is_built_in) {
             return Err(Failure::of("ERR This Redis command is not allowed from script"));
         }
-        if self.is_read_only && (spec.writes() || spec.name.ends_with("publish")) {
+        if self.is_read_only && (spec.writes() || spec.flags.has(Flags::PUBLISHES)) {
             return Err(Failure::of("ERR Write commands are not allowed from read-only scripts."));
         }
         Ok(spec)
@@ -124,13 +165,23 @@ impl Server<'_, '_> {
 
     fn execute(&mut self, request: Request<'_>, output: &mut Output) -> Result<(), Failure> {
         let spec = self.lookup(&request)?;
+        self.leader.tap.show(&request);
         if spec.control == Some(Control::Select) {
+            admit(&Call { spec, request }, self.view)?;
             self.database = request.args(1).database()?;
             output.simple("OK");
             return Ok(());
         }
-        let mutations = self.view.mutations().len();
-        dispatch(&Call { spec, request }, self.view, Some(self.leader), output)?;
+        if let Some(describe) = spec.control.and_then(describer) {
+            admit(&Call { spec, request }, self.view)?;
+            return describe(&request, output);
+        }
+        let (mutations, is_recording) = (self.view.mutations().len(), self.view.reads.is_recording);
+        // No client caches the reply to a write.
+        self.view.reads.is_recording &= !spec.writes() || spec.reads_other_keys();
+        let result = dispatch_in_script(&Call { spec, request }, self.view, self.leader, output);
+        self.view.reads.is_recording = is_recording;
+        result?;
         if spec.writes() && self.view.mutations().len() > mutations {
             self.drains.get_or_insert(spec.drains());
         }
@@ -169,12 +220,7 @@ impl Host for Server<'_, '_> {
     fn is_allowed(&mut self, words: &[&[u8]]) -> Option<bool> {
         let requests = Requests::of(words);
         let request = requests.iter().next()?;
-        let (spec, rights) = (find(&request).ok()?, self.view.rights());
-        let has_role = !spec.flags.has(Flags::ADMIN) || rights.as_role(Role::Admin).is_ok();
-        let has_keys = spec.declared_keys().all(|keys| {
-            keys.positions(&request).all(|at| rights.on_key(keys.right(), request.word(at)).is_ok())
-        });
-        Some(has_role && has_keys)
+        Some(refusal(self.view.rights(), &Call { spec: find(&request).ok()?, request }).is_none())
     }
 
     fn check(&self) -> Result<(), Stop> {

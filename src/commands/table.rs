@@ -2,8 +2,9 @@
 
 use std::sync::LazyLock;
 
+use super::control::absent::advice;
 use super::control::{
-    accounts, cluster, connection, generic, pubsub, scripting, sentinel, server, transactions,
+    accounts, cluster, connection, functions, generic, pubsub, scripting, sentinel, server, transactions,
 };
 use super::data;
 use super::protocol::{Failure, Request};
@@ -27,6 +28,7 @@ static TABLE: LazyLock<Table> = LazyLock::new(|| {
         connection::COMMANDS,
         transactions::COMMANDS,
         scripting::COMMANDS,
+        functions::COMMANDS,
         pubsub::COMMANDS,
         accounts::COMMANDS,
         server::COMMANDS,
@@ -39,6 +41,13 @@ static TABLE: LazyLock<Table> = LazyLock::new(|| {
     let groups: Vec<_> = specs.iter().map(|spec| spec.group).collect();
     specs.sort_by_key(|spec| (groups.iter().position(|group| *group == spec.group), spec.name));
     specs.iter_mut().enumerate().for_each(|(number, spec)| spec.number = number);
+    for at in 0..specs.len() {
+        let name = specs[at].name.split_once('|').map(|(name, _)| name);
+        let Some(container) = specs.iter_mut().find(|spec| Some(spec.name) == name) else { continue };
+        container.has_subcommands = true;
+        let flags = container.flags;
+        specs[at].flags.inherit(flags);
+    }
     let mut places = vec![u16::MAX; PLACES];
     for (number, spec) in specs.iter().enumerate().filter(|(_, spec)| !spec.name.contains('|')) {
         let free = probe(spec.name.as_bytes()).find(|place| places.get(*place) == Some(&u16::MAX));
@@ -95,7 +104,7 @@ impl Lookup {
     /// The command that the request names, if it has the right number of words.
     pub(crate) fn find(&mut self, request: &Request<'_>) -> Result<&'static Spec, Failure> {
         let name = request.word(0);
-        let is_last = |last: &&Spec| last.name.as_bytes().eq_ignore_ascii_case(name);
+        let is_last = |last: &&Spec| last.name.as_bytes().eq_ignore_ascii_case(name) && !name.contains(&b'|');
         let spec = match self.last.filter(is_last) {
             Some(last) => last,
             None => find(request)?,
@@ -103,7 +112,8 @@ impl Lookup {
         if !spec.takes(request.len()) {
             return Err(Failure::arity(spec.name));
         }
-        self.last = Some(spec);
+        // The first word alone does not tell a command from its subcommands.
+        self.last = Some(spec).filter(|spec| !spec.has_subcommands);
         Ok(spec)
     }
 }
@@ -111,9 +121,7 @@ impl Lookup {
 /// The command or subcommand that a request names.
 pub(crate) fn find(request: &Request<'_>) -> Result<&'static Spec, Failure> {
     let spec = named(request.word(0)).ok_or_else(|| unknown(request))?;
-    // `COMMAND` alone is a command too.
-    let has_subcommands = spec.is_container() || spec.name == "command";
-    if request.len() == 1 || !has_subcommands {
+    if request.len() == 1 || !spec.has_subcommands {
         return Ok(spec);
     }
     let sub = request.word(1);
@@ -122,8 +130,9 @@ pub(crate) fn find(request: &Request<'_>) -> Result<&'static Spec, Failure> {
         spec.name.split_once('|').is_some_and(|(_, name)| name.as_bytes().eq_ignore_ascii_case(sub))
     });
     found.ok_or_else(|| {
+        let advice = advice(request.word(0), Some(sub)).map(|text| format!(" ({text})")).unwrap_or_default();
         let (sub, name) = (shown(sub, SHOWN_BYTES), spec.name.to_uppercase());
-        Failure::new(format!("ERR unknown subcommand '{sub}'. Try {name} HELP."))
+        Failure::new(format!("ERR unknown subcommand '{sub}'. Try {name} HELP.{advice}"))
     })
 }
 
@@ -137,7 +146,8 @@ fn unknown(request: &Request<'_>) -> Failure {
         arguments += &format!("'{word}' ");
     }
     let name = shown(request.word(0), SHOWN_BYTES);
-    Failure::new(format!("ERR unknown command '{name}', with args beginning with: {arguments}"))
+    let advice = advice(request.word(0), None).map(|text| format!("({text})")).unwrap_or_default();
+    Failure::new(format!("ERR unknown command '{name}', with args beginning with: {arguments}{advice}"))
 }
 
 fn shown(word: &[u8], most: usize) -> String {

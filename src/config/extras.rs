@@ -4,7 +4,8 @@
 //! `keys.rs` and its field in `raw.rs` like any other, and then a field here, in a crate-private type of its layer.
 
 use super::raw::Raw;
-use super::settings::{Invalid, invalid};
+use super::settings::{Invalid, invalid, policy_of};
+use crate::model::Policy;
 use crate::net::ProxyProtocol;
 use crate::resp;
 
@@ -13,14 +14,24 @@ use crate::resp;
 pub(crate) struct Extras {
     pub(crate) resp: resp::Extras,
     pub(crate) proxies: ProxyProtocol,
+    /// The eviction policy of a new cluster.
+    pub(crate) policy: Policy,
 }
 
 impl Extras {
     pub(super) fn from_raw(raw: &Raw) -> Result<Extras, Invalid> {
+        // A balancer spreads the clients of one host over all members, so that they look like one client.
+        let has_balancer = raw.kubernetes.leave
+            || !raw.kubernetes.leader_label.is_empty()
+            || !raw.proxy_protocol.from.is_empty();
         Ok(Extras {
-            resp: resp::Extras { close_on_unknown_outcome: raw.resp.close_on_unknown_outcome },
+            resp: resp::Extras {
+                close_on_unknown_outcome: raw.resp.close_on_unknown_outcome,
+                glide_replicas: raw.resp.glide_replicas && !has_balancer,
+            },
             proxies: ProxyProtocol::trusting(&raw.proxy_protocol.from)
                 .map_err(|reason| invalid("proxy_protocol.from", reason))?,
+            policy: policy_of(&raw.store)?,
         })
     }
 }

@@ -139,6 +139,11 @@ pub const KEYS: &[Key] = &[
         "Close the connection instead of replying `UNKNOWN`; clients that resend after a lost connection may then run a write twice",
     ),
     key(
+        "resp.glide_replicas",
+        "true",
+        "Followers report `role:slave` to a Valkey GLIDE client that connects to all members at once; turn it off behind a load balancer",
+    ),
+    key(
         "resp.default_consistency",
         "linearizable",
         "Read consistency for Redis clients: `linearizable`, `lease` or `stale`; READONLY switches a connection to `stale`",
@@ -198,7 +203,7 @@ pub const KEYS: &[Key] = &[
     seed(
         "store.eviction",
         "lru",
-        "Eviction policy when a limit is reached: `lru`, `lfu`, `volatile-lru`, `volatile-ttl` or `noeviction`",
+        "Eviction policy when a limit is reached: `lru`, `lfu`, `allkeys-random`, `volatile-lru`, `volatile-lfu`, `volatile-random`, `volatile-ttl` or `noeviction`",
     ),
     seed("store.max_value_bytes", "8MiB", "Maximum value size"),
     key(

@@ -74,6 +74,8 @@ pub(super) struct Resp {
     pub(super) quorum_timeout_ms: u64,
     #[serde(deserialize_with = "switch")]
     pub(super) close_on_unknown_outcome: bool,
+    #[serde(deserialize_with = "switch")]
+    pub(super) glide_replicas: bool,
     pub(super) default_consistency: String,
     #[serde(deserialize_with = "whole")]
     pub(super) max_connections: u64,

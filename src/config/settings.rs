@@ -11,7 +11,7 @@ use super::raw::Raw;
 use super::size::Size;
 use super::threads::{self, Threads};
 use crate::model::limits::MAX_VALUE_BYTES;
-use crate::model::{Level, Settings, UserName};
+use crate::model::{Level, Policy, Settings, UserName};
 use crate::net::TlsFiles;
 use crate::service::Consistencies;
 use crate::telemetry::otlp::Switch;
@@ -371,6 +371,10 @@ fn data_dir_of(raw: &Raw) -> Result<PathBuf, Invalid> {
     Ok(PathBuf::from(&raw.data.dir))
 }
 
+pub(super) fn policy_of(raw: &super::raw::Store) -> Result<Policy, Invalid> {
+    Policy::parse(&raw.eviction).map_err(|reason| invalid("store.eviction", reason))
+}
+
 fn seed_of(raw: &super::raw::Store) -> Result<Settings, Invalid> {
     let Size(max_value_bytes) = raw.max_value_bytes;
     if max_value_bytes == 0 || max_value_bytes > MAX_VALUE_BYTES {
@@ -382,7 +386,7 @@ fn seed_of(raw: &super::raw::Store) -> Result<Settings, Invalid> {
     Ok(Settings {
         max_bytes: raw.max_bytes.0,
         max_keys: raw.max_keys,
-        eviction: raw.eviction.parse().map_err(|error| invalid("store.eviction", format!("{error}")))?,
+        eviction: policy_of(raw)?.base(),
         max_value_bytes,
         voters: 0,
     })

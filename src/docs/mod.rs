@@ -91,6 +91,10 @@ pub mod redis {}
 pub mod redis_commands {}
 
 #[doc = include_str!("links.txt")]
+#[doc = include_str!("redis_tools.md")]
+pub mod redis_tools {}
+
+#[doc = include_str!("links.txt")]
 #[doc = include_str!("runbooks.md")]
 pub mod runbooks {}
 

@@ -94,6 +94,9 @@ impl Call {
             None => read.await?,
             Some(deadline) => timeout_at(deadline, read).await.map_err(|_| Failure::late())??,
         };
+        if message.is_empty() {
+            return Err(Failure::not_one_message());
+        }
         if progress.announced() != Some(message.len()) {
             return Err(incomplete());
         }
@@ -118,7 +121,7 @@ impl Call {
 }
 
 pub(super) fn decode<M: Message + Default>(message: impl Buf) -> Result<M, Failure> {
-    M::decode(message).map_err(|error| Failure::invalid(format!("malformed request message: {error}")))
+    M::decode(message).map_err(Failure::malformed)
 }
 
 /// Checks the framing of a request while it arrives.
@@ -137,9 +140,7 @@ impl Progress {
         match self.announced() {
             Some(_) if self.prefix[0] != 0 => Err(compressed()),
             Some(bytes) if bytes - PREFIX_BYTES > self.limit_bytes => Err(self.too_large.clone().into()),
-            Some(bytes) if self.received > bytes => {
-                Err(Failure::invalid("the call takes exactly one message"))
-            }
+            Some(bytes) if self.received > bytes => Err(Failure::not_one_message()),
             announced => Ok(announced),
         }
     }
@@ -156,7 +157,7 @@ fn compressed() -> Failure {
 }
 
 fn incomplete() -> Failure {
-    Failure::invalid("the request message is missing or incomplete")
+    Failure::malformed("it is incomplete")
 }
 
 /// Parses the header `grpc-timeout`, as gRPC's PROTOCOL-HTTP2.md defines it.

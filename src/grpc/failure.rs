@@ -1,6 +1,7 @@
 //! Errors on the wire: a standard status code with `google.rpc.ErrorInfo`.
 
 use std::collections::HashMap;
+use std::fmt::Display;
 
 use tonic::Status;
 use tonic_types::{ErrorDetails, StatusExt};
@@ -18,6 +19,8 @@ pub(super) enum Failure {
     Late(Error),
     /// The call did not reach the service.
     Rejected(Rejection),
+    /// The request is not one valid message. gRPC's statuscodes.md prescribes the status, but the error is the client's.
+    Framing(tonic::Code, String),
 }
 
 impl From<Error> for Failure {
@@ -41,6 +44,16 @@ impl Failure {
         Failure::new(Code::InvalidArgument, message)
     }
 
+    /// The request message cannot be parsed.
+    pub(super) fn malformed(reason: impl Display) -> Failure {
+        Failure::Framing(tonic::Code::Internal, format!("malformed request message: {reason}"))
+    }
+
+    /// The request has no message, or several.
+    pub(super) fn not_one_message() -> Failure {
+        Failure::Framing(tonic::Code::Unimplemented, "the call takes exactly one message".to_owned())
+    }
+
     /// The deadline has passed outside of the service.
     pub(super) fn late() -> Failure {
         Failure::new(Code::RequestTimeout, "the deadline of the call has passed")
@@ -61,12 +74,17 @@ impl Failure {
         match self {
             Failure::Service(error) | Failure::Late(error) => service::failure(error),
             Failure::Rejected(rejection) => Some(rejection.code),
+            Failure::Framing(..) => Some(Code::InvalidArgument),
         }
     }
 
     /// The status for the client. `is_write` says whether the call asked for a change.
     pub(super) fn status(self, is_write: bool) -> Status {
-        let is_late = matches!(self, Failure::Late(_));
+        let prescribed = match self {
+            Failure::Late(_) => Some(tonic::Code::DeadlineExceeded),
+            Failure::Framing(status, _) => Some(status),
+            Failure::Service(_) | Failure::Rejected(_) => None,
+        };
         let mut metadata = HashMap::new();
         let (code, message, applied) = match self {
             Failure::Service(error) | Failure::Late(error) => {
@@ -74,11 +92,12 @@ impl Failure {
                 (error.code(), error.to_string(), error.applied())
             }
             Failure::Rejected(Rejection { code, message }) => (code, message, Applied::No),
+            Failure::Framing(_, message) => (Code::InvalidArgument, message, Applied::No),
         };
         if is_write {
             metadata.insert("applied".to_owned(), applied.name().to_owned());
         }
-        let status = if is_late { tonic::Code::DeadlineExceeded } else { status_code(code) };
+        let status = prescribed.unwrap_or_else(|| status_code(code));
         Status::with_error_details(
             status,
             message,

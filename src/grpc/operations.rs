@@ -96,7 +96,11 @@ impl Operations {
             }
             Operation::Stats => {
                 let pb::StatsRequest {} = self.message(call).await?;
-                Ok(unary(&replies::stats(kv.stats(principal)?, kv.databases(principal)?)))
+                Ok(unary(&replies::stats(
+                    kv.stats(principal)?,
+                    kv.eviction_policy(),
+                    kv.databases(principal)?,
+                )))
             }
         }
     }

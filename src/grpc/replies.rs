@@ -3,7 +3,7 @@
 use prost::Message;
 
 use super::messages::{self as pb, step_result};
-use crate::model::{Cause, Database, Item, Kind};
+use crate::model::{Cause, Database, Item, Kind, Policy};
 use crate::service::{
     Countdown, Entry, Event, KeyPage, Log, Operations, Stats, Status, StepDone, StoreStatus, Sum, Update,
     Written, remaining,
@@ -108,6 +108,7 @@ fn value_type(kind: Kind) -> pb::Type {
 
 pub(super) fn stats(
     Stats { node, log, store, operations, uptime }: Stats,
+    policy: Policy,
     databases: Vec<(Database, u64, u64)>,
 ) -> pb::StatsResponse {
     let database = |(database, keys, keys_with_ttl)| pb::DatabaseStats {
@@ -121,7 +122,7 @@ pub(super) fn stats(
         role: node.role.to_owned(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
         uptime_seconds: uptime.as_secs(),
-        store: Some(store_stats(&store)),
+        store: Some(store_stats(&store, policy)),
         ops: Some(operation_stats(&operations)),
         hits: operations.hits,
         misses: operations.misses,
@@ -133,9 +134,9 @@ pub(super) fn stats(
     }
 }
 
-fn store_stats(store: &StoreStatus) -> pb::StoreStats {
+fn store_stats(store: &StoreStatus, policy: Policy) -> pb::StoreStats {
     let StoreStatus { keys, bytes, max_bytes, max_keys, max_value_bytes, revision, .. } = *store;
-    let eviction = store.eviction.name().to_owned();
+    let eviction = policy.name().to_owned();
     pb::StoreStats { keys, bytes, max_bytes, max_keys, eviction, max_value_bytes, revision }
 }
 

@@ -8,7 +8,8 @@ use super::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS};
 use super::message::Notifications;
 use super::shard::{Operation, ShardChange};
 use super::{
-    AccountChange, Database, Key, Level, Principal, Settings, SettingsChange, Timestamp, Ttl, Version,
+    AccountChange, Database, Key, Level, Policy, Principal, RegistryChange, Settings, SettingsChange,
+    Timestamp, Ttl, Version,
 };
 
 /// The new deadline of a key that a command writes.
@@ -155,6 +156,11 @@ impl Command {
         }
     }
 
+    /// Whether this command sets a value of more than `max_bytes`.
+    pub(crate) fn exceeds(&self, max_bytes: u64) -> bool {
+        matches!(self, Command::Set { value, .. } if value.len() as u64 > max_bytes)
+    }
+
     /// Whether this command may need memory for a value.
     pub(crate) fn stores_value(&self) -> bool {
         match self {
@@ -197,6 +203,14 @@ impl Command {
     }
 }
 
+impl Policy {
+    /// The command that follows the settings in their transaction, unless the base is the whole policy.
+    pub(crate) fn refinement(self) -> Option<Command> {
+        (self != Policy::from(self.base()))
+            .then(|| Operation::Registry(RegistryChange::Eviction(self)).into())
+    }
+}
+
 impl From<Operation> for Command {
     fn from(operation: Operation) -> Command {
         Command::Shard(ShardChange(operation.into()))
@@ -209,7 +223,7 @@ pub enum Mode {
     /// Independent: each is judged by itself, and the transaction may be split anywhere.
     Each,
     /// Isolated, without rollback. If the checks hold, all commands run, with nothing else between them. A command that
-    /// fails does not undo the others.
+    /// fails does not undo the others. From feature level 5 on, a value above `max_value_bytes` rejects them all.
     Multi,
     /// All or nothing: every check and command must succeed. Deleting or expiring an absent key is a success.
     All,

@@ -11,6 +11,10 @@ const SLOT_BITS: u32 = 27;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Database(u8);
 
+/// Two databases that exchange their keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Swap(pub(crate) Database, pub(crate) Database);
+
 /// A number that names no database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the database must be a number from 0 to {}", Database::COUNT - 1)]
@@ -21,6 +25,16 @@ impl Database {
 
     /// The database of every client that selects no other.
     pub(crate) const DEFAULT: Database = Database(0);
+
+    /// Each database at its index.
+    pub(crate) const EACH: [Database; Database::COUNT] = {
+        let (mut each, mut at) = ([Database::DEFAULT; Database::COUNT], 0);
+        while at < Database::COUNT {
+            each[at] = Database(at as u8);
+            at += 1;
+        }
+        each
+    };
 
     pub(crate) fn new(number: impl TryInto<u8>) -> Result<Database, InvalidDatabase> {
         let number = number.try_into().ok().filter(|number| usize::from(*number) < Database::COUNT);
@@ -34,7 +48,7 @@ impl Database {
     }
 
     pub(crate) fn all() -> impl Iterator<Item = Database> {
-        (0..Database::COUNT as u8).map(Database)
+        Database::EACH.into_iter()
     }
 
     pub(crate) fn number(self) -> u8 {
@@ -53,6 +67,22 @@ impl Database {
     /// The reverse of [`Database::slot`].
     pub(crate) fn locate(slot: Slot) -> Option<(Database, Slot)> {
         Some((Database::new(slot.0 >> SLOT_BITS).ok()?, Slot(slot.0 & ((1 << SLOT_BITS) - 1))))
+    }
+}
+
+impl Swap {
+    /// The database that has the keys of this one afterwards.
+    pub(crate) fn of(self, database: Database) -> Database {
+        match database {
+            _ if database == self.0 => self.1,
+            _ if database == self.1 => self.0,
+            _ => database,
+        }
+    }
+
+    /// Exchanges the two items of a table by database.
+    pub(crate) fn exchange<T>(self, table: &mut [T]) {
+        table.swap(self.0.index(), self.1.index());
     }
 }
 

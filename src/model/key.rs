@@ -38,6 +38,11 @@ impl Key {
         }
     }
 
+    /// Its database and its bytes, which together decide its shard.
+    pub(crate) fn placed(&self) -> (Database, &[u8]) {
+        (self.database(), self.as_bytes())
+    }
+
     /// The bytes of the key.
     pub fn as_bytes(&self) -> &[u8] {
         &self.bytes

@@ -15,6 +15,10 @@ pub const MAX_TRANSACTION_COMMANDS: usize = 10_000;
 /// Most bytes of keys and values in one transaction: 16 MiB.
 pub const MAX_TRANSACTION_BYTES: usize = 16 << 20;
 
+/// The maximum number of placement rules, and the maximum length of a rule's prefix.
+pub(crate) const MAX_RULES: usize = 1_024;
+pub(crate) const MAX_RULE_PREFIX_BYTES: usize = 256;
+
 /// Most commands in a MULTI, from feature level 4 on.
 pub(crate) const MAX_MULTI_COMMANDS: usize = 1 << 17;
 
@@ -44,8 +48,11 @@ pub const MAX_SCAN_SLOTS: usize = 10_000;
 /// Longest channel or pattern: the notification channel of the longest key fits.
 pub(crate) const MAX_CHANNEL_BYTES: usize = MAX_KEY_BYTES + 64;
 
-/// Longest script.
+/// Longest script or library.
 pub(crate) const MAX_SCRIPT_BYTES: usize = 1 << 20;
+
+/// Most accounted bytes of all libraries. They fit into one log entry, one block of a snapshot and one argument.
+pub(crate) const MAX_LIBRARY_BYTES: usize = 8 << 20;
 
 /// Longest name of a user.
 pub const MAX_NAME_BYTES: usize = 128;

@@ -16,12 +16,16 @@ mod database;
 mod elements;
 mod entry;
 mod event;
+mod fields;
 mod ids;
 mod key;
+mod library;
 pub mod limits;
 mod message;
 mod mutation;
 mod outcome;
+mod parameters;
+mod policy;
 mod pops;
 mod query;
 mod registry;
@@ -36,17 +40,22 @@ pub use account::{
     NewCredential, PasswordHash, PermissionError, Permissions, Principal, Role, SecretHash, UnknownRole,
     User, UserId, UserName,
 };
+pub(crate) use account::{AllKeys, Channels, Restrictions};
 pub use codec::AccountRecord;
 pub use command::{Check, Command, Condition, Expiry, Mode, Transaction, TransactionTooLarge};
-pub(crate) use database::{Database, InvalidDatabase, Kind};
+pub(crate) use database::{Database, InvalidDatabase, Kind, Swap};
 pub(crate) use elements::{Elements, Pairs, Score, element_bytes, encode_element};
 pub use entry::{LogEntry, Touch};
 pub(crate) use event::{Bookmark, Cause, InvalidPosition, Position};
+pub(crate) use fields::{decode_deadline, encode_deadlines, shift_deadlines};
 pub use ids::{Level, NodeId, Recency, Slot, Version};
 pub use key::{Key, KeyError};
+pub(crate) use library::{Declaration, FunctionFlags, Library, LibraryChange};
 pub(crate) use message::{Message, Notifications, Scope, Signal};
 pub(crate) use mutation::{Edit, Element, Mutation, Patch, Round};
 pub use outcome::{FailedCheck, Outcome, Reason};
+pub(crate) use parameters::Parameter;
+pub(crate) use policy::Policy;
 pub(crate) use pops::{HeldPop, PopId, Receipts};
 pub use query::{Answer, Found, Item, Page, Query};
 pub(crate) use query::{Demand, Listing};
@@ -54,9 +63,9 @@ pub(crate) use registry::{RegistryChange, sha1_hex};
 pub use settings::{Eviction, Settings, SettingsChange, UnknownEviction};
 pub use shard::ShardChange;
 pub(crate) use shard::{
-    AccountsCopy, Address, Attempt, Catalog, HashSlot, Import, Imported, Move, Operation, Phase, Shard,
-    ShardId, ShardState, SlotRange, SlotSet, Transfer,
+    AccountsCopy, Address, Attempt, Catalog, HashSlot, Import, Imported, KeyScope, Move, Operation, Phase,
+    Placement, Rule, Rules, Shard, ShardId, ShardState, SlotRange, SlotSet, Transfer,
 };
 pub(crate) use stream::{Consumer, Delivery, Group, Section, StreamHeader, StreamId};
-pub(crate) use tag::{Fence, Tag, TagRange, Tags};
+pub(crate) use tag::{FOREIGN_SENDER, Fence, Tag, TagRange, Tags};
 pub use time::{Timestamp, Ttl, TtlError};

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use bytes::Bytes;
 
-use super::{Command, Database, Elements, Key, Kind, RegistryChange, Signal};
+use super::{Command, Database, Elements, Key, Kind, RegistryChange, Signal, Swap};
 
 /// An upper bound for the encoding of a mutation without its keys and contents.
 const MUTATION_BYTES: usize = 32;
@@ -55,6 +55,8 @@ pub(crate) enum Mutation {
     },
     /// Removes all keys of a database.
     Clear(Database),
+    /// Exchanges the keys of two databases. They keep their versions. Needs feature level 5.
+    Swap(Swap),
     Registry(RegistryChange),
     Signal(Signal),
 }
@@ -78,7 +80,8 @@ pub(crate) enum Edit {
     Insert { rank: usize, elements: Elements },
     /// Overwrites the elements of a list from this rank on.
     Replace { rank: usize, elements: Elements },
-    /// Adds elements to any type but a list, one after the other. An existing name gets the new value.
+    /// Adds elements to any type but a list, one after the other. An existing name gets the new value, and
+    /// loses its deadline.
     Put(Elements),
     /// Removes elements by name from any type but a list.
     Remove(Elements),
@@ -86,6 +89,8 @@ pub(crate) enum Edit {
     RemoveRanges(Vec<Range<usize>>),
     /// Removes the elements of a list at these ranks that equal `element`. Needs feature level 5.
     RemoveEqual { ranks: Range<usize>, element: Element },
+    /// Sets or removes the deadlines of fields of a hash, as `model::fields` encodes them. Needs feature level 5.
+    Expire(Elements),
 }
 
 impl Round {
@@ -114,7 +119,9 @@ impl Mutation {
                 [Some(key), None]
             }
             Mutation::Copy { from, to } | Mutation::Move { from, to } => [Some(from), Some(to)],
-            Mutation::Clear(_) | Mutation::Registry(_) | Mutation::Signal(_) => [None, None],
+            Mutation::Clear(_) | Mutation::Swap(_) | Mutation::Registry(_) | Mutation::Signal(_) => {
+                [None, None]
+            }
         };
         keys.into_iter().flatten()
     }
@@ -133,7 +140,7 @@ impl Mutation {
             Mutation::Registry(change) => change.size(),
             Mutation::Signal(Signal::Publish(message)) => message.channel.len() + message.payload.len(),
             Mutation::Signal(Signal::Notify { key, event }) => key.as_bytes().len() + event.len(),
-            Mutation::Signal(Signal::Origin(_)) => 0,
+            Mutation::Signal(Signal::Origin(_)) | Mutation::Swap(_) => 0,
             Mutation::Command(_) | Mutation::Copy { .. } | Mutation::Move { .. } | Mutation::Clear(_) => 0,
         };
         MUTATION_BYTES + self.keys().map(|key| key.as_bytes().len()).sum::<usize>() + content
@@ -178,7 +185,7 @@ impl Edit {
     pub(crate) fn elements(&self) -> Option<&Elements> {
         match self {
             Edit::Insert { elements, .. } | Edit::Replace { elements, .. } => Some(elements),
-            Edit::Put(elements) | Edit::Remove(elements) => Some(elements),
+            Edit::Put(elements) | Edit::Remove(elements) | Edit::Expire(elements) => Some(elements),
             Edit::RemoveRanges(_) | Edit::RemoveEqual { .. } => None,
         }
     }

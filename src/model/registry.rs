@@ -1,4 +1,4 @@
-//! Changes of the registry: the scripts, the held pops and two settings of a cluster.
+//! Changes of the registry: the scripts, the libraries, the held pops and some settings of a cluster.
 //!
 //! A change has one encoding for the log and for snapshots:
 //!
@@ -11,6 +11,9 @@
 //! 6, pop        HoldPop
 //! 7, key        ForgetPops
 //! 8, receipts   SettlePops       only in the log
+//! 9, change     Libraries        from level 5 on, as `model::library` encodes it
+//! 16, code, i64 Parameter        from level 5 on; without the number if it has no value
+//! 20, policy    Eviction         as `model::policy` numbers it
 //! ```
 
 use std::fmt::{self, Write};
@@ -19,7 +22,7 @@ use bytes::Bytes;
 use sha1::{Digest, Sha1};
 
 use super::pops::{decode_key, encode_key};
-use super::{HeldPop, Key, Notifications, Receipts};
+use super::{HeldPop, Key, LibraryChange, Notifications, Parameter, Policy, Receipts};
 
 /// `Debug` prints the length of a script only: it may hold values.
 #[derive(Clone, PartialEq, Eq)]
@@ -30,9 +33,14 @@ pub(crate) enum RegistryChange {
         is_pinned: bool,
     },
     FlushScripts,
+    Libraries(Box<LibraryChange>),
     Notifications(Notifications),
+    /// `None` removes the value.
+    Parameter(Parameter, Option<i64>),
     /// Whether nodes ask the store to hold the elements of blocking pops.
     Redelivery(bool),
+    /// Refines the eviction policy of the settings.
+    Eviction(Policy),
     /// Keeps elements that the next mutation removes.
     HoldPop(Box<HeldPop>),
     /// Drops the held pops of a key that a command has deleted.
@@ -47,8 +55,11 @@ impl RegistryChange {
                 [&[1 + u8::from(*is_pinned)], &source[..]].concat()
             }
             RegistryChange::FlushScripts => vec![3],
+            RegistryChange::Libraries(change) => coded(9, |out| change.encode(out)),
             RegistryChange::Notifications(setting) => [&[4], setting.to_string().as_bytes()].concat(),
+            RegistryChange::Parameter(parameter, value) => coded(16, |out| parameter.encode(*value, out)),
             RegistryChange::Redelivery(is_on) => vec![5, u8::from(*is_on)],
+            RegistryChange::Eviction(policy) => vec![20, *policy as u8],
             RegistryChange::HoldPop(pop) => coded(6, |out| pop.encode(out)),
             RegistryChange::ForgetPops(key) => coded(7, |out| encode_key(key, out)),
             RegistryChange::SettlePops(receipts) => coded(8, |out| receipts.encode(out)),
@@ -62,8 +73,13 @@ impl RegistryChange {
                 is_pinned: *code == 2,
             }),
             [3] => Some(RegistryChange::FlushScripts),
+            [9, change @ ..] => Some(RegistryChange::Libraries(Box::new(LibraryChange::decode(change)?))),
             [4, letters @ ..] => Notifications::parse(letters).map(RegistryChange::Notifications),
+            [16, rest @ ..] => {
+                Parameter::decode(rest).map(|(name, value)| RegistryChange::Parameter(name, value))
+            }
             [5, flag @ (0 | 1)] => Some(RegistryChange::Redelivery(*flag == 1)),
+            [20, code] => Policy::ALL.get(usize::from(*code)).copied().map(RegistryChange::Eviction),
             [6, pop @ ..] => Some(RegistryChange::HoldPop(Box::new(HeldPop::decode(pop)?))),
             [7, key @ ..] => {
                 let mut rest = key;
@@ -78,11 +94,14 @@ impl RegistryChange {
     pub(crate) fn size(&self) -> usize {
         16 + match self {
             RegistryChange::AddScript { source, .. } => source.len(),
+            RegistryChange::Libraries(change) => change.size(),
+            RegistryChange::Eviction(_) => 0,
             RegistryChange::HoldPop(pop) => pop.size(),
             RegistryChange::ForgetPops(key) => key.as_bytes().len(),
             RegistryChange::SettlePops(receipts) => receipts.size(),
             RegistryChange::FlushScripts
             | RegistryChange::Notifications(_)
+            | RegistryChange::Parameter(..)
             | RegistryChange::Redelivery(_) => 0,
         }
     }
@@ -101,8 +120,11 @@ impl fmt::Debug for RegistryChange {
                 write!(f, "AddScript({} bytes, pinned: {is_pinned})", source.len())
             }
             RegistryChange::FlushScripts => f.write_str("FlushScripts"),
+            RegistryChange::Libraries(change) => write!(f, "Libraries(version {})", change.version),
             RegistryChange::Notifications(setting) => write!(f, "Notifications({setting})"),
+            RegistryChange::Parameter(parameter, value) => write!(f, "Parameter({parameter:?}, {value:?})"),
             RegistryChange::Redelivery(is_on) => write!(f, "Redelivery({is_on})"),
+            RegistryChange::Eviction(policy) => write!(f, "Eviction({})", policy.name()),
             RegistryChange::HoldPop(pop) => pop.fmt(f),
             RegistryChange::ForgetPops(key) => write!(f, "ForgetPops({key:?})"),
             RegistryChange::SettlePops(receipts) => receipts.fmt(f),

@@ -3,7 +3,6 @@
 use std::fmt;
 use std::str::FromStr;
 
-use super::Level;
 use super::limits::DEFAULT_MAX_VALUE_BYTES;
 
 /// The choice of the entry that makes room when the store is full.
@@ -43,11 +42,6 @@ impl Eviction {
             Eviction::Lfu => "lfu",
         }
     }
-
-    /// Whether a cluster at this level can have the policy.
-    pub(crate) fn exists_at(self, level: Level) -> bool {
-        self != Eviction::Lfu || level >= Level::TYPES
-    }
 }
 
 impl fmt::Display for Eviction {
@@ -71,7 +65,7 @@ pub struct Settings {
     pub max_bytes: u64,
     /// Most keys; 0 means no limit.
     pub max_keys: u64,
-    /// Eviction policy.
+    /// Eviction policy. It is `Lru` under `allkeys-random`, and `VolatileLru` under `volatile-lfu` and `volatile-random`.
     pub eviction: Eviction,
     /// Longest value in bytes.
     pub max_value_bytes: u64,

@@ -35,9 +35,13 @@ pub(crate) struct Tags {
     /// Positions ascend.
     pub(crate) ranges: Vec<TagRange>,
     /// In a round: the replies to each tagged batch that has written. Empty bytes stand for replies that were too long.
+    /// Otherwise: the reads within the transactions of other shards.
     pub(crate) replies: Vec<Bytes>,
     pub(crate) fences: Vec<Fence>,
 }
+
+/// The bit that marks a sender as a node of another shard. Every member keeps the outcomes of its writes.
+pub(crate) const FOREIGN_SENDER: u64 = 1 << 63;
 
 impl Tags {
     pub(crate) fn is_empty(&self) -> bool {
@@ -57,6 +61,13 @@ impl Tags {
             }
             _ => self.ranges.push(TagRange { sender, sequence, position, count: 1 }),
         }
+    }
+
+    /// The position, the sender and the sequence of each tag of another shard.
+    pub(crate) fn foreign(&self) -> impl Iterator<Item = (usize, (u64, u64))> {
+        self.ranges.iter().filter(|range| range.sender & FOREIGN_SENDER != 0).flat_map(|range| {
+            (0..range.count).map(|n| ((range.position + n) as usize, (range.sender, range.sequence + n)))
+        })
     }
 
     /// The position and the sequence of each tag of a sender.

@@ -298,8 +298,9 @@ impl Watches {
         self.stopping.store(true, Relaxed);
     }
 
-    fn timeouts(&self) -> Timeouts {
+    fn timeouts(&self, changed_idle: Option<Duration>) -> Timeouts {
         let Timeouts { head, idle, send } = self.timeouts;
+        let (head, idle) = changed_idle.map_or((head, idle), |idle| (idle, idle));
         let limit = if self.stopping.load(Relaxed) { MAX_STALL_WHILE_STOPPING } else { Duration::MAX };
         Timeouts { head, idle: idle.min(limit), send: send.min(limit) }
     }
@@ -314,8 +315,8 @@ impl Watches {
         Watched { watch, number, watches: Arc::clone(self) }
     }
 
-    /// Ends connections that take too long. Never returns.
-    pub(super) async fn sweep(&self) {
+    /// Ends connections that take too long. `changed_idle` may replace the head and idle timeouts. Never returns.
+    pub(super) async fn sweep(&self, changed_idle: impl Fn() -> Option<Duration>) {
         let Timeouts { head, idle, send } = self.timeouts;
         let shortest = head.min(idle).min(send);
         let mut ticks = interval(SWEEP_INTERVAL.min(shortest / 4).max(Duration::from_millis(1)));
@@ -327,7 +328,7 @@ impl Watches {
             running += (now - std::mem::replace(&mut swept_at, now)).min(MAX_CLOCK_STEP);
             let now_ms = u64::try_from(running.as_millis()).unwrap_or(u64::MAX);
             self.clock.store(now_ms, Relaxed);
-            let timeouts = self.timeouts();
+            let timeouts = self.timeouts(changed_idle());
             let all = self.all.lock();
             let overdue = all.watches.values().filter(|watch| watch.is_overdue(now_ms, &timeouts));
             overdue.for_each(|watch| watch.end("it took too long"));
@@ -428,7 +429,8 @@ mod tests {
         let (stuck, served) = (watches.add(), watches.add());
         let _busy = (stuck.watch.begin(false), served.watch.begin(false));
         stuck.watch.sent(false);
-        let overdue = |ms| [&stuck, &served].map(|watched| watched.watch.is_overdue(ms, &watches.timeouts()));
+        let overdue =
+            |ms| [&stuck, &served].map(|watched| watched.watch.is_overdue(ms, &watches.timeouts(None)));
         assert_eq!(overdue(59_000), [false, false]);
         watches.stop();
         assert_eq!(overdue(1_000), [false, false]);
@@ -439,7 +441,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_pause_of_the_process_ends_no_connection() {
         let watches = Arc::new(Watches::new(Timeouts { head: LONG * 10, idle: LONG * 60, send: LONG * 60 }));
-        let mut sweep = std::pin::pin!(watches.sweep());
+        let mut sweep = std::pin::pin!(watches.sweep(|| None));
         assert!(tokio::time::timeout(LONG, &mut sweep).await.is_err());
         tokio::time::advance(LONG * 30).await;
         let fresh = watches.add();

@@ -48,6 +48,12 @@ pub trait Protocol: Send + Sync + 'static {
 
     /// Called for each client that found no place.
     fn turned_away(&self) {}
+
+    /// The idle timeout, if it was changed after the listener started. It also limits the time for a head.
+    #[doc(hidden)]
+    fn idle_timeout(&self) -> Option<Duration> {
+        None
+    }
 }
 
 /// Tells connections that the listener stops, or that the node wants its clients to go elsewhere.
@@ -96,7 +102,7 @@ pub async fn serve<L: Listener, P: Protocol>(
     tokio::select! {
         () = stop => {}
         () = accept_all(listener, limits, &watches, &protocol, &stopping, &tracker) => {}
-        () = watches.sweep() => {}
+        () = watches.sweep(|| protocol.idle_timeout()) => {}
     }
     stopping.begun.cancel();
     watches.stop();
@@ -104,7 +110,7 @@ pub async fn serve<L: Listener, P: Protocol>(
     let ended = async {
         tokio::select! {
             () = tracker.wait() => {}
-            () = watches.sweep() => {}
+            () = watches.sweep(|| protocol.idle_timeout()) => {}
         }
     };
     if timeout(patience, ended).await.is_err() {

@@ -47,7 +47,7 @@ mod status;
 mod time;
 mod types;
 
-pub(crate) use apply::{Compacted, DEFAULT_FEED_BYTES, FeedReader, Waiter};
+pub(crate) use apply::{Compacted, DEFAULT_FEED_BYTES, FeedReader, Settlement, Waiter};
 pub use apply::{Gone, Noted, Removals};
 pub use cluster::{Cluster, MemberStatus};
 pub use config::{Config, PeerConfig, SnapshotConfig, TlsFiles};
@@ -63,7 +63,8 @@ pub(crate) use peer::message::{StatsReply, StatsRequest, StatsSample};
 pub use peer::transport::{Connection, Incoming, Transport};
 pub(crate) use peer::{CallError, Link, Rejection};
 pub use proposal::Reply;
-pub(crate) use proposal::{for_client, gather, has_client_gone};
+pub(crate) use proposal::{for_client, gather, has_client_gone, relay};
+pub(crate) use status::Saves;
 pub use status::{Compaction, Figures, LeaderFigures, Status, StoreStatus, Taken};
 
 pub(crate) use crate::store::{

@@ -118,6 +118,24 @@ pub struct LeaderFigures {
     pub lags: Vec<(NodeId, u64)>,
 }
 
+/// The progress and the results of the snapshots of this process.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Saves {
+    /// Whether a snapshot is being taken or installed.
+    pub(crate) is_running: bool,
+    /// The wall time at which the last snapshot was complete, or at which the node started.
+    pub(crate) last_at: Timestamp,
+    pub(crate) last_duration: Option<Duration>,
+    /// Whether the last attempt failed.
+    pub(crate) has_failed: bool,
+    /// The attempts that succeeded.
+    pub(crate) count: u64,
+    /// Whether a compaction runs in the background.
+    pub(crate) is_compacting: bool,
+    /// Whether the last such compaction failed.
+    pub(crate) has_compaction_failed: bool,
+}
+
 /// The result of a compaction.
 #[derive(Clone, Copy, Debug)]
 pub struct Compaction {

@@ -9,6 +9,12 @@ use crate::model::limits::MAX_KEY_BYTES;
 use crate::model::{Denial, InvalidDatabase, InvalidPosition, KeyError, PermissionError, Version};
 use crate::raft::{self, AdminError, Fault};
 
+/// The value is not a number.
+pub(super) const NOT_AN_INTEGER: Error = Error::NotAnInteger("the value is not a 64-bit decimal integer");
+
+/// The sum is too large.
+pub(super) const OVERFLOW: Error = Error::NotAnInteger("the sum would overflow a 64-bit integer");
+
 /// Why a request was not served.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
@@ -106,7 +112,7 @@ pub enum Error {
     Internal,
     /// The node does not have the events after a position.
     #[error(
-        "the position is too old or belongs to another cluster: scan again, and watch from the scan's position"
+        "the position is too old, precedes a swap of the database or belongs to another cluster: scan again, and watch from the scan's position"
     )]
     Compacted,
     /// The operation does not work on the type that the key holds.

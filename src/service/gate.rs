@@ -10,6 +10,7 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::{Caller, Error, Kv, MemoryBudget, Traffic};
+use crate::commands::InfoSource;
 use crate::history::{Durations, Sample};
 use crate::model::{NodeId, Timestamp};
 use crate::telemetry::metrics::{
@@ -35,6 +36,7 @@ pub struct Gate {
     login_memory: MemoryBudget,
     traffic: Mutex<Vec<Arc<Traffic>>>,
     certificates: Mutex<Vec<(&'static str, ReadExpiry)>>,
+    info: OnceLock<InfoSource>,
     since: Instant,
 }
 
@@ -62,6 +64,7 @@ impl Gate {
             login_memory: MemoryBudget::of_logins(),
             traffic: Mutex::default(),
             certificates: Mutex::default(),
+            info: OnceLock::new(),
             since: Instant::now(),
         }
     }
@@ -118,8 +121,16 @@ impl Gate {
         }
     }
 
+    /// Sets the source of INFO for scripts. Call this once, before [`Gate::open`].
+    pub(crate) fn set_info_source(&self, source: InfoSource) {
+        _ = self.info.set(source);
+    }
+
     /// Lets requests through to `kv`. Only the first call counts.
     pub fn open(&self, kv: Kv) {
+        if let Some(source) = self.info.get() {
+            kv.node.set_info_source(Arc::clone(source));
+        }
         let _ = self.kv.set(kv);
     }
 

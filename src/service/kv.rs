@@ -8,21 +8,17 @@ use bytes::Bytes;
 use tokio::time::Instant;
 
 use super::backup::{Backup, Backups};
-use super::batch::{NOT_AN_INTEGER, OVERFLOW};
 use super::caller::{Caller, within_deadline};
-use super::counters::{Counters, Operations};
 use super::edit_locks::EditLocks;
-use super::error::{Error, administration};
-use super::history::{NO_HISTORY, Series, StatsHistory, Timed};
+use super::error::{Error, NOT_AN_INTEGER, OVERFLOW, administration};
 use super::logins::{AccountsConfig, Logins};
-use super::own_pops::OwnPops;
+use super::moves::Moves;
 use super::pubsub::Hub;
 use super::request::{
     Countdown, Delete, Describe, Entry, Expire, Get, Incr, Page, Precondition, Put, Scan, Sum, Written,
     remaining,
 };
 use super::shards::{Parcels, Shards};
-use super::stats::{Log, Stats};
 use super::watchers::{Patrol, WatchConfig, Watchers};
 use crate::history::{Durations, Sample, Slow, SlowDetails};
 use crate::model::limits::MAX_VALUE_BYTES;
@@ -31,6 +27,8 @@ use crate::model::{
     Transaction, Version,
 };
 use crate::raft::{Compaction, Node, Reply, Taken};
+use crate::service::stats::{Counters, Log, NO_HISTORY, Operations, Series, Stats, StatsHistory, Timed};
+use crate::service::watchers::OwnPops;
 use crate::telemetry;
 
 /// How requests are served.
@@ -66,6 +64,7 @@ pub struct Kv {
     pub(super) hub: Arc<Hub>,
     pub(super) shards: Arc<Shards>,
     pub(super) parcels: Arc<Parcels>,
+    pub(super) moves: Moves,
     pub(super) backups: Backups,
     /// Each blocked client holds a clone.
     pub(super) blocked: Arc<()>,
@@ -81,6 +80,7 @@ impl Kv {
         let (counters, edits, logins) = Default::default();
         let shards = Arc::new(Shards::new(node.clone()));
         Kv {
+            moves: Moves::new(node.clone(), Arc::clone(&shards), config.request_timeout),
             backups: Backups::new(node.clone(), Arc::clone(&shards)),
             node,
             config,
@@ -289,6 +289,25 @@ impl Kv {
             operations: self.counters.snapshot(),
             uptime: self.started.elapsed(),
         }
+    }
+
+    /// The most accounted bytes after any entry since the start, or since [`Kv::reset_peak_bytes`].
+    pub(crate) fn peak_bytes(&self) -> u64 {
+        self.node.peak_bytes()
+    }
+
+    pub(crate) fn reset_peak_bytes(&self) {
+        self.node.reset_peak_bytes();
+    }
+
+    /// An estimate of the mean time to live in a database, of this node's keys that have one.
+    pub(crate) fn mean_ttl_ms(&self, database: Database) -> u64 {
+        self.node.mean_ttl_ms(database)
+    }
+
+    /// A random number that tells this process from all others.
+    pub(crate) fn boot_id(&self) -> u64 {
+        self.node.boot_id()
     }
 
     /// How often each operation was asked for.

@@ -18,48 +18,30 @@
 mod accounts;
 mod analysis;
 mod backup;
-mod batch;
+mod blocking;
 mod bodies;
 mod caller;
 mod cluster;
-mod cluster_stats;
-mod command;
-mod condition;
-mod content;
-mod counters;
-mod draft;
 mod edit_locks;
 mod error;
-mod events;
 mod execute;
-mod figures;
 mod gate;
-mod history;
+mod keys;
 mod kv;
-mod listen;
 mod logins;
 mod memory;
 mod moves;
-mod own_pops;
-mod percentiles;
-mod pipeline;
-mod prefix;
 mod pubsub;
 mod quorum;
 mod read_limit;
 mod request;
 mod routing;
-mod scripts;
-mod search;
 mod shards;
-mod startup;
 mod stats;
-mod steps;
-mod traffic;
 mod watch;
 mod watchers;
 
-pub use crate::model::code::Code;
+pub(crate) use accounts::AclUser;
 pub use accounts::{
     CredentialView, Credentials, Door, Identity, Me, NewToken, NewUser, UserChange, UserView,
 };
@@ -68,51 +50,46 @@ pub(crate) use analysis::{
     TTL_RANGES, Usage,
 };
 pub use backup::Backup;
-pub use batch::{Step, StepDone};
+pub(crate) use blocking::Waiter;
 pub(crate) use bodies::{Bodies, Chunk, TooSlow};
 pub use caller::{Caller, Origin, SessionChange};
 pub(crate) use caller::{Forwarded, with_deadline};
-pub use cluster::{ClusterView, MAX_VOTERS};
-pub(crate) use cluster_stats::{ClusterStats, StatsScope};
-pub use condition::{MemberState, Quorum};
-pub(crate) use content::{CollectionEntry, Content};
-pub use counters::Operations;
-pub use draft::{Draft, Held};
+pub(crate) use cluster::{ClusterStats, StatsScope};
+pub use cluster::{ClusterView, MAX_VOTERS, MemberState, MoveStep, Quorum, Reshard};
 pub(crate) use error::Rejection;
 pub use error::{Applied, Error};
-pub(crate) use events::{Event, Update, Watch, WatchKeys};
+pub(crate) use execute::Executed;
+pub use execute::{Draft, Edit, Edited, Held};
 pub use gate::{Gate, ReadExpiry};
-pub use history::{MAX_POINTS, Point, Series, StatsHistory};
+pub(crate) use keys::{CollectionEntry, Content, Search};
+pub use keys::{Step, StepDone, Tally};
 pub use kv::{Config, Kv};
 pub use logins::AccountsConfig;
 pub(crate) use memory::{FREE_BYTES, FREE_STREAM_BYTES, Part, Share};
 pub use memory::{MemoryBudget, Reservation};
 pub(crate) use moves::{AddOptions, Admission, MoveView, ShardView, ShardsView};
-pub use moves::{MoveStep, Reshard};
-pub(crate) use own_pops::OpenPop;
-pub use percentiles::Percentiles;
-pub use pipeline::{Edit, Edited};
-pub use prefix::Tally;
 pub(crate) use pubsub::{Listener, Mailbox, PubSubStats, Push, PushKind};
 pub use request::{
     Consistencies, Countdown, Delete, Describe, Entry, Expire, Get, Incr, Page, Precondition, Put, Removal,
     Scan, Sum, Written, remaining,
 };
 pub(crate) use request::{KeyPage, ListKeys};
-pub(crate) use routing::{LAYOUT_CHANGED, Waiter};
-pub(crate) use search::Search;
+pub(crate) use routing::LAYOUT_CHANGED;
 pub(crate) use shards::{is_own_shard_only, own_shard_only};
-pub use stats::{Log, Stats};
-pub use traffic::{Connected, Traffic, failure};
-pub(crate) use watch::{EventStream, Watcher};
+pub(crate) use stats::quantile;
+pub use stats::{
+    Connected, Log, MAX_POINTS, Operations, Percentiles, Point, Series, Stats, StatsHistory, Traffic, failure,
+};
+pub(crate) use watch::{Event, EventStream, Update, Watch, WatchKeys, Watcher};
+pub(crate) use watchers::OpenPop;
 pub use watchers::WatchConfig;
 
 pub use crate::commands::{ScriptConfig, integer};
 pub(crate) use crate::history::SlowDetails;
 pub use crate::history::{Audit, FIGURES, Kind, Sample, Slow};
-pub(crate) use crate::raft::for_client;
+pub use crate::model::code::Code;
 pub use crate::raft::{
     Cluster, Compaction, Consistency, Gone, MemberStatus, Read, Reply, Status, StoreStatus, Taken,
     entry_bytes,
 };
-pub(crate) use crate::raft::{Collection, KeyScan, Stream};
+pub(crate) use crate::raft::{Collection, KeyScan, Stream, for_client};

@@ -27,6 +27,7 @@ impl Kv {
     /// Sets the quorum timeout. Without it only the request timeout applies.
     pub(crate) fn with_quorum_timeout(mut self, timeout: Duration) -> Kv {
         self.quorum_timeout = timeout;
+        self.shards.quorum_timeout.get_or_init(|| timeout);
         self
     }
 

@@ -7,7 +7,6 @@ use std::collections::HashMap;
 
 use tokio::time::Instant;
 
-use super::batch::{Step, StepDone};
 use super::error::Error;
 use super::kv::Kv;
 use super::memory::{Part, Share};
@@ -29,25 +28,6 @@ impl Kv {
         Share::grow(Part::Values, bytes, Instant::now() + self.config.request_timeout).await
     }
 
-    /// As [`Kv::batch`], for a response of one message: a batch that only reads has the limit too. Its results are
-    /// measured, because they may come from another shard.
-    pub(crate) async fn bounded_batch(
-        &self,
-        principal: &Principal,
-        steps: Vec<Step>,
-    ) -> Result<Vec<StepDone>, Error> {
-        let only_reads = steps.iter().all(|step| matches!(step, Step::Get(_) | Step::Check(_)));
-        let done = self.batch(principal, steps).await?;
-        if only_reads {
-            let length = |done: &StepDone| match done {
-                StepDone::Get(Some(entry)) => entry.value.len() as u64,
-                _ => 0,
-            };
-            check(done.len(), done.iter().map(length))?;
-        }
-        Ok(done)
-    }
-
     /// Reads within the budget. An answer that does not fit is dropped, and read again once there is memory for it.
     /// With `is_use`, the keys count as used in the LRU order.
     pub(super) async fn read(
@@ -58,8 +38,23 @@ impl Kv {
         deadline: Instant,
         is_use: bool,
     ) -> Result<Read, Error> {
+        self.read_within_budget(
+            || self.peek(principal, query, consistency, deadline, is_use),
+            deadline,
+            is_use,
+        )
+        .await
+    }
+
+    /// As [`Kv::read`], with the given way to read.
+    pub(super) async fn read_within_budget<F: Future<Output = Result<Read, Error>>>(
+        &self,
+        peek: impl Fn() -> F,
+        deadline: Instant,
+        is_use: bool,
+    ) -> Result<Read, Error> {
         loop {
-            let read = self.peek(principal, query, consistency, deadline, is_use).await?;
+            let read = peek().await?;
             let bytes = answer_bytes(&read.answer);
             if Share::try_grow(Part::Values, bytes) {
                 if is_use {
@@ -70,6 +65,18 @@ impl Kv {
             drop(read);
             wait_to_repeat(bytes, deadline).await?;
         }
+    }
+
+    /// Waits for the memory of a read with many queries.
+    pub(super) async fn reserve_read(
+        &self,
+        principal: &Principal,
+        query: &Query,
+        deadline: Instant,
+    ) -> Result<(), Error> {
+        let Query::Many(queries) = query else { return Ok(()) };
+        Share::grow(Part::Values, self.limit_read(principal, queries.len(), value_keys(queries))?, deadline)
+            .await
     }
 
     /// The memory to reserve before a read of `count` queries for the values of `keys`.
@@ -114,7 +121,7 @@ impl Kv {
 }
 
 /// The keys whose values the queries ask for.
-pub(super) fn value_keys<'a>(queries: impl IntoIterator<Item = &'a Query>) -> impl Iterator<Item = &'a Key> {
+fn value_keys<'a>(queries: impl IntoIterator<Item = &'a Query>) -> impl Iterator<Item = &'a Key> {
     queries.into_iter().filter_map(|query| if let Query::Get(key) = query { Some(key) } else { None })
 }
 
@@ -124,7 +131,7 @@ pub(super) async fn wait_to_repeat(bytes: usize, deadline: Instant) -> Result<()
 }
 
 /// The memory of `count` answers with values of these lengths.
-fn check(count: usize, lengths: impl Iterator<Item = u64>) -> Result<usize, Error> {
+pub(super) fn check(count: usize, lengths: impl Iterator<Item = u64>) -> Result<usize, Error> {
     let bytes = lengths.sum::<u64>();
     if bytes > MAX_READ_BYTES {
         Err(exceeded())

@@ -1,6 +1,8 @@
 //! The effects of log entries.
 
-use crate::model::{Answer, Database, FailedCheck, Kind, Notifications, Outcome, Reason, Signal, Version};
+use crate::model::{
+    Answer, Database, FailedCheck, Kind, Notifications, Outcome, Reason, Signal, Swap, Timestamp, Version,
+};
 use crate::store::Side;
 use crate::store::events::EventBuffer;
 use crate::store::keyspace::{Keyspace, Record, Shared};
@@ -14,6 +16,9 @@ const KEPT_BYTES: usize = 1 << 20;
 /// Keyspaces up to these sizes are freed at once.
 const SMALL_KEYS: u64 = 1_024;
 const SMALL_BYTES: u64 = 1 << 20;
+
+/// The notification of expired fields.
+pub(super) const HEXPIRED: (Notifications, &str) = (Notifications::HASH, "hexpired");
 
 /// How many changes of each kind.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -89,6 +94,14 @@ impl Garbage {
     }
 }
 
+/// The notifications of an expired key. Redis reports a hash that ends with its last field as deleted.
+pub(super) fn expiry_events(record: &Record<'_>, now: Timestamp) -> &'static [(Notifications, &'static str)] {
+    match record.has_ended(now) {
+        true => &[HEXPIRED, (Notifications::GENERIC, "del")],
+        false => &[(Notifications::EXPIRED, "expired")],
+    }
+}
+
 fn is_small(keyspace: &Keyspace) -> bool {
     keyspace.totals.keys <= SMALL_KEYS && keyspace.totals.bytes <= SMALL_BYTES
 }
@@ -110,6 +123,7 @@ pub struct Effects {
     position: u64,
     removals: Vec<Entry>,
     arena: Vec<u8>,
+    swapped: Vec<Database>,
     /// `None` until somebody asks for events.
     events: Option<EventBuffer>,
 }
@@ -144,6 +158,7 @@ impl Effects {
         self.changes = Changes::default();
         self.garbage.clear();
         self.removals.clear();
+        self.swapped.clear();
         self.arena.clear();
         self.arena.shrink_to(KEPT_BYTES);
         self.removals.shrink_to(KEPT_BYTES / size_of::<Entry>());
@@ -167,6 +182,18 @@ impl Effects {
     /// The database of each of [`Effects::removals_after`].
     pub(crate) fn databases_after(&self, count: usize) -> impl Iterator<Item = Database> {
         self.removals.iter().skip(count).map(|entry| entry.database)
+    }
+
+    /// The databases that have exchanged their keys with others.
+    pub(crate) fn swapped(&self) -> &[Database] {
+        &self.swapped
+    }
+
+    pub(super) fn push_swap(&mut self, Swap(first, second): Swap, revision: Version) {
+        for database in [first, second] {
+            self.swapped.push(database);
+            self.events.iter_mut().for_each(|events| events.push_swap(database, revision));
+        }
     }
 
     pub(super) fn push_outcome(&mut self, outcome: Outcome) {

@@ -24,6 +24,8 @@ pub(crate) struct EventBuffer {
 
 /// The events of an applied entry.
 pub(crate) struct Events {
+    /// The time of the entry. The store leaves it 0.
+    pub(crate) at: Timestamp,
     headers: Box<[Header]>,
     arena: Bytes,
     shared: Box<[Bytes]>,
@@ -42,6 +44,8 @@ pub(crate) struct Header {
     pub(crate) version: Version,
     pub(crate) deadline: Option<Timestamp>,
     pub(crate) ends_transaction: bool,
+    /// Whether a clear stands for a swap. The database then has other keys, for which there are no events.
+    pub(crate) is_swap: bool,
     key_start: usize,
     key_length: u16,
     value: Value,
@@ -87,6 +91,11 @@ impl EventBuffer {
         self.headers.push(header);
     }
 
+    pub(super) fn push_swap(&mut self, database: Database, revision: Version) {
+        let header = self.push(Cause::Clear, (database, &[]), Kind::String, revision);
+        self.headers.push(Header { is_swap: true, ..header });
+    }
+
     pub(super) fn push_signal(&mut self, setting: Notifications, signal: &Signal) {
         match signal {
             Signal::Publish(Message { is_sharded, channel, payload }) => {
@@ -130,6 +139,7 @@ impl EventBuffer {
             version,
             deadline,
             ends_transaction: false,
+            is_swap: false,
             key_start,
             key_length,
             value,
@@ -150,6 +160,7 @@ impl EventBuffer {
             return None;
         }
         let events = Events {
+            at: Timestamp(0),
             headers: self.headers.as_slice().into(),
             arena: Bytes::copy_from_slice(&self.arena),
             shared: self.shared.drain(..).collect(),

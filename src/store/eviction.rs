@@ -2,24 +2,44 @@
 //!
 //! Order of victims: first expired entries, by (deadline, slot); then by policy: `lru` the entry with the smallest
 //! recency (the oldest of the lists' tails), `volatile-lru` the same among those with a deadline, `volatile-ttl` by
-//! (deadline, slot), `lfu` the entry with the highest `age / (1 + weight × uses)`. The keys of the running transaction or
-//! round are never victims. From level 4 on, a pipeline protects only the key of its running command. The keys of a
-//! transfer between shards are never victims either.
+//! (deadline, slot), `lfu` the entry with the highest `age / (1 + weight × uses)`, `volatile-lfu` the same among those
+//! with a deadline. The random policies draw a rank from the hash of the store's counters, so all replicas draw the same.
+//!
+//! The keys of the running transaction or round are never victims. From level 4 on, a pipeline protects only the key of
+//! its running command. The keys of a transfer between shards are never victims either. If a draw hits one of these keys,
+//! the least recently used entry goes instead. Further draws could take long when most keys are protected.
 //!
 //! The store checks that it can make room before the first eviction (except expired entries under `noeviction`). So a
 //! refused write evicts nothing.
 
+use std::sync::Arc;
+
 use super::effects::Effects;
+use super::hash::words;
 use super::level::{LIMIT_STEPS, WEIGHT_UNIT};
 use super::limits::Need;
 use super::state::Store;
-use crate::model::{Eviction, Key, Reason, Touch};
-use crate::store::keyspace::{Place, cost_of};
+use crate::model::{Eviction, Key, Policy, Reason, Touch};
+use crate::store::keyspace::{Keyspace, Place, cost_of};
 
 impl Store {
     /// Entries considered as victims since the store was made: the work of evictions, for tests.
     pub fn victims_considered(&self) -> u64 {
         self.guard.considered()
+    }
+
+    /// The eviction policy.
+    pub(crate) fn policy(&self) -> Policy {
+        self.refined(self.settings.eviction)
+    }
+
+    fn refined(&self, base: Eviction) -> Policy {
+        self.registry.policy.filter(|policy| policy.base() == base).unwrap_or(base.into())
+    }
+
+    /// `None` leaves the policy to the settings.
+    pub(super) fn refine_policy(&mut self, policy: Option<Policy>) {
+        Arc::make_mut(&mut self.registry).policy = policy;
     }
 
     /// Adds this node's advice for the policy `lfu` to the touches of the next log entry.
@@ -80,6 +100,7 @@ impl Store {
         steps: usize,
         effects: &mut Effects,
     ) -> Need {
+        let policy = self.refined(policy);
         for _ in 0..steps {
             if !need.is_some() {
                 break;
@@ -99,7 +120,7 @@ impl Store {
             }
             let record = self.databases.at(victim);
             need = need.less(cost_of(&record));
-            if policy == Eviction::Lfu && reason == Reason::Evicted {
+            if policy.counts_uses() && reason == Reason::Evicted {
                 self.ghosts.note_eviction(
                     (victim.database, record.key()),
                     record.uses(),
@@ -111,19 +132,40 @@ impl Store {
         need
     }
 
-    fn victim(&mut self, policy: Eviction) -> Option<Place> {
+    fn victim(&mut self, policy: Policy) -> Option<Place> {
         match policy {
-            Eviction::NoEviction => None,
-            Eviction::VolatileLru | Eviction::Lru | Eviction::Lfu => self.stalest(policy),
-            Eviction::VolatileTtl => self.first_to_expire(),
+            Policy::NoEviction => None,
+            Policy::Lru | Policy::VolatileLru | Policy::Lfu | Policy::VolatileLfu => self.stalest(policy),
+            Policy::VolatileTtl => self.first_to_expire(),
+            Policy::Random | Policy::VolatileRandom => {
+                self.draw(policy == Policy::VolatileRandom).or_else(|| self.stalest(policy))
+            }
         }
     }
 
-    fn stalest(&mut self, policy: Eviction) -> Option<Place> {
-        let weight = if policy == Eviction::Lfu { self.weight } else { 0 };
+    /// A random entry, unless that must stay.
+    fn draw(&mut self, is_volatile_only: bool) -> Option<Place> {
+        let count = |keyspace: &Keyspace| {
+            if is_volatile_only { keyspace.volatile_totals.keys } else { keyspace.totals.keys }
+        };
+        let total = self.databases.iter().map(count).sum();
+        let mut rank = words([self.recency, self.counters().evictions, total]).checked_rem(total)?;
+        let keyspace = self
+            .databases
+            .iter()
+            .find(|keyspace| rank.checked_sub(count(keyspace)).map(|rest| rank = rest).is_none())?;
+        let address = keyspace.slots.get(keyspace.ranks.select(is_volatile_only, rank)?)?;
+        let place = Place { database: keyspace.database, address };
+        let must_stay =
+            self.guard.protects(place.database, &self.databases.at(place)) || self.is_pinned(place);
+        (!must_stay).then_some(place)
+    }
+
+    fn stalest(&mut self, policy: Policy) -> Option<Place> {
+        let weight = if policy.counts_uses() { self.weight } else { 0 };
         loop {
             let tails = self.databases.iter().flat_map(|keyspace| {
-                let cursors = keyspace.lists.cursors(policy == Eviction::VolatileLru);
+                let cursors = keyspace.lists.cursors(policy.base() == Eviction::VolatileLru);
                 cursors.map(|address| Place { database: keyspace.database, address })
             });
             let place = tails.max_by_key(|place| {

@@ -137,6 +137,7 @@ impl Store {
             Command::Clear => Outcome::Cleared { keys: self.clear(Database::DEFAULT, effects) },
             Command::Configure(change) => {
                 self.settings = change.applied_to(self.settings);
+                change.eviction.into_iter().for_each(|_| self.refine_policy(None));
                 Outcome::Configured
             }
             Command::Initialize { hash_seed, settings } => self.initialize(*hash_seed, *settings),

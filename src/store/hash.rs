@@ -2,12 +2,15 @@
 //!
 //! Sums of hashes (mod 2^64) do not depend on the order of changes: adding an entry adds its hash, removing
 //! it subtracts. xxh3 with fixed seeds; it is no defence against forgery, only against divergence.
+//!
+//! Below level 5 the hash of an entry includes its database. From level 5 on every entry hashes as if it were in database
+//! 0, and the sum of a database is multiplied by a factor of its own. So a swap of two databases rehashes no entry.
 
 use std::fmt;
 
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-use crate::model::{Database, Kind, Slot, Timestamp};
+use crate::model::{Database, Kind, Level, Slot, Timestamp};
 
 /// Hash of everything replicated. Equal at equal log indexes on all replicas.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -23,6 +26,44 @@ pub struct StateHash {
 impl fmt::Display for StateHash {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:016x}{:016x}{:016x}", self.contents, self.order, self.globals)
+    }
+}
+
+/// A hash of entries of one database, in the forms of all levels. Both are kept, so that a raise rehashes no entry.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Sum {
+    /// With the database in each entry. It is meaningless after a swap.
+    bound: u64,
+    /// As if the entries were in database 0.
+    free: u64,
+}
+
+impl Sum {
+    /// The hash of one entry of `database`. `hash` gives it for any database.
+    pub(super) fn of(database: Database, hash: impl Fn(Database) -> u64) -> Sum {
+        let free = hash(Database::DEFAULT);
+        Sum { bound: if database == Database::DEFAULT { free } else { hash(database) }, free }
+    }
+
+    /// Hashes both forms further.
+    pub(super) fn map(self, hash: impl Fn(u64) -> u64) -> Sum {
+        let free = hash(self.free);
+        Sum { bound: if self.bound == self.free { free } else { hash(self.bound) }, free }
+    }
+
+    pub(super) fn add(&mut self, other: Sum) {
+        *self = Sum { bound: self.bound.wrapping_add(other.bound), free: self.free.wrapping_add(other.free) };
+    }
+
+    pub(super) fn negated(self) -> Sum {
+        Sum { bound: self.bound.wrapping_neg(), free: self.free.wrapping_neg() }
+    }
+
+    /// Its part of a hash of all databases.
+    pub(super) fn at(self, level: Level, database: Database) -> u64 {
+        // The factor is odd, so it loses no bit. That of database 0 is 1.
+        let factor = u64::from(database.number()).wrapping_mul(0x9e37_79b9_7f4a_7c16).wrapping_add(1);
+        if level < Level::TAGS { self.bound } else { self.free.wrapping_mul(factor) }
     }
 }
 
@@ -47,9 +88,9 @@ pub(super) fn collection_hash(kind: Kind, elements: u64) -> u64 {
     words([kind as u64, elements])
 }
 
-/// H(slot, recency), with the store-wide number of the slot.
-pub(super) fn order_hash(slot: Slot, recency: u64) -> u64 {
-    words([u64::from(slot.0), recency])
+/// H(slot, recency) of an entry in this slot of a database.
+pub(super) fn order_hash(database: Database, slot: Slot, recency: u64) -> Sum {
+    Sum::of(database, |database| words([u64::from(database.slot(slot).0), recency]))
 }
 
 /// H(record) of an account.

@@ -10,6 +10,10 @@ pub(super) const ENTRY_COST: u64 = 64;
 /// batcher (512 commands), so that clean-up keeps pace with writers whose every key expires.
 pub(super) const SWEEP_STEPS: usize = 1_024;
 
+/// Most expired fields that one log entry removes, and the bytes after which it removes no further one. From level 5 on.
+pub(super) const FIELD_SWEEP_STEPS: usize = 2_048;
+pub(super) const FIELD_SWEEP_BYTES: usize = 1 << 20;
+
 /// Most evictions that the opening of one log entry makes on the way to a lowered limit.
 pub(super) const LIMIT_STEPS: usize = 1_024;
 

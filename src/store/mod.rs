@@ -16,7 +16,8 @@
 //!    recency never fall.
 //! 4. Accounted bytes and keys never exceed the effective limits when a transaction ends (asserted). Only a round that
 //!    drains a `noeviction` store can raise these limits, by a bounded reserve. Held pops lower the limits by their cost.
-//! 5. An entry whose deadline is at or before `now` is absent to every command and read.
+//! 5. An entry whose deadline is at or before `now` is absent to every command and read. So is such a field of a
+//!    hash, and a hash that has no other fields.
 //! 6. No call does more than a constant amount of work beyond its own commands, touches and the evictions that its
 //!    own bytes need.
 //!
@@ -31,13 +32,16 @@ mod effects;
 mod events;
 mod eviction;
 mod execute;
+mod fields;
 mod ghosts;
 mod globals;
 mod hash;
 mod keyspace;
 mod level;
+mod libraries;
 mod limits;
 mod ownership;
+mod placement;
 mod pops;
 mod prebuilt;
 mod read;
@@ -46,6 +50,7 @@ mod registry;
 mod round;
 mod shard;
 mod state;
+mod swap;
 #[cfg(test)]
 mod tests;
 mod transaction;
@@ -55,8 +60,8 @@ mod write;
 
 pub(crate) use accounts::Permit;
 pub use accounts::{AccountTotals, Accounts, Rights};
-pub(crate) use collection::{Collection, Slice, Stream};
-pub(crate) use copy::{Assembler, parts};
+pub(crate) use collection::{Collection, Field, Slice, Stream};
+pub(crate) use copy::{Assembler, parts, shift_part};
 pub use copy::{CutActive, Invalid, Loader, RecordRef, Side, Tally, Walk};
 pub use effects::{Changes, Effects, Garbage, Removal};
 pub(crate) use events::Events;
@@ -65,6 +70,7 @@ pub use hash::StateHash;
 
 pub(crate) use level::MAX_KEYS;
 pub use level::cost;
+pub(crate) use libraries::Libraries;
 pub use limits::Limits;
 pub(crate) use prebuilt::Prebuilt;
 pub(crate) use read::KeyScan;

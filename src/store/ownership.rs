@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use super::keyspace::{Place, SlotTally};
+use super::keyspace::{Databases, Place, SlotTally};
 use super::state::Store;
-use crate::model::{Command, Database, HashSlot, Query, ShardState, Transaction};
+use crate::model::{Command, Database, HashSlot, Query, ShardState, Slot, SlotRange, Timestamp, Transaction};
 
 impl Store {
     /// `None` if the cluster has never had a second shard.
@@ -17,9 +17,20 @@ impl Store {
         self.databases.iter().map(|keyspace| keyspace.tallies.sum(&is_wanted)).sum()
     }
 
-    /// The keys of each hash slot, in all databases.
+    /// The hash of the keys of some hash slots, without their deadlines. The commit of a move compares it.
+    pub(crate) fn hash_of(&self, slots: &SlotRange) -> u64 {
+        self.databases.sum(self.level, |keyspace| keyspace.tallies.sum(|slot| slot.is_in(slots)).hash)
+    }
+
+    /// The keys of each hash slot, and then those that stay together, in all databases.
     pub(crate) fn tallies(&self) -> impl Iterator<Item = SlotTally> {
-        HashSlot::all().map(|slot| self.databases.iter().map(|keyspace| keyspace.tallies.get(slot)).sum())
+        let slots = HashSlot::all().chain([HashSlot::TOGETHER]);
+        slots.map(|slot| self.databases.iter().map(|keyspace| keyspace.tallies.get(slot)).sum())
+    }
+
+    /// The number of keys of a database in a hash slot.
+    pub(crate) fn count_in_slot(&self, database: Database, slot: HashSlot) -> u32 {
+        self.databases.get(database).map_or(0, |keyspace| keyspace.tallies.get(slot).keys)
     }
 
     /// The keys of the hash slots that the shard does not own: staged ones, and those that wait for a purge.
@@ -43,39 +54,60 @@ impl Store {
         })
     }
 
-    pub(super) fn owns(&self, key: &[u8]) -> bool {
-        self.shard().is_none_or(|shard| shard.owned.contains(HashSlot::of(key)))
+    /// An estimate of the mean time to live in a database, of the keys that have one.
+    pub(crate) fn mean_ttl_ms(&self, database: Database, now: Timestamp) -> u64 {
+        self.databases.get(database).map_or(0, |keyspace| keyspace.deadlines.mean_ttl_ms(now))
+    }
+
+    pub(super) fn owns(&self, database: Database, key: &[u8]) -> bool {
+        self.shard().is_none_or(|shard| shard.owns(database, key))
     }
 
     pub(super) fn serves_query(&self, query: &Query) -> bool {
-        self.shard().is_none_or(|shard| query.all_keys(&mut |key| shard.serves(HashSlot::of(key.as_bytes()))))
+        self.shard()
+            .is_none_or(|shard| query.all_keys(&mut |key| shard.serves(key.database(), key.as_bytes())))
     }
 
     /// A shard takes a clear only in a round, which names the hash slots that it expects.
     pub(super) fn serves_transaction(&self, transaction: &Transaction) -> bool {
         self.shard().is_none_or(|shard| {
-            transaction.keys().all(|key| shard.serves(HashSlot::of(key.as_bytes())))
+            transaction.keys().all(|key| shard.serves(key.database(), key.as_bytes()))
                 && !transaction.commands.iter().any(|command| matches!(command, Command::Clear))
         })
     }
 
     pub(super) fn is_pinned(&self, place: Place) -> bool {
         let transferring = self.shard().filter(|shard| shard.transfer.is_some());
-        transferring.is_some_and(|shard| shard.pins(HashSlot::of(self.databases.at(place).key())))
+        transferring
+            .is_some_and(|shard| shard.pins(shard.slot(place.database, self.databases.at(place).key())))
     }
 
     /// Takes a pinned entry out of the order of deadlines until the transfer ends. A loaded store has all entries in that
     /// order, so this must have no other effect.
     pub(super) fn park(&mut self, place: Place) {
         let slot = self.databases.at(place).slot();
-        self.databases[place.database].deadlines.set(slot, None);
+        self.databases[place.database].unschedule(slot);
         self.parked.push((place.database, slot));
     }
 
-    /// The entry whose deadline comes first, if that is past. Pinned entries do not count.
+    /// The entry that has expired first, by its deadline or with its last field. Pinned entries do not count.
     pub(super) fn first_expired(&mut self) -> Option<Place> {
+        self.first_due(|databases| {
+            databases
+                .first_deadline()
+                .into_iter()
+                .chain(databases.first_of(|keyspace| &keyspace.fields.ends))
+                .min()
+        })
+    }
+
+    /// The entry that `first` names, if its time is past. Parks the pinned ones.
+    pub(super) fn first_due(
+        &mut self,
+        first: impl Fn(&Databases) -> Option<(Timestamp, Slot)>,
+    ) -> Option<Place> {
         loop {
-            let (_, slot) = self.databases.first_deadline().filter(|(deadline, _)| *deadline <= self.now)?;
+            let (_, slot) = first(&self.databases).filter(|(deadline, _)| *deadline <= self.now)?;
             let place = self.databases.in_slot(slot).expect("a deadline belongs to an entry");
             if !self.is_pinned(place) {
                 return Some(place);

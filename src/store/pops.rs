@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::model::{
-    Command, Condition, Database, HeldPop, Key, Kind, Outcome, PopId, RegistryChange, Timestamp,
+    Command, Condition, Database, HeldPop, Key, Kind, Outcome, PopId, RegistryChange, Swap, Timestamp,
 };
 use crate::store::hash::{key_hash, value_hash, words};
 use crate::store::level::cost;
@@ -117,6 +117,17 @@ impl Pops {
     pub(super) fn forget(&mut self, key: &Key) {
         let ids = self.sources.get(key).map(|source| source.ids.clone()).unwrap_or_default();
         ids.iter().for_each(|id| _ = self.take(id));
+    }
+
+    /// Lets the pops of two databases follow their keys.
+    pub(super) fn swap(&mut self, swap: Swap) {
+        let moving = self.iter().filter(|pop| swap.of(pop.key.database()) != pop.key.database());
+        let ids: Vec<_> = moving.map(|pop| pop.id).collect();
+        let pops: Vec<_> = ids.iter().filter_map(|id| self.take(id)).collect();
+        for pop in pops {
+            let database = swap.of(pop.key.database());
+            self.hold(&HeldPop { key: pop.key.in_database(database), ..pop });
+        }
     }
 
     pub(super) fn forget_database(&mut self, database: Database) {

@@ -66,7 +66,10 @@ pub(super) fn steps(round: &Round) -> Vec<Step<'_>> {
 }
 
 fn changes_unnamed_keys(mutation: &Mutation) -> bool {
-    matches!(mutation, Mutation::Clear(_) | Mutation::Registry(RegistryChange::SettlePops(_)))
+    matches!(
+        mutation,
+        Mutation::Clear(_) | Mutation::Swap(_) | Mutation::Registry(RegistryChange::SettlePops(_))
+    )
 }
 
 impl Store {
@@ -79,6 +82,8 @@ impl Store {
         let mut starts = BTreeMap::<&Key, Start>::new();
         for (number, mutation) in round.mutations.iter().enumerate() {
             let clone = match mutation {
+                // Later mutations name other keys than the store has now.
+                Mutation::Swap(_) => break,
                 Mutation::Store { kind, .. } => Some((0, Collection::new(*kind))),
                 Mutation::Edit { key, kind, .. } => match starts.get(key).unwrap_or(&Start::Stored) {
                     Start::Stored => Some(self.clone_collection(key, *kind)),

@@ -137,7 +137,7 @@ impl Store {
     fn scan(&self, rights: &Rights<'_>, now: Timestamp, scan: &KeyScan) -> Listing {
         let KeyScan { database, cursor, limit, ref prefix, values } = *scan;
         let Some(keyspace) = self.databases.get(database) else { return Listing::default() };
-        let may_see = |key: &[u8]| rights.on_key(Access::Read, key).is_ok() && self.owns(key);
+        let may_see = |key: &[u8]| rights.on_key(Access::Read, key).is_ok() && self.owns(database, key);
         let slots = &keyspace.slots;
         let end = slots.end();
         let mut at = u32::try_from(cursor).unwrap_or(u32::MAX).min(end);

@@ -10,7 +10,7 @@
 
 use std::sync::Arc;
 
-use crate::model::{Database, Edit, Elements, HashSlot, HeldPop, Key, Kind, PopId, Reason, Receipts};
+use crate::model::{Database, Edit, Elements, HeldPop, Key, Kind, PopId, Reason, Receipts};
 use crate::store::collection::Collection;
 use crate::store::effects::Effects;
 use crate::store::keyspace::Place;
@@ -24,8 +24,8 @@ impl Store {
 
     /// Whether a return would settle this pop now. The keys of a frozen or detached shard must not change.
     pub(crate) fn can_return(&self, pop: &HeldPop) -> bool {
-        let slot = || HashSlot::of(pop.key.as_bytes());
-        self.shard().is_none_or(|shard| shard.serves(slot()) || !shard.owned.contains(slot()))
+        let (database, key) = (pop.key.database(), pop.key.as_bytes());
+        self.shard().is_none_or(|shard| shard.serves(database, key) || !shard.owns(database, key))
     }
 
     pub(super) fn settle_pops(&mut self, receipts: &Receipts, effects: &mut Effects) {
@@ -38,7 +38,7 @@ impl Store {
     fn return_pop(&mut self, id: &PopId, effects: &mut Effects) {
         let pop = self.pops().get(id).filter(|pop| self.can_return(pop));
         let Some(key) = pop.map(|pop| pop.key.clone()) else { return };
-        if !self.owns(key.as_bytes()) {
+        if !self.owns(key.database(), key.as_bytes()) {
             return self.forget_pops(&key);
         }
         // Before the pop is taken, because this forgets it if the key has expired.

@@ -1,19 +1,20 @@
-//! The registry: the scripts of a cluster, its held pops, two settings, and its state as a shard.
+//! The registry: the scripts and libraries of a cluster, its held pops, some settings, and its state as a shard.
 //!
 //! Pinned scripts stay until a flush, so the leader rejects one that does not fit. Cached scripts leave in the order
 //! of their arrival. Clients send a script again after `NOSCRIPT`.
 //!
 //! A round clones the registry to change it. So its large parts are shared, and a change copies only the part it needs.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
 
 use super::hash::{value_hash, words};
+use super::libraries::Libraries;
 use super::pops::Pops;
 use crate::model::codec::encode_shard_state;
-use crate::model::{Notifications, RegistryChange, ShardState, sha1_hex};
+use crate::model::{Notifications, Parameter, Policy, RegistryChange, ShardState, sha1_hex};
 
 /// Limits of the pinned scripts.
 pub(crate) const MAX_PINNED_SCRIPTS: usize = 20_000;
@@ -33,9 +34,13 @@ pub(crate) struct Registry {
     bytes: [usize; 2],
     /// The sum of the hashes of the scripts.
     hash: u64,
+    libraries: Arc<Libraries>,
     notifications: Notifications,
     redelivers: bool,
+    parameters: [Option<i64>; Parameter::ALL.len()],
     pops: Arc<Pops>,
+    /// The eviction policy, if the settings have only its base.
+    pub(super) policy: Option<Policy>,
     /// The state as a shard, and its hash.
     shard: Option<(Arc<ShardState>, u64)>,
 }
@@ -98,6 +103,10 @@ impl Registry {
         self.bytes.iter().sum()
     }
 
+    pub(crate) fn libraries(&self) -> &Libraries {
+        &self.libraries
+    }
+
     /// Whether a further script of this length can be pinned.
     pub(crate) fn can_pin(&self, bytes: usize) -> bool {
         self.scripts.len - self.cached.len() < MAX_PINNED_SCRIPTS && self.bytes[1] + bytes <= MAX_PINNED_BYTES
@@ -111,8 +120,22 @@ impl Registry {
         self.redelivers
     }
 
+    pub(crate) fn parameter(&self, parameter: Parameter) -> Option<i64> {
+        self.parameters[parameter as usize]
+    }
+
+    /// The parameters that have a value.
+    fn parameters(&self) -> impl Iterator<Item = (Parameter, i64)> {
+        Parameter::ALL.into_iter().filter_map(|parameter| Some((parameter, self.parameter(parameter)?)))
+    }
+
     pub(crate) fn pops(&self) -> &Pops {
         &self.pops
+    }
+
+    /// The changes that make the parts that each shard has for itself.
+    pub(crate) fn own_changes(&self) -> impl Iterator<Item = RegistryChange> {
+        self.policy.map(RegistryChange::Eviction).into_iter().chain(self.pops.changes())
     }
 
     pub(super) fn pops_mut(&mut self) -> &mut Pops {
@@ -135,7 +158,9 @@ impl Registry {
         let shard = self.shard.as_ref().map_or(0, |(_, hash)| *hash);
         [setting, shard, u64::from(self.redelivers), self.pops.hash()]
             .into_iter()
-            .fold(self.hash, u64::wrapping_add)
+            .chain(self.parameters().map(|(parameter, value)| words([16, parameter as u64, value as u64])))
+            .chain(self.policy.map(|policy| words([policy as u64])))
+            .fold(self.hash.wrapping_add(self.libraries.hash()), u64::wrapping_add)
     }
 
     pub(super) fn apply(&mut self, change: &RegistryChange) {
@@ -145,8 +170,11 @@ impl Registry {
                 (self.scripts, self.cached) = Default::default();
                 (self.bytes, self.hash) = ([0; 2], 0);
             }
+            RegistryChange::Libraries(change) => Arc::make_mut(&mut self.libraries).apply(change),
             RegistryChange::Notifications(setting) => self.notifications = *setting,
+            RegistryChange::Parameter(parameter, value) => self.parameters[*parameter as usize] = *value,
             RegistryChange::Redelivery(is_on) => self.redelivers = *is_on,
+            RegistryChange::Eviction(policy) => self.policy = Some(*policy),
             RegistryChange::HoldPop(pop) => self.pops_mut().hold(pop),
             RegistryChange::ForgetPops(key) => self.pops_mut().forget(key),
             // It changes keys, so the store applies it.
@@ -154,17 +182,20 @@ impl Registry {
         }
     }
 
-    /// The changes that make its scripts and its settings from an empty registry. All shards have these.
+    /// The changes that make its scripts, libraries and settings from an empty registry. All shards have these.
     pub(crate) fn changes(&self) -> impl Iterator<Item = RegistryChange> {
         let pinned = self.scripts.values().filter(|script| script.is_pinned);
         let scripts = pinned.chain(self.cached.iter().filter_map(|sha| self.script(sha)));
         let setting = Some(self.notifications).filter(|setting| *setting != Notifications::default());
+        let libraries = self.libraries.change_from(0, BTreeSet::new());
         scripts
             .map(|script| RegistryChange::AddScript {
                 source: script.source.clone(),
                 is_pinned: script.is_pinned,
             })
+            .chain(libraries.map(|change| RegistryChange::Libraries(Box::new(change))))
             .chain(setting.map(RegistryChange::Notifications))
+            .chain(self.parameters().map(|(name, value)| RegistryChange::Parameter(name, Some(value))))
             .chain(self.redelivers.then_some(RegistryChange::Redelivery(true)))
     }
 

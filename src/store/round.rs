@@ -15,6 +15,7 @@ use super::level::SWEEP_STEPS;
 use super::limits::Need;
 use super::prebuilt::{Prebuilt, Step, steps};
 use super::state::Store;
+use super::swap::swapped_keys;
 use super::view::{Fault, Source, Space, Stored, Value, View};
 use super::write::Target;
 use crate::model::{
@@ -110,7 +111,8 @@ impl Store {
             self.mutate((mutation, step), prebuilt.0.remove(&number), effects);
         }
         self.maintain(touches, effects);
-        let keys = round.mutations.iter().flat_map(Mutation::keys);
+        let (swapped, later) = swapped_keys(&round.mutations);
+        let keys = swapped.iter().chain(later.iter().flat_map(Mutation::keys));
         let need = Need::over(self.databases.totals(), limits);
         if need.is_some() {
             self.make_room(need, keys.clone(), self.settings.eviction, effects);
@@ -158,6 +160,7 @@ impl Store {
                 }
             }
             Mutation::Clear(database) => _ = self.clear(*database, effects),
+            Mutation::Swap(swap) => self.swap(*swap, effects),
             Mutation::Registry(RegistryChange::SettlePops(receipts)) => self.settle_pops(receipts, effects),
             Mutation::Registry(change) => Arc::make_mut(&mut self.registry).apply(change),
             Mutation::Signal(signal) => effects.push_signal(self.registry.notifications(), signal),

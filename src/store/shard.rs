@@ -7,6 +7,7 @@
 //! * Chunks apply only in sequence. An attempt that has ended never begins again.
 //! * An imported key keeps its value and its version, and the revision rises to that version. An import emits no event,
 //!   evicts nothing and does not move time.
+//! * No move begins or freezes while the rules change.
 
 use std::sync::Arc;
 
@@ -19,8 +20,8 @@ use super::state::Store;
 use super::view::Stored;
 use crate::model::limits::MAX_DEADLINE_MS;
 use crate::model::{
-    Attempt, Catalog, Database, Elements, HashSlot, Import, Imported, Key, Kind, Operation, Outcome, ShardId,
-    ShardState, Slot, SlotRange, SlotSet, Timestamp, Transfer, Version,
+    Attempt, Catalog, Database, Edit, Import, Imported, Key, Kind, Level, Operation, Outcome, RegistryChange,
+    ShardId, ShardState, Slot, SlotRange, SlotSet, Timestamp, Transfer, Version, shift_deadlines,
 };
 
 /// Slots that an export visits under one hold of the lock.
@@ -30,6 +31,10 @@ impl Store {
     pub(super) fn change_shard(&mut self, operation: &Operation, effects: &mut Effects) -> Outcome {
         if let Operation::Join { id, cluster, catalog } = operation {
             return done_if(self.join(*id, *cluster, catalog));
+        }
+        if let Operation::Registry(RegistryChange::Eviction(policy)) = operation {
+            self.refine_policy(Some(*policy));
+            return Outcome::Configured;
         }
         let Some(mut state) = self.shard().map(|state| ShardState::clone(state)) else {
             return Outcome::Aborted;
@@ -55,11 +60,17 @@ impl Store {
                 state.copies += 1;
                 Outcome::Configured
             }
+            Operation::Registry(RegistryChange::Libraries(change))
+                if change.base != self.registry.libraries().hash() =>
+            {
+                Outcome::Aborted
+            }
             Operation::Registry(change) => {
                 Arc::make_mut(&mut self.registry).apply(change);
                 Outcome::Configured
             }
             Operation::Purge(from) => return self.purge(*from, effects),
+            Operation::Recount => done_if(self.recount(&mut state)),
             Operation::Chunk { attempt, number, imports } => {
                 self.stage(&mut state, (*attempt, *number), imports, effects)
             }
@@ -100,7 +111,8 @@ impl Store {
                     state.catalog.running(attempt.move_id).filter(|to| to.to == state.id)?.slots.clone();
                 let is_free = state.transfer.is_none() && state.owned.count_in(&slots) == 0;
                 let is_empty = self.tally(|slot| slot.is_in(&slots)).keys == 0;
-                (is_free && is_empty && attempt.number > state.last_attempt).then_some(())?;
+                let is_new = attempt.number > state.last_attempt;
+                (is_free && is_empty && is_new && !state.is_changing_rules()).then_some(())?;
                 state.last_attempt = attempt.number;
                 state.transfer = Some(Transfer { attempt, slots, chunks: 0 });
             }
@@ -108,7 +120,7 @@ impl Store {
                 let slots = state.staged().filter(|staged| staged.attempt == attempt)?.slots.clone();
                 state.transfer = None;
                 let tally = self.tally(|slot| slot.is_in(&slots));
-                (u64::from(tally.keys) == keys && tally.hash == hash).then_some(())?;
+                (u64::from(tally.keys) == keys && self.hash_of(&slots) == hash).then_some(())?;
                 state.owned.set(&slots, true);
                 (state.committed_attempt, state.done_move) = (attempt.number, attempt.move_id);
                 self.revision = self.revision.max(revision);
@@ -132,7 +144,8 @@ impl Store {
                 let slots = running.filter(|_| attempt.move_id > state.ended_move)?.slots.clone();
                 let is_free = state.transfer.is_none() && state.owned.count_in(&slots) == slots.len();
                 // The target's copy of an expired key lives a little longer, so the sweep must remove the key first.
-                (is_free && self.first_expired().is_none()).then_some(())?;
+                let is_swept = self.first_expired().is_none() && self.first_with_expired_field().is_none();
+                (is_free && !state.is_changing_rules() && is_swept).then_some(())?;
                 state.transfer = Some(Transfer { attempt, slots, chunks: 0 });
             }
             Operation::Thaw(attempt) | Operation::Release(attempt) => {
@@ -167,7 +180,7 @@ impl Store {
             {
                 keyspace.warm_for_read(imports[number..].iter().map(|import| import.key.as_bytes()));
             }
-            if !HashSlot::of(import.key.as_bytes()).is_in(&staged.slots) {
+            if !state.slot(import.key.database(), import.key.as_bytes()).is_in(&staged.slots) {
                 return Outcome::Aborted;
             }
             if let Err(outcome) = self.import(import, effects) {
@@ -183,21 +196,25 @@ impl Store {
         let (database, hash) = (key.database(), self.databases.hash(key.as_bytes()));
         // A staged key stays even if its deadline has passed.
         let mut found = self.databases.find(hash, key);
-        let is_continued = matches!(content, Imported::Part { is_first: false, .. });
+        let is_continued = matches!(content, Imported::Part { is_first: false, .. } | Imported::FieldTtls(_));
         if let Some(old) = found.take_if(|_| !is_continued) {
             self.discard(old, effects);
         }
         let old = found.map(|place| self.databases.at(place));
+        let part = |kind, edit: &dyn Fn(&Collection) -> Edit| {
+            let collection = extended(old.as_ref(), kind, edit).filter(|_| is_continued == old.is_some());
+            let collection = collection.ok_or(Outcome::Aborted)?;
+            let size = collection.cost() as usize;
+            Ok((Payload::from(collection), size))
+        };
         let (payload, size) = match content {
             Imported::Absent => return Ok(()),
             Imported::String(value) => (Payload::from(value), value.len()),
-            Imported::Part { kind, elements, .. } => {
-                let collection =
-                    extended(old.as_ref(), *kind, elements).filter(|_| is_continued == old.is_some());
-                let collection = collection.ok_or(Outcome::Aborted)?;
-                let size = collection.cost() as usize;
-                (collection.into(), size)
-            }
+            Imported::Part { kind, elements, .. } => part(*kind, &|old| old.appending(elements.clone()))?,
+            Imported::FieldTtls(_) if self.level < Level::TAGS => return Err(Outcome::Aborted),
+            Imported::FieldTtls(ttls) => part(Kind::Hash, &|_| {
+                Edit::Expire(shift_deadlines(ttls, |ttl| self.now.0.saturating_add(ttl.0)))
+            })?,
         };
         let mut totals = self.databases.totals();
         old.iter().for_each(|old| totals.subtract(cost_of(old)));
@@ -219,7 +236,9 @@ impl Store {
 
     fn purge(&mut self, from: Slot, effects: &mut Effects) -> Outcome {
         let (mut places, next) = self.places(from, PURGE_SLOTS);
-        places.retain(|place| !self.owns(self.databases.at(*place).key()) && !self.is_pinned(*place));
+        places.retain(|place| {
+            !self.owns(place.database, self.databases.at(*place).key()) && !self.is_pinned(*place)
+        });
         for window in places.chunks(WINDOW) {
             let keys = window.iter().map(|place| self.databases.at(*place).key());
             self.databases[window[0].database].warm_for_read(keys);
@@ -230,7 +249,7 @@ impl Store {
 
     /// The entries in `count` slots of one database, from this store-wide slot on, and the slot at which to go on. Only
     /// the entries are the same on all replicas.
-    fn places(&self, from: Slot, count: u32) -> (Vec<Place>, Option<Slot>) {
+    pub(super) fn places(&self, from: Slot, count: u32) -> (Vec<Place>, Option<Slot>) {
         let start =
             Database::locate(from).and_then(|(database, slot)| Some((self.databases.get(database)?, slot.0)));
         let Some((keyspace, start)) = start else { return (Vec::new(), None) };
@@ -248,8 +267,8 @@ impl Store {
     pub(crate) fn export(&self, slots: &SlotRange, from: Slot) -> (Vec<(Key, Stored)>, Option<Slot>) {
         let (places, next) = self.places(from, EXPORT_SLOTS);
         let exported = places.into_iter().filter_map(|place| {
-            let record =
-                Some(self.databases.at(place)).filter(|record| HashSlot::of(record.key()).is_in(slots))?;
+            let record = self.databases.at(place);
+            self.shard().filter(|shard| shard.slot(place.database, record.key()).is_in(slots))?;
             let key = Key::new(record.key().to_vec()).ok()?.in_database(place.database);
             Some((key, Stored::new(&record, place.database.slot(record.slot()))))
         });
@@ -267,13 +286,14 @@ fn learn(state: &mut ShardState, catalog: &Arc<Catalog>) -> bool {
     is_related
 }
 
-/// The collection of `old`, or a new one, with these elements at its end. `None` if that gives no valid collection.
-fn extended(old: Option<&Record<'_>>, kind: Kind, elements: &Elements) -> Option<Collection> {
+/// The collection of `old`, or a new one, after an edit. `None` if that gives no valid collection.
+fn extended(old: Option<&Record<'_>>, kind: Kind, edit: &dyn Fn(&Collection) -> Edit) -> Option<Collection> {
     let mut collection = old.map_or(Some(Collection::new(kind)), Record::collection)?;
-    if collection.kind() != kind || elements.is_empty() {
+    let edit = edit(&collection);
+    if collection.kind() != kind || edit.count() == 0 {
         return None;
     }
-    collection.append(elements.clone());
+    collection.apply(&edit);
     collection.take_retained();
     Some(collection)
 }

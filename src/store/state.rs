@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::accounts::{Accounts, Records};
 use super::copy::{Cut, CutActive, Invalid, Loader, RecordRef, Side, Walk, lend};
-use super::effects::Effects;
+use super::effects::{Effects, expiry_events};
 use super::ghosts::Ghosts;
 use super::globals::Globals;
 use super::hash::StateHash;
@@ -12,8 +12,7 @@ use super::level::{CREDENTIAL_STEPS, DEFAULT_WEIGHT, MAX_WEIGHT, SWEEP_STEPS};
 use super::limits::Limits;
 use super::registry::Registry;
 use crate::model::{
-    Database, Eviction, Key, Kind, Level, Notifications, Reason, Recency, Settings, Slot, Timestamp, Touch,
-    Version,
+    Database, Key, Kind, Level, Notifications, Reason, Recency, Settings, Slot, Timestamp, Touch, Version,
 };
 use crate::store::collection::Collection;
 use crate::store::keyspace::{Databases, Keyspace, Place, WINDOW};
@@ -37,7 +36,7 @@ pub struct Store {
     pub(super) accounts: Accounts,
     /// Views and cuts share it.
     pub(super) registry: Arc<Registry>,
-    cut: Option<Box<Cut>>,
+    pub(super) cut: Option<Box<Cut>>,
     /// Pinned entries that the sweep or an eviction has taken out of the order of deadlines.
     pub(super) parked: Vec<(Database, Slot)>,
     /// The weight of a use in the running log entry.
@@ -130,7 +129,7 @@ impl Store {
         self.now = self.now.max(at);
         self.weight =
             touches.last().and_then(Touch::weight).map_or(DEFAULT_WEIGHT, |weight| weight.min(MAX_WEIGHT));
-        if self.settings.eviction != Eviction::Lfu {
+        if !self.policy().counts_uses() {
             self.ghosts.clear();
         }
     }
@@ -142,6 +141,7 @@ impl Store {
             window.iter().for_each(|&touch| self.touch(touch, effects));
         }
         self.remove_expired(effects);
+        self.remove_expired_fields(effects);
         self.accounts.sweep(self.now, CREDENTIAL_STEPS);
     }
 
@@ -213,10 +213,10 @@ impl Store {
         Counters { evictions: self.evictions, expirations: self.expirations }
     }
 
-    /// The earliest deadline of an entry, a session or a token.
+    /// The earliest deadline of an entry, a field, a session or a token.
     pub fn next_deadline(&self) -> Option<Timestamp> {
-        let of_entries = self.databases.first_deadline().map(|(deadline, _)| deadline);
-        of_entries.into_iter().chain(self.accounts.next_end()).min()
+        let firsts = [self.databases.first_deadline(), self.databases.first_of(|all| &all.fields.firsts)];
+        firsts.into_iter().flatten().map(|(deadline, _)| deadline).chain(self.accounts.next_end()).min()
     }
 
     /// Hash of everything replicated, in O(1).
@@ -241,9 +241,9 @@ impl Store {
             accounts: self.accounts.totals(),
             state_hash: StateHash::default(),
         };
-        let sum = |part: fn(&Keyspace) -> u64| self.databases.iter().map(part).fold(0, u64::wrapping_add);
-        let contents = sum(|keyspace| keyspace.contents).wrapping_add(self.registry.hash());
-        let order = sum(|keyspace| keyspace.order);
+        let contents =
+            self.databases.sum(self.level, |keyspace| keyspace.contents).wrapping_add(self.registry.hash());
+        let order = self.databases.sum(self.level, |keyspace| keyspace.order);
         globals.state_hash = StateHash { contents, order, globals: globals.hash() };
         globals
     }
@@ -350,7 +350,7 @@ impl Store {
     /// The recency of a new entry, or of one that is used again.
     pub(super) fn next_recency(&mut self, used: Option<Place>) -> u64 {
         self.recency += 1;
-        let used = used.filter(|_| self.settings.eviction == Eviction::Lfu);
+        let used = used.filter(|_| self.policy().counts_uses());
         Recency::new(self.recency, used.map_or(0, |place| self.databases.at(place).uses() + 1)).0
     }
 
@@ -398,7 +398,7 @@ impl Store {
     pub(super) fn remove(&mut self, place: Place, reason: Reason, effects: &mut Effects) {
         self.note_removal(place, reason);
         let record = self.databases.at(place);
-        if !self.owns(record.key()) {
+        if !self.owns(place.database, record.key()) {
             return self.discard(place, effects);
         }
         effects.push_removal(
@@ -411,7 +411,9 @@ impl Store {
         match reason {
             Reason::Expired => {
                 self.expirations += 1;
-                effects.notify(setting, (Notifications::EXPIRED, "expired"), key);
+                expiry_events(&record, self.now)
+                    .iter()
+                    .for_each(|event| effects.notify(setting, *event, key));
             }
             Reason::Evicted => {
                 self.evictions += 1;

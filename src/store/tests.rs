@@ -8,8 +8,8 @@ use proptest::prelude::*;
 use super::*;
 use crate::model::codec::{decode_any, encode_round};
 use crate::model::{
-    Command, Condition, Database, Edit, Elements, Eviction, Expiry, Key, Kind, Level, Mutation, Principal,
-    Reason, Round, Score, Settings, Timestamp, Transaction, Ttl,
+    Command, Condition, Database, Edit, Elements, Eviction, Expiry, Key, Kind, Level, Mutation, Policy,
+    Principal, Reason, Round, Score, Settings, Swap, Timestamp, Transaction, Ttl, encode_deadlines,
 };
 
 /// Type, sorted elements and deadline of a key.
@@ -23,9 +23,12 @@ enum Step {
     Add(Key, Kind, usize, usize),
     Remove(Key, Kind, usize, usize),
     Store(Key, Kind, usize),
+    /// Gives the present ones among these fields a time to live, or none.
+    Expire(Key, usize, usize, Option<u64>),
     Copy(Key, Key),
     Rename(Key, Key),
     Clear(Database),
+    Swap(Swap),
 }
 
 const DATABASES: [u8; 3] = [0, 1, 15];
@@ -68,9 +71,13 @@ fn step() -> impl Strategy<Value = Step> {
         16 => (key(), kind(), 0..150_usize, count()).prop_map(|(key, kind, from, n)| Step::Add(key, kind, from, n)),
         16 => (key(), kind(), 0..3_usize, count()).prop_map(|(key, kind, from, n)| Step::Remove(key, kind, from, n)),
         2 => (key(), kind(), count()).prop_map(|(key, kind, count)| Step::Store(key, kind, count)),
+        8 => (key(), 0..4_usize, count()).prop_map(|(key, from, n)| Step::Add(key, Kind::Hash, from, n)),
+        24 => (key(), 0..3_usize, count(), prop::option::weighted(0.9, 1..30_u64))
+            .prop_map(|(key, from, n, ttl_ms)| Step::Expire(key, from, n, ttl_ms)),
         3 => (key(), key()).prop_map(|(from, to)| Step::Copy(from, to)),
         3 => (key(), key()).prop_map(|(from, to)| Step::Rename(from, to)),
         1 => key().prop_map(|key| Step::Clear(key.database())),
+        4 => (key(), key()).prop_map(|(one, other)| Step::Swap(Swap(one.database(), other.database()))),
     ]
 }
 
@@ -102,20 +109,31 @@ fn run(view: &mut View<'_>, step: &Step) -> Result<(), Fault> {
             view.edit(key, *kind, Edit::Remove(elements(*kind, *from, *count)))
         }
         Step::Store(key, kind, count) => view.store(key, *kind, elements(*kind, 0, *count).iter()),
+        Step::Expire(key, from, count, ttl_ms) => {
+            let ((hash, now), names) = (view.hash(key)?, elements(Kind::Set, *from, *count));
+            let present = names.iter().filter(|(name, _)| hash.field(name, now).is_some());
+            let fields =
+                encode_deadlines(present.map(|(name, _)| (name, ttl_ms.map(|ms| Timestamp(now.0 + ms)))));
+            view.edit(key, Kind::Hash, Edit::Expire(fields))
+        }
         Step::Copy(from, to) | Step::Rename(from, to) if from == to => Ok(()),
         Step::Copy(from, to) => view.copy(from, to),
         Step::Rename(from, to) => view.rename(from, to),
         Step::Clear(database) => view.clear(*database),
+        Step::Swap(swap) => view.swap(*swap).map(drop),
     }
 }
 
 fn show(view: &mut View<'_>) -> BTreeMap<Key, Shown> {
+    let now = view.now();
     let shown = |key: Key| {
         let entry = view.peek(&key).unwrap()?;
         let mut pairs: Vec<_> = match &entry.value {
             Value::String(string) => vec![(string.to_vec(), Vec::new())],
             Value::Collection(all) => {
-                all.iter().map(|(name, value)| (name.to_vec(), value.to_vec())).collect()
+                let live = all.without_expired(now).unwrap_or_else(|| all.clone());
+                let pairs = live.iter().chain(live.deadline_pairs());
+                pairs.map(|(name, value)| (name.to_vec(), value.to_vec())).collect()
             }
         };
         if matches!(entry.kind(), Kind::Set | Kind::Hash) {
@@ -131,8 +149,13 @@ fn contents(store: &Store) -> BTreeMap<Key, Shown> {
 }
 
 fn new_store(settings: Settings) -> Store {
+    store_at(Level::TAGS, (settings, settings.eviction.into()))
+}
+
+fn store_at(level: Level, (settings, policy): (Settings, Policy)) -> Store {
     let mut store = Store::new();
-    let commands = vec![Command::Initialize { hash_seed: 7, settings }, Command::Raise(Level::TYPES)];
+    let mut commands = vec![Command::Initialize { hash_seed: 7, settings }, Command::Raise(level)];
+    commands.extend(policy.refinement());
     store.open_entry(Timestamp(100), &[], &mut Effects::new());
     store.transact(
         &Transaction { commands, ..Transaction::single(Command::Clear) },
@@ -178,10 +201,10 @@ fn load(loader: &mut Loader, record: RecordRef<'_>, collection: Option<Collectio
     }
 }
 
-fn settings() -> impl Strategy<Value = Settings> {
+fn settings() -> impl Strategy<Value = (Settings, Policy)> {
     let limits = prop::sample::select(vec![(0, 0), (0, 3), (6_000, 0), (20_000, 5)]);
-    (limits, prop::sample::select(&Eviction::ALL[..])).prop_map(|((max_bytes, max_keys), eviction)| {
-        Settings { max_bytes, max_keys, eviction, ..Settings::default() }
+    (limits, prop::sample::select(&Policy::ALL[..])).prop_map(|((max_bytes, max_keys), policy)| {
+        (Settings { max_bytes, max_keys, eviction: policy.base(), ..Settings::default() }, policy)
     })
 }
 
@@ -201,13 +224,19 @@ proptest! {
     /// limits. A replica that decodes the entry and builds heavy edits ahead gets the same state.
     #[test]
     fn apply_stores_what_the_view_showed(settings in settings(), rounds in rounds()) {
-        let (mut leader, mut follower) = (new_store(settings), new_store(settings));
+        let (mut leader, mut follower) = (store_at(Level::TAGS, settings), store_at(Level::TAGS, settings));
         for units in rounds {
             let at = Timestamp(leader.now().0 + 9);
             let (round, mut shown) = evaluate(&leader, at, &units);
             let mut effects = Effects::new();
             prop_assert!(leader.apply_round((at, &[]), &round, Prebuilt::default(), &mut effects));
-            let named: BTreeSet<_> = round.mutations.iter().flat_map(Mutation::keys).collect();
+            let mut named = BTreeSet::<Key>::new();
+            for mutation in &round.mutations {
+                if let Mutation::Swap(swap) = mutation {
+                    named = named.iter().map(|key| key.clone().in_database(swap.of(key.database()))).collect();
+                }
+                named.extend(mutation.keys().cloned());
+            }
             for (removal, database) in effects.removals().zip(effects.databases_after(0)) {
                 if removal.reason == Reason::Evicted {
                     let key = Key::new(removal.key.to_vec()).unwrap().in_database(database);
@@ -215,10 +244,10 @@ proptest! {
                 }
             }
             prop_assert_eq!(contents(&leader), shown);
-            let limits = Limits::targets(&settings);
+            let limits = Limits::targets(&settings.0);
             prop_assert!(leader.bytes() <= limits.max_bytes && leader.len() <= limits.max_keys);
 
-            let decoded = decode_any(&encode_round(&crate::model::Tags::default(), Level::TYPES, at, &[], &round)).unwrap().1.unwrap();
+            let decoded = decode_any(&encode_round(&crate::model::Tags::default(), Level::LATEST, at, &[], &round)).unwrap().1.unwrap();
             prop_assert_eq!(&decoded, &round);
             let mut prebuilt = follower.prebuild(&decoded);
             prebuilt.build(&decoded);
@@ -230,7 +259,7 @@ proptest! {
     /// Goal: a cut has all types and databases as they were at its begin, whatever is written during the walk.
     #[test]
     fn a_cut_under_rounds_is_the_state_at_its_begin(settings in settings(), before in rounds(), during in rounds()) {
-        let mut store = new_store(settings);
+        let mut store = store_at(Level::TAGS, settings);
         let apply = |store: &mut Store, units: &[Vec<Step>]| {
             let at = Timestamp(store.now().0 + 3);
             let (round, _) = evaluate(store, at, units);
@@ -239,6 +268,7 @@ proptest! {
         before.iter().for_each(|units| apply(&mut store, units));
         let expected = contents(&store);
         let mut loader = Loader::new(store.begin_cut(usize::MAX).unwrap());
+        store.registry().own_changes().for_each(|change| loader.push_registry(&change));
         for units in during.iter().cycle() {
             apply(&mut store, units);
             if store.walk_all(1, 1, &mut |record, collection| load(&mut loader, record, collection)) == Walk::Done {
@@ -355,13 +385,30 @@ fn eviction_takes_the_oldest_key_of_any_database() {
 
 #[test]
 fn the_state_hash_covers_type_and_database() {
-    let hash = |key, kind| {
-        let mut store = new_store(Settings::default());
-        write(&mut store, &[Step::Add(key, kind, 0, 1)]);
-        store.state_hash().contents
-    };
-    let hashes = [hash(key(0, "a"), Kind::Set), hash(key(1, "a"), Kind::Set), hash(key(0, "a"), Kind::List)];
-    assert_eq!(BTreeSet::from(hashes).len(), 3);
+    for level in [Level::TYPES, Level::TAGS] {
+        let hash = |key, kind| {
+            let mut store = store_at(level, (Settings::default(), Policy::Lru));
+            write(&mut store, &[Step::Add(key, kind, 0, 1)]);
+            store.state_hash().contents
+        };
+        let hashes =
+            [hash(key(0, "a"), Kind::Set), hash(key(1, "a"), Kind::Set), hash(key(0, "a"), Kind::List)];
+        assert_eq!(BTreeSet::from(hashes).len(), 3);
+    }
+}
+
+/// Goal: keys from before the raise to level 5 can be swapped, and the state hash is then that of a loaded store.
+#[test]
+fn a_swap_after_a_raise_keeps_the_state_hash_true() {
+    let mut store = store_at(Level::TYPES, (Settings::default(), Policy::Lru));
+    write(&mut store, &Vec::from_iter(all_keys().into_iter().map(|key| Step::Add(key, Kind::Set, 0, 1))));
+    store.transact(&Transaction::single(Command::Raise(Level::TAGS)), &[], &mut Effects::new());
+    write(&mut store, &[Step::Swap(Swap(Database::DEFAULT, key(15, "a").database()))]);
+    let mut loader = Loader::new(store.begin_cut(usize::MAX).unwrap());
+    while store.walk_all(9, 99, &mut |record, collection| load(&mut loader, record, collection)) == Walk::More
+    {
+    }
+    assert_eq!(Store::load(loader).unwrap().state_hash(), store.state_hash());
 }
 
 /// Goal: a hot queue that is far larger than the side's budget does not end the cut, but draining it does.

@@ -18,9 +18,18 @@ pub(crate) fn redact(text: &str) -> String {
 /// A path as one word of a POSIX shell, for commands that the user copies from a message.
 pub(crate) fn shell_word(path: &Path) -> String {
     let path = path.to_string_lossy();
-    let path = if path.starts_with('-') { format!("./{path}") } else { path.into_owned() };
-    let is_plain = path.chars().all(|c| c.is_ascii_alphanumeric() || "/._-".contains(c));
-    if is_plain { path } else { format!("'{}'", path.replace('\'', r"'\''")) }
+    quoted(&if path.starts_with('-') { format!("./{path}") } else { path.into_owned() }, "/._-")
+}
+
+/// Text that is not empty as one word of a POSIX shell.
+pub(crate) fn shell_quoted(text: &str) -> String {
+    quoted(text, "/._-:")
+}
+
+/// Quotes text unless it has only letters, digits and the characters of `plain`.
+fn quoted(text: &str, plain: &str) -> String {
+    let is_plain = text.chars().all(|c| c.is_ascii_alphanumeric() || plain.contains(c));
+    if is_plain { text.to_owned() } else { format!("'{}'", text.replace('\'', r"'\''")) }
 }
 
 #[cfg(test)]

@@ -68,12 +68,12 @@ pub(crate) const FLOORS: &[Layer] = &[
     ("resp", "wire session control execute server"),
     (
         "commands",
-        "glob decimal protocol lua leader spec control data table page batch notify dispatch script evaluate",
+        "glob decimal protocol lua leader spec control data table describe page batch access target notify dispatch script evaluate",
     ),
     (
         "store",
-        "level hash pops registry accounts globals collection keyspace ghosts limits transaction view copy events effects state write \
-         read ownership eviction shard verdict execute prebuilt round redelivery",
+        "level hash libraries pops registry accounts globals collection keyspace ghosts limits transaction view copy events effects state write \
+         read ownership eviction shard placement verdict execute prebuilt swap round fields redelivery",
     ),
 ];
 
@@ -169,7 +169,7 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "unicode_normalization", places: &["auth/"] },
     Home { name: "ureq", places: &["cli/"] },
     Home { name: "x509_cert", places: &["certificate.rs"] },
-    Home { name: "xxhash_rust", places: &["store/", "raft/", "wal/"] },
+    Home { name: "xxhash_rust", places: &["commands/data/string/", "store/", "raft/", "wal/"] },
 ];
 
 /// Everywhere but in the deterministic core, which [`NOT_IN_CORE`] guards.

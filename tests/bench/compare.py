@@ -21,6 +21,7 @@ import time
 from bulk import fill, pipelined
 from cluster import cluster, failover, mixed
 from datatypes import elements, hot, queue, ranges, scale, strings
+from families import fields, functions, geo
 from resp import redis
 from rig import (
     MILLION,
@@ -392,6 +393,9 @@ COMPARISONS = {
     "scale": scale,
     "queue": queue,
     "strings": strings,
+    "geo": geo,
+    "functions": functions,
+    "fields": fields,
 }
 
 

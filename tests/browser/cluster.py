@@ -19,17 +19,20 @@ class Cluster:
     # The ssl.SSLContext of clients, in a subclass whose nodes use TLS.
     tls = None
 
-    def __init__(self, directory, **settings):
+    def __init__(self, directory, groups=((0, 1, 2),), **settings):
+        """Each group of nodes forms a cluster. The number of a node that is in no group stands for node 0."""
         ports = free_ports(9)
         self.directory, self.settings = directory, settings
         self.http, self.resp = ports[:3], ports[3:6]
         # The smallest name creates the cluster and leads it first. In this order every run begins alike: node 2 leads, and
         # the pages of node 0 go through a follower.
         self.peers = sorted(ports[6:], key=str, reverse=True)
+        self.seeds = {node: [self.peers[member] for member in group] for group in groups for node in group}
+        self.http = [self.http[node if node in self.seeds else 0] for node in range(3)]
         self.processes = [None] * 3
-        for node in range(3):
+        for node in self.seeds:
             self.start(node)
-        for node in range(3):
+        for node in self.seeds:
             self.wait(node)
 
     def start(self, node):
@@ -37,7 +40,7 @@ class Cluster:
             "ops.listen": "",
             "resp.listen": f"127.0.0.1:{self.resp[node]}",
             "peer.listen": f"127.0.0.1:{self.peers[node]}",
-            "cluster.seeds": ",".join(f"127.0.0.1:{port}" for port in self.peers),
+            "cluster.seeds": ",".join(f"127.0.0.1:{port}" for port in self.seeds[node]),
             "history.sample_s": "1",
             "history.slow_ms": "1",
             **self.settings,
@@ -67,7 +70,7 @@ class Cluster:
         self.processes[node].wait()
 
     def stop(self):
-        for process in self.processes:
+        for process in filter(None, self.processes):
             process.kill()
             process.wait()
 

@@ -115,3 +115,35 @@ fn as_many_members_vote_as_are_wanted() {
     change(&nodes[0], &json!({ "voters": 0 }));
     settled(&nodes[0], 5, 5);
 }
+
+/// Goal: under the policies of level 5, a member that restarts from a snapshot evicts the same keys as the others, also
+/// after swaps and a change of the leader.
+#[test]
+fn members_draw_the_same_victims() {
+    let places = Cluster::of(3, 3).with("resp.listen", "127.0.0.1:0").with("cluster.state_hash_every", "1");
+    let mut nodes = places.start_all();
+    for policy in ["allkeys-random", "volatile-random", "volatile-lfu"] {
+        let leader = leader_of(&nodes);
+        change(&nodes[(leader + 1) % 3], &json!({ "max_keys": 100, "eviction": policy }));
+        let mut link = Link::to_node(&mut nodes[(leader + 1) % 3]);
+        link.check(&[("FLUSHALL", "OK")]);
+        let mut write = |prefix: &str| {
+            let line = |n: usize| match n % 30 {
+                0 => "SWAPDB 0 5".to_owned(),
+                1 => format!("SET {prefix}{n} v"),
+                2..6 => format!("DEL {prefix}{}", n / 2),
+                _ => format!("SET {prefix}{n} v EX {}", 9_000 - n),
+            };
+            link.calls(&Vec::from_iter((0..300).map(line)));
+        };
+        write("before");
+        assert!(nodes[leader].client(&["compact"]).status.success());
+        nodes.remove(leader).terminate();
+        nodes.insert(leader, places.start(leader));
+        settled(&nodes[leader], 3, 3);
+        write("after");
+        one_history(&nodes);
+        assert_eq!(settings(&nodes[leader])["eviction"], policy);
+        assert_eq!(nodes[leader].get("/v1/stats").json()["store"]["keys"], 100);
+    }
+}

@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 use crate::harness::cluster::{Cluster, leader_of, settled};
 use crate::harness::http::Response;
 use crate::harness::link::Link;
+use crate::harness::shards::{self as rig, accepted, column, post, rebalance, try_add};
 use crate::harness::{Node, eventually, program};
-use crate::shards::rig::{self, accepted, column, post, rebalance};
 
 /// A restore adds this number to every version, and a readmission to the highest revision.
 const STEP: u64 = 1 << 32;
@@ -29,12 +29,11 @@ struct Shard {
 
 impl Shard {
     fn start(settings: &[(&str, &str)]) -> Shard {
-        Shard::start_in(places(), settings)
+        Shard::start_in(places().with_all(settings))
     }
 
-    fn start_in(places: Cluster, settings: &[(&str, &str)]) -> Shard {
-        let node = places.try_begin(0, settings).join().expect("no panic").expect("it starts");
-        Shard { node, places }
+    fn start_in(places: Cluster) -> Shard {
+        Shard { node: places.start(0), places }
     }
 
     /// Restores one shard of a backup on the command line, and starts it at a new address.
@@ -42,11 +41,7 @@ impl Shard {
         let places = places();
         let said = stdout(&restore(file, &places.path(0), &["--shard", &id.to_string()]));
         assert!(said.contains(&format!("It is shard {id},")) && said.contains("kvorum shard add"), "{said}");
-        Shard::start_in(places, &[])
-    }
-
-    fn add(&self, other: &Shard) -> Response {
-        post(&self.node, "/v1/shards", &json!({ "address": other.places.peers[0].to_string() }))
+        Shard::start_in(places)
     }
 
     #[track_caller]
@@ -55,11 +50,10 @@ impl Shard {
         let admission = accepted(&post(&self.node, "/v1/shards", &body));
         assert_eq!((&admission["shard"], &admission["readmitted"]), (&json!(id), &json!(true)));
     }
+}
 
-    fn backup(&self, file: &Path) -> Value {
-        let said = stdout(&self.node.client(&["backup", text(file), "--force", "--json"]));
-        serde_json::from_str(&said).expect("JSON")
-    }
+fn backup(node: &Node, file: &Path) -> Value {
+    serde_json::from_str(&stdout(&node.client(&["backup", text(file), "--force", "--json"]))).expect("JSON")
 }
 
 fn places() -> Cluster {
@@ -89,13 +83,6 @@ fn restore(file: &Path, directory: &Path, further: &[&str]) -> Output {
 
 fn body(response: &Response) -> String {
     String::from_utf8_lossy(&response.body).into_owned()
-}
-
-fn await_moves(node: &Node) {
-    let view = eventually("the moves end", || {
-        Some(node.get("/v1/shards").json()).filter(|view| view["moves"] == json!([]))
-    });
-    assert!(view["failure"].is_null(), "{view}");
 }
 
 fn value(n: usize, bytes: usize) -> Vec<u8> {
@@ -129,11 +116,11 @@ fn has_restored(node: &Node, versions: &[u64], bytes: usize) {
 
 /// Two shards that share the strings of [`fill`], and the versions of those.
 fn two_shards(bytes: usize, settings: &[(&str, &str)]) -> ([Shard; 2], Vec<u64>) {
-    let shards = [Shard::start(settings), Shard::start(settings)];
-    let versions = fill(&shards[0].node, bytes);
-    accepted(&shards[0].add(&shards[1]));
-    rebalance(&shards[0].node);
-    (shards, versions)
+    let places = [(); 2].map(|()| places().with_all(settings));
+    let ([low, high], [first, second]) = rig::joined(places);
+    let versions = fill(&first, bytes);
+    rebalance(&first);
+    ([Shard { node: first, places: low }, Shard { node: second, places: high }], versions)
 }
 
 /// Goal: the merged cluster has every key once, with its type, deadline and version. It has the accounts and the scripts
@@ -180,7 +167,7 @@ fn all_shards_restore_into_one_cluster() {
         serde_json::from_str(&stdout(&restore(&file, &places.path(0), &["--json"]))).expect("JSON");
     assert_eq!(restored["revision"], column(&saved, "revision").iter().max().expect("shards") + STEP);
     assert!(restored["detached_shard"].is_null(), "{restored}");
-    let mut merged = Shard::start_in(places, &[]);
+    let mut merged = Shard::start_in(places);
     let mut link = Link::to_node(&mut merged.node);
     link.check(&[("GET k0", "-NOAUTH")]);
     assert_eq!(link.ask(&["AUTH", "ada", "correct horse battery"]), b"+OK\r\n");
@@ -228,7 +215,7 @@ fn a_backup_needs_only_a_quorum_of_each_shard() {
 
     let places = places();
     stdout(&restore(&file, &places.path(0), &[]));
-    has_restored(&Shard::start_in(places, &[]).node, &versions, 100);
+    has_restored(&Shard::start_in(places).node, &versions, 100);
 }
 
 /// Goal: after the loss of all shards, each is restored from the one file, by command or by setting, and readmitted.
@@ -236,7 +223,7 @@ fn a_backup_needs_only_a_quorum_of_each_shard() {
 fn all_shards_restore_into_the_same_number() {
     let (shards, versions) = two_shards(100, &[]);
     let (_directory, file) = backup_file();
-    let saved = shards[0].backup(&file);
+    let saved = backup(&shards[0].node, &file);
     drop(shards);
 
     let first = Shard::restore(&file, 0);
@@ -245,27 +232,49 @@ fn all_shards_restore_into_the_same_number() {
     first.readmit(&second, 1);
     has_restored(&first.node, &versions, 100);
     has_restored(&second.node, &versions, 100);
-    let view = accepted(&second.node.get("/v1/shards"));
+    let view = rig::shards(&second.node);
     assert_eq!(
         (column(&view, "slots"), column(&view, "keys")),
         (column(&saved, "slots"), column(&saved, "keys"))
     );
-    assert_eq!(second.backup(&file)["keys"], KEYS);
+    assert_eq!(backup(&second.node, &file)["keys"], KEYS);
+}
+
+/// Goal: a merged cluster has the libraries of the backup, and a readmitted shard those that shard 0 has now.
+#[test]
+fn libraries_restore_with_shard_0() {
+    let ([mut first, second], _) = two_shards(1, &[]);
+    let mut link = Link::to_node(&mut first.node);
+    assert_eq!(link.load_function("f", "return 'saved'"), "f");
+    let (_directory, file) = backup_file();
+    backup(&first.node, &file);
+    assert_eq!(link.load_function("f", "return 'newer'"), "f");
+    let mut merged = Shard::start(&[("cluster.restore_from", text(&file))]);
+    Link::to_node(&mut merged.node).check(&[("FCALL f 0", "saved")]);
+
+    drop(first);
+    let mut first = Shard::restore(&file, 0);
+    first.readmit(&first, 0);
+    let mut link = Link::to_node(&mut first.node);
+    eventually("shard 1 follows shard 0 back", || (link.call("FCALL f 1 {a}") == "saved").then_some(()));
+
+    assert_eq!(link.load_function("f", "return 'newest'"), "f");
+    drop(second);
+    let mut second = Shard::restore(&file, 1);
+    first.readmit(&second, 1);
+    Link::to_node(&mut second.node).check(&[("FCALL f 1 {a}", "newest")]);
 }
 
 /// Goal: a backup during a move holds each key once. Its shards can be readmitted, and the move goes on afterwards.
 #[test]
 fn a_backup_during_a_move_restores_both_ways() {
     const BYTES: usize = 8_000;
-    let shards = [Shard::start(&[]), Shard::start(&[])];
-    let versions = fill(&shards[0].node, BYTES);
-    accepted(&shards[0].add(&shards[1]));
-    accepted(&post(&shards[0].node, "/v1/shards/rebalance", &json!({ "rate_bytes": 64 << 10 })));
-    let is_copying =
-        || shards[0].node.get("/v1/shards").json()["moves"][0]["copied_bytes"].as_u64() > Some(0);
-    eventually("keys are staged", || is_copying().then_some(()));
+    let shards = rig::joined([places(), places()]);
+    let [source, target] = &shards.1;
+    let versions = fill(source, BYTES);
+    rig::rebalance_slowly(source);
     let (_directory, file) = backup_file();
-    assert_eq!(shards[1].backup(&file)["keys"], KEYS);
+    assert_eq!(backup(target, &file)["keys"], KEYS);
     drop(shards);
 
     let merged = Shard::start(&[("cluster.restore_from", text(&file))]);
@@ -273,9 +282,9 @@ fn a_backup_during_a_move_restores_both_ways() {
     let [first, second] = [0, 1].map(|id| Shard::restore(&file, id));
     first.readmit(&first, 0);
     first.readmit(&second, 1);
-    await_moves(&first.node);
+    assert_eq!(rig::at_rest(&first.node)["failure"], Value::Null);
     has_restored(&second.node, &versions, BYTES);
-    let keys = column(&accepted(&first.node.get("/v1/shards")), "keys");
+    let keys = column(&rig::shards(&first.node), "keys");
     assert!(keys[1] > 0 && keys[0] + keys[1] == KEYS as u64, "{keys:?}");
 }
 
@@ -284,11 +293,11 @@ fn a_backup_during_a_move_restores_both_ways() {
 fn a_restored_shard_serves_only_its_present_slots() {
     let ([first, second], _) = two_shards(100, &[]);
     let (_directory, file) = backup_file();
-    let saved = first.backup(&file);
+    let saved = backup(&first.node, &file);
     let third = Shard::start(&[]);
-    accepted(&first.add(&third));
+    rig::add(&first.node, &third.places);
     rebalance(&first.node);
-    let present = accepted(&first.node.get("/v1/shards"));
+    let present = rig::shards(&first.node);
     let kept = column(&present, "keys")[1];
     assert!((1..column(&saved, "keys")[1]).contains(&kept), "some keys of shard 1 have moved: {present}");
     let write = |node: &Node, value: &[u8]| -> Vec<_> {
@@ -297,7 +306,7 @@ fn a_restored_shard_serves_only_its_present_slots() {
     let highest = write(&first.node, b"newer").into_iter().max().expect("versions");
 
     let restored = Shard::restore(&file, 1);
-    let rejected = first.add(&restored);
+    let rejected = try_add(&first.node, &restored.places);
     assert!(
         rejected.status == 409 && body(&rejected).contains("shard 1 is still serving"),
         "{}",
@@ -314,7 +323,7 @@ fn a_restored_shard_serves_only_its_present_slots() {
     let reads = (0..KEYS).map(|n| (n, restored.node.get(&format!("/v1/kv/k{n}")).body));
     let older: Vec<_> = reads.filter(|(_, read)| read != b"newer").collect();
     assert_eq!(older.len() as u64, kept, "only the keys that it still owns are those of the backup");
-    let view = accepted(&restored.node.get("/v1/shards"));
+    let view = rig::shards(&restored.node);
     assert_eq!(
         (column(&view, "slots"), column(&view, "keys")),
         (column(&present, "slots"), column(&present, "keys"))
@@ -331,11 +340,11 @@ fn a_restored_shard_serves_only_its_present_slots() {
 fn shard_0_is_readmitted_only_with_the_present_map() {
     let ([first, Shard { node, places }], _) = two_shards(100, &[]);
     let (_directory, file) = backup_file();
-    first.backup(&file);
+    backup(&first.node, &file);
     drop(first);
     node.kill();
     let restored = Shard::restore(&file, 0);
-    let rejected = restored.add(&restored);
+    let rejected = try_add(&restored.node, &restored.places);
     assert!(
         rejected.status == 503 && body(&rejected).contains("shard 1 does not respond"),
         "{}",
@@ -344,7 +353,7 @@ fn shard_0_is_readmitted_only_with_the_present_map() {
     assert_eq!(restored.node.get("/v1/kv/%7Bb%7D").status, 503);
 
     restored.readmit(&restored, 0);
-    let second = Shard::start_in(places, &[]);
+    let second = Shard::start_in(places);
     eventually("shard 1 reaches the new shard 0", || {
         (second.node.get("/v1/kv/%7Bb%7D").status == 404).then_some(())
     });
@@ -365,9 +374,9 @@ fn a_shard_that_is_down_fails_the_backup() {
     }
     let recovered = program(&["recover", "--yes", "--data-dir", text(&places.path(0))]).output();
     assert!(stdout(&recovered.expect("it runs")).contains("It is shard 1,"));
-    let second = Shard::start_in(places, &[]);
+    let second = Shard::start_in(places);
     first.readmit(&second, 1);
-    assert_eq!(first.backup(&file)["keys"], KEYS);
+    assert_eq!(backup(&first.node, &file)["keys"], KEYS);
 }
 
 /// Goal: a damaged, missing or surplus byte is found, and so is a missing shard. A restore then

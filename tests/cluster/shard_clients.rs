@@ -5,44 +5,17 @@ use std::net::{SocketAddr, TcpListener};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-use serde_json::{Value, json};
-
 use crate::harness::authority::Authority;
-use crate::harness::cluster::{Cluster, leader_of, settled};
+use crate::harness::cluster::{leader_of, settled};
 use crate::harness::link::Link;
 use crate::harness::ports::free_port;
 use crate::harness::require::{require, skip};
+use crate::harness::shards::{add, joined, pair, places, rebalance, remove};
 use crate::harness::{Node, eventually, program, wait};
-use crate::shards::rig::places;
 
 /// The hash slots of the tags `{b}` and `{a}`. After a rebalance they belong to shard 0 and to shard 1.
 const LOW_SLOT: u16 = 3_300;
 const HIGH_SLOT: u16 = 15_495;
-
-/// Two shards of one node each. Shard 1 owns no hash slots yet.
-fn pair(places: [Cluster; 2]) -> ([Cluster; 2], [Node; 2]) {
-    let nodes = places.each_ref().map(|shard| shard.start(0));
-    add(&nodes[0], &places[1]);
-    (places, nodes)
-}
-
-fn add(node: &Node, shard: &Cluster) {
-    change(node, "/v1/shards", &json!({ "address": shard.peers[0].to_string() }));
-}
-
-fn rebalance(node: &Node) {
-    change(node, "/v1/shards/rebalance", &json!({}));
-}
-
-/// Changes the shards, and waits for the end of the moves.
-fn change(node: &Node, path: &str, body: &Value) {
-    let post =
-        || node.send("POST", path, &[("Content-Type", "application/json")], body.to_string().as_bytes());
-    let response =
-        eventually("the shards are ready", || Some(post()).filter(|response| response.status != 503));
-    assert_eq!(response.status, 200, "{}", String::from_utf8_lossy(&response.body));
-    eventually("the moves end", || (node.get("/v1/shards").json()["moves"] == json!([])).then_some(()));
-}
 
 fn cluster_address(node: &mut Node) -> SocketAddr {
     node.wait_for("resp cluster listens")["address"].as_str().unwrap().parse().unwrap()
@@ -73,8 +46,7 @@ fn wait_for_reply(link: &mut Link, command: &str, part: &str) {
 /// Goal: the cluster port covers its own shard and redirects the rest, while the plain port covers all.
 #[test]
 fn the_cluster_port_covers_one_shard() {
-    let (_places, mut nodes) = pair([places(1), places(1)]);
-    rebalance(&nodes[0]);
+    let (_places, mut nodes) = pair();
     let (addresses, [mut low, mut high]) = connect(&mut nodes);
     let mut plain = Link::to_node(&mut nodes[0]);
     plain.check(&[("SET {b}1 x", "OK"), ("SET {a}1 y", "OK"), ("SET {a}2 z", "OK"), ("DBSIZE", "3")]);
@@ -112,7 +84,7 @@ fn the_cluster_port_covers_one_shard() {
 /// Goal: only the mode tells the ports apart. They share clients, counters, the connection limit and the login.
 #[test]
 fn both_ports_are_one_server() {
-    let (_places, mut nodes) = pair([places(1).with("resp.max_connections", "2"), places(1)]);
+    let (_places, mut nodes) = joined([places(1).with("resp.max_connections", "2"), places(1)]);
     let (addresses, [mut cluster, _]) = connect(&mut nodes);
     let mut plain = Link::to_node(&mut nodes[0]);
     for (link, mode, enabled) in [(&mut cluster, "cluster", 1), (&mut plain, "standalone", 0)] {
@@ -149,7 +121,7 @@ fn the_cluster_port_uses_the_certificate_of_the_plain_port() {
     let first = first
         .with("resp.tls_cert_file", cert.to_str().unwrap())
         .with("resp.tls_key_file", key.to_str().unwrap());
-    let (_places, mut nodes) = pair([first, places(1)]);
+    let (_places, mut nodes) = joined([first, places(1)]);
     let port = cluster_address(&mut nodes[0]).port().to_string();
     let ping = Command::new("redis-cli")
         .args(["-p", &port, "--tls", "--cacert"])
@@ -163,7 +135,7 @@ fn the_cluster_port_uses_the_certificate_of_the_plain_port() {
 /// Goal: a client that adds up PUBSUB of all nodes counts each subscriber once, and subscriptions outlast a move.
 #[test]
 fn pubsub_is_local_on_the_cluster_port() {
-    let (_places, mut nodes) = pair([places(1), places(1)]);
+    let (_places, mut nodes) = joined([places(1), places(1)]);
     let (addresses, [mut low, mut high]) = connect(&mut nodes);
     let mut subscriber = Link::to_address(addresses[0]);
     subscriber.calls(&["SUBSCRIBE news", "PSUBSCRIBE old*", "SSUBSCRIBE {a}news"]);
@@ -242,8 +214,7 @@ fn all_nodes_give_the_same_map() {
 /// Goal: clients keep the whole map while a shard is down, and find its new port after a restart.
 #[test]
 fn the_map_stays_complete_while_a_shard_is_down() {
-    let (places, mut nodes) = pair([places(1), places(1)]);
-    rebalance(&nodes[0]);
+    let (places, mut nodes) = pair();
     let (addresses, [mut low, _]) = connect(&mut nodes);
     let (map, [mut first, second]) = (low.call("CLUSTER SLOTS"), nodes);
     second.kill();
@@ -261,11 +232,10 @@ fn the_map_stays_complete_while_a_shard_is_down() {
 /// Goal: with one shard left, the cluster ports send clients to it, and the plain port gives its own map again.
 #[test]
 fn the_cluster_port_outlasts_the_second_shard() {
-    let (_places, mut nodes) = pair([places(1), places(1)]);
-    rebalance(&nodes[0]);
+    let (_places, mut nodes) = pair();
     let (addresses, [mut low, mut high]) = connect(&mut nodes);
     high.check(&[("SET {a}1 x", "OK")]);
-    change(&nodes[0], "/v1/shards/remove", &json!({ "shard": 1 }));
+    remove(&nodes[0], 1);
     assert!(wait_for_map(&mut low, &addresses[..1])[0].ends_with(" connected 0-16383"));
     low.check(&[("GET {a}1", "x")]);
     let whole = |address: SocketAddr| format!("[[0 16383 [127.0.0.1 {} ", address.port());
@@ -298,7 +268,7 @@ fn a_taken_cluster_port_does_not_end_the_node() {
 fn advertised_addresses_reach_the_clients() {
     let listen = free_port();
     let first = places(1).with("resp.listen", &listen.to_string()).with("resp.advertise", "cache.example:1");
-    let (_places, mut nodes) = pair([first, places(1).with("resp.cluster_advertise", "[2001:db8::1]:7")]);
+    let (_places, mut nodes) = joined([first, places(1).with("resp.cluster_advertise", "[2001:db8::1]:7")]);
     rebalance(&nodes[0]);
     let address = cluster_address(&mut nodes[0]);
     assert_eq!(address.port(), listen.port() + 10_000);
@@ -310,7 +280,7 @@ fn advertised_addresses_reach_the_clients() {
 #[test]
 fn a_listener_on_all_interfaces_advertises_the_peer_host() {
     let first = places(1).with("resp.cluster_listen", "0.0.0.0:0").with("auth.allow_anonymous", "true");
-    let (_places, mut nodes) = pair([first, places(1)]);
+    let (_places, mut nodes) = joined([first, places(1)]);
     let [mut bound, other] = nodes.each_mut().map(cluster_address);
     assert!(bound.ip().is_unspecified());
     bound.set_ip([127, 0, 0, 1].into());
@@ -347,7 +317,7 @@ fn python() -> Option<PathBuf> {
 fn redis_py_follows_a_rebalance() {
     let Some(python) = python() else { return skip("redis-py is not installed: run `.ci/run tools`") };
     for protocol in ["2", "3"] {
-        let (_places, mut nodes) = pair([places(1), places(1)]);
+        let (_places, mut nodes) = joined([places(1), places(1)]);
         drop(connect(&mut nodes));
         let port = nodes[0].redis_address().port().to_string();
         #[allow(clippy::zombie_processes, reason = "`wait` of the harness reaps it")]
@@ -368,7 +338,7 @@ fn redis_py_follows_a_rebalance() {
 /// Goal: the same for the `redis` crate.
 #[test]
 fn the_redis_crate_follows_a_rebalance() {
-    let (_places, mut nodes) = pair([places(1), places(1)]);
+    let (_places, mut nodes) = joined([places(1), places(1)]);
     let (_, [mut low, mut high]) = connect(&mut nodes);
     let seed = format!("redis://{}", nodes[0].redis_address());
     let mut client = redis::cluster::ClusterClient::new([seed]).unwrap().get_connection().unwrap();

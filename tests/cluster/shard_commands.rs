@@ -8,7 +8,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
 use crate::harness::cluster::Cluster;
-use crate::harness::http::Response;
+use crate::harness::shards::{self, accepted, add, apart, post};
 use crate::harness::{Node, eventually, program, wait, wait_for_value};
 
 const KEYS: u64 = 200;
@@ -18,35 +18,13 @@ const LARGE_BYTES: usize = 20_000;
 const SLOW: &str = "64KiB";
 
 /// Two clusters. The first has keys.
-struct Pair {
-    first: Node,
-    second: Node,
-    places: [Cluster; 2],
-}
-
-impl Pair {
-    fn start(value_bytes: usize) -> Pair {
-        let places = [Cluster::of(1, 1), Cluster::of(1, 1)];
-        let [first, second] =
-            places.each_ref().map(|places| places.begin(0)).map(|node| node.join().expect("it starts"));
-        let value = "v".repeat(value_bytes);
-        let steps: Vec<_> =
-            (0..KEYS).map(|n| json!({ "op": "set", "key": format!("k{n}"), "value": value })).collect();
-        let written = post(&first, "/v1/batch", &json!({ "steps": steps }));
-        assert_eq!(written.status, 200, "{written:?}");
-        Pair { first, second, places }
-    }
-
-    /// The second cluster is shard 1, without hash slots.
-    fn joined(value_bytes: usize) -> Pair {
-        let pair = Pair::start(value_bytes);
-        run(&pair.first, &["shard", "add", &pair.address(), "--yes"], 0);
-        pair
-    }
-
-    fn address(&self) -> String {
-        self.places[1].peers[0].to_string()
-    }
+fn filled(value_bytes: usize) -> ([Cluster; 2], [Node; 2]) {
+    let (places, nodes) = apart([Cluster::of(1, 1), Cluster::of(1, 1)]);
+    let value = "v".repeat(value_bytes);
+    let steps: Vec<_> =
+        (0..KEYS).map(|n| json!({ "op": "set", "key": format!("k{n}"), "value": value })).collect();
+    accepted(&post(&nodes[0], "/v1/batch", &json!({ "steps": steps })));
+    (places, nodes)
 }
 
 /// A command that follows moves. It uses the admin socket, which outlasts a restart of its node.
@@ -84,10 +62,6 @@ impl Drop for Follower {
     }
 }
 
-fn post(node: &Node, path: &str, body: &Value) -> Response {
-    node.send("POST", path, &[("Content-Type", "application/json")], body.to_string().as_bytes())
-}
-
 /// Standard output and standard error of a command that must exit with `code`.
 #[track_caller]
 fn run(node: &Node, arguments: &[&str], code: i32) -> (String, String) {
@@ -106,9 +80,7 @@ fn document(node: &Node, arguments: &[&str]) -> Value {
 }
 
 fn column(node: &Node, field: &str) -> Vec<u64> {
-    let view = document(node, &["shard", "list"]);
-    let shards = view["shards"].as_array().expect("a list");
-    shards.iter().map(|shard| shard[field].as_u64().expect("a number")).collect()
+    shards::column(&document(node, &["shard", "list"]), field)
 }
 
 #[track_caller]
@@ -129,22 +101,24 @@ fn assert_has(text: &str, parts: &[&str]) {
 /// Goal: nothing is added before the operator has seen what breaks and has confirmed it. Then it does break.
 #[test]
 fn the_second_shard_needs_a_confirmation() {
-    let pair = Pair::start(1);
-    let (node, address) = (&pair.first, pair.address());
+    let (places, [node, second]) = &filled(1);
+    let [own, address] = places.each_ref().map(|places| places.peers[0].to_string());
     assert_eq!(node.metric("kvorum_cross_slot_requests_total"), 1.0, "the batch that wrote the keys");
     let (result, warning) = run(node, &["shard", "add", &address, "--dry-run"], 0);
     assert_has(&result, &["can be added as shard 1"]);
     assert_has(&warning, &["MULTI, scripts, MSET, RENAME and batches", "redis-py", "would have failed: 1\n"]);
     assert_has(&run(node, &["shard", "add", &address], 2).1, &["redis-py", "use --yes"]);
-    let own = pair.places[0].peers[0].to_string();
-    assert_has(&run(&pair.second, &["shard", "add", &own, "--yes"], 5).1, &["has 200 keys"]);
+    assert_has(&run(second, &["shard", "add", &own, "--yes"], 5).1, &["has 200 keys"]);
     assert_eq!(column(node, "id"), [0]);
     assert!(node.get("/v1/stats").json().get("shards").is_none());
     assert!(!page(node, "/metrics").contains("shard=\""));
     assert!(!page(node, "/cluster").contains("Shard 0"));
 
     let added = document(node, &["shard", "add", &address, "--yes"]);
-    assert_eq!(added, json!({ "shard": 1, "readmitted": false, "cross_slot_requests": 1 }));
+    assert_eq!(
+        added,
+        json!({ "shard": 1, "readmitted": false, "cross_slot_requests": 1, "suggested_rules": [{ "database": 0, "mode": "together" }] })
+    );
     assert_eq!(run(node, &["shard", "add", &address, "--yes"], 0).1, "", "a repetition has no warning");
     assert_eq!(column(node, "slots"), [16_384, 0]);
     let steps = ["a", "b"].map(|key| json!({ "op": "set", "key": key, "value": "v" }));
@@ -159,7 +133,7 @@ fn the_second_shard_needs_a_confirmation() {
 /// Goal: with `--wait`, `add` outlasts the start of the new shard, but not a rejection that cannot end.
 #[test]
 fn an_addition_waits_only_for_transient_failures() {
-    let Pair { first, second, places } = Pair::start(1);
+    let (places, [first, second]) = filled(1);
     let [own, new] = places.each_ref().map(|places| places.peers[0].to_string());
     assert_has(&run(&second, &["shard", "add", &own, "--yes", "--wait", "1h"], 5).1, &["has 200 keys"]);
     second.kill();
@@ -173,8 +147,8 @@ fn an_addition_waits_only_for_transient_failures() {
 /// Goal: `rebalance` and `remove` return only when the keys are where they belong, and dry runs move nothing.
 #[test]
 fn keys_move_to_a_shard_and_back() {
-    let pair = Pair::joined(100);
-    let node = &pair.first;
+    let (places, [node, second]) = &filled(100);
+    add(node, &places[1]);
     assert_has(
         &run(node, &["shard", "rebalance", "--dry-run"], 0).0,
         &["FROM\tTO\tSLOTS", "\n0\t1\t", "-16383\t"],
@@ -187,21 +161,25 @@ fn keys_move_to_a_shard_and_back() {
     assert!(keys.iter().all(|keys| *keys > KEYS / 3) && keys[0] + keys[1] == KEYS, "{keys:?}");
     assert_eq!(run(node, &["shard", "rebalance", "--dry-run"], 0).0, "nothing has to move\n");
     let row = format!("\n1\tok\t{}\t{}\t", slots[1], keys[1]);
-    assert_has(&run(node, &["shard", "list"], 0).0, &["ID\tSTATE\tSLOTS\tKEYS", &row, &pair.address()]);
+    assert_has(
+        &run(node, &["shard", "list"], 0).0,
+        &["ID\tSTATE\tSLOTS\tKEYS", &row, &places[1].peers[0].to_string()],
+    );
 
     assert_has(&run(node, &["shard", "remove", "1"], 2).1, &["use --yes"]);
     assert_has(&run(node, &["shard", "remove", "0", "--yes"], 5).1, &["cannot be removed"]);
     assert_has(&run(node, &["shard", "remove", "7", "--yes"], 5).1, &["there is no shard 7"]);
     assert_has(&run(node, &["shard", "remove", "1", "--dry-run"], 0).0, &["\n1\t0\t"]);
     assert_eq!(column(node, "slots"), slots);
-    assert_has(&run(&pair.second, &["shard", "remove", "1", "--yes"], 0).0, &["shard 1 was removed"]);
+    assert_has(&run(second, &["shard", "remove", "1", "--yes"], 0).0, &["shard 1 was removed"]);
     assert_eq!((column(node, "id"), column(node, "keys")), (vec![0], vec![KEYS]));
 }
 
 /// Goal: moves outlast Ctrl-C. A second command follows them through a restart of its node, and fails on a cancellation.
 #[test]
 fn moves_outlast_the_command_until_they_are_cancelled() {
-    let Pair { first, second, places } = Pair::joined(LARGE_BYTES);
+    let (places, [first, second]) = filled(LARGE_BYTES);
+    add(&first, &places[1]);
     let mut starter = Follower::start(&first, &["shard", "rebalance", "--rate", SLOW]);
     starter.wait_for("started");
     kill_process(Pid::from_child(&starter.child), Signal::INT).expect("it runs");
@@ -235,7 +213,8 @@ fn moves_outlast_the_command_until_they_are_cancelled() {
 /// Goal: stats, metrics and pages name the shard that they describe, and a shard that is down.
 #[test]
 fn stats_metrics_and_pages_show_the_shards() {
-    let Pair { first, second, places: _places } = Pair::joined(100);
+    let (places, [first, second]) = filled(100);
+    add(&first, &places[1]);
     let cursor = first.get("/v1/kv?limit=50").json()["cursor"].as_str().expect("a cursor").to_owned();
     run(&first, &["shard", "rebalance"], 0);
     let keys = page(&first, &format!("/keys?from={cursor}"));

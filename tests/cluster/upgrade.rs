@@ -80,6 +80,13 @@ fn redis_commands_work_throughout_an_upgrade() {
                 edit_strings(&mut Link::to_node(node), edits);
                 edit_collections(&mut Link::to_node(node), LOW, edits);
             }
+            // A newer command fails by itself, although the leader may not know it.
+            let replies =
+                Link::to_node(&mut nodes[0]).calls(&["HSET h f 1", "HEXPIRE h 9 FIELDS 1 f", "DEL h"]);
+            assert!(
+                replies[0] == "1" && replies[1].contains("feature level 5") && replies[2] == "1",
+                "{replies:?}"
+            );
         }
     }
     raise_level(&nodes[1]);

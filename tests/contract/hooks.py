@@ -99,6 +99,10 @@ def filter_case(context, case):
     if isinstance(case.body, dict) and isinstance(case.body.get("rate_bytes"), int):
         # A rate is 0 for no limit, or at least 64 KiB.
         return not 0 < case.body["rate_bytes"] < 64 << 10
+    if isinstance(case.body, dict) and "mode" in case.body:
+        # The limit of a rule's prefix is in bytes, and a schema counts characters.
+        body = case.body
+        return len(str(body.get("prefix", "")).encode()) <= 256 and len(str(body.get("prefix_base64", ""))) <= 340
     query, headers = case.query or {}, case.headers or {}
     if len(str(query.get("cursor", ""))) > 10:
         # Only a cluster with shards has such cursors.

@@ -116,7 +116,7 @@ def test_more_shards_restart_no_node():
 
 def test_values_of_an_older_release():
     """Goal: --reuse-values leaves the new values out, and they get their defaults."""
-    absent = {"resharding": None, "service": {"shards": None}, "resp": {"clusterAdvertise": None}}
+    absent = {"resharding": None, "placement": None, "service": {"shards": None}, "resp": {"clusterAdvertise": None}}
     assert against({}, shards=None, **absent) == against({})
     assert against({}, shards=2, **absent) == against({}, shards=2)
 
@@ -241,6 +241,48 @@ def test_raising_adds_and_rebalances():
     assert hooks_of(shards) == hooks_of(settings) == "post-install,post-upgrade,post-rollback"
     assert weight(shards) < weight(settings)
     assert commands(job(sharded(2, resharding={"rebalance": False}), "kvorum-shards")) == [add(1)]
+
+
+def test_rules_are_set_before_shards_are_added():
+    """Goal: rules are set from the most specific one and removed from the least, and a prefix arrives as it is."""
+    rules = [
+        {"mode": "none", "prefix": "old:"},
+        {"mode": "none", "database": 3},
+        {"mode": "together"},
+        {"mode": "spread", "database": 0},
+        {"mode": "split", "prefix": "base64:/w=="},
+        {"mode": "split", "prefix": "rq:"},
+        {"mode": "together", "prefix": "rq:", "database": 1},
+        {"mode": "split", "prefix": "-$(HOME) '{{ x }}"},
+    ]
+    objects = against(sharded(1), shards=2, placement=rules)
+    placement = objects["Job", "kvorum-placement"]
+    assert [command.removeprefix("shard place ") for command in commands(placement)] == [
+        "split --prefix=-$$(HOME) '{{ x }}",
+        "together --database=1 --prefix=rq:",
+        "split --prefix=rq:",
+        "split --prefix=base64:/w==",
+        "spread --database=0",
+        "together",
+        "none --database=3",
+        "none --prefix=old:",
+    ]
+    assert hooks_of(placement) == hooks_of(objects["Job", "kvorum-shards"])
+    assert weight(placement) < weight(objects["Job", "kvorum-shard-check"])
+    assert "at most 256 bytes" in rejection({}, placement=[{"mode": "split", "prefix": "é" * 129}])
+
+
+def test_the_job_for_rules():
+    """Goal: rules need no second shard, but running nodes. A rejected rule ends the job; a failed login does not."""
+    key, rules = ("Job", "kvorum-placement"), [{"mode": "together"}]
+
+    def policy(**values):
+        found = against({}, placement=rules, **values)[key]["spec"]["podFailurePolicy"]["rules"]
+        return [(rule["action"], rule["onExitCodes"].get("containerName")) for rule in found]
+
+    assert policy() == [("Count", "login"), ("FailJob", None)]
+    assert policy(auth={"enabled": False}) == [("FailJob", None)]
+    assert key not in against({}, shards=2) and key not in against({}, placement=rules, replicaCount=0)
 
 
 def test_settings_reach_every_shard():

@@ -1,4 +1,4 @@
-"""Each file of tests gets a cluster. Node 2 leads it at first."""
+"""Each file of tests runs on every layout of nodes. At first, node 2 leads the cluster that has the keys."""
 
 import os
 import threading
@@ -8,7 +8,7 @@ import pytest
 
 pytest.register_assert_rewrite("nodes")
 
-from nodes import Nodes, eventually  # noqa: E402
+from nodes import LAYOUTS, Nodes  # noqa: E402
 
 
 @pytest.fixture(scope="session")
@@ -34,12 +34,19 @@ def traces():
         server.shutdown()
 
 
+def pytest_generate_tests(metafunc):
+    """A file opts out of layouts by listing the others in `LAYOUTS`."""
+    if "nodes" in metafunc.fixturenames:
+        metafunc.parametrize("nodes", list(getattr(metafunc.module, "LAYOUTS", LAYOUTS)), indirect=True, scope="module")
+
+
 @pytest.fixture(scope="module")
-def nodes(tmp_path_factory, traces):
-    cluster = Nodes(tmp_path_factory.mktemp("cluster"))
+def nodes(request, tmp_path_factory, traces):
+    cluster = Nodes(tmp_path_factory.mktemp("cluster"), request.param)
     try:
-        roles = ["leader", "voter", "voter"]
-        eventually(lambda: sorted(member["role"] for member in cluster.api("GET", "cluster")["members"]) == roles)
+        cluster.wait_for_voters()
+        if request.param == "shards":
+            cluster.add_shard()
         cluster.register_admin()
         yield cluster
     finally:

@@ -8,9 +8,10 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tonic::Code;
 
+use crate::harness::layout::{alone, layouts};
 use crate::harness::link::Link;
 use crate::harness::{Node, PATIENCE};
-use crate::wire::{call, start};
+use crate::wire::call;
 
 /// The fields of a `WatchResponse` that these tests read.
 #[derive(Message)]
@@ -79,39 +80,43 @@ async fn begin(client: &SendRequest<Bytes>, method: &str, message: &[u8]) -> Mes
 /// Goal: a batch that only reads may read 128 MiB, and no more.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_batch_of_reads_has_a_limit() {
-    let (_directory, node) = start(&[]);
-    assert_eq!(node.put("/v1/kv/k", &vec![b'v'; 1 << 20]).status, 201);
-    let gets = |count| framed(&b"\x0a\x05\x12\x03\x0a\x01k".repeat(count));
-    let rejected = call(&node, "kvorum.v1.Kv/Batch", &[], &[&gets(129)]).await;
-    assert_eq!(rejected, (Code::InvalidArgument, "invalid-argument".to_owned()));
-    begin(&connect(&node).await, "Batch", &gets(128)[5..]).await;
+    for node in layouts(&[]) {
+        assert_eq!(node.put("/v1/kv/k", &vec![b'v'; 1 << 20]).status, 201);
+        let gets = |count| framed(&b"\x0a\x05\x12\x03\x0a\x01k".repeat(count));
+        let rejected = call(&node, "kvorum.v1.Kv/Batch", &[], &[&gets(129)]).await;
+        assert_eq!(rejected, (Code::InvalidArgument, "invalid-argument".to_owned()));
+        begin(&connect(&node).await, "Batch", &gets(128)[5..]).await;
+    }
 }
 
 /// Goal: a large transaction arrives complete, in messages that default clients accept and can resume after.
 #[tokio::test(flavor = "multi_thread")]
 async fn watch_responses_fit_default_clients() {
-    let (_directory, mut node) = start(&[("resp.listen", "127.0.0.1:0")]);
-    let mut watch = begin(&connect(&node).await, "Watch", b"\x20\x01").await;
-    // The large value fits into a message only by itself.
-    let value = |number| "x".repeat(if number == 20 { 3_900_000 } else { 100_000 });
-    let pairs: String = (0..70).map(|number| format!(" k{number:02} {}", value(number))).collect();
-    assert_eq!(Link::to_node(&mut node).call(&format!("MSET{pairs}")), "OK");
-    let mut events = Vec::<Event>::new();
-    while events.last().is_none_or(|last| last.more) {
-        let message = watch.next().await;
-        assert!(message.len() <= 4 << 20, "{} bytes", message.len());
-        let response = WatchResponse::decode(message).unwrap();
-        assert!(response.events.last().is_none_or(|last| !last.more || last.position == response.position));
-        events.extend(response.events);
+    for mut node in layouts(&[]) {
+        let mut watch = begin(&connect(&node).await, "Watch", b"\x20\x01").await;
+        // The large value fits into a message only by itself.
+        let value = |number| "x".repeat(if number == 20 { 3_900_000 } else { 100_000 });
+        let pairs: String = (0..70).map(|number| format!(" k{number:02} {}", value(number))).collect();
+        assert_eq!(Link::to_node(&mut node).call(&format!("MSET{pairs}")), "OK");
+        let mut events = Vec::<Event>::new();
+        while events.last().is_none_or(|last| last.more) {
+            let message = watch.next().await;
+            assert!(message.len() <= 4 << 20, "{} bytes", message.len());
+            let response = WatchResponse::decode(message).unwrap();
+            assert!(
+                response.events.last().is_none_or(|last| !last.more || last.position == response.position)
+            );
+            events.extend(response.events);
+        }
+        let keys: Vec<_> = events.into_iter().map(|event| event.key).collect();
+        assert_eq!(keys, Vec::from_iter((0..70).map(|number| format!("k{number:02}"))));
     }
-    let keys: Vec<_> = events.into_iter().map(|event| event.key).collect();
-    assert_eq!(keys, Vec::from_iter((0..70).map(|number| format!("k{number:02}"))));
 }
 
 /// Goal: a connection with 1,000 watches still carries a call.
 #[tokio::test(flavor = "multi_thread")]
 async fn watches_leave_room_for_calls() {
-    let (_directory, node) = start(&[]);
+    let (_directory, node) = alone(&[]);
     let client = connect(&node).await;
     let mut watches = Vec::new();
     for _ in 0..1_000 {

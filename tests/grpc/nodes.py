@@ -1,4 +1,4 @@
-"""Three nodes with TLS and accounts, and their gRPC clients."""
+"""Nodes with TLS and accounts, and their gRPC clients."""
 
 import contextlib
 import http.cookiejar
@@ -16,6 +16,9 @@ from grpc_status import rpc_status
 from kvorum.v1.kv_pb2_grpc import KvStub
 
 from cluster import PATIENCE_S, Cluster
+
+# The clusters of each layout. Node 0 is the only node, a follower, or a node of a shard without keys.
+LAYOUTS = {"single": [[0]], "follower": [[0, 1, 2]], "shards": [[2], [0]]}
 
 
 def eventually(condition):
@@ -46,15 +49,28 @@ def fails(status, reason, message="", **metadata):
 
 
 class Nodes(Cluster):
-    def __init__(self, directory):
+    def __init__(self, directory, layout):
         tls = directory / "tls"
         generate = [os.environ["KVORUM_BIN"], "generate", "certificates", tls, "--host", "localhost,127.0.0.1"]
         subprocess.run(generate, check=True, capture_output=True)
+        self.layout = layout
         self.ca, self.channels = tls / "ca.pem", []
         self.tls = ssl.create_default_context(cafile=self.ca)
-        super().__init__(directory, **{"http.tls_cert_file": tls / "cert.pem", "http.tls_key_file": tls / "key.pem"})
+        settings = {"http.tls_cert_file": tls / "cert.pem", "http.tls_key_file": tls / "key.pem"}
+        super().__init__(directory, LAYOUTS[layout], **settings)
         cookies = urllib.request.HTTPCookieProcessor(http.cookiejar.CookieJar())
         self.session = urllib.request.build_opener(urllib.request.HTTPSHandler(context=self.tls), cookies)
+
+    def wait_for_voters(self):
+        roles = ["leader"] + ["voter"] * (len(self.seeds[0]) - 1)
+        eventually(lambda: sorted(member["role"] for member in self.api("GET", "cluster")["members"]) == roles)
+
+    def add_shard(self):
+        """Makes node 0 shard 1. It gets hash slots but no key, because all keys stay together on node 2."""
+        self.api("POST", "shards/place", {"mode": "together"}, node=2)
+        self.api("POST", "shards", {"address": f"127.0.0.1:{self.peers[0]}"}, node=2)
+        self.api("POST", "shards/rebalance", {}, node=2)
+        eventually(lambda: not self.api("GET", "shards", node=2)["moves"])
 
     def register_admin(self):
         self.api("POST", "auth/register", {"name": "ada", "password": "correct horse"})
@@ -62,7 +78,8 @@ class Nodes(Cluster):
 
     def api(self, method, path, document=None, node=0):
         """Calls the HTTP API as the admin."""
-        body, headers = document and json.dumps(document).encode(), {"Content-Type": "application/json"}
+        body = None if document is None else json.dumps(document).encode()
+        headers = {"Content-Type": "application/json"}
         request = urllib.request.Request(f"{self.url(node)}/v1/{path}", body, headers if body else {}, method=method)
         with self.session.open(request, timeout=PATIENCE_S) as response:
             return json.loads(response.read() or "null")

@@ -149,7 +149,7 @@ def test_databases(nodes, kv):
     assert kv.Increment(pb.IncrementRequest(key=b"db", database=5)).value == 2
     kv.Expire(pb.ExpireRequest(key=b"db", ttl_ms=600_000, database=5))
     assert get(kv, b"db", database=5).ttl_ms > 0
-    assert pb.DatabaseStats(database=5, keys=1, keys_with_ttl=1) in kv.Stats(pb.StatsRequest()).databases
+    assert pb.DatabaseStats(database=5, keys=1, keys_with_ttl=1) in nodes.kv(2).Stats(pb.StatsRequest()).databases
     steps = [pb.Step(get=pb.GetRequest(key=b"db"))]
     assert kv.Batch(pb.BatchRequest(steps=steps, database=5)).results[0].get.value == b"2"
     assert [item.key for item in kv.Scan(pb.ScanRequest(database=5)).items] == [b"db"]
@@ -186,7 +186,8 @@ def test_stats_are_those_of_http(nodes, kv):
     stats = kv.Stats(pb.StatsRequest())
     stats = MessageToDict(stats, always_print_fields_with_no_presence=True, preserving_proto_field_name=True)
     expected = nodes.api("GET", "stats")
-    assert set(expected) - set(stats) == {"hit_ratio"}
+    # Only HTTP has the totals of all shards.
+    assert set(expected) - set(stats) == ({"hit_ratio", "shards"} if nodes.layout == "shards" else {"hit_ratio"})
     for part in ("store", "ops", "wal", "raft"):
         assert set(stats[part]) == set(expected[part])
     assert (stats["cluster"], int(stats["node"])) == (expected["cluster"], expected["node"])
@@ -223,11 +224,12 @@ def test_invalid_requests(nodes, kv):
         (kv.Expire, pb.ExpireRequest(key=b"k"), "required"),
         (kv.Scan, pb.ScanRequest(limit=10_001), "limit"),
         (kv.Scan, pb.ScanRequest(prefix=b"p" * 4097), "prefix"),
-        (nodes.channel(0).unary_unary("/kvorum.v1.Kv/Put"), b"\x0a\x7fshort", "malformed"),
         (nodes.channel(0).unary_unary("/kvorum.v1.Kv/Batch"), b"\x0a\x00" * 100_000, "at most 10000 steps"),
     ]:
         with fails("INVALID_ARGUMENT", "invalid-argument", message):
             call(request)
+    with fails("INTERNAL", "invalid-argument", "malformed", applied="no"):
+        nodes.channel(0).unary_unary("/kvorum.v1.Kv/Put")(b"\x0a\x7fshort")
     with fails("UNIMPLEMENTED", "not-implemented"):
         nodes.channel(0).unary_unary("/kvorum.v1.Kv/Other")(b"")
     with fails("UNIMPLEMENTED", "unsupported-media-type", "compressed", applied="no"):

@@ -9,6 +9,9 @@ from kvorum.v1 import kv_pb2 as pb
 from cluster import PATIENCE_S
 from nodes import eventually, fails
 
+# These tests stop members of a cluster.
+LAYOUTS = ["follower"]
+
 SERVING, NOT_SERVING = b"\x08\x01", b"\x08\x02"
 
 

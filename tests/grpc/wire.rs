@@ -8,6 +8,7 @@ use tonic::{Code, Status};
 use tonic_types::StatusExt;
 
 use crate::harness::cluster::{Cluster, leader_of, settled};
+use crate::harness::layout::{alone, layouts};
 use crate::harness::{Node, PATIENCE};
 
 const PUT: &str = "kvorum.v1.Kv/Put";
@@ -16,12 +17,6 @@ const PUT: &str = "kvorum.v1.Kv/Put";
 const PUT_K: &[u8] = b"\0\0\0\0\x06\x0a\x01k\x12\x01v";
 
 type Headers<'a> = &'a [(&'a str, &'a str)];
-
-pub(crate) fn start(settings: Headers<'_>) -> (tempfile::TempDir, Node) {
-    let directory = tempfile::tempdir().unwrap();
-    let node = Node::start_with(&directory.path().join("data"), settings);
-    (directory, node)
-}
 
 async fn open(
     node: &Node,
@@ -69,29 +64,40 @@ pub(crate) async fn call(
 /// Goal: wrong framing and metadata get a status and change nothing. A prefix may arrive in pieces.
 #[tokio::test(flavor = "multi_thread")]
 async fn framing_and_metadata_are_checked() {
-    let (_directory, node) = start(&[]);
-    let invalid = (Code::InvalidArgument, "invalid-argument".to_owned());
-    for chunks in [&[&b""[..]][..], &[&PUT_K[..3]], &[&PUT_K[..8]], &[PUT_K, PUT_K]] {
-        assert_eq!(call(&node, PUT, &[], chunks).await, invalid, "{chunks:?}");
+    for node in layouts(&[]) {
+        let invalid = (Code::InvalidArgument, "invalid-argument".to_owned());
+        for (chunks, status) in [
+            (&[&b""[..]][..], Code::Unimplemented),
+            (&[PUT_K, PUT_K], Code::Unimplemented),
+            (&[&PUT_K[..3]], Code::Internal),
+            (&[&PUT_K[..8]], Code::Internal),
+            (&[b"\0\0\0\0\x02\x0a\x7f"], Code::Internal),
+        ] {
+            assert_eq!(call(&node, PUT, &[], chunks).await, (status, invalid.1.clone()), "{chunks:?}");
+        }
+        for timeout in ["", "S", "5", "5s", "+5S", "123456789S"] {
+            assert_eq!(call(&node, PUT, &[("grpc-timeout", timeout)], &[PUT_K]).await, invalid, "{timeout}");
+        }
+        let compressed = call(&node, PUT, &[], &[b"\x01", &PUT_K[1..]]).await;
+        assert_eq!(compressed, (Code::Unimplemented, "unsupported-media-type".to_owned()));
+        let over_http1 =
+            node.send("POST", "/kvorum.v1.Kv/Put", &[("Content-Type", "application/grpc")], PUT_K);
+        assert!(over_http1.header("grpc-message").is_some_and(|message| message.contains("HTTP/2")));
+        assert_eq!(node.get("/v1/kv/k").status, 404);
+        let pieces: Vec<&[u8]> = PUT_K.chunks(2).collect();
+        assert_eq!(call(&node, PUT, &[("grpc-timeout", "99999999H")], &pieces).await.0, Code::Ok);
+        assert_eq!(node.get("/v1/kv/k").body, b"v");
+        assert_eq!(
+            node.send("PUT", "/v1/kv/other", &[("Content-Type", "application/grpc")], b"v").status,
+            201
+        );
     }
-    for timeout in ["", "S", "5", "5s", "+5S", "123456789S"] {
-        assert_eq!(call(&node, PUT, &[("grpc-timeout", timeout)], &[PUT_K]).await, invalid, "{timeout}");
-    }
-    let compressed = call(&node, PUT, &[], &[b"\x01", &PUT_K[1..]]).await;
-    assert_eq!(compressed, (Code::Unimplemented, "unsupported-media-type".to_owned()));
-    let over_http1 = node.send("POST", "/kvorum.v1.Kv/Put", &[("Content-Type", "application/grpc")], PUT_K);
-    assert!(over_http1.header("grpc-message").is_some_and(|message| message.contains("HTTP/2")));
-    assert_eq!(node.get("/v1/kv/k").status, 404);
-    let pieces: Vec<&[u8]> = PUT_K.chunks(2).collect();
-    assert_eq!(call(&node, PUT, &[("grpc-timeout", "99999999H")], &pieces).await.0, Code::Ok);
-    assert_eq!(node.get("/v1/kv/k").body, b"v");
-    assert_eq!(node.send("PUT", "/v1/kv/other", &[("Content-Type", "application/grpc")], b"v").status, 201);
 }
 
 /// Goal: the prefix of an oversized message is enough to reject it.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_oversized_message_is_not_read() {
-    let (_directory, node) = start(&[]);
+    let (_directory, node) = alone(&[]);
     for (method, reason) in [(PUT, "value-too-large"), ("grpc.health.v1.Health/Check", "body-too-large")] {
         let (response, mut body) = open(&node, "localhost", method, &[]).await;
         body.send_data(Bytes::from_static(b"\0\xff\xff\xff\xff"), false).unwrap();
@@ -102,7 +108,7 @@ async fn an_oversized_message_is_not_read() {
 /// Goal: a stranger is rejected before the node waits for a message.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_message_of_a_stranger_is_not_read() {
-    let (_directory, node) = start(&[("auth.enabled", "true")]);
+    let (_directory, node) = alone(&[("auth.enabled", "true")]);
     let (response, _body) = open(&node, "localhost", PUT, &[]).await;
     assert_eq!(status(response).await, (Code::Unauthenticated, "unauthenticated".to_owned()));
 }
@@ -110,7 +116,7 @@ async fn the_message_of_a_stranger_is_not_read() {
 /// Goal: the host policy applies to the caller's name for the node, and to the name that a trusted proxy reports.
 #[tokio::test(flavor = "multi_thread")]
 async fn only_names_of_the_node_are_served() {
-    let (_directory, node) = start(&[("http.trusted_proxies", "127.0.0.1")]);
+    let (_directory, node) = alone(&[("http.trusted_proxies", "127.0.0.1")]);
     let misdirected = (Code::PermissionDenied, "misdirected".to_owned());
     let (response, _body) = open(&node, "other.example", PUT, &[]).await;
     assert_eq!(status(response).await, misdirected);
@@ -120,14 +126,15 @@ async fn only_names_of_the_node_are_served() {
 /// Goal: a write whose deadline has passed is not proposed, and a watch ends at its deadline.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_passed_deadline_ends_a_call() {
-    let (_directory, node) = start(&[]);
-    let late = (Code::DeadlineExceeded, "request-timeout".to_owned());
-    for _ in 0..20 {
-        assert_eq!(call(&node, PUT, &[("grpc-timeout", "1n")], &[PUT_K]).await, late);
+    for node in layouts(&[]) {
+        let late = (Code::DeadlineExceeded, "request-timeout".to_owned());
+        for _ in 0..20 {
+            assert_eq!(call(&node, PUT, &[("grpc-timeout", "1n")], &[PUT_K]).await, late);
+        }
+        assert_eq!(node.get("/v1/kv/k").status, 404);
+        let watch = call(&node, "kvorum.v1.Kv/Watch", &[("grpc-timeout", "500m")], &[&[0; 5]]).await;
+        assert_eq!(watch.0, Code::DeadlineExceeded);
     }
-    assert_eq!(node.get("/v1/kv/k").status, 404);
-    let watch = call(&node, "kvorum.v1.Kv/Watch", &[("grpc-timeout", "500m")], &[&[0; 5]]).await;
-    assert_eq!(watch.0, Code::DeadlineExceeded);
 }
 
 /// Goal: a write waits for a leader only until the deadline of its call, however long the node's own timeout is.
@@ -145,7 +152,7 @@ async fn the_deadline_reaches_the_write_path() {
 /// Goal: streams that need no login cannot take all connections, and an ended one frees its place.
 #[tokio::test(flavor = "multi_thread")]
 async fn streams_without_a_login_are_limited() {
-    let (_directory, node) = start(&[("http.max_connections", "8")]);
+    let (_directory, node) = alone(&[("http.max_connections", "8")]);
     let methods = ["grpc.health.v1.Health/Watch", "grpc.reflection.v1.ServerReflection/ServerReflectionInfo"];
     for (method, is_unary) in methods.into_iter().zip([true, false]) {
         let attempt = async || {

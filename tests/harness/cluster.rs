@@ -59,6 +59,11 @@ impl Cluster {
         self
     }
 
+    /// With settings for every node.
+    pub(crate) fn with_all(self, settings: &[(&str, &str)]) -> Cluster {
+        settings.iter().fold(self, |cluster, (key, value)| cluster.with(key, value))
+    }
+
     /// With the product's default timeouts in place of [`TIMEOUTS`].
     pub(crate) fn with_default_timeouts(mut self) -> Cluster {
         self.settings.retain(|(key, value)| !TIMEOUTS.contains(&(key.as_str(), value.as_str())));

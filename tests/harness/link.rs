@@ -1,10 +1,11 @@
 //! A connection that sends words and reads replies as bytes.
 
-use std::io::{BufRead, BufReader, Read, Write};
+use std::io::{BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 
+use crate::harness::reply::{Reply, encode};
 use crate::harness::{Node, PATIENCE};
 
 /// A command: its words.
@@ -41,22 +42,20 @@ impl Link {
     /// Sends commands in one piece.
     pub(crate) fn send(&mut self, commands: &[Words]) {
         let mut bytes = Vec::new();
-        for words in commands {
-            bytes.extend(format!("*{}\r\n", words.len()).bytes());
-            for word in words {
-                bytes.extend(format!("${}\r\n", word.len()).bytes());
-                bytes.extend(word);
-                bytes.extend(b"\r\n");
-            }
-        }
+        commands.iter().for_each(|words| encode(words, &mut bytes));
         self.writer.write_all(&bytes).expect("the server reads");
     }
 
     /// The bytes of the next reply.
     pub(crate) fn reply(&mut self) -> Vec<u8> {
         let mut bytes = Vec::new();
-        self.read(&mut bytes);
+        Reply::read(&mut self.reader, &mut bytes).expect("the server answers");
         bytes
+    }
+
+    /// The next reply as a tree.
+    pub(crate) fn tree(&mut self) -> Reply {
+        Reply::read(&mut self.reader, &mut Vec::new()).expect("the server answers")
     }
 
     /// Reads until the server closes the connection, and returns what it has sent.
@@ -79,29 +78,5 @@ impl Link {
         let words = |line: &&str| line.split(' ').map(|word| word.as_bytes().to_vec()).collect();
         self.send(&lines.iter().map(words).collect::<Vec<_>>());
         lines.iter().map(|_| String::from_utf8_lossy(&self.reply()).trim_end().to_owned()).collect()
-    }
-
-    fn read(&mut self, bytes: &mut Vec<u8>) {
-        let start = bytes.len();
-        self.reader.read_until(b'\n', bytes).expect("the server answers");
-        let line = &bytes[start..];
-        assert!(line.ends_with(b"\r\n"), "the connection ended after {:?}", line.escape_ascii().to_string());
-        let kind = line[0];
-        let number = || std::str::from_utf8(&line[1..line.len() - 2]).ok()?.parse::<i64>().ok();
-        match kind {
-            b'$' | b'=' => {
-                let length = number().expect("a length");
-                if length >= 0 {
-                    let start = bytes.len();
-                    bytes.resize(start + length as usize + 2, 0);
-                    self.reader.read_exact(&mut bytes[start..]).expect("the server answers");
-                }
-            }
-            b'*' | b'~' | b'%' | b'>' => {
-                let count = number().expect("a length").max(0) * if kind == b'%' { 2 } else { 1 };
-                (0..count).for_each(|_| self.read(bytes));
-            }
-            _ => {}
-        }
     }
 }

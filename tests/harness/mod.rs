@@ -8,6 +8,7 @@ pub mod cluster;
 pub mod dashboard;
 pub mod events;
 pub mod http;
+pub mod layout;
 pub mod link;
 pub mod network;
 mod node;
@@ -15,7 +16,9 @@ pub mod ports;
 pub mod queue;
 pub mod redis;
 pub mod replies;
+pub mod reply;
 pub mod require;
+pub mod shards;
 pub mod shim;
 pub mod tmpfs;
 

@@ -1,5 +1,6 @@
 //! A real redis-server, to compare Kvorum with and to import from.
 
+use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
@@ -15,18 +16,22 @@ pub(crate) struct Redis {
 impl Redis {
     /// Finds a redis-server whose version starts with `version`, among the tools of `.ci/run tools` or in `PATH`.
     pub(crate) fn find(version: &str) -> Option<PathBuf> {
+        Redis::find_product("Redis", version)
+    }
+
+    /// As [`Redis::find`], for the server of `Redis` or of `Valkey`.
+    pub(crate) fn find_product(product: &str, version: &str) -> Option<PathBuf> {
         let variable = |name| std::env::var_os(name).map(PathBuf::from);
         let cache = variable("XDG_CACHE_HOME").or_else(|| Some(variable("HOME")?.join(".cache")));
         let tools = cache.and_then(|cache| std::fs::read_dir(cache.join("kvorum/conda")).ok());
         let tools = tools.into_iter().flatten().flatten().map(|tool| tool.path().join("bin"));
         let path = std::env::var_os("PATH").unwrap_or_default();
-        let banner = format!("Redis server v={version}.");
-        tools.chain(std::env::split_paths(&path)).map(|directory| directory.join("redis-server")).find(
-            |program| {
-                let output = Command::new(program).arg("--version").output();
-                output.is_ok_and(|output| output.stdout.starts_with(banner.as_bytes()))
-            },
-        )
+        let banner = format!("{product} server v={version}.");
+        let name = format!("{}-server", product.to_lowercase());
+        tools.chain(std::env::split_paths(&path)).map(|directory| directory.join(&name)).find(|program| {
+            let output = Command::new(program).arg("--version").output();
+            output.is_ok_and(|output| output.stdout.starts_with(banner.as_bytes()))
+        })
     }
 
     /// Starts a server with values as long as ours, that sorts by bytes and notices short timeouts soon.
@@ -48,7 +53,8 @@ impl Redis {
             .stdout(Stdio::null())
             .spawn()
             .expect("redis-server runs");
-        eventually("redis-server listens", || socket.exists().then_some(()));
+        // The file exists from `bind` on, but connections are refused until `listen`.
+        eventually("redis-server listens", || UnixStream::connect(&socket).ok());
         Redis { child, socket }
     }
 

@@ -2,6 +2,7 @@
 
 use crate::harness::eventually;
 use crate::harness::link::{Link, Words};
+use crate::harness::reply::Reply;
 
 impl Link {
     /// Sends commands in one piece, without reading their replies.
@@ -12,7 +13,7 @@ impl Link {
 
     /// The next reply.
     pub(crate) fn text(&mut self) -> String {
-        flatten(&mut self.reply().as_slice())
+        flatten(&self.tree())
     }
 
     pub(crate) fn call(&mut self, line: &str) -> String {
@@ -34,6 +35,22 @@ impl Link {
     pub(crate) fn load(&mut self, script: &str) -> String {
         self.send(&[["SCRIPT", "LOAD", script].map(Vec::from).into()]);
         self.text()
+    }
+
+    /// Loads or replaces a library. `body` is its source below the first line.
+    pub(crate) fn load_library(&mut self, name: &str, body: &str) -> String {
+        self.send(&[["FUNCTION", "LOAD", "REPLACE", &format!("#!lua name={name}\n{body}")]
+            .map(Vec::from)
+            .into()]);
+        self.text()
+    }
+
+    /// Loads or replaces a library with one function of the same name. `body` has `keys` and `args`.
+    pub(crate) fn load_function(&mut self, name: &str, body: &str) -> String {
+        self.load_library(
+            name,
+            &format!("redis.register_function('{name}', function(keys, args) {body} end)"),
+        )
     }
 
     /// Runs a pipeline.
@@ -88,24 +105,14 @@ pub(crate) fn words(count: usize, group: impl Fn(usize) -> String) -> String {
     (0..count).map(group).collect::<Vec<_>>().join(" ")
 }
 
-/// Takes one reply from the front of `bytes`. A push begins with `>`.
-fn flatten(bytes: &mut &[u8]) -> String {
-    let end = bytes.iter().position(|byte| *byte == b'\r').expect("a line");
-    let (kind, line) = (bytes[0], String::from_utf8_lossy(&bytes[1..end]).into_owned());
-    *bytes = &bytes[end + 2..];
-    match (kind, line.parse::<usize>()) {
-        (b'$', Ok(length)) => {
-            let text = String::from_utf8_lossy(&bytes[..length]).into_owned();
-            *bytes = &bytes[length + 2..];
-            text
-        }
-        (b'*' | b'~' | b'%' | b'>', Ok(count)) => {
-            let elements: Vec<_> =
-                (0..count * if kind == b'%' { 2 } else { 1 }).map(|_| flatten(bytes)).collect();
-            format!("{}[{}]", if kind == b'>' { ">" } else { "" }, elements.join(" "))
-        }
-        (b'$' | b'*' | b'_', Err(_)) => "nil".to_owned(),
-        (b'-', _) => format!("-{line}"),
-        _ => line,
+/// A push begins with `>`.
+fn flatten(reply: &Reply) -> String {
+    let items = || reply.items().iter().map(flatten).collect::<Vec<_>>().join(" ");
+    match reply {
+        Reply::Aggregate(b'>', _) => format!(">[{}]", items()),
+        Reply::Aggregate(..) => format!("[{}]", items()),
+        Reply::Scalar(b'_', _) => "nil".to_owned(),
+        Reply::Scalar(b'-', _) => format!("-{}", reply.text()),
+        Reply::Scalar(..) => reply.text(),
     }
 }

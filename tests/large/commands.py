@@ -156,6 +156,10 @@ def strings(elements: Elements) -> Family:
         Case(f"SETRANGE copy {half + 1}", size + 1, size + 1, words=[bytes(half)]),
         remove("GETDEL copy", size, 0),
         remove("DELIFEQ copy", 1, 0, words=[value]),
+        remove("DELEX copy IFEQ", 1, 0, words=[value]),
+        Case("DIGEST string", 16),
+        Case("MSETEX 1 result", 1, size, words=[value, "EX", 3600]),
+        Case("INCREX result BYINT 5 EX 3600", 5, at=[0]),
         Case("INCR result", 1),
         Case("DECR result", -1),
         Case("INCRBY result 5", 5),
@@ -221,6 +225,11 @@ def scripts(elements: Elements) -> list[Case]:
     def loaded(script: str, *words: Word) -> dict[str, Any]:
         return {"setup": [["SCRIPT", "LOAD", script]], "words": [hashlib.sha1(script.encode()).hexdigest(), *words]}
 
+    def registered(script: str, flags: str, *words: Word) -> dict[str, Any]:
+        function = f"{{function_name='f', flags={{{flags}}}, callback=function(KEYS, ARGV) {script} end}}"
+        library = f"#!lua name=large\nredis.register_function{function}"
+        return {"setup": [["FUNCTION", "LOAD", "REPLACE", library]], "words": ["f", *words]}
+
     return [
         Case("EVAL", 1, batch, words=[push, 1, "result", batch], note="RPUSHes to result, a tenth"),
         Case("EVAL", 1, count, words=[push, 1, "result", count], note="RPUSHes to result, all"),
@@ -228,6 +237,8 @@ def scripts(elements: Elements) -> list[Case]:
         remove("EVAL", OK, half, words=[trim, 1, "copy", half], note="LTRIM of half of copy"),
         Case("EVAL_RO", count, words=[read, 1, "list"], note="LRANGE of all"),
         Case("EVALSHA_RO", count, **loaded(read, 1, "list"), note="LRANGE of all"),
+        Case("FCALL", 1, batch, **registered(move, "", 2, "copy", "result", batch), note="LMOVEs from copy to result"),
+        Case("FCALL_RO", count, **registered(read, "'no-writes'", 1, "list"), note="LRANGE of all"),
         Case("EXEC", 10, count, queued=[["RPUSH", "result", *elements.new]] * 10, note="RPUSHes to result"),
         remove("EXEC", 2, half - batch, queued=[["LTRIM", "copy", half, -1], ["LPOP", "copy", batch]], note="removals"),
     ]
@@ -324,13 +335,34 @@ def hashes(elements: Elements) -> Family:
         Case("HINCRBYFLOAT copy new 0.5", b"0.5", count + 1),
         remove("HDEL copy", batch, count - batch, words=some),
     ]
-    return Family("hash", "HLEN", fill, 1.2, cases + whole_key("hash", count))
+    # The room is for a copy, and for `batch` more fields with their deadlines.
+    return Family("hash", "HLEN", fill, 1.35, cases + field_deadlines(elements) + whole_key("hash", count))
+
+
+def field_deadlines(elements: Elements) -> list[Case]:
+    count, batch, some = elements.count, elements.batch, elements.some
+    named = f"FIELDS {batch}"
+    expiring = [["HEXPIREAT", "copy", YEAR_2100_S, "FIELDS", batch, *some]]
+    reads = ("HTTL", "HPTTL", "HEXPIRETIME", "HPEXPIRETIME")
+    times = (("HEXPIRE", 3600), ("HPEXPIRE", 3600000), ("HEXPIREAT", YEAR_2100_S), ("HPEXPIREAT", YEAR_2100_S * 1000))
+    return [
+        *(Case(f"{name} copy {time} {named}", 1, count, at=[batch - 1], words=some) for name, time in times),
+        *(Case(f"{name} copy {named}", POSITIVE, at=[batch - 1], words=some, setup=expiring) for name in reads),
+        Case(f"HPERSIST copy {named}", 1, count, at=[batch - 1], words=some, setup=expiring),
+        Case(f"HGETEX copy EX 3600 {named}", batch, count, words=some),
+        Case(f"HSETEX copy EX 3600 {named}", 1, count + batch, words=pairs(elements.new, some)),
+        remove(f"HGETDEL copy {named}", batch, count - batch, words=some, setup=expiring),
+        remove(f"HPEXPIREAT copy 1 {named}", batch, count - batch, words=some),
+    ]
 
 
 def sorted_sets(elements: Elements) -> Family:
     """The scores of `zset` are the ranks. Those of `names` are equal, as the commands on names require."""
     count, half, batch, some = elements.count, elements.half, elements.batch, elements.some
     first, last = elements.all[0], elements.all[-1]
+    # As geohashes, the ranks lie within a kilometer of this corner of the map.
+    corner = "-180 -85.05"
+    places = [word for number, member in enumerate(elements.new[: batch // 2]) for word in (number % 180, 0, member)]
     low_names = sum(member < b"8" for member in elements.overlapping)
 
     def fill(client: Client) -> None:
@@ -370,6 +402,16 @@ def sorted_sets(elements: Elements) -> Family:
         remove("BZPOPMAX copy 1", last, count - 1, at=[1]),
         Case("ZINTERCARD 2 zset names", half),
         Case("SORT zset ALPHA STORE result", count, count, probe="LLEN result"),
+        Case("GEOADD copy", batch // 2, count + batch // 2, words=places),
+        Case("GEOPOS zset", batch, words=some),
+        Case("GEOHASH zset", batch, words=some),
+        Case("GEODIST zset", POSITIVE, words=[first, last]),
+        Case(f"GEOSEARCH zset FROMLONLAT {corner} BYBOX 9 9 KM ASC WITHDIST", count),
+        Case(f"GEOSEARCHSTORE result zset FROMLONLAT {corner} BYRADIUS 9 KM", count, count),
+        Case(f"GEORADIUS zset {corner} 9 KM STOREDIST result", count, count),
+        Case(f"GEORADIUS_RO zset {corner} 9 KM COUNT 10", 10),
+        Case("GEORADIUSBYMEMBER zset", half, words=[first, 9, "KM", "COUNT", half]),
+        Case("GEORADIUSBYMEMBER_RO zset", count, words=[first, 9, "KM", "DESC"]),
         Case("TYPE zset", b"zset"),
         Case("OBJECT REFCOUNT zset", 1),
         Case("OBJECT IDLETIME zset", NON_NEGATIVE),
@@ -420,6 +462,9 @@ def streams(elements: Elements) -> Family:
         remove("XGROUP DESTROY copy busy", 1, 1, probe="XINFO GROUPS copy"),
         remove("XACK copy busy", batch, 0, probe=f"XPENDING copy busy {ids[-1]} {ids[-1]} 1", words=ids),
         remove("XDEL copy", batch, count - batch, words=ids),
+        remove(f"XDELEX copy DELREF IDS {batch}", batch, count - batch, words=ids),
+        remove(f"XACKDEL copy busy IDS {batch}", batch, count - batch, words=ids),
+        remove(f"XTRIM copy MAXLEN {half} DELREF", half, half),
         remove(f"XTRIM copy MAXLEN {half}", half, half),
         remove(f"XTRIM copy MINID {half + 1}", half, half),
         remove(f"XADD copy MAXLEN {half} * job new", POSITIVE, half),

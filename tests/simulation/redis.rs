@@ -14,6 +14,7 @@ use tokio::io::{
 };
 use tokio_util::sync::CancellationToken;
 
+use crate::harness::reply;
 use crate::host::Host;
 
 const BUFFER_BYTES: usize = 4 << 10;
@@ -64,23 +65,20 @@ impl Connection {
 
     async fn exchange(&mut self, command: &str) -> Option<Reply> {
         self.stream.write_all(format!("{command}\r\n").as_bytes()).await.ok()?;
-        let (mut lines, mut line) = (1, String::new());
-        while lines > 0 {
-            line.clear();
-            self.stream.read_line(&mut line).await.ok().filter(|length| *length > 0)?;
-            lines -= 1;
-            match (line.as_bytes()[0], line[1..].trim_end().parse::<usize>()) {
-                (b'*', Ok(count)) => lines += count,
-                (b'$', Ok(_)) => lines += 1,
-                _ => {}
+        let mut bytes = Vec::new();
+        let tree = loop {
+            self.stream.read_until(b'\n', &mut bytes).await.ok().filter(|length| *length > 0)?;
+            if let Ok(tree) = reply::Reply::read(&mut bytes.as_slice(), &mut Vec::new()) {
+                break tree;
             }
-        }
-        let number = line.trim_end().trim_start_matches(':').parse();
-        Some(match line.strip_prefix('-') {
-            Some(error) if NOT_APPLIED.iter().any(|word| error.starts_with(word)) => Reply::NotApplied,
-            Some(error) if error.starts_with("UNKNOWN") => Reply::Unknown,
-            None if line.ends_with("-1\r\n") => Reply::Null,
-            _ => Reply::Number(number.unwrap_or_else(|_| panic!("{command}: {line}"))),
+        };
+        let last = tree.items().last().unwrap_or(&tree);
+        let text = last.text();
+        Some(match last.kind() {
+            b'-' if NOT_APPLIED.iter().any(|word| text.starts_with(word)) => Reply::NotApplied,
+            b'-' if text.starts_with("UNKNOWN") => Reply::Unknown,
+            b'_' => Reply::Null,
+            _ => Reply::Number(text.parse().unwrap_or_else(|_| panic!("{command}: {tree:?}"))),
         })
     }
 }

@@ -1,5 +1,6 @@
 //! Three shards of three hosts. Hash slots move between shards 1 and 2, and at each step of a move the leader of its
-//! source, of its target or of the catalog is killed, loses its power or is cut off.
+//! source, of its target or of the catalog is killed, loses its power or is cut off. The placement rules of the
+//! clients' keys change all the time.
 
 use std::sync::Arc;
 
@@ -113,6 +114,29 @@ impl Shards {
             Victim::Target => to,
             Victim::Catalog => 0,
         };
+        self.fail_leader(shard, random).await;
+    }
+
+    /// Changes the rules of flags through any host until `stop`. Returns the number of changes.
+    async fn change_rules(&self, mut random: Random, stop: CancellationToken) -> usize {
+        let (mut is_together, mut changes) = ([false; CLIENTS], 0);
+        while !stop.is_cancelled() {
+            let client = random.index(CLIENTS);
+            if let Some((gate, over)) = self.service(random.index(HOSTS)) {
+                let place = gate
+                    .kv()
+                    .expect("it is open")
+                    .place_prefix(format!("flag:{client}:0:"), !is_together[client]);
+                if let Some(Ok(())) = over.run_until_cancelled(place).await {
+                    (is_together[client], changes) = (!is_together[client], changes + 1);
+                }
+            }
+            sleep(random.millis(1, 200)).await;
+        }
+        changes
+    }
+
+    async fn fail_leader(&self, shard: u8, random: &mut Random) {
         let host = self.leader(shard).unwrap_or(3 * usize::from(shard));
         match [Some(Crash::Kill), Some(Crash::Power), None][random.index(3)] {
             Some(crash) => self.hosts[host].crash(crash),
@@ -198,6 +222,10 @@ async fn move_under_faults(world: World, mut random: Random, victim: Victim) {
         tokio::spawn(async move { shards.work(client, random, stop).await })
     });
     let clients: Vec<_> = clients.collect();
+    let rules = {
+        let (shards, random, stop) = (Arc::clone(&shards), random.fork(CLIENTS as u64), stop.clone());
+        tokio::spawn(async move { shards.change_rules(random, stop).await })
+    };
     sleep(Duration::from_secs(1)).await;
     for (round, step) in STEPS.into_iter().enumerate() {
         if round % 2 == 0 {
@@ -207,7 +235,14 @@ async fn move_under_faults(world: World, mut random: Random, victim: Victim) {
         tokio::join!(shards.reshard(change), shards.interrupt(step, victim, &mut random));
         shards.settle().await;
     }
+    for shard in [0, 1] {
+        sleep(random.millis(500, 1_500)).await;
+        shards.fail_leader(shard, &mut random).await;
+        shards.settle().await;
+    }
     stop.cancel();
+    let changes = rules.await.expect("it does not panic");
+    assert!(changes >= 3, "{changes} changes of the rules are too few to mean anything");
     eventually("all keys are served", async || clients.iter().all(|client| client.is_finished())).await;
     for client in clients {
         client.await.expect("no invariant is violated");

@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 use super::home::Home;
 use super::server::Server;
 use crate::config::Size;
-use crate::model::Eviction;
+use crate::model::Policy;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Cluster {
@@ -60,7 +60,7 @@ pub(crate) struct ClusterSettings {
     #[arg(long, value_name = "N")]
     pub(crate) max_keys: Option<u64>,
     /// Eviction policy when a limit is reached
-    #[arg(long, value_name = "POLICY", value_parser = PossibleValuesParser::new(Eviction::ALL.map(Eviction::name)))]
+    #[arg(long, value_name = "POLICY", value_parser = PossibleValuesParser::new(Policy::ALL.map(Policy::name)))]
     pub(crate) eviction: Option<String>,
     /// Maximum value size, as in 8MiB
     #[arg(long, value_name = "SIZE")]

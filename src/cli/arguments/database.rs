@@ -35,6 +35,6 @@ impl Database {
     }
 }
 
-fn parse(text: &str) -> Result<u8, InvalidDatabase> {
+pub(super) fn parse(text: &str) -> Result<u8, InvalidDatabase> {
     model::Database::parse(trim(text)).map(model::Database::number)
 }

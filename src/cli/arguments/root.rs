@@ -107,7 +107,7 @@ pub(crate) enum Command {
     /// Manage the cluster
     #[command(subcommand)]
     Cluster(Cluster),
-    /// Add, remove and rebalance shards
+    /// Add, remove and rebalance shards, and set placement rules
     #[command(subcommand)]
     Shard(Shard),
     /// Run lifecycle hooks for orchestrators

@@ -7,13 +7,15 @@ use ureq::http::Uri;
 
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::tls::Tls;
-use crate::text::{redact, trim};
+use crate::text::{redact, shell_quoted, shell_word, trim};
+
+const DEFAULT_URL: &str = "http://127.0.0.1:8080";
 
 /// The servers that a command asks.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Server {
     /// Server URL, with a base path if behind a proxy; a comma-separated list is tried in order
-    #[arg(long, env = "KVORUM_URL", default_value = "http://127.0.0.1:8080", value_name = "URL")]
+    #[arg(long, env = "KVORUM_URL", default_value = DEFAULT_URL, value_name = "URL")]
     pub(crate) url: String,
     /// Read the token from this file (default: KVORUM_TOKEN, then the token saved by `kvorum login`)
     #[arg(long, env = "KVORUM_TOKEN_FILE", value_name = "FILE", value_hint = ValueHint::FilePath)]
@@ -49,6 +51,18 @@ impl Server {
             Some(directory) => format!("the node in {}", directory.display()),
             None => redact(trim(&self.url)).split_inclusive('?').take(1).collect(),
         }
+    }
+
+    /// The options that send a printed command to the same servers, each after a space. They hold no credentials.
+    pub(crate) fn options(&self) -> String {
+        let file = |(name, path): (&str, &Option<PathBuf>)| {
+            Some(format!(" --{name} {}", shell_word(path.as_ref()?)))
+        };
+        file(("data-dir", &self.data_dir)).unwrap_or_else(|| {
+            let url = (self.url != DEFAULT_URL).then(|| format!(" --url {}", shell_quoted(&self.name())));
+            let files = [("token-file", &self.token_file)].into_iter().chain(self.tls.options());
+            url.into_iter().chain(files.filter_map(file)).collect()
+        })
     }
 
     /// Refuses a list of servers, for commands that change the very node that they ask.

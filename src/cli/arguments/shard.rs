@@ -1,19 +1,28 @@
 //! Arguments of `shard`.
 
-use clap::{Args, Subcommand};
+use std::ffi::OsString;
 
+use clap::{Args, Subcommand, ValueEnum};
+
+use super::database;
 use super::server::Server;
+use crate::cli::key;
 use crate::cli::load::Time;
 use crate::config::Size;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Shard {
-    /// List shards and running moves
+    /// List shards, running moves and placement rules
     List(Server),
+    /// Set or remove the placement rule for a database, a key prefix, or all keys
+    ///
+    /// The rule with the longest prefix applies to a key, and at equal length the rule with a database. Keys without a
+    /// rule are spread. A rule moves no key, so set it before you add the second shard.
+    Place(Placement),
     /// Add an empty cluster as a shard, or readmit a restored shard
     ///
     /// A new shard owns no hash slots until `kvorum shard rebalance`. With two or more shards, MULTI, scripts, MSET,
-    /// RENAME and batches must keep to one hash slot.
+    /// RENAME and batches must keep to one hash slot, unless `kvorum shard place` has set a rule for their keys.
     Add(Addition),
     /// Move hash slots until the shards hold equal bytes, and wait for the moves
     ///
@@ -34,6 +43,50 @@ pub(crate) enum Shard {
 }
 
 #[derive(Args, Debug)]
+pub(crate) struct Placement {
+    /// Placement of the keys
+    pub(crate) mode: Mode,
+    /// Cover only this database, from 0 to 15 (default: all databases)
+    #[arg(long, value_name = "N", value_parser = database::parse)]
+    pub(crate) database: Option<u8>,
+    /// Cover only the keys with this prefix; write a binary prefix as base64:DATA (default: all keys)
+    #[arg(long, value_name = "PREFIX", value_parser = key::parser())]
+    pub(crate) prefix: Option<OsString>,
+    /// Retry for this long while a node is unreachable or has no leader, as in 30s or 10m
+    #[arg(long, env = "KVORUM_WAIT", value_name = "TIME")]
+    pub(crate) wait: Option<Time>,
+    /// Only check that the rule can be changed
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+    #[command(flatten)]
+    pub(crate) server: Server,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Mode {
+    /// On shard 0; transactions, scripts and blocking pops may use any of these keys
+    Together,
+    /// By hash slot; MSET, MULTI and blocking pops are divided, and are atomic within each shard only
+    Split,
+    /// By hash slot; an atomic request must keep to one hash slot
+    Spread,
+    /// Remove the rule
+    None,
+}
+
+impl Mode {
+    /// The name in the HTTP API.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Mode::Together => "together",
+            Mode::Split => "split",
+            Mode::Spread => "spread",
+            Mode::None => "none",
+        }
+    }
+}
+
+#[derive(Args, Debug)]
 pub(crate) struct Addition {
     /// Peer address of a member of the cluster, as HOST:PORT
     #[arg(value_name = "PEER_ADDRESS")]
@@ -47,7 +100,7 @@ pub(crate) struct Addition {
     /// Retry for this long while a node is unreachable or has no leader, as in 30s or 10m
     #[arg(long, env = "KVORUM_WAIT", value_name = "TIME")]
     pub(crate) wait: Option<Time>,
-    /// Only check that the cluster can be added
+    /// Only check that the cluster can be added, and suggest placement rules
     #[arg(long)]
     pub(crate) dry_run: bool,
     #[command(flatten)]

@@ -13,6 +13,7 @@ pub(super) mod lifecycle;
 pub(super) mod many;
 mod moves;
 pub(super) mod node;
+mod placement;
 pub(super) mod rotation;
 pub(super) mod secret;
 pub(super) mod serve;

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::moves::{self, Goal, items, notice, summary};
+use super::placement;
 use crate::cli::arguments::server::Server;
 use crate::cli::arguments::shard::{Addition, Moves, Shard};
 use crate::cli::client::http::document;
@@ -13,12 +14,14 @@ use crate::cli::terminal::output::{self, Table};
 
 const ONE_SLOT_WARNING: &str = "\
 warning: with a second shard, MULTI, scripts, MSET, RENAME and batches must keep to one hash slot, or they fail with \
-CROSSSLOT. The default pipeline of redis-py is a MULTI: use pipeline(transaction=False), or give the keys one {tag}.";
+CROSSSLOT. The default pipeline of redis-py is a MULTI: use pipeline(transaction=False), or give the keys one {tag}. \
+A placement rule lifts the limit for its keys: see `kvorum shard place --help`.";
 
 /// Runs a `shard` command.
 pub(crate) fn run(command: &Shard) -> Result<Exit, Failure> {
     match command {
         Shard::List(server) => list(server),
+        Shard::Place(rule) => placement::place(rule),
         Shard::Add(addition) => add(addition),
         Shard::Rebalance(options) if options.dry_run => show_plan(Goal::Balance, options),
         Shard::Rebalance(options) => {
@@ -48,9 +51,7 @@ fn add(Addition { address, yes, force, wait, dry_run, server }: &Addition) -> Re
         moves::post(server, "/v1/shards", &body, wait.map(|wait| wait.0).unwrap_or_default())
     };
     let checked = request(true)?;
-    let warning = checked["cross_slot_requests"].as_u64().map(|count| {
-        format!("{ONE_SLOT_WARNING}\nRequests of the last one to two hours that would have failed: {count}")
-    });
+    let warning = warning(&checked, server);
     warning.iter().for_each(|warning| notice(server, warning));
     let (id, verb) = (&checked["shard"], if checked["readmitted"] == true { "readmitted" } else { "added" });
     if *dry_run {
@@ -71,6 +72,18 @@ fn add(Addition { address, yes, force, wait, dry_run, server }: &Addition) -> Re
         }
     };
     report(server, &added, &text)
+}
+
+/// The warning before the second shard, with the commands that would let the recent requests pass.
+fn warning(checked: &Value, server: &Server) -> Option<String> {
+    let count = checked["cross_slot_requests"].as_u64()?;
+    let mut text =
+        format!("{ONE_SLOT_WARNING}\nRequests of the last one to two hours that would have failed: {count}");
+    if let rules @ [_, ..] = items(&checked["suggested_rules"]) {
+        text += "\nThese rules would let them pass. Set them before you add the shard:";
+        text.extend(rules.iter().map(|rule| format!("\n  {}", placement::command(rule, server))));
+    }
+    Some(text)
 }
 
 fn remove(id: u8, yes: bool, options: &Moves) -> Result<Exit, Failure> {
@@ -119,6 +132,7 @@ fn list(server: &Server) -> Result<Exit, Failure> {
         output::line("")?;
         list_moves(moves)?;
     }
+    placement::list(items(&view["rules"]))?;
     if let Some(reason) = view["failure"].as_str() {
         notice(server, &format!("the last plan ended early: {reason}"));
     }

@@ -45,7 +45,7 @@ pub(crate) fn run(import: &Import) -> Result<Exit, Failure> {
         passes.report.warnings.push(MAY_EVICT.to_owned());
     }
     if theirs.number("number_of_functions") > 0 {
-        let reason = "the source has functions, which Kvorum does not support".to_owned();
+        let reason = "the source has functions: copy them with FUNCTION DUMP and FUNCTION RESTORE".to_owned();
         passes.report.omissions.push(Omission { database: None, key: None, reason });
     }
     let wanted = |info: &Info| {

@@ -8,19 +8,19 @@ pub(crate) const COMMANDS: Family = Family::new("cluster", &[
     row("cluster", -2, "", "3.0.0", "").summary("Reports the cluster topology").control(Control::Container),
     row("cluster|countkeysinslot", 3, "slot", "3.0.0", "stale")
         .summary("Returns the number of keys in a hash slot").control(Control::ClusterCountkeysinslot),
-    row("cluster|getkeysinslot", 4, "slot count", "3.0.0", "stale")
+    row("cluster|getkeysinslot", 4, "slot count", "3.0.0", "stale random")
         .summary("Returns keys in a hash slot").control(Control::ClusterGetkeysinslot),
     row("cluster|help", 2, "", "5.0.0", "loading stale").summary("Lists the subcommands").control(Control::Help),
-    row("cluster|info", 2, "", "3.0.0", "stale").summary("Returns the cluster state").control(Control::ClusterInfo),
+    row("cluster|info", 2, "", "3.0.0", "stale random").summary("Returns the cluster state").control(Control::ClusterInfo),
     row("cluster|keyslot", 3, "key", "3.0.0", "stale")
         .summary("Returns the hash slot of a key").control(Control::ClusterKeyslot),
     row("cluster|myid", 2, "", "3.0.0", "stale").summary("Returns the ID of this node").control(Control::ClusterMyid),
-    row("cluster|myshardid", 2, "", "7.2.0", "stale")
+    row("cluster|myshardid", 2, "", "7.2.0", "stale random")
         .summary("Returns the ID of this node's shard").control(Control::ClusterMyshardid),
-    row("cluster|nodes", 2, "", "3.0.0", "stale").summary("Lists the members of all shards").control(Control::ClusterNodes),
-    row("cluster|shards", 2, "", "7.0.0", "stale")
+    row("cluster|nodes", 2, "", "3.0.0", "stale random").summary("Lists the members of all shards").control(Control::ClusterNodes),
+    row("cluster|shards", 2, "", "7.0.0", "stale random loading")
         .summary("Lists the shards with their hash slots and members").control(Control::ClusterShards),
-    row("cluster|slots", 2, "", "3.0.0", "stale")
+    row("cluster|slots", 2, "", "3.0.0", "stale random loading")
         .summary("Returns the mapping of hash slots to members").control(Control::ClusterSlots),
     row("readonly", 1, "", "3.0.0", "loading stale fast connection")
         .summary("Allows stale reads from this node").control(Control::Readonly),

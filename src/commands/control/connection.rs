@@ -1,6 +1,6 @@
 //! Commands on the connection.
 
-use crate::commands::protocol::{Failure, Output, Request};
+use crate::commands::protocol::{Failure, Output, Protocol, Request};
 use crate::commands::spec::{Control, Family, row};
 use crate::model::Level;
 use crate::store::View;
@@ -9,9 +9,11 @@ use crate::store::View;
 pub(crate) const COMMANDS: Family = Family::new("connection", &[
     row("auth", -2, "[username] password", "1.0.0", "noscript loading stale fast no_auth allow_busy connection")
         .summary("Authenticates the connection").control(Control::Auth),
-    row("client", -2, "", "2.4.0", "").summary("Manages client connections").control(Control::Container),
+    row("client", -2, "", "2.4.0", "keeps_caching").summary("Manages client connections").control(Control::Container),
     row("client|caching", 3, "<YES | NO>", "6.0.0", "noscript loading stale connection")
         .summary("Controls whether the keys of the next command are tracked").control(Control::ClientCaching),
+    row("client|capa", -3, "capability [capability ...]", "8.0.0", "noscript loading stale connection")
+        .summary("Declares capabilities of the client").control(Control::ClientCapa),
     row("client|getredir", 2, "", "6.0.0", "noscript loading stale connection")
         .summary("Returns the ID of the connection that receives the invalidations").control(Control::ClientGetredir),
     row("client|getname", 2, "", "2.6.9", "noscript loading stale connection")
@@ -20,11 +22,11 @@ pub(crate) const COMMANDS: Family = Family::new("connection", &[
         .summary("Lists the subcommands").control(Control::Help),
     row("client|id", 2, "", "5.0.0", "noscript loading stale connection")
         .summary("Returns the ID of this connection").control(Control::ClientId),
-    row("client|info", 2, "", "6.2.0", "noscript loading stale connection")
+    row("client|info", 2, "", "6.2.0", "noscript loading stale connection random")
         .summary("Returns information about this connection").control(Control::ClientInfo),
-    row("client|kill", -3, "<ip:port | [ID client-id] [TYPE type] [USER username] [ADDR ip:port] [LADDR ip:port] [SKIPME yes/no]>", "2.4.0", "admin noscript loading stale connection")
+    row("client|kill", -3, "<ip:port | [ID client-id [client-id ...]] [TYPE <NORMAL | MASTER | PRIMARY | REPLICA | PUBSUB>] [USER username] [ADDR ip:port] [LADDR ip:port] [SKIPME <YES | NO>] [MAXAGE seconds] [IDLE seconds] [NAME name] [FLAGS flags] [DB db] [IP ip] [CAPA capa] [LIB-NAME libname] [LIB-VER libver]>", "2.4.0", "admin noscript loading stale connection")
         .summary("Closes client connections").control(Control::ClientKill),
-    row("client|list", -2, "[TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id [client-id ...]]", "2.4.0", "admin noscript loading stale connection")
+    row("client|list", -2, "[ID client-id [client-id ...]] [TYPE <NORMAL | MASTER | PRIMARY | REPLICA | PUBSUB>] [USER username] [ADDR ip:port] [LADDR ip:port] [SKIPME <YES | NO>] [MAXAGE seconds] [IDLE seconds] [NAME name] [FLAGS flags] [DB db] [IP ip] [CAPA capa] [LIB-NAME libname] [LIB-VER libver]", "2.4.0", "admin noscript loading stale connection random")
         .summary("Lists the client connections of this node").control(Control::ClientList),
     row("client|no-evict", 3, "<ON | OFF>", "7.0.0", "admin noscript loading stale connection")
         .summary("Accepted for compatibility; has no effect").control(Control::ClientNoEvict),
@@ -35,9 +37,9 @@ pub(crate) const COMMANDS: Family = Family::new("connection", &[
     row("client|reply", 3, "<ON | OFF | SKIP>", "3.2.0", "noscript loading stale connection")
         .summary("Turns replies on or off").control(Control::ClientReply),
     row("client|setinfo", 4, "<LIB-NAME libname | LIB-VER libver>", "7.2.0", "noscript loading stale connection")
-        .summary("Sets the client library name or version").control(Control::ClientSetinfo),
+        .summary("Sets the client library name or version").routed("all_nodes", "all_succeeded").control(Control::ClientSetinfo),
     row("client|setname", 3, "connection-name", "2.6.9", "noscript loading stale connection")
-        .summary("Sets the name of this connection").control(Control::ClientSetname),
+        .summary("Sets the name of this connection").routed("all_nodes", "all_succeeded").control(Control::ClientSetname),
     row("client|tracking", -3, "<ON | OFF> [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]", "6.0.0", "noscript loading stale connection")
         .summary("Turns invalidations for client-side caching on or off").needs(Level::TYPES).control(Control::ClientTracking),
     row("client|trackinginfo", 2, "", "6.2.0", "noscript loading stale connection")
@@ -49,9 +51,9 @@ pub(crate) const COMMANDS: Family = Family::new("connection", &[
     row("echo", 2, "message", "1.0.0", "loading stale fast connection")
         .summary("Returns its argument").control(Control::Echo).run(echo),
     row("hello", -1, "[protover [AUTH username password] [SETNAME clientname]]", "6.0.0", "noscript loading stale fast no_auth allow_busy connection")
-        .summary("Selects the protocol version, authenticates and returns server information").control(Control::Hello),
+        .summary("Selects the protocol version, authenticates and returns server information").control(Control::Hello).run(hello),
     row("ping", -1, "[message]", "1.0.0", "fast connection")
-        .summary("Returns PONG or the given message").control(Control::Ping).run(ping),
+        .summary("Returns PONG or the given message").routed("all_shards", "all_succeeded").control(Control::Ping).run(ping),
     row("quit", -1, "", "1.0.0", "noscript loading stale fast no_auth allow_busy connection")
         .summary("Closes the connection").control(Control::Quit),
     row("reset", 1, "", "6.2.0", "noscript loading stale fast no_auth allow_busy connection")
@@ -63,6 +65,14 @@ pub(crate) const COMMANDS: Family = Family::new("connection", &[
 /// ECHO inside a script.
 fn echo(request: &Request<'_>, _: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
     output.bulk(request.word(1));
+    Ok(())
+}
+
+/// A HELLO that the connection has accepted, between two commands of a transaction: changes the protocol of the later
+/// replies.
+fn hello(request: &Request<'_>, _: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
+    output.protocol = if request.word(1) == b"3" { Protocol::Three } else { Protocol::Two };
+    output.simple("OK");
     Ok(())
 }
 

@@ -19,9 +19,9 @@ const NAME_BYTES: usize = 64;
 pub(crate) const COMMANDS: Family = Family::new("pubsub", &[
     row("psubscribe", -2, "pattern [pattern ...]", "2.0.0", SUBSCRIPTION)
         .summary("Subscribes to the channels that match patterns").control(Control::Subscribe(Scope::Pattern)),
-    row("publish", 3, "channel message", "2.0.0", "pubsub loading stale fast")
+    row("publish", 3, "channel message", "2.0.0", "pubsub loading stale fast publishes")
         .summary("Sends a message to the subscribers on all nodes").spread(Spread::Channel).on_leader(publish),
-    row("pubsub", -2, "", "2.8.0", "").summary("Inspects subscriptions").control(Control::Container),
+    row("pubsub", -2, "", "2.8.0", "per_node").summary("Inspects subscriptions").control(Control::Container),
     row("pubsub|channels", -2, "[pattern]", "2.8.0", "pubsub loading stale")
         .summary("Lists the channels that have subscribers").on_leader(channels),
     row("pubsub|help", 2, "", "6.2.0", "loading stale").summary("Lists the subcommands").control(Control::Help),
@@ -35,7 +35,7 @@ pub(crate) const COMMANDS: Family = Family::new("pubsub", &[
         .summary("Returns the number of subscribers of shard channels").on_leader(count_subscribers),
     row("punsubscribe", -1, "[pattern [pattern ...]]", "2.0.0", SUBSCRIPTION)
         .summary("Unsubscribes from patterns").control(Control::Unsubscribe(Scope::Pattern)),
-    row("spublish", 3, "shardchannel message", "7.0.0", "pubsub loading stale fast")
+    row("spublish", 3, "shardchannel message", "7.0.0", "pubsub loading stale fast publishes")
         .summary("Sends a message to the subscribers of a shard channel").key(1, "not_key").on_leader(publish),
     row("ssubscribe", -2, "shardchannel [shardchannel ...]", "7.0.0", SUBSCRIPTION)
         .summary("Subscribes to shard channels").keys(1, -1, 1, "not_key").control(Control::Subscribe(Scope::Shard)),

@@ -112,11 +112,14 @@ fn page(
     view: &mut View<'_>,
     leader: &Leader<'_>,
 ) -> Result<(Vec<Key>, Option<u64>), Failure> {
-    view.locate_all()?;
+    view.locate_all(database, glob::prefix(options.pattern))?;
     let prefix = glob::prefix(options.pattern).to_vec().into();
-    let scan = KeyScan { database, cursor: options.cursor, limit: options.count, prefix, values: false };
+    let stored = view.stored_database(database);
+    let scan =
+        KeyScan { database: stored, cursor: options.cursor, limit: options.count, prefix, values: false };
     let listing = (leader.list)(&scan);
-    let mut candidates: Vec<_> = listing.items.into_iter().map(|(item, _)| item.key).collect();
+    let mut candidates: Vec<_> =
+        listing.items.into_iter().map(|(item, _)| item.key.in_database(database)).collect();
     if listing.cursor.is_none() {
         candidates.extend(view.created(database).cloned());
     }

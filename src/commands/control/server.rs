@@ -3,69 +3,81 @@
 use crate::commands::leader::Leader;
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Control, Family, Spread, row};
-use crate::model::{Level, Notifications, RegistryChange, Role, Timestamp};
+use crate::model::code::Code;
+use crate::model::{Level, Notifications, Parameter, RegistryChange, Role, Timestamp};
 use crate::store::{Fault, View};
 
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("server", &[
-    row("command", -1, "", "2.8.13", "loading stale connection")
+    row("bgrewriteaof", 1, "", "1.0.0", "admin noscript")
+        .summary("Compacts the log of this node in the background").control(Control::Bgrewriteaof),
+    row("bgsave", -1, "[SCHEDULE]", "1.0.0", "admin noscript")
+        .summary("Takes a snapshot of this node in the background").control(Control::Bgsave),
+    row("command", -1, "", "2.8.13", "loading stale connection unordered")
         .summary("Returns details of all commands").control(Control::Command),
     row("command|count", 2, "", "2.8.13", "loading stale connection")
         .summary("Returns the number of commands").control(Control::CommandCount),
-    row("command|docs", -2, "[command-name [command-name ...]]", "7.0.0", "loading stale connection")
+    row("command|docs", -2, "[command-name [command-name ...]]", "7.0.0", "loading stale connection unordered")
         .summary("Returns documentation for commands").control(Control::CommandDocs),
-    row("command|getkeys", -4, "", "2.8.13", "loading stale connection")
+    row("command|getkeys", -3, "command [arg [arg ...]]", "2.8.13", "loading stale connection")
         .summary("Extracts the keys from a command").control(Control::CommandGetkeys),
-    row("command|getkeysandflags", -4, "", "7.0.0", "loading stale connection")
+    row("command|getkeysandflags", -3, "command [arg [arg ...]]", "7.0.0", "loading stale connection")
         .summary("Extracts the keys and their access flags from a command").control(Control::CommandGetkeysandflags),
     row("command|help", 2, "", "5.0.0", "loading stale connection")
         .summary("Lists the subcommands").control(Control::Help),
-    row("command|info", -2, "[command-name [command-name ...]]", "2.8.13", "loading stale connection")
+    row("command|info", -2, "[command-name [command-name ...]]", "2.8.13", "loading stale connection unordered")
         .summary("Returns details of the given commands").control(Control::CommandInfo),
-    row("command|list", -2, "[FILTERBY <MODULE module-name | ACLCAT category | PATTERN pattern>]", "7.0.0", "loading stale connection")
+    row("command|list", -2, "[FILTERBY <MODULE module-name | ACLCAT category | PATTERN pattern>]", "7.0.0", "loading stale connection unordered")
         .summary("Lists command names").control(Control::CommandList),
     row("config", -2, "", "2.0.0", "").summary("Reads and changes settings").control(Control::Container),
     row("config|get", -3, "parameter [parameter ...]", "2.0.0", "admin noscript loading stale")
         .summary("Returns settings by their Redis names").control(Control::ConfigGet),
     row("config|help", 2, "", "5.0.0", "loading stale").summary("Lists the subcommands").control(Control::Help),
     row("config|resetstat", 2, "", "2.0.0", "admin noscript loading stale")
-        .summary("Resets the Redis statistics of this node").control(Control::ConfigResetstat),
+        .summary("Resets the Redis statistics of this node").routed("all_nodes", "all_succeeded").control(Control::ConfigResetstat),
     row("config|rewrite", 2, "", "2.8.0", "admin noscript loading stale")
-        .summary("Always fails: cluster settings are stored in the Raft log, node settings in the node's file").control(Control::ConfigRewrite),
+        .summary("Always fails: cluster settings are stored in the Raft log, node settings in the node's file").routed("all_nodes", "all_succeeded").control(Control::ConfigRewrite),
     row("config|set", -4, "parameter value [parameter value ...]", "2.0.0", "admin noscript loading stale")
         .summary("Changes cluster settings").spread(Spread::Shards).control(Control::ConfigSet).on_leader(set_in_registry),
-    row("info", -1, "[section [section ...]]", "1.0.0", "loading stale dangerous")
-        .summary("Returns node and cluster information and statistics").control(Control::Info),
+    row("info", -1, "[section [section ...]]", "1.0.0", "loading stale dangerous random")
+        .summary("Returns node and cluster information and statistics").routed("all_shards", "special").control(Control::Info).on_leader(info),
+    row("lastsave", 1, "", "1.0.0", "loading stale fast dangerous random")
+        .summary("Returns the Unix time of this node's last snapshot").control(Control::Lastsave),
     row("latency", -2, "", "2.8.13", "").summary("Reports latency statistics").control(Control::Container),
-    row("latency|doctor", 2, "", "2.8.13", "admin noscript loading stale")
-        .summary("Refers to SLOWLOG and LATENCY HISTOGRAM").control(Control::LatencyDoctor),
+    row("latency|doctor", 2, "", "2.8.13", "admin noscript loading stale random")
+        .summary("Refers to SLOWLOG and LATENCY HISTOGRAM").routed("all_nodes", "special").control(Control::LatencyDoctor),
     row("latency|help", 2, "", "2.8.13", "loading stale").summary("Lists the subcommands").control(Control::Help),
-    row("latency|histogram", -2, "[command [command ...]]", "7.0.0", "admin noscript loading stale")
-        .summary("Returns latency histograms of commands").control(Control::LatencyHistogram),
-    row("latency|history", 3, "event", "2.8.13", "admin noscript loading stale")
-        .summary("Returns an empty list; use SLOWLOG").control(Control::LatencyHistory),
-    row("latency|latest", 2, "", "2.8.13", "admin noscript loading stale")
-        .summary("Returns an empty list; use SLOWLOG").control(Control::LatencyLatest),
+    row("latency|histogram", -2, "[command [command ...]]", "7.0.0", "admin noscript loading stale random")
+        .summary("Returns latency histograms of commands").routed("all_nodes", "special").control(Control::LatencyHistogram),
+    row("latency|history", 3, "event", "2.8.13", "admin noscript loading stale random")
+        .summary("Returns an empty list; use SLOWLOG").routed("all_nodes", "special").control(Control::LatencyHistory),
+    row("latency|latest", 2, "", "2.8.13", "admin noscript loading stale random")
+        .summary("Returns an empty list; use SLOWLOG").routed("all_nodes", "special").control(Control::LatencyLatest),
     row("latency|reset", -2, "[event [event ...]]", "2.8.13", "admin noscript loading stale")
-        .summary("Has no effect; use SLOWLOG RESET").control(Control::LatencyReset),
+        .summary("Has no effect; use SLOWLOG RESET").routed("all_nodes", "agg_sum").control(Control::LatencyReset),
     row("memory", -2, "", "4.0.0", "").summary("Reports memory usage").control(Control::Container),
-    row("memory|doctor", 2, "", "4.0.0", "")
-        .summary("Reports store usage against the memory limit").control(Control::MemoryDoctor),
+    row("memory|doctor", 2, "", "4.0.0", "random")
+        .summary("Reports store usage against the memory limit").routed("all_shards", "special").control(Control::MemoryDoctor),
     row("memory|help", 2, "", "4.0.0", "loading stale").summary("Lists the subcommands").control(Control::Help),
     row("memory|purge", 2, "", "4.0.0", "")
-        .summary("Has no effect: memory is released automatically").control(Control::MemoryPurge),
-    row("memory|stats", 2, "", "4.0.0", "").summary("Returns memory usage details").control(Control::MemoryStats),
+        .summary("Has no effect: memory is released automatically").routed("all_shards", "all_succeeded").control(Control::MemoryPurge),
+    row("memory|stats", 2, "", "4.0.0", "random").summary("Returns memory usage details").routed("all_shards", "special").control(Control::MemoryStats),
+    row("module", -2, "", "4.0.0", "").summary("Reports modules").control(Control::Container),
+    row("module|help", 2, "", "5.0.0", "loading stale").summary("Lists the subcommands").control(Control::Help),
+    row("module|list", 2, "", "4.0.0", "admin noscript unordered")
+        .summary("Returns an empty list: Kvorum has no modules").control(Control::ModuleList),
     row("role", 1, "", "2.8.12", "noscript loading stale fast dangerous")
         .summary("Returns the replication role, which is always master").control(Control::Role),
+    row("save", 1, "", "1.0.0", "admin noscript").summary("Takes a snapshot of this node").control(Control::Save),
     row("slowlog", -2, "", "2.2.12", "").summary("Inspects the slow log").control(Control::Container),
-    row("slowlog|get", -2, "[count]", "2.2.12", "admin loading stale")
-        .summary("Returns the latest slow log entries").control(Control::SlowlogGet),
+    row("slowlog|get", -2, "[count]", "2.2.12", "admin loading stale random")
+        .summary("Returns the latest slow log entries").routed("all_nodes", "").control(Control::SlowlogGet),
     row("slowlog|help", 2, "", "6.2.0", "loading stale").summary("Lists the subcommands").control(Control::Help),
-    row("slowlog|len", 2, "", "2.2.12", "admin loading stale")
-        .summary("Returns the number of slow log entries").control(Control::SlowlogLen),
+    row("slowlog|len", 2, "", "2.2.12", "admin loading stale random")
+        .summary("Returns the number of slow log entries").routed("all_nodes", "agg_sum").control(Control::SlowlogLen),
     row("slowlog|reset", 2, "", "2.2.12", "admin loading stale")
-        .summary("Hides the existing entries from SLOWLOG").control(Control::SlowlogReset),
-    row("time", 1, "", "2.6.0", "loading stale fast")
+        .summary("Removes all slow log entries").routed("all_nodes", "all_succeeded").control(Control::SlowlogReset),
+    row("time", 1, "", "2.6.0", "loading stale fast random")
         .summary("Returns the current time of this node").control(Control::Time).run(time),
 ]);
 
@@ -77,7 +89,14 @@ fn set_in_registry(
     output: &mut Output,
 ) -> Result<(), Failure> {
     view.rights().as_role(Role::Admin).map_err(Fault::Denied)?;
-    let change = if !request.is(2, "REDELIVER-POPS") {
+    let change = if let Some(parameter) = Parameter::named(request.word(2)) {
+        if view.level() < Level::TAGS {
+            return Err(Failure::new(format!("ERR {}", Level::TAGS.requirement(parameter.name()))));
+        }
+        // The word `default` removes the value.
+        let value = request.integer(3).ok().filter(|value| parameter.range().contains(value));
+        RegistryChange::Parameter(parameter, value)
+    } else if !request.is(2, "REDELIVER-POPS") {
         RegistryChange::Notifications(Notifications::parse(request.word(3)).ok_or(Failure::SYNTAX)?)
     } else if view.level() < Level::TAGS {
         return Err(Failure::new(format!("ERR {}", Level::TAGS.requirement("redeliver-pops"))));
@@ -86,6 +105,21 @@ fn set_in_registry(
     };
     view.change_registry(change);
     output.simple("OK");
+    Ok(())
+}
+
+/// INFO inside a script: that of the leader, without the changes of the script's round.
+fn info(
+    request: &Request<'_>,
+    _: &mut View<'_>,
+    leader: &Leader<'_>,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    let text = leader.info.and_then(|info| info(request));
+    output.text(&text.ok_or(Failure::coded(
+        Code::Unavailable,
+        "ERR INFO is unavailable while the leader starts or stops",
+    ))?);
     Ok(())
 }
 

@@ -22,9 +22,9 @@ pub(crate) const COMMANDS: Family = Family::new("generic", &[
         .summary("Sets the expiration time of a key in Unix milliseconds").key(1, "RW update").plan(pexpireat).run(pexpireat_if),
     row("pexpiretime", 2, "key", "7.0.0", "readonly fast keyspace")
         .summary("Returns the expiration time of a key in Unix milliseconds").key(1, "RO access").plan(pexpiretime),
-    row("pttl", 2, "key", "2.6.0", "readonly fast keyspace")
+    row("pttl", 2, "key", "2.6.0", "readonly fast keyspace random")
         .summary("Returns the TTL of a key in milliseconds").key(1, "RO access").plan(pttl),
-    row("ttl", 2, "key", "1.0.0", "readonly fast keyspace")
+    row("ttl", 2, "key", "1.0.0", "readonly fast keyspace random")
         .summary("Returns the TTL of a key in seconds").key(1, "RO access").plan(ttl),
 ]);
 
@@ -44,6 +44,12 @@ impl Unit {
     pub(super) const PX: Unit = Unit { is_seconds: false, is_absolute: false };
     pub(super) const EXAT: Unit = Unit { is_seconds: true, is_absolute: true };
     pub(super) const PXAT: Unit = Unit { is_seconds: false, is_absolute: true };
+
+    /// The unit that the word at this position names.
+    pub(super) fn named(request: &Request<'_>, at: usize) -> Option<Unit> {
+        let units = [("EX", Unit::EX), ("PX", Unit::PX), ("EXAT", Unit::EXAT), ("PXAT", Unit::PXAT)];
+        units.into_iter().find(|(name, _)| request.is(at, name)).map(|(_, unit)| unit)
+    }
 
     /// Milliseconds, which may be negative. `command` is its name in the error.
     fn millis(self, value: i64, command: &str) -> Result<i64, Failure> {

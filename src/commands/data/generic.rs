@@ -13,7 +13,7 @@ pub(crate) const COMMANDS: Family = Family::new("generic", &[
         .summary("Deletes one or more keys").spread(Spread::Keys).keys(1, -1, 1, "RM delete").plan(del),
     row("exists", -2, "key [key ...]", "1.0.0", "readonly fast keyspace")
         .summary("Counts the keys that exist").spread(Spread::Keys).keys(1, -1, 1, "RO").plan(exists),
-    row("move", 3, "key db", "1.0.0", "write fast keyspace").summary("Moves a key to another database")
+    row("move", 3, "key db", "1.0.0", "write fast keyspace").summary("Moves a key to another database").adds("move_to").removes("move_from")
         .key(1, "RW access update").needs(Level::TYPES).run(move_key),
     row("rename", 3, "key newkey", "1.0.0", "write keyspace")
         .summary("Renames a key").key(1, "RW access delete").key(2, "OW update").run(rename),

@@ -5,6 +5,7 @@ mod database;
 mod expiry;
 mod families;
 mod generic;
+mod geo;
 mod hash;
 mod keyed;
 mod list;

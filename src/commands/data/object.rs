@@ -7,11 +7,11 @@ use crate::store::{Collection, Value, View};
 
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("generic", &[
-    row("object|encoding", 3, "key", "2.2.3", "readonly keyspace")
+    row("object|encoding", 3, "key", "2.2.3", "readonly keyspace random")
         .summary("Returns the encoding that Redis would use for the value").key(2, "RO").run(encoding),
-    row("object|idletime", 3, "key", "2.2.3", "readonly keyspace")
+    row("object|idletime", 3, "key", "2.2.3", "readonly keyspace random")
         .summary("Always returns 0: Kvorum tracks LRU order, not access times").key(2, "RO").run(idle_time),
-    row("object|refcount", 3, "key", "2.2.3", "readonly keyspace")
+    row("object|refcount", 3, "key", "2.2.3", "readonly keyspace random")
         .summary("Always returns 1").key(2, "RO").run(reference_count),
 ]);
 
@@ -49,6 +49,7 @@ fn collection_encoding(collection: &Collection) -> &'static str {
         Kind::List => "quicklist",
         Kind::Stream => "stream",
         Kind::Set if is_intset(collection) => "intset",
+        _ if is_small && collection.has_deadlines() => "listpackex",
         _ if is_small => "listpack",
         Kind::SortedSet => "skiplist",
         _ => "hashtable",

@@ -10,16 +10,16 @@ use std::ops::Range;
 use super::keyed::sort_intset;
 use super::object::is_intset;
 use crate::commands::protocol::{Failure, Output, Request, float};
-use crate::commands::spec::{Family, row};
+use crate::commands::spec::{Family, finders, row};
 use crate::model::{Access, Database, Key, Kind, Level};
 use crate::store::{Collection, Fault, Value, View};
 
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("generic", &[
     row("sort", -2, "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA] [STORE destination]", "1.0.0", "write denyoom movablekeys set sortedset list dangerous")
-        .summary("Sorts a list, set or sorted set, and returns or stores the result").key(1, "RO access").run(|request, view, output| sort(request, view, output, true)),
+        .summary("Sorts a list, set or sorted set, and returns or stores the result").adds("sortstore").other_keys(&["RO access", "OW update"]).find_keys(finders::sort).key(1, "RO access").run(|request, view, output| sort(request, view, output, true)),
     row("sort_ro", -2, "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]", "7.0.0", "readonly movablekeys set sortedset list dangerous")
-        .summary("Sorts a list, set or sorted set, and returns the result").key(1, "RO access").run(|request, view, output| sort(request, view, output, false)),
+        .summary("Sorts a list, set or sorted set, and returns the result").other_keys(&["RO access"]).key(1, "RO access").run(|request, view, output| sort(request, view, output, false)),
 ]).needs(Level::TYPES);
 
 /// The memory of each element that is sorted.
@@ -76,7 +76,7 @@ impl<'a> Pattern<'a> {
         let value = match (view.get_once(&key.in_database(database))?.map(|entry| entry.value), field) {
             (Some(Value::String(string)), None) => Some(string.to_vec()),
             (Some(Value::Collection(hash)), Some(field)) if hash.kind() == Kind::Hash => {
-                hash.get(field).map(<[u8]>::to_vec)
+                hash.field(field, view.now()).map(|field| field.value.to_vec())
             }
             _ => None,
         };
@@ -218,8 +218,8 @@ fn sort(
         Some(_) => return Err(Failure::WRONG_TYPE),
         None => Collection::new(Kind::List),
     };
-    if options.by.is_none() && source.kind() == Kind::Set && destination.is_some() {
-        // A set has no order that could be stored.
+    if options.by.is_none() && source.kind() == Kind::Set && (destination.is_some() || view.is_scripted) {
+        // A set has no order that could be stored, or that a script could rely on.
         options = Options { by: Some(Pattern::Element), is_alpha: true, ..options };
     }
     let selected = options.select(&source, view)?;

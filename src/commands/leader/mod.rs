@@ -1,12 +1,16 @@
 //! The state that only the leader has, for the commands that need it. None of it is replicated.
 
+mod calls;
 mod census;
 mod context;
+mod tap;
 mod turns;
 mod watchdog;
 
+pub(crate) use calls::{ScriptCall, ScriptCalls};
 pub(crate) use census::{Census, REPORT_INTERVAL, Report};
-pub(crate) use context::Leader;
+pub(crate) use context::{InfoSource, Leader, stopped};
+pub(crate) use tap::Tap;
 pub(crate) use turns::{Turn, Turns};
 pub use watchdog::ScriptConfig;
 pub(crate) use watchdog::{ScriptStops, Watchdog};

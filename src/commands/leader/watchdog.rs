@@ -9,6 +9,9 @@ use tokio::time::{Duration, Instant};
 use crate::commands::lua::Stop;
 use crate::commands::protocol::Failure;
 
+/// The highest time limit of a script.
+const MAX_TIME: Duration = Duration::from_secs(60);
+
 /// Settings of scripts. Those of the leader apply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -28,13 +31,23 @@ impl Default for ScriptConfig {
 impl ScriptConfig {
     /// Checks the settings. The error names the wrong one.
     pub(crate) fn validate(&self) -> Result<(), String> {
-        if !(Duration::from_millis(10)..=Duration::from_secs(60)).contains(&self.max_time) {
+        if !(Duration::from_millis(10)..=MAX_TIME).contains(&self.max_time) {
             return Err("scripts.max_time_ms must be from 10 to 60000".to_owned());
         }
         if !(4 << 20..=1 << 30).contains(&self.max_memory_bytes) {
             return Err("scripts.max_memory_bytes must be from 4MiB to 1GiB".to_owned());
         }
         Ok(())
+    }
+
+    /// These settings with the time limit of CONFIG SET, if there is one. As in Redis, 0 asks for no limit.
+    pub(crate) fn with_millis(self, millis: Option<i64>) -> ScriptConfig {
+        let max_time = match millis {
+            None => self.max_time,
+            Some(0) => MAX_TIME,
+            Some(millis) => Duration::from_millis(millis.unsigned_abs()).min(MAX_TIME),
+        };
+        ScriptConfig { max_time, ..self }
     }
 
     /// The error of a script that was stopped.

@@ -7,12 +7,11 @@ use std::rc::Rc;
 
 use mlua::{Function, IntoLuaMulti, Lua, LuaString, MultiValue, Table, Value};
 
-use super::context::{Buffer, Context, contain};
+use super::context::{Buffer, Context, FUNCTION_NAME, SCRIPT_NAME, contain};
 use super::fault::{Fallible, Fault, error_table};
 use super::host::Stop;
 
-/// The chunk names of a script and of the sandbox's own Lua code.
-pub(super) const SCRIPT_NAME: &str = "@user_script";
+/// The chunk name of the sandbox's own Lua code.
 pub(super) const PRELUDE_NAME: &str = "=[sandbox]";
 
 /// A C function has this many stack slots for its arguments and results.
@@ -106,6 +105,15 @@ impl<'a> Call<'a> {
         self.context.string(self.lua, bytes).map(Value::String)
     }
 
+    /// Makes an array of Lua strings.
+    pub(super) fn list(&self, words: &[&[u8]]) -> Fallible<Table> {
+        let table = self.lua.create_table_with_capacity(words.len(), 0)?;
+        for (at, word) in words.iter().enumerate() {
+            table.raw_seti(at + 1, self.string(word)?)?;
+        }
+        Ok(table)
+    }
+
     pub(super) fn buffer(&self) -> Buffer<'a> {
         Buffer::new(self.lua, self.context)
     }
@@ -148,7 +156,7 @@ impl<'a> Call<'a> {
     fn position(&self) -> String {
         let mut frames = (1..).map_while(|level| frame(self.lua, level));
         match frames.find(|frame| *frame != Frame::Prelude) {
-            Some(Frame::Script(line)) => format!("user_script:{line}: "),
+            Some(Frame::Script(line)) => format!("{}:{line}: ", &self.context.chunk_name()[1..]),
             _ => String::new(),
         }
     }
@@ -245,7 +253,7 @@ pub(super) enum Frame {
 /// The function at a level of the call stack. Level 0 is the running function.
 pub(super) fn frame(lua: &Lua, level: usize) -> Option<Frame> {
     lua.inspect_stack(level, |debug| match (debug.source().source.as_deref(), debug.current_line()) {
-        (Some(SCRIPT_NAME), Some(line)) => Frame::Script(line),
+        (Some(SCRIPT_NAME | FUNCTION_NAME), Some(line)) => Frame::Script(line),
         (Some(PRELUDE_NAME), _) => Frame::Prelude,
         _ => Frame::Other,
     })

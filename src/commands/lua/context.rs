@@ -15,6 +15,10 @@ use super::fault::{Fallible, Fault};
 use super::host::{Host, Stop};
 use super::settings::Settings;
 
+/// The chunk names of a script and of a library of functions.
+pub(super) const SCRIPT_NAME: &str = "@user_script";
+pub(super) const FUNCTION_NAME: &str = "@user_function";
+
 /// Tables nest at most this deep in a reply, in JSON and in MessagePack.
 pub(super) const MAX_DEPTH: usize = 1000;
 
@@ -62,6 +66,8 @@ pub(super) struct Context {
     pub(super) raised: Cell<Option<Value>>,
     /// The line of the script at which an uncaught error was raised.
     pub(super) error_line: Cell<Option<usize>>,
+    /// Whether the state runs functions, and no scripts.
+    has_functions: bool,
     /// The addresses of the read-only tables.
     proxies: RefCell<Vec<*const c_void>>,
     gate: RefCell<Option<Function>>,
@@ -80,6 +86,15 @@ pub(super) struct Context {
 }
 
 impl Context {
+    pub(super) fn for_functions() -> Context {
+        Context { has_functions: true, ..Context::default() }
+    }
+
+    /// The name of the user's code in errors.
+    pub(super) fn chunk_name(&self) -> &'static str {
+        if self.has_functions { FUNCTION_NAME } else { SCRIPT_NAME }
+    }
+
     /// Resets the settings, and lets the heap grow by `memory_bytes`.
     pub(super) fn begin(&self, lua: &Lua, memory_bytes: usize) -> mlua::Result<()> {
         let used = lua.used_memory();

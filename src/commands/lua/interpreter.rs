@@ -1,12 +1,12 @@
 //! Compiles and runs scripts in the Lua state of the calling thread.
 
 use std::cell::Cell;
+use std::thread::LocalKey;
 
-use mlua::chunk::ChunkMode;
 use mlua::{Function, MultiValue, Table, Value};
 
-use super::call::{Call, SCRIPT_NAME};
-use super::context::contain;
+use super::call::Call;
+use super::context::{Context, contain};
 use super::fault::{Fallible, Fault};
 use super::host::{Host, Stop};
 use super::reply::{self, Fields};
@@ -18,11 +18,21 @@ use crate::commands::protocol::{Failure, Output};
 const MAX_CACHE_BYTES: usize = 16 << 20;
 
 /// A run may leave this much garbage, plus the size of the cache.
-const MAX_GARBAGE_BYTES: usize = 2 << 20;
+pub(super) const MAX_GARBAGE_BYTES: usize = 2 << 20;
 
 thread_local! {
     /// Empty during a run, so that only a state whose run ended well is used again.
     static INTERPRETER: Cell<Option<Box<Interpreter>>> = const { Cell::new(None) };
+}
+
+/// A Lua state that a thread keeps between runs.
+pub(super) trait State: Sized {
+    fn new() -> mlua::Result<Self>;
+
+    fn sandbox(&self) -> &Sandbox;
+
+    /// Frees the memory of a large run. Returns whether the state is small enough to keep.
+    fn tidy(&self) -> mlua::Result<bool>;
 }
 
 /// A script with its arguments.
@@ -36,7 +46,7 @@ pub(crate) struct Invocation<'a> {
 
 /// Compiles a script without running it. The inner error is the reply for a script that does not compile.
 pub(crate) fn compile(sha: &str, source: &[u8], memory_bytes: usize) -> Result<Result<(), Failure>, Stop> {
-    with_interpreter(memory_bytes, |interpreter| Ok(interpreter.function(sha, source)?.map(drop)))
+    with_state(&INTERPRETER, memory_bytes, |interpreter| Ok(interpreter.function(sha, source)?.map(drop)))
 }
 
 /// Runs a script and writes one reply, which is an error reply if the script raises an error.
@@ -48,7 +58,7 @@ pub(crate) fn run(
     host: &mut dyn Host,
     output: &mut Output,
 ) -> Result<(), Stop> {
-    with_interpreter(memory_bytes, |interpreter| {
+    with_state(&INTERPRETER, memory_bytes, |interpreter| {
         match interpreter.function(script.sha, script.source)? {
             Ok(function) => {
                 let Sandbox { lua, context, .. } = &interpreter.sandbox;
@@ -60,19 +70,21 @@ pub(crate) fn run(
     })
 }
 
-fn with_interpreter<T>(
+/// Runs `body` in the state of this thread. The state is dropped if `body` fails.
+pub(super) fn with_state<S: State, T>(
+    slot: &'static LocalKey<Cell<Option<Box<S>>>>,
     memory_bytes: usize,
-    body: impl FnOnce(&Interpreter) -> Fallible<T>,
+    body: impl FnOnce(&S) -> Fallible<T>,
 ) -> Result<T, Stop> {
     let result = contain(|| {
-        let interpreter = INTERPRETER.take().map_or_else(|| Interpreter::new().map(Box::new), Ok)?;
-        let Sandbox { lua, context, .. } = &interpreter.sandbox;
+        let state = slot.take().map_or_else(|| S::new().map(Box::new), Ok)?;
+        let Sandbox { lua, context, .. } = state.sandbox();
         context.begin(lua, memory_bytes)?;
-        let result = body(&interpreter);
+        let result = body(&state);
         context.running()?;
         let value = result?;
-        if interpreter.tidy().unwrap_or(false) {
-            INTERPRETER.set(Some(interpreter));
+        if state.tidy().unwrap_or(false) {
+            slot.set(Some(state));
         }
         Ok(value)
     });
@@ -91,32 +103,40 @@ struct Interpreter {
     sandbox: Sandbox,
 }
 
-impl Interpreter {
+impl State for Interpreter {
     fn new() -> mlua::Result<Interpreter> {
-        let sandbox = Sandbox::new()?;
+        let sandbox = Sandbox::new(Context::default())?;
         let (cache, fields) = (sandbox.lua.create_table()?, Fields::new(&sandbox.lua)?);
         Ok(Interpreter { cache, cache_bytes: Cell::new(0), fields, sandbox })
     }
 
+    fn sandbox(&self) -> &Sandbox {
+        &self.sandbox
+    }
+
+    fn tidy(&self) -> mlua::Result<bool> {
+        let Sandbox { lua, globals, .. } = &self.sandbox;
+        let is_small = || lua.used_memory() <= 2 * self.cache_bytes.get() + MAX_GARBAGE_BYTES;
+        if !is_small() {
+            globals.raw_set(&self.fields.keys, false)?;
+            globals.raw_set(&self.fields.arguments, false)?;
+            lua.gc_collect()?;
+        }
+        Ok(is_small() && self.cache_bytes.get() <= MAX_CACHE_BYTES)
+    }
+}
+
+impl Interpreter {
     fn function(&self, sha: &str, source: &[u8]) -> Fallible<Result<Function, Failure>> {
         if let Some(function) = self.cache.raw_get(sha)? {
             return Ok(Ok(function));
         }
-        let body = match source::body(source) {
-            Ok(body) => body,
-            Err(failure) => return Ok(Err(failure)),
-        };
-        let Sandbox { lua, environment, .. } = &self.sandbox;
-        let chunk = lua.load(&*body).set_name(SCRIPT_NAME).set_mode(ChunkMode::Text);
-        // A collection during parsing can free the name of the chunk (CVE-2025-49844).
-        lua.gc_stop();
-        let before = lua.used_memory();
-        let parsed = chunk.set_environment(environment.clone()).into_function();
-        let bytes = lua.used_memory().saturating_sub(before);
-        lua.gc_restart();
-        let function = match parsed {
-            Err(mlua::Error::SyntaxError { message, .. }) => return Ok(Err(source::compile_error(&message))),
-            parsed => parsed?,
+        if let Err(failure) = source::header(source) {
+            return Ok(Err(failure));
+        }
+        let (function, bytes) = match self.sandbox.parse(source)? {
+            Ok(parsed) => parsed,
+            Err(reason) => return Ok(Err(source::compile_error(&reason))),
         };
         self.cache.raw_set(sha, &function)?;
         self.cache_bytes.update(|cached| cached + bytes);
@@ -127,11 +147,7 @@ impl Interpreter {
         let Sandbox { lua, context, globals, xpcall, handler, .. } = &self.sandbox;
         let call = Call { lua, context, values: MultiValue::new() };
         for (name, words) in [(&self.fields.keys, script.keys), (&self.fields.arguments, script.arguments)] {
-            let table = lua.create_table_with_capacity(words.len(), 0)?;
-            for (at, word) in words.iter().enumerate() {
-                table.raw_seti(at + 1, call.string(word)?)?;
-            }
-            globals.raw_set(name, table)?;
+            globals.raw_set(name, call.list(words)?)?;
         }
         let (is_success, value): (bool, Value) = xpcall.call((function, handler))?;
         context.running()?;
@@ -140,17 +156,5 @@ impl Interpreter {
         } else {
             reply::write_error(&call, value, script.sha, output)
         }
-    }
-
-    /// Frees the memory of a large run. Returns whether the state is small enough to keep.
-    fn tidy(&self) -> mlua::Result<bool> {
-        let Sandbox { lua, globals, .. } = &self.sandbox;
-        let is_small = || lua.used_memory() <= 2 * self.cache_bytes.get() + MAX_GARBAGE_BYTES;
-        if !is_small() {
-            globals.raw_set(&self.fields.keys, false)?;
-            globals.raw_set(&self.fields.arguments, false)?;
-            lua.gc_collect()?;
-        }
-        Ok(is_small() && self.cache_bytes.get() <= MAX_CACHE_BYTES)
     }
 }

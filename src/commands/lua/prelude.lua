@@ -89,3 +89,10 @@ function private.hooked(callback)
 end
 
 function private.index(table, key) return table[key] end
+
+-- Lua's `xpcall` passes no arguments.
+local handler = private.handler
+
+function private.invoke(callback, keys, arguments)
+  return xpcall(function() return callback(keys, arguments) end, handler)
+end

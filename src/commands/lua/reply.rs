@@ -43,9 +43,19 @@ pub(super) fn write(call: &Call<'_>, fields: &Fields, value: &Value, output: &mu
     Writer { call, fields, output, max_bytes }.value(value, 0)
 }
 
-/// Writes an error that the script did not catch.
-pub(super) fn write_error(call: &Call<'_>, error: Value, sha: &str, output: &mut Output) -> Fallible<()> {
-    let mut text = match recover(call, error)? {
+/// Writes an error that the script did not catch. `name` is its SHA-1, or the name of the function.
+pub(super) fn write_error(call: &Call<'_>, error: Value, name: &str, output: &mut Output) -> Fallible<()> {
+    let mut text = error_text(call, error)?;
+    if let Some(line) = call.context.error_line.get() {
+        text.extend(format!(" script: {name}, on {}:{line}.", call.context.chunk_name()).bytes());
+    }
+    output.error_bytes(&text);
+    Ok(())
+}
+
+/// The text of an error value, with its code.
+pub(super) fn error_text(call: &Call<'_>, error: Value) -> Fallible<Vec<u8>> {
+    Ok(match recover(call, error)? {
         Value::Table(table) => match call.to_text(&table.raw_get("err")?)? {
             Some(text) => before_nul(&text.as_bytes()).to_vec(),
             None => b"ERR unknown error".to_vec(),
@@ -54,12 +64,7 @@ pub(super) fn write_error(call: &Call<'_>, error: Value, sha: &str, output: &mut
             Some(text) => [b"ERR ", before_nul(&text.as_bytes())].concat(),
             None => format!("ERR {}", other.to_string()?).into_bytes(),
         },
-    };
-    if let Some(line) = call.context.error_line.get() {
-        text.extend(format!(" script: {sha}, on @user_script:{line}.").bytes());
-    }
-    output.error_bytes(&text);
-    Ok(())
+    })
 }
 
 struct Writer<'a> {

@@ -6,12 +6,13 @@
 
 use std::rc::Rc;
 
+use mlua::chunk::ChunkMode;
 use mlua::{Function, HookTriggers, Lua, LuaOptions, StdLib, Table, Value, VmState};
 
 use super::call::{Call, Frame, Library, PRELUDE_NAME, frame, recover};
 use super::context::Context;
 use super::fault::{Fallible, Fault};
-use super::library;
+use super::{library, source};
 
 /// The hook checks the host after this many instructions.
 const HOOK_INSTRUCTIONS: u32 = 200;
@@ -23,8 +24,8 @@ const MAX_SEARCHED_FRAMES: usize = 16;
 const REMOVED_GLOBALS: [&str; 8] =
     ["dofile", "getfenv", "load", "loadfile", "loadstring", "newproxy", "print", "setfenv"];
 
-const LIBRARIES: [&str; 9] =
-    ["bit", "cjson", "cmsgpack", "coroutine", "math", "redis", "string", "struct", "table"];
+const LIBRARIES: [&str; 10] =
+    ["bit", "cjson", "cmsgpack", "coroutine", "math", "os", "redis", "string", "struct", "table"];
 
 /// A Lua state with the libraries of Redis.
 pub(super) struct Sandbox {
@@ -32,7 +33,9 @@ pub(super) struct Sandbox {
     /// The real globals.
     pub(super) globals: Table,
     /// The proxy of the globals.
-    pub(super) environment: Table,
+    environment: Table,
+    /// The functions that scripts cannot reach.
+    pub(super) private: Table,
     /// Lua's own `xpcall`.
     pub(super) xpcall: Function,
     /// The handler for errors that a script does not catch. It records their line.
@@ -41,9 +44,9 @@ pub(super) struct Sandbox {
 }
 
 impl Sandbox {
-    pub(super) fn new() -> mlua::Result<Sandbox> {
+    pub(super) fn new(context: Context) -> mlua::Result<Sandbox> {
         let lua = Lua::new_with(StdLib::TABLE | StdLib::STRING | StdLib::MATH, LuaOptions::default())?;
-        let context = Rc::new(Context::default());
+        let context = Rc::new(context);
         let globals = Library { lua: &lua, context: &context, table: lua.globals() };
         let private = Library { table: lua.create_table()?, ..globals };
         let xpcall = globals.table.raw_get("xpcall")?;
@@ -55,9 +58,61 @@ impl Sandbox {
         library::add_public(&globals, &private.table)?;
         let environment = seal(&globals, &private.table)?;
         set_hook(&lua, context.clone())?;
-        let (globals, handler) = (globals.table, private.table.raw_get("handler")?);
-        Ok(Sandbox { context, globals, environment, xpcall, handler, lua })
+        let (globals, private) = (globals.table, private.table);
+        let handler = private.raw_get("handler")?;
+        Ok(Sandbox { context, globals, environment, private, xpcall, handler, lua })
     }
+
+    /// Compiles a script or a library. Returns its function and the memory of that, or the syntax error.
+    pub(super) fn parse(&self, source: &[u8]) -> Fallible<Result<(Function, usize), String>> {
+        let body = match source::parsable(source::body(source)) {
+            Ok(body) => body,
+            Err(reason) => return Ok(Err(reason)),
+        };
+        let Sandbox { lua, context, environment, .. } = self;
+        let chunk = lua.load(&*body).set_name(context.chunk_name()).set_mode(ChunkMode::Text);
+        // A collection during parsing can free the name of the chunk (CVE-2025-49844).
+        lua.gc_stop();
+        let before = lua.used_memory();
+        let parsed = chunk.set_environment(environment.clone()).into_function();
+        let bytes = lua.used_memory().saturating_sub(before);
+        lua.gc_restart();
+        match parsed {
+            Err(mlua::Error::SyntaxError { message, .. }) => Ok(Err(message)),
+            parsed => Ok(Ok((parsed?, bytes))),
+        }
+    }
+
+    /// Makes all code of the user read its globals from this table.
+    pub(super) fn show_globals(&self, globals: &Table) -> mlua::Result<()> {
+        self.environment.metatable().expect("a proxy has a metatable").raw_set("__index", globals)
+    }
+
+    /// A table in which a read of an absent field is an error, as in the globals.
+    pub(super) fn strict_table(&self) -> mlua::Result<Table> {
+        let table = self.lua.create_table()?;
+        table.set_metatable(self.globals.metatable())?;
+        Ok(table)
+    }
+
+    pub(super) fn proxy(&self, real: Table) -> mlua::Result<Table> {
+        proxy(&self.lua, &self.context, &self.private, real)
+    }
+}
+
+/// The real table of a proxy.
+pub(super) fn behind(proxy: &Table) -> mlua::Result<Table> {
+    proxy.metatable().expect("a proxy has a metatable").raw_get("__index")
+}
+
+fn proxy(lua: &Lua, context: &Context, private: &Table, real: Table) -> mlua::Result<Table> {
+    let (proxy, metatable) = (lua.create_table()?, lua.create_table()?);
+    metatable.raw_set("__index", real)?;
+    metatable.raw_set("__newindex", private.raw_get::<Function>("refuse_write")?)?;
+    metatable.raw_set("__metatable", false)?;
+    proxy.set_metatable(Some(metatable))?;
+    context.add_proxy(&proxy);
+    Ok(proxy)
 }
 
 fn add_private(private: &Library<'_>) -> mlua::Result<()> {
@@ -90,16 +145,7 @@ fn refuse_read(call: &Call<'_>) -> Fallible<()> {
 /// Removes the unsafe functions and hides all shared tables. Returns the proxy of the globals.
 fn seal(globals: &Library<'_>, private: &Table) -> mlua::Result<Table> {
     let (lua, table) = (globals.lua, &globals.table);
-    let refuse_write: Function = private.raw_get("refuse_write")?;
-    let proxy_of = |real: Table| {
-        let (proxy, metatable) = (lua.create_table()?, lua.create_table()?);
-        metatable.raw_set("__index", real)?;
-        metatable.raw_set("__newindex", &refuse_write)?;
-        metatable.raw_set("__metatable", false)?;
-        proxy.set_metatable(Some(metatable))?;
-        globals.context.add_proxy(&proxy);
-        mlua::Result::Ok(proxy)
-    };
+    let proxy_of = |real: Table| proxy(lua, globals.context, private, real);
     for name in REMOVED_GLOBALS {
         table.raw_set(name, Value::Nil)?;
     }

@@ -1,8 +1,10 @@
-//! The text of a script before Lua parses it: the `#!lua` line, and a bound on the work of the parser.
+//! The text of a script or a library before Lua parses it: the `#!lua` line, and a bound on the work of the parser.
 
 use std::borrow::Cow;
 
-use crate::commands::protocol::Failure;
+use crate::commands::protocol::{Failure, split_words};
+use crate::model::Library;
+use crate::model::limits::MAX_SCRIPT_BYTES;
 
 /// The parser cannot be interrupted, and its time is quadratic in the length of a chain of these words.
 const JUMP_WORDS: [&[u8]; 4] = [b"and", b"or", b"elseif", b"break"];
@@ -44,18 +46,57 @@ pub(crate) fn header(source: &[u8]) -> Result<Header, Failure> {
     Ok(header)
 }
 
-/// The text for the parser. Lines keep their numbers.
-pub(super) fn body(source: &[u8]) -> Result<Cow<'_, [u8]>, Failure> {
-    header(source)?;
-    let body = split(source)?.1;
+/// Reads the `#!lua name=...` line of a library.
+pub(crate) fn library_name(source: &[u8]) -> Result<String, Failure> {
+    const INVALID: Failure = Failure::of("ERR Invalid library metadata");
+    let rest = source.strip_prefix(b"#!").ok_or(Failure::of("ERR Missing library metadata"))?;
+    let end = rest.iter().take(MAX_SCRIPT_BYTES).position(|&byte| byte == b'\n').ok_or(INVALID)?;
+    let mut line = source[..end + 2].to_vec();
+    let mut spans = Vec::new();
+    split_words(&mut line, |from, to| spans.push(from..to)).ok_or(INVALID)?;
+    let mut words = spans.into_iter().map(|span| &line[span]);
+    let engine = words.next().and_then(|word| word.get(2..)).ok_or(INVALID)?;
+    let mut name = None;
+    for word in words {
+        let Some((_, value)) = word.split_at_checked(5).filter(|(key, _)| key.eq_ignore_ascii_case(b"name="))
+        else {
+            return Err(Failure::new(format!(
+                "ERR Invalid metadata value given: {}",
+                String::from_utf8_lossy(word)
+            )));
+        };
+        if name.replace(value).is_some() {
+            return Err(Failure::of("ERR Invalid metadata value, name argument was given multiple times"));
+        }
+    }
+    let name = Library::parse_name(name.ok_or(Failure::of("ERR Library name was not given"))?);
+    let name = name.map_err(|reason| Failure::new(format!("ERR {reason}")))?;
+    if !engine.eq_ignore_ascii_case(b"lua") {
+        return Err(Failure::new(format!("ERR Engine '{}' not found", String::from_utf8_lossy(engine))));
+    }
+    Ok(name.to_owned())
+}
+
+/// The source without its `#!` line. Lines keep their numbers.
+pub(super) fn body(source: &[u8]) -> &[u8] {
+    split(source).map_or(source, |(_, body)| body)
+}
+
+/// The text for the parser. The error is the reason that it must not be parsed.
+pub(super) fn parsable(body: &[u8]) -> Result<Cow<'_, [u8]>, String> {
     // Digits separate words too, because a keyword can follow a number without a space.
     let words = body.split(|byte| !byte.is_ascii_alphabetic());
     if words.filter(|word| JUMP_WORDS.contains(word)).count() > MAX_JUMP_WORDS {
-        return Err(compile_error(&format!(
+        return Err(format!(
             "a script may have at most {MAX_JUMP_WORDS} of the words 'and', 'or', 'elseif' and 'break'"
-        )));
+        ));
     }
     Ok(if body.first() == Some(&BYTECODE_MARK) { [b" ", body].concat().into() } else { body.into() })
+}
+
+/// The reply for a library whose source fails while it runs.
+pub(crate) fn load_error(reason: &str) -> Failure {
+    Failure::new(format!("ERR Error registering functions: {reason}"))
 }
 
 /// The reply for a script that does not compile.

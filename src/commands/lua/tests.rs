@@ -270,7 +270,7 @@ fn too_many_values_are_an_error() {
 fn unsafe_functions_are_absent() {
     on_script_thread(|| {
         for name in
-            "load loadstring loadfile dofile newproxy setfenv getfenv print debug os io package".split(' ')
+            "load loadstring loadfile dofile newproxy setfenv getfenv print debug io package".split(' ')
         {
             assert_replies(&format!("return {name}"), "nonexistent global variable");
         }

@@ -41,6 +41,8 @@ impl Failure {
     /// The user may call the command, but not with these keys.
     pub(crate) const NO_ACCESS: Failure =
         Failure::coded(Code::Forbidden, "NOPERM No permissions to access a key");
+    pub(crate) const NO_CHANNEL: Failure =
+        Failure::coded(Code::Forbidden, "NOPERM No permissions to access a channel");
     /// The key holds another type.
     pub(crate) const WRONG_TYPE: Failure =
         Failure::coded(Code::WrongType, "WRONGTYPE Operation against a key holding the wrong kind of value");
@@ -78,6 +80,11 @@ impl Failure {
     /// A command with too few or too many words. `name` is `get`, or `client|list`.
     pub(crate) fn arity(name: &str) -> Failure {
         Failure::new(format!("ERR wrong number of arguments for '{name}' command"))
+    }
+
+    pub(crate) fn no_command(user: &str, name: &str) -> Failure {
+        let text = format!("NOPERM User {user} has no permissions to run the '{name}' command");
+        Failure::with_code(Code::Forbidden, text)
     }
 
     /// A subcommand with too many words.

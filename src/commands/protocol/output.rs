@@ -299,11 +299,15 @@ impl Output {
 
     /// A floating-point number. RESP2 has none, and gets a string.
     pub(crate) fn double(&mut self, value: f64) {
-        let text = Double::new(value);
+        self.double_text(Double::new(value).as_bytes());
+    }
+
+    /// As [`Output::double`], for a number in another layout.
+    pub(crate) fn double_text(&mut self, text: &[u8]) {
         if self.protocol == Protocol::Two {
-            self.bulk(text.as_bytes());
-        } else if !self.drops(|| text.as_bytes().len() + ",\r\n".len()) {
-            self.line(b',', text.as_bytes());
+            self.bulk(text);
+        } else if !self.drops(|| text.len() + ",\r\n".len()) {
+            self.line(b',', text);
         }
     }
 

@@ -11,7 +11,6 @@
 use std::vec;
 
 use crate::commands::protocol::{Failure, Output};
-use crate::model::limits::MAX_TRANSACTION_COMMANDS;
 use crate::model::{Answer, Command, Condition, Found, Item, Level, Outcome, Query, Timestamp};
 use crate::store::{Fault, View};
 
@@ -55,11 +54,6 @@ impl Plan {
         }
     }
 
-    /// Whether it is a unit with more commands than a transaction takes, so that only a round can run it.
-    pub(crate) fn exceeds_transaction(&self) -> bool {
-        self.is_unit && self.commands.len() > MAX_TRANSACTION_COMMANDS
-    }
-
     /// Runs the plan on a view.
     pub(crate) fn run(self, view: &mut View<'_>) -> Result<Results, Fault> {
         let (mut answers, mut outcomes) = (Vec::new(), Vec::new());
@@ -74,11 +68,6 @@ impl Plan {
             answers.push(view.answer(&query)?);
         }
         Ok(Results::new(answers, outcomes, view.now()))
-    }
-
-    /// Returns the plan, and leaves an empty one.
-    pub(crate) fn take(&mut self) -> Plan {
-        std::mem::replace(self, Plan::new(self.max_value_bytes, self.level))
     }
 
     /// Adds a query.

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::control::Control;
+use super::event::Event;
 use super::flags::Flags;
 use super::keys::Keys;
 use super::plan::{Plan, Shape};
@@ -22,12 +23,18 @@ pub(crate) type Handler = fn(&Request<'_>, &mut View<'_>, &mut Output) -> Result
 pub(crate) type LeaderHandler =
     fn(&Request<'_>, &mut View<'_>, &Leader<'_>, &mut Output) -> Result<(), Failure>;
 
+/// Returns the position of each key of a request, with the access to it.
+pub(crate) type KeyFinder = fn(&Request<'_>) -> Vec<(usize, &'static str)>;
+
 /// The ways in which a command needs the Lua interpreter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Scripting {
     BySource,
     BySha,
     Load,
+    Function,
+    /// Its leader handler changes the libraries of functions. With shards, it runs on shard 0, and the others copy.
+    Libraries,
 }
 
 /// How a command runs when there are several shards.
@@ -37,6 +44,8 @@ pub(crate) enum Spread {
     Slot,
     /// On the shards of its keys, which are all its arguments.
     Keys,
+    /// As `Slot`, for pairs of a key and a value. Under a `split` rule, on the shards of its keys.
+    Pairs,
     /// On the shard of its channel.
     Channel,
     /// On every shard that owns hash slots.
@@ -79,6 +88,18 @@ pub(crate) struct Spec {
     pub(crate) control: Option<Control>,
     pub(crate) blocking: Option<Blocking>,
     pub(crate) spread: Spread,
+    /// The access to each kind of keys that have no fixed place among its words.
+    pub(crate) other_keys: &'static [&'static str],
+    /// Finds its keys for COMMAND GETKEYS, if its options decide them or the access to them.
+    pub(crate) key_finder: Option<KeyFinder>,
+    /// The policies for its request and its response, unless they follow from `spread`.
+    routing: Option<(&'static str, &'static str)>,
+    /// The event for a key that it adds to or overwrites. Without one, a string has the events of a plain write.
+    pub(crate) addition: Option<Event>,
+    /// The event for a key from which it removes elements.
+    pub(crate) removal: Option<Event>,
+    /// Whether its second word, if there is one, names a subcommand.
+    pub(crate) has_subcommands: bool,
     /// Its place in the table.
     pub(crate) number: usize,
 }
@@ -118,6 +139,12 @@ pub(crate) const fn row(
         control: None,
         blocking: None,
         spread: Spread::Slot,
+        other_keys: &[],
+        key_finder: None,
+        routing: None,
+        addition: None,
+        removal: None,
+        has_subcommands: false,
         number: 0,
     }
 }
@@ -153,17 +180,32 @@ impl Spec {
 
     /// Adds a range of keys. A negative `last` counts from the end of the command.
     pub(crate) const fn keys(self, first: i64, last: i64, step: i64, access: &'static str) -> Spec {
-        self.with_keys(Keys { first, last: Some(last), step, access, are_streams: false })
+        self.with_keys(Keys { first, last: Some(last), step, access, are_streams: false, options: &[] })
     }
 
     /// Adds the keys that follow their number, which stands at this position.
     pub(crate) const fn counted_keys(self, at: i64, access: &'static str) -> Spec {
-        self.with_keys(Keys { first: at, last: None, step: 1, access, are_streams: false })
+        self.with_keys(Keys { first: at, last: None, step: 1, access, are_streams: false, options: &[] })
+    }
+
+    /// As [`Spec::counted_keys`], with a value after each key.
+    pub(crate) const fn counted_pairs(self, at: i64, access: &'static str) -> Spec {
+        self.with_keys(Keys { first: at, last: None, step: 2, access, are_streams: false, options: &[] })
+    }
+
+    /// Adds the key that follows one of these options, which stand at this position or later.
+    pub(crate) const fn option_key(
+        self,
+        options: &'static [&'static str],
+        from: i64,
+        access: &'static str,
+    ) -> Spec {
+        self.with_keys(Keys { first: from, last: None, step: 1, access, are_streams: false, options })
     }
 
     /// Adds the keys that follow the word STREAMS, which stands at this position or later.
     pub(crate) const fn stream_keys(self, from: i64, access: &'static str) -> Spec {
-        self.with_keys(Keys { first: from, last: None, step: 1, access, are_streams: true })
+        self.with_keys(Keys { first: from, last: None, step: 1, access, are_streams: true, options: &[] })
     }
 
     pub(crate) const fn blocks_if(self, wait: fn(&Request<'_>) -> Option<Wait>) -> Spec {
@@ -176,6 +218,35 @@ impl Spec {
 
     pub(crate) const fn spread(self, spread: Spread) -> Spec {
         Spec { spread, ..self }
+    }
+
+    pub(crate) const fn other_keys(self, other_keys: &'static [&'static str]) -> Spec {
+        Spec { other_keys, ..self }
+    }
+
+    pub(crate) const fn find_keys(self, finder: KeyFinder) -> Spec {
+        Spec { key_finder: Some(finder), ..self }
+    }
+
+    /// Tells cluster clients where to send it, and how to join the replies. An empty policy is the default.
+    pub(crate) const fn routed(self, request: &'static str, response: &'static str) -> Spec {
+        Spec { routing: Some((request, response)), ..self }
+    }
+
+    pub(crate) const fn adds(self, event: &'static str) -> Spec {
+        Spec { addition: Some(Event::Fixed(event)), ..self }
+    }
+
+    pub(crate) const fn adds_by(self, choose: fn(&Request<'_>) -> &'static str) -> Spec {
+        Spec { addition: Some(Event::Chosen(choose)), ..self }
+    }
+
+    pub(crate) const fn removes(self, event: &'static str) -> Spec {
+        Spec { removal: Some(Event::Fixed(event)), ..self }
+    }
+
+    pub(crate) const fn removes_by(self, choose: fn(&Request<'_>) -> &'static str) -> Spec {
+        Spec { removal: Some(Event::Chosen(choose)), ..self }
     }
 
     pub(crate) const fn plan(self, planner: Planner) -> Spec {
@@ -210,8 +281,13 @@ impl Spec {
 
     /// Whether it is atomic on keys that may be more than one.
     pub(crate) fn joins_keys(&self) -> bool {
-        self.spread == Spread::Slot
+        matches!(self.spread, Spread::Slot | Spread::Pairs)
             && matches!(self.keys, [Some(keys), second] if second.is_some() || keys.last != Some(keys.first))
+    }
+
+    /// Whether each shard can run it with its own keys.
+    pub(crate) fn is_divisible(&self) -> bool {
+        matches!(self.spread, Spread::Keys | Spread::Pairs)
     }
 
     /// Whether the command takes this number of words.
@@ -232,8 +308,40 @@ impl Spec {
     /// Whether it may use the reserve of a full store. Redis exempts the same commands from its limit, except for the
     /// moves between lists, with which many queues take a job.
     pub(crate) fn drains(&self) -> bool {
-        !self.flags.has(Flags::DENY_OOM)
-            || matches!(self.name, "lmove" | "blmove" | "rpoplpush" | "brpoplpush")
+        !self.flags.has(Flags::DENY_OOM) || self.flags.has(Flags::DRAINS)
+    }
+
+    /// Whether it may read keys that it does not declare.
+    pub(crate) fn reads_other_keys(&self) -> bool {
+        self.scripting.is_some() || !self.other_keys.is_empty()
+    }
+
+    /// Whether it takes values out of a key at once, and so competes with blocked clients.
+    pub(crate) fn pops(&self) -> bool {
+        self.writes() && self.blocking.is_none() && self.keys[0].is_some_and(|keys| keys.is_taken_from())
+    }
+
+    /// The hints for cluster clients and proxies.
+    pub(crate) fn tips(&self) -> Vec<String> {
+        let (request, response) = self.routing.unwrap_or(match self.spread {
+            Spread::Slot | Spread::Channel => ("", ""),
+            Spread::Keys => ("multi_shard", "agg_sum"),
+            Spread::Pairs => ("multi_shard", "all_succeeded"),
+            Spread::Keyspace if !self.writes() => ("all_shards", "agg_sum"),
+            Spread::Keyspace => ("all_shards", "all_succeeded"),
+            Spread::Shards => ("all_nodes", "all_succeeded"),
+        });
+        let tips = [
+            self.flags.has(Flags::RANDOM).then(|| "nondeterministic_output".to_owned()),
+            (!request.is_empty()).then(|| format!("request_policy:{request}")),
+            (!response.is_empty()).then(|| format!("response_policy:{response}")),
+            self.flags.has(Flags::UNORDERED).then(|| "nondeterministic_output_order".to_owned()),
+        ];
+        tips.into_iter().flatten().collect()
+    }
+
+    pub(crate) fn changes_libraries(&self) -> bool {
+        self.scripting == Some(Scripting::Libraries)
     }
 
     /// Whether no other node can evaluate it.

@@ -173,7 +173,9 @@ impl Cluster {
         caller: Caller,
         coding: Coding,
     ) -> Result<Encoded<SettingsBody>, Failure<GetSettings>> {
-        Ok(Encoded(coding, self.0.kv()?.settings(&caller.principal).await?.into()))
+        let kv = self.0.kv()?;
+        let settings = kv.settings(&caller.principal).await?;
+        Ok(Encoded(coding, SettingsBody::new(settings, kv.eviction_policy())))
     }
 
     /// Update cluster settings
@@ -197,8 +199,9 @@ impl Cluster {
         coding: Coding,
     ) -> Result<Encoded<SettingsBody>, Failure<PutSettings>> {
         let kv = self.0.kv_for(&caller)?;
-        let change = change.read(&self.0.bodies).await?.change()?;
-        Ok(Encoded(coding, kv.configure(&caller, change).await?.into()))
+        let (change, policy) = change.read(&self.0.bodies).await?.change()?;
+        let settings = kv.configure_with(&caller, change, policy).await?;
+        Ok(Encoded(coding, SettingsBody::new(settings, kv.eviction_policy())))
     }
 
     /// Get the feature level

@@ -48,6 +48,7 @@ impl Node {
         let kv = self.0.kv()?;
         Ok(Json(Stats::new(
             kv.stats(&caller.principal)?,
+            kv.eviction_policy(),
             kv.databases(&caller.principal)?,
             kv.several_shards(),
         )))

@@ -129,6 +129,10 @@ operations! {
     AddShard, "addShard", true,
         [InvalidArgument, Unauthenticated, BodyTooLarge, UnsupportedMediaType, RequestTimeout, NotAcceptable, Conflict,
          OutOfDisk, NoLeader, Overloaded, Unavailable, UnknownOutcome];
+    /// Sets or removes a placement rule.
+    PlaceKeys, "placeKeys", true,
+        [InvalidArgument, Unauthenticated, BodyTooLarge, UnsupportedMediaType, RequestTimeout, NotAcceptable, Conflict,
+         OutOfDisk, NoLeader, Overloaded, Unavailable, UnknownOutcome];
     /// Plans a rebalance.
     Rebalance, "rebalance", true,
         [InvalidArgument, Unauthenticated, BodyTooLarge, UnsupportedMediaType, RequestTimeout, NotAcceptable, Conflict,

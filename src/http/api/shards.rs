@@ -1,13 +1,15 @@
-//! The shards, and the moves of hash slots between them.
+//! The shards, their placement rules, and the moves of hash slots between them.
 
 use std::sync::Arc;
 
 use poem_openapi::OpenApi;
 
 use super::context::{ApiContext, Group};
-use super::operations::{AddShard, CancelMoves, Failure, GetShards, Rebalance, RemoveShard};
+use super::operations::{AddShard, CancelMoves, Failure, GetShards, PlaceKeys, Rebalance, RemoveShard};
 use crate::http::codec::{Coding, Document, Encoded, SMALL_BYTES};
-use crate::http::documents::{AdmissionBody, NewShard, PlanBody, RebalanceBody, RemovalBody, ShardsBody};
+use crate::http::documents::{
+    AdmissionBody, NewShard, PlacementBody, PlanBody, RebalanceBody, RemovalBody, RulesBody, ShardsBody,
+};
 use crate::model::ShardId;
 use crate::service::AddOptions;
 use crate::service::Caller;
@@ -19,7 +21,7 @@ pub(crate) struct Shards(pub(super) Arc<ApiContext>);
 impl Shards {
     /// List shards
     ///
-    /// Returns the hash slots, keys, bytes and health of each shard, and the progress of moves.
+    /// Returns the hash slots, keys, bytes and health of each shard, the progress of moves, and the placement rules.
     ///
     /// ```sh
     /// curl -s http://127.0.0.1:8080/v1/shards
@@ -36,7 +38,8 @@ impl Shards {
     /// Add a shard
     ///
     /// Admits an empty cluster that has the same secret and feature level, or readmits a restored shard. A new
-    /// shard owns no hash slots until a rebalance. With two shards, an atomic request must keep to one hash slot.
+    /// shard owns no hash slots until a rebalance. With two shards, an atomic request must keep to one hash slot,
+    /// unless a placement rule covers its keys.
     ///
     /// ```sh
     /// curl -s -X POST -H 'Content-Type: application/json' -d '{"address": "10.0.1.1:7000"}' \
@@ -53,6 +56,31 @@ impl Shards {
         let NewShard { address, dry_run, force } = shard.read(&self.0.bodies).await?;
         let options = AddOptions { is_dry_run: dry_run, is_forced: force };
         Ok(Encoded(coding, kv.add_shard(&caller, &address, options).await?.into()))
+    }
+
+    /// Set a placement rule
+    ///
+    /// Sets or removes the rule for a database, a key prefix, both, or all keys. The rule with the longest prefix
+    /// applies to a key, and at equal length the rule with a database. A rule moves no key, so set it before you add
+    /// the second shard. Returns 409 if existing keys would have to change their shard, while moves are running or a
+    /// shard is joining, and below feature level 5.
+    ///
+    /// ```sh
+    /// curl -s -X POST -H 'Content-Type: application/json' -d '{"mode": "together", "prefix": "bull:"}' \
+    ///   http://127.0.0.1:8080/v1/shards/place
+    /// ```
+    #[oai(path = "/v1/shards/place", method = "post", operation_id = "placeKeys", tag = "Group::Cluster")]
+    async fn place_keys(
+        &self,
+        caller: Caller,
+        request: Document<PlacementBody, SMALL_BYTES>,
+        coding: Coding,
+    ) -> Result<Encoded<RulesBody>, Failure<PlaceKeys>> {
+        let kv = self.0.kv_for(&caller)?;
+        let request = request.read(&self.0.bodies).await?;
+        let is_dry_run = request.dry_run;
+        let (scope, placement) = request.change()?;
+        Ok(Encoded(coding, kv.place(&caller, scope, placement, is_dry_run).await?.into()))
     }
 
     /// Rebalance shards

@@ -7,7 +7,7 @@ use poem_openapi::registry::{MetaParamIn, MetaSchema};
 use super::shards::ShardTotals;
 use crate::http::codec::{Parameter, Refusal, number};
 use crate::model::limits::{MAX_DEADLINE_MS, MAX_VALUE_BYTES};
-use crate::model::{Eviction, NodeId, Settings, SettingsChange};
+use crate::model::{NodeId, Policy, Settings, SettingsChange};
 use crate::service::{ClusterView, MAX_VOTERS, MemberState, MemberStatus, ShardsView};
 
 /// Where the paths of single members begin.
@@ -207,7 +207,7 @@ pub(crate) struct SettingsBody {
     max_bytes: u64,
     /// Maximum number of keys; 0 means unlimited.
     max_keys: u64,
-    /// Eviction policy: `lru`, `lfu`, `volatile-lru`, `volatile-ttl` or `noeviction`.
+    /// Eviction policy: `lru`, `lfu`, `allkeys-random`, `volatile-lru`, `volatile-lfu`, `volatile-random`, `volatile-ttl` or `noeviction`.
     eviction: String,
     /// Maximum value size in bytes.
     max_value_bytes: u64,
@@ -215,12 +215,12 @@ pub(crate) struct SettingsBody {
     voters: u64,
 }
 
-impl From<Settings> for SettingsBody {
-    fn from(settings: Settings) -> SettingsBody {
+impl SettingsBody {
+    pub(crate) fn new(settings: Settings, policy: Policy) -> SettingsBody {
         SettingsBody {
             max_bytes: settings.max_bytes,
             max_keys: settings.max_keys,
-            eviction: settings.eviction.name().to_owned(),
+            eviction: policy.name().to_owned(),
             max_value_bytes: settings.max_value_bytes,
             voters: settings.voters,
         }
@@ -235,7 +235,7 @@ pub(crate) struct SettingsChangeBody {
     max_bytes: Option<u64>,
     /// Maximum number of keys; 0 means unlimited. The store shrinks to a lower limit gradually.
     max_keys: Option<u64>,
-    /// Eviction policy: `lru`, `lfu`, `volatile-lru`, `volatile-ttl` or `noeviction`.
+    /// Eviction policy: `lru`, `lfu`, `allkeys-random`, `volatile-lru`, `volatile-lfu`, `volatile-random`, `volatile-ttl` or `noeviction`.
     eviction: Option<String>,
     /// Maximum value size in bytes.
     max_value_bytes: Option<u64>,
@@ -245,16 +245,14 @@ pub(crate) struct SettingsChangeBody {
 
 impl SettingsChangeBody {
     /// The change, if its values are valid.
-    pub(crate) fn change(self) -> Result<SettingsChange, Refusal> {
-        let eviction = self.eviction.map(|name| name.parse::<Eviction>()).transpose();
-        let unknown = |_| {
-            let names = Eviction::ALL.map(Eviction::name).join(", ");
-            Refusal::invalid(format!("eviction must be one of {names}"))
-        };
+    pub(crate) fn change(self) -> Result<(SettingsChange, Option<Policy>), Refusal> {
+        let policy = self.eviction.as_deref().map(Policy::parse).transpose();
+        let policy =
+            policy.map_err(|_| Refusal::invalid(format!("eviction must be one of {}", Policy::names())))?;
         let change = SettingsChange {
             max_bytes: self.max_bytes,
             max_keys: self.max_keys,
-            eviction: eviction.map_err(unknown)?,
+            eviction: None,
             max_value_bytes: self.max_value_bytes,
             voters: self.voters,
         };
@@ -262,7 +260,7 @@ impl SettingsChangeBody {
         if numbers.into_iter().flatten().any(|number| number > MAX_DEADLINE_MS) {
             return Err(Refusal::invalid("numeric settings must be at most 2^53 - 1"));
         }
-        Ok(change)
+        Ok((change, policy))
     }
 
     /// Bounds of the numbers, for the document: name, lowest, highest.

@@ -2,6 +2,7 @@
 
 use poem_openapi::Object;
 
+use super::placement::RuleBody;
 use crate::model::{Address, SlotRange};
 use crate::service::{Admission, MoveView, ShardView, ShardsView};
 
@@ -19,6 +20,8 @@ pub(crate) struct ShardsBody {
     rate_bytes: u64,
     /// Why the last plan ended early, or null.
     failure: Option<String>,
+    /// The placement rules, the most specific first.
+    rules: Vec<RuleBody>,
 }
 
 /// Totals of all shards, from the responding node's probes of the last second.
@@ -136,6 +139,8 @@ pub(crate) struct AdmissionBody {
     /// For the second shard: atomic requests of the last one to two hours that would now fail with `cross-slot`.
     /// Otherwise null.
     cross_slot_requests: Option<u64>,
+    /// The placement rules that would let those requests pass. Set them before you add the shard.
+    suggested_rules: Vec<RuleBody>,
 }
 
 /// Rebalance request.
@@ -172,6 +177,7 @@ impl From<ShardsView> for ShardsBody {
             moves: view.moves.into_iter().map(MoveBody::from).collect(),
             rate_bytes: view.rate_bytes,
             failure: view.failure,
+            rules: view.rules.into_iter().map(RuleBody::from).collect(),
         }
     }
 }
@@ -225,7 +231,10 @@ impl From<Vec<MoveView>> for PlanBody {
 }
 
 impl From<Admission> for AdmissionBody {
-    fn from(Admission { id, is_readmission, cross_slot_requests }: Admission) -> AdmissionBody {
-        AdmissionBody { shard: id.0, readmitted: is_readmission, cross_slot_requests }
+    fn from(
+        Admission { id, is_readmission, cross_slot_requests, suggested_rules }: Admission,
+    ) -> AdmissionBody {
+        let suggested_rules = suggested_rules.into_iter().map(RuleBody::from).collect();
+        AdmissionBody { shard: id.0, readmitted: is_readmission, cross_slot_requests, suggested_rules }
     }
 }

@@ -3,7 +3,7 @@
 use poem_openapi::Object;
 
 use super::shards::ShardTotals;
-use crate::model::Database;
+use crate::model::{Database, Policy};
 use crate::service;
 
 /// Stats of one node. `store` and `databases` are identical on all nodes at the same log index; the other fields are local.
@@ -55,7 +55,7 @@ struct Store {
     max_bytes: u64,
     /// Maximum number of keys; 0 means unlimited.
     max_keys: u64,
-    /// Eviction policy: `lru`, `lfu`, `volatile-lru`, `volatile-ttl` or `noeviction`.
+    /// Eviction policy: `lru`, `lfu`, `allkeys-random`, `volatile-lru`, `volatile-lfu`, `volatile-random`, `volatile-ttl` or `noeviction`.
     eviction: String,
     /// Maximum value size in bytes.
     max_value_bytes: u64,
@@ -159,6 +159,7 @@ pub(crate) struct Compaction {
 impl Stats {
     pub(crate) fn new(
         stats: service::Stats,
+        policy: Policy,
         databases: Vec<(Database, u64, u64)>,
         shards: Option<service::ShardsView>,
     ) -> Stats {
@@ -179,7 +180,7 @@ impl Stats {
                 bytes: store.bytes,
                 max_bytes: store.max_bytes,
                 max_keys: store.max_keys,
-                eviction: store.eviction.name().to_owned(),
+                eviction: policy.name().to_owned(),
                 max_value_bytes: store.max_value_bytes,
                 revision: store.revision,
             },

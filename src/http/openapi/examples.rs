@@ -25,7 +25,7 @@ pub(super) fn prefill(operation: &mut Value) {
 }
 
 /// An example of each schema that is sent as a whole.
-pub(super) fn examples() -> [(&'static str, Value); 34] {
+pub(super) fn examples() -> [(&'static str, Value); 36] {
     [
         ("Entry", json!({ "key": "greeting", "value": "hello", "version": 7, "ttl_ms": 59_874 })),
         ("Written", json!({ "key": "greeting", "version": 7, "created": true })),
@@ -44,7 +44,9 @@ pub(super) fn examples() -> [(&'static str, Value); 34] {
         ("WantedLevel", json!({ "level": 2 })),
         ("Shards", shards()),
         ("NewShard", json!({ "address": "10.0.1.1:7000", "dry_run": true })),
-        ("Admission", json!({ "shard": 1, "readmitted": false, "cross_slot_requests": 0 })),
+        ("Admission", admission()),
+        ("PlacementChange", json!({ "mode": "together", "prefix": "bull:", "dry_run": true })),
+        ("PlacementRules", json!({ "rules": rules() })),
         ("Rebalance", json!({ "rate_bytes": 20_971_520, "dry_run": true })),
         ("ShardRemoval", json!({ "shard": 1, "dry_run": true })),
         ("Plan", json!({ "moves": [planned_move(0)] })),
@@ -274,7 +276,17 @@ fn shards() -> Value {
         ],
         "moves": [planned_move(12_582_912)],
         "rate_bytes": 20_971_520,
+        "rules": rules(),
     })
+}
+
+fn rules() -> Value {
+    json!([{ "mode": "together", "prefix": "bull:" }, { "mode": "split", "database": 2 }])
+}
+
+fn admission() -> Value {
+    let suggested = json!([{ "mode": "together", "database": 0, "prefix": "rq:" }]);
+    json!({ "shard": 1, "readmitted": false, "cross_slot_requests": 12, "suggested_rules": suggested })
 }
 
 fn planned_move(copied_bytes: u64) -> Value {

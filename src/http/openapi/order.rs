@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::http::codec::{OCTETS, TEXT};
 
 /// Names that stand before all others of their object, in this order. The others follow by the alphabet.
-const FIRST: [&str; 35] = [
+const FIRST: [&str; 36] = [
     "openapi",
     "info",
     "servers",
@@ -31,6 +31,7 @@ const FIRST: [&str; 35] = [
     "/v1/cluster/stop",
     "/v1/cluster/leave",
     "/v1/shards",
+    "/v1/shards/place",
     "/v1/shards/rebalance",
     "/v1/shards/remove",
     "/v1/shards/moves",

@@ -5,7 +5,8 @@ use serde_json::{Map, Value, json};
 
 use crate::http::codec::BYTES_FIELD;
 use crate::http::documents::SettingsChangeBody;
-use crate::model::Eviction;
+use crate::model::limits::MAX_RULE_PREFIX_BYTES;
+use crate::model::{Database, Policy};
 use crate::service::MAX_VOTERS;
 
 /// Fields of answers that may be null.
@@ -45,7 +46,7 @@ const NULLABLE: [(&str, &str); 32] = [
 ];
 
 /// Objects in requests that allow no other fields.
-const CLOSED: [&str; 18] = [
+const CLOSED: [&str; 19] = [
     "Addition",
     "Batch",
     "Command",
@@ -58,6 +59,7 @@ const CLOSED: [&str; 18] = [
     "NewToken",
     "NewUser",
     "PasswordChange",
+    "PlacementChange",
     "Rebalance",
     "SettingsChange",
     "ShardRemoval",
@@ -82,7 +84,8 @@ const AT_MOST_ONE_OF: (&str, [&str; 3]) = ("Step_SetStep", ["ttl_ms", "expires_a
 const WHOLE: [(&str, &str); 2] = [("Addition", "by"), ("Step_IncrStep", "by")];
 
 /// Fields of requests that take the whole numbers from 0 to a maximum.
-const UNSIGNED: [(&str, &str, u64); 3] = [
+const UNSIGNED: [(&str, &str, u64); 4] = [
+    ("PlacementChange", "database", Database::COUNT as u64 - 1),
     ("Rebalance", "rate_bytes", u64::MAX),
     ("ShardRemoval", "rate_bytes", u64::MAX),
     ("ShardRemoval", "shard", u8::MAX as u64),
@@ -103,6 +106,8 @@ pub(super) fn complete(schemas: &mut Value) {
     let (schema, [a, b, c]) = AT_MOST_ONE_OF;
     let two = [[a, b], [a, c], [b, c]].map(|pair| json!({ "required": pair }));
     require(&mut schemas[schema], json!({ "not": { "anyOf": two } }));
+    require(&mut schemas["PlacementChange"], json!({ "not": { "required": ["prefix", "prefix_base64"] } }));
+    schemas["PlacementChange"]["properties"]["prefix"]["maxLength"] = json!(MAX_RULE_PREFIX_BYTES);
     for (schema, field) in WHOLE {
         schemas[schema]["properties"][field]["minimum"] = json!(i64::MIN);
         schemas[schema]["properties"][field]["maximum"] = json!(i64::MAX);
@@ -119,7 +124,7 @@ pub(super) fn complete(schemas: &mut Value) {
     schemas["Command"]["properties"]["command"]["items"] = word();
     let odd: Vec<u64> = (0..=MAX_VOTERS).filter(|voters| *voters == 0 || voters % 2 == 1).collect();
     schemas["SettingsChange"]["properties"]["voters"]["enum"] = json!(odd);
-    schemas["SettingsChange"]["properties"]["eviction"]["enum"] = json!(Eviction::ALL.map(Eviction::name));
+    schemas["SettingsChange"]["properties"]["eviction"]["enum"] = json!(Policy::ALL.map(Policy::name));
     each_object(schemas, &mut |object| {
         if object.get("format").is_some_and(|format| format == "bytes") {
             // The name that OpenAPI has for base64.

@@ -56,6 +56,7 @@ const ELSEWHERE_OF: &[(&str, Code, &str)] = &[
     ("createToken", Code::Conflict, "likewise, or as many tokens as there can be"),
     ("rebalance", Code::Conflict, "it takes a running move: tests/cluster/shard_commands.rs"),
     ("addShard", Code::OutOfDisk, "it takes a second shard; the catalog is written as putSettings writes"),
+    ("placeKeys", Code::OutOfDisk, "as addShard"),
     ("rebalance", Code::OutOfDisk, "as addShard"),
     ("removeShard", Code::OutOfDisk, "as addShard"),
     ("cancelMoves", Code::OutOfDisk, "as addShard"),
@@ -116,6 +117,7 @@ impl Asked {
             "raiseLevel" => (Method::POST, "/v1/cluster/level", Some(r#"{"level":1}"#)),
             "getShards" => (Method::GET, "/v1/shards", None),
             "addShard" => (Method::POST, "/v1/shards", Some(r#"{"address":"127.0.0.1:1"}"#)),
+            "placeKeys" => (Method::POST, "/v1/shards/place", Some(r#"{"mode":"together"}"#)),
             "rebalance" => (Method::POST, "/v1/shards/rebalance", Some("{}")),
             "removeShard" => (Method::POST, "/v1/shards/remove", Some(r#"{"shard":1}"#)),
             "cancelMoves" => (Method::DELETE, "/v1/shards/moves", None),
@@ -339,6 +341,7 @@ impl Stage {
                 let path = format!("{}{}database=1", asked.path, joined(&asked));
                 (&self.older, asked.path(path))
             }
+            Code::Conflict if id == "placeKeys" => (&self.older, asked),
             Code::OutOfMemory => (&self.full, asked),
             Code::OutOfDisk => (&self.no_disk, asked),
             Code::Unavailable => (&self.starting, asked),

@@ -2,9 +2,11 @@
 
 use std::fmt;
 use std::str::FromStr;
+use std::sync::Arc;
 
 use bytes::Bytes;
 
+use super::restrictions::{AllKeys, Restrictions};
 use crate::model::limits::{MAX_GRANTS, MAX_PREFIX_BYTES};
 
 /// The role of a user or a token. Each role includes those before it.
@@ -76,10 +78,11 @@ impl fmt::Debug for Grant {
 }
 
 /// A role on all keys or on some.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub struct Permissions {
     role: Role,
     grants: Vec<Grant>,
+    restrictions: Option<Arc<Restrictions>>,
 }
 
 /// Invalid permissions.
@@ -96,9 +99,21 @@ pub enum PermissionError {
     OfAdmin,
 }
 
+/// Shows restrictions only if there are any, because golden files hold this text.
+impl fmt::Debug for Permissions {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut fields = f.debug_struct("Permissions");
+        fields.field("role", &self.role).field("grants", &self.grants);
+        if let Some(restrictions) = &self.restrictions {
+            fields.field("restrictions", restrictions);
+        }
+        fields.finish()
+    }
+}
+
 impl Permissions {
     /// Everything.
-    pub const ALL: Permissions = Permissions { role: Role::Admin, grants: Vec::new() };
+    pub const ALL: Permissions = Permissions { role: Role::Admin, grants: Vec::new(), restrictions: None };
 
     /// `role` on the keys of `grants`; on all keys if there are none.
     pub fn new(role: Role, grants: Vec<Grant>) -> Result<Permissions, PermissionError> {
@@ -111,13 +126,25 @@ impl Permissions {
         if role == Role::Admin && !grants.is_empty() {
             return Err(PermissionError::OfAdmin);
         }
-        Ok(Permissions { role, grants })
+        Ok(Permissions { role, grants, restrictions: None })
     }
 
     /// Another role on the same keys. An admin has all keys.
     pub fn with_role(&self, role: Role) -> Permissions {
-        let grants = if role == Role::Admin { Vec::new() } else { self.grants.clone() };
-        Permissions { role, grants }
+        if role == Role::Admin { Permissions::ALL } else { Permissions { role, ..self.clone() } }
+    }
+
+    pub(crate) fn restricted(self, restrictions: Restrictions) -> Permissions {
+        Permissions { restrictions: Some(Arc::new(restrictions)), ..self }
+    }
+
+    pub(crate) fn restrictions(&self) -> Option<&Restrictions> {
+        self.restrictions.as_deref()
+    }
+
+    /// Whether the user is disabled.
+    pub(crate) fn is_off(&self) -> bool {
+        self.restrictions().is_some_and(|restrictions| restrictions.is_off)
     }
 
     /// The role.
@@ -143,7 +170,8 @@ impl Permissions {
     }
 
     fn allow_in_general(&self, access: Access) -> bool {
-        access == Access::Read || self.role >= Role::Editor
+        let has_no_keys = |own: &Restrictions| own.all_keys == AllKeys::None && self.grants.is_empty();
+        (access == Access::Read || self.role >= Role::Editor) && !self.restrictions().is_some_and(has_no_keys)
     }
 }
 

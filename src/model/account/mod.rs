@@ -12,10 +12,12 @@ mod access;
 mod change;
 mod credential;
 mod principal;
+mod restrictions;
 mod user;
 
 pub use access::{Access, Grant, PermissionError, Permissions, Role, UnknownRole};
 pub use change::{AccountChange, Accounted, NewCredential};
 pub use credential::{Credential, CredentialId, CredentialKind, SecretHash};
 pub use principal::{Denial, Principal};
+pub(crate) use restrictions::{AllKeys, Channels, Restrictions};
 pub use user::{NameError, PasswordHash, User, UserId, UserName};

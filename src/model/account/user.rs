@@ -61,6 +61,11 @@ impl PasswordHash {
         (text.len() <= MAX_PASSWORD_HASH_BYTES).then_some(PasswordHash(text))
     }
 
+    /// The hash that removes a password. Needs feature level 5.
+    pub(crate) fn removal() -> PasswordHash {
+        PasswordHash(Box::default())
+    }
+
     /// The PHC string.
     pub fn as_str(&self) -> &str {
         &self.0

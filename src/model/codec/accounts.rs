@@ -12,8 +12,9 @@ use super::decode::{DecodeError, Reader, unknown};
 use super::encode::Writer;
 use crate::model::limits::MAX_LABEL_BYTES;
 use crate::model::{
-    Access, AccountChange, Credential, CredentialId, CredentialKind, Grant, Level, NewCredential,
-    PasswordHash, Permissions, Principal, Role, SecretHash, Timestamp, Ttl, User, UserId, UserName,
+    Access, AccountChange, AllKeys, Channels, Credential, CredentialId, CredentialKind, Grant, Level,
+    NewCredential, PasswordHash, Permissions, Principal, Restrictions, Role, SecretHash, Timestamp, Ttl,
+    User, UserId, UserName,
 };
 
 /// A user, a session or a token.
@@ -166,8 +167,9 @@ impl Writer {
         }
     }
 
+    /// The role, two parts for each grant, and from level 5 on perhaps one part with restrictions.
     fn permissions(&mut self, permissions: &Permissions) {
-        self.array(1 + 2 * permissions.grants().len());
+        self.array(1 + 2 * permissions.grants().len() + usize::from(permissions.restrictions().is_some()));
         self.uint(match permissions.role() {
             Role::Reader => 0,
             Role::Editor => 1,
@@ -176,6 +178,13 @@ impl Writer {
         for grant in permissions.grants() {
             self.uint(u64::from(grant.access == Access::Write));
             self.binary(&grant.prefix);
+        }
+        if let Some(restrictions) = permissions.restrictions() {
+            self.array(4);
+            self.uint(u64::from(restrictions.is_off));
+            self.uint(restrictions.all_keys as u64);
+            self.uint(restrictions.channels as u64);
+            self.binary(restrictions.commands.as_bytes());
         }
     }
 }
@@ -346,11 +355,26 @@ impl Reader<'_> {
         let parts = self.array("permissions")?;
         let code = self.code("a role")?;
         let role = Role::ALL.get(usize::from(code)).copied().ok_or_else(|| unknown("role", code))?;
-        if parts % 2 == 0 {
-            return Err(self.malformed("grants in pairs"));
-        }
-        let grants = (0..parts / 2).map(|_| self.grant()).collect::<Result<_, _>>()?;
-        Permissions::new(role, grants).map_err(|_| self.malformed("permissions"))
+        let rest = parts.checked_sub(1).ok_or_else(|| self.malformed("permissions"))?;
+        let grants = (0..rest / 2).map(|_| self.grant()).collect::<Result<_, _>>()?;
+        let permissions = Permissions::new(role, grants).map_err(|_| self.malformed("permissions"))?;
+        Ok(if rest % 2 == 0 { permissions } else { permissions.restricted(self.restrictions()?) })
+    }
+
+    fn restrictions(&mut self) -> Result<Restrictions, DecodeError> {
+        self.array_of(4, "restrictions")?;
+        Ok(Restrictions {
+            is_off: self.one_of([false, true], "state of a user")?,
+            all_keys: self.one_of(AllKeys::ALL, "access to all keys")?,
+            channels: self.one_of(Channels::ALL, "access to channels")?,
+            commands: self.text("command rules")?,
+        })
+    }
+
+    /// The choice whose position is the next code.
+    fn one_of<T, const N: usize>(&mut self, choices: [T; N], what: &'static str) -> Result<T, DecodeError> {
+        let code = self.code(what)?;
+        choices.into_iter().nth(usize::from(code)).ok_or_else(|| unknown(what, code))
     }
 
     fn grant(&mut self) -> Result<Grant, DecodeError> {

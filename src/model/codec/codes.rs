@@ -46,6 +46,8 @@ pub(super) const OP_NOTIFY: u8 = 30;
 pub(super) const OP_ORIGIN: u8 = 31;
 pub(super) const OP_SHARD: u8 = 32;
 pub(super) const OP_REMOVE_EQUAL: u8 = 33;
+pub(super) const OP_EXPIRE_FIELDS: u8 = 34;
+pub(super) const OP_SWAP: u8 = 38;
 
 pub(super) const RECORD_USER: u8 = 1;
 pub(super) const RECORD_CREDENTIAL: u8 = 2;

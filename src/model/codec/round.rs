@@ -19,6 +19,8 @@
 //!            [30, key, event]                                            Notify
 //!            [31, origin]                                                Origin
 //!            [33, key, start, end, element]                      Edit: RemoveEqual, from level 5 on
+//!            [34, key, type, elements]                                 Expire, from level 5 on
+//!            [38, database, database]                            Swap, from level 5 on
 //! type       1 list, 2 set, 3 sorted set, 4 hash
 //! elements   binary, as `model::elements` encodes them
 //! ```
@@ -26,9 +28,9 @@
 use bytes::Bytes;
 
 use super::codes::{
-    FORMAT_ROUND, OP_ADD, OP_CLEAR_DATABASE, OP_COPY, OP_INSERT, OP_MOVE, OP_NOTIFY, OP_ORIGIN, OP_PUBLISH,
-    OP_PUBLISH_SHARDED, OP_PUT, OP_REGISTRY, OP_REMOVE, OP_REMOVE_EQUAL, OP_REMOVE_RANGES, OP_REPLACE,
-    OP_SET, OP_SPLICE, OP_STORE,
+    FORMAT_ROUND, OP_ADD, OP_CLEAR_DATABASE, OP_COPY, OP_EXPIRE_FIELDS, OP_INSERT, OP_MOVE, OP_NOTIFY,
+    OP_ORIGIN, OP_PUBLISH, OP_PUBLISH_SHARDED, OP_PUT, OP_REGISTRY, OP_REMOVE, OP_REMOVE_EQUAL,
+    OP_REMOVE_RANGES, OP_REPLACE, OP_SET, OP_SPLICE, OP_STORE, OP_SWAP,
 };
 use super::decode::{DecodeError, Reader, decode_untagged, unknown};
 use super::encode::Writer;
@@ -36,7 +38,7 @@ use super::tags::split_tags;
 use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{
     Edit, Element, Elements, Key, Kind, Level, LogEntry, Message, Mutation, Patch, RegistryChange, Round,
-    Signal, Tags, Timestamp, Touch,
+    Signal, Swap, Tags, Timestamp, Touch,
 };
 
 /// Encodes an entry that has a round instead of transactions.
@@ -108,6 +110,11 @@ impl Writer {
                 self.operation(OP_CLEAR_DATABASE, 2);
                 self.uint(u64::from(database.number()));
             }
+            Mutation::Swap(Swap(first, second)) => {
+                self.operation(OP_SWAP, 3);
+                self.uint(u64::from(first.number()));
+                self.uint(u64::from(second.number()));
+            }
             Mutation::Edit { key, kind, edit } => self.edit((key, *kind), edit),
             Mutation::Registry(change) => {
                 self.operation(OP_REGISTRY, 2);
@@ -142,6 +149,7 @@ impl Writer {
             Edit::Replace { rank, elements } => self.elements(OP_REPLACE, target, Some(*rank), elements),
             Edit::Put(elements) => self.elements(OP_PUT, target, None, elements),
             Edit::Remove(elements) => self.elements(OP_REMOVE, target, None, elements),
+            Edit::Expire(fields) => self.elements(OP_EXPIRE_FIELDS, target, None, fields),
             Edit::RemoveEqual { ranks, element } => {
                 self.operation(OP_REMOVE_EQUAL, 5);
                 self.key(target.0);
@@ -189,6 +197,9 @@ impl Reader<'_> {
             (OP_COPY, 3) => Mutation::Copy { from: self.key()?, to: self.key()? },
             (OP_MOVE, 3) => Mutation::Move { from: self.key()?, to: self.key()? },
             (OP_CLEAR_DATABASE, 2) => Mutation::Clear(self.database()?),
+            (OP_SWAP, 3) if self.level >= Level::TAGS => {
+                Mutation::Swap(Swap(self.database()?, self.database()?))
+            }
             (OP_INSERT | OP_REPLACE, 5) | (OP_PUT..=OP_REMOVE_RANGES, 4) => Mutation::Edit {
                 key: self.key()?,
                 kind: self.collection_kind()?,
@@ -201,6 +212,11 @@ impl Reader<'_> {
                     ranks: self.position()?..self.position()?,
                     element: Element(self.binary("an element")?),
                 },
+            },
+            (OP_EXPIRE_FIELDS, 4) if self.level >= Level::TAGS => Mutation::Edit {
+                key: self.key()?,
+                kind: self.collection_kind()?,
+                edit: Edit::Expire(self.elements()?),
             },
             (OP_REGISTRY, 2) => {
                 let change = RegistryChange::decode(&self.binary("a change of the registry")?);
@@ -344,6 +360,28 @@ mod tests {
         let round = Round { base: 7, mutations };
         let bytes = encode_round(&Tags::default(), Level::TAGS, Timestamp(9), &[], &round);
         assert_eq!(bytes[..], *b"\x02\x95\x05\x09\x90\x07\x91\x95\x21\xc4\x01k\x01\xcd\x01\x2c\xc4\x01e");
+        assert_eq!(decode_any(&bytes).unwrap().1.as_ref(), Some(&round));
+        assert!(decode_any(&encoded(&round)).is_err());
+    }
+
+    #[test]
+    fn deadlines_of_fields_need_level_5() {
+        let fields = [(&b"f"[..], Some(Timestamp(258))), (&b"g"[..], None)];
+        let edit = Edit::Expire(crate::model::encode_deadlines(fields.into_iter()));
+        let mutations = vec![Mutation::Edit { key: Key::new("k").unwrap(), kind: Kind::Hash, edit }];
+        let round = Round { base: 7, mutations };
+        let bytes = encode_round(&Tags::default(), Level::TAGS, Timestamp(9), &[], &round);
+        assert_eq!(bytes[7..], *b"\x94\x22\xc4\x01k\x04\xc4\x0d\x03f\x08\0\0\0\0\0\0\x01\x02\x02g");
+        assert_eq!(decode_any(&bytes).unwrap().1.as_ref(), Some(&round));
+        assert!(decode_any(&encoded(&round)).is_err());
+    }
+
+    #[test]
+    fn a_swap_needs_level_5() {
+        let swap = Swap(Database::DEFAULT, Database::new(15).unwrap());
+        let round = Round { base: 7, mutations: vec![Mutation::Swap(swap)] };
+        let bytes = encode_round(&Tags::default(), Level::TAGS, Timestamp(9), &[], &round);
+        assert_eq!(bytes[..], *b"\x02\x95\x05\x09\x90\x07\x91\x93\x26\x00\x0f");
         assert_eq!(decode_any(&bytes).unwrap().1.as_ref(), Some(&round));
         assert!(decode_any(&encoded(&round)).is_err());
     }

@@ -10,18 +10,22 @@
 //!           [7, move, attempt]                             Begin; 10 Abort, 11 Freeze, 12 Thaw, 13 Release
 //!           [8, move, attempt, number, [import ..]]        Chunk
 //!           [9, move, attempt, keys, hash, revision]       Commit
-//!           [14, move]  [15, slot]                         Abandon, Purge
-//! import    [key, version, TTL or nil, form, content]      form 0 absent, 1 string, 2 * type first part, + 1 later part
-//! catalog   [id, epoch, layout, [shard ..], [move ..], cancelled, rate, failure]
+//!           [14, move]  [15, slot]  [16]                   Abandon, Purge, Recount
+//! import    [key, version, TTL or nil, form, content]      form 0 absent, 1 string, 2 * type first part, + 1 later part,
+//!                                                          64 TTLs of fields
+//! catalog   [id, epoch, layout, [shard ..], [move ..], cancelled, rate, failure, rules, next]
 //! shard     [id, cluster, phase, slots, [[node, peer address, Redis address] ..]]
 //! move      [id, from, to, start, end, bytes]
 //! slots     [start, end, start, end, ..]
 //! state     [shard, cluster, detached, catalog, slots, transfer or nil, last attempt, committed attempt, ended move,
-//!            done move, copies]
+//!            done move, copies, counted rules, next]
+//! rules     [[database or nil, prefix, placement] ..]
+//! next      nil, or [rules, number]: the epoch of a proposal, the next slot of a recount
 //! transfer  [move, attempt, start, end, chunks]
 //! ```
 //!
-//! An id of 128 bits is 16 bytes, big endian. A flag is 0 or 1.
+//! An id of 128 bits is 16 bytes, big endian. A flag is 0 or 1. Rules and `Recount` need level 5: a catalog and a state end
+//! before their last two parts if those are empty.
 
 use std::sync::Arc;
 
@@ -30,18 +34,24 @@ use bytes::Bytes;
 use super::accounts::{AccountRecord, decode_account, encode_account};
 use super::decode::{DecodeError, Reader, unknown};
 use super::encode::Writer;
-use crate::model::database::Kind;
+use crate::model::database::{Database, Kind};
 use crate::model::ids::{Level, Slot, Version};
 use crate::model::registry::RegistryChange;
 use crate::model::shard::{
-    AccountsCopy, Address, Attempt, Catalog, HashSlot, Import, Imported, Move, Operation, Phase, Shard,
-    ShardId, ShardState, SlotRange, SlotSet, Transfer,
+    AccountsCopy, Address, Attempt, Catalog, HashSlot, Import, Imported, KeyScope, Move, Operation, Phase,
+    Placement, Rule, Rules, Shard, ShardId, ShardState, SlotRange, SlotSet, Transfer,
 };
 
 /// The number of parts of each change, by its code from 1 on.
-const PARTS: [usize; 15] = [4, 5, 2, 2, 5, 2, 3, 5, 6, 3, 3, 3, 3, 2, 2];
+const PARTS: [usize; 16] = [4, 5, 2, 2, 5, 2, 3, 5, 6, 3, 3, 3, 3, 2, 2, 1];
+
+/// The form of an import that holds the times to live of fields.
+const FORM_FIELD_TTLS: u8 = 64;
 
 type Decoded<T> = Result<T, DecodeError>;
+
+/// Rules, and the next ones with a number.
+type LastParts = (Rules, Option<(Rules, u64)>);
 
 pub(crate) fn encode_catalog(catalog: &Catalog) -> Bytes {
     written(|out| out.catalog(catalog))
@@ -124,6 +134,7 @@ impl Writer {
             Operation::Release(attempt) => self.change(13, &[attempt.move_id, attempt.number]),
             Operation::Abandon(move_id) => self.change(14, &[*move_id]),
             Operation::Purge(from) => self.change(15, &[from.0.into()]),
+            Operation::Recount => self.change(16, &[]),
         }
     }
 
@@ -152,6 +163,7 @@ impl Writer {
             Imported::Part { kind, is_first, elements } => {
                 (2 * *kind as u64 + u64::from(!is_first), elements.as_bytes())
             }
+            Imported::FieldTtls(fields) => (FORM_FIELD_TTLS.into(), fields.as_bytes()),
         };
         self.uint(form);
         self.binary(bytes);
@@ -163,8 +175,28 @@ impl Writer {
         ranges.iter().for_each(|range| self.numbers(&[range.start.into(), range.end.into()]));
     }
 
+    fn rules(&mut self, rules: &Rules) {
+        self.list(rules.list(), |out, Rule { scope, placement }| {
+            out.array(3);
+            out.optional(scope.database.map(|database| database.number().into()));
+            out.binary(&scope.prefix);
+            out.uint(*placement as u64);
+        });
+    }
+
+    /// The last two parts of a catalog or a state.
+    fn last_parts(&mut self, (rules, next): LastParts) {
+        self.rules(&rules);
+        let Some((rules, number)) = next else { return self.nil() };
+        self.array(2);
+        self.rules(&rules);
+        self.uint(number);
+    }
+
     fn catalog(&mut self, catalog: &Catalog) {
-        self.array(8);
+        let last = Some((catalog.rules.clone(), catalog.proposal.clone()))
+            .filter(|last| *last != LastParts::default());
+        self.array(if last.is_some() { 10 } else { 8 });
         self.binary(&catalog.id.to_be_bytes());
         self.numbers(&[catalog.epoch, catalog.layout]);
         self.list(&catalog.shards, |out, shard| {
@@ -185,10 +217,15 @@ impl Writer {
         });
         self.numbers(&[catalog.is_cancelled.into(), catalog.rate_bytes]);
         self.binary(catalog.failure.as_bytes());
+        if let Some(last) = last {
+            self.last_parts(last);
+        }
     }
 
     fn shard_state(&mut self, state: &ShardState) {
-        self.operation(state.id.0, 11);
+        let recount = state.recount.clone().map(|(rules, next)| (rules, next.0.into()));
+        let last = Some((state.counted.clone(), recount)).filter(|last| *last != LastParts::default());
+        self.operation(state.id.0, if last.is_some() { 13 } else { 11 });
         self.binary(&state.cluster.to_be_bytes());
         self.uint(state.is_detached.into());
         self.catalog(&state.catalog);
@@ -208,6 +245,9 @@ impl Writer {
         }
         let ShardState { last_attempt, committed_attempt, ended_move, done_move, copies, .. } = *state;
         self.numbers(&[last_attempt, committed_attempt, ended_move, done_move, copies]);
+        if let Some(last) = last {
+            self.last_parts(last);
+        }
     }
 }
 
@@ -251,7 +291,8 @@ impl Reader<'_> {
             12 => Operation::Thaw(self.attempt()?),
             13 => Operation::Release(self.attempt()?),
             14 => Operation::Abandon(self.number()?),
-            _ => Operation::Purge(Slot(self.bounded(u32::MAX.into())? as u32)),
+            15 => Operation::Purge(Slot(self.bounded(u32::MAX.into())? as u32)),
+            _ => Operation::Recount,
         })
     }
 
@@ -318,6 +359,7 @@ impl Reader<'_> {
             0 if self.binary("no content")?.is_empty() => Imported::Absent,
             0 => return Err(self.malformed("no content")),
             1 => Imported::String(self.binary("a value")?),
+            FORM_FIELD_TTLS => Imported::FieldTtls(self.elements()?),
             form => Imported::Part {
                 kind: Kind::from_code(form / 2).ok_or(unknown("type", form / 2))?,
                 is_first: form % 2 == 0,
@@ -327,9 +369,40 @@ impl Reader<'_> {
         Ok(Import { key, version, ttl_ms, content })
     }
 
+    fn rules(&mut self) -> Decoded<Rules> {
+        let list = self.list(|input| {
+            input.array_of(3, "a rule")?;
+            let database = input.optional("a database")?.map(Database::new).transpose();
+            let database = database.map_err(|_| input.malformed("a database"))?;
+            // A copy, because the rule outlives the entry.
+            let scope = KeyScope { database, prefix: Bytes::copy_from_slice(&input.binary("a prefix")?) };
+            Ok(Rule {
+                scope,
+                placement: Placement::ALL[input.bounded(Placement::ALL.len() as u64 - 1)? as usize],
+            })
+        })?;
+        let rules = Rules::new(list.clone());
+        if rules.list() == list { Ok(rules) } else { Err(self.malformed("rules in their order")) }
+    }
+
+    /// Begins an array of `parts`, or of two more. Returns whether it has those.
+    fn has_last_parts(&mut self, parts: usize, what: &'static str) -> Decoded<bool> {
+        let found = self.array(what)?;
+        if found == parts || found == parts + 2 { Ok(found > parts) } else { Err(self.malformed(what)) }
+    }
+
+    fn last_parts(&mut self, maximum: u64) -> Decoded<LastParts> {
+        let rules = self.rules()?;
+        if self.nil() {
+            return if rules.list().is_empty() { Err(self.malformed("a rule")) } else { Ok((rules, None)) };
+        }
+        self.array_of(2, "the next rules")?;
+        Ok((rules, Some((self.rules()?, self.bounded(maximum)?))))
+    }
+
     fn catalog(&mut self) -> Decoded<Arc<Catalog>> {
-        self.array_of(8, "a catalog")?;
-        Ok(Arc::new(Catalog {
+        let has_rules = self.has_last_parts(8, "a catalog")?;
+        let mut catalog = Catalog {
             id: self.id()?,
             epoch: self.number()?,
             layout: self.number()?,
@@ -342,7 +415,12 @@ impl Reader<'_> {
             is_cancelled: self.bounded(1)? == 1,
             rate_bytes: self.number()?,
             failure: self.text("a failure")?,
-        }))
+            ..Catalog::default()
+        };
+        if has_rules {
+            (catalog.rules, catalog.proposal) = self.last_parts(u64::MAX)?;
+        }
+        Ok(Arc::new(catalog))
     }
 
     fn shard(&mut self) -> Decoded<Shard> {
@@ -364,8 +442,8 @@ impl Reader<'_> {
     }
 
     fn shard_state(&mut self) -> Decoded<ShardState> {
-        self.array_of(11, "the state of a shard")?;
-        Ok(ShardState {
+        let has_rules = self.has_last_parts(11, "the state of a shard")?;
+        let mut state = ShardState {
             id: self.shard_id()?,
             cluster: self.id()?,
             is_detached: self.bounded(1)? == 1,
@@ -382,6 +460,13 @@ impl Reader<'_> {
             ended_move: self.number()?,
             done_move: self.number()?,
             copies: self.number()?,
-        })
+            ..ShardState::default()
+        };
+        if has_rules {
+            let (counted, recount) = self.last_parts(u32::MAX.into())?;
+            (state.counted, state.recount) =
+                (counted, recount.map(|(rules, next)| (rules, Slot(next as u32))));
+        }
+        Ok(state)
     }
 }

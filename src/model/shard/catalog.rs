@@ -1,9 +1,10 @@
-//! The catalog: the shards, their addresses and hash slots, and the planned moves.
+//! The catalog: the shards, their addresses and hash slots, the planned moves, and the placement rules.
 //!
 //! It changes only in the log of shard 0. Every other copy is a hint.
 
 use std::fmt;
 
+use super::rules::Rules;
 use super::slots::{SlotRange, SlotSet};
 
 /// The number of a shard. A new shard gets the lowest free one.
@@ -29,6 +30,10 @@ pub(crate) struct Catalog {
     pub(crate) rate_bytes: u64,
     /// Why the last plan ended early; empty if it did not.
     pub(crate) failure: String,
+    pub(crate) rules: Rules,
+    /// The next rules, and the epoch that proposed them. They take effect once each shard has confirmed that it holds
+    /// no key that they give to another one.
+    pub(crate) proposal: Option<(Rules, u64)>,
 }
 
 /// A raft group that owns hash slots.
@@ -89,6 +94,13 @@ impl Phase {
 }
 
 impl Catalog {
+    /// The catalog in which a cluster is the only shard.
+    pub(crate) fn first(cluster: u128, members: Vec<Address>) -> Catalog {
+        let first =
+            Shard { id: ShardId::FIRST, cluster, phase: Phase::Active, slots: SlotSet::all(), members };
+        Catalog { id: cluster, epoch: 1, shards: vec![first], ..Catalog::default() }
+    }
+
     pub(crate) fn shard(&self, id: ShardId) -> Option<&Shard> {
         self.shards.iter().find(|shard| shard.id == id)
     }

@@ -50,7 +50,8 @@ pub(crate) enum Operation {
     /// Keeps a copy of the catalog, unless the shard has a newer one.
     Learn(Arc<Catalog>),
     Accounts(AccountsCopy),
-    /// Copies a script or the notification setting to a new shard.
+    /// Copies a script or a setting to a new shard, or the libraries of shard 0 to any other.
+    /// Any cluster takes the refinement of its eviction policy this way.
     Registry(RegistryChange),
     /// Starts to stage the hash slots of the running move.
     Begin(Attempt),
@@ -80,6 +81,8 @@ pub(crate) enum Operation {
     /// Removes some keys that are neither owned nor staged, from this slot on. The outcome is a `Number`: the slot at
     /// which to go on, or 0.
     Purge(Slot),
+    /// Counts some more keys by the present rules. From level 5 on.
+    Recount,
 }
 
 /// One try to carry out a move.
@@ -122,6 +125,8 @@ pub(crate) enum Imported {
         is_first: bool,
         elements: Elements,
     },
+    /// The times to live of fields of a hash, after its parts. From level 5 on.
+    FieldTtls(Elements),
 }
 
 impl ShardChange {
@@ -148,7 +153,7 @@ impl Import {
         let content = match &self.content {
             Imported::Absent => 0,
             Imported::String(value) => value.len(),
-            Imported::Part { elements, .. } => elements.as_bytes().len(),
+            Imported::Part { elements, .. } | Imported::FieldTtls(elements) => elements.as_bytes().len(),
         };
         IMPORT_BYTES + self.key.as_bytes().len() + content
     }

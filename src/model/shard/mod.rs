@@ -2,11 +2,13 @@
 
 mod catalog;
 mod change;
+mod rules;
 mod slots;
 mod state;
 
 pub(crate) use catalog::{Address, Catalog, Move, Phase, Shard, ShardId};
 pub use change::ShardChange;
 pub(crate) use change::{AccountsCopy, Attempt, Import, Imported, Operation};
+pub(crate) use rules::{KeyScope, Placement, Rule, Rules};
 pub(crate) use slots::{HashSlot, SlotRange, SlotSet};
 pub(crate) use state::{ShardState, Transfer};

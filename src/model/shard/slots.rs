@@ -34,21 +34,27 @@ pub(crate) struct SlotSet(Box<[u64; WORDS]>);
 impl HashSlot {
     pub(crate) const COUNT: u16 = 16_384;
 
+    /// The slot of the keys that a rule keeps together. It belongs to shard 0, and is in no [`SlotSet`].
+    pub(crate) const TOGETHER: HashSlot = HashSlot(HashSlot::COUNT);
+
     pub(crate) fn new(number: impl TryInto<u16>) -> Option<HashSlot> {
         number.try_into().ok().filter(|number| *number < HashSlot::COUNT).map(HashSlot)
     }
 
     /// The CRC16 of a key, or of the text in its first braces if there is any.
     pub(crate) fn of(key: &[u8]) -> HashSlot {
-        let tag = key.iter().position(|byte| *byte == b'{').and_then(|open| {
-            let inner = &key[open + 1..];
-            Some(&inner[..inner.iter().position(|byte| *byte == b'}')?])
-        });
-        let hashed = tag.filter(|tag| !tag.is_empty()).unwrap_or(key);
+        let hashed = HashSlot::tag(key).unwrap_or(key);
         let step = |crc: u16, byte: &u8| crc << 8 ^ CRC_TABLE[usize::from((crc >> 8) as u8 ^ byte)];
         HashSlot(hashed.iter().fold(0, step) % HashSlot::COUNT)
     }
 
+    /// The text that decides the hash slot of every key that begins with `prefix`.
+    pub(crate) fn tag(prefix: &[u8]) -> Option<&[u8]> {
+        let inner = &prefix[prefix.iter().position(|byte| *byte == b'{')? + 1..];
+        Some(&inner[..inner.iter().position(|byte| *byte == b'}')?]).filter(|tag| !tag.is_empty())
+    }
+
+    /// All but [`HashSlot::TOGETHER`].
     pub(crate) fn all() -> impl DoubleEndedIterator<Item = HashSlot> {
         (0..HashSlot::COUNT).map(HashSlot)
     }
@@ -78,7 +84,7 @@ impl SlotSet {
     }
 
     pub(crate) fn contains(&self, slot: HashSlot) -> bool {
-        self.0[slot.index() / 64] >> (slot.0 % 64) & 1 == 1
+        self.0.get(slot.index() / 64).is_some_and(|word| word >> (slot.0 % 64) & 1 == 1)
     }
 
     /// The number of hash slots of `range` that are in the set.

@@ -1,10 +1,26 @@
-//! [`AppliedIndex`]: the index of the last applied entry, and the readers that wait for later ones.
+//! The last applied entry, and the readers that wait for later ones.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
+
+use crate::raft::types::{LogId, StoredMembership};
+
+/// The position of the store in the log.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Applied {
+    pub(crate) last: Option<LogId>,
+    pub(crate) membership: StoredMembership,
+}
+
+impl Applied {
+    /// Checks that no entry is applied twice. The reader of the log checks that none is left out.
+    pub(super) fn expect_later(&self, id: &LogId) {
+        assert!(self.last.is_none_or(|last| last.index < id.index), "entries are applied in their order");
+    }
+}
 
 /// The index of the last entry that was applied. It wakes only the readers that it has reached.
 #[derive(Default)]

@@ -87,6 +87,13 @@ impl Blocked {
         Timestamp(self.last_arrival.fetch_max(now.0, Ordering::Relaxed)).max(now)
     }
 
+    /// The types among lists and sorted sets for which clients wait at this key.
+    pub(crate) fn awaited(&self, key: &Key) -> impl Iterator<Item = Kind> + use<> {
+        let lines = self.lines.lock();
+        let awaited = |kind| (!lines.is_empty() && lines.contains_key(&(key.clone(), kind))).then_some(kind);
+        [Kind::List, Kind::SortedSet].map(awaited).into_iter().flatten()
+    }
+
     /// Wakes the waiters of the collections that an entry has changed. The store must show the changes already.
     pub(super) fn wake(&self, events: &Events) {
         let lines = self.lines.lock();

@@ -20,6 +20,8 @@
 //! freed. If a snapshot was under way, it owns the old keyspace, and the keys are not noted. Of very many
 //! keys only the most recent are noted. Until all of them are noted, an older record may describe a former
 //! life of its key, so the table does not return it.
+//!
+//! A swap of two databases has no list of keys either. The table returns no record of these databases from before it.
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
@@ -69,6 +71,8 @@ struct Table {
     partial_flushes: BTreeMap<u64, u64>,
     /// Records of entries before this index are not returned.
     floor: u64,
+    /// The index of the last swap of each database.
+    swaps: [u64; Database::COUNT],
 }
 
 /// How much of an entry's effects is noted already.
@@ -94,6 +98,9 @@ impl Default for Removals {
 impl Removals {
     /// Notes the removals of an entry that are not in `noted` yet. Costs nothing if there are none.
     pub fn note(&self, effects: &Effects, noted: &mut Noted, at: Timestamp) {
+        for database in effects.swapped() {
+            self.table.lock().swaps[database.index()] = effects.position();
+        }
         let removals = effects.removals_after(noted.removals);
         if removals.len() == 0 {
             return;
@@ -140,7 +147,13 @@ impl Removals {
         let table = self.table.lock();
         let records = table.sets.get(set_of(hash))?;
         let gone = records.iter().flatten().find(|record| record.hash == hash)?.gone;
-        (gone.index >= table.certain_from()).then_some(gone)
+        (gone.index >= table.certain_from() && gone.index > table.swaps[key.database().index()])
+            .then_some(gone)
+    }
+
+    /// The index of the last swap of a database that this node has applied, or 0.
+    pub(crate) fn last_swap(&self, database: Database) -> u64 {
+        self.table.lock().swaps[database.index()]
     }
 }
 

@@ -25,10 +25,12 @@ use parking_lot::{Mutex, MutexGuard, RwLock, RwLockReadGuard};
 use tokio::sync::{Notify, OwnedMutexGuard, watch};
 use tokio_util::sync::CancellationToken;
 
-use super::applied_index::AppliedIndex;
+use super::applied_index::{Applied, AppliedIndex};
 use super::blocked::Blocked;
 use super::entry::Prepared;
 use super::feed::Feed;
+use super::foreign::ForeignWrites;
+use super::readings::Readings;
 use super::removals::{Noted, Removals};
 use super::settlement::Settlements;
 use super::staging::Staging;
@@ -36,7 +38,7 @@ use super::state_hash::Checkpoints;
 use super::stream_ends::StreamEnds;
 use super::transactions::Progress;
 use crate::model::codec::DecodeError;
-use crate::model::{Level, ShardState, Tags, Timestamp, Touch};
+use crate::model::{Level, Phase, ShardState, Tags, Timestamp, Touch};
 use crate::raft::log::{EntryTraces, GroupLog};
 use crate::raft::proposal::{Batch, Pending, Proposal};
 use crate::raft::types::{LogId, StoredMembership};
@@ -50,20 +52,6 @@ pub(super) const LONG_TRANSACTION: usize = 1_000;
 
 /// A reader that has waited this long for the store leaves its thread to the other tasks.
 const LONG_WAIT: Duration = Duration::from_millis(2);
-
-/// The position of the store in the log.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Applied {
-    pub(crate) last: Option<LogId>,
-    pub(crate) membership: StoredMembership,
-}
-
-impl Applied {
-    /// Checks that no entry is applied twice. The reader of the log checks that none is left out.
-    fn expect_later(&self, id: &LogId) {
-        assert!(self.last.is_none_or(|last| last.index < id.index), "entries are applied in their order");
-    }
-}
 
 /// This node's copy of the replicated store. Apply, reads and snapshots share it.
 ///
@@ -85,6 +73,9 @@ pub(crate) struct Replica {
     pub(crate) applied: Mutex<Applied>,
     pub(crate) pending: Arc<Pending>,
     pub(crate) settlements: Settlements,
+    pub(crate) foreign: ForeignWrites,
+    /// The entry that last made this cluster a joining shard; 0 if this process has not applied it.
+    pub(crate) joined_index: AtomicU64,
     pub(crate) staging: Staging,
     pub(crate) removals: Arc<Removals>,
     pub(crate) feed: Arc<Feed>,
@@ -117,6 +108,7 @@ pub(crate) struct Replica {
     max_value_bytes: AtomicU64,
     /// Accounted bytes; `u64::MAX` if `max_bytes` limits them. A copy that needs no lock.
     unlimited_bytes: AtomicU64,
+    pub(crate) readings: Readings,
     /// The highest level that this node understands.
     pub(super) max_level: Level,
     /// Hashes of the state after some of the entries.
@@ -148,6 +140,7 @@ impl Replica {
         let has_users = AtomicBool::new(!store.accounts().is_empty());
         let max_value_bytes = AtomicU64::new(store.settings().max_value_bytes);
         let unlimited_bytes = AtomicU64::new(unlimited_bytes(&store));
+        let readings = Readings::of(&store);
         let (shard, is_sharded) =
             (watch::Sender::new(store.shard().cloned()), store.shard().is_some().into());
         let (store, applied) = (RwLock::new(store), Mutex::new(applied));
@@ -158,6 +151,8 @@ impl Replica {
             applied,
             pending,
             settlements: Settlements::default(),
+            foreign: ForeignWrites::default(),
+            joined_index: AtomicU64::new(0),
             staging: Staging::default(),
             removals: Arc::default(),
             blocked: Arc::default(),
@@ -177,6 +172,7 @@ impl Replica {
             is_sharded,
             max_value_bytes,
             unlimited_bytes,
+            readings,
             max_level,
             checkpoints: Checkpoints::new(hash_every),
             diverged: AtomicBool::new(false),
@@ -293,11 +289,14 @@ impl Replica {
         self.begin(id);
         self.staging.end();
         let own = self.settlements.begin_entry(id.leader_id.term, &tags);
+        let foreign = self.foreign.begin_entry(id.index, id.leader_id.term, &tags, round.is_some());
         // On the node that has proposed the entry, the batch answers every caller.
-        let awaited = match batch {
+        let mut awaited: Vec<_> = match batch {
             Some(_) => callers.iter().map(|caller| &caller.reads[..]).enumerate().collect(),
-            None => own.awaited().collect(),
+            None => own.awaited().chain(foreign.awaited()).collect(),
         };
+        awaited.sort_by_key(|(position, _)| *position);
+        let positions: Vec<_> = awaited.iter().map(|(position, _)| *position).collect();
         effects.begin(id.index, false);
         effects.events();
         let mut progress = Progress::new(&entry, awaited);
@@ -310,22 +309,33 @@ impl Replica {
             None => self.apply_transactions(&mut progress, effects, yield_policy, commands).await,
         }
         let replies = progress.replies;
-        self.applied.lock().last = Some(*id);
-        let events = effects.events().take();
-        if let Some(events) = &events {
-            self.stream_ends.note(events, &self.store);
-            self.blocked.wake(events);
+        if has_round && is_current {
+            self.foreign.keep_round(&foreign, &tags.replies);
         }
-        self.feed.push(id.index, events);
-        self.publish(id);
+        self.foreign.keep_transactions(&foreign, positions.iter().zip(&replies));
+        self.end(id, effects);
+        let is_own = |(position, reply)| (!foreign.has(position)).then_some(reply);
         match batch {
             Some(batch) if is_current => batch.answer(replies),
             // Nothing was applied, so the callers' nodes send their commands again.
             Some(batch) => batch.fail(WriteError::NoLeader),
             None if has_round => own.settle_round(is_current.then_some(&tags.replies)),
-            None => own.settle_transactions(replies),
+            None => own.settle_transactions(positions.into_iter().zip(replies).filter_map(is_own).collect()),
         }
         Ok(())
+    }
+
+    /// Shows an applied entry and its events to readers.
+    fn end(&self, id: &LogId, effects: &mut Effects) {
+        self.applied.lock().last = Some(*id);
+        let mut events = effects.events().take();
+        if let Some(events) = &mut events {
+            events.at = self.now();
+            self.stream_ends.note(events, &self.store);
+            self.blocked.wake(events);
+        }
+        self.feed.push(id.index, events);
+        self.publish(id);
     }
 
     async fn apply_transactions(
@@ -397,6 +407,7 @@ impl Replica {
         applied.expect_later(id);
         self.begun_index.store(id.index, Ordering::Release);
         self.settlements.begin_entry(id.leader_id.term, &Tags::default());
+        self.foreign.begin_entry(id.index, id.leader_id.term, &Tags::default(), false);
         self.checkpoints.note(id.index, || self.store.read().state_hash());
         applied.last = Some(*id);
         self.feed.push(id.index, None);
@@ -407,9 +418,16 @@ impl Replica {
         self.now_ms.store(store.now().0, Ordering::Release);
         self.level.store(store.level().0, Ordering::Release);
         self.unlimited_bytes.store(unlimited_bytes(store), Ordering::Release);
+        self.readings.follow(store);
         self.has_users.store(!store.accounts().is_empty(), Ordering::Release);
         if store.shard().map(Arc::as_ptr) != self.shard.borrow().as_ref().map(Arc::as_ptr) {
-            self.shard.send_replace(store.shard().cloned());
+            let is_joining = |state: Option<&Arc<ShardState>>| {
+                state.and_then(|state| state.phase()) == Some(Phase::Joining)
+            };
+            let old = self.shard.send_replace(store.shard().cloned());
+            if is_joining(store.shard()) && !is_joining(old.as_ref()) {
+                self.joined_index.store(self.begun_index(), Ordering::Release);
+            }
             self.is_sharded.store(store.shard().is_some(), Ordering::Release);
         }
         self.max_value_bytes.store(store.settings().max_value_bytes, Ordering::Release);
@@ -465,6 +483,7 @@ impl Replica {
         self.staging.end();
         if let Some(last) = last {
             self.settlements.skip_to(last.leader_id.term);
+            self.foreign.skip();
             self.feed.reset(last.index);
             self.stream_ends.clear();
             self.blocked.wake_all();

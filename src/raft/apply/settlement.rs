@@ -16,12 +16,12 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
 use super::transactions::Awaited;
-use crate::model::{Fence, Query, Tag, Tags};
+use crate::model::{FOREIGN_SENDER, Fence, Query, Tag, Tags};
 use crate::raft::Reply;
 use crate::raft::member::random_id;
 
 /// The outcome of a write, according to the log.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Settlement {
     Transacted(Reply),
     /// The encoded replies to a batch.
@@ -99,7 +99,11 @@ impl OwnWrites {
 
 impl Default for Settlements {
     fn default() -> Settlements {
-        Settlements { sender: random_id() as u64, state: Mutex::default(), lost: Notify::new() }
+        Settlements {
+            sender: random_id() as u64 & !FOREIGN_SENDER,
+            state: Mutex::default(),
+            lost: Notify::new(),
+        }
     }
 }
 

@@ -13,10 +13,11 @@ use parking_lot::Mutex;
 use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit, Semaphore, TryAcquireError};
 
 use super::replica::Replica;
-use crate::clock::Stopwatch;
+use crate::clock::{Clock, Stopwatch, SystemClock};
 use crate::disk::is_full;
 use crate::raft::AdminError;
 use crate::raft::snapshot::{self, Folder, Found, Meta, Progress, Receiving, Sending};
+use crate::raft::status::Saves;
 use crate::raft::types::{
     LogId, SnapshotMeta, TypeConfig, decode_membership, encode_membership, from_wal, to_wal,
 };
@@ -63,6 +64,7 @@ struct Inner {
     stopping: AtomicBool,
     /// Durations of the snapshots that this process has taken, in milliseconds.
     durations_ms: Histogram,
+    saves: Mutex<Saves>,
     /// Bytes that the process may still allocate.
     free_memory_bytes: AtomicU64,
 }
@@ -107,6 +109,7 @@ impl Snapshots {
             progress: Mutex::default(),
             stopping: AtomicBool::new(false),
             durations_ms: Histogram::new(DURATION_BOUNDS_MS),
+            saves: Mutex::new(Saves { last_at: SystemClock.wall(), ..Saves::default() }),
             free_memory_bytes: AtomicU64::new(u64::MAX),
         })))
     }
@@ -124,6 +127,16 @@ impl Snapshots {
     /// Durations of the snapshots that this process has taken, in milliseconds.
     pub(crate) fn durations_ms(&self) -> Distribution {
         self.0.durations_ms.distribution()
+    }
+
+    pub(crate) fn saves(&self) -> Saves {
+        // In this order, so that a snapshot that has ended has its result.
+        let is_running = self.0.permit.available_permits() == 0;
+        Saves { is_running, ..*self.0.saves.lock() }
+    }
+
+    pub(crate) fn update_saves<T>(&self, update: impl FnOnce(&mut Saves) -> T) -> T {
+        update(&mut self.0.saves.lock())
     }
 
     /// Index of the last entry in the older snapshot, if two whole ones are kept. The log after that index
@@ -251,10 +264,19 @@ impl Snapshots {
         }
         let marked = self.mark(replica)?;
         drop(entry_lock);
-        match marked {
+        let stopwatch = Stopwatch::start();
+        let taken = match marked {
             Some(marked) => self.build(replica, marked, &progress).map_err(TakeError::Failed),
-            None => self.current().ok_or(TakeError::Busy),
+            None => Ok(self.current().ok_or(TakeError::Busy)?),
+        };
+        let mut saves = self.0.saves.lock();
+        saves.has_failed = taken.is_err();
+        saves.last_duration = Some(stopwatch.elapsed());
+        if taken.is_ok() {
+            saves.last_at = SystemClock.wall();
+            saves.count += 1;
         }
+        taken
     }
 
     fn build(

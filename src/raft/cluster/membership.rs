@@ -16,6 +16,7 @@ use openraft::{ChangeMembers, RaftMetrics};
 use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, timeout};
 
+use super::probes::Probes;
 use super::stop_grants::{StopGrants, StopRequest};
 use super::sync_latency::SyncLatency;
 use crate::model::Level;
@@ -92,6 +93,7 @@ pub(crate) struct Members {
     /// The address for Redis clients that each member has announced, this node included.
     pub(super) redis_addresses: Mutex<BTreeMap<u64, String>>,
     pub(crate) stats_source: OnceLock<StatsSource>,
+    pub(crate) probes: Probes,
 }
 
 impl Members {
@@ -119,6 +121,7 @@ impl Members {
             free_disk_bytes: Mutex::default(),
             redis_addresses: Mutex::default(),
             stats_source: OnceLock::new(),
+            probes: Probes::default(),
         }
     }
 

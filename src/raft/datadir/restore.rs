@@ -175,10 +175,11 @@ pub(super) fn create(
     };
     let change = Change { hash_seed: random_id(), revisions: REVISION_STEP, deadlines };
     let disk = directory.disk();
-    let rewrite =
+    let mut rewrite =
         Rewrite::survey_shard(&**disk, &what.file, shard, change, &mut |done, of| progress(done, 2 * of))?;
     directory.begin_restore()?;
     let identity = directory.first_identity()?;
+    rewrite.keep_rules(identity.cluster);
     let folder = Folder::open(Arc::clone(disk), &directory.snapshots())?;
     let of = (identity.cluster, membership(&identity, founders));
     rewrite.write(&**disk, &folder, of, &mut |done, of| progress(of + done, 2 * of))?;

@@ -259,6 +259,9 @@ impl MemberHandles {
             PeerRequest::KillScript(_) => PeerResponse::Accepted(message::Accepted {
                 is_accepted: self.barrier.leader.batcher.scripts.kill(),
             }),
+            PeerRequest::Probe(probe) => PeerResponse::Accepted(message::Accepted {
+                is_accepted: self.members.probes.wait_for(&probe.address).await,
+            }),
             PeerRequest::Diverged(diverged) => {
                 self.members.has_diverged(&diverged);
                 PeerResponse::Received(message::Received {})

@@ -78,6 +78,17 @@ impl Node {
         self.group.replica.blocked.arrival(self.now())
     }
 
+    /// Whether clients wait for a list or a sorted set with this key.
+    pub(crate) fn has_waiters(&self, key: &Key) -> bool {
+        self.group.replica.blocked.awaited(key).next().is_some()
+    }
+
+    /// Whether this node's store has elements for those clients.
+    pub(crate) fn has_due_waiters(&self, key: &Key) -> bool {
+        let replica = &self.group.replica;
+        replica.blocked.awaited(key).any(|kind| replica.store.read().supply(key, &Demand::Elements(kind)) > 0)
+    }
+
     /// Lines up for elements of these keys, for a client that has waited `since` then.
     pub(crate) fn waiter(&self, demands: Vec<(Key, Demand)>, since: Timestamp) -> Waiter {
         let replica = Arc::clone(&self.group.replica);

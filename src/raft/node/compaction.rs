@@ -12,7 +12,7 @@ use super::group::Group;
 use super::maintenance::{SECOND, ticks};
 use crate::clock::Stopwatch;
 use crate::raft::AdminError;
-use crate::raft::apply::Snapshot;
+use crate::raft::apply::{Snapshot, SnapshotPermit};
 use crate::raft::status::{Compaction, Taken};
 use crate::raft::types::TypeConfig;
 
@@ -152,9 +152,12 @@ impl Group {
     /// Takes a snapshot and leaves the log as it is. The policy ignores this snapshot, so that its purges
     /// keep their schedule.
     pub(super) async fn snapshot(&self) -> Result<Taken, AdminError> {
+        self.snapshot_with(self.snapshots.try_permit()?).await
+    }
+
+    pub(super) async fn snapshot_with(&self, permit: SnapshotPermit) -> Result<Taken, AdminError> {
         let stopwatch = Stopwatch::start();
-        let (snapshot, sending) =
-            self.snapshots.take_to_send(self.snapshots.try_permit()?, &self.replica).await?;
+        let (snapshot, sending) = self.snapshots.take_to_send(permit, &self.replica).await?;
         let taken = Taken::of(&sending, stopwatch.elapsed());
         self.adopt(&snapshot, stopwatch).await?;
         Ok(taken)

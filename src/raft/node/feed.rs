@@ -1,11 +1,12 @@
 //! Access to the event feed.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 
 use super::handle::Node;
-use crate::model::Position;
+use crate::model::{Position, Timestamp};
 use crate::raft::apply::{Compacted, FeedReader};
 use crate::store::Events;
 
@@ -26,8 +27,18 @@ impl Node {
     }
 
     /// The first index from which the feed lacks no event.
-    pub(crate) fn feed_floor(&self) -> u64 {
+    fn feed_floor(&self) -> u64 {
         self.group.replica.feed.floor()
+    }
+
+    /// The first index of the feed whose entry is later than `time`.
+    pub(crate) fn feed_since(&self, time: Timestamp) -> u64 {
+        self.group.replica.feed.since(time)
+    }
+
+    /// The first index of the feed since this cluster last joined other shards.
+    pub(crate) fn feed_since_join(&self) -> u64 {
+        self.feed_floor().max(self.group.replica.joined_index.load(Ordering::Acquire))
     }
 
     /// Waits until the feed has the entry at `index`.

@@ -24,7 +24,7 @@ use super::host::Host;
 use super::leadership::Leadership;
 use crate::clock::Stopwatch;
 use crate::commands::Batch;
-use crate::model::Level;
+use crate::model::{Level, Policy};
 use crate::raft::apply::{LruSample, Raft, Replica, Snapshots};
 use crate::raft::cluster::{Members, MembersConfig};
 use crate::raft::datadir::TimeNote;
@@ -77,12 +77,14 @@ impl Group {
         options: &Options,
         host: &Arc<Host>,
         core: Core,
+        policy: Policy,
         (advertise, first_level, is_alone): (&str, Level, bool),
     ) -> Group {
         let election = Duration::from_millis(options.raft.election_max_ms);
         let touches = Arc::new(LruSample::default());
         let batcher = Arc::new(Batcher::new(Arc::clone(&touches), host.wal.clone()));
-        let leadership = Leadership::new(&core, host, Arc::clone(&batcher), (options.seed, first_level));
+        let leadership =
+            Leadership::new(&core, host, Arc::clone(&batcher), (options.seed, policy, first_level));
         let Core { raft, log, purged, hard_state, replica, snapshots, time, roster } = core;
         let node = host.identity.node;
         let leader =

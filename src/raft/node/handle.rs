@@ -13,6 +13,7 @@ use crate::model::{Answer, Found, Key, Outcome, Principal, Query, Settings, Time
 use crate::raft::apply::Gone;
 use crate::raft::cluster::TRANSFER_TIMEOUT;
 use crate::raft::peer::message::{Notes, PeerRequest};
+use crate::raft::proposal::relayed_tag;
 use crate::raft::propose::Write;
 use crate::raft::read::Route;
 use crate::raft::status::{Compaction, Taken};
@@ -134,7 +135,7 @@ impl Node {
         let Group { batcher, leader, forwarder, .. } = &*self.group;
 
         if leader.is_alone() && !self.group.replica.diverged.load(Ordering::Relaxed) {
-            return batcher.write(transaction, reads, None, deadline).await;
+            return batcher.write(transaction, reads, relayed_tag(), deadline).await;
         }
         let attempt = |route, tag| {
             let (transaction, reads) = (Arc::clone(&transaction), reads.clone());
@@ -209,13 +210,13 @@ impl Node {
         stamp: Option<Timestamp>,
         deadline: Instant,
     ) -> Result<Read, ReadError> {
-        let mut read = self.read_store(asked, consistency, stamp)?;
+        let (mut read, mut passed_end) = self.read_store(asked, consistency, stamp)?;
         // A loop, because a write in the meantime may bring a deadline that passes at once.
         while consistency != Consistency::Stale
-            && let Some(passed) = passed_deadline(&read.answer, read.now)
+            && let Some(passed) = passed_deadline(&read.answer, read.now).max(passed_end)
         {
             Box::pin(self.wait_for_expiry(passed, deadline)).await?;
-            read = self.read_store(asked, consistency, stamp)?;
+            (read, passed_end) = self.read_store(asked, consistency, stamp)?;
         }
         Ok(read)
     }
@@ -248,13 +249,13 @@ impl Node {
 
     /// Reads the store once. `stamp` is the leader's time at the barrier; `None` where this node's own clock
     /// counts. The result's `now` may be ahead of the time in the store: see [`Node::read_settled`]. An answer
-    /// without deadlines costs no look at a clock.
+    /// without deadlines costs no look at a clock. Also returns the passed end of a hash, which no answer shows.
     fn read_store(
         &self,
         (principal, query): (&Principal, &Query),
         consistency: Consistency,
         stamp: Option<Timestamp>,
-    ) -> Result<Read, ReadError> {
+    ) -> Result<(Read, Option<Timestamp>), ReadError> {
         let store = self.group.replica.readable().ok_or(ReadError::Unavailable)?;
         let state_now = store.now();
         let presence_at = match consistency {
@@ -262,6 +263,7 @@ impl Node {
             Consistency::Stale => state_now.max(self.group.time.now()),
         };
         let answer = store.read_for(principal, presence_at, query);
+        let passed_end = store.passed_end_in(query, || stamp.unwrap_or_else(|| self.group.time.now()));
         drop(store);
         let now = match (consistency, has_deadline(&answer)) {
             (_, false) => state_now,
@@ -270,7 +272,7 @@ impl Node {
                 state_now.max(stamp.unwrap_or_else(|| self.group.time.now()))
             }
         };
-        Ok(Read { answer, now })
+        Ok((Read { answer, now }, passed_end))
     }
 
     /// Waits until the time in the store has reached `passed`, a deadline that has passed on the leader's

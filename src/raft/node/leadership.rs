@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep};
 
 use super::core::Core;
 use super::host::Host;
-use crate::model::{Command, Level, Principal, Settings, Transaction};
+use crate::model::{Command, Level, Policy, Principal, Settings, Transaction};
 use crate::raft::apply::{Raft, Replica};
 use crate::raft::cluster::full_disks;
 use crate::raft::log::HardState;
@@ -43,6 +43,8 @@ pub(super) struct Leadership {
     roster: Roster,
     /// The first settings of a new cluster.
     seed: Settings,
+    /// Replaces the eviction policy of `seed`.
+    policy: Policy,
     /// The first level of a new cluster.
     first_level: Level,
     /// Why the last attempt to write the first settings failed; `None` if it did not.
@@ -55,7 +57,7 @@ impl Leadership {
         core: &Core,
         host: &Host,
         batcher: Arc<Batcher>,
-        (seed, first_level): (Settings, Level),
+        (seed, policy, first_level): (Settings, Policy, Level),
     ) -> Leadership {
         Leadership {
             raft: core.raft.clone(),
@@ -66,6 +68,7 @@ impl Leadership {
             hard_state: Arc::clone(&core.hard_state),
             roster: core.roster.clone(),
             seed,
+            policy,
             first_level,
             unseeded: watch::Sender::new(None),
         }
@@ -130,12 +133,7 @@ impl Leadership {
         }
         self.batcher.seed(term);
         while !self.replica.store.read().is_initialized() {
-            let eviction = Some(self.seed.eviction).filter(|policy| policy.exists_at(self.first_level));
-            let settings = Settings { eviction: eviction.unwrap_or_default(), ..self.seed };
-            let initialize = Command::Initialize { hash_seed: random_id(), settings };
-            let mut transaction =
-                Transaction { principal: Principal::Node, ..Transaction::single(initialize) };
-            transaction.commands.push(Command::Raise(self.first_level));
+            let transaction = self.seed_transaction();
             let deadline = Instant::now() + SEED_TIMEOUT;
             match self.batcher.write(Arc::new(transaction), Vec::new(), None, deadline).await {
                 Ok(_) => self.unseeded.send_replace(None),
@@ -152,6 +150,23 @@ impl Leadership {
         self.batcher.disks.set_quorum_full(full_disks(&self.hard_state, &self.roster, own).is_some());
         self.batcher.lead(term);
         Ok(())
+    }
+
+    /// The next step toward the first settings and the first level.
+    fn seed_transaction(&self) -> Transaction {
+        let known = [self.policy, self.policy.base().into()]
+            .into_iter()
+            .find(|policy| policy.since() <= self.first_level);
+        let policy = known.unwrap_or(Policy::Lru);
+        let raise = Command::Raise(self.first_level);
+        let mut transaction = Transaction { principal: Principal::Node, ..Transaction::single(raise) };
+        // An entry has the level of the store before it, and a lower level has no encoding for a refinement.
+        if policy.refinement().is_none() || self.replica.level() >= policy.since() {
+            let settings = Settings { eviction: policy.base(), ..self.seed };
+            transaction.commands.insert(0, Command::Initialize { hash_seed: random_id(), settings });
+            transaction.commands.extend(policy.refinement());
+        }
+        transaction
     }
 
     /// The voters of the membership in force.

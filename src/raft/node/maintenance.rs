@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep, timeout_at};
 
 use super::group::Group;
-use crate::model::{Eviction, Touch};
+use crate::model::Touch;
 use crate::raft::apply::SAMPLE_SIZE;
 use crate::raft::cluster::Notices;
 use crate::raft::peer::message::{Notes, PeerRequest};
@@ -135,7 +135,7 @@ impl Group {
             let store = self.replica.read();
             let settings = store.settings();
             let has_limit = settings.max_bytes > 0 || settings.max_keys > 0;
-            self.touches.set_prompt(has_limit && settings.eviction == Eviction::Lfu);
+            self.touches.set_prompt(has_limit && store.policy().counts_uses());
             let past_half = |used: u64, limit: u64| limit > 0 && used > limit / 2;
             let half_full =
                 past_half(store.bytes(), settings.max_bytes) || past_half(store.len(), settings.max_keys);

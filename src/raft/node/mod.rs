@@ -27,6 +27,7 @@ mod open;
 mod operations;
 mod peer_setup;
 mod removal_watch;
+mod saves;
 mod scan;
 mod scripts;
 mod shard;

@@ -16,7 +16,7 @@ use super::handle::Node;
 use super::host::Host;
 use super::peer_setup::PeerSetup;
 use super::start::FAILED_START_TIMEOUT;
-use crate::model::ShardId;
+use crate::model::{Policy, ShardId};
 use crate::raft::bootstrap::Formation;
 use crate::raft::datadir::{Beginning, Claimed, Recovered, claim, recover_node};
 use crate::raft::{OpenError, Options, Transport};
@@ -42,6 +42,16 @@ impl Node {
         options: Options,
         transport: Option<Arc<dyn Transport>>,
     ) -> Result<Node, OpenError> {
+        let policy = options.seed.eviction.into();
+        Node::open_with(options, transport, policy).await
+    }
+
+    /// As [`Node::open_over`], with the eviction policy of a new cluster.
+    pub(crate) async fn open_with(
+        options: Options,
+        transport: Option<Arc<dyn Transport>>,
+        policy: Policy,
+    ) -> Result<Node, OpenError> {
         let options = Arc::new(options);
         let mut claimed = blocking(&options, claim).await?;
         if let Some(unclean) = claimed.unclean.take_if(|_| !options.peer.has_others()) {
@@ -49,7 +59,7 @@ impl Node {
         }
         let peers = PeerSetup::listen(&options, &claimed, transport).await?;
         let tasks = peers.tasks.clone();
-        let opened = enter(&options, claimed, peers).await;
+        let opened = enter(&options, claimed, peers, policy).await;
         if opened.is_err() {
             // Frees the address for the next try.
             tasks.stop(Instant::now() + FAILED_START_TIMEOUT).await;
@@ -59,7 +69,12 @@ impl Node {
 }
 
 /// Brings a new node into a cluster, and starts the node.
-async fn enter(options: &Arc<Options>, claimed: Claimed, peers: PeerSetup) -> Result<Node, OpenError> {
+async fn enter(
+    options: &Arc<Options>,
+    claimed: Claimed,
+    peers: PeerSetup,
+    policy: Policy,
+) -> Result<Node, OpenError> {
     let identity = match claimed.known {
         Some(identity) => identity,
         None => form(options, &claimed, &peers).await?,
@@ -68,7 +83,7 @@ async fn enter(options: &Arc<Options>, claimed: Claimed, peers: PeerSetup) -> Re
     peers.bootstrap.entered(identity.cluster);
     let Recovered { directory, lock, wal, log, folder, recovery } = recovered;
     let host = Arc::new(Host::new(options, identity, (directory, lock), wal, &peers));
-    match Group::start(options, &host, (log, folder, recovery), peers).await {
+    match Group::start(options, &host, (log, folder, recovery), peers, policy).await {
         Ok(group) => Ok(Node { host, group }),
         Err(error) => {
             host.unlock();

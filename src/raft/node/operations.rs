@@ -1,6 +1,7 @@
 //! Cluster operations that an operator asks any node for. The leader carries them out.
 
 use std::future::Future;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -32,6 +33,15 @@ impl Node {
     /// The address of a member for Redis clients. Empty if it serves none, `None` if it has announced nothing.
     pub(crate) fn redis_address(&self, node: NodeId) -> Option<String> {
         self.group.members.redis_address(node.0)
+    }
+
+    /// Notes that a client asks for this node's role. Returns the leader if the client asks all members at once, and this
+    /// node does not lead.
+    pub(crate) async fn leader_for_probe(&self, client: IpAddr) -> Option<NodeId> {
+        if self.level() < Level::TAGS {
+            return None;
+        }
+        self.group.members.probes.leader_for(client, &self.group.members.leader).await
     }
 
     /// Sets the source of this node's stats. Only the first call counts.

@@ -15,7 +15,7 @@ use tokio::time::Instant;
 
 use super::handle::{Consistency, Node};
 use crate::model::limits::MAX_SCAN_BYTES;
-use crate::model::{Denial, Listing, Principal, Timestamp};
+use crate::model::{Denial, Kind, Listing, Principal, Timestamp};
 use crate::raft::ReadError;
 use crate::store::KeyScan;
 
@@ -38,15 +38,18 @@ impl Node {
         let begun = Instant::now();
         let (mut page, mut rest) = (Listing::default(), scan.clone());
         loop {
-            let (more, now) = {
+            let (more, now, passed_end) = {
                 let store = self.group.replica.readable().ok_or(ReadError::Unavailable)?;
                 let now = store.now().max(stamp.unwrap_or_else(|| self.now()));
                 let presence_at = if consistency == Consistency::Stale { now } else { store.now() };
-                (store.list(principal, presence_at, &rest), now)
+                let more = store.list(principal, presence_at, &rest);
+                let hashes = more.iter().flat_map(|more| &more.items).filter(|(_, kind)| *kind == Kind::Hash);
+                let passed_end = hashes.filter_map(|(item, _)| store.passed_end(&item.key, now)).max();
+                (more, now, passed_end)
             };
             let Ok(more) = more else { return Ok((more, now)) };
             let deadlines = more.items.iter().filter_map(|(item, _)| item.deadline);
-            if let Some(passed) = deadlines.filter(|deadline| *deadline <= now).max() {
+            if let Some(passed) = deadlines.filter(|deadline| *deadline <= now).max().max(passed_end) {
                 self.wait_for_expiry(passed, deadline).await?;
                 continue;
             }

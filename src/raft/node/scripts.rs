@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tokio::time::Instant;
 
 use super::handle::Node;
-use crate::commands::{ScriptConfig, ScriptStops};
+use crate::commands::{InfoSource, ScriptConfig, ScriptStops, Tap};
 use crate::raft::peer::message::{KillScript, PeerRequest, PeerResponse, Subscribers};
 use crate::raft::read::Route;
 use crate::store::Registry;
@@ -20,8 +20,22 @@ impl Node {
         *self.group.batcher.scripts.config.lock() = config;
     }
 
+    pub(crate) fn script_config(&self) -> ScriptConfig {
+        *self.group.batcher.scripts.config.lock()
+    }
+
+    /// Sets the source of INFO for scripts. Only the first call counts.
+    pub(crate) fn set_info_source(&self, source: InfoSource) {
+        _ = self.group.batcher.scripts.info.set(source);
+    }
+
     pub(crate) fn script_stops(&self) -> &ScriptStops {
         &self.group.batcher.scripts.stops
+    }
+
+    /// Passes on the commands of the scripts that this node runs.
+    pub(crate) fn tap(&self) -> &Tap {
+        &self.group.batcher.scripts.tap
     }
 
     /// Stops the script that runs on the leader. Returns whether there was one; `None` without an answer.

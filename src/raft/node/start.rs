@@ -15,6 +15,7 @@ use super::group::Group;
 use super::host::Host;
 use super::peer_setup::PeerSetup;
 use super::{removal_watch, succession};
+use crate::model::Policy;
 use crate::raft::apply::Raft;
 use crate::raft::datadir::Recovery;
 use crate::raft::log::GroupLog;
@@ -35,6 +36,7 @@ impl Group {
         host: &Arc<Host>,
         recovered: (GroupLog, Folder, Recovery),
         peers: PeerSetup,
+        policy: Policy,
     ) -> Result<Arc<Group>, OpenError> {
         let first_level = host.directory.first_level()?;
         let core = Core::start(options, host, recovered, &peers).await?;
@@ -46,7 +48,8 @@ impl Group {
                 return Err(error);
             }
         };
-        let group = Arc::new(Group::new(options, host, core, (&peers.advertise, first_level, is_alone)));
+        let group =
+            Arc::new(Group::new(options, host, core, policy, (&peers.advertise, first_level, is_alone)));
         peers.dispatcher.open(group.member_handles());
         group.spawn_tasks();
         if is_alone && let Err(error) = group.elected().await {

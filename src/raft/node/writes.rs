@@ -9,6 +9,7 @@
 //! Invariants:
 //!
 //! * A write is sent again only if its last attempt will never be applied.
+//! * The write of another shard has one attempt, with that shard's tag. Its sender settles it at any member.
 //! * No attempt starts after the deadline, or after a wait during which the client has gone.
 //!
 //! Below feature level 5 there are no tags, so a lost response leaves the outcome unknown.
@@ -22,10 +23,10 @@ use tokio::time::{Duration, Instant, sleep, sleep_until, timeout_at};
 use super::group::Group;
 use super::handle::Node;
 use crate::commands::Replies;
-use crate::model::{Level, Query, Tag};
+use crate::model::{Fence, Level, Query, Tag};
 use crate::raft::apply::{Settlement, Tagged};
 use crate::raft::peer::message::{Notes, PeerRequest, decode_replies};
-use crate::raft::proposal::{failover_deadline, has_client_gone};
+use crate::raft::proposal::{failover_deadline, has_client_gone, relayed_tag};
 use crate::raft::read::Route;
 use crate::raft::{Reply, WriteError};
 
@@ -69,6 +70,12 @@ impl Node {
             if self.host.is_ending() || replica.diverged.load(Ordering::Relaxed) {
                 return Err(WriteError::Unavailable);
             }
+            if let Some(tag) = relayed_tag() {
+                return Box::pin(
+                    self.relay(tag, attempt(leader.route().ok_or(WriteError::NoLeader)?, Some(tag))),
+                )
+                .await;
+            }
             let mut is_new_term = false;
             if let Some(route) = leader.route() {
                 let (term, is_remote) = (leader.term(), matches!(route, Route::There(..)));
@@ -96,6 +103,48 @@ impl Node {
         }
     }
 
+    /// Waits for the only attempt of another shard's write.
+    async fn relay<T>(
+        &self,
+        tag: Tag,
+        attempt: impl Future<Output = Result<T, WriteError>>,
+    ) -> Result<T, WriteError> {
+        tokio::select! {
+            biased;
+            // A leader that stops has taken nothing, so the sender may try the next one.
+            result = attempt => result.map_err(|error| if error == WriteError::Unavailable { WriteError::NoLeader } else { error }),
+            () = self.fails_over_too_long(tag.term) => Err(WriteError::UnknownOutcome),
+        }
+    }
+
+    /// The term for the tags of other shards, and an index that their next writes will follow. `None` below level 5.
+    pub(crate) fn tag_base(&self) -> Option<(u64, u64)> {
+        let Group { leader, replica, .. } = &*self.group;
+        (replica.level() >= Level::TAGS).then(|| (leader.term(), replica.applied_index()))
+    }
+
+    /// The outcome of another shard's write, which was sent after the entry at `after_index`. Waits until the log
+    /// decides it, at most until `deadline`. `None` if it is unknown.
+    pub(crate) async fn settle_foreign(
+        &self,
+        tag: Tag,
+        after_index: u64,
+        deadline: Instant,
+    ) -> Option<Settlement> {
+        let replica = &self.group.replica;
+        let fence = async {
+            while Instant::now() < deadline {
+                self.group.request_fence(Fence { sender: tag.sender, sequence: tag.sequence }).await;
+            }
+        };
+        tokio::select! {
+            biased;
+            () = replica.wait_until(|replica| replica.foreign.is_closed(tag)) => {}
+            () = fence => {}
+        }
+        replica.foreign.find(tag, after_index)
+    }
+
     /// Returns once the client's failover deadline has passed, unless the leader of `term` is well.
     async fn fails_over_too_long(&self, term: u64) {
         let Some(deadline) = failover_deadline() else { return pending().await };
@@ -110,13 +159,21 @@ impl Group {
     /// Asks the leader for a fence while a write of this node has lost its response.
     pub(super) async fn request_fences(&self) {
         loop {
-            let fence = Some(self.replica.settlements.wanted_fence().await.into());
-            if let Some(Route::There(_, handle)) = self.leader.route() {
-                let request = PeerRequest::Notes(Notes { fence, ..Notes::default() });
+            self.request_fence(self.replica.settlements.wanted_fence().await).await;
+        }
+    }
+
+    /// Asks the leader once, and leaves it some time.
+    async fn request_fence(&self, fence: Fence) {
+        match self.leader.route() {
+            Some(Route::There(_, handle)) => {
+                let request = PeerRequest::Notes(Notes { fence: Some(fence.into()), ..Notes::default() });
                 self.leader.unless_deposed(handle.call(request, FENCE_REQUEST_TIMEOUT)).await;
             }
-            sleep(FENCE_RETRY_DELAY).await;
+            Some(Route::Here(_)) => self.batcher.fence(fence),
+            None => {}
         }
+        sleep(FENCE_RETRY_DELAY).await;
     }
 }
 

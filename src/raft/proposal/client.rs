@@ -9,8 +9,11 @@ use std::pin::Pin;
 
 use tokio::time::Instant;
 
+use crate::model::Tag;
+
 tokio::task_local! {
     static CLIENT: Client;
+static RELAYED: Tag;
 }
 
 struct Client {
@@ -50,4 +53,14 @@ pub(crate) async fn has_client_gone() -> bool {
     }
     tokio::task::yield_now().await;
     CLIENT.with(|client| client.has_gone.get())
+}
+
+/// Runs `work` for a node of another shard. Its writes carry `tag`, and are not sent again: that node settles them.
+pub(crate) fn relay<F: Future>(tag: Tag, work: F) -> impl Future<Output = F::Output> {
+    RELAYED.scope(tag, work)
+}
+
+/// The tag of the request that the running task relays.
+pub(crate) fn relayed_tag() -> Option<Tag> {
+    RELAYED.try_with(|tag| *tag).ok()
 }

@@ -236,7 +236,10 @@ impl Batcher {
 
     /// Queues a transaction. Returns whether an entry may be proposed now.
     fn enqueue(&self, queued: QueuedTransaction, bytes: usize) -> Result<(Ticket, bool), WriteError> {
-        let is_seed = matches!(queued.transaction.commands.first(), Some(Command::Initialize { .. }));
+        let is_seed = matches!(
+            queued.transaction.commands.first(),
+            Some(Command::Initialize { .. } | Command::Raise(_))
+        );
         let mut queue = self.queue.lock();
         queue.check(is_seed)?;
         let commands = queued.transaction.commands.len();
@@ -348,7 +351,10 @@ impl Batcher {
         let census = Arc::clone(&self.census);
         let turns = Arc::clone(&self.turns);
         let (free_bytes, spare_bytes) = (self.free_bytes(), self.spare_bytes());
-        let plan = Plan { replica: Arc::clone(replica), census, turns, at, free_bytes, spare_bytes };
+        let tap = Arc::clone(&self.scripts.tap);
+        let info = self.scripts.info.get().cloned();
+        let plan =
+            Plan { replica: Arc::clone(replica), census, tap, turns, info, at, free_bytes, spare_bytes };
         let Evaluation { round, held, mut stages, touches } =
             rounds::run(plan, &mut batches, &self.scripts).await;
         self.requeue(batches);

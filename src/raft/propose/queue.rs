@@ -9,11 +9,17 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use bytes::Bytes;
+
 use super::fences::Fences;
 use super::rounds::Waiting;
-use crate::model::{Fence, Tag, Tags, Transaction};
+use crate::model::{FOREIGN_SENDER, Fence, Tag, Tags, Transaction};
 use crate::raft::WriteError;
+use crate::raft::peer::message::encode_reads;
 use crate::raft::proposal::{Caller, InFlight, InFlightSlot, Packing, ParcelKind};
+
+/// The reads of other shards' transactions in one entry. Without its reads, a write that loses its response stays unknown.
+const MAX_READS_BYTES: usize = 256 << 10;
 
 /// Most parcels of transactions between two rounds, if the second one is due.
 const PARCELS_A_TURN: usize = 4;
@@ -109,6 +115,14 @@ impl Queue {
             }
             if let Some(tag) = tag {
                 parcel.tags.push(tag, parcel.transactions.len());
+            }
+            if tag.is_some_and(|tag| tag.sender & FOREIGN_SENDER != 0) && !caller.reads.is_empty() {
+                let reads = encode_reads(parcel.transactions.len(), &caller.reads);
+                if parcel.tags.replies.iter().chain([&reads]).map(Bytes::len).sum::<usize>()
+                    <= MAX_READS_BYTES
+                {
+                    parcel.tags.replies.push(reads);
+                }
             }
             parcel.transactions.push(transaction);
             parcel.callers.push(caller);

@@ -25,10 +25,11 @@ use tokio::time::{Duration, Instant};
 
 use super::script_thread::{Lost, ScriptThread};
 use crate::commands::{
-    Batch, Call, Census, Leader, Pace, Replies, ScriptConfig, Stop, Terms, Turns, Watchdog, evaluate,
+    Batch, Call, Census, InfoSource, Leader, Pace, Replies, ScriptCalls, ScriptConfig, Stop, Tap, Terms,
+    Turns, Watchdog, evaluate,
 };
 use crate::model::limits::MAX_ROUND_BYTES;
-use crate::model::{Key, Level, Principal, Round, Tag, Tags, Timestamp, Touch, codec};
+use crate::model::{Key, Level, Parameter, Principal, Round, Tag, Tags, Timestamp, Touch, codec};
 use crate::raft::apply::Replica;
 use crate::raft::peer::message::encode_replies;
 use crate::raft::proposal::{BudgetShare, Held, RoundSender};
@@ -64,7 +65,9 @@ pub(super) struct Waiting {
 pub(super) struct Plan {
     pub(super) replica: Arc<Replica>,
     pub(super) census: Arc<Census>,
+    pub(super) tap: Arc<Tap>,
     pub(super) turns: Arc<Turns>,
+    pub(super) info: Option<InfoSource>,
     pub(super) at: Timestamp,
     /// The memory of this node.
     pub(super) free_bytes: u64,
@@ -116,7 +119,8 @@ impl Waiting {
 pub(super) async fn run(plan: Plan, waiting: &mut VecDeque<Waiting>, scripts: &ScriptThread) -> Evaluation {
     waiting.retain(|waiting| !waiting.sender.is_closed());
     let jobs: Vec<_> = waiting.iter().map(Waiting::job).collect();
-    let (config, current) = (*scripts.config.lock(), Arc::<AtomicUsize>::default());
+    let config = scripts.config.lock().with_millis(plan.replica.readings.parameter(Parameter::ScriptMillis));
+    let current = Arc::<AtomicUsize>::default();
     if !jobs.iter().any(|job| job.batch.has_script()) {
         let is_short =
             jobs.iter().map(|job| job.batch.requests.spans.len()).sum::<usize>() <= LONG_ROUND_WORDS;
@@ -183,18 +187,19 @@ impl Plan {
         (scripts, watchdog): (ScriptConfig, &Watchdog),
         current: &AtomicUsize,
     ) -> Outcome {
-        let Plan { replica, census, turns, at, free_bytes, spare_bytes } = self;
+        let Plan { replica, census, tap, turns, info, at, free_bytes, spare_bytes } = self;
         let source = |key: &Key| replica.store.read().fetch(key);
         let list = |scan: &KeyScan| {
             let store = replica.store.read();
             store.list(&Principal::Node, store.now(), scan).unwrap_or_default()
         };
+        let copies = || replica.applied.lock().membership.voter_ids().count() / 2;
         let store = replica.store.read();
         let (mut view, base) = (store.round_view(*at, &source), store.base());
         drop(store);
         view.spare_bytes = *spare_bytes;
         let (end, mut results) = (Instant::now() + ROUND_TIME, Vec::with_capacity(jobs.len()));
-        let mut reply_bytes = 0;
+        let (mut reply_bytes, called) = (0, ScriptCalls::default());
         for (next, calls) in jobs.iter().zip(calls) {
             if !results.is_empty() && (is_full(&view, end) || reply_bytes >= ROUND_LOG_BYTES) {
                 break;
@@ -214,12 +219,20 @@ impl Plan {
             };
             view.act_as(replica.store.read().accounts().rights(&terms.principal, view.now()).permit());
             let mutations = view.mutations().len();
-            let pace = |view: &View<'_>| match is_full(view, end.min(next.deadline)) {
-                false => Pace::Go,
-                true if Instant::now() < next.deadline => Pace::Yield,
-                true => Pace::Stop,
+            let pace = |view: &View<'_>| pace_of(view, end, next.deadline);
+            let (info, deadline) = (info.as_ref(), next.deadline);
+            let leader = Leader {
+                list: &list,
+                copies: &copies,
+                census,
+                tap,
+                turns,
+                watchdog,
+                scripts,
+                info,
+                called: &called,
+                deadline,
             };
-            let leader = Leader { list: &list, census, turns, watchdog, scripts, deadline: next.deadline };
             let replies = evaluate(&mut view, Some(&leader), calls, &terms, &pace);
             if replies.is_deferred() {
                 next.is_claimed.store(false, Ordering::Release);
@@ -262,6 +275,15 @@ fn tags(round: &Round, held: &[Held]) -> Tags {
         tags.replies.push(encoded);
     }
     tags
+}
+
+/// Whether a batch whose client waits until `deadline` may go on in a round that is over at `end`.
+fn pace_of(view: &View<'_>, end: Instant, deadline: Instant) -> Pace {
+    match is_full(view, end.min(deadline)) {
+        false => Pace::Go,
+        true if Instant::now() < deadline => Pace::Yield,
+        true => Pace::Stop,
+    }
 }
 
 fn is_full(view: &View<'_>, end: Instant) -> bool {

@@ -3,13 +3,13 @@
 //! A script stops by itself at its deadline. If it does not, the round abandons its thread, and the next round starts a
 //! new one. The old thread holds no lock while the script runs, and its result is dropped.
 
-use std::sync::{Arc, mpsc};
+use std::sync::{Arc, OnceLock, mpsc};
 
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use tokio::time::{Duration, timeout};
 
-use crate::commands::{ScriptConfig, ScriptStops, Watchdog};
+use crate::commands::{InfoSource, ScriptConfig, ScriptStops, Tap, Watchdog};
 
 /// Lua limits the depth of C calls, and the libraries limit theirs. This holds the deepest nesting of a debug build.
 const STACK_BYTES: usize = 64 << 20;
@@ -29,6 +29,8 @@ type Work = Box<dyn FnOnce(&Watchdog) + Send>;
 pub(crate) struct ScriptThread {
     pub(crate) config: Mutex<ScriptConfig>,
     pub(crate) stops: Arc<ScriptStops>,
+    pub(crate) info: OnceLock<InfoSource>,
+    pub(crate) tap: Arc<Tap>,
     worker: Mutex<Option<Worker>>,
     /// Each thread holds a clone.
     alive: Arc<()>,

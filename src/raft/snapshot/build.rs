@@ -116,6 +116,7 @@ pub fn build(
             + globals.bytes
             + accounts * ACCOUNT_BYTES
             + scripts
+            + registry.libraries().bytes() as u64
             + registry.pops().bytes()
             + meta.membership.len() as u64,
     )?;
@@ -215,7 +216,7 @@ impl Copy<'_> {
         if let Some(shard) = registry.shard() {
             self.writer.block(Kind::Shard, 1, &encode_shard_state(shard))?;
         }
-        let mut changes = registry.changes().chain(registry.pops().changes());
+        let mut changes = registry.changes().chain(registry.own_changes());
         changes.try_for_each(|change| self.writer.block(Kind::Registry, 1, &change.encode()))
     }
 

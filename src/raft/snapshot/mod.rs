@@ -41,6 +41,7 @@ mod account;
 mod archive;
 mod block;
 mod build;
+mod copy;
 mod end;
 mod error;
 mod folder;

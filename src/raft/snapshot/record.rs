@@ -18,7 +18,7 @@
 
 use super::block::{BLOCK_BYTES, Kind};
 use super::wire::{Cursor, MAX_VARINT_BYTES, put_varint};
-use crate::model::{Recency, Slot, Timestamp, Version};
+use crate::model::{Database, Recency, ShardState, Slot, Timestamp, Version};
 use crate::store::RecordRef;
 
 /// Length of the shortest record: five varints and a key of one byte.
@@ -161,6 +161,11 @@ impl<'a> Iterator for Records<'a> {
         }
         Some(record.ok_or("a record of the block does not decode"))
     }
+}
+
+/// Whether a record belongs to the shard. A snapshot also has staged keys, and those that wait for a purge.
+pub(super) fn owns_record(state: &ShardState, record: &RecordRef<'_>) -> bool {
+    Database::locate(record.slot).is_some_and(|(database, _)| state.owns(database, record.key))
 }
 
 #[cfg(test)]

@@ -14,10 +14,10 @@
 //! the old cluster is not logged in to the new one.
 //!
 //! A shard keeps only the keys that it owns, and serves nothing until it is readmitted. If it was the only shard, it
-//! becomes a cluster without shards.
+//! stands alone, and keeps its placement rules.
 //!
 //! The shards of an archive merge into one cluster without shards. It has the owned keys and the scripts of all, and
-//! the accounts, the settings and the position in the log of shard 0. Its limits are the sums of theirs.
+//! the accounts, the libraries, the settings and the position in the log of shard 0. Its limits are the sums of theirs.
 //!
 //! Invariants: every version grows by the same number, so the versions of a shard keep their order and stay unique.
 //! Slots and recencies change only in a merge. The position in the log stays the same. The source is only read.
@@ -30,18 +30,18 @@ use bytes::Bytes;
 use super::account;
 use super::archive::{Archive, Numbering, Section};
 use super::block::{Kind, registry_change, shard_state};
+use super::copy::Copy;
 use super::error::Error;
 use super::folder::{Folder, Found};
 use super::header::{Header, Meta};
 use super::reader::{Block, Reader};
-use super::record::{Packer, Records};
+use super::record::{Records, owns_record};
 use super::writer::Writer;
 use crate::disk::Disk;
 use crate::model::codec::{AccountRecord, encode_shard_state};
 use crate::model::limits::MAX_DEADLINE_MS;
-use crate::model::{HashSlot, RegistryChange, Settings, ShardId, ShardState, SlotSet};
-use crate::model::{Slot, Timestamp, Version};
-use crate::store::{Globals, MAX_KEYS, RecordRef, Tally};
+use crate::model::{Catalog, RegistryChange, Settings, ShardId, ShardState, SlotSet, Timestamp, Version};
+use crate::store::{Globals, MAX_KEYS, RecordRef, Tally, shift_part};
 use crate::wal::LogId;
 
 /// Upper bound for the growth of a version's varint.
@@ -131,6 +131,9 @@ impl Rewrite {
                         for record in records {
                             let record = record?;
                             add(&mut was, kind, &record)?;
+                            let part = source.moved_part(kind, &record);
+                            let record =
+                                RecordRef { value: part.as_deref().unwrap_or(record.value), ..record };
                             let changed = rewrite.changed(&mut numbering, place, kind, record);
                             changed.iter().try_for_each(|record| add(&mut becomes, kind, record))?;
                         }
@@ -211,7 +214,22 @@ impl Rewrite {
 
     /// The shard that the new cluster is, if it must be readmitted.
     pub(crate) fn detached_shard(&self) -> Option<ShardId> {
-        self.shard.as_ref().map(|state| state.id)
+        self.shard.as_ref().filter(|state| state.is_detached).map(|state| state.id)
+    }
+
+    /// Makes a new cluster that stands alone the only shard of a new catalog, if the source has placement rules.
+    pub(crate) fn keep_rules(&mut self, cluster: u128) {
+        let rules = self.sources[0].state.as_ref().map(|state| state.catalog.rules.clone());
+        let Some(rules) = rules.filter(|rules| self.shard.is_none() && !rules.list().is_empty()) else {
+            return;
+        };
+        let catalog = Arc::new(Catalog { rules: rules.clone(), ..Catalog::first(cluster, Vec::new()) });
+        let state =
+            ShardState { cluster, catalog, owned: SlotSet::all(), counted: rules, ..ShardState::default() };
+        let mut tally = Tally::new(self.globals);
+        tally.add_shard(self.shard.insert(state));
+        let contents = &mut self.globals.state_hash.contents;
+        *contents = contents.wrapping_add(tally.total().state_hash.contents);
     }
 
     /// The last entry that the snapshot includes. Its position is the same in the old log and the new one.
@@ -272,7 +290,10 @@ impl Rewrite {
             let written = match block {
                 Content::Records(kind, records) => {
                     for record in records {
-                        let Some(record) = self.changed(numbering, place, kind, record?) else { continue };
+                        let record = record?;
+                        let part = self.sources[place].moved_part(kind, &record);
+                        let record = RecordRef { value: part.as_deref().unwrap_or(record.value), ..record };
+                        let Some(record) = self.changed(numbering, place, kind, record) else { continue };
                         add(tally, kind, &record)?;
                         copy.push(kind, &record);
                     }
@@ -286,7 +307,7 @@ impl Rewrite {
                     tally.add_registry(&change);
                     copy.writer.block(Kind::Registry, 1, &change.encode())
                 }),
-                Content::Shard(_) => self.shard.iter().try_for_each(|state| {
+                Content::Shard(_) => self.shard.iter().filter(|_| place == 0).try_for_each(|state| {
                     tally.add_shard(state);
                     copy.writer.block(Kind::Shard, 1, &encode_shard_state(state))
                 }),
@@ -318,7 +339,7 @@ impl Rewrite {
         mut record: RecordRef<'a>,
     ) -> Option<RecordRef<'a>> {
         let source = &self.sources[place];
-        if !source.owns(record.key) {
+        if source.state.as_ref().is_some_and(|state| !owns_record(state, &record)) {
             return None;
         }
         if let Some(numbering) = numbering {
@@ -338,7 +359,7 @@ impl Rewrite {
             RegistryChange::AddScript { .. } => true,
             RegistryChange::HoldPop(pop) => {
                 pop.deadline = pop.deadline.map(|deadline| source.moved(deadline));
-                source.owns(pop.key.as_bytes())
+                source.state.as_ref().is_none_or(|state| state.owns(pop.key.database(), pop.key.as_bytes()))
             }
             _ => place == 0,
         };
@@ -347,12 +368,13 @@ impl Rewrite {
 }
 
 impl Source {
-    fn owns(&self, key: &[u8]) -> bool {
-        self.state.as_ref().is_none_or(|state| state.owned.contains(HashSlot::of(key)))
-    }
-
     fn moved(&self, deadline: Timestamp) -> Timestamp {
         Timestamp(deadline.0.saturating_add(self.shift_ms).min(MAX_DEADLINE_MS))
+    }
+
+    /// The new value of a record that holds the deadlines of fields.
+    fn moved_part(&self, kind: Kind, record: &RecordRef<'_>) -> Option<Vec<u8>> {
+        (kind == Kind::Parts).then(|| shift_part(record.value, |deadline| self.moved(deadline).0))?
     }
 
     fn bytes(&self) -> u64 {
@@ -423,55 +445,4 @@ fn each_block(
         progress(reader.position());
     }
     Ok(())
-}
-
-/// The new snapshot, which is being written.
-struct Copy {
-    writer: Writer,
-    walked: Packer,
-    displaced: Packer,
-    parts: Packer,
-    /// The first slot that may follow in a block of walked records.
-    next: Slot,
-}
-
-impl Copy {
-    fn new(writer: Writer) -> Copy {
-        let (walked, displaced) = (Packer::new(Kind::Walked), Packer::new(Kind::Displaced));
-        Copy { writer, walked, displaced, parts: Packer::new(Kind::Parts), next: Slot(0) }
-    }
-
-    fn push(&mut self, kind: Kind, record: &RecordRef<'_>) {
-        match kind {
-            Kind::Walked => {}
-            Kind::Parts => return self.parts.push(record),
-            _ => return self.displaced.push(record),
-        }
-        if record.slot < self.next {
-            self.walked.close();
-        }
-        self.next = Slot(record.slot.0.saturating_add(1));
-        self.walked.push(record);
-    }
-
-    fn accounts(&mut self, accounts: impl Iterator<Item = AccountRecord>) -> Result<(), Error> {
-        account::pack(accounts, |count, content| self.writer.block(Kind::Accounts, count, content))
-    }
-
-    /// Writes all complete blocks.
-    fn write(&mut self) -> Result<(), Error> {
-        let Copy { writer, walked, displaced, parts, .. } = self;
-        for packer in [walked, displaced, parts] {
-            packer.drain(|kind, records, content| writer.block(kind, records, content))?;
-        }
-        Ok(())
-    }
-
-    fn finish(mut self) -> Result<(), Error> {
-        self.walked.close();
-        self.displaced.close();
-        self.parts.close();
-        self.write()?;
-        self.writer.finish()
-    }
 }

@@ -9,9 +9,9 @@ use super::error::Error;
 use super::header::Meta;
 use super::pace::Pace;
 use super::reader::Reader;
-use super::record::Records;
+use super::record::{Records, owns_record};
 use crate::disk::Disk;
-use crate::model::{HashSlot, Level, ShardId, ShardState, Timestamp};
+use crate::model::{Level, ShardId, ShardState, Timestamp};
 use crate::store::{Assembler, Globals};
 
 /// The content of a valid snapshot.
@@ -182,7 +182,7 @@ fn next(reader: &mut Reader, content: &mut Vec<u8>, counts: &mut Counts) -> Resu
             is_last = part?.1;
             counts.collections += u64::from(is_last);
         }
-        let owns = |state: &ShardState| state.owned.contains(HashSlot::of(record.key));
+        let owns = |state: &ShardState| owns_record(state, &record);
         counts.owned += u64::from(is_last && counts.shard.as_ref().is_some_and(owns));
     }
     Ok(true)

@@ -1,13 +1,11 @@
-//! CLIENT: the list of connections, and their settings.
+//! CLIENT: the settings of connections.
 
-use std::net::SocketAddr;
-use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use super::connection::{checked, ok};
 use crate::commands::{Failure, Output, Request};
-use crate::resp::session::{Client, DEFAULT_USER, Replies, Session, Unblock};
+use crate::resp::session::{Replies, Session, Unblock};
 
 pub(super) fn id(session: &Session, output: &mut Output) -> Result<(), Failure> {
     output.integer(session.client.id as i64);
@@ -30,15 +28,21 @@ pub(super) fn set_name(session: &Session, request: &Request<'_>, output: &mut Ou
 }
 
 pub(super) fn set_info(session: &Session, request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
-    let option = String::from_utf8_lossy(request.word(2)).to_lowercase();
+    let option = String::from_utf8_lossy(request.word(2));
     let mut labels = session.client.labels.lock();
-    let place = match option.as_str() {
+    let place = match option.to_lowercase().as_str() {
         "lib-name" => &mut labels.library,
         "lib-ver" => &mut labels.version,
         _ => return Err(Failure::new(format!("ERR Unrecognized option '{option}'"))),
     };
     *place = checked(request.word(3), &option)?;
     drop(labels);
+    ok(output)
+}
+
+/// Unknown capabilities are ignored. `redirect` changes nothing, because every node accepts writes.
+pub(super) fn capa(session: &Session, request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
+    session.client.labels.lock().can_redirect |= (2..request.len()).any(|at| request.is(at, "REDIRECT"));
     ok(output)
 }
 
@@ -54,8 +58,8 @@ fn switch(request: &Request<'_>) -> Result<bool, Failure> {
 }
 
 /// Nothing depends on it: the memory budget treats all connections alike.
-pub(super) fn no_evict(request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
-    switch(request)?;
+pub(super) fn no_evict(session: &Session, request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
+    session.client.no_evict.store(switch(request)?, Relaxed);
     ok(output)
 }
 
@@ -115,131 +119,4 @@ pub(super) fn unblock(session: &Session, request: &Request<'_>, output: &mut Out
     let waiting = client.and_then(|client| client.unblock.lock().take());
     output.integer(i64::from(waiting.is_some_and(|waiting| waiting.send(reason).is_ok())));
     Ok(())
-}
-
-pub(super) fn list(session: &Session, request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
-    let mut clients = session.shared.clients.list();
-    match request.len() {
-        2 => {}
-        4 if request.is(2, "TYPE") => {
-            let is_of_type = client_type(request.word(3))?;
-            clients.retain(|client| is_of_type(client));
-        }
-        4.. if request.is(2, "ID") => {
-            let ids = (3..request.len())
-                .map(|at| request.integer(at).map_err(|_| Failure::of("ERR Invalid client ID")))
-                .collect::<Result<Vec<_>, _>>()?;
-            clients.retain(|client| ids.contains(&(client.id as i64)));
-        }
-        _ => return Err(Failure::SYNTAX),
-    }
-    let lines: String = clients.iter().map(|client| format!("{}\n", client.describe())).collect();
-    output.text(&lines);
-    Ok(())
-}
-
-/// The test for a type of connections.
-fn client_type(kind: &[u8]) -> Result<fn(&Client) -> bool, Failure> {
-    let kind = String::from_utf8_lossy(kind).to_lowercase();
-    match kind.as_str() {
-        "normal" => Ok(|client| !client.is_subscribed()),
-        "pubsub" => Ok(Client::is_subscribed),
-        "master" | "replica" | "slave" => Ok(|_| false),
-        _ => Err(Failure::new(format!("ERR Unknown client type '{kind}'"))),
-    }
-}
-
-/// Selects the connections to end.
-#[derive(Default)]
-struct Choice {
-    id: Option<u64>,
-    remote: Option<String>,
-    local: Option<String>,
-    user: Option<String>,
-    is_of_type: Option<fn(&Client) -> bool>,
-    with_me: bool,
-}
-
-impl Choice {
-    fn read(request: &Request<'_>) -> Result<Choice, Failure> {
-        let mut choice = Choice::default();
-        for at in (2..request.len()).step_by(2) {
-            if at + 1 == request.len() {
-                return Err(Failure::SYNTAX);
-            }
-            choice.add(request, at)?;
-        }
-        Ok(choice)
-    }
-
-    fn add(&mut self, request: &Request<'_>, at: usize) -> Result<(), Failure> {
-        let value = request.word(at + 1);
-        let text = || Some(String::from_utf8_lossy(value).into_owned());
-        match () {
-            () if request.is(at, "ID") => {
-                let id = request.integer(at + 1).ok().filter(|id| *id > 0);
-                let id = id.ok_or(Failure::of("ERR client-id should be greater than 0"))?;
-                self.id = Some(id as u64);
-            }
-            () if request.is(at, "ADDR") => self.remote = text(),
-            () if request.is(at, "LADDR") => self.local = text(),
-            () if request.is(at, "TYPE") => self.is_of_type = Some(client_type(value)?),
-            () if request.is(at, "USER") => self.user = text(),
-            () if request.is(at, "SKIPME") && request.is(at + 1, "YES") => self.with_me = false,
-            () if request.is(at, "SKIPME") && request.is(at + 1, "NO") => self.with_me = true,
-            () => return Err(Failure::SYNTAX),
-        }
-        Ok(())
-    }
-
-    fn has(&self, client: &Client) -> bool {
-        let is = |wanted: &Option<String>, address: Option<SocketAddr>| {
-            wanted.as_ref().is_none_or(|wanted| address.is_some_and(|address| address.to_string() == *wanted))
-        };
-        let user = client.labels.lock().user.clone();
-        self.is_of_type.is_none_or(|is_of_type| is_of_type(client))
-            && self.user.as_deref().is_none_or(|wanted| wanted == user.as_deref().unwrap_or(DEFAULT_USER))
-            && self.id.is_none_or(|id| id == client.id)
-            && is(&self.remote, client.remote)
-            && is(&self.local, Some(client.local))
-    }
-}
-
-pub(super) fn kill(session: &mut Session, request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
-    let is_old_form = request.len() == 3;
-    let choice = match is_old_form {
-        true => {
-            let remote = Some(String::from_utf8_lossy(request.word(2)).into_owned());
-            Choice { remote, with_me: true, ..Choice::default() }
-        }
-        false => Choice::read(request)?,
-    };
-    if let Some(user) = &choice.user
-        && user != DEFAULT_USER
-        && !session.shared.gate.kv()?.has_user(user)
-    {
-        return Err(Failure::new(format!("ERR No such user '{user}'")));
-    }
-    let me = Arc::clone(&session.client);
-    let clients = session.shared.clients.list();
-    let chosen: Vec<_> = clients
-        .into_iter()
-        .filter(|client| choice.has(client) && (choice.with_me || client.id != me.id))
-        .collect();
-    for client in &chosen {
-        if client.id == me.id {
-            // This client still gets its reply.
-            session.is_closing = true;
-        } else {
-            client.watch.close();
-        }
-    }
-    match (is_old_form, chosen.len()) {
-        (true, 0) => Err(Failure::of("ERR No such client")),
-        (true, _) => ok(output),
-        (false, count) => {
-            output.count(count);
-            Ok(())
-        }
-    }
 }

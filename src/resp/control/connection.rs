@@ -48,7 +48,7 @@ pub(super) async fn select(
 }
 
 /// The database of a SELECT, if the cluster has it.
-pub(crate) async fn selected(session: &Session, request: &Request<'_>) -> Result<Database, Failure> {
+async fn selected(session: &Session, request: &Request<'_>) -> Result<Database, Failure> {
     let database = request.args(1).database()?;
     if database != Database::DEFAULT {
         session.shared.gate.kv()?.require_types("a database other than 0").await?;

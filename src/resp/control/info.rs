@@ -3,15 +3,17 @@
 use std::fmt::{Display, Write as _};
 use std::sync::atomic::Ordering::Relaxed;
 
-use super::cluster::topology::{Other, member_id, replicas};
+use super::cluster::glide;
+use super::cluster::topology::{Other, member_id, others, replicas};
 use super::version::REDIS;
+use crate::clock::{Clock, SystemClock};
 use crate::commands::{Failure, Output, Request, all};
-use crate::model::Eviction;
-use crate::resp::session::Session;
-use crate::service::{ClusterView, Kv, PubSubStats, Stats};
+use crate::model::{NodeId, Principal};
+use crate::resp::session::{Session, Shared, Totals};
+use crate::service::{ClusterView, Kv, PubSubStats, Stats, quantile};
 
 /// The sections in their order, and whether INFO without arguments shows them.
-const SECTIONS: [(&str, bool); 12] = [
+const SECTIONS: [(&str, bool); 14] = [
     ("server", true),
     ("clients", true),
     ("memory", true),
@@ -19,8 +21,10 @@ const SECTIONS: [(&str, bool); 12] = [
     ("stats", true),
     ("replication", true),
     ("cpu", true),
+    ("modules", true),
     ("commandstats", false),
     ("errorstats", true),
+    ("latencystats", false),
     ("cluster", true),
     ("raft", true),
     ("keyspace", true),
@@ -36,106 +40,156 @@ impl Lines {
     }
 }
 
+/// The node, as one client or script sees it.
+struct Report<'a> {
+    shared: &'a Shared,
+    port: u16,
+    is_on_cluster_port: bool,
+    /// `None` while the node starts.
+    service: Option<(&'a Kv, Stats)>,
+    /// The leader's view of the members, and the replicas among them. A script cannot wait for it.
+    cluster: Option<(&'a ClusterView, Vec<Other<'a>>)>,
+}
+
 pub(super) async fn info(
     session: &Session,
     request: &Request<'_>,
     output: &mut Output,
 ) -> Result<(), Failure> {
-    let wanted: Vec<String> =
-        request.words(1).map(|word| String::from_utf8_lossy(word).to_lowercase()).collect();
-    let wants = |name: &str| wanted.iter().any(|wanted| wanted == name);
-    let (is_default, is_all) = (wanted.is_empty() || wants("default"), wants("all") || wants("everything"));
+    let sections = sections(request);
     let kv = session.shared.gate.kv().ok();
     let stats = kv.map(|kv| kv.stats(&session.principal())).transpose()?;
+    let master = glide::master(session, request).await;
     // Only these sections ask the leader.
-    let asks = is_default || is_all || wants("replication") || wants("raft");
-    let cluster = match kv {
+    let asks = sections.contains(&"replication") || sections.contains(&"raft");
+    let view = match kv {
         Some(kv) if asks => Some(kv.cluster(&session.principal()).await?),
         _ => None,
     };
-    let mut text = String::new();
-    for (name, by_default) in SECTIONS {
-        if !(is_all || is_default && by_default || wants(name)) {
-            continue;
-        }
-        let mut lines = Lines(String::new());
-        preamble(name, session, &mut lines);
-        if let Some(stats) = &stats {
-            section(name, session, stats, cluster.as_ref(), &mut lines);
-        }
-        if !text.is_empty() {
-            text += "\r\n";
-        }
-        let (first, rest) = name.split_at(if name == "cpu" { 3 } else { 1 });
-        text += &format!("# {}{rest}\r\n{}", first.to_uppercase(), lines.0);
+    if let Some((master, view)) = master.zip(view.as_ref()) {
+        output.text(&as_replica(session, master, view));
+        return Ok(());
     }
-    output.text(&text);
+    let report = Report {
+        shared: &session.shared,
+        port: session.listener_address().port(),
+        is_on_cluster_port: session.is_on_cluster_port(),
+        service: kv.zip(stats),
+        cluster: view.as_ref().map(|view| (view, replicas(session, view))),
+    };
+    output.text(&report.text(&sections));
     Ok(())
 }
 
-/// The first fields of a section, which clients read when they connect. A starting node reports only these: it cannot
-/// check logins yet.
-fn preamble(name: &str, session: &Session, lines: &mut Lines) {
-    match name {
-        "server" => {
-            lines.add("redis_version", REDIS);
-            lines.add("server_name", "kvorum");
-            lines.add("server_version", env!("CARGO_PKG_VERSION"));
-            lines.add("redis_mode", session.mode());
+/// The section `replication` of a replica of `master`.
+fn as_replica(session: &Session, master: NodeId, view: &ClusterView) -> String {
+    let mut lines = Lines("# Replication\r\n".to_owned());
+    lines.add("role", "slave");
+    if let Some(master) = others(session, view).iter().find(|other| other.member.node == master) {
+        lines.add("master_host", &master.host);
+        lines.add("master_port", master.port);
+    }
+    lines.add("master_link_status", "up");
+    lines.add("connected_slaves", 0);
+    lines.0
+}
+
+/// The text of INFO for a script, whose user is known to be at least a reader.
+pub(crate) fn info_for_script(shared: &Shared, request: &Request<'_>) -> Option<String> {
+    let kv = shared.gate.kv().ok()?;
+    let service = Some((kv, kv.stats(&Principal::Node).ok()?));
+    let report =
+        Report { shared, port: shared.address.port(), is_on_cluster_port: false, service, cluster: None };
+    Some(report.text(&sections(request)))
+}
+
+/// The sections that a request asks for, in their order.
+fn sections(request: &Request<'_>) -> Vec<&'static str> {
+    let wants = |name: &str| request.words(1).any(|word| word.eq_ignore_ascii_case(name.as_bytes()));
+    let (is_default, is_all) = (request.len() == 1 || wants("default"), wants("all") || wants("everything"));
+    let wanted =
+        SECTIONS.into_iter().filter(|(name, by_default)| is_all || is_default && *by_default || wants(name));
+    wanted.map(|(name, _)| name).collect()
+}
+
+impl Report<'_> {
+    fn text(&self, sections: &[&str]) -> String {
+        let text = |name: &&str| {
+            let (first, rest) = name.split_at(if *name == "cpu" { 3 } else { 1 });
+            let mut lines = Lines(format!("# {}{rest}\r\n", first.to_uppercase()));
+            self.preamble(name, &mut lines);
+            if let Some((kv, stats)) = &self.service {
+                self.section(name, kv, stats, &mut lines);
+            }
+            lines.0
+        };
+        sections.iter().map(text).collect::<Vec<_>>().join("\r\n")
+    }
+
+    /// The first fields of a section, which clients read when they connect. A starting node reports only these: it cannot
+    /// check logins yet.
+    fn preamble(&self, name: &str, lines: &mut Lines) {
+        let is_cluster_mode = self.shared.cluster_mode || self.is_on_cluster_port;
+        match name {
+            "server" => {
+                lines.add("redis_version", REDIS);
+                lines.add("server_name", "kvorum");
+                lines.add("server_version", env!("CARGO_PKG_VERSION"));
+                lines.add("redis_mode", if is_cluster_mode { "cluster" } else { "standalone" });
+            }
+            "persistence" => lines.add("loading", u8::from(self.shared.gate.loaded().is_err())),
+            "replication" => lines.add("role", "master"),
+            "cluster" => lines.add("cluster_enabled", u8::from(is_cluster_mode)),
+            _ => {}
         }
-        "persistence" => lines.add("loading", u8::from(session.shared.gate.loaded().is_err())),
-        "replication" => lines.add("role", "master"),
-        "cluster" => lines.add("cluster_enabled", u8::from(session.is_cluster_mode())),
-        _ => {}
+    }
+
+    fn section(&self, name: &str, kv: &Kv, stats: &Stats, lines: &mut Lines) {
+        let shared = self.shared;
+        let totals = || shared.figures.since_reset(Totals::of(kv, stats));
+        match name {
+            "server" => server(self.port, kv, stats, lines),
+            "clients" => clients(shared, kv, lines),
+            "memory" => memory(shared, kv, stats, lines),
+            "persistence" => persistence(kv, stats, totals(), lines),
+            "stats" => counters(shared, kv, totals(), lines),
+            "replication" => replication(stats, self.cluster.as_ref().map(|(_, all)| all.as_slice()), lines),
+            "cpu" => processor(shared, lines),
+            "commandstats" => commands(shared, lines),
+            "errorstats" => {
+                for (word, count) in shared.figures.errors() {
+                    lines.add(format!("errorstat_{word}"), format!("count={count}"));
+                }
+            }
+            "latencystats" => latencies(shared, lines),
+            "raft" => raft(stats, self.cluster.as_ref().map(|(view, _)| *view), lines),
+            "keyspace" => keyspace(kv, self.is_on_cluster_port, lines),
+            _ => {}
+        }
     }
 }
 
-fn section(name: &str, session: &Session, stats: &Stats, cluster: Option<&ClusterView>, lines: &mut Lines) {
-    match name {
-        "server" => server(session, stats, lines),
-        "clients" => clients(session, lines),
-        "memory" => memory(session, stats, lines),
-        "persistence" => persistence(stats, lines),
-        "stats" => counters(session, stats, lines),
-        "replication" => replication(session, stats, cluster, lines),
-        "cpu" => processor(session, lines),
-        "commandstats" => commands(session, lines),
-        "errorstats" => {
-            let errors = session.shared.figures.errors();
-            errors.for_each(|(word, n)| lines.add(format!("errorstat_{word}"), format!("count={n}")));
-        }
-        "cluster" => {}
-        "raft" => raft(stats, cluster, lines),
-        _ => keyspace(session, lines),
-    }
-}
-
-fn server(session: &Session, stats: &Stats, lines: &mut Lines) {
+fn server(port: u16, kv: &Kv, stats: &Stats, lines: &mut Lines) {
     let uptime = stats.uptime.as_secs();
     lines.add("os", std::env::consts::OS);
     lines.add("arch_bits", usize::BITS);
     lines.add("process_id", std::process::id());
-    lines.add("run_id", member_id(&stats.node, stats.node.node));
-    lines.add("tcp_port", session.listener_address().port());
+    // Tools detect a restart by a new id. `kvorum import` finds the cluster in its first 32 digits.
+    lines.add("run_id", format!("{:032x}{:08x}", stats.node.cluster, kv.boot_id() as u32));
+    lines.add("tcp_port", port);
+    lines.add("server_time_usec", SystemClock.wall().0 * 1_000);
     lines.add("uptime_in_seconds", uptime);
     lines.add("uptime_in_days", uptime / 86_400);
 }
 
-fn clients(session: &Session, lines: &mut Lines) {
-    lines.add("connected_clients", session.shared.clients.len());
-    lines.add("maxclients", session.shared.max_connections);
-    lines.add(
-        "blocked_clients",
-        session.shared.clients.list().iter().filter(|client| client.is_blocked()).count(),
-    );
-    lines.add("held_pops", session.shared.gate.kv().map_or(0, |kv| kv.held_pops()));
-    let pubsub = pubsub(session);
+fn clients(shared: &Shared, kv: &Kv, lines: &mut Lines) {
+    lines.add("connected_clients", shared.clients.len());
+    lines.add("maxclients", shared.max_connections);
+    lines.add("blocked_clients", shared.clients.list().iter().filter(|client| client.is_blocked()).count());
+    lines.add("held_pops", kv.held_pops());
+    let pubsub = kv.pubsub_stats();
     lines.add("tracking_clients", pubsub.trackers);
     lines.add("pubsub_clients", pubsub.subscribers);
-}
-
-fn pubsub(session: &Session) -> PubSubStats {
-    session.shared.gate.kv().map(Kv::pubsub_stats).unwrap_or_default()
 }
 
 /// A size as people read it.
@@ -147,82 +201,95 @@ fn human(bytes: u64) -> String {
     }
 }
 
-/// The name of an eviction policy in Redis.
-pub(super) fn policy(eviction: Eviction) -> &'static str {
-    match eviction {
-        Eviction::Lru => "allkeys-lru",
-        Eviction::Lfu => "allkeys-lfu",
-        Eviction::VolatileLru => "volatile-lru",
-        Eviction::VolatileTtl => "volatile-ttl",
-        Eviction::NoEviction => "noeviction",
-    }
+/// The policy that clients see. Libraries refuse to work or warn unless it is `noeviction`, the default of Redis.
+pub(super) fn reported_policy(kv: &Kv) -> &'static str {
+    if kv.has_idle_default_policy() { "noeviction" } else { kv.eviction_policy().redis_name() }
 }
 
-fn memory(session: &Session, stats: &Stats, lines: &mut Lines) {
+fn memory(shared: &Shared, kv: &Kv, stats: &Stats, lines: &mut Lines) {
     let store = &stats.store;
-    let usage = (session.shared.usage)();
+    let resident = (shared.usage)().resident_bytes;
+    let peak = kv.peak_bytes().max(store.bytes);
     for (name, bytes) in [
         ("used_memory", store.bytes),
-        ("used_memory_rss", usage.resident_bytes),
-        ("used_memory_peak", usage.peak_bytes),
+        ("used_memory_rss", resident),
+        ("used_memory_peak", peak),
         ("maxmemory", store.max_bytes),
     ] {
         lines.add(name, bytes);
         lines.add(format!("{name}_human"), human(bytes));
     }
+    let of_peak = if peak == 0 { 1.0 } else { store.bytes as f64 / peak as f64 };
+    lines.add("used_memory_peak_perc", format!("{:.2}%", 100.0 * of_peak));
     lines.add("used_memory_dataset", store.bytes);
-    lines.add("maxmemory_policy", policy(store.eviction));
-    let ratio = usage.resident_bytes as f64 / store.bytes.max(1) as f64;
-    lines.add("mem_fragmentation_ratio", format!("{ratio:.2}"));
+    lines.add("maxmemory_policy", reported_policy(kv));
+    let (scripts, script_bytes) = kv.scripts();
+    // As in Redis, the memory in use includes that of an empty server.
+    let needed = shared.startup_bytes + store.bytes + script_bytes as u64;
+    lines.add("mem_fragmentation_ratio", format!("{:.2}", resident as f64 / needed.max(1) as f64));
+    lines.add("mem_fragmentation_bytes", resident as i64 - needed as i64);
     lines.add("mem_allocator", "mimalloc");
-    let (scripts, script_bytes) = session.shared.gate.kv().map(Kv::scripts).unwrap_or_default();
     lines.add("number_of_cached_scripts", scripts);
+    let (libraries, functions) = kv.libraries();
+    lines.add("number_of_functions", functions);
+    lines.add("number_of_libraries", libraries);
     lines.add("used_memory_scripts", script_bytes);
 }
 
-fn persistence(stats: &Stats, lines: &mut Lines) {
+/// Snapshots stand for RDB files, and the log for the AOF.
+fn persistence(kv: &Kv, stats: &Stats, totals: Totals, lines: &mut Lines) {
+    let saves = kv.saves();
+    let status = |has_failed: bool| if has_failed { "err" } else { "ok" };
+    lines.add("async_loading", 0);
     lines.add(
         "rdb_changes_since_last_save",
-        stats.node.applied_index - stats.node.snapshot_index.min(stats.node.applied_index),
+        stats.node.applied_index.saturating_sub(stats.node.snapshot_index),
     );
-    lines.add("rdb_bgsave_in_progress", 0);
-    lines.add("rdb_last_bgsave_status", "ok");
+    lines.add("rdb_bgsave_in_progress", u8::from(saves.is_running));
+    lines.add("rdb_last_save_time", saves.last_at.0 / 1_000);
+    lines.add("rdb_last_bgsave_status", status(saves.has_failed));
+    lines.add("rdb_last_bgsave_time_sec", saves.last_duration.map_or(-1, |took| took.as_secs() as i64));
+    lines.add("rdb_saves", totals.saves);
     lines.add("aof_enabled", 1);
-    lines.add("aof_rewrite_in_progress", 0);
-    lines.add("aof_last_bgrewrite_status", "ok");
-    lines.add("aof_last_write_status", if stats.node.is_out_of_disk { "err" } else { "ok" });
+    lines.add("aof_rewrite_in_progress", u8::from(saves.is_compacting));
+    lines.add("aof_rewrite_scheduled", 0);
+    lines.add("aof_last_bgrewrite_status", status(saves.has_compaction_failed));
+    lines.add("aof_last_write_status", status(stats.node.is_out_of_disk));
     lines.add("aof_current_size", stats.log.bytes);
     lines.add("wal_durability", &stats.log.durability);
     lines.add("wal_segments", stats.log.segments);
 }
 
-fn counters(session: &Session, stats: &Stats, lines: &mut Lines) {
-    let figures = &session.shared.figures;
+fn counters(shared: &Shared, kv: &Kv, totals: Totals, lines: &mut Lines) {
+    let figures = &shared.figures;
+    let [calls, received, sent] = figures.rates();
     lines.add("total_connections_received", figures.connections.load(Relaxed));
     lines.add("total_commands_processed", figures.calls());
-    lines.add("instantaneous_ops_per_sec", figures.pace());
+    lines.add("instantaneous_ops_per_sec", calls);
     lines.add("total_net_input_bytes", figures.received_bytes.load(Relaxed));
     lines.add("total_net_output_bytes", figures.sent_bytes.load(Relaxed));
+    lines.add("instantaneous_input_kbps", format!("{:.2}", received as f64 / 1_024.0));
+    lines.add("instantaneous_output_kbps", format!("{:.2}", sent as f64 / 1_024.0));
     lines.add("rejected_connections", figures.turned_away.load(Relaxed));
-    lines.add("expired_keys", stats.store.expirations);
-    lines.add("evicted_keys", stats.store.evictions);
-    lines.add("keyspace_hits", stats.operations.hits);
-    lines.add("keyspace_misses", stats.operations.misses);
-    let PubSubStats { names: [channels, patterns, shards], tracked_keys, slow_clients, .. } = pubsub(session);
+    lines.add("expired_keys", totals.expirations);
+    lines.add("evicted_keys", totals.evictions);
+    lines.add("keyspace_hits", totals.hits);
+    lines.add("keyspace_misses", totals.misses);
+    let PubSubStats { names: [channels, patterns, shards], tracked_keys, .. } = kv.pubsub_stats();
     lines.add("pubsub_channels", channels);
     lines.add("pubsub_patterns", patterns);
     lines.add("pubsubshard_channels", shards);
     lines.add("tracking_total_keys", tracked_keys);
-    lines.add("client_output_buffer_limit_disconnections", slow_clients);
-    lines.add("total_error_replies", figures.errors().map(|(_, count)| count).sum::<u64>());
+    lines.add("client_output_buffer_limit_disconnections", totals.slow_clients);
+    lines.add("total_error_replies", figures.errors().values().sum::<u64>());
 }
 
 /// Every node takes reads and writes, so it reports itself as a master, and the others as its replicas.
-fn replication(session: &Session, stats: &Stats, cluster: Option<&ClusterView>, lines: &mut Lines) {
-    let others = cluster.map_or_else(Vec::new, |view| replicas(session, view));
-    lines.add("connected_slaves", others.len());
-    for (n, other) in others.iter().enumerate() {
-        let Other { member, host, port } = other;
+fn replication(stats: &Stats, replicas: Option<&[Other<'_>]>, lines: &mut Lines) {
+    if let Some(replicas) = replicas {
+        lines.add("connected_slaves", replicas.len());
+    }
+    for (n, Other { member, host, port }) in replicas.unwrap_or_default().iter().enumerate() {
         let offset = member.matched_index.unwrap_or(0);
         let lag = member.silent.map_or(0, |silent| silent.as_secs());
         lines.add(
@@ -230,20 +297,24 @@ fn replication(session: &Session, stats: &Stats, cluster: Option<&ClusterView>, 
             format!("ip={host},port={port},state=online,offset={offset},lag={lag}"),
         );
     }
-    lines.add("master_replid", member_id(&stats.node, stats.node.node));
+    lines.add("master_failover_state", "no-failover");
+    // The members of a shard share one history.
+    lines.add("master_replid", member_id(&stats.node, NodeId(0)));
     lines.add("master_repl_offset", stats.node.commit_index);
 }
 
-fn processor(session: &Session, lines: &mut Lines) {
-    let usage = (session.shared.usage)();
+fn processor(shared: &Shared, lines: &mut Lines) {
+    let usage = (shared.usage)();
     lines.add("used_cpu_sys", format!("{:.6}", usage.system.as_secs_f64()));
     lines.add("used_cpu_user", format!("{:.6}", usage.user.as_secs_f64()));
+    lines.add("used_cpu_sys_children", "0.000000");
+    lines.add("used_cpu_user_children", "0.000000");
 }
 
-fn commands(session: &Session, lines: &mut Lines) {
+fn commands(shared: &Shared, lines: &mut Lines) {
     for spec in all() {
-        let Some(figures) = session.shared.figures.of(spec) else { continue };
-        let (calls, micros) = (figures.calls.load(Relaxed), figures.micros.load(Relaxed));
+        let Some(figures) = shared.figures.of(spec) else { continue };
+        let (calls, micros) = (figures.calls.load(Relaxed), figures.nanos.load(Relaxed) / 1_000);
         let (rejected, failed) = (figures.rejected.load(Relaxed), figures.failed.load(Relaxed));
         if calls + rejected > 0 {
             let each = micros as f64 / calls.max(1) as f64;
@@ -255,6 +326,16 @@ fn commands(session: &Session, lines: &mut Lines) {
     }
 }
 
+fn latencies(shared: &Shared, lines: &mut Lines) {
+    for spec in all() {
+        let Some(durations) = shared.figures.durations(spec) else { continue };
+        let [p50, p99, p999] =
+            [0.5, 0.99, 0.999].map(|share| quantile(&durations.counts, durations.count() as f64 * share));
+        let text = format!("p50={p50:.3},p99={p99:.3},p99.9={p999:.3}");
+        lines.add(format!("latency_percentiles_usec_{}", spec.name), text);
+    }
+}
+
 fn raft(stats: &Stats, cluster: Option<&ClusterView>, lines: &mut Lines) {
     let node = &stats.node;
     lines.add("raft_node", node.node);
@@ -263,23 +344,23 @@ fn raft(stats: &Stats, cluster: Option<&ClusterView>, lines: &mut Lines) {
     lines.add("raft_leader", node.leader.map_or_else(|| "none".to_owned(), |leader| leader.to_string()));
     lines.add("raft_commit_index", node.commit_index);
     lines.add("raft_applied_index", node.applied_index);
-    let members = cluster.map_or(&[][..], |view| &view.cluster.members);
-    lines.add("raft_members", members.len());
-    lines.add("raft_voters", members.iter().filter(|member| member.is_voter).count());
+    if let Some(members) = cluster.map(|view| &view.cluster.members) {
+        lines.add("raft_members", members.len());
+        lines.add("raft_voters", members.iter().filter(|member| member.is_voter).count());
+    }
     lines.add("raft_level", node.level);
     lines.add("raft_ready", u8::from(node.ready));
 }
 
-fn keyspace(session: &Session, lines: &mut Lines) {
-    let databases = session.shared.gate.kv().and_then(|kv| kv.databases(&session.principal()));
-    for (database, keys, expiring) in databases.unwrap_or_default() {
-        lines.add(format!("db{database}"), format!("keys={keys},expires={expiring},avg_ttl=0"));
+fn keyspace(kv: &Kv, is_on_cluster_port: bool, lines: &mut Lines) {
+    for (database, keys, expiring) in kv.databases(&Principal::Node).unwrap_or_default() {
+        let ttl_ms = if expiring == 0 { 0 } else { kv.mean_ttl_ms(database) };
+        lines.add(format!("db{database}"), format!("keys={keys},expires={expiring},avg_ttl={ttl_ms}"));
     }
     // Clients of the plain port see all shards, but the lines above count one.
-    let Some(kv) = session.shared.gate.kv().ok().filter(|kv| kv.is_split() && !session.is_on_cluster_port())
-    else {
+    if !kv.is_split() || is_on_cluster_port {
         return;
-    };
+    }
     let view = kv.known_shards();
     lines.add("keyspace_shard", view.own);
     lines.add("keyspace_shards", view.shards.len());

@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use tokio::time::Instant;
 
+use super::acl::log;
 use super::cluster::sentinel;
 use super::connection::{checked, ok};
 use super::version::{HELLO_VERSION, SERVER};
@@ -38,6 +39,12 @@ pub(crate) fn admit(session: &Session, call: &Call<'_>) -> Result<(), Failure> {
             )));
         }
     }
+    authorize(session, call)
+}
+
+/// Rejects strangers, and commands for admins.
+pub(crate) fn authorize(session: &Session, call: &Call<'_>) -> Result<(), Failure> {
+    let spec = call.spec;
     if spec.flags.has(Flags::NO_AUTH) || sentinel::is_open(session, call) {
         return Ok(());
     }
@@ -50,24 +57,30 @@ pub(crate) fn admit(session: &Session, call: &Call<'_>) -> Result<(), Failure> {
     };
     let principal = session.principal();
     kv.knows(&principal)?;
-    let judged = if is_for_admins { kv.trusts(&principal) } else { Ok(()) };
-    match judged {
+    let denial = match if is_for_admins { kv.trusts(&principal) } else { Ok(()) } {
         Err(Error::Forbidden) => {
-            let user = kv.name_of(&principal).unwrap_or_default();
-            let name = spec.name;
-            Err(Failure::with_code(
-                Code::Forbidden,
-                format!("NOPERM User {user} has no permissions to run the '{name}' command"),
-            ))
+            Some(Failure::no_command(&kv.name_of(&principal).unwrap_or_default(), spec.name))
         }
-        judged => judged.map_err(Failure::from),
+        Err(error) => return Err(error.into()),
+        Ok(()) => kv.check_restrictions(&principal, &[*call]).err(),
+    };
+    if let Some(failure) = denial {
+        log::note(session, call, session.queue.is_some());
+        return Err(failure);
     }
+    if spec.control == Some(Control::Monitor) && session.queue.is_some() {
+        return Err(Failure::of("ERR Command not allowed inside a transaction"));
+    }
+    Ok(())
 }
 
 /// Logs a client in. `user` is `None` if the client has sent only a password.
 async fn log_in(session: &mut Session, user: Option<&[u8]>, password: &[u8]) -> Result<(), Failure> {
     let result = authenticate(session, user, password).await;
     let code = result.as_ref().err().map(|failure| failure.code);
+    if result == Err(Failure::WRONG_PASSWORD) {
+        log::note_login(session, user);
+    }
     // Some clients ignore the reply to AUTH, and would keep a connection that is not logged in.
     if session.login.is_none() && matches!(code, Some(Code::Unavailable | Code::NoLeader | Code::Overloaded))
     {
@@ -91,11 +104,11 @@ async fn authenticate(session: &mut Session, user: Option<&[u8]>, password: &[u8
     // Clients with only a token send the default user's name with it.
     let named = Some(name).filter(|_| !(is_default && is_token));
     let origin = session.origin();
-    let check = pin!(kv.authenticate(&origin, named, password.into()));
-    let principal = kv.read_with_quorum(Instant::now(), Consistency::Linearizable, check).await?;
-    session.client.labels.lock().user = kv.name_of(&principal);
-    session.login = Some(principal);
-    session.listening.iter().for_each(|own| own.listener.act_as(principal));
+    let principal = {
+        let check = pin!(kv.authenticate(&origin, named, password.into()));
+        kv.read_with_quorum(Instant::now(), Consistency::Linearizable, check).await?
+    };
+    session.log_in(principal);
     Ok(())
 }
 

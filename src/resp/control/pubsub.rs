@@ -2,13 +2,13 @@
 
 use bytes::Bytes;
 
+use super::acl::log;
 use super::cluster::map::Map;
 use super::cluster::sentinel;
 use super::keyspace::STEPS_A_TURN;
-use crate::commands::{Failure, Output, Request, Spec, check_channel, glob};
+use crate::commands::{Call, Failure, Flags, Output, Request, Spec, check_channel, find, glob};
 use crate::model::{HashSlot, Scope};
 use crate::resp::session::Session;
-use crate::service::Code;
 
 /// Maximum subscriptions of a connection to channels, and to patterns. Every message is matched against all patterns.
 const MAX_CHANNELS: usize = 100_000;
@@ -32,11 +32,12 @@ pub(super) async fn subscribe(
     kv.require_types("pub/sub").await?;
     request.words(1).try_for_each(check_channel)?;
     if !is_allowed {
-        return Err(Failure::coded(Code::Forbidden, "NOPERM No permissions to access a channel"));
+        log::note(session, &Call { spec: find(request)?, request: *request }, false);
+        return Err(Failure::NO_CHANNEL);
     }
     // As in Redis. The subscription outlasts a move of its hash slot, because every node follows all shards.
     if scope == Scope::Shard && session.is_on_cluster_port() {
-        kv.check_slots(request.words(1))?;
+        kv.check_slots(request.words(1).map(|channel| (request.database, channel)))?;
         if let Some(map) = Map::sharded(session, kv)? {
             map.check_owner(HashSlot::of(request.word(1)))?;
         }
@@ -125,7 +126,7 @@ pub(super) async fn unsubscribe(
 
 /// Whether the command is a PUBSUB that covers only this node. Cluster clients add up the replies of all nodes.
 pub(crate) fn is_local_pubsub(session: &Session, spec: &Spec) -> bool {
-    session.is_on_cluster_port() && spec.control.is_none() && spec.name.starts_with("pubsub|")
+    session.is_on_cluster_port() && spec.control.is_none() && spec.flags.has(Flags::PER_NODE)
 }
 
 /// Runs a subcommand of PUBSUB on the subscribers of this node.

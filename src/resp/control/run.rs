@@ -1,13 +1,12 @@
 //! Runs commands that are no functions of keys and values.
 
 use super::cluster::{members, sentinel};
-use super::describe::{command, help};
-use super::{acl, client, configuration, connection, info, keyspace, login, pubsub, server, tracking};
-use crate::commands::{Control, Failure, Output, Request};
+use super::operator::{connections, monitor};
+use super::{
+    acl, client, configuration, connection, info, keyspace, login, persistence, pubsub, server, tracking,
+};
+use crate::commands::{Control, Failure, Output, Request, check_search, describer};
 use crate::resp::session::Session;
-
-/// Most bytes of patterns or names in one command: twice the longest key. Each byte multiplies the work or the reply.
-const MAX_SEARCH_BYTES: usize = 8 << 10;
 
 /// Runs a command of the connection or the node. Commands of transactions do not run here.
 pub(crate) async fn run(
@@ -17,22 +16,15 @@ pub(crate) async fn run(
     output: &mut Output,
 ) -> Result<(), Failure> {
     match control {
+        Control::AclSetuser => return acl::users::set(session, &request, output).await,
+        Control::Monitor => return monitor::start(session, output).await,
         Control::Auth => return login::auth(session, &request, output).await,
         Control::Select => return connection::select(session, &request, output).await,
         Control::Hello => return login::hello(session, &request, output).await,
         Control::Subscribe(scope) => return pubsub::subscribe(session, scope, &request, output).await,
         Control::Unsubscribe(scope) => return pubsub::unsubscribe(session, scope, &request, output).await,
         Control::ClientTracking => return tracking::switch(session, &request, output).await,
-        Control::Keys
-        | Control::Scan
-        | Control::ConfigGet
-        | Control::CommandList
-        | Control::CommandInfo
-        | Control::CommandDocs
-            if request.words(1).map(|word| word.len() + 1).sum::<usize>() > MAX_SEARCH_BYTES =>
-        {
-            return Err(Failure::of("ERR the patterns or names are too long"));
-        }
+        Control::Keys | Control::Scan | Control::ConfigGet => check_search(&request)?,
         _ => {}
     }
     match on_connection(control, session, &request, output) {
@@ -58,17 +50,21 @@ fn on_connection(
             connection::choose_consistency(session, control == Control::Readonly, output)
         }
         // UNWATCH in a transaction, which watches nothing any more.
-        Control::Unwatch | Control::Ok | Control::MemoryPurge => connection::ok(output),
-        Control::AclCat => acl::categories(request, output),
-        Control::AclWhoami => acl::who_am_i(session, output),
+        Control::Unwatch | Control::Ok | Control::AclSave | Control::MemoryPurge => connection::ok(output),
+        Control::AclCat => acl::info::categories(request, output),
+        Control::AclGenpass => acl::info::generate_password(request, output),
+        Control::AclLoad => Err(acl::users::NO_FILE),
+        Control::AclLog => acl::log::list(session, request, output),
+        Control::AclWhoami => acl::info::who_am_i(session, output),
         Control::ClientCaching => tracking::caching(session, request, output),
+        Control::ClientCapa => client::capa(session, request, output),
         Control::ClientGetredir => tracking::redirection(session, output),
         Control::ClientGetname => client::name(session, output),
         Control::ClientId => client::id(session, output),
         Control::ClientInfo => client::info(session, output),
-        Control::ClientKill => client::kill(session, request, output),
-        Control::ClientList => client::list(session, request, output),
-        Control::ClientNoEvict => client::no_evict(request, output),
+        Control::ClientKill => connections::kill(session, request, output),
+        Control::ClientList => connections::list(session, request, output),
+        Control::ClientNoEvict => client::no_evict(session, request, output),
         Control::ClientNoTouch => client::no_touch(session, request, output),
         Control::ClientPause => client::pause(session, request, output),
         Control::ClientReply => client::reply(session, request, output),
@@ -77,16 +73,8 @@ fn on_connection(
         Control::ClientTrackinginfo => tracking::info(session, output),
         Control::ClientUnblock => client::unblock(session, request, output),
         Control::ClientUnpause => client::unpause(session, output),
-        Control::Command => command::every(output),
-        Control::CommandCount => command::count(output),
-        Control::CommandDocs => command::docs(request, output),
-        Control::CommandGetkeys => command::keys(request, false, output),
-        Control::CommandGetkeysandflags => command::keys(request, true, output),
-        Control::CommandInfo => command::info(request, output),
-        Control::CommandList => command::list(request, output),
-        Control::Help => help::help(request, output),
         Control::Time => server::time(output),
-        _ => return None,
+        _ => describer(control)?(request, output),
     })
 }
 
@@ -97,9 +85,11 @@ async fn on_node(
     output: &mut Output,
 ) -> Result<(), Failure> {
     match control {
-        Control::AclGetuser => acl::user(session, request, output).await,
-        Control::AclList => acl::list(session, output).await,
-        Control::AclUsers => acl::names(session, output).await,
+        Control::AclDeluser => acl::users::remove(session, request, output).await,
+        Control::AclDryrun => acl::users::dry_run(session, request, output).await,
+        Control::AclGetuser => acl::users::get(session, request, output).await,
+        Control::AclList => acl::users::list(session, output).await,
+        Control::AclUsers => acl::users::names(session, output).await,
         Control::Keys => keyspace::keys(session, request, output).await,
         Control::Scan => keyspace::scan(session, request, output).await,
         Control::Randomkey => keyspace::random(session, output).await,
@@ -111,6 +101,10 @@ async fn on_node(
         Control::ConfigSet => configuration::set(session, request, output).await,
         Control::ConfigResetstat => configuration::reset(session, output),
         Control::ConfigRewrite => configuration::rewrite(),
+        Control::Save => persistence::save(session, output).await,
+        Control::Bgsave => persistence::save_in_background(session, request, output).await,
+        Control::Bgrewriteaof => persistence::rewrite_log(session, output).await,
+        Control::Lastsave => persistence::last_save(session, output),
         Control::Wait => members::wait(session, request, output).await,
         Control::Waitaof => members::wait_for_disks(session, request, output).await,
         Control::Role => members::role(session, output).await,
@@ -130,12 +124,12 @@ async fn on_node(
         Control::SentinelMasters => sentinel::masters(session, output).await,
         Control::SentinelReplicas => sentinel::replicas(session, output),
         Control::SentinelSentinels => sentinel::sentinels(session, output).await,
-        Control::SlowlogGet => server::slow_log(session, request, output).await,
-        Control::SlowlogLen => server::slow_log_length(session, output).await,
+        Control::SlowlogGet => server::slow_log(session, request, output),
+        Control::SlowlogLen => server::slow_log_length(session, output),
         Control::SlowlogReset => server::slow_log_reset(session, output),
         Control::LatencyDoctor => server::latency_doctor(output),
         Control::LatencyHistogram => server::latency_histogram(session, request, output),
-        Control::LatencyHistory | Control::LatencyLatest => server::no_latencies(output),
+        Control::LatencyHistory | Control::LatencyLatest | Control::ModuleList => server::empty_list(output),
         Control::LatencyReset => server::latency_reset(output),
         Control::MemoryDoctor => server::memory_doctor(session, output),
         Control::MemoryStats => server::memory_stats(session, output),

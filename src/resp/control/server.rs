@@ -1,13 +1,9 @@
 //! TIME, SLOWLOG, LATENCY and MEMORY.
 
-use std::net::SocketAddr;
-use std::sync::atomic::Ordering::Relaxed;
-
 use super::connection::ok;
 use crate::clock::{Clock, SystemClock};
 use crate::commands::{Failure, Output, Request, all, named};
 use crate::resp::session::Session;
-use crate::service::{Slow, SlowDetails};
 
 /// Entries that SLOWLOG GET returns by default.
 const SLOW_REQUESTS: i64 = 10;
@@ -25,52 +21,36 @@ pub(super) async fn kill_script(session: &Session, output: &mut Output) -> Resul
     Ok(())
 }
 
-/// The slow log of the node, for all protocols. An entry has the first key and the client's address, but no port.
-pub(super) async fn slow_log(
-    session: &Session,
-    request: &Request<'_>,
-    output: &mut Output,
-) -> Result<(), Failure> {
+pub(super) fn slow_log(session: &Session, request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
     let count = match request.len() {
         2 => Some(SLOW_REQUESTS),
         3 => request.integer(2).ok().filter(|count| *count >= -1),
         _ => return Err(Failure::usage(request)),
     };
     let count = count.ok_or(Failure::of("ERR count should be greater than or equal to -1"))?;
-    let slow = slow_requests(session, usize::try_from(count).unwrap_or(usize::MAX)).await?;
-    output.array(slow.len());
-    for (slow, details) in &slow {
-        let SlowDetails { key, address, .. } = details.clone().unwrap_or_default();
+    let max_entries = session.shared.gate.kv()?.slow_entries();
+    let entries = session.shared.slow_log.newest(usize::try_from(count).unwrap_or(usize::MAX), max_entries);
+    output.array(entries.len());
+    for entry in entries {
         output.array(6);
-        // The time serves as the id: the history has no numbers.
-        output.integer(slow.at.0 as i64);
-        output.integer((slow.at.0 / 1_000) as i64);
-        output.integer(slow.duration.as_micros() as i64);
-        output.array(1 + key.iter().len());
-        output.bulk(slow.operation.as_bytes());
-        key.iter().for_each(|key| output.bulk(key.as_bytes()));
-        output.bulk(address.map(|ip| SocketAddr::new(ip, 0).to_string()).unwrap_or_default().as_bytes());
-        output.bulk(b"");
+        output.integer(entry.id as i64);
+        output.integer((entry.at.0 / 1_000) as i64);
+        output.integer(entry.duration.as_micros() as i64);
+        output.array(entry.words.len());
+        entry.words.iter().for_each(|word| output.bulk(word));
+        output.bulk(entry.address.as_bytes());
+        output.bulk(entry.name.as_bytes());
     }
     Ok(())
 }
 
-/// The newest slow requests since the last SLOWLOG RESET, newest first.
-async fn slow_requests(session: &Session, most: usize) -> Result<Vec<(Slow, Option<SlowDetails>)>, Failure> {
-    let mut slow = session.shared.gate.kv()?.detailed_slow(&session.principal(), most).await?;
-    let since_ms = session.shared.slow_since_ms.load(Relaxed);
-    slow.retain(|(slow, _)| slow.at.0 > since_ms);
-    Ok(slow)
-}
-
-pub(super) async fn slow_log_length(session: &Session, output: &mut Output) -> Result<(), Failure> {
-    output.count(slow_requests(session, usize::MAX).await?.len());
+pub(super) fn slow_log_length(session: &Session, output: &mut Output) -> Result<(), Failure> {
+    output.count(session.shared.slow_log.trim(session.shared.gate.kv()?.slow_entries()));
     Ok(())
 }
 
-/// Redis clients see no earlier requests any more. The node's history keeps them.
 pub(super) fn slow_log_reset(session: &Session, output: &mut Output) -> Result<(), Failure> {
-    session.shared.slow_since_ms.store(SystemClock.wall().0, Relaxed);
+    session.shared.slow_log.trim(0);
     ok(output)
 }
 
@@ -79,7 +59,7 @@ pub(super) fn latency_doctor(output: &mut Output) -> Result<(), Failure> {
     Ok(())
 }
 
-pub(super) fn no_latencies(output: &mut Output) -> Result<(), Failure> {
+pub(super) fn empty_list(output: &mut Output) -> Result<(), Failure> {
     output.array(0);
     Ok(())
 }
@@ -89,7 +69,7 @@ pub(super) fn latency_reset(output: &mut Output) -> Result<(), Failure> {
     Ok(())
 }
 
-/// How long the commands took, since the node started. Buckets are cumulative, as in Redis.
+/// How long the commands took, since the start or CONFIG RESETSTAT. Buckets are cumulative, as in Redis.
 pub(super) fn latency_histogram(
     session: &Session,
     request: &Request<'_>,
@@ -99,9 +79,9 @@ pub(super) fn latency_histogram(
         2 => all().iter().collect(),
         _ => request.words(2).filter_map(named).collect(),
     };
-    let traffic = &session.shared.figures.traffic;
-    let called = wanted.into_iter().filter_map(|spec| Some((spec, traffic.durations(spec.number)?)));
-    let called: Vec<_> = called.filter(|(_, durations)| durations.count() > 0).collect();
+    let figures = &session.shared.figures;
+    let called: Vec<_> =
+        wanted.into_iter().filter_map(|spec| Some((spec, figures.durations(spec)?))).collect();
     output.map(called.len());
     for (spec, durations) in called {
         output.bulk(spec.name.as_bytes());

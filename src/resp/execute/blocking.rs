@@ -23,10 +23,10 @@ use tokio::time::{Duration, Instant, sleep, sleep_until};
 
 use super::evaluate;
 use super::outlet::Outlet;
-use crate::commands::{Call, Failure, Output, Protocol, Replies, Terms, Wait};
+use crate::commands::{Call, Failure, Output, Protocol, Replies, Requests, Terms, Turn, Wait};
 use crate::model::{Access, Level};
 use crate::resp::session::{Session, Unblock};
-use crate::service::{Consistency, Error, Kv, Waiter};
+use crate::service::{Consistency, Error, Executed, Kv, Waiter};
 
 /// How often the first waiter of a line checks its keys, its rights and the quorum.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -44,7 +44,7 @@ const UNBLOCKED: Failure = Failure::of("UNBLOCKED client unblocked via CLIENT UN
 
 /// How a blocking command ends, unless it fails.
 pub(super) enum End {
-    Reply(Replies),
+    Reply(Box<Replies>),
     /// The wait has ended without an element.
     Timeout,
     /// The connection closes without a reply.
@@ -59,6 +59,8 @@ struct Blocked<'a> {
     waiter: Waiter<'a>,
     deadline: Option<Instant>,
     progress: Progress,
+    /// Whether the client caches the reply.
+    is_tracked: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -86,7 +88,9 @@ pub(super) async fn run(
 ) -> Result<End, Failure> {
     let Some(mut wait) = call.spec.wait(&call.request) else {
         // The handler rejects the command, with the first of its errors.
-        return Ok(End::Reply(evaluate::pipeline(session, &[call], output.protocol).await?));
+        return Ok(End::Reply(
+            evaluate::pipeline(session, &[call], output.protocol).await?.into_replies().into(),
+        ));
     };
     if wait.unresolved.is_empty() {
         return repeat(session, (call, wait), output, outlet).await;
@@ -114,8 +118,8 @@ async fn repeat(
     let mut lookout = kv.lookout();
     let waiter = kv.waiter(demands, session.client.id, timeout);
     let deadline = timeout.and_then(|timeout| Instant::now().checked_add(timeout));
-    let mut blocked =
-        Blocked { kv, call, protocol: output.protocol, waiter, deadline, progress: Progress::New };
+    let (protocol, is_tracked) = (output.protocol, session.track(&call));
+    let mut blocked = Blocked { kv, call, protocol, waiter, deadline, progress: Progress::New, is_tracked };
     blocked.catch_up(session).await?;
     let (sender, mut unblocked) = oneshot::channel();
     let (mut sender, mut stopped) = (Some(sender), pin!(stopping.begun()));
@@ -224,20 +228,64 @@ impl Blocked<'_> {
         false
     }
 
-    /// Runs the command once.
-    async fn attempt(&mut self, session: &mut Session) -> Result<Next, Error> {
+    /// Runs the command once, or once for each key if they belong to several shards.
+    async fn try_keys(&mut self, session: &mut Session) -> Result<Replies, Error> {
         let turn =
             Some(self.waiter.begin_attempt()).filter(|_| self.call.spec.writes() && !self.is_last_attempt());
-        let key = self.call.spec.is_blocking_pop().then(|| self.call.key_names().next()).flatten();
-        let pop = key.and_then(|key| self.kv.begin_pop(key));
-        let pop_id = pop.as_ref().map(|pop| pop.id);
-        let terms = Terms { turn, pop_id, ..evaluate::terms(session, self.protocol) };
-        let result = evaluate::pipeline_with(session, &[self.call], terms).await;
-        match (pop, &result) {
-            (Some(pop), Ok(replies)) if !replies.is_null() => session.open_pop = Some(pop),
-            (Some(pop), result) if !matches!(result, Err(Error::UnknownOutcome)) => pop.cancel(),
-            _ => {}
+        let (Call { spec, request }, mut has_yielded) = (self.call, false);
+        let parts = self.kv.divide_pop(&self.call);
+        let mut calls = Vec::new();
+        for part in parts.iter().flat_map(Requests::iter) {
+            calls.push(Call { spec, request: part.in_database(request.database) });
         }
+        let last = calls.pop().unwrap_or(self.call);
+        for call in calls {
+            let replies = self.try_call(session, call, turn).await?;
+            if !replies.is_null() {
+                return Ok(replies);
+            }
+            has_yielded |= replies.has_yielded;
+        }
+        let mut replies = self.try_call(session, last, turn).await?;
+        replies.has_yielded |= has_yielded && replies.is_null();
+        Ok(replies)
+    }
+
+    async fn try_call(
+        &self,
+        session: &mut Session,
+        call: Call<'_>,
+        turn: Option<Turn>,
+    ) -> Result<Replies, Error> {
+        // The invalidation for the change that has ended the wait may have left already.
+        if self.is_tracked {
+            session.listening.iter().for_each(|own| own.listener.track(call.key_names()));
+        }
+        let key = call.spec.is_blocking_pop().then(|| call.keys().next()).flatten();
+        let pop = key.and_then(|key| self.kv.begin_pop(&key));
+        let terms =
+            Terms { turn, pop_id: pop.as_ref().map(|pop| pop.id), ..evaluate::terms(session, self.protocol) };
+        let result =
+            Box::pin(evaluate::pipeline_with(session, &[call], terms)).await.map(Executed::into_replies);
+        match (pop, result) {
+            (Some(pop), Ok(replies)) if !replies.is_null() => {
+                session.open_pop = Some(pop);
+                Ok(replies)
+            }
+            // Dropping the pop returns its elements, so the command may run again.
+            (Some(_), Err(Error::UnknownOutcome)) if !self.must_close(&Error::UnknownOutcome, session) => {
+                Err(Error::NoLeader)
+            }
+            (Some(pop), result) if !matches!(result, Err(Error::UnknownOutcome)) => {
+                pop.cancel();
+                result
+            }
+            (_, result) => result,
+        }
+    }
+
+    async fn attempt(&mut self, session: &mut Session) -> Result<Next, Error> {
+        let result = self.try_keys(session).await;
         let delay = match result {
             Ok(replies) if replies.has_yielded => {
                 self.waiter.note_yield();
@@ -248,9 +296,9 @@ impl Blocked<'_> {
                 self.progress = Progress::Waiting;
                 CHECK_INTERVAL
             }
-            Ok(replies) => return Ok(Next::End(End::Reply(replies))),
+            Ok(replies) => return Ok(Next::End(End::Reply(replies.into()))),
             Err(error) if self.must_close(&error, session) => return Ok(Next::End(End::Close)),
-            Err(Error::UnknownOutcome) if pop_id.is_some() => RETRY_DELAY,
+
             // From this level on, the outcome stays unknown only if the failover has not ended in time.
             Err(Error::UnknownOutcome) if self.kv.level_in_force() >= Level::TAGS => {
                 return Ok(Next::End(End::Close));

@@ -1,10 +1,14 @@
-//! Has the service evaluate the commands of a connection.
+//! Has the service run the commands of a connection.
+
+use std::pin::pin;
 
 use futures_util::future::Either;
+use tokio::time::Instant;
 
-use crate::commands::{Call, Protocol, Replies, Terms};
+use crate::commands::{Call, Protocol, Terms};
+use crate::resp::control::note_denials;
 use crate::resp::session::{self, Session};
-use crate::service::{Error, failure};
+use crate::service::{Consistency, Error, Executed, failure};
 use crate::telemetry::trace::{self, Parent};
 
 /// Replies that are shorter need no memory set aside for the next ones.
@@ -14,7 +18,7 @@ const SMALL_REPLY_BYTES: usize = 8 << 10;
 const MAX_GUESS_BYTES: usize = 4 << 20;
 
 /// The name of the commands in the slow log.
-pub(super) fn operation(calls: &[Call<'_>]) -> &'static str {
+fn operation(calls: &[Call<'_>]) -> &'static str {
     match calls {
         [call] => call.spec.name,
         _ => "pipeline",
@@ -26,7 +30,7 @@ pub(super) async fn pipeline(
     session: &mut Session,
     calls: &[Call<'_>],
     protocol: Protocol,
-) -> Result<Replies, Error> {
+) -> Result<Executed, Error> {
     let takes_tail = session.replies == session::Replies::On;
     pipeline_with(session, calls, Terms { takes_tail, ..terms(session, protocol) }).await
 }
@@ -36,14 +40,14 @@ pub(super) async fn pipeline_with(
     session: &mut Session,
     calls: &[Call<'_>],
     mut terms: Terms,
-) -> Result<Replies, Error> {
-    if session.watched.has_absent {
+) -> Result<Executed, Error> {
+    if session.watched.can_return {
         terms.watched =
             session.watched.versions.iter().map(|(key, version)| (key.clone(), *version)).collect();
     }
-    let replies = execute(session, operation(calls), calls, terms).await?;
-    session.watched.has_changed |= replies.saw_change;
-    Ok(replies)
+    let executed = execute(session, operation(calls), calls, terms).await?;
+    session.watched.has_changed |= matches!(&executed, Executed::Evaluated(replies) if replies.saw_change);
+    Ok(executed)
 }
 
 pub(super) fn terms(session: &Session, protocol: Protocol) -> Terms {
@@ -63,19 +67,40 @@ pub(super) async fn execute(
     session: &mut Session,
     operation: &'static str,
     calls: &[Call<'_>],
-    terms: Terms,
-) -> Result<Replies, Error> {
+    mut terms: Terms,
+) -> Result<Executed, Error> {
     let kv = session.shared.gate.kv()?;
-    let replies = traced(operation, kv.execute(operation, calls, terms, session.consistency)).await?;
+    let is_atomic = terms.is_atomic;
+    terms.reports_reads =
+        session.pipeline.tracks_other_keys && calls.iter().any(|call| call.spec.reads_other_keys());
+    let mark = session.listening.as_ref().filter(|_| terms.reports_reads).map(|own| own.listener.mark());
+    // A member of another shard may lack a change whose invalidation has passed already.
+    let must_be_current = session.tracking().is_some() && kv.is_split() && !session.is_on_cluster_port();
+    let consistency = if must_be_current { Consistency::Linearizable } else { session.consistency };
+    let begun = Instant::now();
+    let executed = {
+        // Pinned, so that tracing does not move this large future.
+        let work = pin!(kv.execute(operation, calls, terms, consistency));
+        traced(operation, work).await
+    };
+    note_denials(session, calls, is_atomic, &executed);
+    let done = executed.as_ref().map_or(calls.len(), Executed::len);
+    session.note_slow(operation, calls.get(..done).unwrap_or(calls), begun);
+    let executed = executed?;
+    let Executed::Evaluated(replies) = &executed else { return Ok(executed) };
+    session.shared.figures.called_by_scripts(&replies.script_calls);
+    if let Some((own, mark)) = session.listening.as_ref().zip(mark) {
+        own.listener.track_since(&replies.reads, mark);
+    }
     // A client's replies tend to have one size. A wrong guess costs a second evaluation.
     let bytes = replies.bytes.len() + replies.wanted_bytes;
     let guess = if bytes < SMALL_REPLY_BYTES { 0 } else { MAX_GUESS_BYTES.min(2 * bytes) };
     session.reply_bytes = guess.max(replies.wanted_bytes);
-    Ok(replies)
+    Ok(executed)
 }
 
 /// Traces the work for a client, if the sampler picks it. Redis clients cannot ask for a trace.
-pub(super) fn traced<T>(
+fn traced<T>(
     name: &'static str,
     work: impl Future<Output = Result<T, Error>>,
 ) -> impl Future<Output = Result<T, Error>> {

@@ -6,7 +6,10 @@ mod evaluate;
 mod input;
 mod outlet;
 mod pipeline;
+mod precedence;
+mod queued;
 mod retries;
+mod savepoint;
 mod transaction;
 
 pub(crate) use input::Input;

@@ -4,14 +4,16 @@ use std::io;
 use std::pin::pin;
 use std::sync::Arc;
 
+use futures_util::FutureExt;
 use tokio::task::coop::consume_budget;
 use tokio::time::{Duration, Instant, sleep};
 
 use super::batch::{self, Batch, Rest};
 use super::blocking::{self, End};
 use super::outlet::Outlet;
+use super::precedence::{self, Precedence};
 use super::{retries, transaction};
-use crate::commands::{Call, Control, Failure, Output, Request, Requests, Spec, named};
+use crate::commands::{Call, Control, Failure, Flags, Output, Request, Requests, Spec, named};
 use crate::resp::control;
 use crate::resp::session::{Replies, Session, Watched};
 
@@ -26,19 +28,26 @@ pub(crate) async fn execute(
     output: &mut Output,
     outlet: &mut Outlet<'_>,
 ) -> io::Result<()> {
-    let mut batch = Batch::new(session);
-    batch.reserve(requests.iter().size_hint().0);
+    let mut batch = Batch::new(requests.iter().size_hint().0);
+    let mut precedence = Precedence::default();
     let mut has_written = false;
+    let is_monitored = control::is_monitored(session);
     session.pipeline.is_running = true;
     for request in requests.iter() {
         let request = request.in_database(session.database);
-        let found = session.lookup.find(&request);
-        if let (Ok(spec), Some(_)) = (&found, &session.listening) {
+        let found = session.lookup.find(&request).map(|spec| Call { spec, request });
+        if let Ok(call @ Call { spec, .. }) = &found {
+            let is_unsubscription = matches!(spec.control, Some(Control::Unsubscribe(_)));
+            if session.queue.is_none() && precedence.must_yield(session, call) {
+                batch.finish(session, output, outlet).await?;
+                Box::pin(precedence::yield_to_waiters(session, &[*call])).await;
+            } else if has_written && is_unsubscription && session.queue.is_none() {
+                batch.finish(session, output, outlet).await?;
+                Box::pin(session.await_own_pushes()).await;
+            }
             has_written |= spec.may_write() || spec.control == Some(Control::Exec);
-            // EXEC tracks the reads of a transaction. CLIENT CACHING reaches across these commands.
-            let is_transaction = session.queue.is_some() || spec.control == Some(Control::Multi);
-            if !is_transaction && !spec.name.starts_with("client|") {
-                session.track(&[Call { spec, request }]);
+            if is_monitored {
+                show(session, *call);
             }
         }
         match found {
@@ -46,32 +55,19 @@ pub(crate) async fn execute(
                 batch.finish(session, output, outlet).await?;
                 refuse(session, &request, &failure, output);
             }
-            Ok(spec) if runs_alone(session, spec) || spec.may_block(&request) => {
+            Ok(call) if runs_alone(session, call.spec) || call.spec.may_block(&request) => {
                 batch.finish(session, output, outlet).await?;
-                let blocks = spec.may_block(&request) && session.queue.is_none();
-                if blocks {
-                    outlet.send(session, output).await?;
-                }
-                let share = Arc::clone(&outlet.input.share);
-                let command = Box::pin(single(session, Call { spec, request }, output, outlet));
-                // The client chooses how long these take.
-                if blocks || matches!(spec.control, Some(Control::Wait | Control::Waitaof)) {
-                    share.unless_stalled(command).await?;
-                } else {
-                    command.await;
-                }
-                outlet.deliver_pop(session, output).await?;
-                // The command may have changed the store's limits.
-                batch = Batch::new(session);
+                Box::pin(alone(session, call, output, outlet)).await?;
             }
-            Ok(spec) => match batch.add(session, Call { spec, request }) {
-                Err(failure) => {
-                    batch.finish(session, output, outlet).await?;
-                    fail(session, spec, (&failure, Instant::now()), output);
+            Ok(call) => {
+                session.track(&call);
+                session.end_caching();
+                batch.add(call);
+                if !batch.is_full() {
+                    continue;
                 }
-                Ok(()) if batch.is_full() => batch.finish(session, output, outlet).await?,
-                Ok(()) => continue,
-            },
+                batch.finish(session, output, outlet).await?;
+            }
         }
         if session.is_closing {
             break;
@@ -80,24 +76,52 @@ pub(crate) async fn execute(
         consume_budget().await;
     }
     batch.finish(session, output, outlet).await?;
-    session.pipeline.is_running = false;
+    (session.pipeline.is_running, session.pipeline.tracks_other_keys) = (false, false);
     if session.listening.is_none() {
         return outlet.send(session, output).await;
     }
     if has_written {
-        Box::pin(await_own_pushes(session)).await;
+        Box::pin(session.await_own_pushes()).await;
     }
     Box::pin(outlet.send_pushes(session, output)).await
 }
 
-/// Waits until the pushes that the client's own writes cause are queued. They then leave with the replies, so a client
-/// does not find its old value in its cache.
-async fn await_own_pushes(session: &Session) {
-    let (Ok(kv), Some(own)) = (session.shared.gate.kv(), &session.listening) else { return };
-    // After a failure they come later, or the hub closes the connection.
-    if kv.prepare_listening(&session.principal()).await.is_ok() {
-        own.listener.catch_up().await;
+/// Shows a command to MONITOR. EXEC shows the commands of a transaction, and itself after them.
+fn show(session: &Session, call @ Call { spec, .. }: Call<'_>) {
+    if session.queue.is_none() || (transaction::is_immediate(spec) && spec.control != Some(Control::Exec)) {
+        control::show(session, &[call]);
     }
+}
+
+/// Runs a command outside a batch.
+async fn alone(
+    session: &mut Session,
+    call @ Call { spec, request }: Call<'_>,
+    output: &mut Output,
+    outlet: &mut Outlet<'_>,
+) -> io::Result<()> {
+    // EXEC tracks the reads of a transaction.
+    let is_queued = session.queue.is_some();
+    if !is_queued {
+        session.track(&call);
+    }
+    let blocks = spec.may_block(&request) && !is_queued;
+    if blocks {
+        outlet.send(session, output).await?;
+    }
+    let share = Arc::clone(&outlet.input.share);
+    // Without its type, or the future of a connection nests deeper than the compiler allows.
+    let command = single(session, call, output, outlet).boxed();
+    // The client chooses how long these take.
+    if blocks || matches!(spec.control, Some(Control::Wait | Control::Waitaof)) {
+        share.unless_stalled(command).await?;
+    } else {
+        command.await;
+    }
+    if session.queue.is_none() && !spec.flags.has(Flags::KEEPS_CACHING) {
+        session.end_caching();
+    }
+    outlet.deliver_pop(session, output).await
 }
 
 /// Whether a command cannot join a batch.
@@ -151,21 +175,11 @@ async fn in_parts(
         Rest::Later(calls, done) => (calls, 2 * done),
     };
     let mut calls = calls.as_slice();
-    while let Some(first) = calls.first() {
+    while !calls.is_empty() {
         outlet.send_if_full(session, output).await?;
         consume_budget().await;
-        let mut batch = Batch::new(session);
-        if let Err(failure) = batch.add(session, *first) {
-            fail(session, first.spec, (&failure, Instant::now()), output);
-            calls = calls.get(1..).unwrap_or_default();
-            continue;
-        }
-        let taken = 1 + calls
-            .iter()
-            .take(length)
-            .skip(1)
-            .take_while(|call| batch.add(session, **call).is_ok())
-            .count();
+        let taken = length.clamp(1, calls.len());
+        let mut batch = Batch::of(calls.get(..taken).unwrap_or_default());
         let rest = outlet.attend(session.failover_deadline(), pin!(batch.run(session, output))).await;
         let done;
         (done, length) = match rest {
@@ -186,8 +200,9 @@ fn refuse(session: &mut Session, request: &Request<'_>, failure: &Failure, outpu
         return;
     }
     let aborted = name.eq_ignore_ascii_case(b"exec").then(|| transaction::abort(session, failure));
-    if let Some(queue) = &mut session.queue {
-        queue.is_broken = true;
+    match &mut session.queue {
+        Some(queue) => queue.is_broken = true,
+        None => session.end_caching(),
     }
     let failure = aborted.as_ref().unwrap_or(failure);
     session.shared.figures.refused(named(name), failure);
@@ -196,17 +211,6 @@ fn refuse(session: &mut Session, request: &Request<'_>, failure: &Failure, outpu
         Replies::SkipNext => session.replies = Replies::On,
         _ => {}
     }
-}
-
-/// Ends a command that has run since `begun` with an error.
-fn fail(
-    session: &mut Session,
-    spec: &'static Spec,
-    (failure, begun): (&Failure, Instant),
-    output: &mut Output,
-) {
-    session.called(&[(spec, Some(failure.word()))], begun);
-    output.fail(failure);
 }
 
 /// How long a command has to wait (CLIENT PAUSE).
@@ -241,7 +245,8 @@ async fn single(session: &mut Session, call: Call<'_>, output: &mut Output, outl
         match carry_out(session, call, &mut reply, outlet).await {
             Err(failure) => {
                 reply.clear(0);
-                fail(session, spec, (&failure, begun), &mut reply);
+                session.called(&[(spec, Some(failure.word()))], begun);
+                reply.fail(&failure);
             }
             // Commands on keys are counted where they run.
             Ok(()) if spec.control.is_some() || control::is_local_pubsub(session, spec) => {
@@ -249,16 +254,25 @@ async fn single(session: &mut Session, call: Call<'_>, output: &mut Output, outl
             }
             Ok(()) => {}
         }
+        // EXEC has recorded its commands, and the client chooses how long a wait takes.
+        if !matches!(spec.control, None | Some(Control::Exec | Control::Wait | Control::Waitaof)) {
+            session.note_slow(spec.name, &[call], begun);
+        }
     }
     if matches!(spec.control, Some(Control::Unsubscribe(_))) {
         // No message follows the acknowledgement.
         session.write_pushes(usize::MAX, output);
     }
     output.protocol = reply.protocol;
+    // The confirmation of a subscription is a push, which CLIENT REPLY does not silence.
+    let is_push = matches!(spec.control, Some(Control::Subscribe(_) | Control::Unsubscribe(_)))
+        && session.queue.is_none()
+        && reply.failures().is_empty();
+    if session.replies == Replies::On || is_push {
+        output.append(reply);
+    }
     if replies == Replies::SkipNext && session.replies == Replies::SkipNext {
         session.replies = Replies::On;
-    } else if session.replies == Replies::On {
-        output.append(reply);
     }
 }
 
@@ -290,15 +304,20 @@ async fn carry_out(
         return control::local_pubsub(session, &request, output).await;
     }
     let Some(control) = spec.control else {
-        let mut batch = Batch::new(session);
-        batch.add(session, call)?;
+        let mut batch = Batch::of(&[call]);
         outlet.attend(session.failover_deadline(), pin!(batch.run(session, output))).await;
         return Ok(());
     };
     match control {
         Control::Multi => transaction::begin(session, output),
         Control::Exec => {
-            outlet.attend(session.failover_deadline(), pin!(transaction::commit(session, output))).await
+            let is_open = session.queue.is_some();
+            let result =
+                outlet.attend(session.failover_deadline(), pin!(transaction::commit(session, output))).await;
+            if is_open {
+                control::show(session, &[call]);
+            }
+            result
         }
         Control::Discard => transaction::discard(session, output),
         Control::Watch => transaction::watch(session, &request, output).await,

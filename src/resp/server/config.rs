@@ -51,6 +51,8 @@ pub struct Config {
 pub(crate) struct Extras {
     /// Whether a connection is closed in place of the reply UNKNOWN.
     pub(crate) close_on_unknown_outcome: bool,
+    /// Whether a follower is a replica for a GLIDE client that connects to all members.
+    pub(crate) glide_replicas: bool,
 }
 
 impl Default for Config {

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use super::cluster_port::ClusterPort;
 use super::config::{Config, Extras};
 use super::protocol::Resp;
-use crate::commands::{Call, Failure, Output, Requests};
+use crate::commands::{Call, Failure, Output, Request, Requests};
 use crate::model::Database;
 use crate::net::{Neighbours, Watch};
 use crate::resp::control;
@@ -44,8 +44,17 @@ impl Loopback {
         output.pieces().collect::<Vec<_>>().concat().into()
     }
 
-    fn session(&self, caller: &Caller, database: Database) -> Session {
-        let shared = self.shared.get_or_init(|| {
+    /// Lets the scripts that this node runs call INFO, for as long as this lives.
+    pub(crate) fn serve_scripts(self: &Arc<Loopback>) {
+        // Weak, because this holds the gate.
+        let loopback = Arc::downgrade(self);
+        self.gate.set_info_source(Arc::new(move |request: &Request<'_>| {
+            control::info_for_script(loopback.upgrade()?.shared(), request)
+        }));
+    }
+
+    fn shared(&self) -> &Arc<Shared> {
+        self.shared.get_or_init(|| {
             let (gate, address) = (Arc::clone(&self.gate), SocketAddr::from((Ipv4Addr::LOCALHOST, 0)));
             Resp::new(
                 gate,
@@ -56,7 +65,11 @@ impl Loopback {
                 Box::new(self.usage),
             )
             .shared
-        });
+        })
+    }
+
+    fn session(&self, caller: &Caller, database: Database) -> Session {
+        let shared = self.shared();
         let ends = (caller.origin.address.map(|ip| SocketAddr::new(ip, 0)), shared.address);
         let mut session = Session::new(Arc::clone(shared), ends, Arc::new(Watch::new(Arc::default())));
         session.login = Some(caller.principal);

@@ -11,8 +11,9 @@ use tokio::time::timeout;
 
 use super::config::{Config, Extras, FULL};
 use super::connection::Connection;
+use crate::model::{Parameter, Principal};
 use crate::net::{Neighbours, Protocol, Stopping, Stream, Watch};
-use crate::resp::session::{Clients, Figures, Pause, ReadUsage, Session, Shared};
+use crate::resp::session::{Clients, Figures, Pause, ReadUsage, Session, Shared, SlowLog};
 use crate::service::{Gate, Origin, own_shard_only};
 
 /// How long a rejected client has to take its error.
@@ -34,6 +35,9 @@ impl Resp {
         neighbours: Neighbours,
         usage: ReadUsage,
     ) -> Resp {
+        let stored_bytes =
+            gate.kv().and_then(|kv| kv.stats(&Principal::Node)).map_or(0, |stats| stats.store.bytes);
+        let startup_bytes = usage().resident_bytes.saturating_sub(stored_bytes);
         let shared = Arc::new(Shared {
             figures: Figures::new(&gate),
             gate,
@@ -45,12 +49,14 @@ impl Resp {
             anonymous_handshake: config.anonymous_handshake,
             sentinel_names: config.sentinel_names.clone(),
             closes_on_unknown_outcome: extras.close_on_unknown_outcome,
+            has_glide_replicas: extras.glide_replicas,
             consistency: config.default_consistency,
             max_connections: config.max_connections,
             idle_timeout: config.idle_timeout,
             clients: Arc::new(Clients::default()),
             pause: Pause::new(),
-            slow_since_ms: Default::default(),
+            slow_log: SlowLog::default(),
+            startup_bytes,
             usage,
         });
         Resp { shared, is_cluster_port: false }
@@ -86,6 +92,11 @@ impl Protocol for Resp {
         let work = pin!(Origin::scope(origin, connection.run(stopping)));
         // An error of a connection concerns only its client, who sees it.
         let _ = if self.is_cluster_port { own_shard_only(work).await } else { work.await };
+    }
+
+    fn idle_timeout(&self) -> Option<Duration> {
+        let seconds = self.shared.gate.kv().ok()?.parameter(Parameter::IdleSeconds)?;
+        Some(if seconds == 0 { Duration::MAX } else { Duration::from_secs(seconds.unsigned_abs()) })
     }
 
     fn turned_away(&self) {

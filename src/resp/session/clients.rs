@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
 
+use super::denials::Denials;
 use crate::commands::{Spec, all};
 use crate::net::Watch;
 use crate::service::Mailbox;
@@ -38,6 +39,10 @@ pub(crate) struct Client {
     pub(crate) queued: AtomicI64,
     /// Whether its reads stay out of the order of use.
     pub(crate) no_touch: AtomicBool,
+    /// CLIENT NO-EVICT, which is only shown.
+    pub(crate) no_evict: AtomicBool,
+    /// Whether it has sent MONITOR.
+    pub(crate) is_monitor: AtomicBool,
     /// Whether it has sent READONLY.
     pub(crate) is_readonly: AtomicBool,
     /// Whether it subscribes to `+switch-master`.
@@ -74,6 +79,8 @@ pub(crate) struct Labels {
     pub(crate) library: String,
     /// CLIENT SETINFO LIB-VER.
     pub(crate) version: String,
+    /// CLIENT CAPA REDIRECT.
+    pub(crate) can_redirect: bool,
     /// The name in its last SENTINEL GET-MASTER-ADDR-BY-NAME.
     pub(crate) master: Option<String>,
     /// The user who has logged in.
@@ -96,19 +103,44 @@ impl Client {
         self.subscriptions.iter().any(|count| count.load(Relaxed) > 0)
     }
 
+    /// The other end, as clients see it.
+    pub(crate) fn address(&self) -> String {
+        self.remote.map_or_else(|| "?:0".to_owned(), |remote| remote.to_string())
+    }
+
+    pub(crate) fn age_s(&self) -> u64 {
+        self.since.elapsed().as_secs()
+    }
+
+    pub(crate) fn idle_s(&self) -> u64 {
+        self.age_s().saturating_sub(self.active_s.load(Relaxed))
+    }
+
+    /// Its flags in CLIENT LIST. `N` stands for none.
+    pub(crate) fn flags(&self) -> String {
+        let states = [
+            ('O', self.is_monitor.load(Relaxed)),
+            ('P', self.is_subscribed()),
+            ('x', self.queued.load(Relaxed) >= 0),
+            ('b', self.is_blocked()),
+            ('t', self.redirect.load(Relaxed) >= 0),
+            ('r', self.is_readonly.load(Relaxed)),
+            ('e', self.no_evict.load(Relaxed)),
+            ('T', self.no_touch.load(Relaxed)),
+        ];
+        let flags: String = states.into_iter().filter_map(|(flag, is_set)| is_set.then_some(flag)).collect();
+        if flags.is_empty() { "N".to_owned() } else { flags }
+    }
+
     /// The line of CLIENT LIST. Buffer sizes are not tracked, but client libraries require their fields.
     pub(crate) fn describe(&self) -> String {
         let Labels { name, library, version, user, .. } = self.labels.lock().clone();
         let user = user.as_deref().unwrap_or(DEFAULT_USER);
-        let remote = self.remote.map_or_else(|| "?:0".to_owned(), |remote| remote.to_string());
-        let age = self.since.elapsed().as_secs();
-        let idle = age.saturating_sub(self.active_s.load(Relaxed));
+        let remote = self.address();
+        let (age, idle) = (self.age_s(), self.idle_s());
         let queued = self.queued.load(Relaxed);
         let redirect = self.redirect.load(Relaxed);
-        let states =
-            [('P', self.is_subscribed()), ('x', queued >= 0), ('b', self.is_blocked()), ('t', redirect >= 0)];
-        let flags: String = states.into_iter().filter_map(|(flag, is_set)| is_set.then_some(flag)).collect();
-        let flags = if flags.is_empty() { "N" } else { &flags };
+        let flags = self.flags();
         let [channels, patterns, shards] = self.subscriptions.each_ref().map(|count| count.load(Relaxed));
         let database = self.database.load(Relaxed);
         let command = all().get(self.command.load(Relaxed)).map_or("NULL", |spec| spec.name);
@@ -128,6 +160,8 @@ impl Client {
 pub(crate) struct Clients {
     next: AtomicU64,
     all: Mutex<BTreeMap<u64, Arc<Client>>>,
+    /// The entries of ACL LOG.
+    pub(crate) denials: Denials,
 }
 
 impl Clients {
@@ -149,6 +183,8 @@ impl Clients {
             protocol: AtomicU8::new(2),
             queued: AtomicI64::new(-1),
             no_touch: AtomicBool::new(false),
+            no_evict: AtomicBool::new(false),
+            is_monitor: AtomicBool::new(false),
             is_readonly: AtomicBool::new(false),
             follows_sentinel: AtomicBool::new(false),
             dismissal: Notify::new(),

@@ -1,6 +1,7 @@
 //! The state of connections, and the node's list of them.
 
 mod clients;
+mod denials;
 mod figures;
 mod listening;
 mod pace;
@@ -9,14 +10,17 @@ mod pipeline;
 mod pushes;
 mod replies;
 mod sentinel;
+mod slow_log;
 mod state;
 
-pub(crate) use clients::{Client, Clients, DEFAULT_USER, Unblock};
-pub(crate) use figures::Figures;
+pub(crate) use clients::{Client, Clients, DEFAULT_USER, Labels, Unblock};
+pub(crate) use denials::Denied;
+pub(crate) use figures::{Figures, Totals};
 pub(crate) use listening::{Tracking, TrackingMode};
 pub(crate) use pause::Pause;
 pub(crate) use pipeline::is_retried;
 pub(crate) use replies::Replies;
 pub(crate) use sentinel::{SWITCH_MASTER, Sentinel};
+pub(crate) use slow_log::SlowLog;
 pub(crate) use state::{Queue, Session, Shared, Watched, note};
 pub use state::{ReadUsage, Usage};

@@ -1,4 +1,4 @@
-//! The present number of commands a second.
+//! The present growth of a count a second, such as that of commands.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
@@ -33,6 +33,12 @@ impl Pace {
             self.rate.store(more / (second - before), Relaxed);
         }
         self.rate.load(Relaxed)
+    }
+
+    /// Follows a count that was set to zero.
+    pub(super) fn reset(&self) {
+        self.calls.store(0, Relaxed);
+        self.rate.store(0, Relaxed);
     }
 }
 

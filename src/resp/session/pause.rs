@@ -5,38 +5,44 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// Holds commands of all connections back for a time. Every command looks at it, so it is one number: the end of the pause
-/// in milliseconds since the start, doubled, plus one if reads go on. Zero: there is no pause.
+/// Holds commands of all connections back for a time. Every command looks at it, so it needs no lock.
 #[derive(Debug)]
 pub(crate) struct Pause {
     since: Instant,
-    state: AtomicU64,
+    /// The end of the pause of writes, and of all commands, in milliseconds since the start. Zero: there is no pause.
+    writes_end_ms: AtomicU64,
+    all_end_ms: AtomicU64,
 }
 
 impl Pause {
     /// No pause yet.
     pub(crate) fn new() -> Pause {
-        Pause { since: Instant::now(), state: AtomicU64::new(0) }
+        Pause { since: Instant::now(), writes_end_ms: AtomicU64::new(0), all_end_ms: AtomicU64::new(0) }
     }
 
-    /// Begins a pause. It replaces the present one.
+    /// Begins a pause. It shortens no other one.
     pub(crate) fn begin(&self, length: Duration, only_writes: bool) {
         let end_ms = (self.since.elapsed() + length).as_millis() as u64;
-        self.state.store(end_ms << 1 | u64::from(only_writes), Relaxed);
+        self.writes_end_ms.fetch_max(end_ms, Relaxed);
+        if !only_writes {
+            self.all_end_ms.fetch_max(end_ms, Relaxed);
+        }
     }
 
-    /// Ends the pause.
+    /// Ends all pauses.
     pub(crate) fn end(&self) {
-        self.state.store(0, Relaxed);
+        self.all_end_ms.store(0, Relaxed);
+        self.writes_end_ms.store(0, Relaxed);
     }
 
     /// How long a command still has to wait; `None` if it may run.
     pub(crate) fn left(&self, is_write: impl FnOnce() -> bool) -> Option<Duration> {
-        let state = self.state.load(Relaxed);
-        if state == 0 || state & 1 == 1 && !is_write() {
-            return None;
-        }
-        let left = Duration::from_millis(state >> 1).saturating_sub(self.since.elapsed());
+        let end_ms = match self.writes_end_ms.load(Relaxed) {
+            0 => return None,
+            end_ms if is_write() => end_ms,
+            _ => self.all_end_ms.load(Relaxed),
+        };
+        let left = Duration::from_millis(end_ms).saturating_sub(self.since.elapsed());
         (!left.is_zero()).then_some(left)
     }
 }

@@ -7,6 +7,10 @@ use crate::commands::{Control, Spec};
 pub(crate) struct Pipeline {
     /// Whether parsed commands are yet to run.
     pub(crate) is_running: bool,
+    /// Whether the running command is part of a transaction.
+    pub(crate) is_in_exec: bool,
+    /// Whether a tracked command may read keys that it does not declare.
+    pub(crate) tracks_other_keys: bool,
     /// Whether one of its commands may have written.
     pub(crate) has_written: bool,
 }

@@ -15,13 +15,28 @@ use crate::service::{Error, Push, PushKind};
 impl Session {
     /// Passes a read barrier, and joins the hub unless the connection has already.
     pub(crate) async fn listen(&mut self) -> Result<&mut Listening, Error> {
+        self.shared.gate.kv()?.prepare_listening(&self.principal()).await?;
+        self.join_hub()
+    }
+
+    /// As [`Session::listen`], after a read barrier of the caller.
+    pub(crate) fn join_hub(&mut self) -> Result<&mut Listening, Error> {
         let (kv, principal) = (self.shared.gate.kv()?, self.principal());
-        kv.prepare_listening(&principal).await?;
         let (client, budget) = (&self.client, self.shared.gate.memory());
         Ok(self.listening.get_or_insert_with(|| {
             let listener = kv.listen(principal, Arc::clone(&client.mailbox), budget);
             Box::new(Listening { listener, tracking: None, _busy: client.watch.begin(false) })
         }))
+    }
+
+    /// Waits until the pushes that the client's own writes cause are queued. They then leave with the replies, so a
+    /// client does not find its old value in its cache.
+    pub(crate) async fn await_own_pushes(&self) {
+        let (Ok(kv), Some(own)) = (self.shared.gate.kv(), &self.listening) else { return };
+        // After a failure they come later, or the hub closes the connection.
+        if kv.prepare_listening(&self.principal()).await.is_ok() {
+            own.listener.catch_up().await;
+        }
     }
 
     /// Makes the connection a Sentinel subscriber that reaches this node at `address`.
@@ -37,7 +52,7 @@ impl Session {
         self.client.subscriptions.iter().zip(counts).for_each(|(shown, count)| shown.store(count, Relaxed));
         let redirect = self.tracking().map_or(-1, |tracking| tracking.redirect.unwrap_or(0) as i64);
         self.client.redirect.store(redirect, Relaxed);
-        if counts == [0; 3] && redirect < 0 {
+        if counts == [0; 3] && redirect < 0 && !self.client.is_monitor.load(Relaxed) {
             self.listening = None;
         }
     }
@@ -77,19 +92,27 @@ impl Session {
         self.tracking().and_then(|tracking| tracking.origin).unwrap_or(0)
     }
 
-    /// Tracks the keys that these commands are about to read. For a script, these are its declared keys.
-    pub(crate) fn track(&mut self, calls: &[Call<'_>]) {
-        let Some(Listening { listener, tracking: Some(tracking), .. }) = self.listening.as_deref_mut() else {
-            return;
+    /// Tracks the declared keys that a command is about to read. Returns whether the client caches its reply.
+    pub(crate) fn track(&mut self, call: &Call<'_>) -> bool {
+        let Some(Listening { listener, tracking: Some(tracking), .. }) = self.listening.as_deref() else {
+            return false;
         };
-        let is_wanted = match (tracking.mode, tracking.caching.take()) {
-            (TrackingMode::Broadcast, _) => false,
-            (mode, caching) => caching.unwrap_or(mode != TrackingMode::OptIn),
+        let is_wanted = match tracking.mode {
+            TrackingMode::Broadcast => false,
+            mode => tracking.caching.unwrap_or(mode != TrackingMode::OptIn),
         };
-        let reads = |call: &&Call<'_>| call.spec.flags.has(Flags::READ_ONLY) || call.spec.scripting.is_some();
-        for Call { spec, request } in calls.iter().filter(|_| is_wanted).filter(reads) {
-            let positions = spec.declared_keys().flat_map(|keys| keys.positions(request));
-            listener.track(positions.map(|at| request.word(at)));
+        let is_tracked = is_wanted && (call.spec.flags.has(Flags::READ_ONLY) || call.spec.reads_other_keys());
+        if is_tracked {
+            listener.track(call.key_names());
+            self.pipeline.tracks_other_keys |= call.spec.reads_other_keys();
+        }
+        is_tracked
+    }
+
+    /// Ends the effect of CLIENT CACHING.
+    pub(crate) fn end_caching(&mut self) {
+        if let Some(tracking) = self.tracking_mut() {
+            tracking.caching = None;
         }
     }
 
@@ -101,6 +124,7 @@ impl Session {
                     output.push(usize::from(elements));
                     output.encoded(push.bytes().clone());
                 }
+                (PushKind::Command, _) => output.encoded(push.bytes().clone()),
                 (PushKind::MemberLost, _) => self.write_switch(push.bytes(), output),
                 (_, Some(target)) if !push.is_redirected => self.redirect(push, target, output),
                 _ => self.write_invalidation(&push, output),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicI64, AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicI64, Ordering::Relaxed};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -15,7 +15,8 @@ use super::pause::Pause;
 use super::pipeline::Pipeline;
 use super::replies::Replies;
 use super::sentinel::Sentinel;
-use crate::commands::{Lookup, Output, Protocol, Request, Requests, Span, Spec};
+use super::slow_log::SlowLog;
+use crate::commands::{Call, Lookup, Output, Protocol, Request, Requests, Span, Spec};
 use crate::model::{Database, Key, Principal, Version};
 use crate::net::{Neighbours, Stopping, Watch};
 use crate::service::{Caller, Connected, Consistency, Gate, Kv, OpenPop, Origin, is_own_shard_only};
@@ -40,11 +41,13 @@ pub(crate) struct Shared {
     pub(crate) anonymous_handshake: bool,
     /// Whether a connection is closed in place of the reply UNKNOWN.
     pub(crate) closes_on_unknown_outcome: bool,
+    /// Whether a follower is a replica for a GLIDE client that connects to all members.
+    pub(crate) has_glide_replicas: bool,
     /// Consistency of reads, unless a client sends READONLY.
     pub(crate) consistency: Consistency,
     /// Most connections at a time.
     pub(crate) max_connections: usize,
-    /// A connection ends if its client sends nothing for this long. `None`: never.
+    /// A connection ends if its client sends nothing for this long, unless CONFIG SET has changed that. `None`: never.
     pub(crate) idle_timeout: Option<Duration>,
     /// The connections.
     pub(crate) clients: Arc<Clients>,
@@ -52,8 +55,9 @@ pub(crate) struct Shared {
     pub(crate) figures: Figures,
     /// The pause of commands.
     pub(crate) pause: Pause,
-    /// SLOWLOG shows requests after this time, in milliseconds.
-    pub(crate) slow_since_ms: AtomicU64,
+    pub(crate) slow_log: SlowLog,
+    /// The resident memory of the process before it loaded its data.
+    pub(crate) startup_bytes: u64,
     /// Reads the resources that the process uses.
     pub(crate) usage: ReadUsage,
 }
@@ -112,10 +116,20 @@ pub(crate) struct Watched {
     pub(crate) versions: BTreeMap<Key, Version>,
     /// Whether a WATCH failed. Then EXEC runs nothing: a client that pipelines has not seen the error yet.
     pub(crate) is_broken: bool,
-    /// Whether one of them was absent. Only such a key can change and have its version again.
-    pub(crate) has_absent: bool,
+    /// Whether one of them can change and have its version again unseen: it was absent, or another shard can swap it.
+    pub(crate) can_return: bool,
     /// Whether a later command has seen one at another version.
     pub(crate) has_changed: bool,
+    /// The last swap of each database that this node had applied at its first WATCH.
+    pub(crate) swaps: BTreeMap<Database, u64>,
+}
+
+impl Watched {
+    /// Whether a present key has left its database by a swap. A second swap brings it back with its version.
+    pub(crate) fn is_swapped(&self, kv: &Kv) -> bool {
+        let is_swapped = |database: Database| self.swaps.get(&database) != Some(&kv.last_swap(database));
+        self.versions.iter().any(|(key, version)| *version != Version::ABSENT && is_swapped(key.database()))
+    }
 }
 
 /// One connection.
@@ -211,6 +225,14 @@ impl Session {
         self.login.unwrap_or_else(|| self.shared.gate.kv().map_or(Principal::STRANGER, Kv::nobody))
     }
 
+    /// Runs its further commands as `principal`.
+    pub(crate) fn log_in(&mut self, principal: Principal) {
+        let name = self.shared.gate.kv().ok().and_then(|kv| kv.name_of(&principal));
+        self.client.labels.lock().user = name;
+        self.login = Some(principal);
+        self.listening.iter().for_each(|own| own.listener.act_as(principal));
+    }
+
     /// The time until which a command that starts now waits for a failover.
     pub(crate) fn failover_deadline(&self) -> Option<Instant> {
         self.shared.gate.kv().ok()?.failover_deadline()
@@ -243,6 +265,13 @@ impl Session {
         self.shared.figures.called(commands, begun);
     }
 
+    /// Adds commands that ran together since `begun` to the slow log, if they were slow. `group` is their common name.
+    pub(crate) fn note_slow(&self, group: &str, calls: &[Call<'_>], begun: Instant) {
+        if let Ok(kv) = self.shared.gate.kv() {
+            self.shared.slow_log.record(kv, &self.client, group, calls, begun);
+        }
+    }
+
     /// Forgets the transaction and the watched keys.
     pub(crate) fn end_transaction(&mut self) -> Option<Queue> {
         self.watched = Watched::default();
@@ -254,12 +283,14 @@ impl Session {
     pub(crate) fn reset(&mut self, output: &mut Output) {
         self.end_transaction();
         self.listening = None;
+        self.client.is_monitor.store(false, Relaxed);
         self.sentinel = None;
         self.note_listening();
         drop(self.client.mailbox.take(usize::MAX));
         self.set_readonly(false);
         self.replies = Replies::On;
         self.client.no_touch.store(false, Relaxed);
+        self.client.no_evict.store(false, Relaxed);
         self.login = None;
         self.select(Database::DEFAULT);
         let mut labels = self.client.labels.lock();

@@ -39,7 +39,7 @@ pub enum Violation {
     /// The number of arguments is invalid or too large.
     #[error("invalid multibulk length")]
     ArrayLength,
-    /// The length of an argument is invalid or too large.
+    /// The length of an argument is invalid, too large, or not that of its bytes.
     #[error("invalid bulk length")]
     BulkLength,
     /// A client that has to log in first sends too many arguments.
@@ -151,6 +151,9 @@ impl Parser {
             Violation::ArrayLength if is_length() => {
                 format!("a command may have at most {MAX_ARGUMENTS} arguments")
             }
+            Violation::BulkLength if self.bulk.is_some() => {
+                "an argument does not end with CRLF after its length, which counts bytes".to_owned()
+            }
             Violation::BulkLength if is_length() => {
                 format!("an argument may have at most {MAX_BULK_BYTES} bytes")
             }
@@ -219,8 +222,10 @@ impl Parser {
             }
         };
         let end = self.at + length;
-        if buffer.len() < end + 2 {
-            return Ok(false);
+        match buffer.get(end..end + 2) {
+            None => return Ok(false),
+            Some(b"\r\n") => {}
+            Some(_) => return Err(Violation::BulkLength),
         }
         self.spans.push((self.at as u32, end as u32));
         self.at = end + 2;

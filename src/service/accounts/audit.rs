@@ -3,7 +3,7 @@
 use crate::history::Audit;
 use crate::model::{Principal, Timestamp};
 use crate::service::caller::{Caller, Origin};
-use crate::service::history::NO_HISTORY;
+use crate::service::stats::NO_HISTORY;
 use crate::service::{Error, Kv};
 
 /// Most entries of an answer.
@@ -23,12 +23,12 @@ impl Kv {
     }
 
     /// Notes an action in the audit trail and in the log of the process.
-    pub(in crate::service) fn note(&self, caller: &Caller, action: &str, about: &str) {
+    pub(crate) fn note(&self, caller: &Caller, action: &str, about: &str) {
         self.note_of(&self.author(&caller.principal), action, about, &caller.origin);
     }
 
     /// Runs an action that needs an admin, with an entry in the audit trail.
-    pub(in crate::service) async fn as_admin<T>(
+    pub(crate) async fn as_admin<T>(
         &self,
         caller: &Caller,
         action: &str,
@@ -68,7 +68,7 @@ impl Kv {
     }
 
     /// Runs a write that clears all keys, with entries as those of [`Kv::audited`].
-    pub(in crate::service) async fn audited_clear<T>(
+    pub(crate) async fn audited_clear<T>(
         &self,
         principal: Principal,
         write: impl Future<Output = Result<T, impl Into<Error>>>,
@@ -83,7 +83,7 @@ impl Kv {
     }
 
     /// Notes a clear that a script has made. Only its result shows it.
-    pub(in crate::service) fn note_clear(&self, principal: Principal) {
+    pub(crate) fn note_clear(&self, principal: Principal) {
         self.note(&Caller { principal, origin: Origin::current() }, "clear", "");
     }
 

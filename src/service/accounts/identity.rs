@@ -74,8 +74,17 @@ impl Kv {
     ///
     /// # Errors
     /// [`Error::Unauthenticated`] if the secret is not valid. Without a leader this node cannot reject a secret that it
-    /// does not know.
+    /// does not know. A user with ACL rules is rejected too, because only Redis commands obey those.
     pub async fn identify(&self, presented: &Presented, address: Option<IpAddr>) -> Result<Identity, Error> {
+        let identity = self.check_secret(presented, address).await?;
+        let is_unrestricted = self.node.known_accounts(|accounts, _| {
+            let user = accounts.credential(presented.credential).and_then(|held| accounts.user(held.user));
+            user.is_none_or(|user| user.permissions.restrictions().is_none())
+        });
+        if is_unrestricted { Ok(identity) } else { Err(Error::Unauthenticated) }
+    }
+
+    async fn check_secret(&self, presented: &Presented, address: Option<IpAddr>) -> Result<Identity, Error> {
         let id = presented.credential;
         let (held, now) = self.node.known_accounts(|accounts, now| (accounts.credential(id).cloned(), now));
         let mut compared = compare(presented, held, now);
@@ -135,7 +144,7 @@ impl Kv {
         name: Option<&str>,
         token: &Presented,
     ) -> Result<Principal, Error> {
-        let principal = match self.identify(token, origin.address).await {
+        let principal = match self.check_secret(token, origin.address).await {
             Err(Error::Unauthenticated) => Principal::STRANGER,
             identity => identity?.principal,
         };

@@ -8,13 +8,15 @@ use super::views::Me;
 use crate::auth::{Hidden, Password, Secret};
 use crate::model::limits::MAX_LABEL_BYTES;
 use crate::model::{
-    AccountChange, Accounted, Command, CredentialId, CredentialKind, Level, NewCredential, Outcome,
+    AccountChange, Accounted, Command, CredentialId, CredentialKind, Level, Mode, NewCredential, Outcome,
     Permissions, Principal, Transaction, Ttl, User, UserId, UserName,
 };
 use crate::raft::Consistency;
 use crate::service::caller::{Caller, Origin, SessionChange};
 use crate::service::logins::{Logins, Verdict};
 use crate::service::{Error, Kv};
+
+pub(super) const LAST_ADMIN: &str = "this is the only admin: create another one first";
 
 /// Name and password for a login.
 #[derive(Debug)]
@@ -53,7 +55,7 @@ impl Kv {
     }
 
     /// Why nobody can log in although everybody has to, if that is so.
-    pub(in crate::service) fn lockout(&self) -> Option<&'static str> {
+    pub(crate) fn lockout(&self) -> Option<&'static str> {
         (self.config.accounts.required && self.node.level() < Level::ACCOUNTS).then_some(
             "nobody can log in: auth.enabled needs feature level 3. Upgrade all members with auth.enabled = false, \
              then run `kvorum cluster level raise --data-dir DIR`",
@@ -76,6 +78,11 @@ impl Kv {
     ) -> Result<(SessionChange, Me), Error> {
         let password = Password::shown(shown.password).map_err(|_| Error::WrongPassword)?;
         let user = self.check_password(origin, &shown.name, password).await?;
+        if user.permissions.restrictions().is_some() {
+            return Err(Error::Conflict(
+                "this user has ACL rules, so only Redis clients can log in as it".into(),
+            ));
+        }
         let session = self.open_session(origin, &user, shown.remember).await?;
         Logins::count(&self.logins.succeeded);
         self.note_of(user.name.as_str(), "login", "", origin);
@@ -191,7 +198,8 @@ impl Kv {
             // There is nothing to guess, and clients of Redis may send a password out of habit.
             return Err(Error::WrongPassword);
         }
-        let kept = user.as_ref().and_then(|user| user.password.clone());
+        let kept =
+            user.as_ref().filter(|user| !user.permissions.is_off()).and_then(|user| user.password.clone());
         let verdict = self.logins.verify(known_as, origin.address, password, kept).await?;
         if verdict == Verdict::Right {
             return user.ok_or(Error::WrongPassword);
@@ -235,23 +243,40 @@ impl Kv {
 
     /// Changes accounts. Returns the id of the changed user or credential.
     pub(super) async fn account(&self, principal: Principal, change: AccountChange) -> Result<u64, Error> {
+        self.change_accounts(principal, vec![change]).await
+    }
+
+    /// Makes changes in one step, and returns the id of the first. The store does not undo them if one fails, so the
+    /// caller checks them first.
+    pub(super) async fn change_accounts(
+        &self,
+        principal: Principal,
+        changes: Vec<AccountChange>,
+    ) -> Result<u64, Error> {
         if self.node.level() < Level::ACCOUNTS {
             let what = "accounts need feature level 3: run `kvorum cluster level raise` first";
             return Err(Error::Conflict(what.into()));
         }
-        let transaction = Transaction { principal, ..Transaction::single(Command::Account(change)) };
+        let mode = if changes.len() > 1 { Mode::Multi } else { Mode::Each };
+        let commands = changes.into_iter().map(Command::Account).collect();
+        let transaction = Transaction { mode, principal, checks: Vec::new(), commands };
         let reply = self.write(transaction, Vec::new(), self.patience()).await?;
         let conflict = |what: &'static str| Err(Error::Conflict(what.into()));
+        let is_done = |outcome: &Outcome| matches!(outcome, Outcome::Accounted(Accounted::Done { .. }));
+        if reply.outcomes.iter().any(is_done) && !reply.outcomes.iter().all(is_done) {
+            let what = "the accounts changed concurrently, so only a part of this change took effect";
+            return Err(Error::Unconfirmed(what.to_owned()));
+        }
         match reply.outcomes.as_slice() {
-            [Outcome::Accounted(accounted)] => match accounted {
+            [Outcome::Accounted(accounted), ..] => match accounted {
                 Accounted::Done { id } => Ok(*id),
                 Accounted::NoSuch => Err(Error::NoSuchAccount),
                 Accounted::NameTaken => conflict("a user with this name already exists"),
                 Accounted::Changed => conflict("the account was changed concurrently: reload and try again"),
-                Accounted::LastAdmin => conflict("this is the only admin: create another one first"),
+                Accounted::LastAdmin => conflict(LAST_ADMIN),
                 Accounted::TooMany => conflict("too many users, sessions or tokens: remove some first"),
             },
-            [Outcome::Denied(denial)] => Err((*denial).into()),
+            [Outcome::Denied(denial), ..] => Err((*denial).into()),
             _ => Err(Error::unexpected("the outcome of a change of accounts")),
         }
     }

@@ -14,6 +14,8 @@
 //! Only the accounts are replicated. Each node has its own throttling and counts ([`logins`](super::logins)) and its
 //! own audit trail.
 
+mod acl;
+mod acl_rules;
 mod audit;
 mod credentials;
 mod first_admin;
@@ -26,8 +28,10 @@ mod views;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use acl_rules::AclUser;
 pub use credentials::NewToken;
 pub use identity::Identity;
 pub use login::{Credentials, Door};
+pub(crate) use permission::check_reply;
 pub use users::{NewUser, UserChange};
 pub use views::{CredentialView, Me, UserView};

@@ -92,7 +92,7 @@ impl Kv {
     }
 
     /// Rejects a stale read if this node may have missed the end of a login.
-    pub(in crate::service) fn check_staleness(&self, consistency: Consistency) -> Result<(), Error> {
+    pub(crate) fn check_staleness(&self, consistency: Consistency) -> Result<(), Error> {
         let is_unverified = consistency == Consistency::Stale
             && self.node.has_users()
             && !self.node.has_heard_leader(self.config.accounts.max_stale);
@@ -100,7 +100,7 @@ impl Kv {
     }
 
     /// Reads on behalf of `principal`, and notes the use of the keys.
-    pub(in crate::service) async fn look(
+    pub(crate) async fn look(
         &self,
         principal: &Principal,
         query: &Query,
@@ -112,23 +112,8 @@ impl Kv {
         Ok(read)
     }
 
-    /// As [`Kv::look`], but this node does not note the use. Another shard does if `is_use`.
-    pub(in crate::service) async fn peek(
-        &self,
-        principal: &Principal,
-        query: &Query,
-        consistency: Consistency,
-        deadline: Instant,
-        is_use: bool,
-    ) -> Result<Read, Error> {
-        match self.node.is_sharded() {
-            true => Box::pin(self.read_routed((principal, query), consistency, deadline, is_use)).await,
-            false => self.read_here(principal, query, consistency, deadline).await,
-        }
-    }
-
     /// Reads keys of this shard.
-    pub(in crate::service) async fn read_here(
+    pub(crate) async fn read_here(
         &self,
         principal: &Principal,
         query: &Query,
@@ -146,21 +131,8 @@ impl Kv {
         }
     }
 
-    /// Writes, with reads in between, if the permissions suffice.
-    pub(in crate::service) async fn write(
-        &self,
-        transaction: Transaction,
-        reads: Vec<(usize, Query)>,
-        deadline: Instant,
-    ) -> Result<Reply, Error> {
-        match self.node.is_sharded() {
-            true => Box::pin(self.write_routed(transaction, reads, deadline)).await,
-            false => self.write_here(Arc::new(transaction), reads, deadline).await,
-        }
-    }
-
     /// Writes keys of this shard.
-    pub(in crate::service) async fn write_here(
+    pub(crate) async fn write_here(
         &self,
         transaction: Arc<Transaction>,
         reads: Vec<(usize, Query)>,
@@ -191,19 +163,24 @@ impl Kv {
         } else {
             self.node.transact_shared(transaction, reads, deadline).await?
         };
-        if reply.outcomes.first() == Some(&Outcome::Denied(Denial::Misrouted)) {
-            return Err(Error::Misrouted);
-        }
-        match reply.answers.iter().find_map(denied) {
-            // The permissions changed on the way. Commands before the denied read may have run.
-            Some(_) if has_commands => Err(Error::UnknownOutcome),
-            Some(denial) => Err(denial.into()),
-            None => Ok(reply),
-        }
+        check_reply(reply, has_commands)
     }
 
     fn refusal(&self, transaction: &Transaction, reads: &[(usize, Query)]) -> Option<Denial> {
         self.node.known_accounts(|accounts, now| accounts.refusal(transaction, reads, now))
+    }
+}
+
+/// Turns the denials in the reply to a transaction into errors.
+pub(crate) fn check_reply(reply: Reply, has_commands: bool) -> Result<Reply, Error> {
+    if reply.outcomes.first() == Some(&Outcome::Denied(Denial::Misrouted)) {
+        return Err(Error::Misrouted);
+    }
+    match reply.answers.iter().find_map(denied) {
+        // The permissions changed on the way. Commands before the denied read may have run.
+        Some(_) if has_commands => Err(Error::UnknownOutcome),
+        Some(denial) => Err(denial.into()),
+        None => Ok(reply),
     }
 }
 

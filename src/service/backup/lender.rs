@@ -28,7 +28,7 @@ const NOT_HELD: Error = Error::Unavailable("the node no longer holds this snapsh
 type Request = (Option<BackupStep>, oneshot::Sender<Bytes>);
 
 /// The snapshots that one node holds open. A task owns each of them.
-pub(in crate::service) struct Lender {
+pub(crate) struct Lender {
     node: Node,
     held: Mutex<BTreeMap<u64, mpsc::Sender<Request>>>,
 }
@@ -47,7 +47,7 @@ impl Lender {
     }
 
     /// Takes a snapshot with every acknowledged write of this shard, and holds it open.
-    pub(in crate::service) async fn lend(&self) -> Result<HeldBackup, Error> {
+    pub(crate) async fn lend(&self) -> Result<HeldBackup, Error> {
         self.node.barrier(Consistency::Linearizable, Instant::now() + BARRIER_TIMEOUT).await?;
         let (backup, state) = read(self.snapshot().await?, |backup| backup.shard_state()).await?;
         let Some(state) = state.filter(|state| !state.is_detached) else {
@@ -66,7 +66,7 @@ impl Lender {
     }
 
     /// Carries out a request about a snapshot that this node holds.
-    pub(in crate::service) async fn answer(&self, request: BackupRequest) -> Result<Bytes, Error> {
+    pub(crate) async fn answer(&self, request: BackupRequest) -> Result<Bytes, Error> {
         let holder = self.held.lock().get(&request.id).cloned().ok_or(NOT_HELD)?;
         let (reply, piece) = oneshot::channel();
         holder.send((request.step, reply)).await.map_err(|_| NOT_HELD)?;

@@ -27,18 +27,18 @@ const MOVING: &str =
     "hash slots keep moving between the snapshots of the shards: try again after the moves, or cancel them";
 
 /// The backups of one node.
-pub(in crate::service) struct Backups {
-    pub(in crate::service) lender: Arc<Lender>,
+pub(crate) struct Backups {
+    pub(crate) lender: Arc<Lender>,
     shards: Arc<Shards>,
 }
 
 impl Backups {
-    pub(in crate::service) fn new(node: Node, shards: Arc<Shards>) -> Backups {
+    pub(crate) fn new(node: Node, shards: Arc<Shards>) -> Backups {
         Backups { lender: Arc::new(Lender::new(node)), shards }
     }
 
     /// Takes a backup of all keys, and begins to hand it out.
-    pub(in crate::service) async fn take(&self) -> Result<Backup, Error> {
+    pub(crate) async fn take(&self) -> Result<Backup, Error> {
         if self.is_alone() {
             let snapshot = self.lender.snapshot().await?;
             // A node that lags may have learned of other shards meanwhile.

@@ -17,7 +17,7 @@ const WAITING: usize = 100;
 
 /// Hashes passwords, few at a time.
 #[derive(Debug)]
-pub(in crate::service) struct Passwords {
+pub(crate) struct Passwords {
     turns: Arc<Semaphore>,
     waiting: AtomicUsize,
 }
@@ -32,8 +32,13 @@ impl Default for Passwords {
 
 impl Passwords {
     /// Hashes a password.
-    pub(in crate::service) async fn hash(&self, password: Password) -> Result<PasswordHash, Error> {
+    pub(crate) async fn hash(&self, password: Password) -> Result<PasswordHash, Error> {
         self.work(move || password.hash()).await
+    }
+
+    /// Compares a password with a hash, without throttling. Not for logins.
+    pub(crate) async fn matches(&self, password: Password, stored: PasswordHash) -> Result<bool, Error> {
+        self.work(move || password.is(Some(&stored))).await
     }
 
     /// Runs `work`, which hashes, when a thread is free. Once started, it completes even if the caller gives up.

@@ -18,7 +18,7 @@ use crate::service::Error;
 
 /// The result of a password check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::service) enum Verdict {
+pub(crate) enum Verdict {
     Right,
     /// A new guess, which the throttle has counted.
     Wrong,
@@ -28,9 +28,9 @@ pub(in crate::service) enum Verdict {
 
 /// Login state that only this node has.
 #[derive(Default)]
-pub(in crate::service) struct Logins {
-    pub(in crate::service) passwords: Passwords,
-    pub(in crate::service) throttle: Throttle,
+pub(crate) struct Logins {
+    pub(crate) passwords: Passwords,
+    pub(crate) throttle: Throttle,
     attempts: Attempts,
     /// Hashes of the events that the audit trail got recently.
     audited: Recent<u64>,
@@ -38,16 +38,16 @@ pub(in crate::service) struct Logins {
     /// Sessions and tokens whose use is being noted.
     renewing: Mutex<HashSet<CredentialId>>,
     /// Logins that succeeded, failed, or were refused unchecked.
-    pub(in crate::service) succeeded: AtomicU64,
-    pub(in crate::service) failed: AtomicU64,
-    pub(in crate::service) throttled: AtomicU64,
+    pub(crate) succeeded: AtomicU64,
+    pub(crate) failed: AtomicU64,
+    pub(crate) throttled: AtomicU64,
     /// The first admin is still to be made.
-    pub(in crate::service) awaits_admin: AtomicBool,
+    pub(crate) awaits_admin: AtomicBool,
 }
 
 impl Logins {
     /// Checks a password against `stored`. Equal attempts cost one hash and count as one guess.
-    pub(in crate::service) async fn verify(
+    pub(crate) async fn verify(
         self: &Arc<Logins>,
         name: String,
         address: Option<IpAddr>,
@@ -85,11 +85,7 @@ impl Logins {
     }
 
     /// Rejects an attempt that has to wait.
-    pub(in crate::service) fn check_throttle(
-        &self,
-        name: &str,
-        address: Option<IpAddr>,
-    ) -> Result<(), Error> {
+    pub(crate) fn check_throttle(&self, name: &str, address: Option<IpAddr>) -> Result<(), Error> {
         let Some(retry_after_s) = self.throttle.wait_s(name, address) else { return Ok(()) };
         Logins::count(&self.throttled);
         Err(Error::RateLimited { retry_after_s })
@@ -110,24 +106,24 @@ impl Logins {
     }
 
     /// Remembers an event. Returns whether it is the first of its kind from `address` in ten minutes.
-    pub(in crate::service) fn is_first(&self, event: impl Hash, address: Option<IpAddr>) -> bool {
+    pub(crate) fn is_first(&self, event: impl Hash, address: Option<IpAddr>) -> bool {
         self.audited.insert(self.hasher.hash_one((event, address.map(network))))
     }
 
     /// Begins to note the use of a credential. `None` if somebody does so already.
-    pub(in crate::service) fn begin_renewal(&self, credential: CredentialId) -> Option<Renewal<'_>> {
+    pub(crate) fn begin_renewal(&self, credential: CredentialId) -> Option<Renewal<'_>> {
         let is_first = self.renewing.lock().insert(credential);
         is_first.then(|| Renewal { logins: self, credential })
     }
 
     /// Counts an event.
-    pub(in crate::service) fn count(counter: &AtomicU64) {
+    pub(crate) fn count(counter: &AtomicU64) {
         counter.fetch_add(1, Ordering::Relaxed);
     }
 }
 
 /// While this lives, nobody else notes the use of the credential.
-pub(in crate::service) struct Renewal<'a> {
+pub(crate) struct Renewal<'a> {
     logins: &'a Logins,
     credential: CredentialId,
 }

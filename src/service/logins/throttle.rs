@@ -97,14 +97,14 @@ impl Memory {
 
 /// Failed attempts to log in at this node.
 #[derive(Debug, Default)]
-pub(in crate::service) struct Throttle {
+pub(crate) struct Throttle {
     hasher: RandomState,
     memory: Mutex<Memory>,
 }
 
 impl Throttle {
     /// Seconds that an attempt has to wait, if any, rounded up.
-    pub(in crate::service) fn wait_s(&self, account: &str, address: Option<IpAddr>) -> Option<u32> {
+    pub(crate) fn wait_s(&self, account: &str, address: Option<IpAddr>) -> Option<u32> {
         let (account, now) = (self.hasher.hash_one(account), Instant::now());
         let memory = self.memory.lock();
         let pair = address.map(|address| (account, network(address)));
@@ -115,7 +115,7 @@ impl Throttle {
     }
 
     /// Notes a failure.
-    pub(in crate::service) fn failed(&self, account: &str, address: Option<IpAddr>) {
+    pub(crate) fn failed(&self, account: &str, address: Option<IpAddr>) {
         let (account, now) = (self.hasher.hash_one(account), Instant::now());
         let mut memory = self.memory.lock();
         make_room(&mut memory.failures, now);
@@ -123,7 +123,7 @@ impl Throttle {
     }
 
     /// Notes a success.
-    pub(in crate::service) fn succeeded(&self, account: &str, address: Option<IpAddr>) {
+    pub(crate) fn succeeded(&self, account: &str, address: Option<IpAddr>) {
         let (account, now) = (self.hasher.hash_one(account), Instant::now());
         let Some(address) = address.map(network) else { return };
         let mut memory = self.memory.lock();

@@ -78,7 +78,7 @@ impl MemoryBudget {
     }
 
     /// The budget of clients that have not logged in.
-    pub(in crate::service) fn of_logins() -> MemoryBudget {
+    pub(crate) fn of_logins() -> MemoryBudget {
         MemoryBudget::new(MAX_LOGIN_BYTES)
     }
 

@@ -4,75 +4,34 @@ use std::collections::BTreeMap;
 
 use futures_util::future::try_join_all;
 
-use super::catalog::conflict;
+use super::catalog::{Moves, check_rules_at_rest, conflict};
 use super::sender::CANCELLED;
 use super::view::MoveView;
 use crate::model::{Catalog, HashSlot, Phase, ShardId};
-use crate::service::caller::Caller;
 use crate::service::error::Error;
-use crate::service::kv::Kv;
 use crate::service::shards::{Load, plan};
 
 /// The lowest rate of a move. A slower one would hold memory in two shards for days.
 const MIN_RATE_BYTES: u64 = 64 << 10;
 
-impl Kv {
-    /// Plans the moves that even out the bytes of the shards, and returns them. Each copies at most `rate_bytes` a
-    /// second; 0 is no limit.
-    pub(crate) async fn rebalance(
-        &self,
-        caller: &Caller,
-        rate_bytes: u64,
-        is_dry_run: bool,
-    ) -> Result<Vec<MoveView>, Error> {
-        self.plan_as(caller, ("shard-rebalance", None), rate_bytes, is_dry_run).await
-    }
-
-    /// Plans the moves that empty a shard, and returns them. The shard leaves the catalog after the last one.
-    pub(crate) async fn remove_shard(
-        &self,
-        caller: &Caller,
-        id: ShardId,
-        rate_bytes: u64,
-        is_dry_run: bool,
-    ) -> Result<Vec<MoveView>, Error> {
-        self.plan_as(caller, ("shard-remove", Some(id)), rate_bytes, is_dry_run).await
-    }
-
+impl Moves {
     /// Gives the planned moves up. The running one ends by itself, as done or not at all.
-    pub(crate) async fn cancel_moves(&self, caller: &Caller) -> Result<(), Error> {
-        let cancel = Box::pin(async {
-            if !self.node.is_sharded() {
-                return Ok(());
-            }
-            self.amend(|catalog| {
-                if !catalog.moves.is_empty() {
-                    catalog.moves.truncate(1);
-                    (catalog.is_cancelled, catalog.failure) = (true, CANCELLED.into());
-                }
-                Ok(())
-            })
-            .await
-        });
-        self.as_admin(caller, "shard-cancel", "", cancel).await
-    }
-
-    async fn plan_as(
-        &self,
-        caller: &Caller,
-        (action, removed): (&str, Option<ShardId>),
-        rate_bytes: u64,
-        is_dry_run: bool,
-    ) -> Result<Vec<MoveView>, Error> {
-        let plan = Box::pin(self.plan_moves(removed, rate_bytes, is_dry_run));
-        if is_dry_run {
-            self.administers(&caller.principal).await?;
-            return plan.await;
+    pub(crate) async fn cancel(&self) -> Result<(), Error> {
+        if !self.node.is_sharded() {
+            return Ok(());
         }
-        self.as_admin(caller, action, &removed.map(|id| id.to_string()).unwrap_or_default(), plan).await
+        self.amend(|catalog| {
+            if !catalog.moves.is_empty() {
+                catalog.moves.truncate(1);
+                (catalog.is_cancelled, catalog.failure) = (true, CANCELLED.into());
+            }
+            Ok(())
+        })
+        .await
     }
 
-    async fn plan_moves(
+    /// Plans the moves that even out the bytes of the shards, or that empty the `removed` one.
+    pub(crate) async fn plan(
         &self,
         removed: Option<ShardId>,
         rate_bytes: u64,
@@ -96,6 +55,7 @@ impl Kv {
         // A shard without hash slots may be dead.
         let loads = if is_empty(&current) { BTreeMap::new() } else { self.loads(&current).await? };
         let change = |catalog: &mut Catalog| {
+            check_rules_at_rest(catalog)?;
             let is_spared = |id| catalog.moves.iter().all(|planned| planned.to != id && planned.from != id);
             if is_empty(catalog) && removed.is_some_and(is_spared) {
                 catalog.shards.retain(|shard| Some(shard.id) != removed);

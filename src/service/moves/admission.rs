@@ -6,13 +6,11 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use tokio::time::{Instant, sleep};
 
-use super::catalog::{DETAILS, conflict, state_of};
-use crate::model::{Address, Catalog, Level, Operation, Outcome, Phase, Shard, ShardId, ShardState, SlotSet};
-use crate::raft::message::{ShardCall, StatusReply, StatusRequest};
-use crate::raft::{CallError, Consistency, Rejection, check_address};
-use crate::service::caller::Caller;
+use super::catalog::{DETAILS, Moves, addresses, check_rules_at_rest, conflict, state_of};
+use crate::model::{Catalog, Level, Operation, Outcome, Phase, Rule, Shard, ShardId, ShardState, SlotSet};
+use crate::raft::message::StatusReply;
+use crate::raft::{CallError, Rejection};
 use crate::service::error::Error;
-use crate::service::kv::Kv;
 
 /// How long a request waits until its shard is active. The admission goes on afterwards.
 const ADMISSION_TIMEOUT: Duration = Duration::from_secs(20);
@@ -25,13 +23,15 @@ const READMISSION_STEP: u64 = 1 << 32;
 const EPOCH_STEP: u64 = 1 << 20;
 
 /// The result of adding a shard.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Admission {
     pub(crate) id: ShardId,
     /// Whether the cluster is a restored or recovered shard.
     pub(crate) is_readmission: bool,
     /// If this is the second shard: the atomic requests of the last one to two hours that would fail from now on.
     pub(crate) cross_slot_requests: Option<u64>,
+    /// The rules that would let those requests pass.
+    pub(crate) suggested_rules: Vec<Rule>,
 }
 
 /// The options of adding a shard.
@@ -42,26 +42,10 @@ pub(crate) struct AddOptions {
     pub(crate) is_forced: bool,
 }
 
-impl Kv {
+impl Moves {
     /// Admits the cluster of the node that listens to peers at `address`. It owns no hash slots until a rebalance. A
     /// cluster that is a shard already stays as it is.
-    pub(crate) async fn add_shard(
-        &self,
-        caller: &Caller,
-        address: &str,
-        options: AddOptions,
-    ) -> Result<Admission, Error> {
-        let add = Box::pin(self.add_cluster(address, options));
-        if options.is_dry_run {
-            self.administers(&caller.principal).await?;
-            return add.await;
-        }
-        self.as_admin(caller, "shard-add", address, add).await
-    }
-
-    async fn add_cluster(&self, address: &str, options: AddOptions) -> Result<Admission, Error> {
-        check_address(address).map_err(|what| Error::InvalidArgument(format!("{address} {what}")))?;
-        self.require_types("a second shard").await?;
+    pub(crate) async fn add(&self, address: &str, options: AddOptions) -> Result<Admission, Error> {
         if self.node.name().is_empty() {
             return conflict("this node does not listen to peers: set peer.listen");
         }
@@ -76,26 +60,30 @@ impl Kv {
             .filter(|theirs| theirs.is_detached && theirs.cluster != cluster)
         {
             self.readmit(theirs, &status, options).await?;
-            return Ok(Admission { id: theirs.id, is_readmission: true, cross_slot_requests: None });
+            return Ok(Admission {
+                id: theirs.id,
+                is_readmission: true,
+                cross_slot_requests: None,
+                suggested_rules: Vec::new(),
+            });
         }
-        let catalog = match known {
-            Some(_) => self.current_catalog().await?,
-            None => Arc::new(self.first_catalog()),
-        };
-        let cross_slot_requests =
-            if catalog.shards.len() == 1 { Some(self.cross_slot_requests().await) } else { None };
+        let catalog = self.current_catalog().await?;
+        let forecast =
+            if catalog.shards.len() == 1 { Some(self.forecast(&catalog.rules).await) } else { None };
         let enter = |catalog: &mut Catalog| self.enter(catalog, address, &status, theirs.as_ref());
         let mut id = enter(&mut Catalog::clone(&catalog))?;
         if !options.is_dry_run {
-            if !self.node.is_sharded() {
-                let first = Operation::Join { id: ShardId::FIRST, cluster: self.node.identity().0, catalog };
-                self.change_here(first, self.patience()).await?;
-                self.node.barrier(Consistency::Linearizable, self.patience()).await?;
-            }
+            self.become_shard().await?;
             id = self.amend(enter).await?;
             self.await_admission(id, cluster).await?;
         }
-        Ok(Admission { id, is_readmission: false, cross_slot_requests })
+        let (cross_slot_requests, rules) = forecast.unzip();
+        Ok(Admission {
+            id,
+            is_readmission: false,
+            cross_slot_requests,
+            suggested_rules: rules.unwrap_or_default(),
+        })
     }
 
     async fn introduce(&self, address: &str) -> Result<StatusReply, Error> {
@@ -115,14 +103,6 @@ impl Kv {
             }
             Err(error) => Err(Error::Unreachable(format!("{address}: {error}"))),
         }
-    }
-
-    /// The catalog in which this cluster is the only shard.
-    pub(super) fn first_catalog(&self) -> Catalog {
-        let (cluster, members) = (self.node.identity().0, addresses(self.node.peer_addresses()));
-        let first =
-            Shard { id: ShardId::FIRST, cluster, phase: Phase::Active, slots: SlotSet::all(), members };
-        Catalog { id: cluster, epoch: 1, shards: vec![first], ..Catalog::default() }
     }
 
     /// Adds a cluster to the catalog, and returns its id.
@@ -160,6 +140,7 @@ impl Kv {
             }
             None => {}
         }
+        check_rules_at_rest(catalog)?;
         let free = (0..=u8::MAX).map(ShardId).find(|id| catalog.shard(*id).is_none());
         let Some(id) = free else { return conflict("the maximum of 256 shards is reached") };
         let members = addresses(status.members.clone());
@@ -185,16 +166,17 @@ impl Kv {
         }
     }
 
-    /// As the leader of shard 0: gives a joining shard its id, the scripts and the accounts.
+    /// As the leader of shard 0: gives a joining shard its id, the scripts, the libraries and the accounts.
     pub(super) async fn admit(&self, shard: &Shard) -> Result<(), Error> {
         let catalog = Arc::clone(&self.shards.map()?.stored);
         let join = Operation::Join { id: shard.id, cluster: shard.cluster, catalog };
         let has_joined = self.change_shard(shard, join).await? == Outcome::Configured;
         if has_joined {
-            self.call_shard(shard, ShardCall::CopyAccounts(()), Instant::now() + ADMISSION_TIMEOUT).await?;
+            self.shards.copy_accounts_to(shard, Instant::now() + ADMISSION_TIMEOUT).await?;
             for change in self.node.registry().changes().collect::<Vec<_>>() {
                 self.change_shard(shard, Operation::Registry(change)).await?;
             }
+            self.copy_libraries_to(shard).await?;
         }
         let is_meant = |listed: &Shard| listed.cluster == shard.cluster && listed.phase == Phase::Joining;
         self.amend(|catalog| {
@@ -207,21 +189,6 @@ impl Kv {
             Ok(())
         })
         .await
-    }
-
-    /// The sum over the members of this cluster that answer.
-    async fn cross_slot_requests(&self) -> u64 {
-        let others =
-            self.node.peer_addresses().into_iter().filter(|(node, _)| *node != self.node.identity().1);
-        let counts = others.map(|(_, address)| async move {
-            let status = self.shards.introduce(
-                &address,
-                StatusRequest::default(),
-                Instant::now() + Duration::from_secs(1),
-            );
-            status.await.ok().and_then(Result::ok).map_or(0, |status| status.cross_slot_requests)
-        });
-        self.shards.cross_slot.recent() + join_all(counts).await.into_iter().sum::<u64>()
     }
 
     /// Puts a restored cluster into the place of its shard. It gets the hash slots that the shard has now.
@@ -276,10 +243,21 @@ impl Kv {
             return conflict(format!("the cluster cannot take the place of shard {id}"));
         }
         if id != ShardId::FIRST {
-            self.call_shard(listed, ShardCall::CopyAccounts(()), self.patience()).await?;
+            self.shards.copy_accounts_to(listed, self.patience()).await?;
+            if status.level >= u32::from(Level::TAGS.0) {
+                self.copy_libraries_to(listed).await?;
+            }
         }
         self.spread(&catalog, &catalog).await;
         Ok(())
+    }
+
+    /// Replaces the libraries that a cluster has brought along.
+    async fn copy_libraries_to(&self, shard: &Shard) -> Result<(), Error> {
+        if self.node.level() < Level::TAGS {
+            return Ok(());
+        }
+        self.shards.copy_libraries_to(shard, self.patience()).await
     }
 
     /// As the leader of shard 0: tells the shards that have missed its readmission, and so still ask its old nodes.
@@ -335,8 +313,4 @@ impl Kv {
         }
         Ok(revision)
     }
-}
-
-fn addresses(members: impl IntoIterator<Item = (u64, String)>) -> Vec<Address> {
-    members.into_iter().map(|(node, peer)| Address { node, peer, redis: String::new() }).collect()
 }

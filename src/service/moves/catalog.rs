@@ -1,4 +1,4 @@
-//! Changes the catalog and the state of any shard.
+//! [`Moves`]: changes the catalog and the state of any shard.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,43 +7,70 @@ use futures_util::future::join_all;
 use tokio::time::Instant;
 
 use crate::model::codec::decode_shard_state;
-use crate::model::{Catalog, Operation, Outcome, Principal, Shard, ShardId, ShardState, Transaction};
-use crate::raft::message::{ShardCall, StatusReply, StatusRequest};
+use crate::model::{Address, Catalog, Operation, Outcome, Shard, ShardId, ShardState};
+use crate::raft::message::{StatusReply, StatusRequest};
+use crate::raft::{Consistency, Node};
+use crate::service::caller::within_deadline;
 use crate::service::error::Error;
-use crate::service::kv::Kv;
-use crate::service::shards::reply_of;
+use crate::service::shards::Shards;
 
 /// How long a change waits for the other shards to store the catalog. They also learn it from their probes.
 const SPREAD_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) const DETAILS: StatusRequest = StatusRequest { is_confirmed: true, is_detailed: true };
 
-impl Kv {
-    /// Applies a change to this shard.
-    pub(in crate::service) async fn change_here(
-        &self,
-        operation: Operation,
-        deadline: Instant,
-    ) -> Result<Outcome, Error> {
-        let outcomes = self.node.write(transaction(operation), deadline).await?;
-        outcomes.first().copied().ok_or(Error::Internal)
+/// The changes of the shards: admissions, moves and rules. Its callers check the rights.
+pub(crate) struct Moves {
+    pub(super) node: Node,
+    pub(super) shards: Arc<Shards>,
+    request_timeout: Duration,
+}
+
+impl Moves {
+    pub(crate) fn new(node: Node, shards: Arc<Shards>, request_timeout: Duration) -> Moves {
+        Moves { node, shards, request_timeout }
     }
 
-    /// Applies a change to any shard.
+    /// The deadline of one step.
+    pub(super) fn patience(&self) -> Instant {
+        within_deadline(Instant::now() + self.request_timeout)
+    }
+
+    pub(super) async fn change_here(&self, operation: Operation) -> Result<Outcome, Error> {
+        self.shards.change_here(operation, self.patience()).await
+    }
+
     pub(super) async fn change_shard(&self, shard: &Shard, operation: Operation) -> Result<Outcome, Error> {
-        let reply = self.write_at(shard, &Arc::new(transaction(operation)), &[], self.patience()).await?;
-        reply.outcomes.first().copied().ok_or(Error::Internal)
+        self.shards.change(shard, operation, self.patience()).await
     }
 
     /// The status of a shard after a read barrier.
     pub(super) async fn details(&self, shard: &Shard) -> Result<StatusReply, Error> {
-        reply_of!(self.call_shard(shard, ShardCall::Status(DETAILS), self.patience()).await?, Status)
+        self.shards.status(shard, DETAILS, self.patience()).await
+    }
+
+    /// The catalog in which this cluster is the only shard.
+    pub(super) fn first_catalog(&self) -> Catalog {
+        Catalog::first(self.node.identity().0, addresses(self.node.peer_addresses()))
+    }
+
+    /// Makes this cluster shard 0, unless it is a shard.
+    pub(super) async fn become_shard(&self) -> Result<(), Error> {
+        if !self.node.is_sharded() {
+            let (cluster, catalog) = (self.node.identity().0, Arc::new(self.first_catalog()));
+            self.change_here(Operation::Join { id: ShardId::FIRST, cluster, catalog }).await?;
+            self.node.barrier(Consistency::Linearizable, self.patience()).await?;
+        }
+        Ok(())
     }
 
     /// The catalog as shard 0 has it now.
     pub(super) async fn current_catalog(&self) -> Result<Arc<Catalog>, Error> {
-        let request = ShardCall::Status(StatusRequest { is_confirmed: true, is_detailed: false });
-        self.call_shard(self.shards.map()?.shard(ShardId::FIRST)?, request, self.patience()).await?;
+        if !self.node.is_sharded() {
+            return Ok(Arc::new(self.first_catalog()));
+        }
+        let request = StatusRequest { is_confirmed: true, is_detailed: false };
+        self.shards.status(self.shards.map()?.shard(ShardId::FIRST)?, request, self.patience()).await?;
         Ok(Arc::clone(&self.shards.map()?.stored))
     }
 
@@ -75,10 +102,9 @@ impl Kv {
     /// Sends a new catalog to the shards of the one before, as far as they answer.
     pub(super) async fn spread(&self, catalog: &Arc<Catalog>, before: &Catalog) {
         self.shards.learn(catalog, false, false);
-        let (learn, deadline) =
-            (Arc::new(transaction(Operation::Learn(Arc::clone(catalog)))), Instant::now() + SPREAD_TIMEOUT);
+        let (learn, deadline) = (Operation::Learn(Arc::clone(catalog)), Instant::now() + SPREAD_TIMEOUT);
         let others = before.shards.iter().filter(|shard| shard.id != ShardId::FIRST);
-        join_all(others.map(|shard| self.write_at(shard, &learn, &[], deadline))).await;
+        join_all(others.map(|shard| self.shards.change(shard, learn.clone(), deadline))).await;
     }
 }
 
@@ -91,6 +117,11 @@ pub(super) fn conflict<T>(reason: impl Into<String>) -> Result<T, Error> {
     Err(Error::Conflict(reason.into().into()))
 }
 
-fn transaction(operation: Operation) -> Transaction {
-    Transaction { principal: Principal::Node, ..Transaction::single(operation.into()) }
+pub(super) fn addresses(members: impl IntoIterator<Item = (u64, String)>) -> Vec<Address> {
+    members.into_iter().map(|(node, peer)| Address { node, peer, redis: String::new() }).collect()
+}
+
+/// A shard could confirm the proposed rules, and then get a key that they place elsewhere.
+pub(super) fn check_rules_at_rest(catalog: &Catalog) -> Result<(), Error> {
+    if catalog.proposal.is_some() { conflict("the placement rules are changing: try again") } else { Ok(()) }
 }

@@ -8,15 +8,13 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use super::catalog::state_of;
+use super::catalog::{Moves, state_of};
 use super::sender::{CANCELLED, Halt, Sender};
 use crate::model::{
-    Attempt, HashSlot, Move, Operation, Outcome, Phase, Shard, ShardId, ShardState, Slot, SlotRange, Transfer,
+    Attempt, Move, Operation, Outcome, Phase, Shard, ShardId, ShardState, Slot, SlotRange, Transfer,
 };
 use crate::raft::Consistency;
-use crate::raft::message::ShardCall;
 use crate::service::error::Error;
-use crate::service::kv::Kv;
 
 /// How often a freeze is proposed while expired keys wait for the sweep.
 const FREEZE_ATTEMPTS: usize = 20;
@@ -29,7 +27,7 @@ const POPS_INTERVAL: Duration = Duration::from_millis(2);
 /// The pause between two purges, in which writes have the log.
 const PURGE_PAUSE: Duration = Duration::from_millis(1);
 
-impl Kv {
+impl Moves {
     /// Takes the next step that the state of this shard asks for. Returns whether there was one.
     pub(super) async fn advance(&self) -> Result<bool, Halt> {
         if self.node.shard().is_none_or(|state| !self.has_duty(&state)) {
@@ -41,9 +39,8 @@ impl Kv {
         let orphan = state.staged().filter(|staged| state.catalog.running(staged.attempt.move_id).is_none());
         match (state.frozen(), orphan, running) {
             (Some(frozen), ..) => self.settle_frozen(&state, frozen).await?,
-            (_, Some(orphan), _) => {
-                _ = self.change_here(Operation::Abort(orphan.attempt), self.patience()).await?
-            }
+            _ if state.needs_recount() => _ = self.change_here(Operation::Recount).await?,
+            (_, Some(orphan), _) => _ = self.change_here(Operation::Abort(orphan.attempt)).await?,
             // The purge comes first, so that the memory is free when the catalog has no more moves.
             _ if self.has_strays() => self.purge().await?,
             (.., Some(running)) if running.id == state.done_move => self.record(running, None).await?,
@@ -61,14 +58,14 @@ impl Kv {
 
     fn has_duty(&self, state: &ShardState) -> bool {
         let is_source = state.catalog.moves.first().is_some_and(|running| running.from == state.id);
-        is_source || state.transfer.is_some() || self.has_strays()
+        is_source || state.transfer.is_some() || state.needs_recount() || self.has_strays()
     }
 
     /// Whether the store has keys that are neither owned nor staged.
     fn has_strays(&self) -> bool {
         let count = self.node.inspect(|store| {
             let state = store.shard().filter(|_| store.hidden().keys > 0)?;
-            Some(store.tally(|slot| !state.owned.contains(slot) && !state.pins(slot)).keys)
+            Some(store.tally(|slot| !state.owns_slot(slot) && !state.pins(slot)).keys)
         });
         count.flatten().is_some_and(|count| count > 0)
     }
@@ -88,14 +85,15 @@ impl Kv {
         self.node.barrier(Consistency::Linearizable, self.patience()).await.map_err(Error::from)?;
         self.await_pops(&running.slots, FROZEN_POPS_TIMEOUT).await?;
         sender.send_changes().await?;
-        let sums =
-            self.node.inspect(|store| (store.tally(|slot| slot.is_in(&running.slots)), store.revision()));
-        let (tally, revision) = sums.ok_or(Error::NoLeader)?;
-        let commit = Operation::Commit { attempt, keys: tally.keys.into(), hash: tally.hash, revision };
+        let sums = self.node.inspect(|store| {
+            (store.tally(|slot| slot.is_in(&running.slots)), store.hash_of(&running.slots), store.revision())
+        });
+        let (tally, hash, revision) = sums.ok_or(Error::NoLeader)?;
+        let commit = Operation::Commit { attempt, keys: tally.keys.into(), hash, revision };
         if self.change_shard(target, commit).await? != Outcome::Configured {
             return Err(Halt::Retry("the target has rejected the commit".into()));
         }
-        self.change_here(Operation::Release(attempt), self.patience()).await?;
+        self.change_here(Operation::Release(attempt)).await?;
         tracing::info!(
             to = running.to.0,
             first_slot = running.slots.start,
@@ -110,9 +108,10 @@ impl Kv {
 
     /// Waits until the pops that are held in these hash slots now are settled. They do not move with their keys.
     async fn await_pops(&self, slots: &SlotRange, timeout: Duration) -> Result<(), Halt> {
+        let map = self.shards.map()?;
         let held = || {
             let ids = self.node.inspect(|store| {
-                let pops = store.pops().iter().filter(|pop| HashSlot::of(pop.key.as_bytes()).is_in(slots));
+                let pops = store.pops().iter().filter(|pop| map.slot(&pop.key).is_in(slots));
                 pops.map(|pop| pop.id).collect::<BTreeSet<_>>()
             });
             ids.ok_or(Error::NoLeader)
@@ -147,7 +146,7 @@ impl Kv {
         }
         if target.id != ShardId::FIRST {
             self.change_shard(target, Operation::Learn(Arc::clone(&state.catalog))).await?;
-            self.call_shard(target, ShardCall::CopyAccounts(()), self.patience()).await?;
+            self.shards.copy_accounts_to(target, self.patience()).await?;
         }
         let attempt = Attempt { move_id: running.id, number: theirs.last_attempt + 1 };
         match self.change_shard(target, Operation::Begin(attempt)).await? {
@@ -158,7 +157,7 @@ impl Kv {
 
     async fn freeze(&self, attempt: Attempt) -> Result<(), Halt> {
         for _ in 0..FREEZE_ATTEMPTS {
-            if self.change_here(Operation::Freeze(attempt), self.patience()).await? == Outcome::Configured {
+            if self.change_here(Operation::Freeze(attempt)).await? == Outcome::Configured {
                 return Ok(());
             }
         }
@@ -184,13 +183,13 @@ impl Kv {
             None => state.catalog.shard(state.id).is_none_or(|own| own.slots.count_in(slots) == 0),
         };
         let end = if is_committed { Operation::Release(*attempt) } else { Operation::Thaw(*attempt) };
-        self.change_here(end, self.patience()).await?;
+        self.change_here(end).await?;
         Ok(())
     }
 
     async fn give_up(&self, running: &Move, reason: &str) -> Result<(), Halt> {
         // The hash slots may be frozen. The next step settles them first.
-        if self.change_here(Operation::Abandon(running.id), self.patience()).await? == Outcome::Configured {
+        if self.change_here(Operation::Abandon(running.id)).await? == Outcome::Configured {
             tracing::warn!(to = running.to.0, reason, "a move of hash slots is given up");
             self.record(running, Some(reason)).await?;
         }
@@ -225,7 +224,7 @@ impl Kv {
     pub(super) async fn store_catalog(&self) -> Result<(), Error> {
         let newest = Arc::clone(&self.shards.known().ok_or(Error::Internal)?.stored);
         if self.node.shard().is_some_and(|state| state.catalog.epoch < newest.epoch) {
-            self.change_here(Operation::Learn(newest), self.patience()).await?;
+            self.change_here(Operation::Learn(newest)).await?;
         }
         Ok(())
     }
@@ -233,8 +232,7 @@ impl Kv {
     /// Removes the keys of other shards, in one pass over the store.
     async fn purge(&self) -> Result<(), Error> {
         let mut from = Slot(0);
-        while let Outcome::Number { value: next @ 1.., .. } =
-            self.change_here(Operation::Purge(from), self.patience()).await?
+        while let Outcome::Number { value: next @ 1.., .. } = self.change_here(Operation::Purge(from)).await?
         {
             from = Slot(next as u32);
             sleep(PURGE_PAUSE).await;

@@ -8,14 +8,14 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
 
+use super::catalog::Moves;
 use crate::model::{
-    Attempt, Cause, HashSlot, Import, Imported, Key, Operation, Outcome, Shard, Slot, SlotRange, Timestamp,
-    Version,
+    Attempt, Cause, Import, Imported, Key, Operation, Outcome, Shard, Slot, SlotRange, Timestamp, Version,
+    shift_deadlines,
 };
 use crate::raft::Stored;
 use crate::service::error::Error;
-use crate::service::kv::Kv;
-use crate::service::routing::imports;
+use crate::service::shards::imports;
 
 /// A chunk ends at one of these sizes, so that its apply delays no request for long.
 const CHUNK_BYTES: usize = 512 << 10;
@@ -44,7 +44,7 @@ pub(super) enum Halt {
 }
 
 pub(super) struct Sender<'a> {
-    kv: &'a Kv,
+    moves: &'a Moves,
     target: &'a Shard,
     attempt: Attempt,
     slots: &'a SlotRange,
@@ -68,14 +68,19 @@ impl From<Error> for Halt {
 }
 
 impl<'a> Sender<'a> {
-    pub(super) fn new(kv: &'a Kv, target: &'a Shard, attempt: Attempt, slots: &'a SlotRange) -> Sender<'a> {
+    pub(super) fn new(
+        moves: &'a Moves,
+        target: &'a Shard,
+        attempt: Attempt,
+        slots: &'a SlotRange,
+    ) -> Sender<'a> {
         Sender {
-            kv,
+            moves,
             target,
             attempt,
             slots,
-            term: kv.node.leading_term(),
-            index: kv.node.feed_end().index,
+            term: moves.node.leading_term(),
+            index: moves.node.feed_end().index,
             changed: BTreeSet::new(),
             chunks: 0,
             pending: Vec::new(),
@@ -92,7 +97,7 @@ impl<'a> Sender<'a> {
         while let Some(from) = cursor {
             let keys;
             (keys, cursor) =
-                self.kv.node.inspect(|store| store.export(self.slots, from)).ok_or(Error::NoLeader)?;
+                self.moves.node.inspect(|store| store.export(self.slots, from)).ok_or(Error::NoLeader)?;
             for (key, stored) in &keys {
                 self.push(key, Some(stored)).await?;
             }
@@ -117,7 +122,7 @@ impl<'a> Sender<'a> {
         let before = self.sent_bytes;
         self.read_feed()?;
         for key in std::mem::take(&mut self.changed) {
-            let stored = self.kv.node.inspect(|store| store.fetch(&key)).ok_or(Error::NoLeader)?;
+            let stored = self.moves.node.inspect(|store| store.fetch(&key)).ok_or(Error::NoLeader)?;
             self.push(&key, stored.as_ref()).await?;
         }
         self.flush().await?;
@@ -154,14 +159,20 @@ impl<'a> Sender<'a> {
         if self.pending.is_empty() {
             return Ok(());
         }
-        let now = self.kv.node.now();
+        let now = self.moves.node.now();
         let timed = |(import, deadline): (Import, Option<Timestamp>)| Import {
             ttl_ms: deadline.map(|deadline| deadline.millis_since(now)),
+            content: match import.content {
+                Imported::FieldTtls(fields) => {
+                    Imported::FieldTtls(shift_deadlines(&fields, |deadline| deadline.millis_since(now)))
+                }
+                other => other,
+            },
             ..import
         };
         let imports = self.pending.drain(..).map(timed).collect();
         let (attempt, number) = (self.attempt, self.chunks);
-        match self.kv.change_shard(self.target, Operation::Chunk { attempt, number, imports }).await {
+        match self.moves.change_shard(self.target, Operation::Chunk { attempt, number, imports }).await {
             Ok(Outcome::Configured) => {}
             Ok(Outcome::OutOfMemory) | Err(Error::OutOfMemory) => {
                 return Err(Halt::Fail(format!("shard {} has no free memory for the keys", self.target.id)));
@@ -178,7 +189,7 @@ impl<'a> Sender<'a> {
     async fn pace(&mut self) -> Result<(), Halt> {
         loop {
             self.read_feed()?;
-            let map = self.kv.shards.map()?;
+            let map = self.moves.shards.map()?;
             if map.stored.is_cancelled {
                 return Err(Halt::Fail(CANCELLED.into()));
             }
@@ -195,17 +206,18 @@ impl<'a> Sender<'a> {
 
     fn read_feed(&mut self) -> Result<(), Halt> {
         let retry = |reason: &str| Halt::Retry(reason.to_owned());
-        if self.kv.node.leading_term() != self.term {
+        if self.moves.node.leading_term() != self.term {
             return Err(retry("this node no longer leads"));
         }
+        let map = self.moves.shards.map()?;
         let missed = |_| retry("writes have outrun the event feed: raise watch.buffer_bytes");
-        while let Some(events) = self.kv.node.feed_seek(&mut self.index).map_err(missed)? {
+        while let Some(events) = self.moves.node.feed_seek(&mut self.index).map_err(missed)? {
             for header in events.headers() {
                 let key = events.key(header);
                 if header.cause == Cause::Clear {
                     return Err(retry("a database was flushed"));
                 }
-                if HashSlot::of(key).is_in(self.slots) {
+                if map.catalog.rules.slot(header.database, key).is_in(self.slots) {
                     self.changed.extend(Key::new(key.to_vec()).map(|key| key.in_database(header.database)));
                 }
             }

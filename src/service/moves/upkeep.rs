@@ -1,16 +1,13 @@
 //! The background work of a node of a shard. A cluster without shards has none.
 
-use std::future::Future;
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::model::{Address, Catalog, Phase, ShardId};
+use super::catalog::Moves;
+use crate::model::{Address, Catalog, Level, Phase, ShardId};
 use crate::service::error::Error;
-use crate::service::gate::Gate;
-use crate::service::kv::Kv;
 
 /// How often a node probes each other shard, and a leader checks its duties.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -22,38 +19,10 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(2);
 /// A move that goes on failing is logged once in this time.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
-impl Gate {
-    /// Answers other shards and does the background work of a shard, until `stopped`. Call it once, after
-    /// [`Gate::open`].
-    pub fn serve_shards(self: Arc<Gate>, stopped: impl Future<Output = ()>) -> impl Future<Output = ()> {
-        self.answer_shards();
-        async move {
-            let work = async {
-                if let Ok(kv) = self.kv() {
-                    kv.sharded().await;
-                    Box::pin(async { tokio::join!(kv.keep_probing(), kv.keep_copies(), kv.keep_moving()) })
-                        .await;
-                }
-                std::future::pending().await
-            };
-            tokio::select! {
-                () = work => {}
-                () = stopped => {}
-            }
-        }
-    }
-}
-
-impl Kv {
-    /// Sets the address of this node for Redis Cluster clients. It reaches the catalog within a second.
-    pub(crate) fn announce_cluster_address(&self, address: String) {
-        *self.shards.redis_address.lock() = address;
-    }
-
-    /// Waits until there is a second shard, or has been one.
-    pub(crate) async fn sharded(&self) {
-        // The node outlives its service.
-        let _ = self.node.shard_changes().wait_for(Option::is_some).await.map(drop);
+impl Moves {
+    /// Never returns.
+    pub(crate) async fn run(&self) {
+        tokio::join!(self.keep_probing(), self.keep_copies(), self.keep_moving());
     }
 
     /// The responses also bring the newest map.
@@ -76,7 +45,7 @@ impl Kv {
                 && let Err(error) = self.refresh().await
             {
                 // The probes report a shard that is down.
-                tracing::debug!(%error, "the catalog or the accounts are not up to date");
+                tracing::debug!(%error, "the catalog, the accounts or the libraries are not up to date");
             }
             let amended = changes.wait_for(|state| state.as_ref().map(|state| state.catalog.epoch) != epoch);
             let _ = timeout(INTERVAL, amended).await.map(drop);
@@ -88,9 +57,15 @@ impl Kv {
         let is_first = self.shards.is_own(map.shard(ShardId::FIRST)?);
         if is_leader && !is_first {
             self.store_catalog().await?;
-            self.copy_accounts(self.patience()).await?;
+            self.shards.copy_accounts(self.patience()).await?;
+            if self.node.level() >= Level::TAGS {
+                self.shards.refresh_libraries(self.patience()).await?;
+            }
         } else if is_leader {
             self.announce_readmission(&map.stored).await;
+            if map.stored.proposal.is_some() {
+                self.decide(&map.stored).await?;
+            }
         }
         let mut catalog = Catalog::clone(&map.stored);
         self.update_addresses(&mut catalog, is_leader);

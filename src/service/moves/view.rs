@@ -1,16 +1,13 @@
 //! The shards and their moves, as operators and Redis Cluster clients see them.
 
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use tokio::time::Instant;
 
-use crate::model::{Address, Move, NodeId, Phase, Principal, Shard, ShardId, SlotRange};
-use crate::raft::message::{ShardCall, StatusReply, StatusRequest};
-use crate::service::error::Error;
-use crate::service::kv::Kv;
-use crate::service::shards::reply_of;
+use super::catalog::Moves;
+use crate::model::{Address, Move, NodeId, Phase, Rule, Shard, ShardId, SlotRange};
+use crate::raft::message::{StatusReply, StatusRequest};
 
 /// How long a view waits for each shard.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
@@ -27,6 +24,8 @@ pub(crate) struct ShardsView {
     pub(crate) moves: Vec<MoveView>,
     /// The maximum rate of a move in bytes a second; 0 for none.
     pub(crate) rate_bytes: u64,
+    /// The placement rules, the most specific first.
+    pub(crate) rules: Vec<Rule>,
     /// Why the last plan ended early.
     pub(crate) failure: Option<String>,
 }
@@ -91,48 +90,30 @@ impl MoveView {
     }
 }
 
-impl Kv {
+impl Moves {
     /// Asks every shard for its status.
-    pub(crate) async fn shards(&self, principal: &Principal) -> Result<ShardsView, Error> {
-        self.knows(principal)?;
+    pub(crate) async fn view(&self) -> ShardsView {
         let (map, deadline) = (self.shards.known(), Instant::now() + STATUS_TIMEOUT);
         let shards = map.iter().flat_map(|map| &map.catalog.shards);
         let statuses = shards.map(|shard| async move {
-            let request = ShardCall::Status(StatusRequest { is_confirmed: true, is_detailed: false });
-            let reply = self.call_shard(shard, request, deadline).await;
-            (shard.cluster, reply.and_then(|reply| reply_of!(reply, Status)).ok())
+            let request = StatusRequest { is_confirmed: true, is_detailed: false };
+            (shard.cluster, self.shards.status(shard, request, deadline).await.ok())
         });
         let statuses = join_all(statuses).await;
-        Ok(self.view_with(|shard| match statuses.iter().find(|(cluster, _)| *cluster == shard.cluster) {
+        self.view_with(|shard| match statuses.iter().find(|(cluster, _)| *cluster == shard.cluster) {
             Some((_, status)) => status.clone(),
             None => self.last_status(shard),
-        }))
+        })
     }
 
     /// The shards as the last probes have found them. It asks nobody.
-    pub(crate) fn known_shards(&self) -> ShardsView {
+    pub(crate) fn known_view(&self) -> ShardsView {
         self.view_with(|shard| self.last_status(shard))
-    }
-
-    /// As [`Kv::known_shards`], if this node's shard is not the only one.
-    pub(crate) fn several_shards(&self) -> Option<ShardsView> {
-        let view = self.node.is_sharded().then(|| self.known_shards());
-        view.filter(|view| view.shards.iter().any(|shard| !shard.is_own))
-    }
-
-    /// The id of this node's shard.
-    pub(crate) fn shard_id(&self) -> ShardId {
-        self.node.shard().map_or(ShardId::FIRST, |state| state.id)
-    }
-
-    /// The requests that this node has sent to other shards, and its atomic requests with several hash slots.
-    pub(crate) fn shard_counts(&self) -> (u64, u64) {
-        (self.shards.sent.load(Ordering::Relaxed), self.shards.cross_slot.total())
     }
 
     fn last_status(&self, shard: &Shard) -> Option<StatusReply> {
         match self.shards.is_own(shard) {
-            true => self.local_status(false).ok(),
+            true => self.shards.local_status(false).ok(),
             false => self.shards.last_status(shard).filter(|_| !self.shards.is_down(shard)),
         }
     }
@@ -167,7 +148,8 @@ impl Kv {
         }
         let failure = Some(catalog.failure).filter(|failure| !failure.is_empty());
         ShardsView {
-            own: self.shard_id(),
+            own: self.node.shard().map_or(ShardId::FIRST, |state| state.id),
+            rules: catalog.rules.list().to_vec(),
             epoch: catalog.epoch,
             shards,
             moves,

@@ -1,6 +1,5 @@
 //! The hub of a node: follows the event feed and reports to the leader, for as long as it has clients.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -8,11 +7,13 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{Duration, Instant, sleep, timeout_at};
 
+use super::lines::Lines;
 use super::routes::{Client, PubSubStats, Routes};
+use super::streams::Streams;
 use crate::commands::{REPORT_INTERVAL, Report};
-use crate::model::{Role, Scope};
+use crate::model::{Channels, Role, Scope};
 use crate::raft::message::Subscribers;
-use crate::raft::{AccountTotals, Node};
+use crate::raft::{AccountTotals, Node, Permit};
 use crate::service::shards::Shards;
 use crate::service::watchers::Registration;
 
@@ -30,42 +31,53 @@ pub(crate) struct Hub {
     sequence: tokio::sync::Mutex<u64>,
     /// Notified when counts change and nobody reports them.
     pub(super) changed: Notify,
+    pub(super) lines: Arc<Lines>,
+    /// Notified when the clients need more events of other shards than before.
+    pub(super) demanded: Notify,
 }
 
 #[derive(Default)]
 pub(super) struct State {
     pub(super) routes: Routes,
     /// The index of the next entry to dispatch; `None` while the task does not run.
-    pub(super) next_index: Option<u64>,
-    /// The same for each other shard, by its cluster.
-    pub(super) followed: BTreeMap<u128, u64>,
+    next_index: Option<u64>,
+    pub(super) streams: Streams,
     /// The accounts from which the permits of the clients come.
     accounts: Option<AccountTotals>,
     last_id: u64,
 }
 
 impl Hub {
-    pub(in crate::service) fn new(shards: Arc<Shards>) -> Hub {
+    pub(crate) fn new(shards: Arc<Shards>) -> Hub {
         Hub {
             shards,
             state: Mutex::default(),
             sequence: tokio::sync::Mutex::default(),
             changed: Notify::new(),
+            lines: Arc::default(),
+            demanded: Notify::new(),
         }
     }
 
-    pub(in crate::service) fn stats(&self) -> PubSubStats {
+    pub(crate) fn stats(&self) -> PubSubStats {
         self.state.lock().routes.stats()
     }
 
     /// The names that have subscribers on this node.
-    pub(in crate::service) fn names(&self, scope: Scope) -> Vec<Bytes> {
+    pub(crate) fn names(&self, scope: Scope) -> Vec<Bytes> {
         self.state.lock().routes.names(scope)
     }
 
     /// The number of subscribers of a name on this node.
-    pub(in crate::service) fn count(&self, scope: Scope, name: &[u8]) -> usize {
+    pub(crate) fn count(&self, scope: Scope, name: &[u8]) -> usize {
         self.state.lock().routes.count(scope, name)
+    }
+
+    /// Queues a line for the clients in MONITOR. None gets it after this node has applied its revocation.
+    pub(crate) fn show_monitors(&self, node: &Node, line: Bytes) {
+        let mut state = self.state.lock();
+        state.refresh_permits(node);
+        state.routes.show_monitors(line);
     }
 
     /// Adds a client that has just passed a barrier, and returns its ID.
@@ -132,10 +144,9 @@ impl Hub {
 
     async fn run(self: Arc<Hub>, node: Node, mut monitor: Registration) {
         tokio::select! {
-                    () = self.follow(&node, &mut monitor) => {}
-                    () = self.keep_reporting(&node) => {}
-        () = self.follow_shards(&node) => {}
-                }
+            () = self.follow(&node, &mut monitor) => {}
+            () = self.keep_reporting(&node) => {}
+        }
     }
 
     /// Returns once the node has fallen behind.
@@ -209,9 +220,11 @@ impl State {
         node.known_accounts(|accounts, now| {
             if self.accounts.replace(accounts.totals()) != Some(accounts.totals()) {
                 self.routes.retain(|client| {
+                    let had = channels(&client.permit);
                     client.permit = accounts.rights(&client.principal, now).permit();
-                    client.permit.rights().as_role(Role::Reader).is_ok()
+                    client.permit.rights().as_role(Role::Reader).is_ok() && channels(&client.permit) >= had
                 });
+                self.routes.check_monitors();
             }
         });
     }
@@ -220,4 +233,8 @@ impl State {
         self.routes.tracked.clear_keys();
         self.next_index = None;
     }
+}
+
+fn channels(permit: &Permit) -> Channels {
+    permit.rights().restrictions().map_or(Channels::All, |restrictions| restrictions.channels)
 }

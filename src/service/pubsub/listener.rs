@@ -5,15 +5,22 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
+use super::changes::Mark;
 use super::hub::Hub;
 use super::mailbox::Mailbox;
+use super::monitor_line::monitor_line;
 use super::routes::Client;
+use super::streams::Interest;
+use crate::commands::Request;
 use crate::model::{Principal, Scope};
 use crate::raft::Node;
 use crate::service::watchers::Registration;
 
 /// The memory of a subscription or a prefix beside its name.
 const NAME_BYTES: usize = 400;
+
+/// Maximum keys that are tracked under one hold of the hub's lock.
+const KEYS_A_LOCK: usize = 1_024;
 
 /// A connection's place in the hub. Dropping it ends all its subscriptions and its tracking.
 pub(crate) struct Listener {
@@ -27,7 +34,7 @@ pub(crate) struct Listener {
 
 impl Listener {
     /// Joins the hub. `monitor` is called if the hub has to start its task.
-    pub(in crate::service) fn new(
+    pub(crate) fn new(
         (hub, node): (Arc<Hub>, Node),
         (principal, mailbox): (Principal, Arc<Mailbox>),
         max_queued_bytes: usize,
@@ -88,12 +95,25 @@ impl Listener {
             client.permit =
                 self.node.known_accounts(|accounts, now| accounts.rights(&principal, now).permit());
         });
+        self.hub.state.lock().routes.check_monitors();
+    }
+
+    /// Delivers a line for each command from now on.
+    pub(crate) fn start_monitor(&self) {
+        let routes = &mut self.hub.state.lock().routes;
+        routes.monitors.insert(self.id);
+        routes.check_monitors();
+        let (hub, node) = (Arc::clone(&self.hub), self.node.clone());
+        self.node.tap().set(Some(Arc::new(move |request: &Request<'_>| {
+            hub.show_monitors(&node, monitor_line("lua", request, |_| false));
+        })));
     }
 
     /// Turns tracking on, and adds prefixes. Writes with the origin `muted` invalidate nothing for this client.
     pub(crate) fn start_tracking(&mut self, prefixes: Vec<Bytes>, muted: Option<u64>) {
         self.change(|client| client.tracking = Some(muted));
         let mut state = self.hub.state.lock();
+        self.hub.want(&mut state, Interest::Keys);
         for prefix in prefixes {
             state.routes.tracked.add_prefix(&prefix, self.id);
             self.bytes += NAME_BYTES + prefix.len();
@@ -117,6 +137,21 @@ impl Listener {
         routes.shed_tracked_keys();
     }
 
+    /// Call it before commands whose keys are known only afterwards.
+    pub(crate) fn mark(&self) -> Mark {
+        self.hub.state.lock().routes.changes.mark()
+    }
+
+    /// As [`Listener::track`], for keys that were read after `mark`. An empty name invalidates all keys.
+    pub(crate) fn track_since(&self, keys: &[Bytes], mark: Mark) {
+        // The hub dispatches between the parts.
+        for part in keys.chunks(KEYS_A_LOCK) {
+            let routes = &mut self.hub.state.lock().routes;
+            part.iter().for_each(|key| routes.track_since(self.id, key, mark));
+            routes.shed_tracked_keys();
+        }
+    }
+
     fn change(&self, change: impl FnOnce(&mut Client)) {
         self.hub.state.lock().routes.clients.get_mut(&self.id).map(change);
     }
@@ -127,6 +162,9 @@ impl Drop for Listener {
         self.stop_tracking();
         let routes = &mut self.hub.state.lock().routes;
         routes.clients.remove(&self.id);
+        if routes.monitors.remove(&self.id) && routes.monitors.is_empty() {
+            self.node.tap().set(None);
+        }
         for scope in Scope::ALL {
             self.names(scope).iter().for_each(|name| routes.unsubscribe(self.id, (scope, name)));
         }

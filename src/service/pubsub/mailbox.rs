@@ -26,6 +26,8 @@ pub(crate) enum PushKind {
     Flush,
     /// The host and port of a member that the cluster has lost, if they are known.
     MemberLost,
+    /// An encoded line of MONITOR.
+    Command,
 }
 
 /// One push. Its receivers share its memory.
@@ -132,6 +134,13 @@ impl Mailbox {
         }
         self.bytes.fetch_sub(bytes, Ordering::AcqRel);
         taken
+    }
+
+    /// Drops the messages that wait.
+    pub(crate) fn drop_messages(&self) {
+        let others =
+            self.take(usize::MAX).into_iter().filter(|push| !matches!(push.kind, PushKind::Message(_)));
+        others.for_each(|push| _ = self.push(push));
     }
 
     /// Ends the connection, and frees the pushes.

@@ -6,9 +6,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytes::Bytes;
 
+use super::changes::{Changes, Mark};
 use super::mailbox::{Mailbox, Push, PushKind};
 use super::tracking::Tracked;
-use crate::commands::{Output, Protocol, glob};
+use crate::commands::{Output, Protocol, glob, may_monitor};
 use crate::model::{Access, Message, Principal, Scope};
 use crate::raft::{Events, Permit};
 
@@ -45,7 +46,10 @@ type Subscribers = BTreeMap<u64, u64>;
 #[derive(Default)]
 pub(super) struct Routes {
     pub(super) clients: HashMap<u64, Client>,
+    /// The clients in MONITOR.
+    pub(super) monitors: BTreeSet<u64>,
     pub(super) tracked: Tracked,
+    pub(super) changes: Changes,
     subscriptions: [HashMap<Bytes, Subscribers>; Scope::ALL.len()],
     /// The number of subscriptions of each client that has any.
     subscription_counts: HashMap<u64, usize>,
@@ -136,6 +140,38 @@ impl Routes {
         self.clients.extract_if(|_, client| !is_kept(client)).for_each(|(_, client)| client.mailbox.close());
     }
 
+    /// Closes the clients in MONITOR that have lost the right to it.
+    pub(super) fn check_monitors(&mut self) {
+        for id in &self.monitors {
+            if self.clients.get(id).is_some_and(|client| !may_monitor(client.permit.rights())) {
+                self.clients.remove(id).into_iter().for_each(|client| client.mailbox.close());
+            }
+        }
+    }
+
+    pub(super) fn show_monitors(&mut self, line: Bytes) {
+        let ids: Vec<_> = self.monitors.iter().copied().collect();
+        self.send((PushKind::Command, line), &ids, |_| true);
+    }
+
+    pub(super) fn close_subscribers(&mut self) {
+        let closed = self.clients.extract_if(|id, _| self.subscription_counts.contains_key(id));
+        closed.for_each(|(_, client)| client.mailbox.close());
+    }
+
+    /// Invalidates the tracked keys whose changes this node cannot see now. If `is_new`, the clients that track
+    /// prefixes lose all keys, because the node does not know which ones they have.
+    pub(super) fn lose_keys(&mut self, is_lost: impl Fn(&[u8]) -> bool, is_new: bool) {
+        for key in self.tracked.keys().filter(|key| is_lost(key)).cloned().collect::<Vec<_>>() {
+            let clients = self.tracked.take_key(&key);
+            self.invalidate(&key, &clients, 0);
+        }
+        if is_new {
+            let ids = Vec::from_iter(self.tracked.broadcast_clients());
+            self.send((PushKind::Flush, Bytes::new()), &ids, |_| true);
+        }
+    }
+
     /// Queues the pushes for the entry at `index`.
     pub(super) fn dispatch(&mut self, index: u64, events: &Events) {
         for (number, header) in events.headers().iter().enumerate() {
@@ -151,9 +187,28 @@ impl Routes {
         if key.is_empty() {
             return self.flush();
         }
+        self.changes.record(key, origin);
         let mut clients = self.tracked.take_key(key);
+        // The writer gets no invalidation, so it keeps the key in its cache.
+        let is_muted =
+            |id: &&u64| self.clients.get(*id).is_some_and(|client| client.tracking == Some(Some(origin)));
+        clients.iter().filter(is_muted).for_each(|id| self.tracked.add_key(key, *id));
         clients.extend(self.tracked.broadcast(key));
         self.invalidate(key, &clients, origin);
+    }
+
+    /// Tracks a key that a client has read after `mark`, or invalidates it if it may have changed since. An empty name
+    /// stands for all keys.
+    pub(super) fn track_since(&mut self, id: u64, key: &[u8], mark: Mark) {
+        let Some(muted) = self.clients.get(&id).and_then(|client| client.tracking) else { return };
+        if key.is_empty() {
+            self.send((PushKind::Flush, Bytes::new()), &[id], |_| true);
+        } else if self.changes.has_changed(key, mark, muted) {
+            self.tracked.remove_client(key, id);
+            self.invalidate(key, &BTreeSet::from([id]), 0);
+        } else {
+            self.tracked.add_key(key, id);
+        }
     }
 
     pub(super) fn has_trackers(&self) -> bool {
@@ -180,6 +235,7 @@ impl Routes {
 
     pub(super) fn flush(&mut self) {
         self.tracked.clear_keys();
+        self.changes.record_flush();
         let ids: Vec<_> = self.clients.keys().copied().collect();
         self.send((PushKind::Flush, Bytes::new()), &ids, |client| client.tracking.is_some());
     }

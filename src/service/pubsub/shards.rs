@@ -1,7 +1,13 @@
-//! The hub follows the other shards, and reports its subscribers to their leaders.
+//! One stream of events from each other shard, for this node's subscribers, tracking clients and blocked clients.
 //!
-//! Subscribers stay while a shard is down, and get its messages once it is back. Tracking clients are closed, because
-//! the shard may only be cut off from this node.
+//! A stream is a repeated long poll behind a read barrier, so a member that has lost its quorum fails it. It runs only
+//! while some client needs it.
+//!
+//! | a shard | subscribers | tracking clients | blocked clients |
+//! |---|---|---|---|
+//! | is down | get its messages once it is back | lose its keys | make an attempt, which fails |
+//! | is added | get its messages since it joined | | |
+//! | is removed | get its last messages, or are closed | lose all keys | make an attempt |
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -11,53 +17,84 @@ use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use tokio::time::{Instant, sleep};
 
-use super::hub::Hub;
-use crate::model::{Message, Phase, Shard};
+use super::hub::{Hub, State};
+use super::lines::Place;
+use super::streams::{Interest, Next, Stream, Streams};
+use crate::model::{Demand, HashSlot, Key, Message, Phase, Shard, ShardId, Timestamp};
 use crate::raft::Node;
 use crate::raft::message::{FollowReply, FollowRequest, FollowedMessage, ShardCall, ShardReply, Subscribers};
 use crate::service::error::Error;
 use crate::service::shards::{Map, reply_of};
 
-/// How often the hub looks for new shards and tracking clients, and tries a shard that has failed.
+/// How often the hub looks for a newer map, and tries a shard that has failed.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+
+/// How often the clients of a shard that is down are told.
+const OUTAGE_INTERVAL: Duration = Duration::from_secs(1);
 
 const PULL_TIMEOUT: Duration = Duration::from_secs(3);
 
+/// The streams go on for this time after their last client, because the next one tends to follow.
+const LINGER: Duration = Duration::from_secs(10);
+
 impl Hub {
     /// Dispatches everything that the other shards have acknowledged. A shard that is down is made up for later.
-    pub(in crate::service) async fn catch_up_shards(&self, deadline: Instant) -> Result<(), Error> {
+    pub(crate) async fn catch_up_shards(&self, deadline: Instant) -> Result<(), Error> {
         let map = self.shards.map()?;
-        let catch_up = self.others(&map).map(|shard| async move {
-            let mut end = None;
-            loop {
-                match self.pull(shard, false, deadline).await {
-                    Ok((next, now)) if next >= *end.get_or_insert(now) => return Ok(()),
-                    Ok(_) => {}
-                    Err(error) => return self.assume_position(shard).ok_or(error),
-                }
-            }
-        });
-        join_all(catch_up).await.into_iter().collect()
+        self.demand(&map, Interest::Messages);
+        let shards: Vec<_> =
+            self.state.lock().streams.by_cluster.values().map(|stream| stream.shard.clone()).collect();
+        join_all(shards.iter().map(|shard| self.pull_to_end(shard, deadline))).await;
+        Ok(())
     }
 
-    /// Never returns.
-    pub(super) async fn follow_shards(&self, node: &Node) {
+    /// Lines a client up for keys of other shards.
+    pub(crate) fn wait_elsewhere(&self, map: &Map, demands: &[(Key, Demand)], since: Timestamp) -> Place {
+        let place = self.lines.enter(demands, since);
+        self.demand(map, Interest::Collections);
+        place
+    }
+
+    /// Whether clients wait for a list or a sorted set with this key of another shard.
+    pub(crate) fn has_waiters(&self, key: &Key) -> bool {
+        self.lines.is_first_awake(key).is_some()
+    }
+
+    /// Whether one of those clients is about to run its command, or runs it.
+    pub(crate) fn has_due_waiters(&self, key: &Key) -> bool {
+        self.lines.is_first_awake(key) == Some(true)
+    }
+
+    /// Never returns. Call it once the cluster is a shard.
+    pub(crate) async fn follow_shards(&self, node: &Node) {
         let mut changes = node.shard_changes();
-        // The node outlives the hub's task.
-        let _ = changes.wait_for(Option::is_some).await.map(drop);
-        let (mut pulls, mut pulling, mut layout) = (FuturesUnordered::new(), BTreeSet::new(), None);
+        let (mut pulls, mut pulling, mut last) = (FuturesUnordered::new(), BTreeSet::new(), None);
         loop {
-            if let Some(map) = self.shards.known() {
-                if layout.replace(map.catalog.layout).is_some_and(|known| known != map.catalog.layout) {
-                    self.state.lock().routes.flush();
-                }
-                for shard in self.others(&map).filter(|shard| pulling.insert(shard.cluster)) {
-                    pulls.push(self.follow_once(shard.clone()));
-                }
+            let current = self.shards.known().and_then(|map| {
+                let mut state = self.state.lock();
+                let interest = self.refresh(&mut state, &map)?;
+                let streams = state.streams.by_cluster.values();
+                Some((
+                    (interest, map.version()),
+                    streams.map(|stream| (stream.shard.clone(), stream.is_removed)).collect(),
+                ))
+            });
+            let (terms, shards): (_, Option<Vec<_>>) = current.unzip();
+            // An open poll may leave out what a new client needs, or delay the last pull of a removed shard.
+            if std::mem::replace(&mut last, terms) != terms {
+                pulls.clear();
+                pulling.clear();
+            }
+            for (shard, is_removed) in
+                shards.into_iter().flatten().filter(|(shard, _)| pulling.insert(shard.cluster))
+            {
+                pulls.push(self.follow_once(shard, is_removed));
             }
             tokio::select! {
                 Some(cluster) = pulls.next() => drop(pulling.remove(&cluster)),
-                () = sleep(CHECK_INTERVAL) => {}
+                () = self.demanded.notified() => {}
+                Ok(()) = changes.changed() => {}
+                () = sleep(CHECK_INTERVAL), if terms.is_some() => {}
             }
         }
     }
@@ -82,72 +119,164 @@ impl Hub {
         map.catalog.shards.iter().filter(|shard| !self.shards.is_own(shard) && shard.phase != Phase::Joining)
     }
 
-    /// Waits for the next messages of a shard. Returns its cluster.
-    async fn follow_once(&self, shard: Shard) -> u128 {
-        let had_trackers = self.state.lock().routes.has_trackers();
-        let first_tracker = async {
-            while had_trackers || !self.state.lock().routes.has_trackers() {
-                sleep(CHECK_INTERVAL).await;
+    /// Keeps the streams running for a client.
+    fn demand(&self, map: &Map, interest: Interest) {
+        let mut state = self.state.lock();
+        self.want(&mut state, interest);
+        self.sync(&mut state, map);
+    }
+
+    /// Notes the need of a new client. Replies that lack it are dropped from now on.
+    pub(super) fn want(&self, state: &mut State, interest: Interest) {
+        if state.streams.interest() < Some(interest) {
+            self.demanded.notify_one();
+        }
+        state.streams.until[interest as usize] = Some(Instant::now() + LINGER);
+    }
+
+    /// Returns what the clients need. Ends the streams if that is nothing.
+    fn refresh(&self, state: &mut State, map: &Map) -> Option<Interest> {
+        let needs = [!state.routes.clients.is_empty(), !self.lines.is_empty(), state.routes.has_trackers()];
+        for (until, is_needed) in state.streams.until.iter_mut().zip(needs) {
+            let lasting = until.filter(|until| Instant::now() < *until);
+            *until = if is_needed { Some(Instant::now() + LINGER) } else { lasting };
+        }
+        match state.streams.interest() {
+            Some(_) => self.sync(state, map),
+            None => state.streams = Streams::default(),
+        }
+        state.streams.interest()
+    }
+
+    /// Brings the streams in line with the map.
+    fn sync(&self, state: &mut State, map: &Map) {
+        let has_clients = !state.routes.clients.is_empty();
+        let (epoch, layout, seen) = (map.stored.epoch, map.catalog.layout, state.streams.seen);
+        if seen.is_some_and(|(id, version, ..)| id == map.stored.id && version >= map.version()) {
+            return;
+        }
+        state.streams.seen = Some((map.stored.id, map.version(), epoch, layout));
+        if let Some((.., old_epoch, old_layout)) = seen.filter(|(.., old_layout)| *old_layout != layout) {
+            state.routes.flush();
+            self.lines.wake(b"");
+            // Adding a shard and removing it again takes two moves, and four epochs beside them.
+            let moves = layout.saturating_sub(old_layout);
+            if moves >= 2 && epoch >= old_epoch + moves + 4 {
+                state.routes.retain(|_| false);
             }
-        };
-        let pulled = tokio::select! {
-            pulled = self.pull(&shard, true, Instant::now() + PULL_TIMEOUT) => pulled,
-            () = first_tracker => return shard.cluster,
-        };
-        if pulled.is_err() {
-            self.state.lock().routes.retain(|client| client.tracking.is_none());
+        }
+        // The clients of shard 0 that came before its first map have missed nothing either.
+        let is_first = map.shard(ShardId::FIRST).is_ok_and(|first| self.shards.is_own(first));
+        let is_added = seen.map_or(is_first && has_clients, |(id, ..)| id == map.stored.id);
+        let streams = &mut state.streams.by_cluster;
+        streams.values_mut().for_each(|stream| stream.is_removed = true);
+        for shard in self.others(map) {
+            let next = if is_added { Next::Joined } else { Next::Since(Instant::now()) };
+            let (next, told) = streams.get(&shard.cluster).map_or((next, None), |old| (old.next, old.told));
+            streams.insert(shard.cluster, Stream { shard: shard.clone(), next, told, is_removed: false });
+        }
+    }
+
+    /// Waits for the next events of a shard, or takes the last ones of a removed one. Returns its cluster.
+    async fn follow_once(&self, shard: Shard, is_removed: bool) -> u128 {
+        let deadline = Instant::now() + PULL_TIMEOUT;
+        if is_removed {
+            let is_complete = self.pull_to_end(&shard, deadline).await.is_ok();
+            let mut state = self.state.lock();
+            state
+                .streams
+                .by_cluster
+                .retain(|cluster, stream| *cluster != shard.cluster || !stream.is_removed);
+            if !is_complete {
+                state.routes.close_subscribers();
+            }
+        } else if self.pull(&shard, true, deadline).await.is_err() {
+            self.tell_outage(&shard);
             sleep(CHECK_INTERVAL).await;
         }
         shard.cluster
     }
 
-    /// Starts at the last known position of a shard that is down, unless the hub follows it already.
-    fn assume_position(&self, shard: &Shard) -> Option<()> {
-        let mut state = self.state.lock();
-        if state.next_index.is_none() || !state.followed.contains_key(&shard.cluster) {
-            state.followed.insert(shard.cluster, self.shards.last_status(shard)?.feed_end);
+    /// The shard may only be cut off from this node, and go on changing its keys.
+    fn tell_outage(&self, shard: &Shard) {
+        let (Some(map), state) = (self.shards.known(), &mut *self.state.lock()) else { return };
+        let Some(stream) = state.streams.by_cluster.get_mut(&shard.cluster) else { return };
+        if stream.told.is_some_and(|told| told.elapsed() < OUTAGE_INTERVAL) {
+            return;
         }
-        Some(())
+        let is_new = stream.told.replace(Instant::now()).is_none();
+        let has_together = map.has_together(shard);
+        let may_own = |name: &[u8]| has_together || map.owner(HashSlot::of(name)).id == shard.id;
+        state.routes.lose_keys(may_own, is_new);
+        self.lines.wake_if(may_own);
+    }
+
+    async fn pull_to_end(&self, shard: &Shard, deadline: Instant) -> Result<(), Error> {
+        let mut end = None;
+        loop {
+            let (next, now) = self.pull(shard, false, deadline).await?;
+            if next >= *end.get_or_insert(now) {
+                return Ok(());
+            }
+        }
     }
 
     /// Dispatches the next entries of a shard. Returns the index of the next one, and the end of the shard's feed.
     async fn pull(&self, shard: &Shard, waits: bool, deadline: Instant) -> Result<(u64, u64), Error> {
-        let request = {
-            let state = self.state.lock();
-            // A shard that is new to a running hub has sent nothing before the hub's start.
-            let from = state.next_index.map(|_| state.followed.get(&shard.cluster).copied().unwrap_or(0));
-            FollowRequest { from, wants_keys: state.routes.has_trackers(), waits }
+        let (asked, interest) = {
+            let streams = &self.state.lock().streams;
+            let Some(stream) = streams.by_cluster.get(&shard.cluster) else { return Ok((0, 0)) };
+            (stream.next, streams.interest())
         };
-        let reply = match self.shards.call(shard, ShardCall::Follow(request), deadline).await {
-            Err(Error::Compacted) => {
-                tracing::warn!(
-                    shard = shard.id.0,
-                    "this node has missed events of a shard, so it closes its subscribers"
-                );
-                self.state.lock().routes.retain(|_| false);
-                let request = FollowRequest { from: None, waits: false, ..request };
-                self.shards.call(shard, ShardCall::Follow(request), deadline).await
-            }
-            reply => reply,
+        let request = FollowRequest {
+            from: match asked {
+                Next::At(index) => Some(index),
+                Next::Joined => Some(0),
+                Next::Since(_) => None,
+            },
+            max_age_ms: if let Next::Since(since) = asked { since.elapsed().as_millis() as u64 } else { 0 },
+            wants_keys: interest > Some(Interest::Messages),
+            skips_strings: interest < Some(Interest::Keys),
+            // The first response gives the position. Version 0.1 would otherwise miss the events before it.
+            waits: waits && matches!(asked, Next::At(_)),
         };
-        let FollowReply { entries, next, end } = reply_of!(reply?, Follow)?;
+        let reply = self.shards.call(shard, ShardCall::Follow(request), deadline).await;
         let state = &mut *self.state.lock();
-        let is_running = state.next_index.is_some();
-        let position = state.followed.entry(shard.cluster).or_insert(0);
-        // Another client may have started the hub meanwhile, or the first one may have begun to track keys.
-        if (request.from.is_none() && is_running && *position > 0)
-            || (!request.wants_keys && state.routes.has_trackers())
-        {
-            return Ok((*position, end));
+        let is_narrow = interest < state.streams.interest();
+        let Some(stream) = state.streams.by_cluster.get_mut(&shard.cluster) else { return Ok((0, 0)) };
+        if matches!(reply, Err(Error::Compacted)) {
+            tracing::warn!(
+                shard = shard.id.0,
+                "this node has missed events of a shard, so it closes its subscribers"
+            );
+            stream.next = Next::Since(Instant::now());
+            state.routes.retain(|_| false);
+            return Ok((0, 0));
         }
-        for entry in entries.into_iter().filter(|entry| entry.index >= *position) {
-            entry.keys.iter().zip(entry.origins).for_each(|(key, origin)| state.routes.change(key, origin));
+        let FollowReply { entries, next, end } = reply_of!(reply?, Follow)?;
+        stream.told = None;
+        let position = match (asked, stream.next) {
+            _ if is_narrow => return Ok((0, end)),
+            (Next::At(_), Next::At(position)) => position,
+            _ if asked == stream.next => {
+                // The elements of a blocked client may have come before the stream began.
+                self.lines.wake(b"");
+                0
+            }
+            // Another pull has found the position meanwhile.
+            _ => return Ok((0, end)),
+        };
+        stream.next = Next::At(next.max(position));
+        for entry in entries.into_iter().filter(|entry| entry.index >= position) {
+            for (key, origin) in entry.keys.iter().zip(entry.origins) {
+                state.routes.change(key, origin);
+                self.lines.wake(key);
+            }
             for FollowedMessage { is_sharded, channel, payload, key } in entry.messages {
                 let subject = key.unwrap_or_else(|| channel.clone());
                 state.routes.publish(u64::MAX, &Message { is_sharded, channel, payload }, &subject);
             }
         }
-        *position = next.max(*position);
-        Ok((*position, end))
+        Ok((next.max(position), end))
     }
 }

@@ -28,6 +28,15 @@ impl Tracked {
         self.keys.len()
     }
 
+    pub(super) fn keys(&self) -> impl Iterator<Item = &Bytes> {
+        self.keys.keys()
+    }
+
+    /// The clients that have any prefix.
+    pub(super) fn broadcast_clients(&self) -> BTreeSet<u64> {
+        self.prefixes.values().flatten().copied().collect()
+    }
+
     pub(super) fn add_key(&mut self, key: &[u8], client: u64) {
         if !self.keys.contains_key(key) {
             self.keys.insert(Bytes::copy_from_slice(key), BTreeSet::new());
@@ -36,6 +45,11 @@ impl Tracked {
         if self.keys.get_mut(key).is_some_and(|clients| clients.insert(client)) {
             self.bytes += CLIENT_BYTES;
         }
+    }
+
+    pub(super) fn remove_client(&mut self, key: &[u8], client: u64) {
+        let others = self.take_key(key).into_iter().filter(|other| *other != client);
+        others.for_each(|other| self.add_key(key, other));
     }
 
     /// A key that has to be invalidated, if the keys take too much memory.

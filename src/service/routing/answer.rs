@@ -10,13 +10,16 @@ use futures_util::future::BoxFuture;
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 
-use crate::model::codec::{encode_catalog, encode_shard_state};
+use crate::model::codec::{decode_catalog, encode_catalog};
+use crate::model::{Denial, Outcome};
 use crate::raft::message::{
-    ExecuteReply, ListReply, ReplyMessage, ShardCall, ShardReply, ShardRequest, ShardResponse, StatusReply,
-    StatusRequest,
+    ExecuteReply, ListReply, ReplyMessage, ShardCall, ShardReply, ShardRequest, ShardResponse, WriteTag,
+    decode_replies,
 };
-use crate::raft::{Consistency, Reply, for_client};
+use crate::raft::{Reply, Settlement, for_client, relay};
+use crate::service::accounts::check_reply;
 use crate::service::error::Error;
+use crate::service::execute::Job;
 use crate::service::gate::Gate;
 use crate::service::kv::Kv;
 use crate::service::shards::{MALFORMED, consistency_of, encode_error};
@@ -26,7 +29,7 @@ const MAX_REQUEST_TIME: Duration = Duration::from_secs(3_600);
 
 impl Gate {
     /// Starts to answer other shards on the current runtime.
-    pub(in crate::service) fn answer_shards(self: &Arc<Gate>) {
+    pub(crate) fn answer_shards(self: &Arc<Gate>) {
         let Ok(kv) = self.kv() else { return };
         // Weak, because the gate owns the node.
         let (gate, runtime) = (Arc::downgrade(self), Handle::current());
@@ -63,7 +66,11 @@ impl Gate {
             None => Err(MALFORMED),
             Some(call) => {
                 let started = is_for_keys(&call).then(Instant::now);
-                let reply = kv.answer(call, deadline).await;
+                let reply = match request.tag {
+                    Some(tag) if tag.is_repeat => kv.answer_repeat(call, tag, deadline).await,
+                    Some(tag) => relay(tag.into(), kv.answer(call, deadline)).await,
+                    None => kv.answer(call, deadline).await,
+                };
                 if let Some(started) = started {
                     kv.shards.served.record_micros(started.elapsed());
                 }
@@ -73,7 +80,10 @@ impl Gate {
         let newer =
             kv.shards.known().filter(|map| map.stored.id == catalog && map.version() > request.version);
         let is_stopping = matches!(reply, Err(Error::Unavailable(_))) && !kv.node.status().ready;
+        let (term, applied_index) = kv.node.tag_base().unwrap_or_default();
         Ok(ShardResponse {
+            term,
+            applied_index,
             catalog: newer.as_ref().map(|map| encode_catalog(&map.stored)),
             is_move_done: newer.is_some_and(|map| map.is_move_done),
             leader: leader().filter(|_| !is_stopping).unwrap_or(0),
@@ -123,7 +133,8 @@ impl Kv {
                 let consistency = consistency_of(request.work.consistency);
                 let batch = request.decode().ok_or(MALFORMED)?;
                 let calls = batch.calls().ok_or(MALFORMED)?;
-                let execute = pin!(self.execute_planned(&calls, batch.terms.clone(), consistency, deadline));
+                let job = Job { terms: &batch.terms, consistency, started: Instant::now(), deadline };
+                let execute = pin!(self.execute_part(&calls, job));
                 let replies = for_client(self.failover_deadline(), || false, execute).await?;
                 ShardReply::Replies(ExecuteReply::encode(replies))
             }
@@ -131,9 +142,44 @@ impl Kv {
         })
     }
 
+    /// The outcome of a write whose response was lost. `Flag(false)` lets its sender try again.
+    async fn answer_repeat(
+        &self,
+        call: ShardCall,
+        tag: WriteTag,
+        deadline: Instant,
+    ) -> Result<ShardReply, Error> {
+        let replies = |replies| ShardReply::Replies(ExecuteReply::encode(replies));
+        let settlement = self.node.settle_foreign(tag.into(), tag.after_index, deadline).await;
+        let reply = match (settlement.ok_or(Error::UnknownOutcome)?, call) {
+            (Settlement::NotApplied, _) => Some(ShardReply::Flag(false)),
+            (Settlement::Evaluated(bytes), _) => decode_replies(bytes).map(replies),
+            (Settlement::Transacted(reply), _) if was_rejected(&reply) => Some(ShardReply::Flag(false)),
+            (Settlement::Transacted(reply), ShardCall::Write(work)) => {
+                let is_whole = work.decode().is_some_and(|(_, reads)| reads.len() == reply.answers.len());
+                check_reply(reply, true)
+                    .ok()
+                    .filter(|_| is_whole)
+                    .map(|reply| ShardReply::Reply(ReplyMessage::encode(reply)))
+            }
+            (Settlement::Transacted(reply), ShardCall::Execute(request)) => {
+                let batch = request.decode().ok_or(Error::UnknownOutcome)?;
+                let calls = batch.calls().ok_or(Error::UnknownOutcome)?;
+                check_reply(reply, true)
+                    .ok()
+                    .and_then(|reply| self.render(&calls, &batch.terms, reply))
+                    .map(replies)
+            }
+            _ => None,
+        };
+        reply.ok_or(Error::UnknownOutcome)
+    }
+
     async fn answer_other(&self, call: ShardCall, deadline: Instant) -> Result<ShardReply, Error> {
         Ok(match call {
-            ShardCall::Status(request) => ShardReply::Status(self.shard_status(request, deadline).await?),
+            ShardCall::Status(request) => {
+                ShardReply::Status(self.shards.status_here(request, deadline).await?)
+            }
             ShardCall::List(request) => {
                 let (principal, scan) = request.decode().ok_or(MALFORMED)?;
                 let consistency = consistency_of(request.work.consistency);
@@ -142,7 +188,7 @@ impl Kv {
                 ShardReply::List(ListReply::encode(page, self.node.level()))
             }
             ShardCall::Content(work) => ShardReply::Records(self.answer_content(&work, deadline).await?),
-            ShardCall::LastIds(work) => ShardReply::Records(self.answer_last_ids(&work).await?),
+            ShardCall::LastIds(work) => ShardReply::Records(self.answer_last_ids(&work, deadline).await?),
             ShardCall::Gone(key) => ShardReply::Gone(self.answer_gone(&key.decode().ok_or(MALFORMED)?)),
             ShardCall::Await(request) => ShardReply::Flag(self.answer_await(request, deadline).await?),
             ShardCall::Watch(request) => ShardReply::Watch(self.answer_watch(request, deadline).await?),
@@ -151,12 +197,22 @@ impl Kv {
                 ShardReply::Flag(self.node.report_subscribers(report, deadline).await)
             }
             ShardCall::Accounts(request) => {
-                ShardReply::Accounts(self.answer_accounts(request, deadline).await?)
+                ShardReply::Accounts(self.shards.answer_accounts(request, deadline).await?)
             }
             ShardCall::CopyAccounts(()) => {
-                ShardReply::Flag(self.copy_accounts(deadline).await.map(|()| true)?)
+                ShardReply::Flag(self.shards.copy_accounts(deadline).await.map(|()| true)?)
+            }
+            ShardCall::Libraries(request) => {
+                ShardReply::Records(self.shards.handle_libraries(request, deadline).await?)
+            }
+            ShardCall::CopyLibraries(()) => {
+                ShardReply::Flag(self.shards.copy_libraries(deadline).await.map(|()| true)?)
             }
             ShardCall::Stats(request) => ShardReply::Stats(self.shard_stats(request, None).await),
+            ShardCall::Misplaced(catalog) => {
+                let catalog = decode_catalog(&catalog).map_err(|_| MALFORMED)?;
+                ShardReply::Count(self.shards.count_misplaced_here(&catalog, deadline).await?)
+            }
             ShardCall::TakeBackup(()) => ShardReply::Backup(self.backups.lender.lend().await?),
             ShardCall::Backup(request) => ShardReply::Piece(self.backups.lender.answer(request).await?),
             ShardCall::KillScript(()) => {
@@ -165,44 +221,13 @@ impl Kv {
             ShardCall::Write(_) | ShardCall::Read(_) | ShardCall::Execute(_) => return Err(MALFORMED),
         })
     }
+}
 
-    async fn shard_status(&self, request: StatusRequest, deadline: Instant) -> Result<StatusReply, Error> {
-        if request.is_confirmed {
-            self.node.barrier(Consistency::Linearizable, deadline).await?;
-        }
-        self.local_status(request.is_detailed)
-    }
-
-    pub(in crate::service) fn local_status(&self, is_detailed: bool) -> Result<StatusReply, Error> {
-        let mut status = StatusReply {
-            cluster: self.node.identity().0.into(),
-            leader: self.node.contact().leader().unwrap_or(0),
-            feed_end: self.node.feed_end().index,
-            cross_slot_requests: self.shards.cross_slot.recent(),
-            epoch: self.node.shard().map_or(0, |state| state.catalog.epoch),
-            ..StatusReply::default()
-        };
-        if is_detailed {
-            status.members = self.node.peer_addresses().into_iter().collect();
-        }
-        let read = self.node.inspect(|store| {
-            let (settings, hidden, state) = (store.settings(), store.hidden(), store.shard());
-            (status.level, status.revision) = (store.level().0.into(), store.revision());
-            (status.keys, status.bytes) =
-                (store.len() - u64::from(hidden.keys), store.bytes() - hidden.bytes);
-            (status.max_keys, status.max_bytes) = (settings.max_keys, settings.max_bytes);
-            status.is_detached = state.is_some_and(|state| state.is_detached);
-            let staged = state.and_then(|state| state.staged());
-            status.staged_bytes =
-                staged.map_or(0, |staged| store.tally(|slot| slot.is_in(&staged.slots)).bytes);
-            if is_detailed {
-                status.state = state.map(|state| encode_shard_state(state));
-                (status.slot_bytes, status.slot_keys) =
-                    store.tallies().map(|tally| (tally.bytes, tally.keys)).unzip();
-            }
-        });
-        read.map(|()| status).ok_or(Error::Unavailable("the node is not serving reads"))
-    }
+/// Whether apply has rejected a whole transaction. Its request may have gone on to a round that changed nothing.
+fn was_rejected(reply: &Reply) -> bool {
+    let is_rejection =
+        |outcome: &Outcome| matches!(outcome, Outcome::OutOfMemory | Outcome::Denied(Denial::Misrouted));
+    reply.outcomes.iter().all(is_rejection)
 }
 
 fn is_for_keys(call: &ShardCall) -> bool {

@@ -6,122 +6,96 @@
 use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
-use tokio::time::Instant;
 
-use super::route::{Route, is_one_slot};
-use crate::commands::{Batch, Call, Replies, Spread, Terms};
+use super::route::Route;
+use crate::commands::{Batch, Call, Replies, Spread, Target, Terms};
 use crate::model::limits::MAX_ROUND_BYTES;
 use crate::model::{HashSlot, Shard, ShardId};
-
-use crate::raft::{Consistency, WriteError};
+use crate::raft::WriteError;
 use crate::service::error::Error;
-use crate::service::kv::Kv;
+use crate::service::execute::Job;
 use crate::service::memory::{Part, Share};
+use crate::service::shards::has_client_left;
 
 /// The most memory that the next replies of a shard get because the last ones were large.
 const MAX_GUESS_BYTES: usize = 4 << 20;
 
-/// How some commands run.
-#[derive(Clone, Copy)]
-pub(in crate::service) struct Job<'a> {
-    pub(in crate::service) terms: &'a Terms,
-    pub(in crate::service) consistency: Consistency,
-    pub(in crate::service) deadline: Instant,
-}
-
 /// The commands of a pipeline on their way to several shards.
 struct Scatter<'a, 'c> {
     calls: &'a [Call<'c>],
-    /// The hash slot of each command.
-    slots: Vec<HashSlot>,
+    /// The slot of each command; `None` once it has no single one.
+    slots: Vec<Option<HashSlot>>,
     /// The results of the shards so far.
     results: Vec<Replies>,
     /// For each command that has run: the index of its result, and the number of its reply there.
     replies: Vec<Option<(usize, usize)>>,
 }
 
-impl Kv {
-    /// As [`Kv::execute`].
-    pub(in crate::service) async fn execute_routed(
-        &self,
-        calls: &[Call<'_>],
-        terms: &Terms,
-        (consistency, deadline): (Consistency, Instant),
-    ) -> Result<Replies, Error> {
-        let (job, route) = (Job { terms, consistency, deadline }, self.route(deadline)?);
-        let Some(first) = calls.first().filter(|_| !terms.is_atomic) else {
-            let watched = terms.watched.iter().map(|(key, _)| key.as_bytes());
-            let mut keys = calls.iter().flat_map(Call::key_names).chain(watched);
-            let slot = keys.next().map(HashSlot::of).or_else(|| calls.iter().find_map(slot_of));
-            return self.execute_in(route, slot, calls, job).await;
+impl Route<'_> {
+    /// Runs a transaction, or at least the first command of a pipeline.
+    pub(crate) async fn execute(mut self, calls: &[Call<'_>], job: Job<'_>) -> Result<Replies, Error> {
+        if job.terms.is_atomic && calls.iter().any(|call| call.spec.changes_libraries()) {
+            return Box::pin(self.change_libraries(calls, job)).await;
+        }
+        if job.terms.is_atomic || calls.is_empty() {
+            return self.execute_unit(calls, job).await;
+        }
+        let first = &calls[0];
+        let is_alike = |call: &&Call<'_>| {
+            (call.spec.spread == Spread::Channel) == (first.spec.spread == Spread::Channel)
         };
-        let replies = match (first.spec.spread, slot_of(first)) {
-            (Spread::Keyspace | Spread::Shards, _) => self.fan_out(route, first, job).await,
-            (Spread::Keys, None) => self.split(route, first, job).await,
-            (_, None) if route.map.is_split() && !is_one_slot(first.key_names()) => Err(Error::CrossSlot),
-            // A blocked client needs its error as such, and its turn fits into no parcel.
-            (_, Some(slot)) if calls.len() == 1 && first.spec.may_block(&first.request) => {
-                self.execute_in(route, Some(slot), calls, job).await
-            }
-            (_, None) => {
-                self.execute_in(route, first.key_names().next().map(HashSlot::of), &calls[..1], job).await
-            }
-            (spread, Some(_)) => {
-                let is_alike =
-                    |call: &&Call<'_>| (call.spec.spread == Spread::Channel) == (spread == Spread::Channel);
-                let slots: Vec<_> = calls.iter().take_while(is_alike).map_while(slot_of).collect();
-                let (calls, replies) = (&calls[..slots.len()], vec![None; slots.len()]);
-                self.scatter(route, Scatter { calls, slots, results: Vec::new(), replies }, job).await
-            }
+        let slots = calls.iter().take_while(is_alike).map_while(|call| self.slot_of(call, job.terms));
+        let slots: Vec<_> = slots.map(Some).collect();
+        let replies = if first.spec.changes_libraries() {
+            Box::pin(self.change_libraries(&calls[..1], job)).await
+        } else if matches!(first.spec.spread, Spread::Keyspace | Spread::Shards) {
+            Box::pin(self.fan_out(first, job)).await
+        // A blocked client needs its error as such, and its turn fits into no parcel.
+        } else if slots.is_empty() || calls.len() == 1 && first.spec.may_block(&first.request) {
+            Box::pin(self.execute_unit(&calls[..1], job)).await
+        } else {
+            let (calls, replies) = (&calls[..slots.len()], vec![None; slots.len()]);
+            self.scatter(Scatter { calls, slots, results: Vec::new(), replies }, job).await
         };
         // The error is that of the first command. The others may have their shards.
         replies.or_else(|error| if calls.len() > 1 { Ok(Replies::failed(&error.into())) } else { Err(error) })
     }
 
-    /// Runs commands on the shard of `slot`, or on that of the first key that they turn out to use.
-    async fn execute_in(
-        &self,
-        mut route: Route<'_>,
-        mut slot: Option<HashSlot>,
-        calls: &[Call<'_>],
-        job: Job<'_>,
-    ) -> Result<Replies, Error> {
+    fn slot_of(&self, call: &Call<'_>, terms: &Terms) -> Option<HashSlot> {
+        if let Target::Slot(slot) = self.map.target(&[*call], terms) { Some(slot) } else { None }
+    }
+
+    /// Runs a command or a transaction on the shard of its keys, or on that of the first key that it turns out to use.
+    async fn execute_unit(&mut self, calls: &[Call<'_>], job: Job<'_>) -> Result<Replies, Error> {
+        let mut needed = None;
         loop {
-            let replies = self.execute_at(&route, route.shard(slot)?, calls, job).await?;
+            let declared = match self.map.target(calls, job.terms) {
+                Target::Anywhere => None,
+                Target::Slot(slot) => Some(slot),
+                Target::Divided => return Box::pin(self.divide(calls, job)).await,
+                Target::CrossSlot => return Err(Error::CrossSlot),
+            };
+            let replies = self.execute_at(self.shard(needed.or(declared))?, calls, job).await?;
             match replies.misrouted.filter(|_| replies.ends.is_empty()) {
                 None => return Ok(replies),
-                Some(Some(needed)) if slot.is_none() => slot = Some(needed),
-                Some(_) => route.retry().await?,
+                Some(slot @ Some(_)) if needed.is_none() && slot != declared => needed = slot,
+                Some(_) => {
+                    needed = None;
+                    self.retry().await?;
+                }
             }
         }
     }
 
-    async fn scatter(
-        &self,
-        mut route: Route<'_>,
-        mut scatter: Scatter<'_, '_>,
-        job: Job<'_>,
-    ) -> Result<Replies, Error> {
+    async fn scatter(&mut self, mut scatter: Scatter<'_, '_>, job: Job<'_>) -> Result<Replies, Error> {
         let (may_write, mut terms) =
             (scatter.calls.iter().any(|call| call.spec.may_write()), job.terms.clone());
         // A tail must be the last of all replies.
         terms.takes_tail &= scatter.calls.len() == 1;
         loop {
-            let (groups, wave) = (scatter.groups(&route), Job { terms: &terms, ..job });
+            let (groups, wave) = (scatter.groups(self), Job { terms: &terms, ..job });
             let run = groups.values().map(|(shard, places)| {
-                let (calls, route) = (places.iter().map(|at| scatter.calls[*at]).collect::<Vec<_>>(), &route);
-                async move {
-                    if !self.shards.is_own(shard)
-                        && let Some(result) = self
-                            .parcels
-                            .execute(shard, &calls, wave.terms, (wave.consistency, wave.deadline))
-                            .await
-                    {
-                        return result;
-                    }
-                    // Boxed, so that the usual way does not move this far larger future.
-                    Box::pin(self.execute_at(route, shard, &calls, wave)).await
-                }
+                self.execute_shared(shard, places.iter().map(|at| scatter.calls[*at]).collect(), wave)
             });
             let results = join_all(run).await;
             let is_misrouted = results.iter().flatten().any(|replies| replies.misrouted.is_some());
@@ -139,7 +113,8 @@ impl Kv {
             let held = scatter.results.iter().map(|result| result.bytes.len()).sum();
             let mut next = Share::grow(Part::Values, held, job.deadline).await;
             if next.is_ok() && is_misrouted {
-                next = route.retry().await;
+                next = self.retry().await;
+                scatter.slots = scatter.calls.iter().map(|call| self.slot_of(call, &terms)).collect();
             }
             if let Err(error) = next {
                 scatter.record(&Vec::from_iter(0..scatter.calls.len()), Err(error));
@@ -148,27 +123,47 @@ impl Kv {
         }
     }
 
+    /// As [`Route::execute_at`], in a request that other connections may share.
+    async fn execute_shared(
+        &self,
+        shard: &Shard,
+        calls: Vec<Call<'_>>,
+        job: Job<'_>,
+    ) -> Result<Replies, Error> {
+        if !self.kv.shards.is_own(shard) {
+            if let Some(result) =
+                self.kv.parcels.execute(shard, &calls, job.terms, (job.consistency, job.deadline)).await
+            {
+                return result;
+            }
+            if has_client_left(job.started).await {
+                return Err(Error::NoLeader);
+            }
+        }
+        // Boxed, so that the usual way does not move this far larger future.
+        Box::pin(self.execute_at(shard, &calls, job)).await
+    }
+
     /// Runs commands on this very shard.
     pub(super) async fn execute_at(
         &self,
-        route: &Route<'_>,
         shard: &Shard,
         calls: &[Call<'_>],
-        Job { terms, consistency, deadline }: Job<'_>,
+        job: Job<'_>,
     ) -> Result<Replies, Error> {
-        let mut terms = terms.clone();
+        let mut terms = job.terms.clone();
         if !terms.is_atomic {
-            terms.watched.retain(|(key, _)| route.map.owner(HashSlot::of(key.as_bytes())).id == shard.id);
+            terms.watched.retain(|(key, _)| self.map.owner_of(key).id == shard.id);
         }
-        if self.shards.is_own(shard) {
-            return self.execute_planned(calls, terms, consistency, deadline).await;
+        if self.kv.shards.is_own(shard) {
+            return self.kv.execute_part(calls, Job { terms: &terms, ..job }).await;
         }
         let may_write = calls.iter().any(|call| call.spec.may_write());
         let batch = Batch::new(calls, terms);
         if batch.size() > MAX_ROUND_BYTES {
             return Err(WriteError::TooLarge.into());
         }
-        self.shards.execute(shard, &batch, may_write, (consistency, deadline)).await
+        self.kv.shards.execute(shard, &batch, may_write, (job.consistency, job.deadline)).await
     }
 }
 
@@ -177,12 +172,11 @@ impl Scatter<'_, '_> {
     fn groups<'r>(&mut self, route: &'r Route<'_>) -> BTreeMap<ShardId, (&'r Shard, Vec<usize>)> {
         let mut groups = BTreeMap::new();
         for at in 0..self.calls.len() {
-            // Any shard delivers a message to all subscribers.
-            let is_channel = self.calls[at].spec.spread == Spread::Channel;
-            let shard = if is_channel {
-                Ok(route.map.owner(self.slots[at]))
-            } else {
-                route.shard(Some(self.slots[at]))
+            let shard = match self.slots[at] {
+                // Any shard delivers a message to all subscribers.
+                Some(slot) if self.calls[at].spec.spread == Spread::Channel => Ok(route.map.owner(slot)),
+                Some(slot) => route.shard(Some(slot)),
+                None => Err(Error::Misrouted),
             };
             match shard {
                 _ if self.replies[at].is_some() => {}
@@ -215,19 +209,7 @@ impl Scatter<'_, '_> {
             total.ends.push(bytes.len() as u32);
             total.tail.clone_from(&result.tail);
         }
-        for result in &self.results {
-            total.counts += result.counts;
-            total.saw_change |= result.saw_change;
-            total.has_written |= result.has_written;
-        }
+        self.results.iter().for_each(|result| total.add_effects(result));
         Replies { bytes: bytes.into(), ..total }
     }
-}
-
-/// The hash slot of a command that has exactly one.
-fn slot_of(call: &Call<'_>) -> Option<HashSlot> {
-    if call.spec.spread == Spread::Channel {
-        return Some(HashSlot::of(call.request.word(1)));
-    }
-    call.key_names().next().filter(|_| is_one_slot(call.key_names())).map(HashSlot::of)
 }

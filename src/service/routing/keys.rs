@@ -1,123 +1,113 @@
 //! Routes queries and transactions. Each goes to one shard as a whole.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use futures_util::future::join_all;
 use tokio::time::Instant;
 
-use super::route::is_one_slot;
+use crate::commands::Target;
 use crate::model::{
-    Answer, Check, Command, Condition, Found, HashSlot, Key, Mode, Principal, Query, Shard, Transaction,
+    AccountChange, Answer, Command, Found, Key, Mode, Outcome, Phase, Principal, Query, ShardId, Transaction,
 };
 use crate::raft::message::{ShardCall, ShardReply, Work};
 use crate::raft::{Consistency, KeyScan, Read, Reply};
 use crate::service::error::Error;
+use crate::service::execute::{cover_reads, keys_of};
 use crate::service::kv::Kv;
 use crate::service::shards::{consistency_code, reply_of};
 
 impl Kv {
-    /// Reads on the shard of the keys. With `is_use`, another shard notes their use.
-    ///
-    /// # Errors
-    /// [`Error::CrossSlot`] if they belong to several shards.
-    pub(in crate::service) async fn read_routed(
+    /// Reads on behalf of `principal`. This node does not note the use of the keys; another shard does if `is_use`.
+    pub(crate) async fn peek(
         &self,
-        (principal, query): (&Principal, &Query),
+        principal: &Principal,
+        query: &Query,
         consistency: Consistency,
         deadline: Instant,
         is_use: bool,
     ) -> Result<Read, Error> {
-        if let Some(scan) = KeyScan::from_query(query) {
-            let (page, now) = self.list_routed(principal, &scan, consistency, deadline).await?;
+        if let Some(scan) = KeyScan::from_query(query).filter(|_| self.node.is_sharded()) {
+            let (page, now) =
+                Box::pin(self.route(deadline)?.list(principal, &scan, consistency, deadline)).await?;
             return Ok(Read { answer: Answer::Page(page.into()), now });
         }
-        let (mut route, keys) = (self.route(deadline)?, keys_of([query]));
-        loop {
-            let shard = route.shard_of(keys.iter().map(|key| key.as_bytes()))?;
-            let read = if self.shards.is_own(shard) {
-                self.read_here(principal, query, consistency, deadline).await
-            } else {
-                let mut work = Work::encode_read(*principal, query);
-                (work.consistency, work.is_use) = (consistency_code(consistency), is_use);
-                self.shards.call(shard, ShardCall::Read(work), deadline).await.and_then(decode).and_then(only)
-            };
-            match read {
-                Err(Error::Misrouted) => route.retry().await?,
-                other => return other,
-            }
-        }
+        let call = || {
+            let mut work = Work::encode_read(*principal, query);
+            (work.consistency, work.is_use) = (consistency_code(consistency), is_use);
+            ShardCall::Read(work)
+        };
+        let here = || self.read_here(principal, query, consistency, deadline);
+        self.on_owner(|| keys_of([query]), deadline, here, call, |reply| only(decode(reply)?)).await
     }
 
-    /// Writes on the shard of the keys.
+    /// Writes, with reads in between, if the permissions suffice.
     ///
     /// # Errors
-    /// [`Error::CrossSlot`] if they belong to several shards, or if an atomic transaction has several hash slots.
-    pub(in crate::service) async fn write_routed(
+    /// [`Error::CrossSlot`] if the keys belong to several shards, or if an atomic transaction has several slots.
+    pub(crate) async fn write(
         &self,
         mut transaction: Transaction,
         reads: Vec<(usize, Query)>,
         deadline: Instant,
     ) -> Result<Reply, Error> {
-        match transaction.commands.first() {
-            Some(Command::Account(_)) => return self.write_account(transaction, deadline).await,
-            Some(Command::Configure(_)) => {
-                return self.write_here(Arc::new(transaction), reads, deadline).await;
+        if self.node.is_sharded() {
+            match transaction.commands.first() {
+                Some(Command::Account(_)) => {
+                    return Box::pin(self.write_account(transaction, deadline)).await;
+                }
+                Some(Command::Configure(_)) => {
+                    return Box::pin(self.write_here(Arc::new(transaction), reads, deadline)).await;
+                }
+                _ if transaction.commands.contains(&Command::Clear) => return Err(Error::CrossSlot),
+                _ => {}
             }
-            _ if transaction.commands.contains(&Command::Clear) => return Err(Error::CrossSlot),
-            _ => {}
+            let rules = self.rules();
+            cover_reads(&mut transaction, &reads, &rules);
+            transaction.validate().map_err(|error| Error::InvalidArgument(error.to_string()))?;
+            let target = Target::of_keys(&rules, transaction.keys().map(Key::placed));
+            if transaction.mode != Mode::Each && target == Target::CrossSlot && self.is_split() {
+                return Err(Error::CrossSlot);
+            }
         }
-        let mut route = self.route(deadline)?;
-        cover_reads(&mut transaction, &reads);
         let transaction = Arc::new(transaction);
-        let keys = || transaction.keys().map(Key::as_bytes);
-        if transaction.mode != Mode::Each && route.map.is_split() && !is_one_slot(keys()) {
-            return Err(Error::CrossSlot);
-        }
-        loop {
-            match self.write_at(route.shard_of(keys())?, &transaction, &reads, deadline).await {
-                Err(Error::Misrouted) => route.retry().await?,
-                other => return other,
-            }
-        }
+        let here = || self.write_here(Arc::clone(&transaction), reads.clone(), deadline);
+        let call = || ShardCall::Write(Work::encode(&transaction, &reads));
+        self.on_owner(|| transaction.keys().collect(), deadline, here, call, decode).await
     }
 
-    /// Writes on this very shard.
-    pub(in crate::service) async fn write_at(
-        &self,
-        shard: &Shard,
-        transaction: &Arc<Transaction>,
-        reads: &[(usize, Query)],
-        deadline: Instant,
-    ) -> Result<Reply, Error> {
-        if self.shards.is_own(shard) {
-            return self.write_here(Arc::clone(transaction), reads.to_vec(), deadline).await;
+    /// Accounts change in the log of shard 0. A change that takes rights away succeeds only when every shard has it.
+    /// Otherwise its outcome is unknown, and the shard copies it once it reaches shard 0 again.
+    async fn write_account(&self, transaction: Transaction, deadline: Instant) -> Result<Reply, Error> {
+        let only_grants = match transaction.commands.first() {
+            Some(Command::Account(AccountChange::Issue(_) | AccountChange::Renew { .. })) => true,
+            // The first user ends anonymous access.
+            Some(Command::Account(AccountChange::AddUser { .. })) => self.node.has_users(),
+            _ => false,
+        };
+        let map = self.shards.map()?;
+        let call = ShardCall::Write(Work::encode(&transaction, &[]));
+        let reply = decode(self.call_shard(map.shard(ShardId::FIRST)?, call, deadline).await?)?;
+        if !matches!(reply.outcomes.first(), Some(Outcome::Accounted(_))) {
+            return Ok(reply);
         }
-        transaction.validate().map_err(|error| Error::InvalidArgument(error.to_string()))?;
-        decode(self.shards.call(shard, ShardCall::Write(Work::encode(transaction, reads)), deadline).await?)
-    }
-}
-
-/// The keys that queries name.
-pub(super) fn keys_of<'a>(queries: impl IntoIterator<Item = &'a Query>) -> Vec<&'a Key> {
-    let mut keys = Vec::new();
-    for query in queries {
-        query.all_keys(&mut |key| {
-            keys.push(key);
-            true
+        // The response may have brought more shards. One that is joining copies the accounts before it gets keys.
+        let map = self.shards.map()?;
+        let others = map
+            .catalog
+            .shards
+            .iter()
+            .filter(|shard| shard.id != ShardId::FIRST && shard.phase != Phase::Joining);
+        let copies = others.map(|shard| async {
+            self.shards.copy_accounts_to(shard, deadline).await.err().map(|_| shard.id.to_string())
         });
-    }
-    keys
-}
-
-/// The log has no reads. So a transaction gets a check that always holds for each hash slot that it only reads, and a
-/// shard that does not serve that one rejects the commands too.
-pub(super) fn cover_reads(transaction: &mut Transaction, reads: &[(usize, Query)]) {
-    let keys = keys_of(reads.iter().map(|(_, query)| query));
-    let mut slots: BTreeMap<_, _> = keys.into_iter().map(|key| (HashSlot::of(key.as_bytes()), key)).collect();
-    if !slots.is_empty() {
-        transaction.keys().for_each(|key| _ = slots.remove(&HashSlot::of(key.as_bytes())));
-        let check = |key: &Key| Check { key: key.clone(), condition: Condition::Always };
-        transaction.checks.extend(slots.into_values().map(check));
+        let missing: Vec<_> = join_all(copies).await.into_iter().flatten().collect();
+        if missing.is_empty() || only_grants {
+            return Ok(reply);
+        }
+        Err(Error::Unconfirmed(format!(
+            "the change is stored, but shard {} has not confirmed it: it takes effect there once the shard is reachable",
+            missing.join(", ")
+        )))
     }
 }
 

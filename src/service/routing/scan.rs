@@ -10,6 +10,7 @@ use std::borrow::Cow;
 
 use tokio::time::Instant;
 
+use super::route::Route;
 use crate::model::{Database, Listing, Principal, Timestamp};
 use crate::raft::message::{ListRequest, ShardCall};
 use crate::raft::{Consistency, KeyScan};
@@ -25,34 +26,34 @@ const LAYOUTS: u64 = 1 << 17;
 pub(crate) const LAYOUT_CHANGED: Error =
     Error::Conflict(Cow::Borrowed("hash slots have moved between shards: start the scan again"));
 
-impl Kv {
+impl Route<'_> {
     /// A page of one shard, and the time of that shard.
-    pub(in crate::service) async fn list_routed(
-        &self,
+    pub(crate) async fn list(
+        mut self,
         principal: &Principal,
         scan: &KeyScan,
         consistency: Consistency,
         deadline: Instant,
     ) -> Result<(Listing, Timestamp), Error> {
-        let mut route = self.route(deadline)?;
+        let kv = self.kv;
         let place = (scan.cursor >> PLACE_SHIFT) as u8 as usize;
         let part = KeyScan { cursor: scan.cursor % (1 << PLACE_SHIFT), ..scan.clone() };
         loop {
-            let (layout, shards) = (route.map.catalog.layout, route.keyspace());
+            let (layout, shards) = (self.map.catalog.layout, self.keyspace());
             let is_current = scan.cursor == 0 || scan.cursor >> LAYOUT_SHIFT == layout % LAYOUTS;
             // The cursor may come from a node whose map is newer.
             let is_newer = (scan.cursor >> LAYOUT_SHIFT) == (layout + 1) % LAYOUTS;
             let page = match shards.get(place) {
                 _ if is_newer && !is_current => Err(Error::Misrouted),
                 _ if !is_current => return Err(LAYOUT_CHANGED),
-                None => return Ok((Listing::default(), self.node.now())),
-                Some(shard) if self.shards.is_own(shard) => {
-                    self.list_covering(principal, (&part, shard.slots.digest()), consistency, deadline).await
+                None => return Ok((Listing::default(), kv.node.now())),
+                Some(shard) if kv.shards.is_own(shard) => {
+                    kv.list_covering(principal, (&part, shard.slots.digest()), consistency, deadline).await
                 }
                 Some(shard) => {
                     let mut request = ListRequest::encode(*principal, &part, shard.slots.digest());
                     request.work.consistency = consistency_code(consistency);
-                    let reply = self.shards.call(shard, ShardCall::List(request), deadline).await;
+                    let reply = kv.shards.call(shard, ShardCall::List(request), deadline).await;
                     reply.and_then(|reply| {
                         reply_of!(reply, List)?.decode(scan.database).ok_or(Error::Internal)
                     })
@@ -60,19 +61,21 @@ impl Kv {
             };
             match page {
                 // Hash slots may have left the shard and come back, which its response shows.
-                Ok((mut page, now)) if self.shards.map()?.catalog.layout == layout => {
+                Ok((mut page, now)) if kv.shards.map()?.catalog.layout == layout => {
                     let next = (place + 1 < shards.len()).then(|| cursor(layout, place + 1, 0));
                     page.passed_percent =
                         ((100 * place + usize::from(page.progress_percent())) / shards.len().max(1)) as u8;
                     page.cursor = page.cursor.map(|within| cursor(layout, place, within)).or(next);
                     return Ok((page, now));
                 }
-                Ok(_) | Err(Error::Misrouted) => route.retry().await?,
+                Ok(_) | Err(Error::Misrouted) => self.retry().await?,
                 Err(error) => return Err(error),
             }
         }
     }
+}
 
+impl Kv {
     /// A page of this shard, if that has the hash slots with this digest.
     pub(super) async fn list_covering(
         &self,

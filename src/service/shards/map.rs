@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use crate::model::{Catalog, HashSlot, Shard, ShardId};
+use crate::commands::{Call, Spread, Target, Terms};
+use crate::model::{Catalog, HashSlot, Key, Placement, Shard, ShardId};
 use crate::service::error::Error;
 
 /// A catalog, with the result of its running move if that is known to be committed. The next move starts only after
@@ -13,7 +14,7 @@ pub(crate) struct Map {
     pub(crate) is_move_done: bool,
     /// The catalog after the committed move.
     pub(crate) catalog: Catalog,
-    /// For each hash slot, the place of its owner among the shards.
+    /// For each hash slot, and then for the keys that stay together, the place of the owner among the shards.
     owners: Box<[u8]>,
 }
 
@@ -23,7 +24,7 @@ impl Map {
         if is_move_done {
             catalog.complete_move();
         }
-        let mut owners = vec![0; HashSlot::COUNT.into()].into_boxed_slice();
+        let mut owners = vec![0; HashSlot::TOGETHER.index() + 1].into_boxed_slice();
         for (place, shard) in catalog.shards.iter().enumerate() {
             shard.slots.iter().for_each(|slot| owners[slot.index()] = place as u8);
         }
@@ -43,9 +44,36 @@ impl Map {
         &self.catalog.shards[usize::from(self.owners[slot.index()])]
     }
 
-    /// The shards that own hash slots.
+    pub(crate) fn slot(&self, key: &Key) -> HashSlot {
+        self.catalog.rules.slot(key.database(), key.as_bytes())
+    }
+
+    pub(crate) fn owner_of(&self, key: &Key) -> &Shard {
+        self.owner(self.slot(key))
+    }
+
+    /// The shards that may have keys.
     pub(crate) fn owners(&self) -> impl Iterator<Item = &Shard> {
-        self.catalog.shards.iter().filter(|shard| !shard.slots.is_empty())
+        self.catalog.shards.iter().filter(|shard| !shard.slots.is_empty() || self.has_together(shard))
+    }
+
+    /// Whether a shard holds keys that stay together.
+    pub(crate) fn has_together(&self, shard: &Shard) -> bool {
+        shard.id == ShardId::FIRST && self.catalog.rules.keeps_any_together()
+    }
+
+    /// The place of a command, or of a transaction.
+    pub(crate) fn target(&self, calls: &[Call<'_>], terms: &Terms) -> Target {
+        let rules = &self.catalog.rules;
+        let is_together = |call: &Call<'_>| {
+            let is_script = call.spec.scripting.is_some() && call.spec.spread == Spread::Slot;
+            is_script && rules.all(call.request.database, b"", |placement| placement == Placement::Together)
+        };
+        match Target::of(rules, calls, terms) {
+            Target::Divided | Target::CrossSlot if !self.is_split() => Target::Slot(HashSlot::TOGETHER),
+            Target::Anywhere if calls.iter().any(is_together) => Target::Slot(HashSlot::TOGETHER),
+            target => target,
+        }
     }
 
     pub(crate) fn shard(&self, id: ShardId) -> Result<&Shard, Error> {

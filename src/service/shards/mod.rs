@@ -2,16 +2,21 @@
 //!
 //! All of it is a hint. Each shard checks that it serves a key, so a stale hint costs a hop and never a wrong reply.
 
+mod accounts;
+mod calls;
 mod cross_slot;
 mod directory;
+mod libraries;
 mod map;
 mod parcels;
 mod peers;
 mod plan;
+mod state;
 mod wire;
 
+pub(crate) use calls::has_client_left;
 pub(crate) use directory::{Shards, is_own_shard_only, own_shard_only};
 pub(crate) use map::Map;
-pub(in crate::service) use parcels::Parcels;
-pub(in crate::service) use plan::{Load, plan};
-pub(in crate::service) use wire::{MALFORMED, consistency_code, consistency_of, encode_error, reply_of};
+pub(crate) use parcels::Parcels;
+pub(crate) use plan::{Load, plan};
+pub(crate) use wire::{MALFORMED, consistency_code, consistency_of, encode_error, imports, reply_of};

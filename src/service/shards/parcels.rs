@@ -5,6 +5,7 @@
 //!
 //! Invariant: a caller sends its commands again only if none of them has run.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,7 +16,7 @@ use tokio::time::Instant;
 use super::directory::Shards;
 use crate::commands::{Batch, Call, Protocol, Replies, Requests, Terms};
 use crate::model::{Database, Principal, Shard};
-use crate::raft::{Consistency, gather};
+use crate::raft::{Consistency, for_client, gather};
 use crate::service::error::Error;
 
 /// Commands with more bytes than this travel alone.
@@ -32,7 +33,7 @@ const MAX_DEADLINE_GAP: Duration = Duration::from_millis(100);
 type Part = Option<Result<Replies, Error>>;
 
 /// The parcels that have not left yet.
-pub(in crate::service) struct Parcels {
+pub(crate) struct Parcels {
     shards: Arc<Shards>,
     open: Mutex<Vec<Arc<Open>>>,
 }
@@ -73,13 +74,13 @@ struct Caller {
 }
 
 impl Parcels {
-    pub(in crate::service) fn new(shards: Arc<Shards>) -> Parcels {
+    pub(crate) fn new(shards: Arc<Shards>) -> Parcels {
         Parcels { shards, open: Mutex::default() }
     }
 
     /// Runs commands on another shard, together with those of other connections. `None` if none of them has run, and
     /// they have to travel alone.
-    pub(in crate::service) async fn execute(
+    pub(crate) async fn execute(
         self: &Arc<Self>,
         shard: &Shard,
         calls: &[Call<'_>],
@@ -121,7 +122,9 @@ impl Parcels {
             terms: Terms { principal, protocol, is_touching, ..Terms::default() },
         };
         let deadline = callers.iter().map(|caller| caller.deadline).fold(open.first_deadline, Instant::min);
-        let result = self.shards.execute(&shard, &batch, may_write, (consistency, deadline)).await;
+        let execute = pin!(self.shards.execute(&shard, &batch, may_write, (consistency, deadline)));
+        // After a wait, only each caller knows whether its client is still there.
+        let result = for_client(None, || true, execute).await;
         let parts = divide(result, callers.iter().map(|caller| caller.commands));
         // A caller that has gone away needs no reply.
         callers.into_iter().zip(parts).for_each(|(caller, part)| drop(caller.sender.send(part)));
@@ -170,18 +173,20 @@ impl Content {
 fn divide(result: Result<Replies, Error>, commands: impl Iterator<Item = usize>) -> Vec<Part> {
     let replies = match result {
         Ok(replies) => replies,
-        // The cause may lie in the commands of one caller.
+        // The cause may lie in the commands of one caller, or have passed.
         Err(
             Error::InvalidArgument(_)
             | Error::OutOfMemory
             | Error::Forbidden
             | Error::Conflict(_)
-            | Error::Misrouted,
+            | Error::Misrouted
+            | Error::NoLeader,
         ) => Replies::default(),
         Err(error) => return commands.map(|_| Some(Err(error.clone()))).collect(),
     };
     let (mut left, mut start) = (replies.ends.as_slice(), 0);
-    let mut counts = replies.counts;
+    let (mut counts, mut crossings) = (replies.counts, replies.crossings.clone());
+    let mut script_calls = replies.script_calls.clone();
     let part = |commands: usize| {
         let own = left.split_off(..commands.min(left.len()))?;
         let from = std::mem::replace(&mut start, *own.last()?);
@@ -190,6 +195,8 @@ fn divide(result: Result<Replies, Error>, commands: impl Iterator<Item = usize>)
             ends: own.iter().map(|end| end - from).collect(),
             failures: replies.failures_in(from as usize..start as usize).collect(),
             counts: std::mem::take(&mut counts),
+            crossings: std::mem::take(&mut crossings),
+            script_calls: std::mem::take(&mut script_calls),
             ..Replies::default()
         }))
     };

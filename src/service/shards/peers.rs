@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::model::{Catalog, Shard};
-use crate::raft::message::StatusReply;
+use crate::raft::message::{ShardResponse, StatusReply};
 use crate::raft::{CallError, Link, Node};
 
 /// A shard is down when it has served nothing for this long. It is longer than an election, and shorter than the time
@@ -31,6 +32,13 @@ struct Health {
     /// Until then the preferred member stays, even if another one leads.
     detour_until: Option<Instant>,
     is_reported: bool,
+    /// The latest leader and its term, and the highest applied entry. The last two are 0 below level 5.
+    leader: u64,
+    term: u64,
+    applied_index: u64,
+    /// Ends the wait for a member when another one serves.
+    changes: watch::Sender<()>,
+    last_survey: Option<Instant>,
     /// The last reply to a probe.
     status: Option<StatusReply>,
 }
@@ -64,15 +72,52 @@ impl Peers {
         since.is_some_and(|since| since.elapsed() >= DOWN_AFTER)
     }
 
-    pub(super) fn succeeded(&self, shard: &Shard, leader: u64) {
+    /// The term for the tag of a write, and an entry that the write will follow.
+    pub(super) fn tag_base(&self, shard: &Shard) -> Option<(u64, u64)> {
+        self.health
+            .lock()
+            .get(&shard.cluster)
+            .map(|health| (health.term, health.applied_index))
+            .filter(|base| base.0 > 0)
+    }
+
+    /// Reports a new leader, and a member that is passed over.
+    pub(super) fn changes(&self, shard: &Shard) -> watch::Receiver<()> {
+        self.health.lock().entry(shard.cluster).or_default().changes.subscribe()
+    }
+
+    /// Whether it is the caller's turn to ask all members: one caller has it in each `interval`.
+    pub(super) fn claim_survey(&self, shard: &Shard, interval: Duration) -> bool {
+        let mut all = self.health.lock();
+        let last = &mut all.entry(shard.cluster).or_default().last_survey;
+        last.is_none_or(|last| last.elapsed() >= interval).then(|| *last = Some(Instant::now())).is_some()
+    }
+
+    /// Prefers `other` to a member that is silent.
+    pub(super) fn pass_over(&self, shard: &Shard, other: u64) {
+        let mut all = self.health.lock();
+        let health = all.entry(shard.cluster).or_default();
+        health.preferred = other;
+        health.changes.send_replace(());
+    }
+
+    pub(super) fn succeeded(&self, shard: &Shard, response: &ShardResponse) {
         let mut all = self.health.lock();
         let health = all.entry(shard.cluster).or_default();
         // After a failure, the member that has just answered may be the only way to the leader.
         if health.failing_since.take().is_some() {
             health.detour_until = Some(Instant::now() + DETOUR);
         }
+        if response.leader != 0 && response.term >= health.term {
+            if health.leader != 0 && (health.leader, health.term) != (response.leader, response.term) {
+                health.detour_until = None;
+                health.changes.send_replace(());
+            }
+            (health.leader, health.term) = (response.leader, response.term);
+            health.applied_index = health.applied_index.max(response.applied_index);
+        }
         if health.detour_until.is_none_or(|until| until <= Instant::now()) {
-            (health.preferred, health.detour_until) = (leader, None);
+            (health.preferred, health.detour_until) = (health.leader, None);
         }
         if std::mem::take(&mut health.is_reported) {
             tracing::info!(shard = shard.id.0, "the shard is reachable again");

@@ -18,12 +18,12 @@ const TOLERANCE: u64 = 50;
 
 /// The keys of a shard, and its limits; 0 is no limit.
 #[derive(Clone, Default)]
-pub(in crate::service) struct Load {
-    /// By hash slot.
-    pub(in crate::service) bytes: Vec<u64>,
-    pub(in crate::service) keys: Vec<u32>,
-    pub(in crate::service) max_bytes: u64,
-    pub(in crate::service) max_keys: u64,
+pub(crate) struct Load {
+    /// By hash slot, with the keys that stay together last.
+    pub(crate) bytes: Vec<u64>,
+    pub(crate) keys: Vec<u32>,
+    pub(crate) max_bytes: u64,
+    pub(crate) max_keys: u64,
 }
 
 impl Load {
@@ -37,10 +37,7 @@ impl Load {
 ///
 /// # Errors
 /// The reason why the keys would not fit.
-pub(in crate::service) fn plan(
-    catalog: &Catalog,
-    loads: &BTreeMap<ShardId, Load>,
-) -> Result<Vec<Move>, String> {
+pub(crate) fn plan(catalog: &Catalog, loads: &BTreeMap<ShardId, Load>) -> Result<Vec<Move>, String> {
     let shards = || catalog.shards.iter().filter_map(|shard| Some((shard, loads.get(&shard.id)?)));
     let weigh = |load: &Load, slot| SLOT_BYTES + load.of(slot).0;
     let mut weights: BTreeMap<_, u64> = shards()
@@ -103,7 +100,7 @@ fn check_fit(id: ShardId, moves: &[Move], loads: &BTreeMap<ShardId, Load>) -> Re
     let incoming = incoming.flat_map(|planned| {
         planned.slots.clone().filter_map(HashSlot::new).map(|slot| loads[&planned.from].of(slot))
     });
-    let all = HashSlot::all().map(|slot| load.of(slot)).chain(incoming);
+    let all = HashSlot::all().chain([HashSlot::TOGETHER]).map(|slot| load.of(slot)).chain(incoming);
     let (bytes, keys) = all.fold((0, 0), |sum, (bytes, keys)| (sum.0 + bytes, sum.1 + keys));
     for (needed, limit, unit) in [(bytes, load.max_bytes, "bytes"), (keys, load.max_keys, "keys")] {
         if limit > 0 && needed > limit {

@@ -31,35 +31,31 @@ pub(crate) struct Watchers {
 }
 
 /// The slot of one watcher, and its link to the monitor.
-pub(in crate::service) struct Registration {
+pub(crate) struct Registration {
     is_behind: watch::Receiver<bool>,
     _signal: Arc<Signal>,
     _slot: Option<OwnedSemaphorePermit>,
 }
 
 impl Watchers {
-    pub(in crate::service) fn new(config: WatchConfig) -> Watchers {
+    pub(crate) fn new(config: WatchConfig) -> Watchers {
         let maximum = config.max_watchers;
         Watchers { maximum, slots: Arc::new(Semaphore::new(maximum)), signal: Mutex::default() }
     }
 
-    pub(in crate::service) fn count(&self) -> u64 {
+    pub(crate) fn count(&self) -> u64 {
         (self.maximum - self.slots.available_permits()) as u64
     }
 
     /// Registers a watcher that has just passed a barrier.
-    pub(in crate::service) fn register(
-        &self,
-        node: &Node,
-        max_stale: Duration,
-    ) -> Result<Registration, Error> {
+    pub(crate) fn register(&self, node: &Node, max_stale: Duration) -> Result<Registration, Error> {
         let full = |_| Error::Unavailable("this node has reached watch.max_watchers");
         let slot = Arc::clone(&self.slots).try_acquire_owned().map_err(full)?;
         Ok(Registration { _slot: Some(slot), ..self.monitor(node, max_stale) })
     }
 
     /// As [`Watchers::register`], without a slot.
-    pub(in crate::service) fn monitor(&self, node: &Node, max_stale: Duration) -> Registration {
+    pub(crate) fn monitor(&self, node: &Node, max_stale: Duration) -> Registration {
         let mut current = self.signal.lock();
         let signal = current.upgrade().filter(|signal| !*signal.borrow()).unwrap_or_else(|| {
             let signal = Arc::new(Signal::new(false));
@@ -72,12 +68,12 @@ impl Watchers {
 }
 
 impl Registration {
-    pub(in crate::service) fn is_behind(&self) -> bool {
+    pub(crate) fn is_behind(&self) -> bool {
         *self.is_behind.borrow()
     }
 
     /// Waits until accounts change or the node falls behind. Cancel safe.
-    pub(in crate::service) async fn changed(&mut self) {
+    pub(crate) async fn changed(&mut self) {
         self.is_behind.changed().await.expect("the registration holds the sender");
     }
 }

@@ -14,15 +14,15 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The state that can end or move a wait without a change of its keys.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub(in crate::service) struct Conditions {
-    pub(in crate::service) accounts: AccountTotals,
+pub(crate) struct Conditions {
+    pub(crate) accounts: AccountTotals,
     /// The version of the shard map, if there is one.
-    pub(in crate::service) map: Option<u64>,
-    pub(in crate::service) is_cut_off: bool,
+    pub(crate) map: Option<u64>,
+    pub(crate) is_cut_off: bool,
 }
 
 /// The shared check of a node.
-pub(in crate::service) struct Patrol {
+pub(crate) struct Patrol {
     /// The client with the only permit makes the checks.
     duty: Semaphore,
     next_check: Mutex<Instant>,
@@ -30,7 +30,7 @@ pub(in crate::service) struct Patrol {
 }
 
 impl Patrol {
-    pub(in crate::service) fn new() -> Patrol {
+    pub(crate) fn new() -> Patrol {
         Patrol {
             duty: Semaphore::new(1),
             next_check: Mutex::new(Instant::now()),
@@ -38,12 +38,12 @@ impl Patrol {
         }
     }
 
-    pub(in crate::service) fn subscribe(&self) -> watch::Receiver<Conditions> {
+    pub(crate) fn subscribe(&self) -> watch::Receiver<Conditions> {
         self.last.subscribe()
     }
 
     /// Waits until a check finds conditions that `seen` has not had. Cancel safe.
-    pub(in crate::service) async fn changed(
+    pub(crate) async fn changed(
         &self,
         seen: &mut watch::Receiver<Conditions>,
         check: impl Fn() -> Conditions,

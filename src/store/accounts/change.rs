@@ -5,8 +5,8 @@ use std::sync::Arc;
 use super::ledger::Accounts;
 use crate::model::codec::AccountRecord;
 use crate::model::{
-    AccountChange, Accounted, Credential, CredentialId, NewCredential, PasswordHash, Permissions, Role,
-    SecretHash, Timestamp, User, UserId, UserName,
+    AccountChange, Accounted, Credential, CredentialId, NewCredential, PasswordHash, Permissions, SecretHash,
+    Timestamp, User, UserId, UserName,
 };
 use crate::store::level::{MAX_SESSIONS, MAX_TOKENS, MAX_USERS, OFFER_MS};
 
@@ -74,7 +74,7 @@ impl Accounts {
 
     fn permit(&mut self, user: UserId, permissions: &Permissions) -> Result<u64, Accounted> {
         let user = self.user(user).ok_or(Accounted::NoSuch)?;
-        if permissions.role() != Role::Admin {
+        if *permissions != Permissions::ALL {
             self.without_last_admin(user)?;
         }
         let user = User { permissions: permissions.clone(), ..User::clone(user) };
@@ -92,7 +92,8 @@ impl Accounts {
         if epoch.is_some_and(|epoch| epoch != known.epoch) {
             return Err(Accounted::Changed);
         }
-        let known = User { password: Some(password.clone()), epoch: known.epoch + 1, ..User::clone(known) };
+        let password = (*password != PasswordHash::removal()).then(|| password.clone());
+        let known = User { password, epoch: known.epoch + 1, ..User::clone(known) };
         self.revoke_sessions(user, keep);
         Ok(self.enter_user(known))
     }
@@ -105,9 +106,9 @@ impl Accounts {
         Ok(id.0)
     }
 
-    /// Fails if `user` is the only admin.
+    /// Fails if `user` is the only admin without restrictions.
     fn without_last_admin(&self, user: &User) -> Result<(), Accounted> {
-        let is_last = user.permissions.role() == Role::Admin && self.admins == 1;
+        let is_last = user.permissions == Permissions::ALL && self.admins == 1;
         if is_last { Err(Accounted::LastAdmin) } else { Ok(()) }
     }
 

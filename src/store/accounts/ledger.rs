@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::table::{PARTS, Records};
 use crate::model::codec::{AccountRecord, encode_account};
-use crate::model::{Credential, CredentialId, Role, Timestamp, User, UserId, UserName};
+use crate::model::{Credential, CredentialId, Permissions, Timestamp, User, UserId, UserName};
 use crate::store::hash::account_hash;
 
 /// Totals of the accounts: part of the replicated totals.
@@ -51,6 +51,11 @@ impl Accounts {
     /// Whether there is no user. Then nobody needs to log in.
     pub fn is_empty(&self) -> bool {
         self.names.is_empty()
+    }
+
+    /// The number of admins without restrictions.
+    pub(crate) fn admins(&self) -> u64 {
+        self.admins
     }
 
     /// A user by id.
@@ -187,5 +192,5 @@ impl Accounts {
 }
 
 fn is_admin(user: &User) -> bool {
-    user.permissions.role() == Role::Admin
+    user.permissions == Permissions::ALL
 }

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use super::ledger::Accounts;
 use crate::model::{
-    Access, AccountChange, Check, Command, Credential, CredentialId, Denial, Principal, Query, Role,
-    Timestamp, Transaction, User, UserId,
+    Access, AccountChange, Check, Command, Credential, CredentialId, Denial, Principal, Query, Restrictions,
+    Role, Timestamp, Transaction, User, UserId,
 };
 
 /// A principal's rights.
@@ -52,6 +52,11 @@ impl<'a> Rights<'a> {
             Rights::Of(user, _) => Some(user),
             Rights::All | Rights::None(_) => None,
         }
+    }
+
+    /// The user's ACL rules. They concern Redis commands, so `commands` checks them.
+    pub(crate) fn restrictions(&self) -> Option<&'a Restrictions> {
+        self.user()?.permissions.restrictions()
     }
 
     /// Checks `access` to a key.
@@ -106,17 +111,18 @@ impl Accounts {
     /// Rights of `principal` at `now`.
     pub fn rights(&self, principal: &Principal, now: Timestamp) -> Rights<'_> {
         const UNKNOWN: Rights<'static> = Rights::None(Denial::Unauthenticated);
+        let enabled = |id| self.user(id).filter(|user| !user.permissions.is_off());
         match principal {
             Principal::Node => Rights::All,
             Principal::Anonymous if self.is_empty() => Rights::All,
             Principal::Anonymous => UNKNOWN,
             Principal::Credential(id) => {
                 let held = self.credential(*id).filter(|held| !held.has_ended(now));
-                let known = held.and_then(|held| Some(Rights::Of(self.user(held.user)?, Some(held))));
+                let known = held.and_then(|held| Some(Rights::Of(enabled(held.user)?, Some(held))));
                 known.unwrap_or(UNKNOWN)
             }
             Principal::Password { user, epoch } => {
-                let known = self.user(*user).filter(|user| user.epoch == *epoch);
+                let known = enabled(*user).filter(|user| user.epoch == *epoch);
                 known.map_or(UNKNOWN, |user| Rights::Of(user, None))
             }
         }

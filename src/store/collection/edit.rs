@@ -9,7 +9,7 @@ use super::merge::{Change, sort};
 use super::splice::Run;
 use super::tree::{LEAF_ELEMENTS, Probe, Tree};
 use super::value::{Collection, SMALL_BYTES};
-use crate::model::{Edit, Elements, Kind, Score};
+use crate::model::{Edit, Elements, Kind, Score, decode_deadline};
 
 /// The byte limit of a leaf of a list. With the 16 bytes of its `Arc`, a full leaf takes 4 KiB.
 pub(super) const LIST_LEAF_BYTES: usize = 4096 - 16;
@@ -27,17 +27,21 @@ const BATCH_ELEMENTS: usize = 1 << 17;
 const FILTERED_BYTES: usize = 64 << 10;
 
 /// A name and its new value. `None` removes the name.
-type Named<'a> = (&'a [u8], Option<&'a [u8]>);
+pub(super) type Named<'a> = (&'a [u8], Option<&'a [u8]>);
 
 impl Collection {
     /// Adds elements; to a list at its end.
     pub(crate) fn append(&mut self, elements: Elements) {
-        let rank = self.len();
-        self.apply(&if self.kind() == Kind::List {
-            Edit::Insert { rank, elements }
+        self.apply(&self.appending(elements));
+    }
+
+    /// The edit of [`Collection::append`].
+    pub(crate) fn appending(&self, elements: Elements) -> Edit {
+        if self.kind == Kind::List {
+            Edit::Insert { rank: self.len(), elements }
         } else {
             Edit::Put(elements)
-        });
+        }
     }
 
     /// Applies an edit. Clamps ranks, and accepts ranges in any order.
@@ -69,7 +73,16 @@ impl Collection {
                 let named = all.take_while(|edit| matches!(edit, Edit::Put(_) | Edit::Remove(_)));
                 let kind = self.kind;
                 self.change(named.clone().flat_map(|edit| changes(kind, edit)));
+                if self.has_deadlines() {
+                    let names = named.clone().flat_map(|edit| changes(kind, edit));
+                    self.set_deadlines(names.map(|(name, _)| (name, None)));
+                }
                 return named.count();
+            }
+            Edit::Expire(fields) => {
+                self.set_deadlines(
+                    fields.iter().map(|(name, time)| (name, decode_deadline(time).map(|_| time))),
+                );
             }
             Edit::RemoveRanges(ranges) => match ranges.as_slice() {
                 [ranks] => self.remove_ranges(&[clamp(ranks, len)]),
@@ -84,6 +97,7 @@ impl Collection {
         match edit {
             Edit::Insert { .. } | Edit::Replace { .. } | Edit::RemoveEqual { .. } => self.kind == Kind::List,
             Edit::Put(_) | Edit::Remove(_) => !matches!(self.kind, Kind::String | Kind::List),
+            Edit::Expire(_) => self.kind == Kind::Hash,
             Edit::RemoveRanges(_) => matches!(self.kind, Kind::List | Kind::SortedSet | Kind::Stream),
         }
     }
@@ -140,7 +154,7 @@ impl Collection {
         }
     }
 
-    fn change<'a>(&mut self, changes: impl Iterator<Item = Named<'a>>) {
+    pub(super) fn change<'a>(&mut self, changes: impl Iterator<Item = Named<'a>>) {
         let mut changes = changes.peekable();
         while self.index.is_none() && self.kind != Kind::Stream {
             let Some(next) = changes.peek() else { return };
@@ -182,7 +196,7 @@ impl Collection {
 
     /// Changes a stream, or a collection that has an index.
     fn change_large<'a>(&mut self, changes: impl Iterator<Item = Named<'a>>) {
-        let Collection { kind, measure, sequence, index, retained } = self;
+        let Collection { kind, measure, sequence, index, retained, .. } = self;
         let mut by_score = Vec::new();
         let mut visit = |Change { probe, value }: &Change<'a>, old: Option<&[u8]>| {
             measure.replace(*kind, probe.member, (old, *value));

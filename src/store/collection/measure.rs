@@ -12,6 +12,7 @@
 //!                set, hash   bytes + 8 an element
 //!                stream      bytes + 8 an element
 //!                sorted set  2 * bytes + 8 an element
+//!                deadlines   256 + their cost as a sorted set, if a hash has any
 //! member hash    the high 32 bits of xxh3(member)
 //! ```
 //!

@@ -16,6 +16,7 @@
 //! The hash and the cost depend on the contents alone, never on the form or on the shape of a tree.
 
 mod edit;
+mod fields;
 mod iter;
 mod measure;
 mod merge;
@@ -30,6 +31,7 @@ mod tests;
 mod tree;
 mod value;
 
+pub(crate) use fields::Field;
 pub(super) use measure::element_cost;
 pub(crate) use packed::Packed;
 pub(crate) use slice::Slice;

@@ -50,9 +50,9 @@ impl<'a> Packed<'a> {
 }
 
 impl Collection {
-    /// The packed form, if the collection is small.
+    /// The packed form, if the collection is small and has no deadlines.
     pub(crate) fn pack(&self) -> Option<Vec<u8>> {
-        let leaf = self.small_leaf()?;
+        let leaf = self.small_leaf().filter(|_| !self.has_deadlines())?;
         let count = u8::try_from(self.len()).expect("a leaf has at most 128 elements");
         Some([&self.hash().to_le_bytes()[..], &[count], leaf].concat())
     }

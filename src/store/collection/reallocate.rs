@@ -18,14 +18,16 @@ impl Collection {
         max_work: usize,
     ) -> Option<usize> {
         let mut step = Step { position: 0, from, work, max_work };
-        let trees = [Some(&mut self.sequence), self.index.as_mut()].into_iter().flatten();
+        let deadlines =
+            self.deadlines.iter_mut().flat_map(|all| [Some(&mut all.sequence), all.index.as_mut()]);
+        let trees = [Some(&mut self.sequence), self.index.as_mut()].into_iter().chain(deadlines).flatten();
         let is_done = trees.filter_map(|tree| tree.root.as_mut()).all(|root| step.visit(root));
         (!is_done).then_some(step.position)
     }
 }
 
 struct Step<'a> {
-    /// The number of elements before the next node, in both trees.
+    /// The number of elements before the next node, in all trees.
     position: usize,
     from: usize,
     work: &'a mut usize,

@@ -100,7 +100,7 @@ impl Model {
             Edit::Replace { rank, .. } => self.list.iter_mut().skip(*rank).zip(new).for_each(|(a, b)| *a = b),
             Edit::Put(_) => self.map.extend(new),
             Edit::Remove(_) => new.for_each(|(name, _)| drop(self.map.remove(&name))),
-            Edit::RemoveEqual { .. } => unreachable!("it has a test of its own"),
+            Edit::RemoveEqual { .. } | Edit::Expire(_) => unreachable!("they have tests of their own"),
             Edit::RemoveRanges(ranges) => {
                 let covered = |rank: usize| ranges.iter().any(|ranks| ranks.contains(&rank));
                 let mut ranks = 0..;

@@ -20,6 +20,8 @@ pub(crate) struct Collection {
     pub(super) measure: Measure,
     pub(super) sequence: Tree,
     pub(super) index: Option<Tree>,
+    /// The deadlines of the fields of a hash. Never empty.
+    pub(super) deadlines: Option<Box<Collection>>,
     /// See [`Collection::take_retained`].
     pub(super) retained: usize,
 }
@@ -27,7 +29,14 @@ pub(crate) struct Collection {
 impl Collection {
     /// An empty collection. Does not allocate.
     pub(crate) fn new(kind: Kind) -> Collection {
-        Collection { kind, measure: Measure::default(), sequence: Tree::default(), index: None, retained: 0 }
+        Collection {
+            kind,
+            measure: Measure::default(),
+            sequence: Tree::default(),
+            index: None,
+            deadlines: None,
+            retained: 0,
+        }
     }
 
     pub(crate) fn kind(&self) -> Kind {
@@ -44,7 +53,7 @@ impl Collection {
 
     /// The bytes that its contents count against the memory limit.
     pub(crate) fn cost(&self) -> u64 {
-        cost(self.kind, self.measure.bytes, self.len())
+        cost(self.kind, self.measure.bytes, self.len()) + self.deadlines_cost()
     }
 
     /// The hash of its contents, without the type.

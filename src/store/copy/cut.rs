@@ -14,6 +14,8 @@
 //! at the cut. A clear gives the whole old keyspace to the cut, which walks on in it. The walk visits the databases in
 //! turn; `position` is a store-wide slot.
 //!
+//! After a swap, a keyspace is in another database than at the cut. The cut goes by its origin.
+//!
 //! A large collection goes to the side as a clone, which shares its nodes with the store. The side is charged only for
 //! the nodes that later edits copy.
 //!
@@ -25,7 +27,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use bytes::Bytes;
 
-use crate::model::{Database, Kind, Recency, Slot, Timestamp, Version};
+use crate::model::{Database, Kind, Recency, Slot, Swap, Timestamp, Version};
 use crate::store::Globals;
 use crate::store::accounts::Records;
 use crate::store::collection::Collection;
@@ -78,6 +80,8 @@ pub(crate) struct Cut {
     side: Side,
     recencies: BTreeMap<Slot, u64>,
     frozen: [Option<Box<Keyspace>>; Database::COUNT],
+    /// For each live database, the database that had its keyspace at the cut.
+    origins: [Database; Database::COUNT],
     /// The accounts and the registry as they were.
     pub(crate) tables: (Records, Arc<Registry>),
 }
@@ -97,12 +101,14 @@ impl Cut {
             side: Side::default(),
             recencies: BTreeMap::new(),
             frozen: Default::default(),
+            origins: Database::EACH,
             tables,
         }
     }
 
     /// Hands over an entry that is about to be changed or removed. `false` if the side is past its bound.
     pub(crate) fn displace(&mut self, database: Database, record: &Record<'_>) -> bool {
+        let database = self.origins[database.index()];
         if self.is_waiting_for(database, record) {
             self.side.push(&self.at_cut(database, record), record);
             self.recencies.remove(&database.slot(record.slot()));
@@ -112,6 +118,7 @@ impl Cut {
 
     /// Hands over the recency of an entry that is about to be touched. `false` if the side is past its bound.
     pub(crate) fn displace_recency(&mut self, database: Database, record: &Record<'_>) -> bool {
+        let database = self.origins[database.index()];
         if self.is_waiting_for(database, record) && record.position() <= self.recency {
             self.recencies.insert(database.slot(record.slot()), record.recency());
         }
@@ -126,13 +133,22 @@ impl Cut {
 
     /// Whether the walk still needs the live keyspace of a database.
     pub(crate) fn needs(&self, database: Database) -> bool {
+        self.needs_origin(self.origins[database.index()])
+    }
+
+    /// Follows two live databases that have exchanged their keyspaces.
+    pub(crate) fn swap(&mut self, swap: Swap) {
+        swap.exchange(&mut self.origins);
+    }
+
+    fn needs_origin(&self, database: Database) -> bool {
         let end = self.ends.get(database.index()).copied().unwrap_or(0);
         self.frozen(database).is_none() && end > 0 && self.position() < database.slot(Slot(0)).0 + end
     }
 
     /// Walks on in `keyspace`, which writers left for good.
     pub(crate) fn freeze(&mut self, keyspace: Box<Keyspace>) {
-        let database = keyspace.database;
+        let database = self.origins[keyspace.database.index()];
         self.frozen[database.index()] = Some(keyspace);
     }
 
@@ -169,7 +185,9 @@ impl Cut {
         visit: &mut dyn FnMut(RecordRef<'_>, Option<Collection>),
     ) -> Walk {
         let Some((database, start, end)) = self.next() else { return Walk::Done };
-        let keyspace = self.frozen(database).or(live.get(database));
+        let keyspace = self
+            .frozen(database)
+            .or_else(|| live.iter().find(|keyspace| self.origins[keyspace.database.index()] == database));
         let stop = end.min(start.saturating_add(u32::try_from(max_slots.max(1)).unwrap_or(u32::MAX)));
         let (mut at, mut bytes) = (start, 0);
         while at < stop && bytes < max_bytes.max(1) {
@@ -191,7 +209,7 @@ impl Cut {
     }
 
     fn is_waiting_for(&self, database: Database, record: &Record<'_>) -> bool {
-        self.needs(database)
+        self.needs_origin(database)
             && database.slot(record.slot()).0 >= self.position()
             && self.is_unchanged(database, record)
     }

@@ -11,8 +11,7 @@ use crate::model::limits::{MAX_DEADLINE_MS, MAX_KEY_BYTES, MAX_VALUE_BYTES};
 use crate::model::{Database, Level, RegistryChange, ShardState, Slot};
 use crate::store::Globals;
 use crate::store::accounts::Accounts;
-
-use crate::store::keyspace::{Address, Databases, KeyHashes, Keyspace, Payload, Stamp, WINDOW};
+use crate::store::keyspace::{Address, Databases, Keyspace, Payload, Stamp, WINDOW};
 use crate::store::registry::Registry;
 
 /// Most keys for which the index is prepared before any is seen.
@@ -61,8 +60,10 @@ impl Loader {
         self.registry.apply(change);
     }
 
+    /// Call it before the first record, because its rules decide where a key is counted.
     pub(crate) fn push_shard(&mut self, state: ShardState) {
         self.registry.set_shard(Arc::new(state));
+        self.databases.follow(self.registry.shard());
     }
 
     /// Adds a record.
@@ -74,6 +75,7 @@ impl Loader {
     pub(crate) fn push_part(&mut self, record: RecordRef<'_>) -> Result<(), Invalid> {
         match self.assembler.push(&record)? {
             Some(_) if self.globals.level < Level::TYPES => Err(Invalid::Record),
+            Some(hash) if hash.has_deadlines() && self.globals.level < Level::TAGS => Err(Invalid::Record),
             Some(collection) => self.push_value(RecordRef { value: &[], ..record }, collection.into()),
             None => Ok(()),
         }
@@ -93,7 +95,8 @@ impl Loader {
         }
         record.deadline.into_iter().for_each(|deadline| deadlines.push(slot, deadline));
         self.pending.push((index.hash(record.key), address));
-        self.databases[database].account(address, KeyHashes::new(database, record.key));
+        let hashes = self.databases[database].hashes(address);
+        self.databases[database].account(address, hashes);
         self.order[database.index()].push((record.recency.position(), address));
         if self.pending.len() < WINDOW { Ok(()) } else { self.enter_pending() }
     }
@@ -105,7 +108,6 @@ impl Loader {
         }
         self.enter_pending()?;
         self.assembler.finish()?;
-        self.databases.follow(self.registry.shard());
         for (keyspace, order) in self.databases.iter_mut().zip(&mut self.order) {
             link(keyspace, order)?;
             keyspace.deadlines.restore_order();

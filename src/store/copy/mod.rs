@@ -10,5 +10,5 @@ pub(crate) use cut::{Cut, lend};
 pub use cut::{CutActive, RecordRef, Side, Walk};
 pub use invalid::Invalid;
 pub use loader::Loader;
-pub(crate) use parts::{Assembler, parts};
+pub(crate) use parts::{Assembler, parts, shift_part};
 pub use tally::Tally;

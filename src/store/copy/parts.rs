@@ -1,35 +1,55 @@
 //! Cuts a collection into parts for a snapshot, and joins them again.
 //!
 //! ```text
-//! byte 0   type: 1 list, 2 set, 3 sorted set, 4 hash
+//! byte 0   type: 1 list, 2 set, 3 sorted set, 4 hash, 5 stream; from level 5 on, 64: deadlines of a hash's fields
 //! byte 1   1 in the last part, else 0
 //! then     one or more elements, as `model::elements` encodes them
 //! ```
 //!
-//! A part is the value of a record. The records of a collection follow each other, and differ in nothing else.
+//! A part is the value of a record. The records of a collection follow each other, and differ in nothing else. The
+//! deadlines follow all fields.
 
 use bytes::Bytes;
 
 use super::cut::RecordRef;
 use super::invalid::Invalid;
-use crate::model::{Elements, Kind, Slot, element_bytes, encode_element};
+use crate::model::{Edit, Elements, Kind, Slot, Timestamp, element_bytes, encode_element, shift_deadlines};
 use crate::store::collection::Collection;
 
 /// A part has at most this many bytes, or one element.
 const PART_BYTES: usize = 32 << 10;
 
+/// The type of a part that holds deadlines.
+const DEADLINES: u8 = 64;
+
 /// The parts of a collection, in order.
 pub(crate) fn parts(collection: &Collection) -> impl Iterator<Item = Vec<u8>> {
-    let mut elements = collection.iter().peekable();
+    let elements = split(collection.kind() as u8, collection.iter(), !collection.has_deadlines());
+    elements.chain(split(DEADLINES, collection.deadline_pairs(), true))
+}
+
+/// A part with other deadlines, if it holds deadlines.
+pub(crate) fn shift_part(part: &[u8], shift: impl Fn(Timestamp) -> u64) -> Option<Vec<u8>> {
+    let head @ [DEADLINES, _] = part.first_chunk()? else { return None };
+    let (_, _, fields) = Assembler::decode(part).ok()?;
+    Some([&head[..], shift_deadlines(&fields, shift).as_bytes()].concat())
+}
+
+fn split<'a>(
+    code: u8,
+    elements: impl Iterator<Item = (&'a [u8], &'a [u8])>,
+    is_last: bool,
+) -> impl Iterator<Item = Vec<u8>> {
+    let mut elements = elements.peekable();
     std::iter::from_fn(move || {
-        let mut part = vec![collection.kind() as u8, 0];
+        let mut part = vec![code, 0];
         let mut next = Some(elements.next()?);
         while let Some((name, value)) = next {
             encode_element(&mut part, &[name], value);
             next = elements
                 .next_if(|(name, value)| part.len() + element_bytes(name.len(), value.len()) <= PART_BYTES);
         }
-        part[1] = u8::from(elements.peek().is_none());
+        part[1] = u8::from(is_last && elements.peek().is_none());
         Some(part)
     })
 }
@@ -41,22 +61,27 @@ pub(crate) struct Assembler {
 }
 
 impl Assembler {
-    /// Decodes a part: its type, whether it is the last one, and its elements.
-    pub(crate) fn decode(part: &[u8]) -> Result<(Kind, bool, Elements), Invalid> {
-        let [kind, is_last @ (0 | 1), elements @ ..] = part else { return Err(Invalid::Record) };
-        let kind = Kind::from_code(*kind).filter(|kind| *kind != Kind::String);
-        let elements =
-            Elements::decode(Bytes::copy_from_slice(elements)).filter(|elements| !elements.is_empty());
-        Ok((kind.ok_or(Invalid::Record)?, *is_last == 1, elements.ok_or(Invalid::Record)?))
+    /// Decodes a part: its type, which is `None` for deadlines, whether it is the last one, and its elements.
+    pub(crate) fn decode(part: &[u8]) -> Result<(Option<Kind>, bool, Elements), Invalid> {
+        let [code, is_last @ (0 | 1), elements @ ..] = part else { return Err(Invalid::Record) };
+        let kind = Kind::from_code(*code).filter(|kind| *kind != Kind::String);
+        let elements = Elements::decode(Bytes::copy_from_slice(elements));
+        let is_valid = |elements: &Elements| !elements.is_empty() && (kind.is_some() || *code == DEADLINES);
+        Ok((kind, *is_last == 1, elements.filter(is_valid).ok_or(Invalid::Record)?))
     }
 
     /// Adds the part in a record. Returns the collection after its last part.
     pub(super) fn push(&mut self, record: &RecordRef<'_>) -> Result<Option<Collection>, Invalid> {
         let (kind, is_last, elements) = Assembler::decode(record.value)?;
-        let (slot, collection) = self.open.get_or_insert_with(|| (record.slot, Collection::new(kind)));
-        let length = collection.len() + elements.len();
-        collection.append(elements);
-        if *slot != record.slot || collection.kind() != kind || collection.len() != length {
+        let expected = kind.unwrap_or(Kind::Hash);
+        let (slot, collection) = self.open.get_or_insert_with(|| (record.slot, Collection::new(expected)));
+        let size = |collection: &Collection| collection.len() + collection.count_deadlines();
+        let grown = size(collection) + elements.len();
+        match kind {
+            Some(_) => collection.append(elements),
+            None => collection.apply(&Edit::Expire(elements)),
+        }
+        if *slot != record.slot || collection.kind() != expected || size(collection) != grown {
             return Err(Invalid::Record);
         }
         Ok(self.open.take_if(|_| is_last).map(|(_, collection)| collection))

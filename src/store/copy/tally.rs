@@ -10,7 +10,9 @@ use super::loader::validate;
 use super::parts::Assembler;
 use crate::model::codec::{AccountRecord, encode_account};
 use crate::model::{RegistryChange, ShardState};
-use crate::store::hash::{account_hash, collection_hash, content_hash, key_hash, order_hash, value_hash};
+use crate::store::hash::{
+    Sum, account_hash, collection_hash, content_hash, key_hash, order_hash, value_hash,
+};
 use crate::store::level::cost;
 use crate::store::registry::Registry;
 use crate::store::{AccountTotals, Globals, StateHash};
@@ -64,19 +66,21 @@ impl Tally {
     /// Adds a record that holds a part of a collection.
     pub(crate) fn add_part(&mut self, record: &RecordRef<'_>) -> Result<(), Invalid> {
         let Some(collection) = self.assembler.push(record)? else { return Ok(()) };
-        let hash = collection_hash(collection.kind(), collection.hash());
+        let hash =
+            collection_hash(collection.kind(), collection.hash()).wrapping_add(collection.deadlines_hash());
         self.add_value(&RecordRef { value: &[], ..*record }, hash, collection.cost() as usize)
     }
 
     fn add_value(&mut self, record: &RecordRef<'_>, value_hash: u64, size: usize) -> Result<(), Invalid> {
-        let (database, _) = validate(&self.globals, record)?;
-        let content =
-            content_hash(key_hash(database, record.key), value_hash, record.version.0, record.deadline);
-        let Globals { keys, bytes, state_hash, .. } = &mut self.globals;
+        let (database, slot) = validate(&self.globals, record)?;
+        let key = Sum::of(database, |database| key_hash(database, record.key));
+        let content = key.map(|key| content_hash(key, value_hash, record.version.0, record.deadline));
+        let order = order_hash(database, slot, record.recency.0);
+        let Globals { keys, bytes, state_hash, level, .. } = &mut self.globals;
         *keys += 1;
         *bytes += cost(record.key.len(), size);
-        state_hash.contents = state_hash.contents.wrapping_add(content);
-        state_hash.order = state_hash.order.wrapping_add(order_hash(record.slot, record.recency.0));
+        state_hash.contents = state_hash.contents.wrapping_add(content.at(*level, database));
+        state_hash.order = state_hash.order.wrapping_add(order.at(*level, database));
         Ok(())
     }
 

@@ -4,9 +4,11 @@ use std::ops::{Index, IndexMut};
 use std::sync::Arc;
 
 use super::cells::Address;
+use super::deadlines::Deadlines;
 use super::entries::{Keyspace, Totals};
 use super::record::Record;
-use crate::model::{Database, Key, ShardState, Slot, Timestamp};
+use crate::model::{Database, Key, Level, ShardState, Slot, Swap, Timestamp};
+use crate::store::hash::Sum;
 
 /// Where a record lies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,6 +59,18 @@ impl Databases {
         self.get(database).filter(|keyspace| keyspace.totals.keys > 0)?;
         let empty = self.empty(database);
         Some(Box::new(std::mem::replace(&mut self[database], empty)))
+    }
+
+    /// Exchanges two keyspaces in O(1).
+    pub(crate) fn swap(&mut self, swap: Swap) {
+        self.open(swap.0.max(swap.1));
+        swap.exchange(&mut self.keyspaces);
+        [swap.0, swap.1].into_iter().for_each(|database| self[database].database = database);
+    }
+
+    /// Adds up a hash of each keyspace, in the form of `level`.
+    pub(crate) fn sum(&self, level: Level, part: impl Fn(&Keyspace) -> Sum) -> u64 {
+        self.iter().map(|keyspace| part(keyspace).at(level, keyspace.database)).fold(0, u64::wrapping_add)
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Keyspace> {
@@ -111,8 +125,13 @@ impl Databases {
 
     /// The earliest deadline, and its store-wide slot.
     pub(crate) fn first_deadline(&self) -> Option<(Timestamp, Slot)> {
+        self.first_of(|keyspace| &keyspace.deadlines)
+    }
+
+    /// The earliest time in one order of deadlines, and its store-wide slot.
+    pub(crate) fn first_of(&self, order: impl Fn(&Keyspace) -> &Deadlines) -> Option<(Timestamp, Slot)> {
         let first = |keyspace: &Keyspace| {
-            keyspace.deadlines.first().map(|(deadline, slot)| (deadline, keyspace.database.slot(slot)))
+            order(keyspace).first().map(|(deadline, slot)| (deadline, keyspace.database.slot(slot)))
         };
         self.iter().filter_map(first).min()
     }

@@ -10,6 +10,9 @@ use crate::model::{Slot, Timestamp};
 const ARITY: usize = 4;
 const NOWHERE: u32 = u32::MAX;
 
+/// Maximum deadlines that an estimate of the mean reads.
+const TTL_SAMPLES: usize = 256;
+
 /// Deadline in two halves, so that it packs into 12 bytes.
 #[derive(Clone, Copy, Default)]
 struct Item {
@@ -69,6 +72,14 @@ impl Deadlines {
             }
         }
         due
+    }
+
+    /// The mean milliseconds from `now` to the deadlines, estimated from evenly spaced places of the heap.
+    pub(crate) fn mean_ttl_ms(&self, now: Timestamp) -> u64 {
+        let places = (0..self.heap.len()).step_by(self.heap.len().div_ceil(TTL_SAMPLES).max(1));
+        let count = places.len().max(1) as u128;
+        (places.map(|at| u128::from(self.heap.get(at).deadline().millis_since(now))).sum::<u128>() / count)
+            as u64
     }
 
     /// Gives `slot` this deadline, or none.

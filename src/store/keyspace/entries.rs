@@ -3,19 +3,19 @@
 //! Each method here changes records, slots, index, lists, deadlines, totals and sums together; nothing
 //! outside changes any of them alone.
 
-use std::iter::Sum;
-
 use super::cells::Address;
 use super::deadlines::Deadlines;
+use super::fields::FieldDeadlines;
 use super::index::Index;
 use super::lru::Lists;
 use super::payload::{Payload, Shared};
+use super::ranks::Ranks;
 use super::record::{Record, Records, Stamp};
 use super::slots::Slots;
 use super::tallies::{SlotTally, Tallies};
-use crate::model::{Database, HashSlot, Slot};
+use crate::model::{Database, HashSlot, Rules, Slot};
 use crate::store::collection::Collection;
-use crate::store::hash::{content_hash, key_hash, order_hash};
+use crate::store::hash::{Sum, content_hash, key_hash, order_hash};
 use crate::store::level::cost;
 
 /// Accounted bytes and keys.
@@ -37,7 +37,7 @@ impl Totals {
     }
 }
 
-impl Sum for Totals {
+impl std::iter::Sum for Totals {
     fn sum<I: Iterator<Item = Totals>>(all: I) -> Totals {
         all.fold(Totals::default(), |sum, one| Totals {
             bytes: sum.bytes + one.bytes,
@@ -53,11 +53,13 @@ pub(crate) struct Keyspace {
     pub(crate) slots: Slots,
     pub(crate) index: Index,
     pub(crate) deadlines: Deadlines,
+    pub(crate) fields: FieldDeadlines,
     pub(crate) lists: Lists,
+    pub(crate) ranks: Ranks,
     pub(crate) totals: Totals,
     pub(crate) volatile_totals: Totals,
-    pub(crate) contents: u64,
-    pub(crate) order: u64,
+    pub(crate) contents: Sum,
+    pub(crate) order: Sum,
     pub(crate) tallies: Tallies,
     /// The next slot of the running pass of defragmentation, and the position in its collection.
     pub(super) pass: Option<(Slot, usize)>,
@@ -66,22 +68,20 @@ pub(crate) struct Keyspace {
 /// The hashes of a key that the sums need.
 #[derive(Clone, Copy)]
 pub(crate) struct KeyHashes {
-    content: u64,
+    content: Sum,
     slot: HashSlot,
 }
 
-impl KeyHashes {
-    pub(crate) fn new(database: Database, key: &[u8]) -> KeyHashes {
-        KeyHashes { content: key_hash(database, key), slot: HashSlot::of(key) }
-    }
-}
-
 /// A record's part of the state hash without its place, and its part of the tally of its hash slot.
-fn content_of(key: KeyHashes, record: &Record<'_>) -> (u64, SlotTally) {
+fn content_of(key: KeyHashes, record: &Record<'_>) -> (Sum, SlotTally) {
     let (value, version, deadline) = (record.value_hash(), record.version(), record.deadline());
-    let timeless = content_hash(key.content, value, version, None);
-    let content =
-        if deadline.is_some() { content_hash(key.content, value, version, deadline) } else { timeless };
+    let timeless = key.content.map(|key| content_hash(key, value, version, None));
+    let content = match (deadline, record.expiring_hash().map_or(0, Collection::deadlines_hash)) {
+        (None, 0) => timeless,
+        (_, fields) => {
+            key.content.map(|key| content_hash(key, value.wrapping_add(fields), version, deadline))
+        }
+    };
     (content, SlotTally::one(cost_of(record), deadline.is_some(), timeless))
 }
 
@@ -99,11 +99,13 @@ impl Keyspace {
             slots: Slots::new(),
             index: Index::new(seed, keys),
             deadlines: Deadlines::new(),
+            fields: FieldDeadlines::new(),
             lists: Lists::default(),
+            ranks: Ranks::new(),
             totals: Totals::default(),
             volatile_totals: Totals::default(),
-            contents: 0,
-            order: 0,
+            contents: Sum::default(),
+            order: Sum::default(),
             tallies: Tallies::default(),
             pass: None,
         }
@@ -111,6 +113,23 @@ impl Keyspace {
 
     pub(crate) fn find(&self, hash: u64, key: &[u8]) -> Option<Address> {
         self.index.find(hash, |address| self.records.at(address).key() == key)
+    }
+
+    pub(crate) fn hashes(&self, at: Address) -> KeyHashes {
+        let (database, record) = (self.database, self.records.at(at));
+        let slot = self.tallies.slot_of(database, record.slot(), record.key());
+        KeyHashes { content: Sum::of(database, |database| key_hash(database, record.key())), slot }
+    }
+
+    /// Counts an entry in the slot that `rules` give it. The state of the shard must follow before the next write.
+    pub(crate) fn recount(&mut self, at: Address, rules: &Rules) {
+        let (hashes, record) = (self.hashes(at), self.records.at(at));
+        let slot = rules.slot(self.database, record.key());
+        if slot != hashes.slot {
+            let (_, tally) = content_of(hashes, &record);
+            self.tallies.add(hashes.slot, tally.negated());
+            self.tallies.add(slot, tally);
+        }
     }
 
     /// The entries that are not pinned: all of them, and those with a deadline.
@@ -128,10 +147,17 @@ impl Keyspace {
 
     /// Puts an entry back into the order of deadlines, unless a command has rewritten or removed it.
     pub(crate) fn reschedule(&mut self, slot: Slot) {
-        let deadline = self.slots.get(slot).and_then(|address| self.records.at(address).deadline());
-        if deadline.is_some() && !self.deadlines.contains(slot) {
-            self.deadlines.set(slot, deadline);
+        let Some(record) = self.slots.get(slot).map(|address| self.records.at(address)) else { return };
+        if !self.deadlines.contains(slot) {
+            self.deadlines.set(slot, record.deadline());
         }
+        self.fields.set(slot, record.expiring_hash());
+    }
+
+    /// Takes an entry out of all orders of deadlines.
+    pub(crate) fn unschedule(&mut self, slot: Slot) {
+        self.deadlines.set(slot, None);
+        self.fields.set(slot, None);
     }
 
     /// Adds a key that is not there yet. Returns its address.
@@ -142,7 +168,7 @@ impl Keyspace {
         let records = &self.records;
         self.index.insert(hash, address, |moved| records.at(moved).key());
         self.deadlines.set(slot, stamp.deadline);
-        self.attach(address, KeyHashes::new(self.database, key));
+        self.attach(address, self.hashes(address));
         address
     }
 
@@ -155,7 +181,7 @@ impl Keyspace {
         value: Payload<'_>,
         stamp: Stamp,
     ) -> (Address, Option<Shared>) {
-        let hashes = KeyHashes::new(self.database, key);
+        let hashes = self.hashes(at);
         self.detach(at, hashes);
         let (now_at, given_up) = self.records.rewrite(at, key, value, stamp);
         self.relocate(at, now_at, hash, stamp);
@@ -171,7 +197,7 @@ impl Keyspace {
         stamp: Stamp,
         edit: impl FnOnce(&mut Collection),
     ) -> Address {
-        let hashes = KeyHashes::new(self.database, self.records.at(at).key());
+        let hashes = self.hashes(at);
         self.detach(at, hashes);
         self.records.edit_large(at, edit);
         let now_at = self.records.restamp(at, stamp);
@@ -183,8 +209,8 @@ impl Keyspace {
     /// Makes an entry the most recent one.
     pub(crate) fn touch(&mut self, at: Address, recency: u64) {
         let record = self.records.at(at);
-        let (slot, old) = (self.database.slot(record.slot()), record.recency());
-        self.order = self.order.wrapping_sub(order_hash(slot, old)).wrapping_add(order_hash(slot, recency));
+        self.order.add(order_hash(self.database, record.slot(), record.recency()).negated());
+        self.order.add(order_hash(self.database, record.slot(), recency));
         self.lists.of(&record).unlink(&mut self.records, at);
         self.records.set_recency(at, recency);
         self.link(at);
@@ -192,12 +218,13 @@ impl Keyspace {
 
     /// Takes an entry out. Returns its shared value, if it had one.
     pub(crate) fn remove(&mut self, at: Address, hash: u64) -> Option<Shared> {
-        self.detach(at, KeyHashes::new(self.database, self.records.at(at).key()));
+        self.detach(at, self.hashes(at));
         let records = &self.records;
         self.index.remove(hash, at, |moved| records.at(moved).key());
         let slot = self.records.at(at).slot();
-        self.deadlines.set(slot, None);
+        self.unschedule(slot);
         self.slots.release(slot);
+        self.ranks.remove(slot);
         self.records.remove(at)
     }
 
@@ -222,14 +249,16 @@ impl Keyspace {
         self.lists.of(&self.records.at(at)).push(&mut self.records, at);
     }
 
-    /// Adds an entry to sums and totals.
+    /// Adds an entry to sums and totals, and orders it by the deadlines of its fields.
     pub(crate) fn account(&mut self, at: Address, hashes: KeyHashes) {
         let record = self.records.at(at);
         let (content, tally @ SlotTally { bytes: cost, .. }) = content_of(hashes, &record);
-        self.contents = self.contents.wrapping_add(content);
+        self.contents.add(content);
         self.tallies.add(hashes.slot, tally);
-        self.order = self.order.wrapping_add(order_hash(self.database.slot(record.slot()), record.recency()));
+        self.order.add(order_hash(self.database, record.slot(), record.recency()));
+        self.ranks.put(record.slot(), record.has_deadline());
         self.totals.add(cost);
+        self.fields.set(record.slot(), record.expiring_hash());
         if record.has_deadline() {
             self.volatile_totals.add(cost);
         }
@@ -239,9 +268,9 @@ impl Keyspace {
     fn detach(&mut self, at: Address, hashes: KeyHashes) {
         let record = self.records.at(at);
         let (content, tally @ SlotTally { bytes: cost, .. }) = content_of(hashes, &record);
-        self.contents = self.contents.wrapping_sub(content);
+        self.contents.add(content.negated());
         self.tallies.add(hashes.slot, tally.negated());
-        self.order = self.order.wrapping_sub(order_hash(self.database.slot(record.slot()), record.recency()));
+        self.order.add(order_hash(self.database, record.slot(), record.recency()).negated());
         self.totals.subtract(cost);
         if record.has_deadline() {
             self.volatile_totals.subtract(cost);

@@ -128,7 +128,17 @@ impl<'a> Record<'a> {
     /// Whether the entry counts as absent at `now`.
     pub(crate) fn is_expired(&self, now: Timestamp) -> bool {
         // A deadline that equals the present is past: at a deadline the key is gone, on every node alike.
-        self.deadline().is_some_and(|deadline| deadline <= now)
+        self.deadline().is_some_and(|deadline| deadline <= now) || self.has_ended(now)
+    }
+
+    /// Whether it is a hash whose fields have all expired at `now`.
+    pub(crate) fn has_ended(&self, now: Timestamp) -> bool {
+        self.expiring_hash().and_then(Collection::ends_at).is_some_and(|end| end <= now)
+    }
+
+    /// The hash, if any of its fields has a deadline.
+    pub(crate) fn expiring_hash(&self) -> Option<&'a Collection> {
+        self.large().filter(|large| large.has_deadlines())
     }
 
     fn is_outer(&self) -> bool {

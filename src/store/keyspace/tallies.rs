@@ -1,9 +1,9 @@
 //! The totals of each hash slot of a keyspace. A move is planned and checked by them, without a walk over the keys.
 
-use std::iter::Sum;
 use std::sync::Arc;
 
-use crate::model::{HashSlot, ShardState};
+use crate::model::{Database, HashSlot, ShardState, Slot};
+use crate::store::hash::Sum;
 
 /// The keys of some hash slots.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -12,14 +12,15 @@ pub(crate) struct SlotTally {
     pub(crate) volatile_keys: u32,
     pub(crate) bytes: u64,
     pub(crate) volatile_bytes: u64,
-    /// The sum of H(key, value, version). A move changes deadlines, so they are left out.
-    pub(crate) hash: u64,
+    /// The sum of H(key, value, version). A move changes deadlines, so they are left out. Only that of one database
+    /// has a meaning.
+    pub(crate) hash: Sum,
 }
 
 /// The tallies of one keyspace.
 #[derive(Default)]
 pub(crate) struct Tallies {
-    /// Empty until the first key comes.
+    /// By hash slot, with [`HashSlot::TOGETHER`] last. Empty until the first key comes.
     slots: Vec<SlotTally>,
     shard: Option<Arc<ShardState>>,
     /// The keys of hash slots that the shard does not own.
@@ -30,7 +31,7 @@ pub(crate) struct Tallies {
 
 impl SlotTally {
     /// The tally of one key.
-    pub(super) fn one(bytes: u64, has_deadline: bool, hash: u64) -> SlotTally {
+    pub(super) fn one(bytes: u64, has_deadline: bool, hash: Sum) -> SlotTally {
         let volatile_bytes = if has_deadline { bytes } else { 0 };
         SlotTally { keys: 1, volatile_keys: has_deadline.into(), bytes, volatile_bytes, hash }
     }
@@ -42,7 +43,7 @@ impl SlotTally {
             volatile_keys: self.volatile_keys.wrapping_neg(),
             bytes: self.bytes.wrapping_neg(),
             volatile_bytes: self.volatile_bytes.wrapping_neg(),
-            hash: self.hash.wrapping_neg(),
+            hash: self.hash.negated(),
         }
     }
 
@@ -51,11 +52,11 @@ impl SlotTally {
         self.volatile_keys = self.volatile_keys.wrapping_add(other.volatile_keys);
         self.bytes = self.bytes.wrapping_add(other.bytes);
         self.volatile_bytes = self.volatile_bytes.wrapping_add(other.volatile_bytes);
-        self.hash = self.hash.wrapping_add(other.hash);
+        self.hash.add(other.hash);
     }
 }
 
-impl Sum for SlotTally {
+impl std::iter::Sum for SlotTally {
     fn sum<I: Iterator<Item = SlotTally>>(all: I) -> SlotTally {
         let mut sum = SlotTally::default();
         all.for_each(|tally| sum.add(tally));
@@ -64,13 +65,21 @@ impl Sum for SlotTally {
 }
 
 impl Tallies {
+    /// The slot in which a key is counted. Its entry is in `slot` of the database.
+    pub(super) fn slot_of(&self, database: Database, slot: Slot, key: &[u8]) -> HashSlot {
+        match &self.shard {
+            Some(shard) => shard.counting_rules(database.slot(slot)).slot(database, key),
+            None => HashSlot::of(key),
+        }
+    }
+
     pub(super) fn add(&mut self, slot: HashSlot, change: SlotTally) {
         if self.slots.is_empty() {
-            self.slots = vec![SlotTally::default(); HashSlot::COUNT.into()];
+            self.slots = vec![SlotTally::default(); HashSlot::TOGETHER.index() + 1];
         }
         self.slots[slot.index()].add(change);
         let Some(shard) = &self.shard else { return };
-        if !shard.owned.contains(slot) {
+        if !shard.owns_slot(slot) {
             self.hidden.add(change);
         }
         if shard.pins(slot) {
@@ -84,13 +93,14 @@ impl Tallies {
 
     /// The sum of the hash slots for which `is_wanted` holds.
     pub(crate) fn sum(&self, is_wanted: impl Fn(HashSlot) -> bool) -> SlotTally {
-        HashSlot::all().zip(&self.slots).filter(|(slot, _)| is_wanted(*slot)).map(|(_, tally)| *tally).sum()
+        let slots = HashSlot::all().chain([HashSlot::TOGETHER]);
+        slots.zip(&self.slots).filter(|(slot, _)| is_wanted(*slot)).map(|(_, tally)| *tally).sum()
     }
 
     /// Counts the hidden and the pinned keys by this state from now on.
     pub(super) fn follow(&mut self, shard: Option<&Arc<ShardState>>) {
         let Some(shard) = shard else { return };
-        self.hidden = self.sum(|slot| !shard.owned.contains(slot));
+        self.hidden = self.sum(|slot| !shard.owns_slot(slot));
         self.pinned = self.sum(|slot| shard.pins(slot));
         self.shard = Some(Arc::clone(shard));
     }

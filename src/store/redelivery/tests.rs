@@ -3,9 +3,11 @@
 use crate::model::codec::{decode_any, encode_round};
 use crate::model::{
     Command, Condition, Database, Edit, Elements, Eviction, Expiry, Key, Kind, Level, Outcome, PopId,
-    Principal, Receipts, RegistryChange, Round, Score, Settings, Tags, Timestamp, Transaction,
+    Principal, Receipts, RegistryChange, Round, Score, Settings, Swap, Tags, Timestamp, Transaction,
 };
-use crate::store::{Effects, Fault, Loader, Prebuilt, RecordRef, Rights, Store, Value, View, parts};
+use crate::store::{
+    Collection, Effects, Fault, Loader, Prebuilt, RecordRef, Rights, Store, Value, View, Walk, parts,
+};
 
 type Step<'a> = &'a dyn Fn(&mut View<'_>) -> Result<(), Fault>;
 
@@ -62,15 +64,16 @@ fn round_at(store: &mut Store, at: u64, steps: &[Step<'_>]) {
 fn reloaded(store: &mut Store) -> Store {
     let mut loader = Loader::new(store.begin_cut(usize::MAX).unwrap());
     let (_, registry) = store.cut_tables().unwrap();
-    for change in registry.changes().chain(registry.pops().changes()) {
+    for change in registry.changes().chain(registry.own_changes()) {
         loader.push_registry(&RegistryChange::decode(&change.encode()).unwrap());
     }
-    store.walk_all(usize::MAX, usize::MAX, &mut |record, collection| match collection {
+    let mut visit = |record: RecordRef<'_>, collection: Option<Collection>| match collection {
         None => loader.push(record).unwrap(),
         Some(all) => {
             parts(&all).for_each(|part| loader.push_part(RecordRef { value: &part, ..record }).unwrap())
         }
-    });
+    };
+    while store.walk_all(usize::MAX, usize::MAX, &mut visit) == Walk::More {}
     Store::load(loader).unwrap()
 }
 
@@ -127,6 +130,21 @@ fn a_pop_returns_to_its_end_at_most_once() {
     round(&mut store, &[&|view| give_back(view, &[1, 2, 3])]);
     assert_eq!(shown(&store), "abdef");
     assert_eq!((store.pops().len(), store.pops().bytes(), store.pops().hash()), (0, 0, 0));
+}
+
+/// Goal: a pop returns to its list, wherever a swap has taken that. A delete in its new database ends the pop.
+#[test]
+fn a_pop_follows_a_swap() {
+    let other = Database::new(3).unwrap();
+    let swap: Step<'_> = &|view| view.swap(Swap(Database::DEFAULT, other)).map(drop);
+    let mut store = queue(&["a", "b", "c"]);
+    round(&mut store, &[&|view| pop(view, 1, true, 1), &|view| pop(view, 2, true, 1), swap]);
+    round(&mut store, &[&|view| give_back(view, &[2])]);
+    assert_eq!(shown(&store), "");
+    round(&mut store, &[swap]);
+    assert_eq!(shown(&store), "bc");
+    round(&mut store, &[swap, &|view| view.delete(&key("q").in_database(other)).map(drop)]);
+    assert!(store.pops().is_empty());
 }
 
 /// Goal: whatever ends or replaces a key also ends its pops, whether or not they have emptied it.

@@ -1,10 +1,12 @@
 //! The rules of a move, between two stores.
 
 use super::*;
+use crate::model::HashSlot;
 use crate::model::codec::{decode, decode_shard_state, encode, encode_shard_state};
 use crate::model::{
-    AccountsCopy, Address, Answer, Command, Condition, Denial, Eviction, Expiry, Level, LogEntry, Move,
-    Phase, Principal, Query, RegistryChange, SettingsChange, Shard, Transaction, Ttl,
+    AccountsCopy, Address, Answer, Command, Condition, Denial, Elements, Eviction, Expiry, KeyScope, Level,
+    LogEntry, Move, Phase, Placement, Policy, Principal, Query, RegistryChange, Rules, SettingsChange, Shard,
+    Transaction, Ttl,
 };
 use crate::store::{KeyScan, Loader, Walk};
 
@@ -67,9 +69,11 @@ fn read(store: &Store, name: &str) -> Answer {
     store.read_for(&Principal::Node, store.now(), &Query::Describe(key(name)))
 }
 
-fn limit(store: &mut Store, max_keys: u64, eviction: Eviction) {
-    let change = SettingsChange { max_keys: Some(max_keys), eviction: Some(eviction), ..Default::default() };
+fn limit(store: &mut Store, max_keys: u64, policy: Policy) {
+    let change =
+        SettingsChange { max_keys: Some(max_keys), eviction: Some(policy.base()), ..Default::default() };
     run(store, Command::Configure(change));
+    policy.refinement().into_iter().for_each(|command| _ = run(store, command));
 }
 
 /// All moving keys of the source.
@@ -89,12 +93,18 @@ fn chunk(source: &Store, attempt: Attempt, number: u64) -> Operation {
 
 fn commit(source: &Store, attempt: Attempt) -> Operation {
     let tally = source.tally(|slot| slot.is_in(&MOVING));
-    Operation::Commit { attempt, keys: tally.keys.into(), hash: tally.hash, revision: source.revision() }
+    Operation::Commit {
+        attempt,
+        keys: tally.keys.into(),
+        hash: source.hash_of(&MOVING),
+        revision: source.revision(),
+    }
 }
 
 /// Ends the cut that `globals` has begun, and loads it.
 fn load(store: &mut Store, globals: crate::store::Globals) -> Store {
     let mut loader = Loader::new(globals);
+    store.registry().own_changes().for_each(|change| loader.push_registry(&change));
     loader.push_shard(ShardState::clone(store.cut_tables().unwrap().1.shard().unwrap()));
     while store.walk(usize::MAX, usize::MAX, &mut |record| loader.push(record).unwrap()) == Walk::More {}
     store.end_cut(&mut Effects::new()).unwrap().visit(&mut |record| loader.push(record).unwrap());
@@ -180,7 +190,7 @@ fn a_wrong_copy_is_not_committed() {
 fn a_move_evicts_nothing() {
     let (mut source, mut target) = pair();
     ["{a}1", "{a}2"].into_iter().for_each(|name| _ = set(&mut source, name, None));
-    limit(&mut target, 1, Eviction::Lru);
+    limit(&mut target, 1, Policy::Lru);
     assert_eq!(run(&mut target, chunk(&source, FIRST, 0)), Outcome::OutOfMemory);
     assert_eq!((target.counters().evictions, &target.shard().unwrap().transfer), (0, &None));
 }
@@ -189,7 +199,7 @@ fn a_move_evicts_nothing() {
 /// stays equal, and they expire once the transfer has ended.
 #[test]
 fn pinned_keys_stay() {
-    for eviction in [Eviction::Lru, Eviction::VolatileLru, Eviction::VolatileTtl] {
+    for eviction in Policy::ALL.into_iter().filter(|policy| policy.base() != Eviction::NoEviction) {
         let (mut source, mut target) = pair();
         [10, 20, 5_000].into_iter().for_each(|ms| _ = set(&mut source, &format!("{{a}}{ms}"), Some(ms)));
         run(&mut target, chunk(&source, FIRST, 0));
@@ -207,7 +217,7 @@ fn pinned_keys_stay() {
             assert_eq!(set(store, "{b}last", None), Outcome::OutOfMemory);
         }
         assert_eq!(stores[0].state_hash(), stores[1].state_hash());
-        assert_eq!(run(&mut target, commit(&stores[1], FIRST)), DONE, "{eviction}");
+        assert_eq!(run(&mut target, commit(&stores[1], FIRST)), DONE, "{eviction:?}");
         pass(&mut target, 1_000_001);
         assert_eq!((target.len(), target.counters().expirations), (0, 3));
     }
@@ -293,4 +303,64 @@ fn every_change_is_encoded_as_its_golden_file_says() {
     assert_eq!(decode_shard_state(&state).as_ref(), Ok(&**target.shard().unwrap()));
     let text: String = entries.iter().chain([&state]).map(|bytes| format!("{bytes:x}\n")).collect();
     assert_eq!(text, include_str!("../../../tests/golden/shard.txt"), "the encoding is now:\n{text}");
+}
+
+/// Two shards after the move, and the catalogs that propose and adopt a rule for the keys with `q`.
+fn pair_at_rest() -> ([Store; 2], [Arc<Catalog>; 2]) {
+    let (mut source, mut target) = pair();
+    run(&mut source, Operation::Freeze(FIRST));
+    run(&mut target, commit(&source, FIRST));
+    run(&mut source, Operation::Release(FIRST));
+    let mut done = Catalog::clone(&catalog());
+    done.complete_move();
+    let rules =
+        Rules::default().with(&KeyScope { database: None, prefix: "q".into() }, Some(Placement::Together));
+    let proposed = Catalog { epoch: 4, proposal: Some((rules.clone(), 4)), ..done.clone() };
+    ([source, target], [proposed, Catalog { epoch: 5, rules, ..done }].map(Arc::new))
+}
+
+/// Goal: a shard rejects a key from the moment at which it has confirmed the rules, and the other one takes it only
+/// after the decision and its recount.
+#[test]
+fn a_rule_gives_no_key_two_owners() {
+    let (mut stores, [proposed, adopted]) = pair_at_rest();
+    let serving = |stores: &[Store; 2]| {
+        stores.each_ref().map(|store| read(store, "q{a}") != Answer::Denied(Denial::Misrouted))
+    };
+    let misplaced = |store: &Store| store.count_misplaced(&adopted.rules, Slot(0)).0;
+    set(&mut stores[1], "q{a}", None);
+    set(&mut stores[0], "q{b}", None);
+    assert_eq!((serving(&stores), stores.each_ref().map(misplaced)), ([false, true], [0, 1]));
+    run(&mut stores[1], Command::Delete { key: key("q{a}"), condition: Condition::Always });
+    stores.iter_mut().for_each(|store| _ = run(store, Operation::Learn(Arc::clone(&proposed))));
+    assert_eq!((serving(&stores), set(&mut stores[1], "q{a}", None)), ([false, false], MISROUTED));
+    assert!(set(&mut stores[0], "q{b}", None).is_success(), "a key that stays has no pause");
+    assert_eq!(run(&mut stores[0], Operation::Amend(adopted)), DONE);
+    assert_eq!(serving(&stores), [false, false]);
+    while run(&mut stores[0], Operation::Recount) == DONE {}
+    assert_eq!(serving(&stores), [true, false]);
+}
+
+/// Goal: a replica that loads a snapshot in the middle of a recount has the same tallies, and no move starts meanwhile.
+#[test]
+fn a_recount_survives_a_snapshot_and_holds_moves_back() {
+    let ([mut store, _], [_, adopted]) = pair_at_rest();
+    let keys = PURGE_SLOTS + 100;
+    (0..keys).for_each(|n| _ = set(&mut store, &format!("q{{b}}{n}"), None));
+    let attempt = Attempt { move_id: 8, number: 3 };
+    let moves = vec![Move { id: 8, from: ShardId(0), to: ShardId(1), slots: 0..8_192, bytes: 0 }];
+    run(&mut store, Operation::Learn(Arc::new(Catalog { moves, ..Catalog::clone(&adopted) })));
+    run(&mut store, Operation::Recount);
+    let state = encode_shard_state(store.shard().unwrap());
+    assert_eq!(decode_shard_state(&state).as_ref(), Ok(&**store.shard().unwrap()));
+    let globals = store.begin_cut(usize::MAX).unwrap();
+    let mut loaded = load(&mut store, globals);
+    for store in [&mut store, &mut loaded] {
+        let together = |store: &Store| store.tally(|slot| slot == HashSlot::TOGETHER).keys;
+        run(store, Command::Delete { key: key("q{b}0"), condition: Condition::Always });
+        assert_eq!((together(store), run(store, Operation::Freeze(attempt))), (PURGE_SLOTS - 1, REJECTED));
+        while run(store, Operation::Recount) == DONE {}
+        assert_eq!((together(store), run(store, Operation::Freeze(attempt))), (keys - 1, DONE));
+        assert!(store.export(&(0..8_192), Slot(0)).0.is_empty() && set(store, "q{b}1", None).is_success());
+    }
 }

@@ -1,6 +1,6 @@
 //! Changes the collections of a view. Additions stay [pending](super::pending) until a command reads their key.
 
-use std::collections::btree_map;
+use std::collections::{BTreeSet, btree_map};
 
 use super::entry::{Entry, Fault, Value};
 use super::pending::{Growth, Values};
@@ -17,7 +17,9 @@ impl View<'_> {
     /// that names an element takes a new version, so leave out the elements that would not change.
     pub(crate) fn edit(&mut self, key: &Key, kind: Kind, edit: Edit) -> Result<(), Fault> {
         self.open(Access::Write, key)?;
-        if let Some(elements) = edit.elements().filter(|_| !edit.is_removal()) {
+        if let Some(elements) =
+            edit.elements().filter(|_| !edit.is_removal() && !matches!(edit, Edit::Expire(_)))
+        {
             self.check_sizes(kind, elements.iter())?;
         }
         let (length, count) = (self.length(key, kind)?, edit.count());
@@ -53,6 +55,13 @@ impl View<'_> {
         self.check_heavy(key, pairs.len())?;
         let mut values = opened(&mut self.keys, key).take_values();
         let collection = opened(&mut self.keys, key).entry(self.now).and_then(Entry::collection);
+        if let Some(hash) = collection.filter(|hash| hash.has_deadlines()) {
+            // Even an equal value removes a deadline, and an expired field counts as new.
+            let names = pairs.clone().map(|(name, _)| name);
+            let new = BTreeSet::from_iter(names.filter(|name| hash.field(name, self.now).is_none())).len();
+            let changed = pairs.len();
+            return self.edit(key, kind, Edit::Put(Elements::from_pairs(pairs))).map(|()| (changed, new));
+        }
         let mut growth = Growth::default();
         let elements = Elements::from_pairs(pairs.filter(|(name, value)| {
             let is_allowed = |old: Option<&[u8]>| old != Some(value.as_ref()) && allows(old, value);

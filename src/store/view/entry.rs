@@ -97,7 +97,14 @@ impl Entry {
     }
 
     pub(super) fn is_expired(&self, now: Timestamp) -> bool {
-        self.deadline.is_some_and(|deadline| deadline <= now)
+        let end = self.collection().and_then(Collection::ends_at);
+        [self.deadline, end].into_iter().flatten().any(|deadline| deadline <= now)
+    }
+
+    /// The latest deadline of the key or of a field that has passed at `now`.
+    pub(super) fn last_passed(&self, now: Timestamp) -> Option<Timestamp> {
+        let of_field = self.collection().and_then(|collection| collection.last_passed(now));
+        self.deadline.filter(|deadline| *deadline <= now).max(of_field)
     }
 }
 

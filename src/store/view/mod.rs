@@ -20,9 +20,11 @@ mod pending;
 mod pops;
 mod reach;
 mod read;
+mod reads;
 mod signals;
 mod space;
 mod state;
+mod swap;
 mod unit;
 mod write;
 

@@ -4,7 +4,9 @@ use bytes::Bytes;
 
 use super::entry::{Entry, Fault, Stored, Value};
 use super::state::{Opened, View, opened};
-use crate::model::{Access, Answer, Database, Demand, Found, Item, Key, Kind, Page, Query, Role, Version};
+use crate::model::{
+    Access, Answer, Database, Demand, Found, Item, Key, Kind, Page, Query, Role, Timestamp, Version,
+};
 use crate::store::collection::{Collection, supply};
 
 impl View<'_> {
@@ -28,7 +30,7 @@ impl View<'_> {
             return if self.is_missing_keys() { Err(self.fail(Fault::Deferred)) } else { Ok(entry) };
         };
         self.admit(Access::Read, key)?;
-        let stored = source(key);
+        let stored = source(self.stored_key(key).as_ref().unwrap_or(key));
         self.note_fetch(stored.as_ref());
         self.touches.extend(stored.as_ref().filter(|_| self.is_touching).map(Stored::touch));
         let entry = stored.map(|stored| stored.entry).filter(|entry| !entry.is_expired(self.now));
@@ -42,9 +44,35 @@ impl View<'_> {
 
     /// A collection of this type; an empty one if the key is absent. Clone it to hold it across other calls.
     pub(crate) fn collection(&mut self, key: &Key, kind: Kind) -> Result<&Collection, Fault> {
+        self.read_collection(key, kind, (kind == Kind::Hash).then_some(self.now))
+    }
+
+    /// As [`View::collection`], but a hash still has its expired fields, so this takes constant time.
+    pub(crate) fn stored_collection(&mut self, key: &Key, kind: Kind) -> Result<&Collection, Fault> {
+        self.read_collection(key, kind, None)
+    }
+
+    /// A stored hash, and the time at which to read its fields.
+    pub(crate) fn hash(&mut self, key: &Key) -> Result<(&Collection, Timestamp), Fault> {
+        let now = self.now;
+        Ok((self.stored_collection(key, Kind::Hash)?, now))
+    }
+
+    fn read_collection(
+        &mut self,
+        key: &Key,
+        kind: Kind,
+        now: Option<Timestamp>,
+    ) -> Result<&Collection, Fault> {
         match self.read(key)? {
-            (Some(Entry { value: Value::Collection(collection), .. }), _) if collection.kind() == kind => {
-                Ok(collection)
+            (Some(Entry { value: Value::Collection(collection), .. }), spare)
+                if collection.kind() == kind =>
+            {
+                let Some(live) = now.and_then(|now| collection.without_expired(now)) else {
+                    return Ok(collection);
+                };
+                *spare = live;
+                Ok(spare)
             }
             (Some(_), _) => Err(Fault::WrongType),
             (None, empty) => {
@@ -80,13 +108,17 @@ impl View<'_> {
         let stored = opened.stored.as_ref().filter(|stored| !stored.entry.is_expired(self.now));
         // A clear leaves an absent key as it is.
         let is_untouched = opened.written.is_none() || stored.is_none() && !opened.is_protected;
-        Ok(is_untouched && stored.map_or(Version::ABSENT, |stored| stored.version) == version)
+        // The sweep is about to give a hash with an expired field a new version.
+        let has_expired_field = stored.is_some_and(|stored| stored.entry.last_passed(self.now).is_some());
+        Ok(is_untouched
+            && !has_expired_field
+            && stored.map_or(Version::ABSENT, |stored| stored.version) == version)
     }
 
     /// The number of keys, with those that have expired and are not removed yet.
     pub(crate) fn len(&mut self, database: Database) -> Result<u64, Fault> {
         self.permit.rights().as_role(Role::Reader).map_err(|denial| self.fail(Fault::Denied(denial)))?;
-        self.locate_all()?;
+        self.locate_all(database, b"")?;
         Ok(self.space.totals[database.index()].keys - u64::from(self.space.hidden_keys[database.index()]))
     }
 

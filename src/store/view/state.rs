@@ -5,10 +5,12 @@ use std::sync::Arc;
 
 use super::entry::{Entry, Fault, Stored};
 use super::pending::{Pending, Values};
+use super::reads::Reads;
 use super::space::Space;
 use crate::model::limits::MAX_READ_BYTES;
 use crate::model::{
-    Access, Database, Denial, HashSlot, Key, Kind, Level, Mutation, PopId, ShardState, Timestamp, Touch,
+    Access, Database, Denial, HashSlot, Key, KeyScope, Kind, Level, Mutation, PopId, ShardState, Timestamp,
+    Touch,
 };
 use crate::store::accounts::Permit;
 use crate::store::collection::Collection;
@@ -86,6 +88,8 @@ pub(crate) struct View<'a> {
     pub(super) source: Option<Source<'a>>,
     pub(super) keys: BTreeMap<Key, Opened>,
     pub(super) cleared: [bool; Database::COUNT],
+    /// For each database, the database of the store that has its keys.
+    pub(super) stored_databases: [Database; Database::COUNT],
     pub(super) space: Space,
     pub(super) stored_space: Space,
     pub(super) registry: Option<Arc<Registry>>,
@@ -93,7 +97,9 @@ pub(crate) struct View<'a> {
     pub(super) permit: Permit,
     pub(in crate::store) shard: Option<Arc<ShardState>>,
     pub(super) reach: Reach,
-    /// Stands for an absent collection.
+    /// While the unit is traced: the scope of its keys, and whether they have passed its reach.
+    pub(super) trace: Option<(Option<KeyScope>, bool)>,
+    /// Stands for an absent collection, or for a hash without its expired fields.
     pub(super) empty: Collection,
     pub(super) mutations: Vec<Mutation>,
     pub(super) log_bytes: usize,
@@ -107,6 +113,9 @@ pub(crate) struct View<'a> {
     /// Whether reads count as uses in the LRU order.
     pub(crate) is_touching: bool,
     pub(crate) lookups: Lookups,
+    pub(crate) reads: Reads,
+    /// Whether a script calls the running command.
+    pub(crate) is_scripted: bool,
     /// The id under which the store holds the next [pop](View::pop).
     pub(crate) pop_id: Option<PopId>,
     /// Whether a mutation has held or settled a pop.
@@ -172,6 +181,7 @@ impl<'a> View<'a> {
             source,
             keys: BTreeMap::new(),
             cleared: Default::default(),
+            stored_databases: Database::EACH,
             stored_space: space.clone(),
             space,
             registry: None,
@@ -179,6 +189,7 @@ impl<'a> View<'a> {
             permit: Permit::None(Denial::Unauthenticated),
             shard: None,
             reach: Reach::Any,
+            trace: None,
             empty: Collection::new(Kind::List),
             mutations: Vec::new(),
             log_bytes: 0,
@@ -190,6 +201,8 @@ impl<'a> View<'a> {
             touches: Vec::new(),
             is_touching: true,
             lookups: Lookups::default(),
+            reads: Reads::default(),
+            is_scripted: false,
             pop_id: None,
             has_pops: false,
             has_pending: false,
@@ -228,8 +241,8 @@ impl<'a> View<'a> {
 
     /// Records the deadline and the work of an entry that was copied out of the store.
     pub(super) fn note_fetch(&mut self, stored: Option<&Stored>) {
-        let deadline = stored.and_then(|stored| stored.entry.deadline);
-        let passed = deadline.filter(|deadline| self.store_now < *deadline && *deadline <= self.now);
+        let passed = stored.and_then(|stored| stored.entry.last_passed(self.now));
+        let passed = passed.filter(|deadline| self.store_now < *deadline);
         self.passed = self.passed.max(passed);
         self.spent_bytes += stored.map_or(0, |stored| stored.entry.size().min(COPIED_BYTES)) as u64;
     }
@@ -283,9 +296,12 @@ impl<'a> View<'a> {
     /// Checks that the unit may access a key.
     pub(super) fn admit(&mut self, access: Access, key: &Key) -> Result<(), Fault> {
         self.authorize(access, key.as_bytes())?;
-        self.locate(key.as_bytes())?;
+        self.locate(key.database(), key.as_bytes())?;
         if key.database() != Database::DEFAULT && self.level < Level::TYPES {
             return Err(Fault::Level);
+        }
+        if access == Access::Read {
+            self.reads.add(key.as_bytes());
         }
         Ok(())
     }
@@ -310,7 +326,8 @@ impl<'a> View<'a> {
             self.missing.push(key.clone());
         }
         let source = self.source;
-        self.load(key.clone(), |key| source?(key));
+        let stored_key = self.stored_key(key);
+        self.load(key.clone(), |key| source?(stored_key.as_ref().unwrap_or(key)));
         if is_cleared {
             opened(&mut self.keys, key).written = Some(Written::ABSENT);
         }

@@ -41,6 +41,7 @@ impl View<'_> {
         }
         let mut mutations = std::mem::take(&mut self.mutations);
         mutations.truncate(self.mark.mutations);
+        self.undo_swaps();
         for opened in self.keys.values_mut() {
             (opened.written, opened.is_protected) = (None, false);
         }
@@ -87,8 +88,10 @@ impl View<'_> {
                     }
                 }
                 other => {
-                    if let Mutation::Clear(database) = other {
-                        splices.retain(|key, _| key.database() != database);
+                    match other {
+                        Mutation::Clear(database) => splices.retain(|key, _| key.database() != database),
+                        Mutation::Swap(_) => splices.clear(),
+                        _ => {}
                     }
                     other.keys().for_each(|key| _ = splices.remove(key));
                     joined.push(other);

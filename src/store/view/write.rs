@@ -121,7 +121,7 @@ impl View<'_> {
     pub(crate) fn clear(&mut self, database: Database) -> Result<(), Fault> {
         let allowed = self.permit.rights().on_all_keys(Access::Write);
         allowed.map_err(|denial| self.fail(Fault::Denied(denial)))?;
-        self.locate_all()?;
+        self.locate_all(database, b"")?;
         self.mutate(Mutation::Clear(database));
         Ok(())
     }
@@ -164,6 +164,7 @@ impl View<'_> {
                 self.cleared[database.index()] = true;
                 self.space.clear(*database);
             }
+            Mutation::Swap(swap) => self.apply_swap(*swap),
             Mutation::Registry(change) => self.apply_registry(change),
             Mutation::Signal(_) => {}
         }
@@ -213,11 +214,12 @@ impl View<'_> {
 
     /// Returns whether the key is present afterwards.
     fn apply_edit(&mut self, key: &Key, kind: Kind, edit: &Edit) -> bool {
+        let now = self.now;
         self.write(key, |written| {
             let blank = || Entry::empty(kind);
             if let Value::Collection(collection) = &mut written.entry.get_or_insert_with(blank).value {
                 collection.apply(edit);
-                if collection.is_empty() {
+                if collection.len() == collection.count_expired(now) {
                     written.entry = None;
                 }
             }

@@ -163,7 +163,7 @@ metrics! {
     SHARD_SERVED_DURATION: Histogram "kvorum_shard_served_duration_seconds" [] Node
         "Time to serve a read or write that another shard forwarded. Pipelined commands may share one.";
     CROSS_SLOT_REQUESTS: Counter "kvorum_cross_slot_requests_total" [] Node
-        "Atomic requests with keys in several hash slots. They fail if there are several shards.";
+        "Atomic requests with keys in several hash slots. With several shards they need a placement rule.";
     CLOCK_OFFSET: Gauge "kvorum_clock_offset_seconds" [] Node
         "This node's wall clock minus cluster time.";
     CERTIFICATE_EXPIRY: Gauge "kvorum_tls_certificate_expiry_timestamp_seconds" ["listener"] Node

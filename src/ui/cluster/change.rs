@@ -76,17 +76,17 @@ pub(in crate::ui) async fn remove(context: &Context, visit: &Visit) -> Result<Re
 pub(in crate::ui) async fn configure(context: &Context, visit: &Visit) -> Result<Response, Error> {
     let kv = context.kv()?;
     let (typed, seen) = (SettingsForm::of_form(&visit.form, ""), SettingsForm::of_form(&visit.form, SEEN));
-    let change = match typed.change(&seen) {
+    let (change, policy) = match typed.change(&seen) {
         Ok(change) => change,
         Err(what) => {
             let notice = Notice::wrong("Not saved", sentence(&what));
             return render(context, visit, Some(notice), Some((typed, seen))).await;
         }
     };
-    if change == SettingsChange::default() {
+    if change == SettingsChange::default() && policy.is_none() {
         return render(context, visit, Some(Notice::new(Tone::Good, "Nothing to change", "")), None).await;
     }
-    match kv.configure(&visit.caller, change).await {
+    match kv.configure_with(&visit.caller, change, policy).await {
         Ok(_) => {
             let text =
                 "The settings apply to all members. After a limit is lowered, keys are evicted in steps.";

@@ -4,6 +4,7 @@ mod amount;
 mod change;
 mod members;
 mod page;
+mod placement;
 mod settings;
 mod shards;
 

@@ -4,6 +4,7 @@ use askama::Template;
 use poem::Response;
 
 use super::members::{Member, members};
+use super::placement::RuleRow;
 use super::settings::SettingsForm;
 use super::shards::Shards;
 use crate::service::Error;
@@ -22,6 +23,8 @@ struct ClusterPage {
     members: Vec<Member>,
     /// `None` unless there are several.
     shards: Option<Shards>,
+    /// The most specific first. Rules may exist before the second shard.
+    rules: Vec<RuleRow>,
     /// Whether the state of the members comes from the leader.
     is_told: bool,
     facts: Vec<(&'static str, String)>,
@@ -59,7 +62,7 @@ pub(super) async fn render(
         ),
         ("Feature level", format!("{} of {}", node.level.0, node.max_level.0)),
     ];
-    let known = SettingsForm::of(&kv.known_settings(&visit.principal)?);
+    let known = SettingsForm::of(&kv.known_settings(&visit.principal)?, kv.eviction_policy());
     let (settings, seen) = typed.unwrap_or_else(|| (known.clone(), known));
     let address = visit.typed("/cluster/add", notice.as_ref()).shown("address").to_owned();
     Ok(page_with(
@@ -70,6 +73,7 @@ pub(super) async fn render(
             address,
             members: members(&view),
             shards: kv.several_shards().as_ref().map(Shards::new),
+            rules: kv.known_shards().rules.iter().map(RuleRow::new).collect(),
             is_told: view.cluster.is_of_leader,
             facts,
             settings,

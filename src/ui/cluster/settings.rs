@@ -1,7 +1,7 @@
 //! The form for the settings that all members share.
 
 use super::amount::{parse, written};
-use crate::model::{Eviction, Settings, SettingsChange};
+use crate::model::{Policy, Settings, SettingsChange};
 use crate::ui::fields::Fields;
 use crate::ui::words::number;
 
@@ -19,14 +19,14 @@ pub(super) struct SettingsForm {
 }
 
 /// An eviction policy to choose.
-pub(super) struct Policy {
+pub(super) struct Choice {
     pub(super) name: &'static str,
     pub(super) title: &'static str,
     pub(super) is_chosen: bool,
 }
 
 impl SettingsForm {
-    pub(super) fn of(settings: &Settings) -> SettingsForm {
+    pub(super) fn of(settings: &Settings, policy: Policy) -> SettingsForm {
         let or_empty = |number: u64| if number == 0 { String::new() } else { number.to_string() };
         SettingsForm {
             max_bytes: written(settings.max_bytes),
@@ -34,7 +34,7 @@ impl SettingsForm {
                 0 => String::new(),
                 keys => number(keys),
             },
-            eviction: settings.eviction.name().to_owned(),
+            eviction: policy.name().to_owned(),
             max_value_bytes: written(settings.max_value_bytes),
             voters: or_empty(settings.voters),
         }
@@ -54,17 +54,15 @@ impl SettingsForm {
 
     /// The settings that were edited since the form was filled with `seen`. The others keep changes that somebody else
     /// has made meanwhile. The error names the invalid field.
-    pub(super) fn change(&self, seen: &SettingsForm) -> Result<SettingsChange, String> {
-        let eviction = edited(&self.eviction, &seen.eviction, |name| {
-            name.parse::<Eviction>().map_err(|error| error.to_string())
-        });
-        Ok(SettingsChange {
+    pub(super) fn change(&self, seen: &SettingsForm) -> Result<(SettingsChange, Option<Policy>), String> {
+        let change = SettingsChange {
             max_bytes: edited(&self.max_bytes, &seen.max_bytes, parse)?,
             max_keys: edited(&self.max_keys, &seen.max_keys, |text| whole(text, "Maximum keys"))?,
-            eviction: eviction?,
+            eviction: None,
             max_value_bytes: edited(&self.max_value_bytes, &seen.max_value_bytes, parse)?,
             voters: edited(&self.voters, &seen.voters, |text| whole(text, "The number of voters"))?,
-        })
+        };
+        Ok((change, edited(&self.eviction, &seen.eviction, Policy::parse)?))
     }
 
     /// The fields with their names, for the hidden fields that remember them.
@@ -78,15 +76,18 @@ impl SettingsForm {
         ]
     }
 
-    pub(super) fn policies(&self) -> [Policy; Eviction::ALL.len()] {
-        Eviction::ALL.map(|eviction| Policy {
+    pub(super) fn policies(&self) -> [Choice; Policy::ALL.len()] {
+        Policy::ALL.map(|eviction| Choice {
             name: eviction.name(),
             title: match eviction {
-                Eviction::Lru => "least recently used key",
-                Eviction::VolatileLru => "least recently used key with a TTL",
-                Eviction::VolatileTtl => "key with the shortest TTL",
-                Eviction::NoEviction => "reject writes",
-                Eviction::Lfu => "least frequently used key",
+                Policy::Lru => "least recently used key",
+                Policy::VolatileLru => "least recently used key with a TTL",
+                Policy::VolatileTtl => "key with the shortest TTL",
+                Policy::NoEviction => "reject writes",
+                Policy::Lfu => "least frequently used key",
+                Policy::VolatileLfu => "least frequently used key with a TTL",
+                Policy::VolatileRandom => "random key with a TTL",
+                Policy::Random => "random key",
             },
             is_chosen: eviction.name() == self.eviction,
         })
@@ -113,16 +114,12 @@ mod tests {
     #[test]
     fn only_what_was_edited_changes() {
         let now = Settings { max_bytes: 1_000_000, max_keys: 5_000, ..Settings::default() };
-        let seen = SettingsForm::of(&now);
+        let seen = SettingsForm::of(&now, Policy::Lru);
         let mut form = seen.clone();
-        assert_eq!(form.change(&seen), Ok(SettingsChange::default()));
+        assert_eq!(form.change(&seen), Ok((SettingsChange::default(), None)));
         (form.max_keys, form.eviction) = (String::new(), "noeviction".to_owned());
-        let change = SettingsChange {
-            max_keys: Some(0),
-            eviction: Some(Eviction::NoEviction),
-            ..SettingsChange::default()
-        };
-        assert_eq!(form.change(&seen), Ok(change));
+        let change = SettingsChange { max_keys: Some(0), ..SettingsChange::default() };
+        assert_eq!(form.change(&seen), Ok((change, Some(Policy::NoEviction))));
         form.voters = "three".to_owned();
         assert!(form.change(&seen).is_err());
     }

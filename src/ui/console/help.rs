@@ -36,13 +36,14 @@ pub(super) fn obstacle(spec: &Spec) -> Option<&'static str> {
     match spec.control {
         None if spec.always_blocks() => Some(BLOCKS),
         Some(Subscribe(_) | Unsubscribe(_)) => Some("the page Live shows the messages of channels"),
+        Some(Monitor) => Some("the page Live shows changes of keys"),
         Some(Multi | Exec | Discard | Watch | Unwatch) => {
             Some("a transaction needs a Redis connection; EVAL runs several commands atomically")
         }
         Some(Auth | Hello) => Some("commands run as the user who is logged in to the dashboard"),
         Some(
-            ClientCaching | ClientGetname | ClientGetredir | ClientId | ClientInfo | ClientNoEvict
-            | ClientNoTouch | ClientReply | ClientSetinfo | ClientSetname | ClientTracking
+            ClientCaching | ClientCapa | ClientGetname | ClientGetredir | ClientId | ClientInfo
+            | ClientNoEvict | ClientNoTouch | ClientReply | ClientSetinfo | ClientSetname | ClientTracking
             | ClientTrackinginfo | Ok | Quit | Readonly | Readwrite | Reset | Wait | Waitaof,
         ) => Some("it concerns a Redis connection, and the console has none"),
         _ => None,

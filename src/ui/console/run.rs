@@ -4,7 +4,7 @@ use bytes::Bytes;
 
 use super::help::{BLOCKS, help, obstacle, title, usage};
 use super::reply::Reply;
-use crate::commands::{Control, Failure, Request, Requests, Spec, find, named};
+use crate::commands::{Control, Failure, Request, Requests, Spec, advice, find, named};
 use crate::model::Database;
 use crate::service::{Consistency, Kv};
 use crate::ui::context::Context;
@@ -56,15 +56,19 @@ impl Console<'_> {
         let names_flush = |text: &[u8]| text.windows(5).any(|part| part.eq_ignore_ascii_case(b"flush"));
         let script_may_flush = || {
             // A script that this node does not have may be on the leader, or on another shard.
-            let is_stored_flush =
-                || kv.script_source(request.word(1)).is_none_or(|source| names_flush(&source));
-            request.words(1).any(names_flush) || (spec.name == "evalsha" && is_stored_flush())
+            let source = match spec.name {
+                "evalsha" => kv.script_source(request.word(1)),
+                "fcall" => kv.function_source(request.word(1)),
+                _ => Some(Bytes::new()),
+            };
+            request.words(1).any(names_flush) || source.is_none_or(|source| names_flush(&source))
         };
         match spec.name {
             "flushall" => Some("Delete all keys of all databases?".to_owned()),
             "flushdb" => Some(format!("Delete all keys of database {}?", self.database)),
             "script|flush" => Some("Delete all stored scripts?".to_owned()),
-            "eval" | "evalsha" if script_may_flush() => {
+            "function|flush" => Some("Delete all libraries of functions?".to_owned()),
+            "eval" | "evalsha" | "fcall" if script_may_flush() => {
                 Some("Run a script that may delete all keys?".to_owned())
             }
             _ => None,
@@ -101,11 +105,7 @@ fn runnable(request: &Request<'_>) -> Result<&'static Spec, Reply> {
     if named(request.word(0)).is_none() {
         // Unlike Redis, this does not repeat the arguments, which may hold a password.
         let reply = Reply::error(&format!("ERR unknown command '{}'", excerpt(request.word(0), NAME_BYTES)));
-        let note = if request.is(0, "MONITOR") {
-            "The page Live shows changes of keys."
-        } else {
-            "HELP lists the commands."
-        };
+        let note = advice(request.word(0), None).unwrap_or("HELP lists the commands.");
         return Err(noted(reply, note.to_owned()));
     }
     let spec = find(request).map_err(|failure| Reply::error(failure.text()))?;

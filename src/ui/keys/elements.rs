@@ -185,6 +185,9 @@ impl<'a> Sent<'a> {
             let element = self.element(handle, &entry)?;
             let (name, text) = (element.name, text.unwrap_or(element.text()));
             let commands: Vec<Vec<&[u8]>> = match self.input.kind {
+                Kind::Hash if entry.elements.has_deadlines() => {
+                    vec![vec![b"hsetex", key, b"keepttl", b"fields", b"1", name, text]]
+                }
                 Kind::Hash => vec![vec![b"hset", key, name, text]],
                 Kind::List => vec![vec![b"lset", key, index.as_bytes(), text]],
                 Kind::SortedSet if text == name => vec![vec![b"zadd", key, score, name]],

@@ -17,14 +17,14 @@ fn send(node: &Node, (method, path): (&str, &str), cookie: &str, document: &Valu
     response
 }
 
-fn log_in(node: &mut Node, name: &str) -> Link {
+pub(super) fn log_in(node: &mut Node, name: &str) -> Link {
     let mut link = Link::to_node(node);
     link.check(&[(&format!("AUTH {name} {PASSWORD}"), "OK")]);
     link
 }
 
 /// Adds the admin `ada`, and `bob`, who writes `app:` and reads `shared:`. Returns the cookie of `ada`.
-fn add_users(leader: &Node) -> String {
+pub(super) fn add_users(leader: &Node) -> String {
     let ada = json!({ "name": "ada", "password": PASSWORD });
     let registered = send(leader, ("POST", "/v1/auth/register"), "", &ada);
     let cookie =

@@ -37,6 +37,7 @@ fn fill(link: &mut Link, database: u8, name: &str, count: usize) {
         format!("SPOP {name}-set 2"),
         format!("ZINCRBY {name}-sorted 0.2 {}", member(1)),
         format!("EXPIRE {name}-hash 100000"),
+        format!("HEXPIRE {name}-hash 50000 FIELDS {} {}", count - 1, words(count - 1, |n| format!("f{n}"))),
     ];
     let entries = (0..count).map(|n| format!("XADD {name}-stream * field {}", member(n)));
     let deliveries = [
@@ -65,7 +66,8 @@ fn contents(node: &mut Node) -> Vec<String> {
                 "stream" => format!("XINFO STREAM {key} FULL COUNT 0"),
                 _ => format!("GET {key}"),
             };
-            let replies = link.calls(&[format!("PEXPIRETIME {key}"), read]);
+            let deadlines = [format!("PEXPIRETIME {key}"), format!("HPEXPIRETIME {key} FIELDS 3 f0 f4 f998")];
+            let replies = link.calls(&[&deadlines[..], &[read]].concat());
             lines.push(format!("{database} {key} {}", replies.join(" ")));
         }
     }

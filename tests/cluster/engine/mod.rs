@@ -8,8 +8,10 @@
 //! | `blocking` | clients that wait for elements |
 //! | `redelivery` | blocking pops whose reply is lost |
 //! | `scripts` | stored scripts, and scripts that pass a limit |
+//! | `functions` | libraries through failover and restart, and who may change them |
 //! | `pubsub` | subscribers and tracking clients |
 //! | `streams` | clients that wait for the entries of a stream |
+//! | `fields` | the TTLs of hash fields |
 //! | `durability` | collections and databases in logs, snapshots and backups |
 //! | `staging` | results that take several log entries |
 //! | `access` | grants and feature levels |
@@ -18,7 +20,9 @@ mod access;
 pub(crate) mod blocking;
 mod durability;
 mod failures;
+mod fields;
 mod forwarding;
+mod functions;
 mod pubsub;
 pub(crate) mod redelivery;
 mod scripts;

@@ -125,8 +125,8 @@ impl<'a> Worker<'a> {
     }
 }
 
-/// Works on the queues while the leader is killed and stopped, and drains them. Returns their histories.
-fn work_on_queues(cluster: &mut Cluster) -> [Vec<Call>; 2] {
+/// Works on the queues while `nemesis` works on the cluster, drains them, and judges their histories.
+pub(super) fn work_on_queues(cluster: &mut Cluster, nemesis: impl FnOnce(&mut Cluster)) {
     let (addresses, clock, over) =
         (Arc::clone(&cluster.addresses), AtomicU64::new(0), AtomicBool::new(false));
     let work = |seed| {
@@ -139,12 +139,12 @@ fn work_on_queues(cluster: &mut Cluster) -> [Vec<Call>; 2] {
     let histories: Vec<_> = std::thread::scope(|scope| {
         let working: Vec<_> = (0..QUEUE_CLIENTS).map(|seed| scope.spawn(move || work(seed))).collect();
         let over = Over(&over);
-        kill_and_stop_leader(cluster);
+        nemesis(cluster);
         drop(over);
         working.into_iter().map(|worker| worker.join().expect("workers do not panic")).collect()
     });
     let mut last = Worker::new(&addresses, &clock, QUEUE_CLIENTS);
-    [0, 1].map(|queue| {
+    let queues: [Vec<Call>; 2] = [0, 1].map(|queue| {
         eventually("the queue is drained", || {
             let mut events = std::iter::repeat_with(|| last.send(queue, "LPOP"));
             events
@@ -152,21 +152,20 @@ fn work_on_queues(cluster: &mut Cluster) -> [Vec<Call>; 2] {
                 .filter(|event| *event == Event::FoundEmpty)
         });
         histories.iter().chain([&last.calls]).flat_map(|calls| &calls[queue]).copied().collect()
-    })
-}
-
-/// Goal: the fields of a hash are linearizable. No acknowledged push is lost, and no element is popped twice.
-#[test]
-fn hashes_and_lists_are_linearizable_while_the_leader_is_killed_and_stopped() {
-    let mut queues = Default::default();
-    run::<Fields>(&mut Cluster::start_for_redis_clients(), "hash", MIN_ANSWERS, |cluster| {
-        queues = work_on_queues(cluster);
     });
     for (name, calls) in QUEUES.iter().zip(&queues) {
         assert_eq!(queue::check(calls), Ok(()), "{name}");
     }
     let pops = queues[0].iter().filter(|call| matches!(call.event, Event::Popped(_))).count();
     assert!(pops >= MIN_POPS, "{pops} pops are too few to mean anything");
+}
+
+/// Goal: the fields of a hash are linearizable. No acknowledged push is lost, and no element is popped twice.
+#[test]
+fn hashes_and_lists_are_linearizable_while_the_leader_is_killed_and_stopped() {
+    run::<Fields>(&mut Cluster::start_for_redis_clients(), "hash", MIN_ANSWERS, |cluster| {
+        work_on_queues(cluster, kill_and_stop_leader);
+    });
 }
 
 /// Goal: the rules of a queue accept what concurrency and unknown outcomes explain, and name each other fault.

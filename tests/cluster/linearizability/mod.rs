@@ -31,7 +31,7 @@ mod exhaustive;
 mod failovers;
 mod history;
 mod hops;
-mod live;
+pub(crate) mod live;
 mod model;
 mod nemesis;
 mod planted;

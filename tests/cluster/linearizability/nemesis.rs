@@ -26,7 +26,7 @@ const SETTINGS: [(&str, &str); 4] = [
 ];
 
 /// Nodes with this setting listen for Redis clients.
-const REDIS: (&str, &str) = ("resp.listen", "127.0.0.1:0");
+pub(crate) const REDIS: (&str, &str) = ("resp.listen", "127.0.0.1:0");
 
 /// A fault of the cluster.
 #[derive(Clone, Copy, Debug)]

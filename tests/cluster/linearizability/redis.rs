@@ -1,11 +1,12 @@
 //! The operations in the protocol of Redis. Its answers have no versions.
 
-use std::io::{BufRead, BufReader, Read, Write};
+use std::io::{BufReader, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
 use super::client::{Refusal, Wire};
 use super::history::{Answer, Condition, Operation, Outcome};
+use crate::harness::reply;
 
 /// The first words of errors after which a command has certainly not run.
 const NOT_APPLIED: [&str; 6] = ["TRYAGAIN", "CLUSTERDOWN", "LOADING", "SKIPPED", "OOM", "MISCONF"];
@@ -20,6 +21,19 @@ pub(crate) enum Reply {
     List(Vec<Reply>),
 }
 
+impl Reply {
+    fn of(tree: &reply::Reply) -> Reply {
+        match tree.kind() {
+            b'+' | b'$' => Reply::Text(tree.text()),
+            b'-' => Reply::Error(tree.text()),
+            b':' => Reply::Number(tree.text().parse().expect("a number")),
+            b'_' => Reply::Nothing,
+            b'*' => Reply::List(tree.items().iter().map(Reply::of).collect()),
+            _ => panic!("no reply of RESP2: {tree:?}"),
+        }
+    }
+}
+
 /// A connection.
 pub(crate) struct Redis {
     stream: BufReader<TcpStream>,
@@ -28,34 +42,11 @@ pub(crate) struct Redis {
 impl Redis {
     /// Sends commands in one piece and returns their replies. `None`: there is no answer.
     pub(crate) fn call(&mut self, commands: &[&[&str]]) -> Option<Vec<Reply>> {
-        let mut text = String::new();
-        for words in commands {
-            text += &format!("*{}\r\n", words.len());
-            words.iter().for_each(|word| text += &format!("${}\r\n{word}\r\n", word.len()));
-        }
-        self.stream.get_mut().write_all(text.as_bytes()).ok()?;
-        commands.iter().map(|_| self.reply()).collect()
-    }
-
-    fn reply(&mut self) -> Option<Reply> {
-        let mut line = String::new();
-        self.stream.read_line(&mut line).ok()?;
-        let (kind, rest) = line.strip_suffix("\r\n")?.split_at(1);
-        let number = || rest.parse::<i64>().expect("a number");
-        Some(match kind {
-            "+" => Reply::Text(rest.to_owned()),
-            "-" => Reply::Error(rest.to_owned()),
-            ":" => Reply::Number(number()),
-            "$" | "*" if number() < 0 => Reply::Nothing,
-            "$" => {
-                let mut bytes = vec![0; number() as usize + 2];
-                self.stream.read_exact(&mut bytes).ok()?;
-                bytes.truncate(bytes.len() - 2);
-                Reply::Text(String::from_utf8(bytes).expect("only text was written"))
-            }
-            "*" => Reply::List((0..number()).map(|_| self.reply()).collect::<Option<_>>()?),
-            _ => panic!("no reply of RESP2: {line:?}"),
-        })
+        let mut bytes = Vec::new();
+        commands.iter().for_each(|words| reply::encode(words, &mut bytes));
+        self.stream.get_mut().write_all(&bytes).ok()?;
+        let mut read = || reply::Reply::read(&mut self.stream, &mut Vec::new()).ok();
+        commands.iter().map(|_| read().as_ref().map(Reply::of)).collect()
     }
 }
 

@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use super::collections::work_on_queues;
 use super::history::History;
 use super::live::{MIN_ANSWERS, is_answered, record};
-use super::nemesis::{Cluster, Fault};
+use super::nemesis::{Cluster, Fault, REDIS};
 use super::report;
 use crate::harness::eventually;
 use crate::harness::http::Connection;
@@ -55,4 +56,23 @@ fn keys_are_linearizable_while_they_move() {
         report::check(&history).unwrap_or_else(|report| panic!("{report}"));
     }
     assert!(history.records.iter().filter(|record| is_answered(record)).count() >= MIN_ANSWERS);
+}
+
+/// Goal: no push is lost and no element is popped twice or out of order, while the queues move to another shard and back.
+#[test]
+fn queues_are_linearizable_while_they_move() {
+    let mut cluster = Cluster::start_with(&[
+        ("http.request_timeout_ms", "30000"),
+        ("raft.election_min_ms", "500"),
+        ("raft.election_max_ms", "1000"),
+        REDIS,
+    ]);
+    let places = places(1);
+    let _node = places.start(0);
+    work_on_queues(&mut cluster, |cluster| {
+        eventually("the shard is added", || (try_add(cluster.node(0), &places).status == 200).then_some(()));
+        reshard(cluster, ("/v1/shards/rebalance", json!({})), |all| column(all, "slots")[1] > 8_000);
+        cluster.suffer(Fault::KillLeader(Duration::from_millis(700)));
+        reshard(cluster, ("/v1/shards/remove", json!({ "shard": 1 })), |all| column(all, "id") == [0]);
+    });
 }

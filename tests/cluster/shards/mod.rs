@@ -4,7 +4,13 @@ mod access;
 mod console;
 mod dashboard;
 mod errors;
+mod events;
 mod failures;
+mod functions;
 mod moves;
-pub(crate) mod rig;
+mod placement;
+mod placement_surface;
 mod routing;
+mod settlement;
+
+pub(crate) use crate::harness::shards as rig;

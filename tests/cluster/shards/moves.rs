@@ -45,7 +45,10 @@ fn keys_arrive_as_they_were() {
     blocked.begin(&["BLPOP {a}queue 0"]);
     link.wait_for_blocked(1);
 
-    assert_eq!(add(&first, &places[1]), json!({ "shard": 1, "readmitted": false, "cross_slot_requests": 1 }));
+    assert_eq!(
+        add(&first, &places[1]),
+        json!({ "shard": 1, "readmitted": false, "cross_slot_requests": 1, "suggested_rules": [{ "database": 0, "mode": "together" }] })
+    );
     let plan = accepted(&post(&second, "/v1/shards/rebalance", &json!({ "dry_run": true })));
     assert_eq!(
         (&plan["moves"][0]["last"], column(&shards(&first), "slots")),
@@ -193,7 +196,7 @@ fn unsuitable_changes_are_rejected() {
     post(&first, "/v1/shards/remove", &json!({ "shard": 0 })).problem(409, "conflict");
 }
 
-/// Goal: the second key waits 8 s for the rate limit, and its time to live runs on meanwhile.
+/// Goal: the second key waits 8 s for the rate limit, and its time to live runs on meanwhile. So does that of a field.
 #[test]
 fn a_slow_move_keeps_deadlines() {
     let places = [places(1), places(1)];
@@ -203,13 +206,17 @@ fn a_slow_move_keeps_deadlines() {
     link.check(&[
         (&format!("SET {{a}}1 {value} EX 3600"), "OK"),
         (&format!("SET {{a}}2 {value} EX 3600"), "OK"),
+        ("HSET {a}3 stays 1", "1"),
+        ("HSETEX {a}3 EX 3600 FIELDS 1 goes 1", "1"),
     ]);
-    let mut deadlines = || ["PEXPIRETIME {a}1", "PEXPIRETIME {a}2"].map(|line| link.number(line));
+    let lines = ["PEXPIRETIME {a}1", "PEXPIRETIME {a}2", "HPEXPIRETIME {a}3 FIELDS 1 goes"];
+    let mut deadlines =
+        || lines.map(|line| link.call(line).trim_matches(['[', ']']).parse::<i64>().expect("a time"));
     let before = deadlines();
     add(&first, &places[1]);
     plan(&first, "/v1/shards/rebalance", &json!({ "rate_bytes": 64 << 10 }));
     assert_eq!(at_rest(&first)["failure"], serde_json::Value::Null);
-    eventually("both keys have moved", || (column(&shards(&first), "keys") == [0, 2]).then_some(()));
+    eventually("all keys have moved", || (column(&shards(&first), "keys") == [0, 3]).then_some(()));
     let after = deadlines();
     assert!(
         before.iter().zip(after).all(|(before, after)| (after - before).abs() < 5_000),

@@ -31,6 +31,13 @@
 - {values: {shards: 0}, says: "/shards"}
 - {values: {shards: 257}, says: "/shards"}
 - {values: {shards: 2, service: {shards: 3}}, says: "service.shards is 3: set at most 2"}
+- {values: {placement: [{prefix: a}]}, says: "missing property 'mode'"}
+- {values: {placement: [{mode: apart}]}, says: "/placement/0/mode"}
+- {values: {placement: [{mode: split, db: 1}]}, says: "additional properties 'db' not allowed"}
+- {values: {placement: [{mode: split, database: 16}]}, says: "/placement/0/database"}
+- {values: {placement: [{mode: split, prefix: ""}]}, says: "/placement/0/prefix"}
+- values: {placement: [{mode: split, prefix: a}, {mode: none, prefix: "base64:YQ=="}]}
+  says: "placement[1] covers the same keys as placement[0]"
 - {values: {resharding: {rate: 1KiB}}, says: "resharding.rate: set at least 64KiB"}
 - {values: {resharding: {rate: fast}}, says: "fast is not a valid size"}
 - {values: {config: {resp: {cluster_listen: "0.0.0.0:1"}}}, says: "config.resp.cluster_listen: the chart sets this itself"}

@@ -2,6 +2,7 @@
 
 shards: 3
 resharding: {rate: 20MiB, deadlineSeconds: 7200}
+placement: [{prefix: "bull:", mode: together}, {database: 2, mode: split}]
 fullnameOverride: a-name-that-is-longer-than-the-names-of-objects-may-be
 clusterSecret: {existingSecret: cluster}
 auth: {existingSecret: admin}

@@ -131,6 +131,8 @@ fn redis_clients_have_the_same_limits() {
         &["MGET", "app:1", "other:1"],
         &["SET", "shared:1", "2"],
         &["RENAME", "shared:1", "app:9"],
+        &["GEORADIUS", "app:1", "0", "0", "1", "KM", "STORE", "shared:1"],
+        &["MSETEX", "2", "app:1", "x", "shared:1", "x", "NX"],
         &["CONFIG", "SET", "maxmemory", "1"],
         &["FLUSHALL"],
     ] {
@@ -199,6 +201,7 @@ fn commands_over_http_keep_to_the_grants() {
     }
     assert_eq!(status(&bob, json!(["SUNIONSTORE", "app:2", "other:1"])), 403);
     assert_eq!(status(&bob, json!(["FLUSHDB"])), 403);
+    assert_eq!(status(&bob, json!(["SWAPDB", "0", "1"])), 403);
     assert_eq!(status(&Holder::nobody(), json!(["SCARD", "app:1"])), 401);
     assert_eq!(bob.send(&node, "DELETE", "/v1/kv?confirm=all&database=1").status, 403);
     assert_eq!(scanned(&bob, &node, "?database=1"), ["app:1", "shared:1"]);

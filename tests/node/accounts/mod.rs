@@ -4,6 +4,7 @@
 //! Attacks that need no account are elsewhere: slow and malformed requests in `tests/node/http/limits.rs`, pages of other sites
 //! without a login in `tests/node/http/sites.rs`.
 
+mod acl;
 mod attacks;
 mod backups;
 mod blocking;
@@ -13,6 +14,7 @@ mod grants;
 mod guessing;
 mod holder;
 mod leaks;
+mod monitor;
 mod pages;
 mod pools;
 mod proxies;

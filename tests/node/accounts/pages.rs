@@ -97,7 +97,10 @@ fn only_admins_see_the_keys_and_clients_of_slow_requests() {
     let facts = items.map(|item| json!([item["operation"], item["database"], item["user"], item["address"]]));
     assert_eq!(facts, [json!(["hset", 2, "ada", "127.0.0.1"]), json!(["set", 0, "bob", "127.0.0.1"])]);
     let entries = String::from_utf8(link.ask(&["SLOWLOG", "GET", "-1"])).expect("text");
-    assert!(entries.contains("hset\r\n$9\r\nslow:resp\r\n$11\r\n127.0.0.1:0\r\n"), "{entries}");
+    assert!(entries.contains("HSET\r\n$9\r\nslow:resp\r\n") && entries.contains("127.0.0.1:"), "{entries}");
+    assert!(!entries.contains(PASSWORD), "{entries}");
+    assert_eq!(link.ask(&["AUTH", "bob", PASSWORD]), b"+OK\r\n");
+    link.check(&[("SLOWLOG GET", "-NOPERM"), ("SAVE", "-NOPERM"), ("BGSAVE", "-NOPERM")]);
     for path in ["/slow", "/v1/stats/slow"] {
         for (holder, is_admin) in [(&admin, true), (&bob, false)] {
             let text = String::from_utf8(holder.send(&node, "GET", path).body).expect("text");

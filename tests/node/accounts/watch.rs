@@ -4,12 +4,13 @@ use serde_json::json;
 
 use super::holder::first_admin;
 use crate::harness::events::Events;
-use crate::watch::support::{assert_ends, change, start, watch};
+use crate::harness::layout::alone;
+use crate::watch::support::{assert_ends, change, watch};
 
 /// Goal: a watcher gets only the keys that it may read at the time, and nothing after its token is revoked.
 #[test]
 fn a_watch_follows_grants_and_ends_with_its_token() {
-    let (_directory, node) = start(&[]);
+    let (_directory, node) = alone(&[]);
     let admin = first_admin(&node, "ada");
     let grants = |prefix: &str| json!([{ "prefix": prefix, "access": "read" }]);
     let bob = admin.add(&node, "bob", "reader", &grants("app:"));

@@ -8,9 +8,10 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use super::workspace::Workspace;
+use crate::harness::layout::alone;
 use crate::harness::require::require;
 use crate::harness::{Node, PROGRAM, wait};
-use crate::watch::support::{Running, put, run, start};
+use crate::watch::support::{Running, put, run};
 
 /// Stands between the command and a node, and makes each step ten keys short.
 struct Relay(TcpListener);
@@ -50,7 +51,7 @@ impl Relay {
 /// Goal: the sum of many steps equals one step over all keys. Ctrl-C prints the steps so far, even while the node hangs.
 #[test]
 fn steps_add_up_and_can_be_cancelled() {
-    let ((_directory, node), workspace, relay) = (start(&[]), Workspace::new(), Relay::new());
+    let ((_directory, node), workspace, relay) = (alone(&[]), Workspace::new(), Relay::new());
     for n in 0..50 {
         let command = if n % 3 == 0 { "SADD" } else { "SET" };
         run(&node, 0, json!([command, format!("p{}:{n}", n % 7), "v".repeat(1 + n * 37 % 23)]));
@@ -72,7 +73,7 @@ fn steps_add_up_and_can_be_cancelled() {
 /// Goal: a pipe gets one table of plain numbers, and a terminal gets units. No control character of a key reaches either.
 #[test]
 fn tables_are_for_programs_and_for_people() {
-    let ((_directory, node), workspace) = (start(&[]), Workspace::new());
+    let ((_directory, node), workspace) = (alone(&[]), Workspace::new());
     let cli = |line, status| workspace.run_with(&[("KVORUM_URL", &node.url())], line, status);
     put(&node, "a:1", &[b'v'; 2_000]);
     put(&node, "%1B%5B2J:", b"v");

@@ -132,7 +132,10 @@ fn policies_are_named() {
     let json = [("Content-Type", "application/json")];
     let problem = node.send("PUT", "/v1/cluster/settings", &json, br#"{"eviction":"mru"}"#);
     let detail = problem.problem(400, "invalid-argument")["detail"].clone();
-    assert_eq!(detail, "eviction must be one of lru, volatile-lru, volatile-ttl, noeviction, lfu");
+    assert_eq!(
+        detail,
+        "eviction must be one of lru, volatile-lru, volatile-ttl, noeviction, lfu, volatile-lfu, volatile-random, allkeys-random"
+    );
 }
 
 /// Goal: keys and values are bytes, from arguments and from standard input.

@@ -6,13 +6,14 @@ use serde_json::{Value, json};
 
 use super::workspace::Workspace;
 use crate::harness::PROGRAM;
+use crate::harness::layout::alone;
 use crate::harness::require::require;
-use crate::watch::support::{Running, put, run, start};
+use crate::watch::support::{Running, put, run};
 
 /// Goal: the option and the variable select the database of every command on keys.
 #[test]
 fn every_key_command_takes_a_database() {
-    let ((_directory, node), workspace) = (start(&[]), Workspace::new());
+    let ((_directory, node), workspace) = (alone(&[]), Workspace::new());
     put(&node, "k", b"zero");
     let url = node.url();
     let cli =
@@ -40,7 +41,7 @@ fn every_key_command_takes_a_database() {
 /// Goal: `command` writes and prints collections, and `get` leads to it.
 #[test]
 fn commands_print_a_line_for_each_element() {
-    let ((_directory, node), workspace) = (start(&[]), Workspace::new());
+    let ((_directory, node), workspace) = (alone(&[]), Workspace::new());
     let cli = |line, status| workspace.run_with(&[("KVORUM_URL", &node.url())], line, status);
     assert_eq!(cli("command HSET h name Ada text base64:YQo= raw base64:/w==", 0), "3\n");
     assert_eq!(run(&node, 0, json!(["HGET", "h", "text"])), "a\n");
@@ -61,7 +62,7 @@ fn commands_print_a_line_for_each_element() {
 /// Goal: people and JSON readers see types, and the lines of a pipe have none.
 #[test]
 fn keys_shows_and_filters_types() {
-    let ((_directory, node), workspace) = (start(&[]), Workspace::new());
+    let ((_directory, node), workspace) = (alone(&[]), Workspace::new());
     let cli = |line| workspace.run_with(&[("KVORUM_URL", &node.url())], line, 0);
     put(&node, "text", b"v");
     run(&node, 0, json!(["SADD", "s1", "a"]));

@@ -8,9 +8,10 @@ use serde_json::{Value, json};
 
 use super::workspace::Workspace;
 use crate::harness::cluster::{Cluster, leader_of, settled};
+use crate::harness::layout::alone;
 use crate::harness::ports::free_port;
 use crate::harness::{Node, program, wait};
-use crate::watch::support::{Running, SMALL_BUFFER, overflow, position, put, start};
+use crate::watch::support::{Running, SMALL_BUFFER, overflow, position, put};
 
 /// Starts the command and waits until it watches.
 fn watching(url: &str, arguments: &[&str]) -> Running {
@@ -27,7 +28,7 @@ fn columns(running: &Running) -> String {
 /// Goal: a pipe gets each change at once as one line, whose position resumes a later run.
 #[test]
 fn a_pipe_gets_a_line_for_each_change() {
-    let (directory, node) = start(&[]);
+    let (directory, node) = alone(&[]);
     let mut plain = watching(&node.url(), &["--prefix", "a", "--values"]);
     let first = put(&node, "a", b"text");
     let line = plain.line();
@@ -51,7 +52,7 @@ fn a_pipe_gets_a_line_for_each_change() {
 fn the_command_resumes_through_a_restart() {
     let listen = free_port().to_string();
     let settings = [("http.listen", listen.as_str())];
-    let (directory, mut node) = start(&settings);
+    let (directory, mut node) = alone(&settings);
     assert_eq!(node.address().to_string(), listen);
     let running = watching(&node.url(), &[]);
     let stops: [fn(Node); 2] = [|node| drop(node.terminate()), Node::kill];
@@ -84,7 +85,7 @@ fn the_command_leaves_a_silent_node() {
 /// Goal: errors that a retry cannot fix end the command with their status, and a closed pipe ends it with success.
 #[test]
 fn the_command_ends_with_a_status() {
-    let (_directory, node) = start(&[SMALL_BUFFER]);
+    let (_directory, node) = alone(&[SMALL_BUFFER]);
     let (old, url, workspace) = (position(&node), node.url(), Workspace::new());
     overflow(&node);
     let printed = workspace.run(&format!("watch --after {old} --url {url},{url}"), 7);

@@ -13,6 +13,7 @@ mod manual;
 mod many;
 mod openapi;
 mod pages;
+mod process;
 mod readme_tour;
 mod scan;
 mod search;

@@ -127,6 +127,10 @@ fn fit(schemas: &Value, name: &str, schema: &Value, example: &serde_json::Map<St
                 let of = of.rsplit('/').next().expect("a name");
                 fit(schemas, of, &schemas[of], value);
             }
+            (Some(of), None) => {
+                let values = schemas[of.rsplit('/').next().expect("a name")]["enum"].as_array();
+                assert!(values.is_some_and(|values| values.contains(value)), "{name}.{field} is not in {of}");
+            }
             // The result of a command can have any type.
             (None, _) if (name, field.as_str()) == ("CommandResult", "result") => {}
             (None, None) => {

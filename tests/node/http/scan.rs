@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use crate::harness::Node;
 use crate::harness::http::Connection;
+use crate::harness::layout::{alone, layouts};
 use serde_json::Value;
 
 /// Keys that are there throughout.
@@ -84,48 +85,50 @@ fn scan(node: &Node, dice: &mut Dice) -> (BTreeMap<String, usize>, usize) {
 
 #[test]
 fn a_scan_under_writes_returns_every_steady_key_exactly_once() {
-    let directory = tempfile::tempdir().expect("a directory");
-    let node = Node::start(directory.path());
-    let mut connection = node.connect();
-    for n in 0..STEADY {
-        // Between the steady ones there are holes, which restless ones fill and leave.
-        assert_eq!(connection.send("PUT", &format!("/v1/kv/steady:{n}"), &[], b"v").status, 201);
-        let restless = format!("/v1/kv/restless:{}", n as u64 % RESTLESS);
-        assert!(matches!(connection.send("PUT", &restless, &[], b"v").status, 200 | 201));
+    for node in layouts(&[]) {
+        let mut connection = node.connect();
+        for n in 0..STEADY {
+            // Between the steady ones there are holes, which restless ones fill and leave.
+            assert_eq!(connection.send("PUT", &format!("/v1/kv/steady:{n}"), &[], b"v").status, 201);
+            let restless = format!("/v1/kv/restless:{}", n as u64 % RESTLESS);
+            assert!(matches!(connection.send("PUT", &restless, &[], b"v").status, 200 | 201));
+        }
+        let (stop, written) = (AtomicBool::new(false), AtomicU64::new(0));
+        std::thread::scope(|scope| {
+            // However the scans end, the writers end with them.
+            let end = Stop(&stop);
+            for seed in [1, 2, 3] {
+                let (connection, stop, written) = (node.connect(), &stop, &written);
+                scope.spawn(move || disturb(connection, seed, stop, written));
+            }
+            let (mut changed, mut seed) = (0, 0);
+            // Each write waits for the disk, which may be slow.
+            let much_is_written = || written.load(Ordering::Relaxed) > 4 * SCANS;
+            while seed < SCANS || changed == 0 || !much_is_written() {
+                seed += 1;
+                assert!(
+                    seed < 100 * SCANS,
+                    "{written:?} writes under {seed} scans, {changed} of which met one"
+                );
+                let (seen, pages) = scan(&node, &mut Dice(seed));
+                let steady: Vec<_> = seen.iter().filter(|(key, _)| key.starts_with("steady:")).collect();
+                assert_eq!(steady.len(), STEADY, "seed {seed}: a key was left out");
+                assert!(
+                    steady.iter().all(|(_, count)| **count == 1),
+                    "seed {seed}: a key came twice: {steady:?}"
+                );
+                changed += u64::from(pages > 1 && seen.len() > STEADY);
+            }
+            drop(end);
+        });
     }
-    let (stop, written) = (AtomicBool::new(false), AtomicU64::new(0));
-    std::thread::scope(|scope| {
-        // However the scans end, the writers end with them.
-        let end = Stop(&stop);
-        for seed in [1, 2, 3] {
-            let (connection, stop, written) = (node.connect(), &stop, &written);
-            scope.spawn(move || disturb(connection, seed, stop, written));
-        }
-        let (mut changed, mut seed) = (0, 0);
-        // Each write waits for the disk, which may be slow.
-        let much_is_written = || written.load(Ordering::Relaxed) > 4 * SCANS;
-        while seed < SCANS || changed == 0 || !much_is_written() {
-            seed += 1;
-            assert!(seed < 100 * SCANS, "{written:?} writes under {seed} scans, {changed} of which met one");
-            let (seen, pages) = scan(&node, &mut Dice(seed));
-            let steady: Vec<_> = seen.iter().filter(|(key, _)| key.starts_with("steady:")).collect();
-            assert_eq!(steady.len(), STEADY, "seed {seed}: a key was left out");
-            assert!(
-                steady.iter().all(|(_, count)| **count == 1),
-                "seed {seed}: a key came twice: {steady:?}"
-            );
-            changed += u64::from(pages > 1 && seen.len() > STEADY);
-        }
-        drop(end);
-    });
 }
 
 /// Goal: a store that is nearly empty is not listed in one empty page after another, and the keys that are left come once.
 #[test]
 fn a_store_of_which_most_is_deleted_takes_few_pages() {
     const KEYS: usize = 60_000;
-    let directory = tempfile::tempdir().expect("a directory");
-    let node = Node::start(directory.path());
+    let (_directory, node) = alone(&[]);
     let mut connection = node.connect();
     let mut batch = |op: &str, keys: &mut dyn Iterator<Item = usize>| {
         let steps: Vec<Value> = keys

@@ -4,7 +4,8 @@ use serde_json::json;
 
 use super::analysis::{fill, page};
 use crate::harness::Node;
-use crate::watch::support::{run, set_all, start};
+use crate::harness::layout::{Layout, layouts};
+use crate::watch::support::{run, set_all};
 
 /// The keys on all pages of a search, sorted. No page may claim that there are none, unless that is so.
 fn found(node: &Node, query: &str) -> Vec<String> {
@@ -27,39 +28,44 @@ fn found(node: &Node, query: &str) -> Vec<String> {
 /// Goal: a search takes a pattern, a type and any prefix. Deleting is offered only where it takes exactly the matches.
 #[test]
 fn keys_are_found_by_pattern_and_type() {
-    let (_directory, node) = start(&[]);
-    set_all(&node, &["session:1", "session:22", "user:1:name", "cart[7]:total", "cart7"]);
-    run(&node, 0, json!(["HSET", "user:1", "name", "Ada"]));
-    for (query, keys, clear) in [
-        ("prefix=session:", &["session:1", "session:22"][..], Some("session:")),
-        ("prefix=session:*", &["session:1", "session:22"], Some("session:")),
-        ("prefix=session:%3F", &["session:1"], None),
-        ("prefix=*:name", &["user:1:name"], None),
-        ("prefix=cart%5B7%5D", &["cart7", "cart[7]:total"], None),
-        ("type=hash", &["user:1"], None),
-        ("prefix=user:&type=string", &["user:1:name"], None),
-    ] {
-        assert_eq!(found(&node, query), keys, "{query}");
-        let text = page(&node, &format!("/keys?{query}"));
-        let offered = text.split_once("/keys/clear?prefix=").and_then(|(_, rest)| rest.split('"').next());
-        assert_eq!(offered, clear, "{query}");
+    for node in layouts(&[]) {
+        set_all(&node, &["session:1", "session:22", "user:1:name", "cart[7]:total", "cart7"]);
+        run(&node, 0, json!(["HSET", "user:1", "name", "Ada"]));
+        for (query, keys, clear) in [
+            ("prefix=session:", &["session:1", "session:22"][..], Some("session:")),
+            ("prefix=session:*", &["session:1", "session:22"], Some("session:")),
+            ("prefix=session:%3F", &["session:1"], None),
+            ("prefix=*:name", &["user:1:name"], None),
+            ("prefix=cart%5B7%5D", &["cart7", "cart[7]:total"], None),
+            ("type=hash", &["user:1"], None),
+            ("prefix=user:&type=string", &["user:1:name"], None),
+        ] {
+            assert_eq!(found(&node, query), keys, "{query}");
+            let text = page(&node, &format!("/keys?{query}"));
+            let offered = text.split_once("/keys/clear?prefix=").and_then(|(_, rest)| rest.split('"').next());
+            assert_eq!(offered, clear, "{query}");
+        }
+        assert!(page(&node, "/keys?prefix=s*&type=hash").contains("No key of type hash matches"));
+        assert!(page(&node, "/keys?type=list").contains("No key has the type list"));
+        assert_eq!(node.send("GET", "/keys?type=tree", &[("Accept", "text/html")], b"").status, 400);
     }
-    assert!(page(&node, "/keys?prefix=s*&type=hash").contains("No key of type hash matches"));
-    assert!(page(&node, "/keys?type=list").contains("No key has the type list"));
-    assert_eq!(node.send("GET", "/keys?type=tree", &[("Accept", "text/html")], b"").status, 400);
 }
 
 /// Goal: rare keys are found beyond many pages of a scan, and frequent ones come once each.
 #[test]
 fn a_search_covers_a_large_store() {
-    let (_directory, node) = start(&[]);
-    fill(&node, 25_000, |n| format!("key:{n}"));
-    run(&node, 0, json!(["SADD", "key:rare", "member"]));
-    for query in ["prefix=*rare", "type=set", "prefix=key:r"] {
-        assert_eq!(found(&node, query), ["key:rare"], "{query}");
+    for node in layouts(&[]) {
+        fill(&node, 25_000, |n| format!("key:{n}"));
+        run(&node, 0, json!(["SADD", "key:rare", "member"]));
+        for query in ["prefix=*rare", "type=set", "prefix=key:r"] {
+            assert_eq!(found(&node, query), ["key:rare"], "{query}");
+        }
+        let mut wanted: Vec<_> = (0..250).map(|n| format!("key:{}", 100 * n + 17)).collect();
+        wanted.sort_unstable();
+        assert_eq!(found(&node, "prefix=*17"), wanted);
+        // After a move of hash slots, this cursor is outdated.
+        let notice =
+            if node.layout == Layout::Shards { "Keys have moved between shards" } else { "No more matches" };
+        assert!(page(&node, "/keys?prefix=key:17&from=20000").contains(notice));
     }
-    let mut wanted: Vec<_> = (0..250).map(|n| format!("key:{}", 100 * n + 17)).collect();
-    wanted.sort_unstable();
-    assert_eq!(found(&node, "prefix=*17"), wanted);
-    assert!(page(&node, "/keys?prefix=key:17&from=20000").contains("No more matches"));
 }

@@ -12,6 +12,9 @@ use crate::harness::link::Link;
 use crate::harness::require::skip;
 use crate::harness::{Node, PROGRAM, eventually};
 
+/// 90 % of a limit of 256 MiB. From there on, a node stores no value at all.
+const CRITICAL_BYTES: usize = 230 * MIB;
+
 /// Runs the program in a mount namespace of its own, where the files of both cgroup versions show this limit.
 fn limited(bytes: usize) -> Option<Command> {
     let script = format!(
@@ -30,6 +33,11 @@ fn limited(bytes: usize) -> Option<Command> {
     Some(command(PROGRAM))
 }
 
+/// The peak of the memory that the kernel cannot reclaim. It omits the pages of the program, 60 MiB in a debug build.
+fn peak_bytes(node: &Node) -> usize {
+    status(node, "VmHWM") - status(node, "RssFile")
+}
+
 /// The first word of each reply.
 fn codes(link: &mut Link, lines: &[&str]) -> Vec<String> {
     let replies = link.pipeline(lines);
@@ -46,10 +54,10 @@ fn a_full_node_rejects_only_growth() {
     let value = "v".repeat(MIB);
     let rejected = (0..200).find(|n| node.put(&format!("/v1/kv/{n}"), value.as_bytes()).status != 201);
     assert_eq!(rejected, Some(127));
-    assert!(status(&node, "VmHWM") < 256 * MIB);
+    assert!(peak_bytes(&node) < CRITICAL_BYTES, "{} MiB", peak_bytes(&node) / MIB);
     node.kill();
     let mut node = start().expect("it worked before");
-    assert!(status(&node, "VmHWM") < 256 * MIB);
+    assert!(peak_bytes(&node) < CRITICAL_BYTES, "{} MiB", peak_bytes(&node) / MIB);
     node.put("/v1/kv/new", value.as_bytes()).problem(507, "out-of-memory");
     let set = |key| format!("SET {key} {value}");
     let lines = [&set("new"), "COPY 1 new", "GET 1", &set("1"), "DEL 2", &set("new")];
@@ -100,7 +108,7 @@ fn a_reply_that_pins_old_values_is_dropped() {
     eventually("the reply counts", || (gauge(&node, "bytes") > 100 * MIB).then_some(()));
     fill(&node, 110, b'b');
     eventually("the reader is dropped", || (gauge(&node, "bytes") == 0).then_some(()));
-    assert!(status(&node, "VmHWM") < 256 * MIB, "{} MiB", status(&node, "VmHWM") / MIB);
+    assert!(peak_bytes(&node) < CRITICAL_BYTES, "{} MiB", peak_bytes(&node) / MIB);
 }
 
 /// Goal: a member that has no memory for two stores frees the old one before it loads a snapshot, and never reports a
@@ -133,7 +141,7 @@ fn a_snapshot_replaces_a_full_store_in_place() {
         assert!(matches!(status, 200 | 503), "{status}");
         (status == 200 && byte == Some(b'b')).then_some(())
     });
-    // The pages of the unoptimised binary are large, and a control group reclaims them. Two stores alone take 240 MiB.
-    let peak = status(&learner, "VmHWM") - status(&learner, "RssFile");
+    // Two stores alone take 240 MiB.
+    let peak = peak_bytes(&learner);
     assert!(peak < 240 * MIB, "{} MiB", peak / MIB);
 }

@@ -1,13 +1,8 @@
 //! INFO, CLIENT LIST and the like tell the truth.
 
-use std::path::Path;
-
+use crate::harness::eventually;
+use crate::harness::layout::{Layout, alone, layouts};
 use crate::harness::link::Link;
-use crate::harness::{Node, eventually};
-
-fn start(directory: &Path, settings: &[(&str, &str)]) -> Node {
-    Node::start_with(directory, &[&[("resp.listen", "127.0.0.1:0")], settings].concat())
-}
 
 fn text(link: &mut Link, words: &[&str]) -> String {
     String::from_utf8(link.ask(words)).expect("text")
@@ -24,8 +19,7 @@ fn info(link: &mut Link, name: &str) -> String {
 /// place are counted.
 #[test]
 fn info_counts_errors_and_refusals() {
-    let directory = tempfile::tempdir().expect("a directory");
-    let mut node = start(directory.path(), &[("resp.max_connections", "1")]);
+    let (_directory, mut node) = alone(&[("resp.max_connections", "1")]);
     let mut link = Link::to_node(&mut node);
     for words in [&["SET", "a", "text"][..], &["INCR", "a"], &["INCR"], &["EXEC"], &["HELLO", "9"]] {
         link.ask(words);
@@ -47,8 +41,7 @@ fn info_counts_errors_and_refusals() {
 /// Goal: tools that end idle connections leave those alone that read and write keys.
 #[test]
 fn a_connection_is_idle_only_while_it_sends_nothing() {
-    let directory = tempfile::tempdir().expect("a directory");
-    let mut node = start(directory.path(), &[]);
+    let (_directory, mut node) = alone(&[]);
     let (mut worker, mut other) = (Link::to_node(&mut node), Link::to_node(&mut node));
     worker.ask(&["CLIENT", "SETNAME", "worker"]);
     let mut worker_is = |text: &str| {
@@ -65,28 +58,27 @@ fn a_connection_is_idle_only_while_it_sends_nothing() {
 /// Goal: hot keys are found while they are read, and a client that wants no trace leaves none.
 #[test]
 fn reads_show_as_the_frequency_of_a_key() {
-    let directory = tempfile::tempdir().expect("a directory");
-    let mut node = start(directory.path(), &[]);
-    let mut link = Link::to_node(&mut node);
-    link.ask(&["SET", "hot", "x"]);
-    link.ask(&["SET", "cold", "x"]);
-    let mut frequency = |is_wanted: fn(&[u8]) -> bool| {
-        eventually("the frequency follows the reads", || {
-            (0..20).for_each(|_| drop(link.ask(&["GET", "hot"])));
-            is_wanted(&link.ask(&["OBJECT", "FREQ", "hot"])).then_some(())
-        });
-        assert_eq!(link.ask(&["OBJECT", "FREQ", "cold"]), b":0\r\n");
-        link.ask(&["CLIENT", "NO-TOUCH", "ON"]);
-    };
-    frequency(|reply| reply != b":0\r\n");
-    frequency(|reply| reply == b":0\r\n");
+    for mut node in layouts(&[]).except(Layout::Shards, "OBJECT FREQ is 0 for a key of another shard") {
+        let mut link = Link::to_node(&mut node);
+        link.ask(&["SET", "hot", "x"]);
+        link.ask(&["SET", "cold", "x"]);
+        let mut frequency = |is_wanted: fn(&[u8]) -> bool| {
+            eventually("the frequency follows the reads", || {
+                (0..20).for_each(|_| drop(link.ask(&["GET", "hot"])));
+                is_wanted(&link.ask(&["OBJECT", "FREQ", "hot"])).then_some(())
+            });
+            assert_eq!(link.ask(&["OBJECT", "FREQ", "cold"]), b":0\r\n");
+            link.ask(&["CLIENT", "NO-TOUCH", "ON"]);
+        };
+        frequency(|reply| reply != b":0\r\n");
+        frequency(|reply| reply == b":0\r\n");
+    }
 }
 
 /// Goal: SLOWLOG RESET does what dashboards expect, and LATENCY HISTOGRAM holds every call.
 #[test]
 fn slow_requests_are_shown_and_left_out() {
-    let directory = tempfile::tempdir().expect("a directory");
-    let mut node = start(directory.path(), &[("history.slow_ms", "1")]);
+    let (_directory, mut node) = alone(&[("history.slow_ms", "1")]);
     let mut link = Link::to_node(&mut node);
     eventually("a write is slower than a millisecond", || {
         link.ask(&["SET", "a", "1"]);
@@ -94,7 +86,7 @@ fn slow_requests_are_shown_and_left_out() {
     });
     let histogram = text(&mut link, &["LATENCY", "HISTOGRAM", "set"]);
     assert!(histogram.contains("histogram_usec") && !histogram.contains("calls\r\n:0"), "{histogram}");
-    // The last request may still be on its way to the log.
+    // On a busy machine the reset itself may be slow.
     eventually("the slow log is empty", || {
         link.ask(&["SLOWLOG", "RESET"]);
         (link.ask(&["SLOWLOG", "GET"]) == b"*0\r\n").then_some(())
@@ -104,13 +96,13 @@ fn slow_requests_are_shown_and_left_out() {
 /// Goal: a pause holds back writes, those of transactions too, and not reads, until it is ended.
 #[test]
 fn a_pause_of_writes_ends_when_it_is_told_to() {
-    let directory = tempfile::tempdir().expect("a directory");
-    let mut node = start(directory.path(), &[]);
-    let (mut writer, mut other) = (Link::to_node(&mut node), Link::to_node(&mut node));
-    assert_eq!(other.ask(&["CLIENT", "PAUSE", "3600000", "WRITE"]), b"+OK\r\n");
-    writer.send(&[vec![b"SET".to_vec(), b"a".to_vec(), b"1".to_vec()]]);
-    assert_eq!(other.ask(&["GET", "a"]), b"$-1\r\n");
-    assert_eq!(other.ask(&["CLIENT", "UNPAUSE"]), b"+OK\r\n");
-    assert_eq!(writer.reply(), b"+OK\r\n");
-    assert_eq!(other.ask(&["GET", "a"]), b"$1\r\n1\r\n");
+    for mut node in layouts(&[]) {
+        let (mut writer, mut other) = (Link::to_node(&mut node), Link::to_node(&mut node));
+        assert_eq!(other.ask(&["CLIENT", "PAUSE", "3600000", "WRITE"]), b"+OK\r\n");
+        writer.send(&[vec![b"SET".to_vec(), b"a".to_vec(), b"1".to_vec()]]);
+        assert_eq!(other.ask(&["GET", "a"]), b"$-1\r\n");
+        assert_eq!(other.ask(&["CLIENT", "UNPAUSE"]), b"+OK\r\n");
+        assert_eq!(writer.reply(), b"+OK\r\n");
+        assert_eq!(other.ask(&["GET", "a"]), b"$1\r\n1\r\n");
+    }
 }

@@ -8,7 +8,8 @@ use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 
-use crate::harness::{Node, PATIENCE};
+use crate::harness::PATIENCE;
+use crate::harness::layout::{Layout, layouts};
 
 /// Sent behind each block: its answer ends what the block is answered with.
 const MARK: &[u8] = b"*2\r\n$4\r\nECHO\r\n$8\r\n<answer>\r\n";
@@ -28,6 +29,27 @@ fn with_new_features(story: &str) -> String {
         .replace("\nSELECT 1\n", "\nSELECT 16\n")
         .replace("\nversion\n$5\n7.2.4\n", "\nversion\n$5\n7.4.0\n");
     story.replace("\ndatabases\n$1\n1\n", "\ndatabases\n$2\n16\n")
+}
+
+/// The files are recorded with the widest flags for the key of SET. Without the option GET, it only overwrites the key.
+fn with_exact_key_flags(story: &str) -> String {
+    let exact = |story: &str, kind| {
+        story.replace(&format!("\n{kind}3\n+RW\n+access\n+update\n"), &format!("\n{kind}2\n+OW\n+update\n"))
+    };
+    exact(&exact(story, '*'), '~')
+}
+
+/// The files are recorded on one node. In a cluster of three, WAIT counts the two other members.
+fn with_three_members(story: &str) -> String {
+    story.replace("\nWAIT 0 10\n", "\nWAIT 2 0\n").replace("\n:15495\n:0\n", "\n:15495\n:2\n")
+}
+
+/// The files are recorded without shards. With them, a cursor also names a shard and a map of hash slots.
+fn without_cursors(story: &str) -> String {
+    let scans = "SCAN 0 COUNT 2\nSCAN 2 COUNT 2\nSCAN 0 MATCH sh*\nSCAN 0 TYPE list\n";
+    let Some((before, after)) = story.split_once(scans) else { return story.to_owned() };
+    let pages = after.find("*2\n").expect("a page")..after.find("-ERR invalid cursor").expect("an error");
+    [before, &after[..pages.start], &after[pages.end..]].concat()
 }
 
 /// The bytes that a block stands for.
@@ -106,21 +128,27 @@ fn told(story: &str, address: SocketAddr) -> String {
 /// Goal: a change of what clients get is seen as a diff that reads as a story, and never happens by accident.
 #[test]
 fn exchanges_go_as_they_are_written() {
-    let directory = tempfile::tempdir().expect("a directory");
-    let mut node = Node::start_with(directory.path(), &[("resp.listen", "127.0.0.1:0")]);
-    let address = node.redis_address();
-    let stories = stories();
-    assert!(stories.len() >= 5, "the stories are there: {stories:?}");
-    for path in stories {
-        let story = with_new_features(&std::fs::read_to_string(&path).expect("a story"));
-        let told = told(&story, address);
-        if std::env::var_os("UPDATE_GOLDEN").is_some() {
-            std::fs::write(&path, &told).expect("the golden file is writable");
-            continue;
+    for mut node in layouts(&[]) {
+        let address = node.redis_address();
+        let stories = stories();
+        assert!(stories.len() >= 5, "the stories are there: {stories:?}");
+        for path in stories {
+            let story =
+                with_exact_key_flags(&with_new_features(&std::fs::read_to_string(&path).expect("a story")));
+            let story = match node.layout {
+                Layout::Single => story,
+                Layout::Follower => with_three_members(&story),
+                Layout::Shards => without_cursors(&story),
+            };
+            let told = told(&story, address);
+            if node.layout == Layout::Single && std::env::var_os("UPDATE_GOLDEN").is_some() {
+                std::fs::write(&path, &told).expect("the golden file is writable");
+                continue;
+            }
+            for (number, (told, written)) in told.lines().zip(story.lines()).enumerate() {
+                assert_eq!(told, written, "{}:{} (left is what the node does)", path.display(), number + 1);
+            }
+            assert_eq!(told, story, "{} ends otherwise", path.display());
         }
-        for (number, (told, written)) in told.lines().zip(story.lines()).enumerate() {
-            assert_eq!(told, written, "{}:{} (left is what the node does)", path.display(), number + 1);
-        }
-        assert_eq!(told, story, "{} ends otherwise", path.display());
     }
 }

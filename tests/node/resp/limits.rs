@@ -4,15 +4,9 @@ use std::io::{ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
+use crate::harness::layout::{alone, layouts};
 use crate::harness::link::Link;
-use crate::harness::{Node, PATIENCE, eventually};
-
-fn start(directory: &std::path::Path, settings: &[(&str, &str)]) -> (Node, SocketAddr) {
-    let settings = [&[("resp.listen", "127.0.0.1:0")], settings].concat();
-    let mut node = Node::start_with(directory, &settings);
-    let address = node.redis_address();
-    (node, address)
-}
+use crate::harness::{PATIENCE, eventually};
 
 fn connect(address: SocketAddr) -> TcpStream {
     let stream = TcpStream::connect(address).expect("the node listens");
@@ -23,8 +17,8 @@ fn connect(address: SocketAddr) -> TcpStream {
 /// Goal: a client for which there is no place hears so, as from Redis, and the others keep theirs.
 #[test]
 fn a_full_listener_turns_clients_away() {
-    let directory = tempfile::tempdir().expect("a directory");
-    let (node, address) = start(directory.path(), &[("resp.max_connections", "2")]);
+    let (_directory, mut node) = alone(&[("resp.max_connections", "2")]);
+    let address = node.redis_address();
     let mut kept = [connect(address), connect(address)];
     let mut answer = [0; 7];
     for stream in &mut kept {
@@ -52,8 +46,8 @@ fn a_full_listener_turns_clients_away() {
 /// Goal: who does not read its replies is ended in time, and the node does not hold them for it meanwhile.
 #[test]
 fn a_client_that_does_not_read_is_ended() {
-    let directory = tempfile::tempdir().expect("a directory");
-    let (mut node, address) = start(directory.path(), &[("resp.send_timeout_ms", "500")]);
+    let (_directory, mut node) = alone(&[("resp.send_timeout_ms", "500")]);
+    let address = node.redis_address();
     let mut link = Link::to_node(&mut node);
     assert_eq!(link.ask(&["SET", "k", &"x".repeat(1 << 20)]), b"+OK\r\n");
     let mut stuck = connect(address);
@@ -70,39 +64,43 @@ fn a_client_that_does_not_read_is_ended() {
 /// Goal: many large replies to one pipeline come complete and in order, though the node does not hold all at a time.
 #[test]
 fn large_replies_are_sent_in_parts() {
-    let directory = tempfile::tempdir().expect("a directory");
-    let (mut node, _) = start(directory.path(), &[]);
-    let mut link = Link::to_node(&mut node);
-    let (a, b) = ("a".repeat(1 << 20), "b".repeat(15 << 10));
-    link.ask(&["MSET", "a", &a, "b", &b]);
-    let get = |key: &str| vec![b"GET".to_vec(), key.as_bytes().to_vec()];
-    let commands: Vec<_> = (0..600).map(|n| get(if n % 10 == 0 { "a" } else { "b" })).collect();
-    link.send(&commands);
-    for n in 0..600 {
-        let wanted = if n % 10 == 0 { &a } else { &b };
-        let reply = link.reply();
-        assert!(reply.ends_with(format!("{wanted}\r\n").as_bytes()), "reply {n} has {} bytes", reply.len());
+    for mut node in layouts(&[]) {
+        let mut link = Link::to_node(&mut node);
+        let (a, b) = ("a".repeat(1 << 20), "b".repeat(15 << 10));
+        link.ask(&["MSET", "a", &a, "b", &b]);
+        let get = |key: &str| vec![b"GET".to_vec(), key.as_bytes().to_vec()];
+        let commands: Vec<_> = (0..600).map(|n| get(if n % 10 == 0 { "a" } else { "b" })).collect();
+        link.send(&commands);
+        for n in 0..600 {
+            let wanted = if n % 10 == 0 { &a } else { &b };
+            let reply = link.reply();
+            assert!(
+                reply.ends_with(format!("{wanted}\r\n").as_bytes()),
+                "reply {n} has {} bytes",
+                reply.len()
+            );
+        }
     }
 }
 
 /// Goal: a program can delete as many keys at once as it found, though no transaction holds so many.
 #[test]
 fn one_command_deletes_many_keys() {
-    let directory = tempfile::tempdir().expect("a directory");
-    let (mut node, _) = start(directory.path(), &[]);
-    let mut link = Link::to_node(&mut node);
-    link.ask(&["MSET", "key:0", "a", "key:9999", "b", "key:10000", "c", "key:24999", "d", "other", "e"]);
-    let keys: Vec<String> = (0..25_000).map(|n| format!("key:{n}")).collect();
-    let words: Vec<&str> = ["DEL"].into_iter().chain(keys.iter().map(String::as_str)).collect();
-    assert_eq!(link.ask(&words), b":4\r\n");
-    assert_eq!(link.ask(&["DBSIZE"]), b":1\r\n");
+    for mut node in layouts(&[]) {
+        let mut link = Link::to_node(&mut node);
+        link.ask(&["MSET", "key:0", "a", "key:9999", "b", "key:10000", "c", "key:24999", "d", "other", "e"]);
+        let keys: Vec<String> = (0..25_000).map(|n| format!("key:{n}")).collect();
+        let words: Vec<&str> = ["DEL"].into_iter().chain(keys.iter().map(String::as_str)).collect();
+        assert_eq!(link.ask(&words), b":4\r\n");
+        assert_eq!(link.ask(&["DBSIZE"]), b":1\r\n");
+    }
 }
 
 /// Goal: a client that sends a whole oversized request before it reads gets an error with the limit, and no reset.
 #[test]
 fn an_oversized_request_gets_its_error() {
-    let directory = tempfile::tempdir().expect("a directory");
-    let (_node, address) = start(directory.path(), &[]);
+    let (_directory, mut node) = alone(&[]);
+    let address = node.redis_address();
     let bulk = |bytes: usize| format!("${bytes}\r\n{}\r\n", "x".repeat(bytes));
     for (request, limit) in [
         (format!("*300001\r\n$3\r\nDEL\r\n{}", bulk(44).repeat(300_000)), "262144 arguments"),
@@ -123,8 +121,8 @@ fn an_oversized_request_gets_its_error() {
 /// Goal: a request that is cut off changes nothing.
 #[test]
 fn half_a_request_changes_nothing() {
-    let directory = tempfile::tempdir().expect("a directory");
-    let (mut node, address) = start(directory.path(), &[]);
+    let (_directory, mut node) = alone(&[]);
+    let address = node.redis_address();
     let request = b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$5\r\nvalue\r\n";
     for length in 1..request.len() {
         let mut stream = connect(address);
@@ -140,8 +138,7 @@ fn half_a_request_changes_nothing() {
 /// Goal: a client may write a pipeline that is larger than the sockets' buffers before it reads the first reply.
 #[test]
 fn a_long_pipeline_is_written_before_it_is_read() {
-    let directory = tempfile::tempdir().expect("a directory");
-    let (mut node, _) = start(directory.path(), &[]);
+    let (_directory, mut node) = alone(&[]);
     let text = "x".repeat(10_000);
     let echo = format!("ECHO {text}");
     let replies = Link::to_node(&mut node).pipeline(&[echo.as_str(); 5_000]);
@@ -154,31 +151,34 @@ fn a_long_pipeline_is_written_before_it_is_read() {
 /// Goal: a short request cannot have a node hold gigabytes. It is refused, and changes nothing.
 #[test]
 fn a_short_request_takes_bounded_memory() {
-    let directory = tempfile::tempdir().expect("a directory");
-    let (mut node, _) = start(directory.path(), &[]);
-    let mut link = Link::to_node(&mut node);
-    link.pipeline(&["SETRANGE small 16000 x", "SETRANGE large 4000000 x"]);
-    let many = format!("MGET{}", " small".repeat(60_000));
-    let pattern = format!("KEYS *[{}]", "b".repeat(100_000));
-    let transaction = |commands: [&'static str; 2]| [&["MULTI"], &*commands.repeat(200), &["EXEC"]].concat();
-    for lines in [
-        vec![many.as_str()],
-        vec![pattern.as_str()],
-        transaction(["APPEND large x", "GET large"]),
-        transaction(["INCR count", "GET large"]),
-    ] {
-        let replies = link.pipeline(&lines);
-        assert!(
-            replies.last().is_some_and(|reply| reply.starts_with("-ERR")),
-            "{:.20}",
-            lines[lines.len() / 2]
-        );
+    for mut node in layouts(&[]) {
+        let mut link = Link::to_node(&mut node);
+        link.pipeline(&["SETRANGE small 16000 x", "SETRANGE large 4000000 x"]);
+        let many = format!("MGET{}", " small".repeat(60_000));
+        let pattern = format!("KEYS *[{}]", "b".repeat(100_000));
+        let transaction =
+            |commands: [&'static str; 2]| [&["MULTI"], &*commands.repeat(200), &["EXEC"]].concat();
+        for lines in [
+            vec![many.as_str()],
+            vec![pattern.as_str()],
+            transaction(["APPEND large x", "GET large"]),
+            transaction(["INCR count", "GET large"]),
+        ] {
+            let replies = link.pipeline(&lines);
+            assert!(
+                replies.last().is_some_and(|reply| reply.starts_with("-ERR")),
+                "{:.20}",
+                lines[lines.len() / 2]
+            );
+        }
+        assert_eq!(link.pipeline(&["STRLEN large", "EXISTS count"]), [":4000001", ":0"]);
+        // Outside a transaction the same commands run in parts.
+        assert_eq!(link.pipeline(&["INCR count", "GETRANGE large 0 0"].repeat(50))[98], ":50");
+        let status = std::fs::read_to_string(format!("/proc/{}/status", node.id())).expect("the node runs");
+        let peak = status
+            .lines()
+            .find_map(|line| line.strip_prefix("VmHWM:")?.strip_suffix("kB"))
+            .expect("a figure");
+        assert!(peak.trim().parse::<u64>().expect("a number") < 500 << 10, "{peak} kB");
     }
-    assert_eq!(link.pipeline(&["STRLEN large", "EXISTS count"]), [":4000001", ":0"]);
-    // Outside a transaction the same commands run in parts.
-    assert_eq!(link.pipeline(&["INCR count", "GETRANGE large 0 0"].repeat(50))[98], ":50");
-    let status = std::fs::read_to_string(format!("/proc/{}/status", node.id())).expect("the node runs");
-    let peak =
-        status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.strip_suffix("kB")).expect("a figure");
-    assert!(peak.trim().parse::<u64>().expect("a number") < 500 << 10, "{peak} kB");
 }

@@ -2,16 +2,25 @@
 //!
 //! The tests skip programs that are not installed, and print a note. If `CI` is set, all must be installed.
 
+mod client_filters;
+mod connection;
 mod differential;
 mod edits;
+mod fields;
 mod figures;
+mod functions;
+mod geo;
 mod golden;
 mod large;
 mod limits;
+mod operators;
 mod page;
+mod policies;
 mod program;
 mod pushes;
 mod rounds;
 mod sentinel;
 mod space;
+mod statistics;
 mod streams;
+mod swap;

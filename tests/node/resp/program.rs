@@ -2,7 +2,7 @@
 
 use redis::{Commands, RedisResult};
 
-use crate::harness::Node;
+use crate::harness::layout::layouts;
 
 /// Uses a connection as programs do: options, pipelines, transactions with watched keys, pages of keys.
 fn work(connection: &mut redis::Connection) -> RedisResult<()> {
@@ -19,9 +19,9 @@ fn work(connection: &mut redis::Connection) -> RedisResult<()> {
     assert_eq!(sum, 6);
     let values: Vec<Option<String>> = connection.mget(&["count", "nothing"])?;
     assert_eq!(values, [Some("6".to_owned()), None]);
-    let (cursor, mut keys): (u64, Vec<String>) = redis::cmd("SCAN").arg(0).query(connection)?;
+    let mut keys = connection.scan::<String>()?.collect::<RedisResult<Vec<_>>>()?;
     keys.sort();
-    assert_eq!((cursor, keys), (0, vec!["count".to_owned(), "session".to_owned()]));
+    assert_eq!(keys, ["count", "session"]);
     let error = connection.incr::<_, _, i64>("session", 1).expect_err("it is no number");
     assert!(error.to_string().contains("not an integer"), "{error}");
     Ok(())
@@ -30,12 +30,12 @@ fn work(connection: &mut redis::Connection) -> RedisResult<()> {
 /// Goal: the `redis` crate works with a node as with Redis, in both protocols.
 #[test]
 fn the_redis_crate_works_unchanged() {
-    let directory = tempfile::tempdir().expect("a directory");
-    let mut node = Node::start_with(directory.path(), &[("resp.listen", "127.0.0.1:0")]);
-    for protocol in ["resp2", "resp3"] {
-        let url = format!("redis://{}/?protocol={protocol}", node.redis_address());
-        let client = redis::Client::open(url).expect("a URL");
-        let mut connection = client.get_connection().expect("the node accepts it");
-        work(&mut connection).unwrap_or_else(|error| panic!("{protocol}: {error}"));
+    for mut node in layouts(&[]) {
+        for protocol in ["resp2", "resp3"] {
+            let url = format!("redis://{}/?protocol={protocol}", node.redis_address());
+            let client = redis::Client::open(url).expect("a URL");
+            let mut connection = client.get_connection().expect("the node accepts it");
+            work(&mut connection).unwrap_or_else(|error| panic!("{protocol}: {error}"));
+        }
     }
 }

@@ -3,8 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use tempfile::TempDir;
-
+use crate::harness::layout::{alone, layouts};
 use crate::harness::link::Link;
 use crate::harness::replies::words;
 use crate::harness::shim::{self, SlowDisk};
@@ -12,13 +11,6 @@ use crate::harness::{Node, PATIENCE, PROGRAM, eventually};
 
 /// No command of these tests is too slow for a busy machine.
 const SETTINGS: [(&str, &str); 2] = [("resp.listen", "127.0.0.1:0"), ("http.request_timeout_ms", "30000")];
-
-pub(super) fn start(settings: &[(&str, &str)]) -> (TempDir, Node, Link) {
-    let directory = tempfile::tempdir().expect("a directory");
-    let mut node = Node::start_with(directory.path(), &[&SETTINGS, settings].concat());
-    let link = Link::to_node(&mut node);
-    (directory, node, link)
-}
 
 /// Runs `test` while `clients` connections repeat `command`. Returns how often they did.
 pub(super) fn under_load(node: &mut Node, clients: usize, command: &str, test: impl FnOnce(&Node)) -> usize {
@@ -44,7 +36,8 @@ pub(super) fn under_load(node: &mut Node, clients: usize, command: &str, test: i
 #[test]
 fn a_deadline_that_passed_while_the_node_was_idle_has_passed() {
     for level in ["3", "4", "5"] {
-        let (_directory, _node, mut link) = start(&[("cluster.max_level", level)]);
+        let (_directory, mut node) = alone(&[("cluster.max_level", level)]);
+        let mut link = Link::to_node(&mut node);
         link.check(&[("SET clock 1 EX 1000", "OK")]);
         let deadline = link.cluster_time("clock") + 20;
         eventually("time passes", || (link.cluster_time("clock") > deadline + 20).then_some(()));
@@ -57,7 +50,8 @@ fn a_deadline_that_passed_while_the_node_was_idle_has_passed() {
 #[test]
 fn a_write_behind_a_slow_command_gets_its_whole_ttl() {
     const TTL_MS: i64 = 1_000_000;
-    let (_directory, mut node, mut link) = start(&[]);
+    let (_directory, mut node) = alone(&[]);
+    let mut link = Link::to_node(&mut node);
     let numbers = words(10_000, |n| (n * 7_919 % 10_007).to_string());
     link.check(&[("SET clock 1 EX 1000", "OK"), (&format!("RPUSH numbers {numbers}"), "10000")]);
     let [mut slow, mut plain, mut evaluated] = [(); 3].map(|()| Link::to_node(&mut node));
@@ -106,7 +100,8 @@ fn steady_writes_neither_starve_a_round_nor_get_lost_in_it() {
 /// reappear under a leader with a slower clock. Neither reply carries a deadline.
 #[test]
 fn an_expiry_is_in_the_log_before_a_reply_shows_it() {
-    let (_directory, _node, mut link) = start(&[]);
+    let (_directory, mut node) = alone(&[]);
+    let mut link = Link::to_node(&mut node);
     let mut expired = 0;
     // One reads this node's store, and the other is a round without mutations.
     for probe in ["LLEN q", "LINSERT q BEFORE absent x"] {
@@ -122,31 +117,34 @@ fn an_expiry_is_in_the_log_before_a_reply_shows_it() {
 /// Goal: a key that was absent at WATCH and is absent again still fails EXEC, if the client has seen it in between.
 #[test]
 fn reading_a_watched_key_at_another_version_fails_exec() {
-    let (_directory, mut node, mut watcher) = start(&[]);
-    let mut other = Link::to_node(&mut node);
-    let reads: [(&str, &[&str], &str); 5] = [
-        ("RPUSH q job", &["LINDEX q 0"], "job"),
-        ("RPUSH q job", &["EXISTS q"], "1"),
-        ("RPUSH q job", &["LLEN q", "RPUSH log seen"], "1"),
-        ("RPUSH q job", &["BLPOP q 0"], "[q job]"),
-        ("SET q job", &["GET q"], "job"),
-    ];
-    for (write, read, seen) in reads {
-        watcher.check(&[("WATCH q", "OK")]);
-        other.call(write);
-        assert_eq!(watcher.calls(read)[0], seen);
-        other.call("DEL q");
-        assert_eq!(watcher.calls(&["MULTI", "RPUSH taken job", "EXEC"])[2], "nil", "{read:?}");
+    for mut node in layouts(&[]) {
+        let mut watcher = Link::to_node(&mut node);
+        let mut other = Link::to_node(&mut node);
+        let reads: [(&str, &[&str], &str); 5] = [
+            ("RPUSH q job", &["LINDEX q 0"], "job"),
+            ("RPUSH q job", &["EXISTS q"], "1"),
+            ("RPUSH q job", &["LLEN q", "RPUSH log seen"], "1"),
+            ("RPUSH q job", &["BLPOP q 0"], "[q job]"),
+            ("SET q job", &["GET q"], "job"),
+        ];
+        for (write, read, seen) in reads {
+            watcher.check(&[("WATCH q", "OK")]);
+            other.call(write);
+            assert_eq!(watcher.calls(read)[0], seen);
+            other.call("DEL q");
+            assert_eq!(watcher.calls(&["MULTI", "RPUSH taken job", "EXEC"])[2], "nil", "{read:?}");
+        }
+        watcher.check(&[("WATCH q", "OK"), ("LLEN q", "0"), ("LPOP q", "nil")]);
+        assert_eq!(watcher.calls(&["MULTI", "RPUSH taken job", "EXEC"])[2], "[1]", "nothing has changed");
     }
-    watcher.check(&[("WATCH q", "OK"), ("LLEN q", "0"), ("LPOP q", "nil")]);
-    assert_eq!(watcher.calls(&["MULTI", "RPUSH taken job", "EXEC"])[2], "[1]", "nothing has changed");
 }
 
 /// Goal: the size of a log entry follows the change, not the value.
 #[test]
 fn a_small_change_of_a_large_value_logs_little() {
     const LARGE_BYTES: usize = 512 << 10;
-    let (_directory, node, mut link) = start(&[]);
+    let (_directory, mut node) = alone(&[]);
+    let mut link = Link::to_node(&mut node);
     let logged = || node.metric("kvorum_wal_appended_bytes_total") as usize;
     let part = "x".repeat(LARGE_BYTES / 512);
     link.check(&[
@@ -176,7 +174,8 @@ fn a_small_change_of_a_large_value_logs_little() {
 /// Goal: a snapshot is charged only for the parts of a collection that change under it.
 #[test]
 fn a_hot_queue_larger_than_the_side_buffer_fails_no_snapshot() {
-    let (_directory, mut node, mut link) = start(&[("snapshot.side_buffer_bytes", "1MiB")]);
+    let (_directory, mut node) = alone(&[("snapshot.side_buffer_bytes", "1MiB")]);
+    let mut link = Link::to_node(&mut node);
     // Other keys come first, so that the queue changes before the snapshot reaches it.
     link.check(&[(&format!("MSET {}", words(5_000, |n| format!("k{n} v"))), "OK")]);
     let jobs = words(4_096, |n| format!("{n:01024}"));

@@ -2,7 +2,7 @@
 
 use kvorum::model::limits::MAX_READ_BYTES;
 
-use super::rounds::start;
+use crate::harness::layout::{alone, layouts};
 use crate::harness::link::Link;
 use crate::harness::replies::words;
 use crate::harness::tmpfs::Tmpfs;
@@ -18,25 +18,28 @@ fn reason(node: &Node, key: &str) -> Option<String> {
 /// Goal: a pipeline evicts its own earlier keys, as its commands would one by one.
 #[test]
 fn a_pipeline_with_more_keys_than_the_limit_gets_no_oom() {
-    let (_directory, _node, mut link) = start(&[("store.max_keys", "100"), ("store.eviction", "lru")]);
-    for (command, reply) in [("SET", "OK"), ("RPUSH", "1"), ("APPEND", "1")] {
-        let pipeline: Vec<_> = (0..200).map(|n| format!("{command} {command}{n} v")).collect();
-        assert_eq!(link.calls(&pipeline), [reply; 200], "{command}");
-        let newest = format!("EXISTS {}", words(100, |n| format!("{command}{}", 100 + n)));
-        link.check(&[("DBSIZE", "100"), (&newest, "100")]);
+    for mut node in layouts(&[("store.max_keys", "100"), ("store.eviction", "lru")]) {
+        let mut link = Link::to_node(&mut node);
+        for (command, reply) in [("SET", "OK"), ("RPUSH", "1"), ("APPEND", "1")] {
+            let pipeline: Vec<_> = (0..200).map(|n| format!("{command} {command}{n} v")).collect();
+            assert_eq!(link.calls(&pipeline), [reply; 200], "{command}");
+            let newest = format!("EXISTS {}", words(100, |n| format!("{command}{}", 100 + n)));
+            link.check(&[("DBSIZE", "100"), (&newest, "100")]);
+        }
+        let mut transaction: Vec<_> = (0..101).map(|n| format!("SADD set{n} v")).collect();
+        transaction.insert(0, "MULTI".to_owned());
+        link.calls(&transaction);
+        let reply = link.call("EXEC");
+        assert!(reply.starts_with("-EXECABORT") && reply.contains("OOM"), "a transaction is whole: {reply}");
+        link.check(&[("EXISTS set0 set100", "0"), ("DBSIZE", "100")]);
     }
-    let mut transaction: Vec<_> = (0..101).map(|n| format!("SADD set{n} v")).collect();
-    transaction.insert(0, "MULTI".to_owned());
-    link.calls(&transaction);
-    let reply = link.call("EXEC");
-    assert!(reply.starts_with("-EXECABORT") && reply.contains("OOM"), "a transaction is whole: {reply}");
-    link.check(&[("EXISTS set0 set100", "0"), ("DBSIZE", "100")]);
 }
 
 /// Goal: consumers can drain a store that rejects producers, even if it is above its limit.
 #[test]
 fn a_full_store_without_eviction_takes_commands_that_free_memory() {
-    let (_directory, _node, mut link) = start(&[("store.eviction", "noeviction")]);
+    let (_directory, mut node) = alone(&[("store.eviction", "noeviction")]);
+    let mut link = Link::to_node(&mut node);
     link.check(&[("RPUSH list a b c d e", "5"), ("HSET hash a 1 b 2", "2"), ("SADD set a b", "2")]);
     link.check(&[("ZADD sorted 1 a 2 b", "2")]);
     let used = link.info("memory", "used_memory");
@@ -69,7 +72,8 @@ fn limit_to_contents(link: &mut Link) -> u64 {
 /// Goal: a consumer group empties a full store, although each delivery and claim adds data first.
 #[test]
 fn a_consumer_group_drains_a_full_store() {
-    let (_directory, _node, mut link) = start(&[("store.eviction", "noeviction")]);
+    let (_directory, mut node) = alone(&[("store.eviction", "noeviction")]);
+    let mut link = Link::to_node(&mut node);
     let job = "j".repeat(1_000);
     link.calls(&(1..=20).map(|id| format!("XADD s {id} f {job}")).collect::<Vec<_>>());
     link.check(&[("XGROUP CREATE s g 0", "OK")]);
@@ -93,7 +97,8 @@ fn a_consumer_group_drains_a_full_store() {
 fn the_reserve_is_for_workers_and_bounded() {
     const TAKE: &str = "redis.call('RPOPLPUSH', 'wait', 'active') return redis.call('SET', 'lock', ARGV[1])";
     const ADD: &str = "redis.call('DEL', 'absent') return redis.call('RPUSH', 'wait', ARGV[1])";
-    let (_directory, _node, mut link) = start(&[("store.eviction", "noeviction")]);
+    let (_directory, mut node) = alone(&[("store.eviction", "noeviction")]);
+    let mut link = Link::to_node(&mut node);
     link.check(&[(&format!("RPUSH wait {}", words(16, |_| "j".repeat(1_000))), "16")]);
     let limit = limit_to_contents(&mut link);
     let too_large = format!("0 {}", "x".repeat(limit as usize / 16));
@@ -112,7 +117,8 @@ fn the_reserve_is_for_workers_and_bounded() {
 /// Goal: producers get no space that a worker frees above the limit, even in the same round.
 #[test]
 fn producers_do_not_keep_the_reserve_filled() {
-    let (_directory, _node, mut link) = start(&[("store.eviction", "noeviction")]);
+    let (_directory, mut node) = alone(&[("store.eviction", "noeviction")]);
+    let mut link = Link::to_node(&mut node);
     link.check(&[(&format!("RPUSH wait {} {}", "j".repeat(4_000), "a".repeat(20)), "2")]);
     link.check(&[("RPUSH wait b", "3")]);
     limit_to_contents(&mut link);
@@ -124,7 +130,8 @@ fn producers_do_not_keep_the_reserve_filled() {
 /// Goal: an evicting store has no reserve. It would evict the queue itself to return to its limit.
 #[test]
 fn only_a_store_without_eviction_has_a_reserve() {
-    let (_directory, _node, mut link) = start(&[("store.eviction", "lru")]);
+    let (_directory, mut node) = alone(&[("store.eviction", "lru")]);
+    let mut link = Link::to_node(&mut node);
     link.check(&[(&format!("RPUSH wait {} a", "j".repeat(4_000)), "2")]);
     limit_to_contents(&mut link);
     link.check(&[("RPOPLPUSH wait active", "-OOM"), ("LLEN wait", "2")]);
@@ -133,30 +140,33 @@ fn only_a_store_without_eviction_has_a_reserve() {
 /// Goal: all databases share one limit and one LRU order, and a collection is evicted as a whole.
 #[test]
 fn the_oldest_key_of_any_database_is_evicted() {
-    let (_directory, node, mut link) = start(&[("store.max_keys", "3"), ("store.eviction", "lru")]);
-    link.check(&[
-        ("RPUSH first a b", "2"),
-        ("SELECT 1", "OK"),
-        ("HSET second a 1", "1"),
-        ("SADD third a", "1"),
-        ("HSET second b 2", "1"),
-        ("SELECT 2", "OK"),
-        ("ZADD fourth 1 a", "1"),
-        ("SET fifth 1", "OK"),
-        ("DBSIZE", "2"),
-        ("SELECT 1", "OK"),
-        ("KEYS *", "[second]"),
-        ("HLEN second", "2"),
-    ]);
-    assert_eq!(reason(&node, "first").as_deref(), Some("evicted"));
-    assert_eq!(reason(&node, "third"), None, "it was in another database");
-    assert_eq!(link.info("stats", "evicted_keys"), 2);
+    for mut node in layouts(&[("store.max_keys", "3"), ("store.eviction", "lru")]) {
+        let mut link = Link::to_node(&mut node);
+        link.check(&[
+            ("RPUSH first a b", "2"),
+            ("SELECT 1", "OK"),
+            ("HSET second a 1", "1"),
+            ("SADD third a", "1"),
+            ("HSET second b 2", "1"),
+            ("SELECT 2", "OK"),
+            ("ZADD fourth 1 a", "1"),
+            ("SET fifth 1", "OK"),
+            ("DBSIZE", "2"),
+            ("SELECT 1", "OK"),
+            ("KEYS *", "[second]"),
+            ("HLEN second", "2"),
+        ]);
+        assert_eq!(reason(&node, "first").as_deref(), Some("evicted"));
+        assert_eq!(reason(&node, "third"), None, "it was in another database");
+        assert_eq!(node.link_to_owner().info("stats", "evicted_keys"), 2);
+    }
 }
 
 /// Goal: a read whose reply is only a number counts as a use of the key.
 #[test]
 fn reading_a_collection_protects_it_from_eviction() {
-    let (_directory, _node, mut link) = start(&[("store.max_keys", "2"), ("store.eviction", "lru")]);
+    let (_directory, mut node) = alone(&[("store.max_keys", "2"), ("store.eviction", "lru")]);
+    let mut link = Link::to_node(&mut node);
     link.check(&[("SELECT 3", "OK"), ("RPUSH read a", "1"), ("RPUSH unread a", "1")]);
     let applied = link.info("raft", "raft_applied_index");
     eventually("an entry carries the use", || {
@@ -169,70 +179,75 @@ fn reading_a_collection_protects_it_from_eviction() {
 /// Goal: a write never evicts its own key, although the policy would pick that key first.
 #[test]
 fn a_growing_collection_evicts_other_keys() {
-    let (_directory, _node, mut link) =
-        start(&[("store.max_bytes", "64KiB"), ("store.eviction", "volatile-ttl")]);
-    let push = |key: &str, kib: usize| format!("RPUSH {key} {}", "x".repeat(kib << 10));
-    link.check(&[
-        (&push("soon", 1), "1"),
-        ("EXPIRE soon 1000", "1"),
-        (&push("later", 40), "1"),
-        ("EXPIRE later 2000", "1"),
-        (&push("soon", 80), "-OOM"),
-        ("EXISTS later", "1"),
-        (&push("soon", 40), "2"),
-        ("LLEN soon", "2"),
-        ("EXISTS later", "0"),
-    ]);
+    for mut node in layouts(&[("store.max_bytes", "64KiB"), ("store.eviction", "volatile-ttl")]) {
+        let mut link = Link::to_node(&mut node);
+        let push = |key: &str, kib: usize| format!("RPUSH {key} {}", "x".repeat(kib << 10));
+        link.check(&[
+            (&push("soon", 1), "1"),
+            ("EXPIRE soon 1000", "1"),
+            (&push("later", 40), "1"),
+            ("EXPIRE later 2000", "1"),
+            (&push("soon", 80), "-OOM"),
+            ("EXISTS later", "1"),
+            (&push("soon", 40), "2"),
+            ("LLEN soon", "2"),
+            ("EXISTS later", "0"),
+        ]);
+    }
 }
 
 /// Goal: a copy is short in the log, but its bytes count against the limit of a request.
 #[test]
 fn copies_beyond_the_work_limit_evict_nothing() {
-    let (_directory, _node, mut link) = start(&[("store.max_bytes", "200MiB"), ("store.eviction", "lru")]);
-    let list = words(8, |_| "x".repeat(256 << 10));
-    link.check(&[("SET bystander 1", "OK"), (&format!("RPUSH list {list}"), "8"), ("MULTI", "OK")]);
-    link.calls(&(0..99).map(|n| format!("COPY list copy{n}")).collect::<Vec<_>>());
-    let reply = link.call("EXEC");
-    assert!(
-        reply.starts_with("-ERR") && reply.contains(&MAX_READ_BYTES.to_string()),
-        "the error names the limit: {reply}"
-    );
-    link.check(&[("DBSIZE", "2"), ("COPY list copy", "1")]);
+    for mut node in layouts(&[("store.max_bytes", "200MiB"), ("store.eviction", "lru")]) {
+        let mut link = Link::to_node(&mut node);
+        let list = words(8, |_| "x".repeat(256 << 10));
+        link.check(&[("SET bystander 1", "OK"), (&format!("RPUSH list {list}"), "8"), ("MULTI", "OK")]);
+        link.calls(&(0..99).map(|n| format!("COPY list copy{n}")).collect::<Vec<_>>());
+        let reply = link.call("EXEC");
+        assert!(
+            reply.starts_with("-ERR") && reply.contains(&MAX_READ_BYTES.to_string()),
+            "the error names the limit: {reply}"
+        );
+        link.check(&[("DBSIZE", "2"), ("COPY list copy", "1")]);
+    }
 }
 
 /// Goal: a deadline belongs to the key, whatever its type and database, and the node knows why a collection is gone.
 #[test]
 fn collections_expire_and_the_node_knows_why_they_are_gone() {
     const AT: &str = "4000000000";
-    let (_directory, node, mut link) = start(&[]);
-    for add in ["RPUSH k", "SADD k", "HSET k field", "ZADD k 1"] {
-        link.check(&[(&format!("{add} a"), "1"), (&format!("EXPIREAT k {AT}"), "1")]);
-        link.call(&format!("{add} b"));
-        link.check(&[
-            ("EXPIRETIME k", AT),
-            ("COPY k copy DB 5", "1"),
-            ("RENAME k renamed", "OK"),
-            ("MOVE renamed 5", "1"),
-            (&format!("{add} a"), "1"),
-            ("TTL k", "-1"),
-            ("SELECT 5", "OK"),
-            ("EXPIRETIME copy", AT),
-            ("EXPIRETIME renamed", AT),
-            ("PEXPIRE copy 1", "1"),
-            ("PEXPIRE renamed 1", "1"),
-        ]);
-        // DBSIZE opens no key, so the node has to remove them by itself.
-        eventually("they expire", || (link.call("DBSIZE") == "0").then_some(()));
-        link.check(&[("SELECT 0", "OK"), ("PEXPIRE k 1", "1")]);
-        eventually("it expires", || (link.call("EXISTS k") == "0").then_some(()));
-        assert_eq!(reason(&node, "k").as_deref(), Some("expired"), "{add}");
+    for mut node in layouts(&[]) {
+        let mut link = Link::to_node(&mut node);
+        for add in ["RPUSH k", "SADD k", "HSET k field", "ZADD k 1"] {
+            link.check(&[(&format!("{add} a"), "1"), (&format!("EXPIREAT k {AT}"), "1")]);
+            link.call(&format!("{add} b"));
+            link.check(&[
+                ("EXPIRETIME k", AT),
+                ("COPY k copy DB 5", "1"),
+                ("RENAME k renamed", "OK"),
+                ("MOVE renamed 5", "1"),
+                (&format!("{add} a"), "1"),
+                ("TTL k", "-1"),
+                ("SELECT 5", "OK"),
+                ("EXPIRETIME copy", AT),
+                ("EXPIRETIME renamed", AT),
+                ("PEXPIRE copy 1", "1"),
+                ("PEXPIRE renamed 1", "1"),
+            ]);
+            // DBSIZE opens no key, so the node has to remove them by itself.
+            eventually("they expire", || (link.call("DBSIZE") == "0").then_some(()));
+            link.check(&[("SELECT 0", "OK"), ("PEXPIRE k 1", "1")]);
+            eventually("it expires", || (link.call("EXISTS k") == "0").then_some(()));
+            assert_eq!(reason(&node, "k").as_deref(), Some("expired"), "{add}");
+        }
+        assert_eq!(reason(&node, "renamed").as_deref(), Some("deleted"), "only database 5 saw it expire");
+        link.check(&[("RPUSH drained a", "1"), ("EXPIRE drained 1000", "1"), ("LPOP drained", "a")]);
+        assert_eq!(reason(&node, "drained").as_deref(), Some("deleted"));
+        link.check(&[("RPUSH drained a", "1"), ("TTL drained", "-1"), ("COPY drained kept DB 1", "1")]);
+        link.check(&[("FLUSHDB", "OK"), ("SELECT 1", "OK"), ("LLEN kept", "1")]);
+        assert_eq!(reason(&node, "drained").as_deref(), Some("cleared"));
     }
-    assert_eq!(reason(&node, "renamed").as_deref(), Some("deleted"), "only database 5 saw it expire");
-    link.check(&[("RPUSH drained a", "1"), ("EXPIRE drained 1000", "1"), ("LPOP drained", "a")]);
-    assert_eq!(reason(&node, "drained").as_deref(), Some("deleted"));
-    link.check(&[("RPUSH drained a", "1"), ("TTL drained", "-1"), ("COPY drained kept DB 1", "1")]);
-    link.check(&[("FLUSHDB", "OK"), ("SELECT 1", "OK"), ("LLEN kept", "1")]);
-    assert_eq!(reason(&node, "drained").as_deref(), Some("cleared"));
 }
 
 /// Goal: on a full disk, scripts, messages and stream writes get a clear error and change nothing, also after a restart.

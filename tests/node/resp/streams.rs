@@ -1,14 +1,9 @@
 //! The behaviour of streams that the comparison with Redis cannot check.
 
-use crate::harness::Node;
+use crate::harness::layout::layouts;
 use crate::harness::link::Link;
 
-fn with_link(test: impl FnOnce(&mut Link, &Node)) {
-    let directory = tempfile::tempdir().expect("a directory");
-    let settings = [("resp.listen", "127.0.0.1:0"), ("store.max_value_bytes", "1MiB")];
-    let mut node = Node::start_with(directory.path(), &settings);
-    test(&mut Link::to_node(&mut node), &node);
-}
+const SETTINGS: [(&str, &str); 1] = [("store.max_value_bytes", "1MiB")];
 
 fn fill(link: &mut Link, key: &str, count: usize, value: &str) {
     for ids in (1..=count).collect::<Vec<_>>().chunks(500) {
@@ -19,7 +14,8 @@ fn fill(link: &mut Link, key: &str, count: usize, value: &str) {
 /// Goal: generated ids ascend, also after the last entry is gone and if the clock is behind the last id.
 #[test]
 fn generated_ids_never_repeat() {
-    with_link(|link, _| {
+    for mut node in layouts(&SETTINGS) {
+        let mut link = Link::to_node(&mut node);
         let parse =
             |id: &String| id.split('-').map(|half| half.parse().expect("an id")).collect::<Vec<u64>>();
         let ids: Vec<_> = link.calls(&["XADD s MAXLEN 0 * f v"; 50]).iter().map(parse).collect();
@@ -29,35 +25,38 @@ fn generated_ids_never_repeat() {
             ("XADD s * f v", "100000000000000-0"),
             ("XADD s * f v", "100000000000000-1"),
         ]);
-    });
+    }
 }
 
 /// Goal: `+` reads the newest entry that exists, as in Redis 7.4, and waits only if there is none.
 #[test]
 fn plus_reads_the_newest_entry() {
-    let (_directory, mut node, mut link) = super::rounds::start(&[]);
-    fill(&mut link, "s", 3, "v");
-    link.check(&[
-        ("XGROUP CREATE empty g 0 MKSTREAM", "OK"),
-        ("XREAD COUNT 5 STREAMS absent empty s + + +", "[[s [[3-0 [f v]]]]]"),
-        ("XDEL s 3", "1"),
-        ("XREAD BLOCK 0 STREAMS s +", "[[s [[2-0 [f v]]]]]"),
-        ("XREAD STREAMS empty +", "nil"),
-        ("XREADGROUP GROUP g c STREAMS empty +", "-ERR Invalid stream ID"),
-    ]);
-    let mut waiter = Link::to_node(&mut node);
-    waiter.begin(&["XREAD BLOCK 0 STREAMS empty +"]);
-    link.wait_for_blocked(1);
-    link.check(&[("XADD empty 7 f v", "7-0")]);
-    assert_eq!(waiter.text(), "[[empty [[7-0 [f v]]]]]");
+    for mut node in layouts(&[]) {
+        let mut link = Link::to_node(&mut node);
+        fill(&mut link, "s", 3, "v");
+        link.check(&[
+            ("XGROUP CREATE empty g 0 MKSTREAM", "OK"),
+            ("XREAD COUNT 5 STREAMS absent empty s + + +", "[[s [[3-0 [f v]]]]]"),
+            ("XDEL s 3", "1"),
+            ("XREAD BLOCK 0 STREAMS s +", "[[s [[2-0 [f v]]]]]"),
+            ("XREAD STREAMS empty +", "nil"),
+            ("XREADGROUP GROUP g c STREAMS empty +", "-ERR Invalid stream ID"),
+        ]);
+        let mut waiter = Link::to_node(&mut node);
+        waiter.begin(&["XREAD BLOCK 0 STREAMS empty +"]);
+        link.wait_for_blocked(1);
+        link.check(&[("XADD empty 7 f v", "7-0")]);
+        assert_eq!(waiter.text(), "[[empty [[7-0 [f v]]]]]");
+    }
 }
 
 /// Goal: `~` removes whole steps, which are shorter for large entries. An exact trim may be large.
 #[test]
 fn trims_take_steps() {
-    with_link(|link, _| {
-        fill(link, "s", 3_000, "v");
-        fill(link, "large", 5, &"v".repeat(5_000));
+    for mut node in layouts(&SETTINGS) {
+        let mut link = Link::to_node(&mut node);
+        fill(&mut link, "s", 3_000, "v");
+        fill(&mut link, "large", 5, &"v".repeat(5_000));
         link.check(&[
             ("XTRIM s MAXLEN ~ 2901", "0"),
             ("XTRIM s MAXLEN ~ 2750", "200"),
@@ -67,15 +66,16 @@ fn trims_take_steps() {
             ("XRANGE s - + COUNT 1", "[[1701-0 [f v]]]"),
             ("XTRIM large MAXLEN ~ 2", "3"),
         ]);
-    });
+    }
 }
 
 /// Goal: a consumer without COUNT gets a backlog in parts, although all of it would pass the limit on changes. An entry
 /// that is too large changes nothing.
 #[test]
 fn limits_stop_no_consumer() {
-    with_link(|link, _| {
-        fill(link, "s", 1_100, "v");
+    for mut node in layouts(&SETTINGS) {
+        let mut link = Link::to_node(&mut node);
+        fill(&mut link, "s", 1_100, "v");
         let name = "c".repeat(8 << 10);
         let (read, too_large) = (
             format!("XREADGROUP GROUP g {name} STREAMS s >"),
@@ -88,14 +88,15 @@ fn limits_stop_no_consumer() {
             (&format!("XGROUP DELCONSUMER s g {name}"), "1100"),
             ("XPENDING s g", "[0 nil nil nil]"),
         ]);
-    });
+    }
 }
 
 /// Goal: removing a group or a consumer frees all its elements, and none of a neighbour with a similar name.
 #[test]
 fn removed_groups_leave_nothing() {
-    with_link(|link, _| {
-        fill(link, "s", 200, "v");
+    for mut node in layouts(&SETTINGS) {
+        let mut link = Link::to_node(&mut node);
+        fill(&mut link, "s", 200, "v");
         link.calls(&["XGROUP CREATE s gg 0", "XREADGROUP GROUP gg cc COUNT 50 STREAMS s >"]);
         let reads = ["MEMORY USAGE s", "XPENDING s gg"];
         let before = link.calls(&reads);
@@ -107,13 +108,14 @@ fn removed_groups_leave_nothing() {
         ]);
         link.check(&[("XGROUP DESTROY s g", "1"), ("XGROUP DELCONSUMER s gg c", "150")]);
         assert_eq!(link.calls(&reads), before);
-    });
+    }
 }
 
 /// Goal: clients find the keys of reads, and HTTP runs the reads that do not block.
 #[test]
 fn reads_declare_their_keys() {
-    with_link(|link, node| {
+    for mut node in layouts(&SETTINGS) {
+        let mut link = Link::to_node(&mut node);
         link.check(&[
             ("COMMAND GETKEYS XREAD COUNT 1 STREAMS a b 0 0", "[a b]"),
             ("COMMAND GETKEYS XREADGROUP GROUP streams streams STREAMS streams >", "[streams]"),
@@ -130,5 +132,5 @@ fn reads_declare_their_keys() {
         let read: serde_json::Value = serde_json::from_slice(&post("XREAD STREAMS s 0").body).expect("JSON");
         assert_eq!(read["result"], serde_json::json!({ "s": [["1-0", ["f", "v"]]] }));
         assert_eq!(post("XREAD BLOCK 1 STREAMS s 0").status, 400);
-    });
+    }
 }

@@ -1,9 +1,10 @@
 //! The changes that the stream of the Keys page reports. `tests/browser` checks what the page does with them.
 
-use serde_json::{Value, json};
+use std::collections::BTreeSet;
 
-use super::support::{SMALL_BUFFER, metric, overflow, put, start};
+use super::support::{SMALL_BUFFER, metric, overflow, put};
 use crate::harness::events::Events;
+use crate::harness::layout::{Layout, layouts};
 use crate::harness::link::Link;
 use crate::harness::{Node, eventually};
 
@@ -15,43 +16,48 @@ fn render(node: &Node, database: u8) -> String {
     address.expect("an address").replace("&#38;", "&")
 }
 
-/// The parts that the stream reports next, up to `count` of them.
-fn changed(events: &mut Events, count: usize) -> Value {
-    let mut parts = Vec::new();
+/// The parts that the stream reports until it has named all of `awaited`. A part may be reported again for the same
+/// change, because a node learns the positions of other shards with a delay.
+fn changed(events: &mut Events, awaited: &[&str]) -> Vec<String> {
+    let mut parts = BTreeSet::new();
     eventually("a change is reported", || {
-        parts.extend(events.next().expect("an event").data["changes"].as_array().expect("a list").clone());
-        (parts.len() >= count).then_some(())
+        let changes = events.next().expect("an event").data["changes"].clone();
+        parts.extend(serde_json::from_value::<Vec<String>>(changes).expect("a list"));
+        awaited.iter().all(|part| parts.contains(*part)).then_some(())
     });
-    parts.sort_by_key(Value::to_string);
-    parts.into()
+    parts.into_iter().collect()
 }
 
 /// Goal: a change between the page and its stream is reported, even if the node no longer has its event.
 #[test]
 fn the_keys_page_misses_no_change() {
-    let (_directory, node) = start(&[SMALL_BUFFER]);
-    let address = render(&node, 0);
-    put(&node, "b", b"v");
-    let mut events = Events::open(node.address(), &address, &[]).expect("a stream");
-    assert_eq!(changed(&mut events, 1), json!(["detail"]));
-    put(&node, "a1", b"v");
-    assert_eq!(changed(&mut events, 1), json!(["list"]));
-    drop(events);
-    eventually("its watches end", || (metric(&node, "kvorum_watchers", &[]) == 0).then_some(()));
-    overflow(&node);
-    let mut events = Events::open(node.address(), &address, &[]).expect("a stream");
-    assert_eq!(changed(&mut events, 2), json!(["detail", "list"]));
+    for node in layouts(&[SMALL_BUFFER]) {
+        let address = render(&node, 0);
+        put(&node, "b", b"v");
+        let mut events = Events::open(node.address(), &address, &[]).expect("a stream");
+        assert_eq!(changed(&mut events, &["detail"]), ["detail"]);
+        put(&node, "a1", b"v");
+        let parts = changed(&mut events, &["list"]);
+        assert!(node.layout == Layout::Shards || parts == ["list"], "{parts:?}");
+        drop(events);
+        eventually("its watches end", || (metric(&node, "kvorum_watchers", &[]) == 0).then_some(()));
+        overflow(&node);
+        let mut events = Events::open(node.address(), &address, &[]).expect("a stream");
+        assert_eq!(changed(&mut events, &["detail", "list"]), ["detail", "list"]);
+    }
 }
 
 /// Goal: the page follows the collections of its own database, and no other database.
 #[test]
 fn the_keys_page_follows_its_database() {
-    let (_directory, mut node) = start(&[("resp.listen", "127.0.0.1:0")]);
-    let mut link = Link::to_node(&mut node);
-    let address = render(&node, 2);
-    link.pipeline(&["SET a1 v", "SELECT 2", "RPUSH b v"]);
-    let mut events = Events::open(node.address(), &address, &[]).expect("a stream");
-    assert_eq!(changed(&mut events, 1), json!(["detail"]));
-    link.ask(&["HSET", "a1", "f", "v"]);
-    assert_eq!(changed(&mut events, 1), json!(["list"]));
+    for mut node in layouts(&[]) {
+        let mut link = Link::to_node(&mut node);
+        let address = render(&node, 2);
+        link.pipeline(&["SET a1 v", "SELECT 2", "RPUSH b v"]);
+        let mut events = Events::open(node.address(), &address, &[]).expect("a stream");
+        assert_eq!(changed(&mut events, &["detail"]), ["detail"]);
+        link.ask(&["HSET", "a1", "f", "v"]);
+        let parts = changed(&mut events, &["list"]);
+        assert!(node.layout == Layout::Shards || parts == ["list"], "{parts:?}");
+    }
 }

@@ -4,14 +4,15 @@ use bytes::Bytes;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::support::{assert_ends, change, put, start, watch};
+use super::support::{assert_ends, change, put, watch};
 use crate::harness::events::Events;
+use crate::harness::layout::{alone, layouts};
 use crate::harness::{PATIENCE, eventually};
 
 /// Goal: a watch stays open between two progress marks, which are further apart than the idle timeout.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_idle_watch_outlives_the_idle_timeout() {
-    let (_directory, node) = start(&[("http.idle_timeout_ms", "1500")]);
+    let (_directory, node) = alone(&[("http.idle_timeout_ms", "1500")]);
     let mut http1 = watch(&node, "", &[]);
     let stream = TcpStream::connect(node.address()).await.expect("the node accepts");
     let (client, connection) =
@@ -36,7 +37,7 @@ async fn an_idle_watch_outlives_the_idle_timeout() {
 /// Goal: a stopping node tells its watchers, and does not wait for them until its deadline.
 #[test]
 fn a_stopping_node_ends_its_watches() {
-    let (_directory, node) = start(&[("shutdown.deadline_ms", "600000")]);
+    let (_directory, node) = alone(&[("shutdown.deadline_ms", "600000")]);
     let mut events = watch(&node, "key=idle", &[]);
     put(&node, "other", b"v");
     let position = node.get("/v1/kv").json()["position"].as_str().map(str::to_owned);
@@ -48,23 +49,25 @@ fn a_stopping_node_ends_its_watches() {
 /// Goal: the limit rejects a further watch, and a closed connection frees its slot.
 #[test]
 fn the_number_of_watchers_is_limited() {
-    let (_directory, node) = start(&[("watch.max_watchers", "2")]);
-    let (first, _second) = (watch(&node, "", &[]), watch(&node, "", &[]));
-    let open = || Events::open(node.address(), "/v1/watch", &[]);
-    let problem = open().err().expect("no stream").problem(503, "unavailable");
-    assert!(problem["detail"].to_string().contains("watch.max_watchers"), "{problem}");
-    drop(first);
-    eventually("the slot is free", || open().ok());
+    for node in layouts(&[("watch.max_watchers", "2")]) {
+        let (first, _second) = (watch(&node, "", &[]), watch(&node, "", &[]));
+        let open = || Events::open(node.address(), "/v1/watch", &[]);
+        let problem = open().err().expect("no stream").problem(503, "unavailable");
+        assert!(problem["detail"].to_string().contains("watch.max_watchers"), "{problem}");
+        drop(first);
+        eventually("the slot is free", || open().ok());
+    }
 }
 
 /// Goal: a watch with a duration delivers its events and then ends without an error.
 #[test]
 fn a_watch_ends_after_its_duration() {
-    let (_directory, node) = start(&[]);
-    let position = node.get("/v1/kv").json()["position"].as_str().expect("a position").to_owned();
-    put(&node, "k", b"v");
-    let mut events = watch(&node, &format!("after={position}&duration_ms=3000"), &[]);
-    assert_eq!(change(&mut events).data["key"], "k");
-    assert!(events.next().is_none());
-    node.get("/v1/watch?duration_ms=0").problem(400, "invalid-argument");
+    for node in layouts(&[]) {
+        let position = node.get("/v1/kv").json()["position"].as_str().expect("a position").to_owned();
+        put(&node, "k", b"v");
+        let mut events = watch(&node, &format!("after={position}&duration_ms=3000"), &[]);
+        assert_eq!(change(&mut events).data["key"], "k");
+        assert!(events.next().is_none());
+        node.get("/v1/watch?duration_ms=0").problem(400, "invalid-argument");
+    }
 }

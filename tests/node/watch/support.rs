@@ -7,19 +7,12 @@ use std::time::Instant;
 
 use rustix::process::{Pid, Signal};
 use serde_json::{Value, json};
-use tempfile::TempDir;
 
 use crate::harness::events::{Event, Events};
 use crate::harness::{Node, PATIENCE};
 
 /// The smallest buffer, which [`overflow`] fills.
 pub(crate) const SMALL_BUFFER: (&str, &str) = ("watch.buffer_bytes", "64KiB");
-
-pub(crate) fn start(settings: &[(&str, &str)]) -> (TempDir, Node) {
-    let directory = tempfile::tempdir().expect("a directory");
-    let node = Node::start_with(directory.path(), settings);
-    (directory, node)
-}
 
 /// Opens a watch and reads its acknowledgement.
 #[track_caller]

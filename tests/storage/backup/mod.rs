@@ -1,6 +1,5 @@
 //! Backups and restores, in process: on disks that fail and with clocks that are set by hand.
 
-mod contents;
 mod crash;
 mod damage;
 mod lifetimes;

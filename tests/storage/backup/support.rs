@@ -18,7 +18,7 @@ use kvorum::raft::{
 use kvorum::wal;
 use tokio::time::{Instant, sleep};
 
-pub(crate) use crate::backup::contents::{Entry, contents};
+pub(crate) use crate::snapshot::support::{Entry, contents};
 
 /// A restore adds this number to every version.
 pub(crate) const REVISIONS: u64 = 1 << 32;

@@ -15,4 +15,4 @@ mod crash;
 mod damage;
 mod format;
 mod live;
-mod support;
+pub(crate) mod support;

@@ -129,6 +129,13 @@ impl Naive {
         if length < 2 {
             return None;
         }
+        let is_long = |command: &Command| match command {
+            Command::Set { value, .. } => value.len() as u64 > self.settings.max_value_bytes,
+            _ => false,
+        };
+        if self.level >= 5 && transaction.mode == Mode::Multi && transaction.commands.iter().any(is_long) {
+            return Some(vec![Outcome::ValueTooLarge; length]);
+        }
         for key in keys(transaction) {
             if self.entries.get(&key).is_some_and(|e| gone(e, now)) {
                 self.remove(&key, Reason::Expired);

@@ -2,8 +2,8 @@
 
 use bytes::Bytes;
 use kvorum::model::{
-    Answer, Check, Command, Condition, Eviction, Expiry, Mode, Outcome, Query, Reason, Settings, Timestamp,
-    Transaction, Version,
+    Answer, Check, Command, Condition, Eviction, Expiry, Level, Mode, Outcome, Query, Reason, Settings,
+    Timestamp, Transaction, Version,
 };
 use kvorum::store::Effects;
 
@@ -193,6 +193,18 @@ fn a_deadline_in_the_past_removes_at_once() {
     assert_eq!(fixture.run(set_with("b", 1, past)), gone(Version(3), true));
     fixture.assert_removed(&[("b", Reason::Expired)]);
     assert_eq!((fixture.store.len(), fixture.store.next_deadline()), (0, None));
+}
+
+/// Goal: an MSET that a node has checked against an outdated limit writes no key.
+#[test]
+fn a_long_value_rejects_a_whole_multi_from_level_5_on() {
+    let mut fixture = Fixture::new(Settings { max_value_bytes: 10, ..Settings::default() });
+    let multi = |short| transaction(Mode::Multi, vec![set(short, 1), set("long", 11)]);
+    fixture.run(Command::Raise(Level(4)));
+    assert!(fixture.apply(&multi("a"))[0].is_success());
+    fixture.run(Command::Raise(Level(5)));
+    assert_eq!(fixture.apply(&multi("b")), [Outcome::ValueTooLarge; 2]);
+    assert_eq!(fixture.get("b"), None);
 }
 
 #[test]

@@ -5,14 +5,14 @@ use std::ops::{Range, RangeInclusive};
 use super::bitmap::parse_offset;
 use super::difference;
 use crate::commands::protocol::{Args, Failure, Output, Request, integer};
-use crate::commands::spec::{Family, row};
+use crate::commands::spec::{Family, finders, row};
 use crate::model::{Key, Level};
 use crate::store::{Entry, Fault, View};
 
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("bitmap", &[
     row("bitfield", -2, "key [GET encoding offset | [OVERFLOW <WRAP | SAT | FAIL>] <SET encoding offset value | INCRBY encoding offset increment> ...]", "3.2.0", "write denyoom bitmap")
-        .summary("Reads, sets and increments integers of any width in a string").key(1, "RW access update").run(bitfield),
+        .summary("Reads, sets and increments integers of any width in a string").adds("setbit").find_keys(finders::bitfield).key(1, "RW access update").run(bitfield),
     row("bitfield_ro", -2, "key [GET encoding offset ...]", "6.0.0", "readonly fast bitmap")
         .summary("Reads integers of any width from a string").key(1, "RO access").run(bitfield_ro),
 ]).needs(Level::TYPES);

@@ -11,16 +11,16 @@ use crate::store::View;
 
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("bitmap", &[
-    row("bitcount", -2, "key [start end [BYTE | BIT]]", "2.6.0", "readonly bitmap")
+    row("bitcount", -2, "key [start [end [BYTE | BIT]]]", "2.6.0", "readonly bitmap")
         .summary("Counts the bits of a string that are 1").key(1, "RO access").run(bitcount),
-    row("bitop", -4, "<AND | OR | XOR | NOT> destkey key [key ...]", "2.6.0", "write denyoom bitmap")
+    row("bitop", -4, "<AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destkey key [key ...]", "2.6.0", "write denyoom bitmap")
         .summary("Combines strings bit by bit and stores the result").key(2, "OW update").keys(3, -1, 1, "RO access").run(bitop),
     row("bitpos", -3, "key bit [start [end [BYTE | BIT]]]", "2.8.7", "readonly bitmap")
         .summary("Returns the offset of the first 0 or 1 in a string").key(1, "RO access").run(bitpos),
     row("getbit", 3, "key offset", "2.2.0", "readonly fast bitmap")
         .summary("Returns one bit of a string").key(1, "RO access").run(getbit),
     row("setbit", 4, "key offset value", "2.2.0", "write denyoom bitmap")
-        .summary("Sets one bit of a string and returns its previous value").key(1, "RW access update").run(setbit),
+        .summary("Sets one bit of a string and returns its previous value").adds("setbit").key(1, "RW access update").run(setbit),
 ]).needs(Level::TYPES);
 
 /// Reads an offset in steps of `step` bits. Redis accepts offsets below 2^32; a write is also subject to
@@ -112,12 +112,14 @@ fn scan_work(bits: usize) -> u64 {
 }
 
 fn bitcount(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
+    // Valkey added the form without an end, and checks it before the key.
+    let start = if request.len() == 3 { request.integer(2)? } else { 0 };
     let Some(string) = view.string(&request.key(1)?)?.cloned() else {
         output.count(0);
         return Ok(());
     };
     let offsets = match request.len() {
-        2 => 0..string.len() * 8,
+        2 | 3 => offsets(&string, start, -1, 8),
         4 | 5 => match (request.integer(2)?, request.integer(3)?) {
             (start, end) if start < 0 && start > end => 0..0,
             (start, end) => offsets(&string, start, end, unit(request, 4)?),
@@ -160,25 +162,61 @@ enum Operator {
     Or,
     Xor,
     Not,
+    /// The bits of the first source that no other has.
+    Diff,
+    /// The bits of the other sources that the first lacks.
+    Diff1,
+    /// The bits of the first source that another has too.
+    AndOr,
+    /// The bits that exactly one source has.
+    One,
 }
 
 impl Operator {
-    const NAMES: [(&str, Operator); 4] =
-        [("AND", Operator::And), ("OR", Operator::Or), ("XOR", Operator::Xor), ("NOT", Operator::Not)];
+    const NAMES: [(&str, Operator); 8] = [
+        ("AND", Operator::And),
+        ("OR", Operator::Or),
+        ("XOR", Operator::Xor),
+        ("NOT", Operator::Not),
+        ("DIFF", Operator::Diff),
+        ("DIFF1", Operator::Diff1),
+        ("ANDOR", Operator::AndOr),
+        ("ONE", Operator::One),
+    ];
 
-    /// Shorter sources are padded with zeros to `length`.
+    /// Shorter sources are padded with zeros to `length`. There must be a source.
     fn apply(self, sources: &[Bytes], length: usize) -> Vec<u8> {
         let mut result =
             vec![if matches!(self, Operator::And | Operator::Not) { u8::MAX } else { 0 }; length];
-        for source in sources {
-            let pairs = result.iter_mut().zip(source.iter());
-            match self {
-                Operator::And => {
-                    pairs.for_each(|(result, byte)| *result &= byte);
-                    result.truncate(source.len());
+        let (first, others) = (&sources[0], &sources[1..]);
+        match self {
+            Operator::And => {
+                result.truncate(sources.iter().map(Bytes::len).min().unwrap_or(0));
+                fold(&mut result, sources, |result, byte| result & byte);
+            }
+            Operator::Or => fold(&mut result, sources, |result, byte| result | byte),
+            Operator::Xor | Operator::Not => fold(&mut result, sources, |result, byte| result ^ byte),
+            Operator::Diff => {
+                result[..first.len()].copy_from_slice(first);
+                fold(&mut result, others, |result, byte| result & !byte);
+            }
+            Operator::Diff1 => {
+                fold(&mut result, others, |result, byte| result | byte);
+                fold(&mut result, &sources[..1], |result, byte| result & !byte);
+            }
+            Operator::AndOr => {
+                result.truncate(first.len());
+                fold(&mut result, others, |result, byte| result | byte);
+                fold(&mut result, &sources[..1], |result, byte| result & byte);
+            }
+            Operator::One => {
+                let mut seen = vec![0_u8; length];
+                for source in sources {
+                    for ((once, seen), byte) in result.iter_mut().zip(&mut seen).zip(source.iter()) {
+                        *once = *once & !byte | byte & !*seen;
+                        *seen |= byte;
+                    }
                 }
-                Operator::Or => pairs.for_each(|(result, byte)| *result |= byte),
-                Operator::Xor | Operator::Not => pairs.for_each(|(result, byte)| *result ^= byte),
             }
         }
         result.resize(length, 0);
@@ -186,11 +224,21 @@ impl Operator {
     }
 }
 
+/// Combines each source into the bytes of the result that it overlaps.
+fn fold(result: &mut [u8], sources: &[Bytes], combine: impl Fn(u8, u8) -> u8) {
+    for source in sources {
+        result.iter_mut().zip(source.iter()).for_each(|(result, byte)| *result = combine(*result, *byte));
+    }
+}
+
 fn bitop(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
-    let (_, operator) =
+    let (name, operator) =
         Operator::NAMES.into_iter().find(|(name, _)| request.is(1, name)).ok_or(Failure::SYNTAX)?;
     if operator == Operator::Not && request.len() != 4 {
         return Err(Failure::of("ERR BITOP NOT must be called with a single source key."));
+    }
+    if matches!(operator, Operator::Diff | Operator::Diff1 | Operator::AndOr) && request.len() == 4 {
+        return Err(Failure::new(format!("ERR BITOP {name} must be called with at least two source keys.")));
     }
     let (destination, mut sources) = (request.key(2)?, Vec::new());
     for at in 3..request.len() {

@@ -14,11 +14,11 @@ use crate::store::View;
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("hyperloglog", &[
     row("pfadd", -2, "key [element [element ...]]", "2.8.9", "write denyoom fast hyperloglog")
-        .summary("Adds elements to a HyperLogLog").key(1, "RW insert").run(pfadd),
+        .summary("Adds elements to a HyperLogLog").adds("pfadd").key(1, "RW insert").run(pfadd),
     row("pfcount", -2, "key [key ...]", "2.8.9", "readonly hyperloglog")
         .summary("Estimates the number of distinct elements in one or more HyperLogLogs").keys(1, -1, 1, "RO access").run(pfcount),
     row("pfmerge", -2, "destkey [sourcekey [sourcekey ...]]", "2.8.9", "write denyoom hyperloglog")
-        .summary("Adds the elements of HyperLogLogs to another one").key(1, "RW access insert").keys(2, -1, 1, "RO access").run(pfmerge),
+        .summary("Adds the elements of HyperLogLogs to another one").adds("pfadd").key(1, "RW access insert").keys(2, -1, 1, "RO access").run(pfmerge),
 ]).needs(Level::TYPES);
 
 /// The work of one pass over all registers.

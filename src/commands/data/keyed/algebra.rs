@@ -25,6 +25,8 @@ pub(crate) type Member<'a> = (&'a [u8], f64);
 pub(crate) struct Input {
     pub(crate) members: Collection,
     pub(crate) weight: f64,
+    /// Without scores, each member counts as 1.
+    pub(crate) has_scores: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -45,7 +47,7 @@ pub(crate) enum Aggregate {
 
 impl Input {
     pub(crate) fn new(members: Collection) -> Input {
-        Input { members, weight: 1.0 }
+        Input { members, weight: 1.0, has_scores: true }
     }
 
     /// In the order that makes lookups in another input fast.
@@ -54,13 +56,17 @@ impl Input {
     }
 
     fn weigh<'a>(&self, (member, value): Pair<'a>) -> Member<'a> {
-        (member, zero_if_nan(score(value) * self.weight))
+        (member, zero_if_nan(self.weighted(value)))
+    }
+
+    fn weighted(&self, value: &[u8]) -> f64 {
+        if self.has_scores { score(value) * self.weight } else { self.weight }
     }
 
     /// The weighted score of a member, which may be NaN.
     fn find(&self, member: &[u8], view: &mut View<'_>) -> Result<Option<f64>, Failure> {
         view.spend(lookup_bytes(member))?;
-        Ok(self.members.get(member).map(|value| score(value) * self.weight))
+        Ok(self.members.get(member).map(|value| self.weighted(value)))
     }
 }
 

@@ -24,8 +24,9 @@ pub(crate) fn remove(
     output: &mut Output,
 ) -> Result<(), Failure> {
     let key = request.key(1)?;
-    let collection = view.collection(&key, kind)?;
-    let mut names: Vec<_> = request.words(2).filter(|name| collection.get(name).is_some()).collect();
+    let now = view.now();
+    let collection = view.stored_collection(&key, kind)?;
+    let mut names: Vec<_> = request.words(2).filter(|name| collection.field(name, now).is_some()).collect();
     names.sort_unstable();
     names.dedup();
     output.count(names.len());

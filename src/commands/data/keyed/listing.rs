@@ -95,7 +95,7 @@ pub(crate) fn sort_intset<T>(members: &mut [(&[u8], T)]) {
     }
 }
 
-/// HLEN, SCARD and ZCARD.
+/// SCARD and ZCARD.
 pub(crate) fn length(
     kind: Kind,
     request: &Request<'_>,

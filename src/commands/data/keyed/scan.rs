@@ -15,12 +15,14 @@ struct Options<'a> {
     /// `None` matches every name.
     pattern: Option<&'a [u8]>,
     count: usize,
+    /// NOVALUES or NOSCORES.
+    only_names: bool,
 }
 
 impl<'a> Options<'a> {
-    const DEFAULT: Options<'a> = Options { pattern: None, count: 10 };
+    const DEFAULT: Options<'a> = Options { pattern: None, count: 10, only_names: false };
 
-    fn parse(request: &Request<'a>) -> Result<Options<'a>, Failure> {
+    fn parse(kind: Kind, request: &Request<'a>) -> Result<Options<'a>, Failure> {
         let (mut args, mut options) = (request.args(3), Options::DEFAULT);
         while !args.is_empty() {
             if args.option("MATCH", 1) {
@@ -28,6 +30,16 @@ impl<'a> Options<'a> {
             } else if args.option("COUNT", 1) {
                 let count = usize::try_from(args.integer()?).ok().filter(|count| *count > 0);
                 options.count = count.ok_or(Failure::SYNTAX)?.min(MAX_SCAN_ITEMS);
+            } else if args.flag("NOVALUES") {
+                if kind != Kind::Hash {
+                    return Err(Failure::of("ERR NOVALUES option can only be used in HSCAN"));
+                }
+                options.only_names = true;
+            } else if args.flag("NOSCORES") {
+                if kind != Kind::SortedSet {
+                    return Err(Failure::of("ERR NOSCORES option can only be used in ZSCAN"));
+                }
+                options.only_names = true;
             } else {
                 return Err(Failure::SYNTAX);
             }
@@ -45,7 +57,7 @@ pub(crate) fn scan(
     let cursor = parse_cursor(request.word(2)).ok_or(Failure::of("ERR invalid cursor"))?;
     let collection = view.collection(&request.key(1)?, kind)?.clone();
     // Redis does not check the options for an absent key.
-    let options = if collection.is_empty() { Options::DEFAULT } else { Options::parse(request)? };
+    let options = if collection.is_empty() { Options::DEFAULT } else { Options::parse(kind, request)? };
     let (mut page, next): (Vec<_>, _) = if kind == Kind::Set && is_intset(&collection) {
         let mut members: Vec<_> = collection.iter().collect();
         sort_intset(&mut members);
@@ -60,10 +72,11 @@ pub(crate) fn scan(
     }
     output.array(2);
     output.bulk(next.to_string().as_bytes());
-    output.array(if kind == Kind::Set { page.len() } else { 2 * page.len() });
+    output.array(if kind == Kind::Set || options.only_names { page.len() } else { 2 * page.len() });
     for (name, value) in page {
         output.bulk(name);
         match kind {
+            _ if options.only_names => {}
             Kind::Hash => output.bulk(value),
             Kind::SortedSet => output.double_as_bulk(score(value)),
             _ => {}

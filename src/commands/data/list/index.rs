@@ -16,9 +16,9 @@ pub(crate) const COMMANDS: Family = Family::new("list", &[
     row("lrange", 4, "key start stop", "1.0.0", "readonly list")
         .summary("Returns the elements of a list between two indexes").key(1, "RO access").run(lrange),
     row("lset", 4, "key index element", "1.0.0", "write denyoom list")
-        .summary("Replaces the element of a list at an index").key(1, "RW update").run(lset),
+        .summary("Replaces the element of a list at an index").adds("lset").key(1, "RW update").run(lset),
     row("ltrim", 4, "key start stop", "1.0.0", "write list")
-        .summary("Keeps only the elements of a list between two indexes").key(1, "RW delete").run(ltrim),
+        .summary("Keeps only the elements of a list between two indexes").removes("ltrim").key(1, "RW delete").run(ltrim),
 ]).needs(Level::TYPES);
 
 /// The rank and the element at an index.

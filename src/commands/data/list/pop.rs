@@ -11,17 +11,21 @@ use crate::store::{Collection, View};
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("list", &[
     row("blmpop", -5, "timeout numkeys key [key ...] <LEFT | RIGHT> [COUNT count]", "7.0.0", "write blocking movablekeys list")
-        .summary("Pops elements from the first non-empty list, and waits for one if needed").counted_keys(2, "RW access delete").blocks(Kind::List, 1).run(blmpop),
+        .summary("Pops elements from the first non-empty list, and waits for one if needed")
+        .removes_by(|request| if request.is_after_keys(2, "LEFT") { "lpop" } else { "rpop" })
+        .counted_keys(2, "RW access delete").blocks(Kind::List, 1).run(blmpop),
     row("blpop", -3, "key [key ...] timeout", "2.0.0", "write blocking list")
-        .summary("Pops the head of the first non-empty list, and waits for one if needed").keys(1, -2, 1, "RW access delete").blocks(Kind::List, -1).run(|request, view, output| blocking_pop(request, view, output, Left)),
+        .summary("Pops the head of the first non-empty list, and waits for one if needed").removes("lpop").keys(1, -2, 1, "RW access delete").blocks(Kind::List, -1).run(|request, view, output| blocking_pop(request, view, output, Left)),
     row("brpop", -3, "key [key ...] timeout", "2.0.0", "write blocking list")
-        .summary("Pops the tail of the first non-empty list, and waits for one if needed").keys(1, -2, 1, "RW access delete").blocks(Kind::List, -1).run(|request, view, output| blocking_pop(request, view, output, Right)),
+        .summary("Pops the tail of the first non-empty list, and waits for one if needed").removes("rpop").keys(1, -2, 1, "RW access delete").blocks(Kind::List, -1).run(|request, view, output| blocking_pop(request, view, output, Right)),
     row("lmpop", -4, "numkeys key [key ...] <LEFT | RIGHT> [COUNT count]", "7.0.0", "write movablekeys list")
-        .summary("Pops elements from the first non-empty list").counted_keys(1, "RW access delete").run(lmpop),
-    row("lpop", -2, "key [count]", "1.0.0", "write fast list")
-        .summary("Pops elements from the head of a list").key(1, "RW access delete").run(|request, view, output| pop(request, view, output, Left)),
-    row("rpop", -2, "key [count]", "1.0.0", "write fast list")
-        .summary("Pops elements from the tail of a list").key(1, "RW access delete").run(|request, view, output| pop(request, view, output, Right)),
+        .summary("Pops elements from the first non-empty list")
+        .removes_by(|request| if request.is_after_keys(1, "LEFT") { "lpop" } else { "rpop" })
+        .counted_keys(1, "RW access delete").run(lmpop),
+    row("lpop", -2, "key [count]", "1.0.0", "write fast list takes_count")
+        .summary("Pops elements from the head of a list").removes("lpop").key(1, "RW access delete").run(|request, view, output| pop(request, view, output, Left)),
+    row("rpop", -2, "key [count]", "1.0.0", "write fast list takes_count")
+        .summary("Pops elements from the tail of a list").removes("rpop").key(1, "RW access delete").run(|request, view, output| pop(request, view, output, Right)),
 ]).needs(Level::TYPES);
 
 /// The elements to pop.

@@ -8,22 +8,28 @@ use crate::store::View;
 
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("list", &[
-    row("blmove", 6, "source destination <LEFT | RIGHT> <LEFT | RIGHT> timeout", "6.2.0", "write denyoom blocking list")
-        .summary("Moves an element between lists, and waits for one if needed").key(1, "RW access delete").key(2, "RW insert").blocks(Kind::List, -1).run(blmove),
-    row("brpoplpush", 4, "source destination timeout", "2.2.0", "write denyoom blocking list")
-        .summary("Moves the tail of a list to the head of another, and waits for one if needed").key(1, "RW access delete").key(2, "RW insert").blocks(Kind::List, -1).run(brpoplpush),
-    row("lmove", 5, "source destination <LEFT | RIGHT> <LEFT | RIGHT>", "6.2.0", "write denyoom list")
-        .summary("Moves an element between lists").key(1, "RW access delete").key(2, "RW insert").run(lmove),
+    row("blmove", 6, "source destination <LEFT | RIGHT> <LEFT | RIGHT> timeout", "6.2.0", "write denyoom blocking list drains")
+        .summary("Moves an element between lists, and waits for one if needed")
+        .adds_by(|request| if request.is(4, "LEFT") { "lpush" } else { "rpush" })
+        .removes_by(|request| if request.is(3, "LEFT") { "lpop" } else { "rpop" })
+        .key(1, "RW access delete").key(2, "RW insert").blocks(Kind::List, -1).run(blmove),
+    row("brpoplpush", 4, "source destination timeout", "2.2.0", "write denyoom blocking list drains")
+        .summary("Moves the tail of a list to the head of another, and waits for one if needed").adds("lpush").removes("rpop").key(1, "RW access delete").key(2, "RW insert").blocks(Kind::List, -1).run(brpoplpush),
+    row("lmove", 5, "source destination <LEFT | RIGHT> <LEFT | RIGHT>", "6.2.0", "write denyoom list drains")
+        .summary("Moves an element between lists")
+        .adds_by(|request| if request.is(4, "LEFT") { "lpush" } else { "rpush" })
+        .removes_by(|request| if request.is(3, "LEFT") { "lpop" } else { "rpop" })
+        .key(1, "RW access delete").key(2, "RW insert").run(lmove),
     row("lpush", -3, "key element [element ...]", "1.0.0", "write denyoom fast list")
-        .summary("Adds elements to the head of a list").key(1, "RW insert").run(|request, view, output| push(request, view, output, Left, true)),
+        .summary("Adds elements to the head of a list").adds("lpush").key(1, "RW insert").run(|request, view, output| push(request, view, output, Left, true)),
     row("lpushx", -3, "key element [element ...]", "2.2.0", "write denyoom fast list")
-        .summary("Adds elements to the head of an existing list").key(1, "RW insert").run(|request, view, output| push(request, view, output, Left, false)),
-    row("rpoplpush", 3, "source destination", "1.2.0", "write denyoom list")
-        .summary("Moves the tail of a list to the head of another").key(1, "RW access delete").key(2, "RW insert").run(rpoplpush),
+        .summary("Adds elements to the head of an existing list").adds("lpush").key(1, "RW insert").run(|request, view, output| push(request, view, output, Left, false)),
+    row("rpoplpush", 3, "source destination", "1.2.0", "write denyoom list drains")
+        .summary("Moves the tail of a list to the head of another").adds("lpush").removes("rpop").key(1, "RW access delete").key(2, "RW insert").run(rpoplpush),
     row("rpush", -3, "key element [element ...]", "1.0.0", "write denyoom fast list")
-        .summary("Adds elements to the tail of a list").key(1, "RW insert").run(|request, view, output| push(request, view, output, Right, true)),
+        .summary("Adds elements to the tail of a list").adds("rpush").key(1, "RW insert").run(|request, view, output| push(request, view, output, Right, true)),
     row("rpushx", -3, "key element [element ...]", "2.2.0", "write denyoom fast list")
-        .summary("Adds elements to the tail of an existing list").key(1, "RW insert").run(|request, view, output| push(request, view, output, Right, false)),
+        .summary("Adds elements to the tail of an existing list").adds("rpush").key(1, "RW insert").run(|request, view, output| push(request, view, output, Right, false)),
 ]).needs(Level::TYPES);
 
 fn push(

@@ -13,11 +13,11 @@ use crate::store::{Collection, Fault, View};
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("list", &[
     row("linsert", 5, "key <BEFORE | AFTER> pivot element", "2.2.0", "write denyoom list")
-        .summary("Inserts an element into a list next to another one").key(1, "RW insert").run(linsert),
+        .summary("Inserts an element into a list next to another one").adds("linsert").key(1, "RW insert").run(linsert),
     row("lpos", -3, "key element [RANK rank] [COUNT num-matches] [MAXLEN len]", "6.0.6", "readonly list")
         .summary("Returns the indexes at which a list has an element").key(1, "RO access").run(lpos),
     row("lrem", 4, "key count element", "1.0.0", "write list")
-        .summary("Removes occurrences of an element from a list").key(1, "RW delete").run(lrem),
+        .summary("Removes occurrences of an element from a list").removes("lrem").key(1, "RW delete").run(lrem),
 ]).needs(Level::TYPES);
 
 /// The memory of one match.

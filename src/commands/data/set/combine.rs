@@ -11,20 +11,20 @@ use crate::store::View;
 
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("set", &[
-    row("sdiff", -2, "key [key ...]", "1.0.0", "readonly set")
+    row("sdiff", -2, "key [key ...]", "1.0.0", "readonly set unordered")
         .summary("Lists the members that only the first set has").keys(1, -1, 1, "RO access").run(sdiff),
     row("sdiffstore", -3, "destination key [key ...]", "1.0.0", "write denyoom set")
-        .summary("Stores the members that only the first set has").key(1, "OW update").keys(2, -1, 1, "RO access").run(sdiffstore),
-    row("sinter", -2, "key [key ...]", "1.0.0", "readonly set")
+        .summary("Stores the members that only the first set has").adds("sdiffstore").key(1, "OW update").keys(2, -1, 1, "RO access").run(sdiffstore),
+    row("sinter", -2, "key [key ...]", "1.0.0", "readonly set unordered")
         .summary("Lists the members that all sets have").keys(1, -1, 1, "RO access").run(sinter),
     row("sintercard", -3, "numkeys key [key ...] [LIMIT limit]", "7.0.0", "readonly movablekeys set")
         .summary("Counts the members that all sets have").counted_keys(1, "RO access").run(sintercard),
     row("sinterstore", -3, "destination key [key ...]", "1.0.0", "write denyoom set")
-        .summary("Stores the members that all sets have").key(1, "RW update").keys(2, -1, 1, "RO access").run(sinterstore),
-    row("sunion", -2, "key [key ...]", "1.0.0", "readonly set")
+        .summary("Stores the members that all sets have").adds("sinterstore").key(1, "RW update").keys(2, -1, 1, "RO access").run(sinterstore),
+    row("sunion", -2, "key [key ...]", "1.0.0", "readonly set unordered")
         .summary("Lists the members that any of the sets has").keys(1, -1, 1, "RO access").run(sunion),
     row("sunionstore", -3, "destination key [key ...]", "1.0.0", "write denyoom set")
-        .summary("Stores the members that any of the sets has").key(1, "OW update").keys(2, -1, 1, "RO access").run(sunionstore),
+        .summary("Stores the members that any of the sets has").adds("sunionstore").key(1, "OW update").keys(2, -1, 1, "RO access").run(sunionstore),
 ]).needs(Level::TYPES);
 
 fn inputs(

@@ -10,24 +10,24 @@ use crate::store::{Collection, View};
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("set", &[
     row("sadd", -3, "key member [member ...]", "1.0.0", "write denyoom fast set")
-        .summary("Adds members to a set and counts the new ones").key(1, "RW insert").run(sadd),
+        .summary("Adds members to a set and counts the new ones").adds("sadd").key(1, "RW insert").run(sadd),
     row("scard", 2, "key", "1.0.0", "readonly fast set")
         .summary("Counts the members of a set").key(1, "RO").run(scard),
     row("sismember", 3, "key member", "1.0.0", "readonly fast set")
         .summary("Checks whether a set has a member").key(1, "RO").run(sismember),
-    row("smembers", 2, "key", "1.0.0", "readonly set")
+    row("smembers", 2, "key", "1.0.0", "readonly set unordered")
         .summary("Lists the members of a set").key(1, "RO access").run(smembers),
     row("smismember", -3, "key member [member ...]", "6.2.0", "readonly fast set")
         .summary("Checks for each of several members whether a set has it").key(1, "RO access").run(smismember),
-    row("smove", 4, "source destination member", "1.0.0", "write fast set")
-        .summary("Moves a member to another set").key(1, "RW access delete").key(2, "RW insert").run(smove),
-    row("spop", -2, "key [count]", "1.0.0", "write fast set")
-        .summary("Removes and returns random members of a set").key(1, "RW access delete").run(spop),
-    row("srandmember", -2, "key [count]", "1.0.0", "readonly set")
+    row("smove", 4, "source destination member", "1.0.0", "write fast set reverses_events")
+        .summary("Moves a member to another set").adds("sadd").removes("srem").key(1, "RW access delete").key(2, "RW insert").run(smove),
+    row("spop", -2, "key [count]", "1.0.0", "write fast set takes_count random")
+        .summary("Removes and returns random members of a set").removes("spop").key(1, "RW access delete").run(spop),
+    row("srandmember", -2, "key [count]", "1.0.0", "readonly set random")
         .summary("Picks members of a set at random").key(1, "RO access").run(srandmember),
     row("srem", -3, "key member [member ...]", "1.0.0", "write fast set")
-        .summary("Removes members from a set").key(1, "RW delete").run(srem),
-    row("sscan", -3, "key cursor [MATCH pattern] [COUNT count]", "2.8.0", "readonly set")
+        .summary("Removes members from a set").removes("srem").key(1, "RW delete").run(srem),
+    row("sscan", -3, "key cursor [MATCH pattern] [COUNT count]", "2.8.0", "readonly set random")
         .summary("Returns a page of the members of a set").key(1, "RO access").run(sscan),
 ]).needs(Level::TYPES);
 

@@ -11,23 +11,27 @@ pub(crate) const COMMANDS: Family = Family::new("sorted-set", &[
     row("zdiff", -3, "numkeys key [key ...] [WITHSCORES]", "6.2.0", "readonly movablekeys sortedset")
         .summary("Lists the members that only the first sorted set has").counted_keys(1, "RO access").run(zdiff),
     row("zdiffstore", -4, "destination numkeys key [key ...]", "6.2.0", "write denyoom movablekeys sortedset")
-        .summary("Stores the members that only the first sorted set has").key(1, "OW update").counted_keys(2, "RO access").run(zdiffstore),
+        .summary("Stores the members that only the first sorted set has").adds("zdiffstore").key(1, "OW update").counted_keys(2, "RO access").run(zdiffstore),
     row("zinter", -3, LIST_SYNTAX, "6.2.0", "readonly movablekeys sortedset")
         .summary("Lists the members that all sorted sets have").counted_keys(1, "RO access").run(zinter),
     row("zintercard", -3, "numkeys key [key ...] [LIMIT limit]", "7.0.0", "readonly movablekeys sortedset")
         .summary("Counts the members that all sorted sets have").counted_keys(1, "RO access").run(zintercard),
     row("zinterstore", -4, STORE_SYNTAX, "2.0.0", "write denyoom movablekeys sortedset")
-        .summary("Stores the members that all sorted sets have").key(1, "OW update").counted_keys(2, "RO access").run(zinterstore),
+        .summary("Stores the members that all sorted sets have").adds("zinterstore").key(1, "OW update").counted_keys(2, "RO access").run(zinterstore),
     row("zunion", -3, LIST_SYNTAX, "6.2.0", "readonly movablekeys sortedset")
         .summary("Lists the members that any of the sorted sets has").counted_keys(1, "RO access").run(zunion),
     row("zunionstore", -4, STORE_SYNTAX, "2.0.0", "write denyoom movablekeys sortedset")
-        .summary("Stores the members that any of the sorted sets has").key(1, "OW update").counted_keys(2, "RO access").run(zunionstore),
+        .summary("Stores the members that any of the sorted sets has").adds("zunionstore").key(1, "OW update").counted_keys(2, "RO access").run(zunionstore),
 ]).needs(Level::TYPES);
 
 const LIST_SYNTAX: &str =
-    "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]";
+    "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]";
 const STORE_SYNTAX: &str =
-    "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]";
+    "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]";
+
+/// COUNT sums the weights of the inputs that have a member.
+const AGGREGATES: [(&str, Aggregate); 4] =
+    [("SUM", Aggregate::Sum), ("MIN", Aggregate::Min), ("MAX", Aggregate::Max), ("COUNT", Aggregate::Sum)];
 
 /// The inputs and the options of a command.
 struct Combination {
@@ -55,8 +59,10 @@ impl Combination {
                         float(args.word()?).ok_or(Failure::of("ERR weight value is not a float"))?;
                 }
             } else if combines_scores && args.option("AGGREGATE", 1) {
-                let known = [("SUM", Aggregate::Sum), ("MIN", Aggregate::Min), ("MAX", Aggregate::Max)];
-                aggregate = known.into_iter().find(|(name, _)| args.flag(name)).ok_or(Failure::SYNTAX)?.1;
+                let name;
+                (name, aggregate) =
+                    AGGREGATES.into_iter().find(|(name, _)| args.flag(name)).ok_or(Failure::SYNTAX)?;
+                inputs.iter_mut().for_each(|input| input.has_scores = name != "COUNT");
             } else if !has_destination && args.flag("WITHSCORES") {
                 listing = Listing::WithScores;
             } else {

@@ -9,22 +9,22 @@ use crate::store::View;
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("sorted-set", &[
     row("zadd", -4, "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]", "1.2.0", "write denyoom fast sortedset")
-        .summary("Sets the scores of members of a sorted set").key(1, "RW update").run(zadd),
+        .summary("Sets the scores of members of a sorted set").adds_by(zadd_event).key(1, "RW update").run(zadd),
     row("zcard", 2, "key", "1.2.0", "readonly fast sortedset")
         .summary("Counts the members of a sorted set").key(1, "RO").run(zcard),
     row("zincrby", 4, "key increment member", "1.2.0", "write denyoom fast sortedset")
-        .summary("Adds a number to the score of a member").key(1, "RW access update").run(zincrby),
+        .summary("Adds a number to the score of a member").adds("zincr").key(1, "RW access update").run(zincrby),
     row("zmscore", -3, "key member [member ...]", "6.2.0", "readonly fast sortedset")
         .summary("Returns the scores of several members").key(1, "RO access").run(zmscore),
-    row("zrandmember", -2, "key [count [WITHSCORES]]", "6.2.0", "readonly sortedset")
+    row("zrandmember", -2, "key [count [WITHSCORES]]", "6.2.0", "readonly sortedset random")
         .summary("Picks members of a sorted set at random").key(1, "RO access").run(zrandmember),
     row("zrank", -3, "key member [WITHSCORE]", "2.0.0", "readonly fast sortedset")
         .summary("Returns the rank of a member, counted from the lowest score").key(1, "RO access").run(zrank),
     row("zrem", -3, "key member [member ...]", "1.2.0", "write fast sortedset")
-        .summary("Removes members from a sorted set").key(1, "RW delete").run(zrem),
+        .summary("Removes members from a sorted set").removes("zrem").key(1, "RW delete").run(zrem),
     row("zrevrank", -3, "key member [WITHSCORE]", "2.0.0", "readonly fast sortedset")
         .summary("Returns the rank of a member, counted from the highest score").key(1, "RO access").run(zrevrank),
-    row("zscan", -3, "key cursor [MATCH pattern] [COUNT count]", "2.8.0", "readonly sortedset")
+    row("zscan", -3, "key cursor [MATCH pattern] [COUNT count] [NOSCORES]", "2.8.0", "readonly sortedset random")
         .summary("Returns a page of the members of a sorted set").key(1, "RO access").run(zscan),
     row("zscore", 3, "key member", "1.2.0", "readonly fast sortedset")
         .summary("Returns the score of a member").key(1, "RO access").run(zscore),
@@ -78,6 +78,13 @@ impl Options {
             Some(old) => !(self.only_new || self.only_greater && new <= old || self.only_less && new >= old),
         }
     }
+}
+
+/// A ZADD with the option INCR has one score and one member.
+fn zadd_event(request: &Request<'_>) -> &'static str {
+    let has_increment = (2..request.len() - 2).take(6).any(|at| request.is(at, "INCR"))
+        && (2..request.len() - 2).all(|at| request.word(at).iter().all(u8::is_ascii_alphabetic));
+    if has_increment { "zincr" } else { "zadd" }
 }
 
 fn zadd(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {

@@ -11,19 +11,23 @@ use crate::store::View;
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("sorted-set", &[
     row("bzmpop", -5, "timeout numkeys key [key ...] <MIN | MAX> [COUNT count]", "7.0.0", "write blocking movablekeys sortedset")
-        .summary("As ZMPOP, but waits for a member").counted_keys(2, "RW access delete").blocks(Kind::SortedSet, 1).run(bzmpop),
+        .summary("As ZMPOP, but waits for a member")
+        .removes_by(|request| if request.is_after_keys(2, "MIN") { "zpopmin" } else { "zpopmax" })
+        .counted_keys(2, "RW access delete").blocks(Kind::SortedSet, 1).run(bzmpop),
     row("bzpopmax", -3, "key [key ...] timeout", "5.0.0", "write blocking fast sortedset")
-        .summary("Pops the highest member of the first sorted set that has one, or waits")
+        .summary("Pops the highest member of the first sorted set that has one, or waits").removes("zpopmax")
         .keys(1, -2, 1, "RW access delete").blocks(Kind::SortedSet, -1).run(bzpopmax),
     row("bzpopmin", -3, "key [key ...] timeout", "5.0.0", "write blocking fast sortedset")
-        .summary("Pops the lowest member of the first sorted set that has one, or waits")
+        .summary("Pops the lowest member of the first sorted set that has one, or waits").removes("zpopmin")
         .keys(1, -2, 1, "RW access delete").blocks(Kind::SortedSet, -1).run(bzpopmin),
     row("zmpop", -4, "numkeys key [key ...] <MIN | MAX> [COUNT count]", "7.0.0", "write movablekeys sortedset")
-        .summary("Pops members of the first sorted set that has any").counted_keys(1, "RW access delete").run(zmpop),
-    row("zpopmax", -2, "key [count]", "5.0.0", "write fast sortedset")
-        .summary("Removes and returns the members with the highest scores").key(1, "RW access delete").run(zpopmax),
-    row("zpopmin", -2, "key [count]", "5.0.0", "write fast sortedset")
-        .summary("Removes and returns the members with the lowest scores").key(1, "RW access delete").run(zpopmin),
+        .summary("Pops members of the first sorted set that has any")
+        .removes_by(|request| if request.is_after_keys(1, "MIN") { "zpopmin" } else { "zpopmax" })
+        .counted_keys(1, "RW access delete").run(zmpop),
+    row("zpopmax", -2, "key [count]", "5.0.0", "write fast sortedset takes_count")
+        .summary("Removes and returns the members with the highest scores").removes("zpopmax").key(1, "RW access delete").run(zpopmax),
+    row("zpopmin", -2, "key [count]", "5.0.0", "write fast sortedset takes_count")
+        .summary("Removes and returns the members with the lowest scores").removes("zpopmin").key(1, "RW access delete").run(zpopmin),
 ]).needs(Level::TYPES);
 
 #[derive(Clone, Copy)]

@@ -22,13 +22,13 @@ pub(crate) const COMMANDS: Family = Family::new("sorted-set", &[
     row("zrangebyscore", -4, "key min max [WITHSCORES] [LIMIT offset count]", "1.0.5", "readonly sortedset")
         .summary("Lists the members between two scores").key(1, "RO access").run(zrangebyscore),
     row("zrangestore", -5, "dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]", "6.2.0", "write denyoom sortedset")
-        .summary("Stores the members between two ranks, scores or names").key(1, "OW update").key(2, "RO access").run(zrangestore),
+        .summary("Stores the members between two ranks, scores or names").adds("zrangestore").key(1, "OW update").key(2, "RO access").run(zrangestore),
     row("zremrangebylex", 4, "key min max", "2.8.9", "write sortedset")
-        .summary("Removes the members between two names").key(1, "RW delete").run(zremrangebylex),
+        .summary("Removes the members between two names").removes("zremrangebylex").key(1, "RW delete").run(zremrangebylex),
     row("zremrangebyrank", 4, "key start stop", "2.0.0", "write sortedset")
-        .summary("Removes the members between two ranks").key(1, "RW delete").run(zremrangebyrank),
+        .summary("Removes the members between two ranks").removes("zremrangebyrank").key(1, "RW delete").run(zremrangebyrank),
     row("zremrangebyscore", 4, "key min max", "1.2.0", "write sortedset")
-        .summary("Removes the members between two scores").key(1, "RW delete").run(zremrangebyscore),
+        .summary("Removes the members between two scores").removes("zremrangebyscore").key(1, "RW delete").run(zremrangebyscore),
     row("zrevrange", -4, "key start stop [WITHSCORES]", "1.2.0", "readonly sortedset")
         .summary("Lists the members between two ranks, highest first").key(1, "RO access").run(zrevrange),
     row("zrevrangebylex", -4, "key max min [LIMIT offset count]", "2.8.9", "readonly sortedset")

@@ -9,10 +9,10 @@ use crate::store::View;
 
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("stream", &[
-    row("xautoclaim", -6, "key group consumer min-idle-time first [COUNT count] [JUSTID]", "6.2.0", "write fast stream")
+    row("xautoclaim", -6, "key group consumer min-idle-time first [COUNT count] [JUSTID]", "6.2.0", "write fast stream unbounded random")
         .summary("Scans the pending entries, and gives idle ones to a consumer").key(1, "RW delete").run(xautoclaim),
     row("xclaim", -6, "key group consumer min-idle-time id [id ...] [IDLE milliseconds] [TIME unix-time-milliseconds] \
-        [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID last-id]", "5.0.0", "write fast stream")
+        [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID last-id]", "5.0.0", "write fast stream random")
         .summary("Gives pending entries to a consumer, if they are idle").key(1, "RW update").run(xclaim),
 ]).needs(Level::TYPES);
 

@@ -10,11 +10,11 @@ use crate::store::View;
 
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("stream", &[
-    row("xadd", -5, "key [NOMKSTREAM] [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> field value [field value ...]",
-        "5.0.0", "write denyoom fast stream")
-        .summary("Appends an entry to a stream").key(1, "RW update").run(xadd),
+    row("xadd", -5, "key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> field value [field value ...]",
+        "5.0.0", "write denyoom fast stream random reverses_events")
+        .summary("Appends an entry to a stream").adds("xadd").removes("xtrim").key(1, "RW update").run(xadd),
     row("xdel", -3, "key id [id ...]", "5.0.0", "write fast stream")
-        .summary("Removes entries by id").key(1, "RW delete").run(xdel),
+        .summary("Removes entries by id").removes("xdel").key(1, "RW delete").run(xdel),
     row("xlen", 2, "key", "5.0.0", "readonly fast stream")
         .summary("Returns the number of entries").key(1, "RO").run(xlen),
     row("xrange", -4, "key first last [COUNT count]", "5.0.0", "readonly stream")
@@ -22,9 +22,9 @@ pub(crate) const COMMANDS: Family = Family::new("stream", &[
     row("xrevrange", -4, "key last first [COUNT count]", "5.0.0", "readonly stream")
         .summary("Returns the entries in a range of ids, newest first").key(1, "RO access").run(xrevrange),
     row("xsetid", -3, "key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]", "5.0.0", "write denyoom fast stream")
-        .summary("Sets the last id and the counters of a stream").key(1, "RW update").run(xsetid),
-    row("xtrim", -4, "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count]", "5.0.0", "write stream")
-        .summary("Removes the oldest entries").key(1, "RW delete").run(xtrim),
+        .summary("Sets the last id and the counters of a stream").adds("xsetid").key(1, "RW update").run(xsetid),
+    row("xtrim", -4, "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count] [KEEPREF | DELREF | ACKED]", "5.0.0", "write stream random")
+        .summary("Removes the oldest entries").removes("xtrim").key(1, "RW delete").run(xtrim),
 ]).needs(Level::TYPES);
 
 /// The id that XADD asks for.
@@ -99,23 +99,11 @@ fn xadd(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Resu
         entries_added: header.entries_added.saturating_add(1),
         ..header
     });
-    let trimmed = trim.count(&draft.stream, Some(id));
-    if remove_oldest(&mut draft, trimmed) == trimmed {
+    if !trim.apply(&mut draft, Some(id))?.has_new {
         draft.set_entry(id, Some(fields));
     }
     reply::id(id, output);
     draft.commit()
-}
-
-/// Removes up to `count` entries, and returns their number.
-fn remove_oldest(draft: &mut Draft<'_, '_>, count: usize) -> usize {
-    if count == 0 {
-        return 0;
-    }
-    let all = draft.stream.all();
-    let count = count.min(all.len());
-    draft.remove_ranks(all.start..all.start + count);
-    count
 }
 
 fn xtrim(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
@@ -124,8 +112,7 @@ fn xtrim(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Res
     args.finish()?;
     trim.check(true)?;
     let mut draft = Draft::open(request, 1, view)?;
-    let count = trim.count(&draft.stream, None);
-    output.count(remove_oldest(&mut draft, count));
+    output.count(trim.apply(&mut draft, None)?.count);
     draft.commit()
 }
 

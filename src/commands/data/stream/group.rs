@@ -11,16 +11,16 @@ use crate::store::View;
 pub(crate) const COMMANDS: Family = Family::new("stream", &[
     row("xgroup", -2, "", "5.0.0", "").summary("Manages consumer groups").control(Control::Container),
     row("xgroup|create", -5, "key group <id | $> [MKSTREAM] [ENTRIESREAD entries-read]", "5.0.0", "write denyoom stream")
-        .summary("Creates a consumer group that starts after an id").key(2, "RW insert").run(create),
+        .summary("Creates a consumer group that starts after an id").adds("xgroup-create").key(2, "RW insert").run(create),
     row("xgroup|createconsumer", 5, "key group consumer", "6.2.0", "write denyoom stream")
-        .summary("Adds a consumer to a group").key(2, "RW insert").run(create_consumer),
+        .summary("Adds a consumer to a group").adds("xgroup-createconsumer").key(2, "RW insert").run(create_consumer),
     row("xgroup|delconsumer", 5, "key group consumer", "5.0.0", "write stream")
-        .summary("Removes a consumer and its pending entries from a group").key(2, "RW delete").run(delete_consumer),
+        .summary("Removes a consumer and its pending entries from a group").removes("xgroup-delconsumer").key(2, "RW delete").run(delete_consumer),
     row("xgroup|destroy", 4, "key group", "5.0.0", "write stream")
-        .summary("Removes a consumer group").key(2, "RW delete").run(destroy),
+        .summary("Removes a consumer group").removes("xgroup-destroy").key(2, "RW delete").run(destroy),
     row("xgroup|help", 2, "", "5.0.0", "loading stale stream").summary("Lists the subcommands").control(Control::Help),
     row("xgroup|setid", -5, "key group <id | $> [ENTRIESREAD entries-read]", "5.0.0", "write stream")
-        .summary("Sets the last delivered id of a group").key(2, "RW update").run(set_id),
+        .summary("Sets the last delivered id of a group").adds("xgroup-setid").key(2, "RW update").run(set_id),
 ]).needs(Level::TYPES);
 
 const NO_STREAM: Failure = Failure::of(

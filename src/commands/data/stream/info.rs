@@ -11,7 +11,7 @@ use crate::store::{Stream, View};
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("stream", &[
     row("xinfo", -2, "", "5.0.0", "").summary("Inspects streams").control(Control::Container),
-    row("xinfo|consumers", 4, "key group", "5.0.0", "readonly stream")
+    row("xinfo|consumers", 4, "key group", "5.0.0", "readonly stream random")
         .summary("Lists the consumers of a group").key(2, "RO access").run(consumers),
     row("xinfo|groups", 3, "key", "5.0.0", "readonly stream")
         .summary("Lists the consumer groups of a stream").key(2, "RO access").run(groups),

@@ -13,7 +13,7 @@ use crate::store::{Stream, View};
 pub(crate) const COMMANDS: Family = Family::new("stream", &[
     row("xack", -4, "key group id [id ...]", "5.0.0", "write fast stream")
         .summary("Acknowledges pending entries of a group").key(1, "RW update").run(xack),
-    row("xpending", -3, "key group [[IDLE min-idle-time] first last count [consumer]]", "5.0.0", "readonly stream")
+    row("xpending", -3, "key group [[IDLE min-idle-time] first last count [consumer]]", "5.0.0", "readonly stream random")
         .summary("Summarizes or lists the pending entries of a group").key(1, "RO access").run(xpending),
 ]).needs(Level::TYPES);
 

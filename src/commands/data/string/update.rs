@@ -11,7 +11,7 @@ use crate::store::View;
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("string", &[
     row("append", 3, "key value", "2.0.0", "write denyoom fast string")
-        .summary("Appends a string to the value of a key").key(1, "RW insert").run(append),
+        .summary("Appends a string to the value of a key").adds("append").key(1, "RW insert").run(append),
     row("decr", 2, "key", "1.0.0", "write denyoom fast string")
         .summary("Decrements the integer value of a key by one").key(1, "RW access update").plan(decr),
     row("decrby", 3, "key decrement", "1.0.0", "write denyoom fast string")
@@ -23,9 +23,9 @@ pub(crate) const COMMANDS: Family = Family::new("string", &[
     row("incrby", 3, "key increment", "1.0.0", "write denyoom fast string")
         .summary("Increments the integer value of a key by a number").key(1, "RW access update").plan(incrby),
     row("incrbyfloat", 3, "key increment", "2.6.0", "write denyoom fast string")
-        .summary("Increments the value of a key by a floating-point number").key(1, "RW access update").run(incrbyfloat),
+        .summary("Increments the value of a key by a floating-point number").adds("incrbyfloat").key(1, "RW access update").run(incrbyfloat),
     row("setrange", 4, "key offset value", "2.2.0", "write denyoom string")
-        .summary("Overwrites part of a value at an offset").key(1, "RW update").run(setrange),
+        .summary("Overwrites part of a value at an offset").adds("setrange").key(1, "RW update").run(setrange),
 ]);
 
 fn add(request: &Request<'_>, plan: &mut Plan, by: i64) -> Result<Option<Shape>, Failure> {

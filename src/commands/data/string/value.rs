@@ -1,11 +1,14 @@
 //! Commands on values: GET, SET and their variants.
 
+use std::ops::Range;
+
 use bytes::Bytes;
 
+use super::condition::Comparison;
 use crate::commands::data::expiry::{Unit, was_there};
-use crate::commands::protocol::{Failure, Output, Request};
-use crate::commands::spec::{Family, Plan, Results, Shape, Spread, row};
-use crate::model::{Command, Condition, Expiry, Key, Outcome, Query};
+use crate::commands::protocol::{Failure, Output, Request, integer};
+use crate::commands::spec::{Family, Plan, Results, Shape, Spread, finders, row};
+use crate::model::{Command, Condition, Expiry, Key, Level, Outcome, Query};
 use crate::store::View;
 
 #[rustfmt::skip]
@@ -21,15 +24,17 @@ pub(crate) const COMMANDS: Family = Family::new("string", &[
     row("getset", 3, "key value", "1.0.0", "write denyoom fast string")
         .summary("Sets a key and returns its previous value").key(1, "RW access update").plan(getset),
     row("mget", -2, "key [key ...]", "1.0.0", "readonly fast string")
-        .summary("Returns the values of one or more keys").spread(Spread::Keys).keys(1, -1, 1, "RO access").plan(mget),
+        .summary("Returns the values of one or more keys").routed("multi_shard", "").spread(Spread::Keys).keys(1, -1, 1, "RO access").plan(mget),
     row("mset", -3, "key value [key value ...]", "1.0.1", "write denyoom string")
-        .summary("Atomically sets one or more keys").keys(1, -1, 2, "OW update").plan(mset),
+        .summary("Atomically sets one or more keys").spread(Spread::Pairs).keys(1, -1, 2, "OW update").plan(mset),
+    row("msetex", -4, "numkeys key value [key value ...] [NX | XX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]", "8.4.0", "write denyoom movablekeys string")
+        .summary("Atomically sets one or more keys with a shared expiration time").counted_pairs(1, "OW update").run(msetex).needs(Level::TAGS),
     row("msetnx", -3, "key value [key value ...]", "1.0.1", "write denyoom string")
         .summary("Atomically sets one or more keys if none of them exists").keys(1, -1, 2, "OW insert").run(msetnx),
     row("psetex", 4, "key milliseconds value", "2.6.0", "write denyoom string")
         .summary("Sets a key with a TTL in milliseconds").key(1, "OW update").plan(psetex),
-    row("set", -3, "key value [NX | XX | IFEQ comparison-value] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]", "1.0.0", "write denyoom string")
-        .summary("Sets the value of a key").key(1, "RW access update").plan(set).run(set_if),
+    row("set", -3, "key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]", "1.0.0", "write denyoom string")
+        .summary("Sets the value of a key").find_keys(finders::set).key(1, "RW access update").plan(set).run(set_if),
     row("setex", 4, "key seconds value", "2.0.0", "write denyoom string")
         .summary("Sets a key with a TTL in seconds").key(1, "OW update").plan(setex),
     row("setnx", 3, "key value", "1.0.0", "write denyoom fast string")
@@ -40,7 +45,15 @@ pub(crate) const COMMANDS: Family = Family::new("string", &[
         .summary("Returns a substring of a value").key(1, "RO access").plan(getrange),
 ]);
 
-/// The options of SET and GETEX.
+/// The commands that share their options.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Form {
+    Set,
+    MSetEx,
+    GetEx,
+}
+
+/// The options of SET, MSETEX and GETEX.
 #[derive(Debug, Default)]
 struct Options {
     absent: bool,
@@ -50,29 +63,34 @@ struct Options {
     persist: bool,
     /// The form of the deadline, and the position of its word.
     deadline: Option<(Unit, usize)>,
-    /// Position of the word that the value must equal.
-    equal: Option<usize>,
+    comparison: Option<Comparison>,
 }
 
 impl Options {
-    fn read(request: &Request<'_>, from: usize, is_set: bool) -> Result<Options, Failure> {
+    fn read(request: &Request<'_>, from: usize, form: Form) -> Result<Options, Failure> {
         let (mut options, mut args) = (Options::default(), request.args(from));
+        let is_set = form != Form::GetEx;
         while !args.is_empty() {
-            let Options { absent, present, keep, persist, deadline, equal, .. } = options;
-            if is_set && !present && equal.is_none() && args.flag("NX") {
+            let Options { absent, present, keep, persist, deadline, comparison, .. } = options;
+            if is_set && !present && comparison.is_none() && args.flag("NX") {
                 options.absent = true;
-            } else if is_set && !absent && equal.is_none() && args.flag("XX") {
+            } else if is_set && !absent && comparison.is_none() && args.flag("XX") {
                 options.present = true;
-            } else if is_set && !absent && !present && equal.is_none() && args.option("IFEQ", 1) {
-                options.equal = Some(args.skip()?);
-            } else if is_set && args.flag("GET") {
+            } else if form == Form::Set
+                && !absent
+                && !present
+                && comparison.is_none()
+                && let Some(comparison) = Comparison::read(&mut args)
+            {
+                options.comparison = Some(comparison);
+            } else if form == Form::Set && args.flag("GET") {
                 options.get = true;
             } else if is_set && deadline.is_none() && args.flag("KEEPTTL") {
                 options.keep = true;
             } else if !is_set && deadline.is_none() && args.flag("PERSIST") {
                 options.persist = true;
             } else {
-                let unit = unit(request, args.skip()?).ok_or(Failure::SYNTAX)?;
+                let unit = Unit::named(request, args.skip()?).ok_or(Failure::SYNTAX)?;
                 if keep || persist || deadline.is_some_and(|(other, _)| other != unit) {
                     return Err(Failure::SYNTAX);
                 }
@@ -97,11 +115,6 @@ impl Options {
             _ => Condition::Always,
         }
     }
-}
-
-fn unit(request: &Request<'_>, at: usize) -> Option<Unit> {
-    let units = [("EX", Unit::EX), ("PX", Unit::PX), ("EXAT", Unit::EXAT), ("PXAT", Unit::PXAT)];
-    units.into_iter().find(|(name, _)| request.is(at, name)).map(|(_, unit)| unit)
 }
 
 /// A value, or null.
@@ -139,9 +152,9 @@ fn get(request: &Request<'_>, plan: &mut Plan) -> Result<Option<Shape>, Failure>
 }
 
 fn set(request: &Request<'_>, plan: &mut Plan) -> Result<Option<Shape>, Failure> {
-    let options = Options::read(request, 3, true)?;
+    let options = Options::read(request, 3, Form::Set)?;
     let expiry = options.expiry(request, "set")?;
-    if options.equal.is_some() {
+    if options.comparison.is_some() {
         return Ok(None);
     }
     let (key, value) = (request.key(1)?, request.share(2));
@@ -154,19 +167,18 @@ fn set(request: &Request<'_>, plan: &mut Plan) -> Result<Option<Shape>, Failure>
     Ok(Some(Shape::new(if options.get { value_before } else { written })))
 }
 
-/// SET .. IFEQ.
+/// SET with a condition on the value.
 fn set_if(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
-    let options = Options::read(request, 3, true)?;
+    let options = Options::read(request, 3, Form::Set)?;
     let (key, expiry) = (request.key(1)?, options.expiry(request, "set")?);
     let before = view.string(&key)?.cloned();
-    let wanted = options.equal.map(|at| request.word(at));
-    let is_equal = before.as_deref().is_some_and(|before| Some(before) == wanted);
-    if is_equal {
+    let holds = options.comparison.ok_or(Failure::INTERNAL)?.holds(before.as_deref(), request, view)?;
+    if holds {
         view.put(&key, request.share(2), expiry)?;
     }
     match before {
         Some(before) if options.get => output.value(&before),
-        _ if is_equal && !options.get => output.simple("OK"),
+        _ if holds && !options.get => output.simple("OK"),
         _ => output.null(),
     }
     Ok(())
@@ -216,7 +228,7 @@ fn getdel(request: &Request<'_>, plan: &mut Plan) -> Result<Option<Shape>, Failu
 /// GETEX. PERSIST and wrong times need a look at the key: only a present deadline can be removed, and a wrong time is
 /// no error without the key.
 fn getex(request: &Request<'_>, plan: &mut Plan) -> Result<Option<Shape>, Failure> {
-    let options = Options::read(request, 2, false)?;
+    let options = Options::read(request, 2, Form::GetEx)?;
     let (false, Ok(expiry)) = (options.persist, options.expiry(request, "getex")) else { return Ok(None) };
     let key = request.key(1)?;
     plan.ask(Query::Get(key.clone()));
@@ -234,7 +246,7 @@ fn getex_persist(request: &Request<'_>, view: &mut View<'_>, output: &mut Output
         output.null();
         return Ok(());
     };
-    Options::read(request, 2, false)?.expiry(request, "getex")?;
+    Options::read(request, 2, Form::GetEx)?.expiry(request, "getex")?;
     view.execute(Command::Expire { key, expiry: Expiry::Never, condition: Condition::Volatile })?;
     output.value(&string);
     Ok(())
@@ -261,10 +273,18 @@ fn pairs(request: &Request<'_>, name: &str, max_value_bytes: u64) -> Result<Vec<
     if request.len().is_multiple_of(2) {
         return Err(Failure::arity(name));
     }
-    if request.words(2).step_by(2).any(|value| value.len() as u64 > max_value_bytes) {
+    pairs_at(request, 1..request.len(), max_value_bytes)
+}
+
+fn pairs_at(
+    request: &Request<'_>,
+    words: Range<usize>,
+    max_value_bytes: u64,
+) -> Result<Vec<(Key, Bytes)>, Failure> {
+    if words.clone().step_by(2).any(|at| request.word(at + 1).len() as u64 > max_value_bytes) {
         return Err(Failure::TOO_LONG);
     }
-    (1..request.len()).step_by(2).map(|at| Ok((request.key(at)?, request.share(at + 1)))).collect()
+    words.step_by(2).map(|at| Ok((request.key(at)?, request.share(at + 1)))).collect()
 }
 
 fn mset(request: &Request<'_>, plan: &mut Plan) -> Result<Option<Shape>, Failure> {
@@ -285,14 +305,38 @@ fn all_written(results: &mut Results, [count, _]: [i64; 2], output: &mut Output)
 
 fn msetnx(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
     let pairs = pairs(request, "msetnx", view.max_value_bytes())?;
-    let mut present = 0;
-    for (key, _) in &pairs {
-        present += usize::from(view.peek(key)?.is_some());
+    put_all(pairs, Expiry::Never, Condition::Absent, view, output)
+}
+
+fn msetex(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
+    let count = integer(request.word(1)).filter(|count| (1..=i64::from(i32::MAX)).contains(count));
+    let end = 2 + 2 * count.ok_or(Failure::of("ERR invalid numkeys value"))? as usize;
+    if end > request.len() {
+        return Err(Failure::of("ERR wrong number of key-value pairs"));
     }
-    if present == 0 {
-        pairs.into_iter().try_for_each(|(key, value)| view.put(&key, value, Expiry::Never))?;
+    let options = Options::read(request, end, Form::MSetEx)?;
+    let expiry = options.expiry(request, "msetex")?;
+    put_all(pairs_at(request, 2..end, view.max_value_bytes())?, expiry, options.condition(), view, output)
+}
+
+/// Sets all keys if each of them meets the condition, and otherwise none.
+fn put_all(
+    pairs: Vec<(Key, Bytes)>,
+    expiry: Expiry,
+    condition: Condition,
+    view: &mut View<'_>,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    let mut holds = true;
+    if condition != Condition::Always {
+        for (key, _) in &pairs {
+            holds &= view.peek(key)?.is_some() == (condition == Condition::Present);
+        }
     }
-    output.integer(i64::from(present == 0));
+    if holds {
+        pairs.into_iter().try_for_each(|(key, value)| view.put(&key, value, expiry))?;
+    }
+    output.integer(i64::from(holds));
     Ok(())
 }
 

@@ -1,9 +1,15 @@
 //! Global functions whose originals could crash the process or change a later run.
 
+use std::sync::LazyLock;
+
 use mlua::{Table, Value};
+use tokio::time::Instant;
 
 use crate::commands::lua::call::{Call, Library, MAX_RESULTS};
 use crate::commands::lua::fault::{Fallible, Fault};
+
+/// `os.clock` counts from its first call in the process.
+static CLOCK_START: LazyLock<Instant> = LazyLock::new(Instant::now);
 
 pub(super) fn add_private(private: &Library<'_>) -> mlua::Result<()> {
     private.table.raw_set("max_results", MAX_RESULTS)?;
@@ -12,6 +18,7 @@ pub(super) fn add_private(private: &Library<'_>) -> mlua::Result<()> {
 
 pub(super) fn add(globals: &Library<'_>) -> mlua::Result<()> {
     globals.add("collectgarbage", collect_garbage)?;
+    globals.child("os")?.add("clock", |_| Ok(CLOCK_START.elapsed().as_secs_f64()))?;
     globals.add("rawget", raw_get)?;
     globals.add("rawset", |call| {
         let table = call.writable_table(1)?;

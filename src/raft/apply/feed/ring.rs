@@ -6,7 +6,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 
 use super::parked::Parked;
-use crate::model::Cause;
+use crate::model::{Cause, Timestamp};
 use crate::store::Events;
 
 /// The size of the ring unless it is configured.
@@ -52,6 +52,13 @@ impl Feed {
         let (entries, parked) = Default::default();
         let (floor, end) = (index + 1, index + 1);
         Feed(Mutex::new(Ring { entries, floor, end, parked, bytes: 0, max_bytes: DEFAULT_FEED_BYTES }))
+    }
+
+    /// The index of the first entry that is later than `time`, or else the end.
+    pub(crate) fn since(&self, time: Timestamp) -> u64 {
+        let ring = self.0.lock();
+        let first = ring.entries.get(ring.entries.partition_point(|(_, events)| events.at <= time));
+        first.map_or(ring.end, |(index, _)| *index)
     }
 
     /// Sets the size of the ring, from the next event on.

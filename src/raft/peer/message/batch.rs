@@ -4,9 +4,16 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use crate::commands::{Batch, Counts, Protocol, Replies, Requests, Status, Terms, Turn};
+use crate::commands::{
+    Batch, Counts, Crossing, Protocol, Replies, Requests, ScriptCall, Status, Terms, Turn,
+};
 use crate::model::code::Code;
-use crate::model::{Check, Condition, Database, HashSlot, Mode, PopId, Receipts, Timestamp, Transaction};
+use crate::model::{
+    Check, Condition, Database, HashSlot, KeyScope, Mode, PopId, Receipts, Timestamp, Transaction,
+};
+
+/// Stands for [`HashSlot::TOGETHER`], whose own number stands for all hash slots.
+const TOGETHER: u32 = HashSlot::COUNT as u32 + 1;
 
 /// A [`Batch`]. Its principal, its mode and its watched keys travel as a transaction without commands.
 #[derive(Clone, PartialEq, prost::Message)]
@@ -42,6 +49,9 @@ pub(crate) struct BatchMessage {
     pop_id: Vec<u8>,
     #[prost(bytes = "vec", tag = "22")]
     receipts: Vec<u8>,
+    /// An older leader ignores it.
+    #[prost(bool, tag = "30")]
+    reports_reads: bool,
 }
 
 /// A [`Turn`].
@@ -98,6 +108,7 @@ impl BatchMessage {
             turn: terms.turn.map(TurnMessage::encode),
             pop_id,
             receipts,
+            reports_reads: terms.reports_reads,
         };
         (transaction, message)
     }
@@ -124,6 +135,7 @@ impl BatchMessage {
             free_bytes: self.free_bytes,
             origin: self.origin,
             takes_tail: false,
+            reports_reads: self.reports_reads,
             digest: self.digest,
             turn: self.turn.map(TurnMessage::decode),
             pop_id: if self.pop_id.is_empty() { None } else { Some(PopId::decode(&mut &self.pop_id[..])?) },
@@ -155,7 +167,7 @@ pub(crate) struct RepliesMessage {
     /// Hits, misses, sets, deletes, expires, increments, clears.
     #[prost(uint64, repeated, tag = "5")]
     counts: Vec<u64>,
-    /// A hash slot, or a higher number for all of them.
+    /// A hash slot, 16384 for all of them, or 16385 for the keys that stay together.
     #[prost(uint32, optional, tag = "6")]
     misrouted: Option<u32>,
     /// The start of each failure, and the index of its code in [`Code::ALL`]. Version 0.1 sends neither.
@@ -168,6 +180,62 @@ pub(crate) struct RepliesMessage {
     has_published: bool,
     #[prost(bool, tag = "20")]
     has_yielded: bool,
+    #[prost(message, repeated, tag = "21")]
+    crossings: Vec<CrossingMessage>,
+    #[prost(bytes = "bytes", repeated, tag = "31")]
+    reads: Vec<Bytes>,
+    /// From level 5 on.
+    #[prost(message, repeated, tag = "30")]
+    script_calls: Vec<ScriptCallMessage>,
+}
+
+/// A [`ScriptCall`].
+#[derive(Clone, PartialEq, prost::Message)]
+struct ScriptCallMessage {
+    #[prost(string, tag = "1")]
+    name: String,
+    #[prost(uint64, tag = "2")]
+    calls: u64,
+    #[prost(uint64, tag = "3")]
+    failed: u64,
+    #[prost(uint64, tag = "4")]
+    nanos: u64,
+}
+
+impl ScriptCallMessage {
+    fn encode(call: &ScriptCall) -> ScriptCallMessage {
+        let ScriptCall { name, calls, failed, nanos } = call.clone();
+        ScriptCallMessage { name: name.into_owned(), calls, failed, nanos }
+    }
+
+    fn decode(self) -> ScriptCall {
+        ScriptCall { name: self.name.into(), calls: self.calls, failed: self.failed, nanos: self.nanos }
+    }
+}
+
+/// A [`Crossing`], and how often it was seen.
+#[derive(Clone, PartialEq, prost::Message)]
+pub(crate) struct CrossingMessage {
+    #[prost(uint32, optional, tag = "1")]
+    database: Option<u32>,
+    #[prost(bytes = "vec", tag = "2")]
+    prefix: Vec<u8>,
+    #[prost(bool, tag = "3")]
+    is_divisible: bool,
+    #[prost(uint64, tag = "4")]
+    pub(crate) count: u64,
+}
+
+impl CrossingMessage {
+    pub(crate) fn encode(Crossing { scope, is_divisible }: &Crossing, count: u64) -> CrossingMessage {
+        let database = scope.database.map(|database| database.number().into());
+        CrossingMessage { database, prefix: scope.prefix.to_vec(), is_divisible: *is_divisible, count }
+    }
+
+    pub(crate) fn decode(self) -> Crossing {
+        let database = self.database.and_then(|number| Database::new(number).ok());
+        Crossing { scope: KeyScope { database, prefix: self.prefix.into() }, is_divisible: self.is_divisible }
+    }
 }
 
 impl RepliesMessage {
@@ -183,7 +251,18 @@ impl RepliesMessage {
             wanted_bytes: replies.wanted_bytes as u64,
             saw_change: replies.saw_change,
             has_yielded: replies.has_yielded,
-            misrouted: replies.misrouted.map(|slot| slot.map_or(HashSlot::COUNT, HashSlot::number).into()),
+            reads: replies.reads.clone(),
+            misrouted: replies.misrouted.map(|slot| match slot {
+                None => HashSlot::COUNT.into(),
+                Some(HashSlot::TOGETHER) => TOGETHER,
+                Some(slot) => slot.number().into(),
+            }),
+            crossings: replies
+                .crossings
+                .iter()
+                .map(|crossing| CrossingMessage::encode(crossing, 1))
+                .collect(),
+            script_calls: replies.script_calls.iter().map(ScriptCallMessage::encode).collect(),
             counts: vec![hits, misses, sets, deletes, expires, increments, clears],
         }
     }
@@ -201,7 +280,12 @@ impl RepliesMessage {
             wanted_bytes: usize::try_from(self.wanted_bytes).ok()?,
             saw_change: self.saw_change,
             has_yielded: self.has_yielded,
-            misrouted: self.misrouted.map(HashSlot::new),
+            reads: self.reads,
+            misrouted: self
+                .misrouted
+                .map(|slot| if slot == TOGETHER { Some(HashSlot::TOGETHER) } else { HashSlot::new(slot) }),
+            crossings: self.crossings.into_iter().map(CrossingMessage::decode).collect(),
+            script_calls: self.script_calls.into_iter().map(ScriptCallMessage::decode).collect(),
             counts: Counts { hits, misses, sets, deletes, expires, increments, clears },
         })
     }

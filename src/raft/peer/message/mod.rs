@@ -39,5 +39,5 @@ pub(crate) use replication::*;
 pub(crate) use replies::*;
 pub(crate) use shard::*;
 pub(crate) use stats::*;
-pub(crate) use tags::TagsMessage;
+pub(crate) use tags::{TagsMessage, decode_reads, encode_reads};
 pub(crate) use work::*;

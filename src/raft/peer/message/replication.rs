@@ -253,6 +253,13 @@ pub(crate) struct Notes {
     pub(crate) fence: Option<FenceMessage>,
 }
 
+/// Asks whether a client at this IP address is asking the member for its role. From level 5 on.
+#[derive(Clone, PartialEq, prost::Message)]
+pub(crate) struct Probe {
+    #[prost(string, tag = "1")]
+    pub(crate) address: String,
+}
+
 /// An empty reply.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct Received {}
@@ -260,7 +267,10 @@ pub(crate) struct Received {}
 /// The message of a call.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct Request {
-    #[prost(oneof = "PeerRequest", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18")]
+    #[prost(
+        oneof = "PeerRequest",
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 25"
+    )]
     pub(crate) body: Option<PeerRequest>,
 }
 
@@ -303,6 +313,8 @@ pub(crate) enum PeerRequest {
     Subscribers(Subscribers),
     #[prost(message, tag = "18")]
     KillScript(KillScript),
+    #[prost(message, tag = "25")]
+    Probe(Probe),
 }
 
 /// The answer to a call.

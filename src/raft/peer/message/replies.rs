@@ -24,9 +24,9 @@ pub(crate) fn reply_frames(transaction: u32, result: Result<Replies, WriteError>
     all
 }
 
-/// The replies as a log entry carries them. Apply does not read them.
+/// The replies as a log entry carries them, without the statistics of scripts. Apply does not read them.
 pub(crate) fn encode_replies(replies: &Replies) -> Bytes {
-    ExecuteReply::encode(replies.clone()).encode_to_vec().into()
+    ExecuteReply::encode(Replies { script_calls: Vec::new(), ..replies.clone() }).encode_to_vec().into()
 }
 
 /// `None` if the entry had no space for the replies.

@@ -9,12 +9,14 @@ use bytes::Bytes;
 use prost::{DecodeError, Message};
 
 use super::backup::{BackupRequest, HeldBackup};
+use super::batch::CrossingMessage;
 use super::envelope::Id;
 use super::leader::Subscribers;
 use super::stats::{ShardStats, StatsRequest};
 use super::work::{
     DemandMessage, ExecuteReply, ExecuteRequest, KeyMessage, ListReply, ListRequest, ReplyMessage, Work,
 };
+use crate::model::Tag;
 
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct ShardRequest {
@@ -29,11 +31,31 @@ pub(crate) struct ShardRequest {
     pub(crate) version: u64,
     #[prost(uint64, tag = "4")]
     pub(crate) left_ms: u64,
+    /// Set for a write to a shard that has named its term. From level 5 on.
+    #[prost(message, optional, tag = "5")]
+    pub(crate) tag: Option<WriteTag>,
     #[prost(
         oneof = "ShardCall",
-        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 30, 40, 41"
+        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 30, 31, 35, 36, 40, 41"
     )]
     pub(crate) call: Option<ShardCall>,
+}
+
+/// Names a write, so that its sender can learn the outcome from any member.
+#[derive(Clone, Copy, PartialEq, Message)]
+pub(crate) struct WriteTag {
+    #[prost(fixed64, tag = "1")]
+    pub(crate) sender: u64,
+    #[prost(uint64, tag = "2")]
+    pub(crate) sequence: u64,
+    #[prost(uint64, tag = "3")]
+    pub(crate) term: u64,
+    /// An entry that had applied before the write was first sent.
+    #[prost(uint64, tag = "4")]
+    pub(crate) after_index: u64,
+    /// Whether the write was sent before. The responder then only looks for its outcome.
+    #[prost(bool, tag = "5")]
+    pub(crate) is_repeat: bool,
 }
 
 #[derive(Clone, PartialEq, prost::Oneof)]
@@ -57,6 +79,7 @@ pub(crate) enum ShardCall {
     /// Why a key is absent.
     #[prost(message, tag = "17")]
     Gone(KeyMessage),
+    /// Only version 0.1 sends it.
     #[prost(message, tag = "18")]
     Await(AwaitRequest),
     #[prost(message, tag = "19")]
@@ -77,6 +100,15 @@ pub(crate) enum ShardCall {
     /// Asks for the stats of all members. From level 5 on.
     #[prost(message, tag = "30")]
     Stats(StatsRequest),
+    /// Asks for the number of keys that the rules of this encoded catalog's proposal give to other shards. From level 5 on.
+    #[prost(bytes = "bytes", tag = "31")]
+    Misplaced(Bytes),
+    /// Asks shard 0 for the change that gives a shard its libraries. From level 5 on.
+    #[prost(message, tag = "35")]
+    Libraries(LibrariesRequest),
+    /// Makes a shard copy the libraries now. From level 5 on.
+    #[prost(message, tag = "36")]
+    CopyLibraries(()),
     /// Makes the responder take a snapshot and hold it open.
     #[prost(message, tag = "40")]
     TakeBackup(()),
@@ -95,7 +127,12 @@ pub(crate) struct ShardResponse {
     /// The leader of the responder; 0 if it has none.
     #[prost(uint64, tag = "3")]
     pub(crate) leader: u64,
-    #[prost(oneof = "ShardReply", tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 30, 40, 41")]
+    /// Its term and its last applied entry, for [tags](WriteTag); both 0 below level 5.
+    #[prost(uint64, tag = "4")]
+    pub(crate) term: u64,
+    #[prost(uint64, tag = "5")]
+    pub(crate) applied_index: u64,
+    #[prost(oneof = "ShardReply", tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 30, 31, 40, 41")]
     pub(crate) reply: Option<ShardReply>,
 }
 
@@ -111,7 +148,7 @@ pub(crate) enum ShardReply {
     Replies(ExecuteReply),
     #[prost(message, tag = "14")]
     List(ListReply),
-    /// Imports, or ids of streams as text.
+    /// Imports, ids of streams as text, or a change of the libraries.
     #[prost(message, tag = "15")]
     Records(RecordsReply),
     #[prost(message, tag = "16")]
@@ -126,6 +163,8 @@ pub(crate) enum ShardReply {
     Flag(bool),
     #[prost(message, tag = "30")]
     Stats(ShardStats),
+    #[prost(uint64, tag = "31")]
+    Count(u64),
     #[prost(message, tag = "40")]
     Backup(HeldBackup),
     #[prost(bytes = "bytes", tag = "41")]
@@ -191,6 +230,21 @@ pub(crate) struct StatusReply {
     /// The epoch of the catalog in its store.
     #[prost(uint64, tag = "17")]
     pub(crate) epoch: u64,
+    /// The kinds of `cross_slot_requests`, if it is detailed. Version 0.1 sends none.
+    #[prost(message, repeated, tag = "18")]
+    pub(crate) crossings: Vec<CrossingMessage>,
+    /// The hash of its libraries; 0 below level 5.
+    #[prost(fixed64, tag = "25")]
+    pub(crate) libraries: u64,
+}
+
+/// The libraries that the sender has.
+#[derive(Clone, PartialEq, Message)]
+pub(crate) struct LibrariesRequest {
+    #[prost(fixed64, tag = "1")]
+    pub(crate) hash: u64,
+    #[prost(string, repeated, tag = "2")]
+    pub(crate) ids: Vec<String>,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -275,7 +329,7 @@ pub(crate) struct EventMessage {
 /// Asks for the messages of the next log entries.
 #[derive(Clone, Copy, PartialEq, Message)]
 pub(crate) struct FollowRequest {
-    /// The first index; 0 for the oldest that the responder has. Without it the reply has only the end.
+    /// The first index; 0 for the oldest since the responder joined. Without it, `max_age_ms` decides.
     #[prost(uint64, optional, tag = "1")]
     pub(crate) from: Option<u64>,
     /// Whether the reply has the changed keys too.
@@ -283,6 +337,12 @@ pub(crate) struct FollowRequest {
     pub(crate) wants_keys: bool,
     #[prost(bool, tag = "3")]
     pub(crate) waits: bool,
+    /// Whether the responder may leave out the keys of strings. Version 0.1 ignores it.
+    #[prost(bool, tag = "4")]
+    pub(crate) skips_strings: bool,
+    /// Begins with the entries of this age. Version 0.1 begins at its end, as 0 does.
+    #[prost(uint64, tag = "5")]
+    pub(crate) max_age_ms: u64,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -358,5 +418,11 @@ impl ShardResponse {
 
     pub(crate) fn from_bytes(bytes: Bytes) -> Result<ShardResponse, DecodeError> {
         ShardResponse::decode(bytes)
+    }
+}
+
+impl From<WriteTag> for Tag {
+    fn from(WriteTag { sender, sequence, term, .. }: WriteTag) -> Tag {
+        Tag { sender, sequence, term }
     }
 }

@@ -216,15 +216,6 @@ impl ExecuteReply {
 }
 
 impl DemandMessage {
-    pub(crate) fn encode((key, demand): &(Key, Demand)) -> DemandMessage {
-        let (after, group) = match demand {
-            Demand::Elements(_) => (None, None),
-            Demand::After(id) => (Some(id.to_string()), None),
-            Demand::Undelivered(group) => (None, Some(group.to_vec())),
-        };
-        DemandMessage { key: KeyMessage::encode(key), kind: demand.kind() as u32, after, group }
-    }
-
     pub(crate) fn decode(self) -> Option<(Key, Demand)> {
         let demand = match (self.after, self.group) {
             (Some(id), _) => Demand::After(StreamId::parse(id.as_bytes(), 0)?),

@@ -6,7 +6,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::map::{Map, Place, Shard};
 use super::topology::{member_id, replicas};
-use crate::commands::{Failure, Output, Request};
+use crate::commands::{Failure, Output, Request, wait_timeout};
 use crate::model::{HashSlot, NodeId, SlotRange};
 use crate::resp::control::keyspace::{count, list};
 use crate::resp::session::Session;
@@ -29,9 +29,8 @@ fn copies(view: &ClusterView, index: u64) -> i64 {
 }
 
 /// Waits up to `timeout_ms` (0: as long as possible) until `wanted` members have all entries committed now. Returns their
-/// number.
-async fn copied(session: &Session, wanted: i64, timeout_ms: i64) -> Result<i64, Failure> {
-    let timeout_ms = u64::try_from(timeout_ms).map_err(|_| Failure::of("ERR timeout is negative"))?;
+/// number. A transaction does not wait.
+async fn copied(session: &Session, wanted: i64, timeout_ms: u64) -> Result<i64, Failure> {
     let timeout_ms = if timeout_ms == 0 { MAX_WAIT_MS } else { timeout_ms.min(MAX_WAIT_MS) };
     let until = Instant::now() + Duration::from_millis(timeout_ms);
     let kv = session.shared.gate.kv()?;
@@ -41,7 +40,7 @@ async fn copied(session: &Session, wanted: i64, timeout_ms: i64) -> Result<i64, 
         let index = *index.get_or_insert(view.cluster.commit_index);
         let copies = copies(&view, index);
         let now = Instant::now();
-        if copies >= wanted || now >= until {
+        if copies >= wanted || now >= until || session.pipeline.is_in_exec {
             return Ok(copies);
         }
         sleep_until(until.min(now + LOOK)).await;
@@ -54,9 +53,7 @@ pub(in crate::resp::control) async fn wait(
     output: &mut Output,
 ) -> Result<(), Failure> {
     let wanted = request.integer(1)?;
-    let timeout =
-        request.integer(2).map_err(|_| Failure::of("ERR timeout is not an integer or out of range"))?;
-    output.integer(copied(session, wanted, timeout).await?);
+    output.integer(copied(session, wanted, wait_timeout(request)?).await?);
     Ok(())
 }
 
@@ -69,8 +66,7 @@ pub(in crate::resp::control) async fn wait_for_disks(
     if !(0..=1).contains(&local) || wanted < 0 {
         return Err(Failure::of("ERR value is out of range, must be positive"));
     }
-    let timeout =
-        request.integer(3).map_err(|_| Failure::of("ERR timeout is not an integer or out of range"))?;
+    let timeout = wait_timeout(request)?;
     // With another durability, nobody knows of a single write whether it is on disk.
     let is_synced = session.shared.gate.kv()?.stats(&session.principal())?.log.durability == "always";
     let copies = if is_synced { copied(session, wanted, timeout).await? } else { 0 };
@@ -229,7 +225,10 @@ pub(in crate::resp::control) async fn count_keys_in_slot(
     output: &mut Output,
 ) -> Result<(), Failure> {
     let wanted = asked_slot(request)?;
-    output.count(count(session, |key| HashSlot::of(key) == wanted).await?);
+    match session.shared.gate.kv()?.count_in_slot(&session.principal(), request.database, wanted).await? {
+        Some(keys) => output.integer(keys.into()),
+        None => output.count(count(session, |key| HashSlot::of(key) == wanted).await?),
+    }
     Ok(())
 }
 

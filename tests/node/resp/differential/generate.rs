@@ -1,6 +1,7 @@
 //! Sequences of commands, drawn from a seed.
 
-use super::pools::{Luck, draw, member};
+use super::pools::{Luck, coordinate, draw, member};
+use super::suites::Suite;
 use super::templates::{
     BITMAPS, BLOCKING, CONNECTION, CONSTANTS, HASHES, HYPERLOGLOGS, KEYS, LISTS, OBJECTS, SETS, SORT,
     SORTED_SETS, STREAMS,
@@ -29,6 +30,8 @@ pub(super) enum Scope {
     Strings,
     /// All data commands, on keys of all types.
     AllTypes,
+    /// The templates of one list, on keys of all types.
+    Suite(&'static Suite),
 }
 
 /// Splits a command at its spaces.
@@ -79,8 +82,8 @@ impl Generator {
     /// Adds a few commands, and returns how many templates it used.
     fn step(&mut self, in_transaction: bool) -> usize {
         match self.luck.below(if in_transaction { 6 } else { 24 }) {
-            0 => self.watch(),
-            1 | 2 if self.scope == Scope::AllTypes => {
+            0 if !matches!(self.scope, Scope::Suite(_)) => self.watch(),
+            1 | 2 if self.scope != Scope::Strings => {
                 let key = self.luck.of(COLLECTIONS);
                 self.fill(key);
                 0
@@ -135,11 +138,14 @@ impl Generator {
 
     fn populate(&mut self) {
         self.script("MSET a $v b $v num 10");
-        if self.scope == Scope::AllTypes {
-            self.script(CONSTANTS);
-            for key in COLLECTIONS.iter().chain(&["lex", "hll1"]) {
-                self.fill(key);
-            }
+        let more = match self.scope {
+            Scope::Strings => return,
+            Scope::AllTypes => ["lex", "hll1"],
+            Scope::Suite(_) => ["p1", "p2"],
+        };
+        self.script(CONSTANTS);
+        for key in COLLECTIONS.iter().chain(&more) {
+            self.fill(key);
         }
     }
 
@@ -151,6 +157,7 @@ impl Generator {
             "s1" | "s2" => "SADD",
             "z1" | "z2" | "lex" => "ZADD",
             "hll1" => "PFADD",
+            "p1" | "p2" => "GEOADD",
             "x1" | "x2" => return self.fill_stream(key),
             _ => return self.script(&format!("SET {key} $v")),
         };
@@ -158,6 +165,7 @@ impl Generator {
             // Redis changes to the dense form of a sketch at about 1,700 elements.
             true if name == "PFADD" => self.luck.of(&[200, 2_500]),
             true => self.luck.of(LARGE),
+            false if name == "GEOADD" => 40,
             false => self.luck.of(SMALL),
         };
         let are_integers = self.luck.one_in(3);
@@ -170,6 +178,10 @@ impl Generator {
                 "RPUSH" if number % 2 == 1 => vec![member(self.luck.below(4), are_integers)],
                 "ZADD" if key == "lex" => vec!["0".to_owned(), element],
                 "ZADD" => vec![(self.luck.below(size) as f64 / 2.0 - 1.0).to_string(), element],
+                "GEOADD" => {
+                    let pools = if key == "p1" { ["lon", "lat"] } else { ["anylon", "anylat"] };
+                    pools.map(|pool| coordinate(&mut self.luck, pool)).into_iter().chain([element]).collect()
+                }
                 _ => vec![element],
             };
             command.extend(parts.into_iter().map(String::into_bytes));
@@ -198,6 +210,7 @@ impl Generator {
         if self.unused.is_empty() {
             self.unused = match self.scope {
                 Scope::Strings => [KEYS, CONNECTION].concat(),
+                Scope::Suite(suite) => suite.templates.to_vec(),
                 Scope::AllTypes => [
                     KEYS,
                     HASHES,

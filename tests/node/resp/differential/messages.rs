@@ -1,6 +1,8 @@
 //! Pub/sub, keyspace notifications and client tracking.
 
 use super::pair::Pair;
+use super::suites::{Peer, REDIS_7_2, REDIS_8};
+use crate::harness::layout::Layout;
 use crate::harness::link::Link;
 
 /// A line begins with the connection that sends it: 0 listens, and 1 writes.
@@ -58,11 +60,23 @@ const NOTIFICATIONS: &str = "\
 1 HSET x a 1;HMSET x b 1;HSETNX x c 1;HINCRBY x a 1;HINCRBYFLOAT x a 0.5;HDEL x a;HDEL x b c
 1 ZADD z 1 a 2 b 3 c 4 d 5 e 6 f 7 g 8 h;ZADD z INCR 1 a;ZINCRBY z 1 a;ZREM z a;ZPOPMIN z;BZPOPMAX z 0;ZMPOP 1 z MAX
 1 ZUNIONSTORE y 1 z;ZRANGESTORE y z 0 0;ZREMRANGEBYRANK z 0 0;ZREMRANGEBYSCORE z -inf +inf
+1 GEOADD p 1 2 a 1 2.1 b;GEOADD p 1 2 a;GEOSEARCHSTORE y p FROMMEMBER a BYRADIUS 1 M;GEORADIUS p 1 2 99 KM STORE y
+1 GEORADIUS p 1 2 99 KM;GEORADIUSBYMEMBER p a 99 KM STOREDIST y;GEORADIUS p 9 9 1 M STORE y;GEORADIUS p 9 9 1 M STORE y
 1 XADD q 1-1 a 1;XADD q MAXLEN 1 1-2 a 1;XADD q 1-3 a 1;XDEL q 1-3;XGROUP CREATE q g 0;XGROUP CREATECONSUMER q g c
 1 XREADGROUP GROUP g c STREAMS q >;XACK q g 1-2;XGROUP SETID q g 0;XGROUP DELCONSUMER q g c;XGROUP DESTROY q g
 1 XSETID q 9-9;XTRIM q MAXLEN 0
 1 MULTI;SET a 1;DEL a;EXEC;MULTI;SET a 1;RPUSH l a;EXEC;SELECT 2;SET a 1;SELECT 0;EVAL redis.call('incr','a') 0
 1 CONFIG SET notify-keyspace-events Enl;RPUSH new a;RPUSH new b;SET a 1;CONFIG SET notify-keyspace-events l;LPOP new
+0 PUNSUBSCRIBE";
+
+const NEWER_NOTIFICATIONS: &str = "\
+1 CONFIG SET notify-keyspace-events AKE
+0 PSUBSCRIBE __key*__:*
+1 MSETEX 2 a 1 b 2;MSETEX 1 a 2 NX;SET a 2 IFNE 1;SET a 2 IFNE 2 EX 100;DELEX a IFEQ 1;DELEX a IFEQ 2;DELEX b;BITOP ONE a b
+1 INCREX n;INCREX n UBOUND 1;INCREX n EX 100;INCREX n EX 9 ENX;INCREX n BYFLOAT 1 PERSIST;INCREX n PERSIST;INCREX n PXAT 1
+1 XADD q 1 a 1;XADD q 2 a 1;XADD q 3 a 1;XADD q 4 a 1;XADD q 5 a 1;XGROUP CREATE q g 0;XGROUP CREATECONSUMER q g c
+1 XREADGROUP GROUP g c STREAMS q >;XDELEX q ACKED IDS 1 1;XDELEX q IDS 1 2;XDELEX q DELREF IDS 1 2;XACKDEL q g IDS 1 1
+1 XGROUP CREATE q h 0;XACKDEL q g ACKED IDS 1 3;XTRIM q MAXLEN 0 ACKED;XADD q DELREF MAXLEN 2 6 a 1;XTRIM q MAXLEN 0 DELREF
 0 PUNSUBSCRIBE";
 
 const TRACKING: &str = "\
@@ -120,15 +134,33 @@ fn play(story: &str, protocol: u64, [mut listener, mut writer]: [Link; 2]) -> Ve
 }
 
 fn compare(story: &str, protocols: &[u64]) {
-    let Some(mut pair) = Pair::with_redis_7_2() else { return };
-    for protocol in protocols {
-        let ([our_listener, their_listener], [our_writer, their_writer]) = (pair.connect(), pair.connect());
-        let ours = play(story, *protocol, [our_listener, our_writer]);
-        let theirs = play(story, *protocol, [their_listener, their_writer]);
-        let differing = ours.iter().zip(&theirs).filter(|(ours, theirs)| ours != theirs);
-        let report: String =
-            differing.map(|(ours, theirs)| format!("Kvorum: {ours}\nRedis: {theirs}\n\n")).collect();
-        assert!(report.is_empty(), "the servers differ in RESP{protocol}:\n{report}");
+    compare_with(REDIS_7_2, story, protocols);
+}
+
+fn compare_with(peer: Peer, story: &str, protocols: &[u64]) {
+    for mut pair in Pair::with(peer) {
+        // Through a second node, the invalidation for a client's own write may arrive after its next read, and then ends
+        // the tracking of that read too. The cache stays correct. The client awaits the invalidation there, so that the
+        // later ones equal those of Redis.
+        let story = &match pair.layout() {
+            Layout::Single => story.to_owned(),
+            _ => story.replace("SET a 3;MULTI;GET a", "SET a 3\n0 MULTI;GET a"),
+        };
+        for protocol in protocols {
+            let ([our_listener, their_listener], [our_writer, their_writer]) =
+                (pair.connect(), pair.connect());
+            let ours = play(story, *protocol, [our_listener, our_writer]);
+            let mut theirs = play(story, *protocol, [their_listener, their_writer]);
+            if pair.layout() == Layout::Shards {
+                // Unlike Redis, a flush invalidates all keys once for each shard.
+                let all = r">2\r\n$10\r\ninvalidate\r\n_\r\n";
+                theirs.iter_mut().for_each(|line| *line = line.replace(all, &format!("{all}\n{all}")));
+            }
+            let differing = ours.iter().zip(&theirs).filter(|(ours, theirs)| ours != theirs);
+            let report: String =
+                differing.map(|(ours, theirs)| format!("Kvorum: {ours}\nRedis: {theirs}\n\n")).collect();
+            assert!(report.is_empty(), "the servers differ in RESP{protocol}:\n{report}");
+        }
     }
 }
 
@@ -140,6 +172,11 @@ fn pubsub_behaves_as_in_redis() {
 #[test]
 fn notifications_have_the_names_and_the_order_of_redis() {
     compare(NOTIFICATIONS, &[2]);
+}
+
+#[test]
+fn newer_commands_send_the_notifications_of_redis_8() {
+    compare_with(REDIS_8.peer, NEWER_NOTIFICATIONS, &[2]);
 }
 
 #[test]

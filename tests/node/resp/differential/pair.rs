@@ -1,16 +1,21 @@
 //! A node and a redis-server that receive the same commands.
 
-use std::path::Path;
+use std::path::PathBuf;
 
 use tempfile::TempDir;
 
 use super::generate::words;
-use super::reply::{Outcome, Reply, ask, play};
+use super::reply::{Outcome, ask, play, play_in_scripts};
 use super::rule::Rule;
-use crate::harness::Node;
+use super::suites::{Peer, REDIS_7_2};
+use crate::harness::layout::{Deployment, Layout, layouts};
 use crate::harness::link::{Link, Words};
 use crate::harness::redis::Redis;
+use crate::harness::reply::Reply;
 use crate::harness::require::skip;
+
+const SETTINGS: [(&str, &str); 3] =
+    [("store.max_value_bytes", "1MiB"), ("wal.durability", "interval"), ("scripts.max_time_ms", "20000")];
 
 const DATABASES: usize = 16;
 
@@ -21,29 +26,42 @@ const SHOWN: usize = 400;
 pub(super) struct Pair {
     pub(super) ours: Link,
     pub(super) theirs: Link,
-    servers: (Node, Redis, TempDir),
+    /// Whether [`Pair::compare`] sends each data command from a script.
+    pub(super) uses_scripts: bool,
+    servers: (Deployment, Redis, TempDir),
 }
 
 impl Pair {
-    pub(super) fn start(redis_server: &Path) -> Pair {
-        let directory = tempfile::tempdir().expect("a directory");
-        let redis = Redis::start(redis_server, directory.path());
-        let settings = [
-            ("resp.listen", "127.0.0.1:0"),
-            ("store.max_value_bytes", "1MiB"),
-            ("wal.durability", "interval"),
-        ];
-        let mut node = Node::start_with(&directory.path().join("data"), &settings);
-        Pair { ours: Link::to_node(&mut node), theirs: redis.connect(), servers: (node, redis, directory) }
+    /// A new redis-server beside each layout.
+    pub(super) fn on_layouts(redis_server: PathBuf) -> impl Iterator<Item = Pair> {
+        layouts(&SETTINGS).map(move |mut node| {
+            let directory = tempfile::tempdir().expect("a directory");
+            let redis = Redis::start(&redis_server, directory.path());
+            Pair {
+                ours: Link::to_node(&mut node),
+                theirs: redis.connect(),
+                uses_scripts: false,
+                servers: (node, redis, directory),
+            }
+        })
     }
 
-    /// Starts both servers, if Redis 7.2 is installed.
-    pub(super) fn with_redis_7_2() -> Option<Pair> {
-        let program = Redis::find("7.2");
+    /// A pair for each layout, if Redis 7.2 is installed.
+    pub(super) fn with_redis_7_2() -> impl Iterator<Item = Pair> {
+        Pair::with(REDIS_7_2)
+    }
+
+    /// A pair for each layout, if that server is installed.
+    pub(super) fn with((product, version): Peer) -> impl Iterator<Item = Pair> {
+        let program = Redis::find_product(product, version);
         if program.is_none() {
-            skip("redis-server 7.2 is not installed; `.ci/run tools` installs it");
+            skip(&format!("{product} {version} is not installed; `.ci/run tools` installs it"));
         }
-        Some(Pair::start(&program?))
+        program.into_iter().flat_map(Pair::on_layouts)
+    }
+
+    pub(super) fn layout(&self) -> Layout {
+        self.servers.0.layout
     }
 
     /// A further connection to each server.
@@ -63,6 +81,7 @@ impl Pair {
         commands: &[Words],
         is_pipelined: bool,
     ) -> Result<Vec<Outcome>, Difference> {
+        let play = if self.uses_scripts { play_in_scripts } else { play };
         let ours = play(&mut self.ours, commands, is_pipelined);
         let for_redis =
             |(command, ours): (&Words, &Outcome)| Rule::of(command).for_redis(command, &ours.reply);

@@ -110,7 +110,39 @@ const POOLS: &[(&str, &str, &str)] = &[
     // Redis saturates a value close to -2^63 to the maximum of a narrow field, because its own arithmetic overflows.
     ("content", "0,1,-1,7,100,-129,255,256,9223372036854775807,-4611686018427387904", "x,1.5"),
     ("overflow", "WRAP,SAT,FAIL", "sat,NONE"),
+    ("newer_operation", "DIFF,DIFF1,ANDOR,ONE", "one,DIFF2"),
+    ("comparison", "IFEQ,IFNE", "ifne"),
+    ("by_digest", "IFDEQ,IFDNE", "ifdeq"),
+    // The first is the digest of `1`.
+    ("digest", "65cd25028f98f158,65CD25028F98F158,0000000000000000", "not hexadecimal!"),
+    ("counter", "num,num,c", ANY_KEY),
+    ("references", "KEEPREF,DELREF,ACKED", "acked,NOREF"),
+    // Other sorted sets have members at the same position.
+    ("geo", "p1,p1,p1,p2", "missing,a,h1,s1"),
+    ("geodst", "dst", "a,h1,p1,p2"),
+    ("length", "M,KM,KM,KM,FT,MI,MI", "km,YD"),
+    ("radius", "5,30,77.7,150,400,50000,300000", "0,-1,x,,inf,1e30"),
+    ("far", "300,900,2000,5000,9000,15000,25000", "1,1e9"),
 ];
+
+/// Pools of random coordinates: the name, the range of degrees, and the odd words.
+const COORDINATES: [(&str, [f64; 2], &str); 4] = [
+    ("lon", [12.0, 15.0], "180.1,-181,x,,nan,inf,0"),
+    ("lat", [37.0, 39.0], "85.06,-90,x,1e30"),
+    ("anylon", [-180.0, 180.0], "180,-180,0,179.9999"),
+    ("anylat", [-85.0, 85.0], "85.05112878,-85.05112878,0,84.9"),
+];
+
+/// A valid coordinate from the pool `name`.
+pub(super) fn coordinate(luck: &mut Luck, name: &str) -> String {
+    let (_, [low, high], _) = COORDINATES.iter().find(|pool| pool.0 == name).expect("the pool exists");
+    (low + (high - low) * luck.below(1 << 30) as f64 / f64::from(1 << 30)).to_string()
+}
+
+/// The usual words of the pool `name`, if it has a list of them.
+pub(super) fn usual_words(name: &str) -> impl Iterator<Item = &'static str> {
+    POOLS.iter().filter(move |pool| pool.0 == name).flat_map(|pool| pool.1.split(','))
+}
 
 /// The member or field with this number.
 pub(super) fn member(number: usize, is_integer: bool) -> String {
@@ -124,6 +156,9 @@ fn pick(luck: &mut Luck, words: &str) -> String {
 /// Draws a word from the pool `name`.
 pub(super) fn draw(luck: &mut Luck, name: &str) -> String {
     let is_odd = luck.one_in(8);
+    if let Some((.., odd)) = COORDINATES.iter().find(|pool| pool.0 == name) {
+        return if is_odd { pick(luck, odd) } else { coordinate(luck, name) };
+    }
     match name {
         "m" if is_odd => pick(luck, ODD_MEMBERS),
         "m" => {

@@ -1,105 +1,18 @@
-//! Replies as trees, and the replies to a sequence of commands.
-
-use std::fmt;
+//! The replies to a sequence of commands.
 
 use crate::harness::link::{Link, Words};
+use crate::harness::reply::Reply;
 
-/// A RESP value. Two values are equal if their bytes are.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Reply {
-    /// The type byte, and the text. The RESP2 nulls have the type `_`, and their own type byte as the text.
-    Scalar(u8, Vec<u8>),
-    /// The type byte, and the items. A map has its keys and values in turn.
-    Aggregate(u8, Vec<Reply>),
-}
+/// Runs the command in its arguments.
+const SCRIPT: &str = "return redis.call(unpack(ARGV))";
 
-impl Reply {
-    fn parse(bytes: &mut &[u8]) -> Reply {
-        let end = bytes.iter().position(|byte| *byte == b'\n').expect("a line");
-        let (kind, line) = (bytes[0], &bytes[1..end - 1]);
-        *bytes = &bytes[end + 1..];
-        let length = || String::from_utf8_lossy(line).parse::<usize>().expect("a length");
-        match kind {
-            b'$' | b'*' if line == b"-1" => Reply::Scalar(b'_', vec![kind]),
-            b'$' | b'=' => {
-                let (text, rest) = bytes.split_at(length());
-                *bytes = rest.strip_prefix(b"\r\n").expect("a string ends with CRLF");
-                Reply::Scalar(kind, text.to_vec())
-            }
-            b'*' | b'~' | b'%' => {
-                let count = length() * if kind == b'%' { 2 } else { 1 };
-                Reply::Aggregate(kind, (0..count).map(|_| Reply::parse(bytes)).collect())
-            }
-            _ => Reply::Scalar(kind, line.to_vec()),
-        }
-    }
-
-    pub(super) fn kind(&self) -> u8 {
-        let (Reply::Scalar(kind, _) | Reply::Aggregate(kind, _)) = self;
-        *kind
-    }
-
-    /// Whether the command ran without an error.
-    pub(super) fn is_success(&self) -> bool {
-        self.kind() != b'-' && !self.is_queued()
-    }
-
-    fn is_queued(&self) -> bool {
-        matches!(self, Reply::Scalar(b'+', text) if text == b"QUEUED")
-    }
-
-    /// The text of a scalar; empty for an aggregate.
-    pub(super) fn text(&self) -> String {
-        match self {
-            Reply::Scalar(_, text) => String::from_utf8_lossy(text).into_owned(),
-            Reply::Aggregate(..) => String::new(),
-        }
-    }
-
-    /// The items of an aggregate; none for a scalar.
-    pub(super) fn items(&self) -> &[Reply] {
-        match self {
-            Reply::Scalar(..) => &[],
-            Reply::Aggregate(_, items) => items,
-        }
-    }
-
-    /// All scalars in order, without nulls.
-    pub(super) fn leaves(&self) -> Vec<Reply> {
-        match self {
-            Reply::Scalar(b'_', _) => Vec::new(),
-            Reply::Scalar(..) => vec![self.clone()],
-            Reply::Aggregate(_, items) => items.iter().flat_map(Reply::leaves).collect(),
-        }
-    }
-
-    /// The same tree with the text of each scalar replaced. Nulls and errors stay as they are.
-    pub(super) fn map(&self, change: &impl Fn(&[u8]) -> Vec<u8>) -> Reply {
-        match self {
-            Reply::Scalar(b'_' | b'-', _) => self.clone(),
-            Reply::Scalar(kind, text) => Reply::Scalar(*kind, change(text)),
-            Reply::Aggregate(kind, items) => {
-                Reply::Aggregate(*kind, items.iter().map(|item| item.map(change)).collect())
-            }
-        }
-    }
-}
-
-impl fmt::Debug for Reply {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Reply::Scalar(kind, text) => write!(formatter, "{}{}", char::from(*kind), text.escape_ascii()),
-            Reply::Aggregate(kind, items) => {
-                write!(formatter, "{}{}{items:?}", char::from(*kind), items.len())
-            }
-        }
-    }
-}
+/// Commands on the connection, which a script cannot send or whose effect ends with it.
+const DIRECT: &[&str] = &["AUTH", "DISCARD", "EXEC", "MULTI", "RESET", "SELECT", "UNWATCH", "WATCH"];
 
 /// Sends one command and reads its reply.
 pub(super) fn ask(link: &mut Link, command: Words) -> Reply {
     link.send(&[command]);
-    Reply::parse(&mut link.reply().as_slice())
+    link.tree()
 }
 
 /// The result of a command.
@@ -119,7 +32,7 @@ pub(super) fn play(link: &mut Link, commands: &[Words], is_pipelined: bool) -> V
         if !is_pipelined {
             link.send(std::slice::from_ref(command));
         }
-        let mut reply = Reply::parse(&mut link.reply().as_slice());
+        let mut reply = link.tree();
         let (name, was_queued) = (command[0].to_ascii_uppercase(), reply.is_queued());
         match (name.as_slice(), &mut reply) {
             _ if was_queued => queued.push(outcomes.len()),
@@ -131,6 +44,23 @@ pub(super) fn play(link: &mut Link, commands: &[Words], is_pipelined: bool) -> V
             _ => {}
         }
         outcomes.push(Outcome { reply, was_queued });
+    }
+    outcomes
+}
+
+/// As [`play`], with each data command in a script of its own.
+pub(super) fn play_in_scripts(link: &mut Link, commands: &[Words], is_pipelined: bool) -> Vec<Outcome> {
+    let wrap = |command: &Words| {
+        let is_direct = DIRECT.iter().any(|name| command[0].eq_ignore_ascii_case(name.as_bytes()));
+        let call = ["EVAL", SCRIPT, "0"].into_iter().filter(|_| !is_direct).map(Vec::from);
+        call.chain(command.iter().cloned()).collect()
+    };
+    let mut outcomes = play(link, &commands.iter().map(wrap).collect::<Vec<Words>>(), is_pipelined);
+    for Outcome { reply, .. } in outcomes.iter_mut().filter(|outcome| outcome.reply.kind() == b'-') {
+        // Valkey words the place of an error in another way, and leaves out the name of Redis.
+        let text = reply.text().replace("Redis command", "command");
+        let cause = text.rsplit_once(" script: ").map_or(text.as_str(), |(cause, _)| cause);
+        *reply = Reply::Scalar(b'-', cause.into());
     }
     outcomes
 }

@@ -3,23 +3,35 @@
 use std::collections::BTreeSet;
 
 use super::generate::words;
-use super::reply::Reply;
 use crate::harness::link::Words;
+use crate::harness::reply::Reply;
 
 /// The maximum difference of two TTLs in milliseconds, because the servers run one after the other.
 const SLOWER_MS: i64 = 120_000;
+
+/// The fields of XINFO that describe features of Redis 8 which Kvorum lacks.
+const NEWER_FIELDS: &[&str] = &[
+    "idmp-duration",
+    "idmp-maxsize",
+    "pids-tracked",
+    "iids-tracked",
+    "iids-added",
+    "iids-duplicates",
+    "nacked-count",
+];
 
 /// The comparison for one command. A width is the number of scalars that belong together, such as a field and its value.
 #[derive(Clone, Copy)]
 pub(super) enum Rule {
     Equal,
-    /// Equal but for the sign of a zero score, which Redis keeps only in large sorted sets.
+    /// Equal but for the sign of a zero score, which Redis keeps only in large sorted sets, and for the choice among
+    /// the long texts of one number.
     Scores,
     /// The same items in any order.
     Unordered {
         width: usize,
     },
-    /// A TTL or an expiration time.
+    /// TTLs or expiration times.
     Time {
         unit_ms: i64,
     },
@@ -47,8 +59,8 @@ impl Rule {
                 Rule::Unordered { width: 1 }
             }
             b"HGETALL" => Rule::Unordered { width: 2 },
-            b"TTL" | b"EXPIRETIME" => Rule::Time { unit_ms: 1_000 },
-            b"PTTL" | b"PEXPIRETIME" => Rule::Time { unit_ms: 1 },
+            b"TTL" | b"EXPIRETIME" | b"HTTL" | b"HEXPIRETIME" => Rule::Time { unit_ms: 1_000 },
+            b"PTTL" | b"PEXPIRETIME" | b"HPTTL" | b"HPEXPIRETIME" => Rule::Time { unit_ms: 1 },
             b"RANDOMKEY" => Rule::Random { all: "KEYS *", width: 1 },
             _ if command.len() == 1 => Rule::Equal,
             b"OBJECT" | b"MEMORY" if command[1] != b"ENCODING" => Rule::Shape,
@@ -61,6 +73,9 @@ impl Rule {
             b"ZRANDMEMBER" => Rule::Random { all: "ZRANGE $ 0 -1", width: 1 },
             b"SPOP" => Rule::Pop,
             b"SCAN" | b"SSCAN" => Rule::Scan { width: 1 },
+            b"HSCAN" | b"ZSCAN" if command.iter().any(|word| word == b"NOVALUES" || word == b"NOSCORES") => {
+                Rule::Scan { width: 1 }
+            }
             b"HSCAN" | b"ZSCAN" => Rule::Scan { width: 2 },
             [b'Z', ..] | [b'B', b'Z', ..] => Rule::Scores,
             _ => Rule::Equal,
@@ -90,16 +105,18 @@ impl Rule {
         match (self, theirs) {
             (_, [theirs]) if ours == *theirs => true,
             (_, [theirs, ..]) if !ours.is_success() || !theirs.is_success() => false,
-            (Rule::Scores, [theirs]) => ours.map(&unsigned_zero) == theirs.map(&unsigned_zero),
+            (Rule::Scores, [theirs]) => ours.map(&plain_score) == theirs.map(&plain_score),
             (Rule::Unordered { width }, [theirs]) => {
                 shape(ours) == shape(theirs) && groups(ours, width) == groups(theirs, width)
             }
             (Rule::Time { unit_ms }, [theirs]) => {
                 let number = |reply: &Reply| reply.text().parse::<i64>().ok().filter(|number| *number > 0);
                 let is_close = |(a, b): (i64, i64)| (a - b).abs() < SLOWER_MS / unit_ms;
-                shape(ours) == shape(theirs) && number(ours).zip(number(theirs)).is_some_and(is_close)
+                let agree =
+                    |(a, b): (&Reply, Reply)| *a == b || number(a).zip(number(&b)).is_some_and(is_close);
+                shape(ours) == shape(theirs) && ours.leaves().iter().zip(theirs.leaves()).all(agree)
             }
-            (Rule::Report, [theirs]) => is_same_report(ours, theirs),
+            (Rule::Report, [theirs]) => is_same_report(ours, &without_newer_fields(theirs)),
             (Rule::Shape, [theirs]) => shape(ours) == shape(theirs),
             (Rule::Random { width, .. }, [theirs, all]) => {
                 let chosen = groups(&ours.map(&unsigned_zero), width);
@@ -141,6 +158,19 @@ fn is_same_report(ours: &Reply, theirs: &Reply) -> bool {
         }
         label.starts_with("radix-tree") || is_same_report(ours, theirs)
     })
+}
+
+fn without_newer_fields(report: &Reply) -> Reply {
+    let Reply::Aggregate(kind, items) = report else { return report.clone() };
+    let fields = items.chunks(2).filter(|field| !NEWER_FIELDS.contains(&field[0].text().as_str()));
+    Reply::Aggregate(*kind, fields.flatten().map(without_newer_fields).collect())
+}
+
+/// For a few numbers in a thousand, Redis picks other last digits of the same number.
+fn plain_score(text: &[u8]) -> Vec<u8> {
+    let is_long = text.len() > 16 && text.contains(&b'.');
+    let number = String::from_utf8_lossy(text).parse::<f64>().ok().filter(|_| is_long);
+    number.map_or_else(|| unsigned_zero(text), |number| number.to_string().into_bytes())
 }
 
 fn unsigned_zero(text: &[u8]) -> Vec<u8> {

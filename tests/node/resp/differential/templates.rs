@@ -58,6 +58,7 @@ pub(super) const KEYS: &[&str] = &[
     "RANDOMKEY",
     "DBSIZE",
     "SCAN 0|MATCH $p|COUNT $n|COUNT 1000|TYPE $type|TYPE",
+    "SWAPDB $db $db",
     "FLUSHDB|SYNC|ASYNC|NOW",
     "FLUSHALL|SYNC|ASYNC|NOW",
 ];
@@ -218,7 +219,7 @@ pub(super) const SORTED_SETS: &[&str] = &[
     "ZUNION 2 $z $zs WITHSCORES|WEIGHTS $score $score|AGGREGATE $aggregate",
     "ZINTER 2 $zs $z WITHSCORES|WEIGHTS $score $score|AGGREGATE $aggregate",
     "ZUNION $n $zs|$zs|WEIGHTS 2|WITHSCORES",
-    "ZINTER 3 $zs $zs $zs|WITHSCORES|AGGREGATE|WEIGHTS 1 2",
+    "ZINTER 3 $zs $zs $zs|WITHSCORES|AGGREGATE|AGGREGATE SUM|WEIGHTS 1 2",
     "ZDIFF 2 $zs $zs|WITHSCORES|WITHSCORES|WEIGHTS 1 2|AGGREGATE MIN",
     "ZDIFF $n $z|$zs",
     "ZUNIONSTORE $d 2 $zs $zs|WEIGHTS $score $score|AGGREGATE $aggregate",
@@ -266,9 +267,9 @@ pub(super) const SORT: &[&str] = &[
 pub(super) const BITMAPS: &[&str] = &[
     "SETBIT $b $offset $bit",
     "GETBIT $b $offset",
-    "BITCOUNT $b ?$i",
-    "BITCOUNT $b $i $i $unit",
-    "BITCOUNT $b $i $i",
+    // Redis 7.2 rejects a start without an end, so these are not damaged.
+    "BITCOUNT $b;BITCOUNT $b $i $i $unit ?more",
+    "BITCOUNT $b $i $i;BITCOUNT $b $i $i $unit",
     "BITPOS $b $bit|$i",
     "BITPOS $b $bit $i $i $unit",
     "BITOP $operation $d $b|$b",

@@ -1,0 +1,16 @@
+//! FUNCTION and FCALL. `commands::script` runs the calls of functions.
+//!
+//! ```text
+//! rows     the rows of the table
+//! change   LOAD, DELETE, FLUSH and RESTORE, which run on shard 0
+//! read     LIST, STATS and DUMP
+//! payload  the format of DUMP and RESTORE
+//! ```
+
+mod change;
+mod payload;
+mod read;
+mod rows;
+
+pub(crate) use change::reply_to_repeat;
+pub(crate) use rows::COMMANDS;

@@ -1,0 +1,59 @@
+//! Snapshots and compactions that a client starts and does not wait for.
+
+use std::sync::Arc;
+
+use tokio::time::sleep;
+
+use super::handle::Node;
+use super::maintenance::SECOND;
+use crate::raft::{AdminError, Saves};
+
+impl Node {
+    /// The progress and the results of this node's snapshots.
+    pub(crate) fn saves(&self) -> Saves {
+        self.group.snapshots.saves()
+    }
+
+    /// Starts a snapshot. It counts as running when this returns.
+    ///
+    /// # Errors
+    /// [`AdminError::Busy`] if another snapshot is running.
+    pub(crate) fn begin_snapshot(&self) -> Result<(), AdminError> {
+        let permit = self.group.snapshots.try_permit()?;
+        let group = Arc::clone(&self.group);
+        drop(self.host.runtime.spawn(async move {
+            if let Err(error) = group.snapshot_with(permit).await {
+                tracing::warn!(%error, "the background snapshot failed");
+            }
+        }));
+        Ok(())
+    }
+
+    /// Starts a compaction, which first waits for a running snapshot.
+    ///
+    /// # Errors
+    /// [`AdminError::Busy`] if the last one that this started has not ended.
+    pub(crate) fn begin_compaction(&self) -> Result<(), AdminError> {
+        if self.group.snapshots.update_saves(|saves| std::mem::replace(&mut saves.is_compacting, true)) {
+            return Err(AdminError::Busy);
+        }
+        let group = Arc::clone(&self.group);
+        drop(self.host.runtime.spawn(async move {
+            let result = loop {
+                drop(group.snapshots.permit().await);
+                match group.compact().await {
+                    Err(AdminError::Busy) => sleep(SECOND).await,
+                    result => break result,
+                }
+            };
+            if let Err(error) = &result {
+                tracing::warn!(%error, "the background compaction failed");
+            }
+            group.snapshots.update_saves(|saves| {
+                saves.is_compacting = false;
+                saves.has_compaction_failed = result.is_err();
+            });
+        }));
+        Ok(())
+    }
+}

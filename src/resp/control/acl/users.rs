@@ -1,0 +1,156 @@
+//! The ACL subcommands that read and change users. Hashes of passwords are not shown.
+
+use crate::commands::{Call, Failure, Output, Refusal, Request, Requests, find};
+use crate::model::{Permissions, UserName};
+use crate::resp::control::connection::ok;
+use crate::resp::session::{DEFAULT_USER, Session};
+use crate::service::{AclUser, Error, Kv};
+
+/// Users that one read returns.
+const PAGE: usize = 1_000;
+
+/// The reply to ACL LOAD.
+pub(crate) const NO_FILE: Failure =
+    Failure::of("ERR there is no ACL file: users are stored in the Raft log, and ACL SETUSER changes them");
+
+pub(crate) async fn set(
+    session: &mut Session,
+    request: &Request<'_>,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    let name = String::from_utf8_lossy(request.word(2));
+    let rules: Vec<_> = request.words(3).collect();
+    let (kv, caller) = (session.shared.gate.kv()?, session.caller());
+    // Boxed, so that the future of every other command stays small.
+    let login = Box::pin(kv.set_user(&caller, &name, &rules)).await?;
+    if let Some(principal) = login {
+        session.log_in(principal);
+    }
+    ok(output)
+}
+
+pub(crate) async fn remove(
+    session: &Session,
+    request: &Request<'_>,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    let names: Vec<_> = request.words(2).collect();
+    if names.iter().any(|name| name.eq_ignore_ascii_case(DEFAULT_USER.as_bytes())) {
+        return Err(Failure::of("ERR The 'default' user cannot be removed"));
+    }
+    output.count(Box::pin(session.shared.gate.kv()?.remove_users(&session.caller(), &names)).await?);
+    Ok(())
+}
+
+pub(crate) async fn dry_run(
+    session: &Session,
+    request: &Request<'_>,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    let name = String::from_utf8_lossy(request.word(2));
+    let requests = Requests::of(&request.words(3).collect::<Vec<_>>());
+    let tried = requests.iter().next().ok_or(Failure::INTERNAL)?;
+    let unknown =
+        |_| Failure::new(format!("ERR Command '{}' not found", String::from_utf8_lossy(tried.word(0))));
+    let spec = find(&tried).map_err(unknown)?;
+    if !spec.takes(tried.len()) {
+        return Err(Failure::arity(spec.name));
+    }
+    let (kv, call) = (session.shared.gate.kv()?, Call { spec, request: tried });
+    let refusal = match kv.dry_run(&session.caller(), &name, &call).await {
+        Err(Error::NoSuchAccount) if name == DEFAULT_USER && !kv.door().must_log_in => None,
+        Err(Error::NoSuchAccount) => return Err(Failure::new(format!("ERR User '{name}' not found"))),
+        refusal => refusal?,
+    };
+    let (verb, object, kind) = match refusal {
+        None => return ok(output),
+        Some(Refusal::Command) => ("run", spec.name.as_bytes(), "command"),
+        Some(Refusal::Key(key)) => ("access", key, "key"),
+        Some(Refusal::Channel(channel)) => ("access", channel, "channel"),
+    };
+    let start = format!("User {name} has no permissions to {verb} the '");
+    output.bulk(&[start.as_bytes(), object, b"' ", kind.as_bytes()].concat());
+    Ok(())
+}
+
+/// All users with their permissions. If nobody has to log in, that is the default user, who needs no password.
+async fn users(session: &Session) -> Result<Vec<(String, Permissions)>, Failure> {
+    let kv: &Kv = session.shared.gate.kv()?;
+    let mut users: Vec<(UserName, Permissions)> = Vec::new();
+    loop {
+        let last = users.last().map(|(name, _)| name.clone());
+        let page = kv.users(&session.principal(), last.as_ref(), PAGE).await?;
+        let is_last = page.len() < PAGE;
+        users.extend(page.into_iter().map(|user| (user.name, user.permissions)));
+        if is_last {
+            break;
+        }
+    }
+    if !kv.door().must_log_in {
+        return Ok(vec![(DEFAULT_USER.to_owned(), Permissions::ALL)]);
+    }
+    Ok(users.into_iter().map(|(name, permissions)| (name.to_string(), permissions)).collect())
+}
+
+pub(crate) async fn names(session: &Session, output: &mut Output) -> Result<(), Failure> {
+    let users = users(session).await?;
+    output.array(users.len());
+    users.iter().for_each(|(name, _)| output.bulk(name.as_bytes()));
+    Ok(())
+}
+
+pub(crate) async fn list(session: &Session, output: &mut Output) -> Result<(), Failure> {
+    let users = users(session).await?;
+    output.array(users.len());
+    for (name, permissions) in users {
+        let user = AclUser::from(&permissions);
+        let mut words = vec![format!("user {name} {}", flags(session, &user)?.join(" ")).into_bytes()];
+        words.extend(user.key_rules());
+        let channels = user.channel_rules();
+        if channels != [b"&*"] {
+            words.push(b"resetchannels".to_vec());
+        }
+        words.extend(channels);
+        words.push(user.command_rules().into_bytes());
+        output.bulk(&words.join(&b' '));
+    }
+    Ok(())
+}
+
+pub(crate) async fn get(
+    session: &Session,
+    request: &Request<'_>,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    let wanted = String::from_utf8_lossy(request.word(2)).to_lowercase();
+    let found = users(session).await?.into_iter().find(|(name, _)| *name == wanted);
+    let Some((_, permissions)) = found else {
+        output.null();
+        return Ok(());
+    };
+    let user = AclUser::from(&permissions);
+    let flags = flags(session, &user)?;
+    output.map(6);
+    output.bulk(b"flags");
+    output.set(flags.len());
+    flags.iter().for_each(|flag| output.bulk(flag.as_bytes()));
+    output.bulk(b"passwords");
+    output.array(0);
+    output.bulk(b"commands");
+    output.bulk(user.command_rules().as_bytes());
+    output.bulk(b"keys");
+    output.bulk(&user.key_rules().join(&b' '));
+    output.bulk(b"channels");
+    output.bulk(&user.channel_rules().join(&b' '));
+    output.bulk(b"selectors");
+    output.array(0);
+    Ok(())
+}
+
+fn flags(session: &Session, user: &AclUser) -> Result<&'static [&'static str], Failure> {
+    Ok(match (session.shared.gate.kv()?.door().must_log_in, user.is_on) {
+        (false, _) => &["on", "nopass"],
+        (true, true) => &["on"],
+        (true, false) => &["off"],
+    })
+}

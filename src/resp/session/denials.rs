@@ -1,0 +1,71 @@
+//! The latest denied commands and failed logins of this node, for ACL LOG.
+
+use std::collections::VecDeque;
+
+use parking_lot::Mutex;
+
+use crate::model::Timestamp;
+
+/// The default of `acllog-max-len` in Redis.
+const MAX_ENTRIES: usize = 128;
+
+/// An equal denial within this time counts toward the same entry.
+const GROUPING_MS: u64 = 60_000;
+
+/// A denial, in the words of Redis.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) struct Denied {
+    /// `auth`, `command`, `key` or `channel`.
+    pub(crate) reason: &'static str,
+    /// `toplevel`, `multi` or `lua`.
+    pub(crate) context: &'static str,
+    pub(crate) object: Vec<u8>,
+    pub(crate) user: String,
+}
+
+/// Equal denials.
+#[derive(Clone)]
+pub(crate) struct Entry {
+    pub(crate) id: u64,
+    pub(crate) denied: Denied,
+    pub(crate) count: u64,
+    /// The line of CLIENT LIST of the latest client.
+    pub(crate) client: String,
+    pub(crate) created_at: Timestamp,
+    pub(crate) updated_at: Timestamp,
+}
+
+#[derive(Default)]
+pub(crate) struct Denials(Mutex<State>);
+
+#[derive(Default)]
+struct State {
+    /// The latest comes first.
+    entries: VecDeque<Entry>,
+    next_id: u64,
+}
+
+impl Denials {
+    pub(crate) fn add(&self, denied: Denied, client: String, now: Timestamp) {
+        let mut state = self.0.lock();
+        let is_same =
+            |entry: &Entry| entry.denied == denied && now.millis_since(entry.updated_at) < GROUPING_MS;
+        let at = state.entries.iter().position(is_same);
+        let entry = if let Some(same) = at.and_then(|at| state.entries.remove(at)) {
+            Entry { count: same.count + 1, client, updated_at: now, ..same }
+        } else {
+            state.next_id += 1;
+            Entry { id: state.next_id - 1, denied, count: 1, client, created_at: now, updated_at: now }
+        };
+        state.entries.push_front(entry);
+        state.entries.truncate(MAX_ENTRIES);
+    }
+
+    pub(crate) fn latest(&self, count: usize) -> Vec<Entry> {
+        self.0.lock().entries.iter().take(count).cloned().collect()
+    }
+
+    pub(crate) fn clear(&self) {
+        self.0.lock().entries.clear();
+    }
+}

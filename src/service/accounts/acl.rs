@@ -1,0 +1,352 @@
+//! ACL SETUSER, DELUSER and DRYRUN as operations on accounts, and the checks of a user's ACL rules.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use futures_util::future::try_join_all;
+
+use super::acl_rules::AclUser;
+use super::login::{LAST_ADMIN, new_password, user_name};
+use crate::auth::Password;
+use crate::commands::{Call, Failure, Refusal, check_restrictions, refusal};
+use crate::model::{
+    AccountChange, Level, PasswordHash, Permissions, Principal, Role, User, UserId, UserName,
+};
+use crate::raft::message::StatusRequest;
+use crate::raft::{Consistency, Rights};
+use crate::service::caller::Caller;
+use crate::service::{Error, Kv};
+
+/// Maximum rules of one ACL SETUSER, and users of one ACL DELUSER.
+const MAX_WORDS: usize = 1_024;
+
+/// Most bytes of a rule in an error.
+const SHOWN_BYTES: usize = 128;
+
+const NO_SUCH_PASSWORD: &str = "The password you are trying to remove from the user does not exist";
+
+/// A change with its action and subject in the audit trail.
+type Step = (AccountChange, &'static str, String);
+
+/// The password rules of one command.
+#[derive(Default)]
+struct PasswordRules<'a> {
+    is_reset: bool,
+    is_nopass: bool,
+    added: Option<&'a str>,
+    /// It has to match the stored password.
+    removed: Option<&'a str>,
+}
+
+impl Kv {
+    /// Applies all rules to a user, or none. Returns the caller's next login if the change has ended the present one.
+    pub(crate) async fn set_user(
+        &self,
+        caller: &Caller,
+        name: &str,
+        rules: &[&[u8]],
+    ) -> Result<Option<Principal>, Error> {
+        check_count(rules.len(), "rules")?;
+        let name = user_name(name)?;
+        let (mut known, mut admins) = self.find_as_admin(caller, &name).await?;
+        let mut result = self.apply_rules(caller, &name, known.as_deref(), admins, rules).await;
+        // Cluster clients send the command to all nodes at once, and only one of them adds the user.
+        if known.is_none() && admins > 0 && matches!(result, Err(Error::Conflict(_))) {
+            (known, admins) = self.find_as_admin(caller, &name).await?;
+            if known.is_some() {
+                result = self.apply_rules(caller, &name, known.as_deref(), admins, rules).await;
+            }
+        }
+        result
+    }
+
+    /// Removes the users that exist, all or none. Returns their number.
+    pub(crate) async fn remove_users(&self, caller: &Caller, names: &[&[u8]]) -> Result<usize, Error> {
+        check_count(names.len(), "users")?;
+        let users = self.look_at_accounts(|accounts, now| {
+            accounts.rights(&caller.principal, now).as_role(Role::Admin)?;
+            let names = names.iter().filter_map(|name| UserName::new(str::from_utf8(name).ok()?).ok());
+            let users: BTreeMap<_, _> =
+                names.filter_map(|name| accounts.find_user(&name)).map(|user| (user.id, user)).collect();
+            let admins = users.values().filter(|user| user.permissions == Permissions::ALL).count() as u64;
+            if admins > 0 && admins == accounts.admins() {
+                return Err(Error::Conflict(LAST_ADMIN.into()));
+            }
+            let step =
+                |user: &Arc<User>| (AccountChange::RemoveUser(user.id), "user-remove", user.name.to_string());
+            Ok(users.into_values().map(step).collect::<Vec<Step>>())
+        });
+        let steps = users.await?;
+        let count = steps.len();
+        if count > 0 {
+            self.take_steps(caller, steps).await?;
+        }
+        Ok(count)
+    }
+
+    /// The reason for which the user `name` could not run a command.
+    pub(crate) async fn dry_run<'a>(
+        &self,
+        caller: &Caller,
+        name: &str,
+        call: &'a Call<'_>,
+    ) -> Result<Option<Refusal<'a>>, Error> {
+        let name = UserName::new(name).map_err(|_| Error::NoSuchAccount)?;
+        let user = self.find_as_admin(caller, &name).await?.0.ok_or(Error::NoSuchAccount)?;
+        Ok(refusal(Rights::Of(&user, None), call))
+    }
+
+    /// The reason for which `principal` may not run a command, as far as this node knows.
+    pub(crate) fn command_refusal<'a>(
+        &self,
+        principal: &Principal,
+        call: &'a Call<'_>,
+    ) -> Option<Refusal<'a>> {
+        let permit = self.node.known_accounts(|accounts, now| accounts.rights(principal, now).permit());
+        refusal(permit.rights(), call)
+    }
+
+    /// Checks commands against the ACL rules that this node knows for `principal`.
+    pub(crate) fn check_restrictions(
+        &self,
+        principal: &Principal,
+        calls: &[Call<'_>],
+    ) -> Result<(), Failure> {
+        if *principal == Principal::Anonymous {
+            return Ok(());
+        }
+        let restricted = self.node.known_accounts(|accounts, now| {
+            let rights = accounts.rights(principal, now);
+            rights.restrictions().map(|_| rights.permit())
+        });
+        let Some(permit) = restricted else { return Ok(()) };
+        calls.iter().try_for_each(|call| check_restrictions(permit.rights(), call))
+    }
+
+    /// A user, and the number of admins without restrictions. Only a cluster without users has none.
+    async fn find_as_admin(
+        &self,
+        caller: &Caller,
+        name: &UserName,
+    ) -> Result<(Option<Arc<User>>, u64), Error> {
+        let found = self.look_at_accounts(|accounts, now| {
+            accounts.rights(&caller.principal, now).as_role(Role::Admin)?;
+            Ok((accounts.find_user(name).cloned(), accounts.admins()))
+        });
+        found.await
+    }
+
+    async fn apply_rules(
+        &self,
+        caller: &Caller,
+        name: &UserName,
+        known: Option<&User>,
+        admins: u64,
+        rules: &[&[u8]],
+    ) -> Result<Option<Principal>, Error> {
+        // Without users, every client is the default user of Redis.
+        let is_implicit = admins == 0 && name.as_str() == "default";
+        let before = known.map(|user| user.permissions.clone()).or(is_implicit.then_some(Permissions::ALL));
+        let (permissions, passwords) = read_rules(before, rules)?;
+        if is_implicit && permissions == Permissions::ALL && passwords.is_open() {
+            return Ok(None);
+        }
+        let password = self.next_password(&passwords, known.and_then(|user| user.password.as_ref())).await?;
+        let removes_password = password == Some(PasswordHash::removal());
+        if admins == 0 && (permissions != Permissions::ALL || password.is_none()) {
+            return Err(invalid(
+                "the first user must be an admin with a password (on >PASSWORD ~* &* +@all): once it exists, every \
+                 client must log in",
+            ));
+        }
+        let is_last_admin = admins == 1 && known.is_some_and(|user| user.permissions == Permissions::ALL);
+        if is_last_admin && (permissions != Permissions::ALL || removes_password) {
+            return Err(Error::Conflict(LAST_ADMIN.into()));
+        }
+        let was_restricted = known.is_some_and(|user| user.permissions.restrictions().is_some());
+        if !was_restricted && (permissions.restrictions().is_some() || removes_password) {
+            self.require_restrictions().await?;
+        }
+        let has_new_password = password.is_some();
+        let steps = steps(caller, name, known, permissions, password);
+        if steps.is_empty() {
+            return Ok(None);
+        }
+        let id = UserId(self.take_steps(caller, steps).await?);
+        Ok(match caller.principal {
+            Principal::Anonymous => Some(Principal::Password { user: id, epoch: 0 }),
+            Principal::Password { user, epoch } if user == id && has_new_password && !removes_password => {
+                Some(Principal::Password { user, epoch: epoch + 1 })
+            }
+            _ => None,
+        })
+    }
+
+    /// The hash to store in place of `stored`. `None` if the password stays, so that its logins stay too.
+    async fn next_password(
+        &self,
+        rules: &PasswordRules<'_>,
+        stored: Option<&PasswordHash>,
+    ) -> Result<Option<PasswordHash>, Error> {
+        if rules.is_nopass {
+            return Err(rejected(b"nopass", "Every user needs a password or a token"));
+        }
+        if let Some(removed) = rules.removed
+            && !self.is_password(removed, stored).await?
+        {
+            return Err(rejected(b"<", NO_SUCH_PASSWORD));
+        }
+        match rules.added {
+            Some(added) if self.is_password(added, stored).await? => Ok(None),
+            Some(added) => Ok(Some(self.logins.passwords.hash(new_password(added.into())?).await?)),
+            None => Ok(stored
+                .filter(|_| rules.is_reset || rules.removed.is_some())
+                .map(|_| PasswordHash::removal())),
+        }
+    }
+
+    async fn is_password(&self, text: &str, stored: Option<&PasswordHash>) -> Result<bool, Error> {
+        let (Ok(password), Some(stored)) = (Password::shown(text.into()), stored) else { return Ok(false) };
+        self.logins.passwords.matches(password, stored.clone()).await
+    }
+
+    /// Fails unless every shard can store restrictions. Each has a copy of the accounts.
+    async fn require_restrictions(&self) -> Result<(), Error> {
+        let mut level = u32::from(self.node.level().0);
+        if self.node.is_sharded() {
+            let map = self.shards.map()?;
+            let request = || StatusRequest { is_confirmed: true, ..StatusRequest::default() };
+            let statuses =
+                map.catalog.shards.iter().map(|shard| self.shards.status(shard, request(), self.patience()));
+            level = try_join_all(statuses).await?.iter().map(|status| status.level).fold(level, u32::min);
+        }
+        if level < u32::from(Level::TAGS.0) {
+            let subject = "an ACL rule beyond a role, key prefixes and a new password";
+            return Err(Error::Conflict(Level::TAGS.requirement(subject).into()));
+        }
+        Ok(())
+    }
+
+    /// Makes the changes in one entry of the log, and notes them as [`Kv::audited`] does.
+    async fn take_steps(&self, caller: &Caller, steps: Vec<Step>) -> Result<u64, Error> {
+        let (changes, entries): (Vec<_>, Vec<_>) =
+            steps.into_iter().map(|(change, action, about)| (change, (action, about))).unzip();
+        entries.iter().for_each(|(action, about)| self.note(caller, action, about));
+        let id = self.change_accounts(caller.principal, changes).await.inspect_err(|error| {
+            for (action, about) in &entries {
+                self.note(caller, &format!("{action}-failed"), &format!("{about} ({})", error.code().name()));
+            }
+        })?;
+        // The change is made. After the barrier, the next command on this node meets it too.
+        _ = self.node.barrier(Consistency::Linearizable, self.patience()).await;
+        Ok(id)
+    }
+}
+
+impl<'a> PasswordRules<'a> {
+    /// Applies a rule if it is about passwords alone, and returns whether it is.
+    fn apply(&mut self, rule: &'a [u8]) -> Result<bool, &'static str> {
+        let text = |bytes| str::from_utf8(bytes).map_err(|_| "A password must be UTF-8");
+        match rule {
+            [b'>', password @ ..] => {
+                let password = text(password)?;
+                self.is_nopass = false;
+                if self.added.replace(password).is_some_and(|other| other != password) {
+                    return Err("A user has one password: create tokens for further clients");
+                }
+            }
+            [b'<', password @ ..] => {
+                let password = text(password)?;
+                if self.added == Some(password) {
+                    return Err("The same password is added and removed");
+                }
+                if self.is_reset || self.removed.replace(password).is_some() {
+                    return Err(NO_SUCH_PASSWORD);
+                }
+            }
+            [b'#' | b'!', ..] => {
+                return Err("SHA-256 hashes are not supported: send the password with > or <");
+            }
+            _ => {
+                let is = |name: &str| rule.eq_ignore_ascii_case(name.as_bytes());
+                if is("reset") || is("resetpass") || is("nopass") {
+                    (self.is_reset, self.is_nopass, self.added) = (true, is("nopass"), None);
+                }
+                return Ok(is("resetpass") || is("nopass"));
+            }
+        }
+        Ok(true)
+    }
+
+    /// Whether a user who needs no password still needs none.
+    fn is_open(&self) -> bool {
+        self.added.is_none() && self.removed.is_none() && (self.is_nopass || !self.is_reset)
+    }
+}
+
+fn read_rules<'a>(
+    before: Option<Permissions>,
+    rules: &[&'a [u8]],
+) -> Result<(Permissions, PasswordRules<'a>), Error> {
+    let mut user = before.as_ref().map(AclUser::from).unwrap_or_default();
+    let mut passwords = PasswordRules::default();
+    for &rule in rules {
+        if !passwords.apply(rule).map_err(|reason| rejected(rule, reason))? {
+            user.apply(rule).map_err(|reason| rejected(rule, reason))?;
+        }
+    }
+    let permissions = match before.filter(|before| AclUser::from(before) == user) {
+        Some(unchanged) => unchanged,
+        None => user.permissions().map_err(Error::InvalidArgument)?,
+    };
+    Ok((permissions, passwords))
+}
+
+/// The changes that give a user these permissions, and perhaps a new password.
+fn steps(
+    caller: &Caller,
+    name: &UserName,
+    known: Option<&User>,
+    permissions: Permissions,
+    password: Option<PasswordHash>,
+) -> Vec<Step> {
+    let suffix = if permissions.restrictions().is_some() { " with ACL rules" } else { "" };
+    let about = format!("{name}, {}{suffix}", permissions.role());
+    let Some(known) = known else {
+        return vec![(
+            AccountChange::AddUser { name: name.clone(), password, permissions },
+            "user-add",
+            about,
+        )];
+    };
+    let (user, mut steps) = (known.id, Vec::new());
+    if permissions != known.permissions {
+        steps.push((AccountChange::Permit { user, permissions }, "user-change", about));
+    }
+    if let Some(password) = password {
+        let change = AccountChange::SetPassword { user, password, epoch: None, keep: caller.credential() };
+        steps.push((change, "user-password", name.to_string()));
+    }
+    steps
+}
+
+fn check_count(count: usize, what: &str) -> Result<(), Error> {
+    if count > MAX_WORDS {
+        Err(invalid(&format!("the command takes at most {MAX_WORDS} {what}")))
+    } else {
+        Ok(())
+    }
+}
+
+fn invalid(reason: &str) -> Error {
+    Error::InvalidArgument(reason.to_owned())
+}
+
+/// The error for a rule. It never repeats a password.
+fn rejected(rule: &[u8], reason: &str) -> Error {
+    let shown = match rule {
+        [sign @ (b'>' | b'<' | b'#' | b'!'), ..] => format!("{}...", char::from(*sign)),
+        _ => String::from_utf8_lossy(rule.get(..SHOWN_BYTES).unwrap_or(rule)).into_owned(),
+    };
+    invalid(&format!("Error in ACL SETUSER modifier '{shown}': {reason}"))
+}

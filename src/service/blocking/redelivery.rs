@@ -1,0 +1,159 @@
+//! Redelivery: a node reports the fate of its clients' blocking pops to the shards that hold them.
+//!
+//! ```text
+//! attempt with an id --> the store holds the elements --+-- reply written ----------------------> confirm
+//!                                                       +-- client gone, or outcome unknown ----> return
+//!                                                       +-- still on the way after a second ----> renew
+//!                                                       '-- no report within the lease ---------> the leader returns
+//! ```
+//!
+//! Only a written reply leads to a confirmation. Every other path ends in a return, so a lost report can run a job
+//! twice but cannot lose it.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use futures_util::future::join_all;
+use tokio::time::{Duration, Instant, sleep, timeout};
+
+use crate::commands::{Batch, Terms};
+use crate::model::{HeldPop, Key, Principal, Receipts, Shard};
+use crate::raft::Consistency;
+use crate::service::error::Error;
+use crate::service::gate::Gate;
+use crate::service::kv::Kv;
+use crate::service::watchers::{Fate, MAX_REPORTED, OpenPop};
+
+/// The leader returns a pop that its node has neither confirmed nor renewed for this long.
+const LEASE_MS: u64 = 5_000;
+
+/// A new leader leaves the nodes this time for the reports that they could not send without one.
+const GRACE: Duration = Duration::from_secs(2);
+
+/// How often a node looks for pops to renew or to return.
+const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+
+/// The pause after a report, so that a busy queue needs few log entries for them.
+const REPORT_PAUSE: Duration = Duration::from_millis(10);
+
+const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
+
+impl Gate {
+    /// Reports this node's pops, and returns those of silent nodes, until `stopped`.
+    pub(crate) async fn settle_pops(self: Arc<Gate>, stopped: impl Future<Output = ()>) {
+        let work = async {
+            if let Ok(kv) = self.kv() {
+                tokio::join!(kv.keep_reporting(), kv.keep_returning());
+            }
+            std::future::pending().await
+        };
+        tokio::select! {
+            () = work => {}
+            () = stopped => {}
+        }
+    }
+}
+
+impl Kv {
+    /// Whether redelivery is on, as this node has it.
+    pub(crate) fn redelivers(&self) -> bool {
+        self.node
+            .inspect(|store| store.registry().redelivers())
+            .unwrap_or_else(|| self.node.registry().redelivers())
+    }
+
+    /// The number of pops that this node's store holds.
+    pub(crate) fn held_pops(&self) -> usize {
+        self.node.inspect(|store| store.pops().len()).unwrap_or(0)
+    }
+
+    /// Begins the attempt of a blocking pop whose keys share the hash slot of `key`. `None` if redelivery is off.
+    pub(crate) fn begin_pop(&self, key: &Key) -> Option<OpenPop> {
+        if !self.redelivers() {
+            return None;
+        }
+        Some(self.own_pops.begin(
+            self.pop_node(),
+            self.node.boot_id(),
+            self.rules().slot(key.database(), key.as_bytes()),
+        ))
+    }
+
+    /// Sends each shard the receipts that are due. Returns whether there were any. A node that stops calls it last,
+    /// so that no delivered job returns.
+    pub(crate) async fn report_pops(&self) -> bool {
+        let mut reports = BTreeMap::<_, (Option<Shard>, Receipts)>::new();
+        let map = self.shards.known();
+        for (id, slot, fate) in self.own_pops.due() {
+            // A hash slot does not move while it has held pops.
+            let owner = map.as_ref().map(|map| map.owner(slot)).filter(|owner| !self.shards.is_own(owner));
+            let new = || (owner.cloned(), Receipts::default());
+            let (_, receipts) = reports.entry(owner.map(|owner| owner.id)).or_insert_with(new);
+            match fate {
+                Fate::Open(_) => receipts.renewed.push(id),
+                Fate::Confirmed => receipts.confirmed.push(id),
+                Fate::Returned => receipts.returned.push(id),
+            }
+        }
+        let report = reports.values().map(|(shard, receipts)| async move {
+            if self.send_receipts(shard.as_ref(), receipts.clone()).await.is_ok() {
+                self.own_pops.note_reported(receipts);
+            }
+        });
+        !join_all(report).await.is_empty()
+    }
+
+    async fn keep_reporting(&self) {
+        loop {
+            if self.report_pops().await {
+                sleep(REPORT_PAUSE).await;
+            }
+            _ = timeout(CHECK_INTERVAL, self.own_pops.has_report.notified()).await;
+        }
+    }
+
+    /// Returns the pops of this node's earlier processes and, as the leader, those whose lease has run out.
+    async fn keep_returning(&self) {
+        let mut lead = (None, Instant::now());
+        loop {
+            sleep(CHECK_INTERVAL).await;
+            if lead.0 != self.node.leading_term() {
+                lead = (self.node.leading_term(), Instant::now());
+            }
+            let is_judge = lead.0.is_some() && lead.1.elapsed() >= GRACE;
+            let (node, boot, now) = (self.pop_node(), self.node.boot_id(), self.node.now());
+            let is_lost = |pop: &&HeldPop| {
+                pop.id.node == node && pop.id.boot != boot
+                    || is_judge && now.millis_since(pop.renewed) >= LEASE_MS
+            };
+            let returned = self.node.inspect(|store| {
+                let lost = store.pops().iter().rev().filter(is_lost).filter(|pop| store.can_return(pop));
+                lost.take(MAX_REPORTED).map(|pop| pop.id).collect::<Vec<_>>()
+            });
+            if let Some(returned) = returned.filter(|returned| !returned.is_empty()) {
+                // After a failure the next check finds them again.
+                _ = self.send_receipts(None, Receipts { returned, ..Receipts::default() }).await;
+            }
+        }
+    }
+
+    /// `None` stands for this node's shard. Receipts may be sent any number of times.
+    async fn send_receipts(&self, shard: Option<&Shard>, receipts: Receipts) -> Result<(), Error> {
+        let terms =
+            Terms { principal: Principal::Node, receipts: Some(Arc::new(receipts)), ..Terms::default() };
+        let (batch, deadline) = (Batch::new(&[], terms), Instant::now() + REPORT_TIMEOUT);
+        match shard {
+            Some(shard) => {
+                self.shards.execute(shard, &batch, true, (Consistency::Linearizable, deadline)).await?
+            }
+            None => self.node.evaluate(batch, deadline).await?,
+        };
+        Ok(())
+    }
+
+    /// Node ids repeat in other shards, so the number includes the random id of the cluster.
+    fn pop_node(&self) -> u64 {
+        let (cluster, node) = self.node.identity();
+        (cluster as u64).wrapping_add(node)
+    }
+}

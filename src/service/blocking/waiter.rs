@@ -1,0 +1,240 @@
+//! [`Waiter`]: a blocked client, whose keys may belong to any shards.
+//!
+//! A shard only reports that a key has changed. The client's own node then runs the command, so no pop starts for a
+//! client that has gone.
+
+use std::future::pending;
+use std::time::Duration;
+
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, timeout, timeout_at};
+
+use crate::commands::{Call, Crossing, Requests, Terms, Turn};
+use crate::model::{Access, Demand, Key, Placement, Principal, Timestamp};
+use crate::raft::message::{AwaitRequest, DemandMessage};
+use crate::raft::{self, Consistency};
+use crate::service::error::Error;
+use crate::service::kv::Kv;
+use crate::service::pubsub::Place;
+use crate::service::shards::MALFORMED;
+use crate::service::watchers::Conditions;
+
+/// How long the request of a node of version 0.1 waits here. That node cannot cancel it.
+const AWAIT_TIME: Duration = Duration::from_secs(1);
+
+/// Such a request keeps its place after its response until the key changes, at most for this time. Otherwise one element
+/// would wake the whole line.
+const TURN_TIME: Duration = Duration::from_millis(100);
+
+/// A waiter that sees others take the elements makes an attempt this often, because the leader may not know of it.
+const REMINDER_INTERVAL: Duration = Duration::from_millis(100);
+
+/// How long a pop waits for blocked clients, which may be paused or slow, and how often it looks at them.
+const SERVE_TIME: Duration = Duration::from_secs(1);
+const SERVE_INTERVAL: Duration = Duration::from_millis(1);
+
+/// A place in the lines of some keys.
+pub(crate) struct Waiter<'a> {
+    kv: &'a Kv,
+    demands: Vec<(Key, Demand)>,
+    /// Its places for the keys of this shard, and for those of others.
+    here: Option<raft::Waiter>,
+    elsewhere: Option<Place>,
+    /// The layout of the map by which it has taken them.
+    layout: u64,
+    turn: Turn,
+    last_attempt: Instant,
+}
+
+/// A blocked client's link to the patrol of its node.
+pub(crate) struct Lookout<'a> {
+    kv: &'a Kv,
+    seen: watch::Receiver<Conditions>,
+}
+
+impl Lookout<'_> {
+    /// Waits until the accounts, the shard map or the quorum change. Misses no change since its creation. Cancel safe.
+    pub(crate) async fn changed(&mut self) {
+        let kv = self.kv;
+        let check = || Conditions {
+            accounts: kv.node.known_accounts(|accounts, _| accounts.totals()),
+            map: kv.shards.known().map(|map| map.version()),
+            is_cut_off: kv.check_quorum().is_err(),
+        };
+        kv.patrol.changed(&mut self.seen, check).await;
+    }
+}
+
+impl Kv {
+    pub(crate) fn lookout(&self) -> Lookout<'_> {
+        Lookout { kv: self, seen: self.patrol.subscribe() }
+    }
+
+    /// Checks the right of a blocked client to its keys, by the accounts that this node has.
+    pub(crate) fn may_wait<'k>(
+        &self,
+        principal: &Principal,
+        access: Access,
+        mut keys: impl Iterator<Item = &'k [u8]>,
+    ) -> Result<(), Error> {
+        if *principal == Principal::Anonymous && !self.node.has_users() {
+            return Ok(());
+        }
+        self.node.known_accounts(|accounts, now| {
+            let rights = accounts.rights(principal, now);
+            Ok(keys.try_for_each(|key| rights.on_key(access, key))?)
+        })
+    }
+
+    /// Lines `client` up for elements of these keys, behind the clients that already wait for them.
+    pub(crate) fn waiter(
+        &self,
+        demands: Vec<(Key, Demand)>,
+        client: u64,
+        timeout: Option<Duration>,
+    ) -> Waiter<'_> {
+        let since = self.node.arrival();
+        let timeout_ms = timeout.map_or(u64::MAX, |timeout| timeout.as_millis() as u64);
+        let until = Timestamp(since.0.saturating_add(timeout_ms));
+        let turn = Turn { since, boot: self.node.boot_id(), client, until };
+        let (layout, last_attempt) = (self.layout(), Instant::now());
+        let mut waiter =
+            Waiter { kv: self, demands, here: None, elsewhere: None, layout, turn, last_attempt };
+        waiter.line_up();
+        waiter
+    }
+
+    /// Whether clients of this node wait for a list or a sorted set with this key.
+    pub(crate) fn has_waiters(&self, key: &Key) -> bool {
+        self.node.has_waiters(key) || self.node.is_sharded() && self.hub.has_waiters(key)
+    }
+
+    /// Waits until those clients have taken the elements that the keys have now, at most for [`SERVE_TIME`].
+    pub(crate) async fn serve_waiters(&self, principal: &Principal, keys: &[Key]) {
+        // The command that follows reports the error.
+        if self.prepare_listening(principal).await.is_err() {
+            return;
+        }
+        let end = Instant::now() + SERVE_TIME;
+        let is_due = |key| self.node.has_due_waiters(key) || self.hub.has_due_waiters(key);
+        while keys.iter().any(is_due) && Instant::now() < end {
+            sleep(SERVE_INTERVAL).await;
+        }
+    }
+
+    /// A blocking pop for each of its keys, in their order, if a `split` rule lets them belong to several shards.
+    pub(crate) fn divide_pop(&self, call @ Call { spec, request }: &Call<'_>) -> Vec<Requests> {
+        let Some(keys) = spec.declared_keys().next().filter(|_| spec.is_blocking_pop() && self.is_split())
+        else {
+            return Vec::new();
+        };
+        let rules = self.rules();
+        let is_split =
+            call.placed_keys().all(|(database, key)| rules.placement(database, key) == Placement::Split);
+        if !is_split || Crossing::of(&rules, &[*call], &Terms::default()).is_none() {
+            return Vec::new();
+        }
+        let positions: Vec<_> = keys.positions(request).collect();
+        let (first, end) = (keys.first as usize, positions[positions.len() - 1] + 1);
+        // BLMPOP and BZMPOP have the number of their keys before them.
+        let before: Vec<_> =
+            request.words(0).take(first).chain(keys.last.is_none().then_some(&b"1"[..])).collect();
+        let part =
+            |at| Vec::from_iter(before.iter().copied().chain([request.word(at)]).chain(request.words(end)));
+        positions.into_iter().map(|at| Requests::of(&part(at))).collect()
+    }
+
+    fn layout(&self) -> u64 {
+        self.node.is_sharded().then(|| self.shards.known()).flatten().map_or(0, |map| map.catalog.layout + 1)
+    }
+
+    /// Waits for the client of a node of version 0.1. Returns whether it should run its command.
+    pub(crate) async fn answer_await(&self, request: AwaitRequest, deadline: Instant) -> Result<bool, Error> {
+        self.node.barrier(Consistency::Linearizable, deadline).await?;
+        let demands = request.demands.into_iter().map(DemandMessage::decode).collect::<Option<_>>();
+        let since = if request.since == 0 { self.node.arrival() } else { Timestamp(request.since) };
+        let mut waiter = self.node.waiter(demands.ok_or(MALFORMED)?, since);
+        waiter.park();
+        let deadline = deadline.min(Instant::now() + AWAIT_TIME);
+        while timeout_at(deadline, waiter.changed()).await.is_ok() {
+            if waiter.is_due() {
+                tokio::spawn(async move { timeout(TURN_TIME, waiter.changed()).await });
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
+impl Waiter<'_> {
+    fn line_up(&mut self) {
+        let (kv, since) = (self.kv, self.turn.since);
+        let map = kv.node.is_sharded().then(|| kv.shards.known()).flatten();
+        let is_here =
+            |(key, _): &(Key, Demand)| map.as_ref().is_none_or(|map| kv.shards.is_own(map.owner_of(key)));
+        let (here, elsewhere): (Vec<_>, Vec<_>) = self.demands.iter().cloned().partition(is_here);
+        self.here = (!here.is_empty() || elsewhere.is_empty()).then(|| kv.node.waiter(here, since));
+        self.elsewhere =
+            map.filter(|_| !elsewhere.is_empty()).map(|map| kv.hub.wait_elsewhere(&map, &elsewhere, since));
+    }
+
+    /// Whether earlier clients wait in this node for one of its keys of this shard.
+    pub(crate) fn has_predecessors(&self) -> bool {
+        self.here.as_ref().is_some_and(raft::Waiter::has_predecessors)
+    }
+
+    /// Whether its command should run now. It follows its keys to another shard.
+    pub(crate) fn is_due(&mut self) -> bool {
+        let layout = self.kv.layout();
+        if std::mem::replace(&mut self.layout, layout) != layout {
+            self.line_up();
+        }
+        let is_due_elsewhere = self.elsewhere.as_mut().is_some_and(Place::is_due);
+        let is_due_here = self.here.as_ref().is_some_and(|waiter| {
+            let saw_change = waiter.take_change();
+            waiter.is_due() || saw_change && self.needs_reminder()
+        });
+        is_due_here || is_due_elsewhere
+    }
+
+    /// Whether only [`Waiter::changed`] or a new shard map can make it due.
+    pub(crate) fn is_dormant(&self) -> bool {
+        self.here.as_ref().is_none_or(raft::Waiter::is_behind)
+            && self.elsewhere.as_ref().is_none_or(Place::is_dormant)
+    }
+
+    fn needs_reminder(&self) -> bool {
+        let competes = !matches!(self.demands.first(), Some((_, Demand::After(_))));
+        competes && self.last_attempt.elapsed() >= REMINDER_INTERVAL
+    }
+
+    /// Returns the turn that the attempt carries to the leader.
+    pub(crate) fn begin_attempt(&mut self) -> Turn {
+        self.last_attempt = Instant::now();
+        self.turn
+    }
+
+    /// Keeps its place after an attempt that has yielded. It stays due while its keys have elements.
+    pub(crate) fn note_yield(&mut self) {
+        self.here.iter_mut().for_each(raft::Waiter::park);
+    }
+
+    /// Takes its place in the lines, after its command has found nothing or was not due.
+    pub(crate) fn park(&mut self) {
+        self.here.iter_mut().for_each(raft::Waiter::park);
+        self.elsewhere.iter_mut().for_each(Place::park);
+    }
+
+    /// Waits until [`Waiter::is_due`] may have changed. Cancel safe.
+    pub(crate) async fn changed(&mut self) {
+        match (&self.here, &self.elsewhere) {
+            (Some(here), Some(elsewhere)) => tokio::select! {
+                () = here.changed() => {}
+                () = elsewhere.changed() => {}
+            },
+            (Some(here), None) => here.changed().await,
+            (None, Some(elsewhere)) => elsewhere.changed().await,
+            (None, None) => pending().await,
+        }
+    }
+}

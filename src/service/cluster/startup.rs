@@ -1,0 +1,53 @@
+//! The time between the start of a node and its first state.
+//!
+//! A node that joins or restarts may have an empty store until a leader sends or commits its entries. It must not
+//! conclude from that store that the cluster has no users.
+
+use std::sync::atomic::Ordering::Relaxed;
+
+use tokio::time::{Duration, Instant, sleep};
+
+use crate::raft::Consistency;
+use crate::service::error::Error;
+use crate::service::gate::Gate;
+use crate::service::kv::Kv;
+
+/// Maximum time that a login waits for a starting node.
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// How often it checks the node.
+const CHECK_INTERVAL: Duration = Duration::from_millis(50);
+
+const LOADING: Error = Error::Unavailable("the node is starting and waiting for data from its cluster");
+
+impl Gate {
+    /// The service, or [`Error::Unavailable`] until the node has a state.
+    pub(crate) fn loaded(&self) -> Result<&Kv, Error> {
+        let kv = self.kv()?;
+        if kv.node.store_status().is_initialized { Ok(kv) } else { Err(LOADING) }
+    }
+
+    /// Waits until the node knows whether the cluster has users.
+    pub(crate) async fn wait_for_accounts(&self) -> Result<&Kv, Error> {
+        let deadline = Instant::now() + LOGIN_TIMEOUT;
+        let kv = loop {
+            match self.loaded().and_then(|kv| kv.can_check_logins().then_some(kv).ok_or(LOADING)) {
+                Err(_) if Instant::now() < deadline => sleep(CHECK_INTERVAL).await,
+                result => break result?,
+            }
+        };
+        if !kv.node.has_users() && kv.node.contact().leader().is_some() {
+            // The first user may be in an entry that this node has not applied yet.
+            kv.node.barrier(Consistency::Linearizable, kv.patience()).await?;
+        }
+        Ok(kv)
+    }
+}
+
+impl Kv {
+    fn can_check_logins(&self) -> bool {
+        // No admin comes while the feature level is too low, and the login reports that.
+        let awaits_admin = self.logins.awaits_admin.load(Relaxed) && self.lockout().is_none();
+        self.node.has_users() || self.node.contact().last_seen().is_some() && !awaits_admin
+    }
+}

@@ -1,0 +1,378 @@
+//! Stats of the whole cluster: the samples of all members, merged on the time axis of the node that asks.
+//!
+//! Each member counts the requests of its own clients, so those counters add up. Replicated values, such as the
+//! number of keys or of evictions, must count once in each shard.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use futures_util::future::join_all;
+use tokio::time::Instant;
+
+use crate::history::{Durations, FIGURES, Sample};
+use crate::model::{Level, NodeId, Principal, Shard, ShardId, Timestamp};
+use crate::raft::message::{ShardCall, ShardStats};
+use crate::raft::{StatsReply, StatsRequest, StatsSample};
+use crate::service::error::Error;
+use crate::service::gate::Gate;
+use crate::service::kv::Kv;
+use crate::service::shards::reply_of;
+use crate::service::stats::{MAX_POINTS, NO_HISTORY, Percentiles, Point, growth};
+
+/// The counters of clients' requests.
+const SUMMED: [&str; 6] = ["gets", "sets", "deletes", "others", "hits", "misses"];
+
+/// The replicated values that add up over the shards.
+const SHARDED: [&str; 4] = ["keys", "bytes", "evictions", "expirations"];
+
+/// Timeout of a request for the stats of a shard, which itself waits a second for a member that hangs.
+const SHARD_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The members to ask.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct StatsScope {
+    /// `None` for all shards, or with a node for this node's shard.
+    pub(crate) shard: Option<ShardId>,
+    /// `None` for all members.
+    pub(crate) node: Option<NodeId>,
+}
+
+impl StatsScope {
+    /// The selected shard at a node of the shard `own`; `None` for all.
+    pub(crate) fn shard_or(self, own: ShardId) -> Option<ShardId> {
+        self.shard.or(self.node.map(|_| own))
+    }
+}
+
+/// The samples of the members that were asked.
+#[derive(Debug)]
+pub(crate) struct ClusterStats {
+    pub(crate) now: Timestamp,
+    /// Members that sent no samples.
+    pub(crate) unresponsive: Vec<(ShardId, NodeId)>,
+    /// Shards that sent nothing, and why. [`Error::Conflict`] means that the feature level is too low to ask.
+    pub(crate) missing: Vec<(ShardId, Error)>,
+    /// The keys with a TTL.
+    pub(crate) expiring: u64,
+    request: StatsRequest,
+    /// Oldest first; the last is the current one.
+    samples: BTreeMap<(ShardId, NodeId), Vec<Sample>>,
+}
+
+impl ClusterStats {
+    fn new(now: Timestamp, request: StatsRequest) -> ClusterStats {
+        let (unresponsive, missing, expiring, samples) = Default::default();
+        ClusterStats { now, unresponsive, missing, expiring, request, samples }
+    }
+
+    /// Adds the members of a shard, or `only` one of them.
+    fn add(&mut self, shard: ShardId, stats: &ShardStats, only: Option<NodeId>) {
+        let now = self.now;
+        let decode = |sample: &StatsSample| {
+            Sample::decode(Timestamp(now.0.saturating_sub(sample.age_ms)), &sample.encoded)
+        };
+        self.expiring += stats.expiring;
+        for (node, reply) in stats.members.iter().filter(|(node, _)| only.is_none_or(|only| only.0 == **node))
+        {
+            let samples = reply.samples.iter().map(decode).collect::<Option<Vec<_>>>().unwrap_or_default();
+            if samples.is_empty() {
+                self.unresponsive.push((shard, NodeId(*node)));
+            } else {
+                self.samples.insert((shard, NodeId(*node)), samples);
+            }
+        }
+    }
+
+    /// The current sample of each member that responded.
+    pub(crate) fn current(&self) -> impl Iterator<Item = &Sample> {
+        self.samples.values().filter_map(|samples| samples.last())
+    }
+
+    /// The current gauges, and each counter's total since the members started. `None` if no member responded.
+    pub(crate) fn totals(&self) -> Option<Point> {
+        let total = |sample: &Sample| Point {
+            at: self.now,
+            values: sample.figures.map(|value| value as f64),
+            requests: None,
+            syncs: None,
+        };
+        merge(self.samples.iter().filter_map(|((shard, _), samples)| Some((*shard, total(samples.last()?)))))
+    }
+
+    /// The rates since an earlier reading, over the members that responded to both.
+    pub(crate) fn since(&self, earlier: &ClusterStats) -> Option<Point> {
+        let intervals = self.samples.iter().filter_map(|(member, samples)| {
+            Some((member.0, earlier.samples.get(member)?.last()?, samples.last()?))
+        });
+        point(&intervals.collect::<Vec<_>>())
+    }
+
+    /// A point for each step in which a member took a sample, oldest first.
+    pub(crate) fn points(&self) -> Vec<Point> {
+        let step = |sample: &Sample| step(self.request, self.now, sample);
+        let samples = self.samples.values().flat_map(|samples| samples.iter().skip(1));
+        let steps: BTreeSet<u64> = samples.map(step).collect();
+        let point_of = |wanted: u64| {
+            let intervals = self.samples.iter().filter_map(|((shard, _), samples)| {
+                let end = samples.partition_point(|sample| step(sample) > wanted).max(1);
+                let (before, last) = samples.get(end - 1).zip(samples.get(end))?;
+                // Members sample at different times. One that skipped this step counts if it was running.
+                let started_ms_ago = self.now.millis_since(last.at) + uptime_ms(last);
+                let was_running = started_ms_ago >= (wanted + 1) * self.request.step_ms;
+                (step(last) == wanted || was_running).then_some((*shard, before, last))
+            });
+            let step_end = Timestamp(self.now.0.saturating_sub(wanted * self.request.step_ms));
+            point(&intervals.collect::<Vec<_>>()).map(|point| Point { at: point.at.min(step_end), ..point })
+        };
+        steps.into_iter().rev().filter_map(point_of).collect()
+    }
+}
+
+impl Gate {
+    /// Starts to serve this node's stats to the members. Call this once, after [`Gate::open`].
+    pub(crate) fn share_stats(self: &Arc<Gate>) {
+        let Ok(kv) = self.kv() else { return };
+        // Weak, because the gate owns the node.
+        let gate = Arc::downgrade(self);
+        kv.node.set_stats_source(Box::new(move |request| {
+            let gate = gate.upgrade();
+            async move { gate?.local_stats(request).await.ok() }.map(Option::unwrap_or_default).boxed()
+        }));
+    }
+
+    /// The stats of the members in `scope`: their current samples, and one per step of the last `span_s` seconds.
+    pub(crate) async fn cluster_stats(
+        &self,
+        principal: &Principal,
+        scope: StatsScope,
+        span_s: u64,
+        step_s: u64,
+    ) -> Result<ClusterStats, Error> {
+        let kv = self.kv()?;
+        kv.knows(principal)?;
+        let now = kv.past().ok_or(NO_HISTORY)?.now();
+        let request = StatsRequest { span_ms: span_s * 1_000, step_ms: step_s * 1_000 };
+        let (mut stats, own) = (ClusterStats::new(now, request), kv.shard_id());
+        let wanted = scope.shard_or(own);
+        let Some(map) = kv.shards.known().filter(|_| wanted != Some(own)) else {
+            stats.add(own, &kv.shard_stats(request, scope.node).await, scope.node);
+            return Ok(stats);
+        };
+        let shards = match wanted {
+            Some(wanted) => std::slice::from_ref(map.shard(wanted)?),
+            None => map.catalog.shards.as_slice(),
+        };
+        let replies = shards.iter().map(|shard| async move { (shard.id, kv.stats_of(shard, request).await) });
+        for (shard, reply) in join_all(replies).await {
+            match reply {
+                Ok(reply) => stats.add(shard, &reply, scope.node),
+                Err(error) => stats.missing.push((shard, error)),
+            }
+        }
+        Ok(stats)
+    }
+
+    async fn local_stats(&self, request: StatsRequest) -> Result<StatsReply, Error> {
+        let current = self.measure()?;
+        let mut stored = Vec::new();
+        if let Some(past) = self.kv()?.past().filter(|_| request.span_ms > 0) {
+            // Without its history a node still has current values.
+            let since = Timestamp(current.at.0.saturating_sub(request.span_ms));
+            stored = past.samples(since).await.unwrap_or_default();
+        }
+        Ok(reply(request, stored, current))
+    }
+}
+
+impl Kv {
+    /// The stats of all members of this shard, or of `only`.
+    pub(crate) async fn shard_stats(&self, request: StatsRequest, only: Option<NodeId>) -> ShardStats {
+        let members = self.node.member_stats(request, only).await;
+        let members = members.into_iter().map(|(node, reply)| (node.0, reply)).collect();
+        ShardStats { members, expiring: self.node.store_status().expiring }
+    }
+
+    async fn stats_of(&self, shard: &Shard, request: StatsRequest) -> Result<ShardStats, Error> {
+        if !self.shards.is_own(shard) && self.node.level() < Level::TAGS {
+            return Err(Error::Conflict(
+                Level::TAGS.requirement("reading the stats of another shard").into(),
+            ));
+        }
+        reply_of!(
+            self.call_shard(shard, ShardCall::Stats(request), Instant::now() + SHARD_TIMEOUT).await?,
+            Stats
+        )
+    }
+}
+
+/// Keeps the first stored sample, the last of each step, and the current one.
+fn reply(request: StatsRequest, mut samples: Vec<Sample>, current: Sample) -> StatsReply {
+    samples.retain(|sample| sample.at < current.at);
+    samples.push(current);
+    let step = |sample: &Sample| step(request, current.at, sample);
+    let (first, rest) = samples.split_at(1);
+    let kept = rest.chunk_by(|a, b| step(a) == step(b)).filter_map(<[Sample]>::last);
+    let encode = |sample: &Sample| StatsSample {
+        age_ms: current.at.millis_since(sample.at),
+        encoded: sample.encode(),
+    };
+    StatsReply { samples: first.iter().chain(kept).map(encode).collect() }
+}
+
+/// The step of a sample, counted back from `now`.
+fn step(request: StatsRequest, now: Timestamp, sample: &Sample) -> u64 {
+    now.millis_since(sample.at) / request.step_ms.max(request.span_ms / MAX_POINTS).max(1)
+}
+
+fn uptime_ms(sample: &Sample) -> u64 {
+    sample.figure("uptime_seconds").saturating_mul(1_000)
+}
+
+/// Adds up the counters of requests, takes the leader of the newer term, and the maximum of all other values.
+fn merge_members(a: Point, b: Point) -> Point {
+    let rank = |point: &Point| (point.figure("leader") > 0.0, point.figure("term"));
+    let newer = if rank(&a) >= rank(&b) { &a } else { &b };
+    let values = std::array::from_fn(|index| match FIGURES[index].name {
+        name if SUMMED.contains(&name) => a.values[index] + b.values[index],
+        "leader" | "term" => newer.values[index],
+        _ => a.values[index].max(b.values[index]),
+    });
+    Point { at: a.at.max(b.at), values, ..a }
+}
+
+/// Adds up requests and contents, and takes the maximum of all other values. Several shards have no common leader, and
+/// a limit only if each has one.
+fn merge_shards(a: Point, b: Point) -> Point {
+    let values = std::array::from_fn(|index| match (FIGURES[index].name, a.values[index], b.values[index]) {
+        (name, a, b) if SUMMED.contains(&name) || SHARDED.contains(&name) => a + b,
+        ("max_bytes", a, b) if a.min(b) > 0.0 => a + b,
+        ("max_bytes" | "leader" | "term", ..) => 0.0,
+        (_, a, b) => a.max(b),
+    });
+    Point { at: a.at.max(b.at), values, ..a }
+}
+
+/// Merges one point of each member.
+fn merge(points: impl Iterator<Item = (ShardId, Point)>) -> Option<Point> {
+    let mut shards = BTreeMap::new();
+    for (shard, point) in points {
+        shards.entry(shard).and_modify(|known| *known = merge_members(*known, point)).or_insert(point);
+    }
+    shards.into_values().reduce(merge_shards)
+}
+
+/// Merges one interval of each member. `None` if there is no interval.
+fn point(intervals: &[(ShardId, &Sample, &Sample)]) -> Option<Point> {
+    let percentiles = |durations: fn(&Sample) -> &Durations| {
+        let counts = |bucket: usize| {
+            intervals
+                .iter()
+                .map(|(_, before, last)| growth(durations(before)[bucket], durations(last)[bucket]))
+                .sum()
+        };
+        Percentiles::of(&std::array::from_fn(counts))
+    };
+    let merged = merge(intervals.iter().map(|(shard, before, last)| (*shard, Point::between(before, last))))?;
+    let (requests, syncs) = (percentiles(|sample| &sample.requests), percentiles(|sample| &sample.syncs));
+    Some(Point { requests, syncs, ..merged })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW: Timestamp = Timestamp(1_000_000);
+    const REQUEST: StatsRequest = StatsRequest { span_ms: 60_000, step_ms: 10_000 };
+
+    fn sample(at: u64, figures: &[(&str, u64)]) -> Sample {
+        let value = |name| figures.iter().find(|(given, _)| *given == name).map_or(0, |(_, value)| *value);
+        let figures = FIGURES.map(|figure| value(figure.name));
+        Sample { at: Timestamp(at), figures, requests: [0; 17], syncs: [0; 17] }
+    }
+
+    /// A member that has served `rate` GETs a second for `uptime_s`, with samples of these ages in seconds.
+    fn member(clock: u64, rate: u64, uptime_s: u64, ages_s: &[u64]) -> StatsReply {
+        let aged = |age_s: &u64| {
+            // Older samples are from the process before a restart.
+            let up = uptime_s.checked_sub(*age_s).unwrap_or(1_000);
+            sample(clock - age_s * 1_000, &[("gets", rate * up), ("uptime_seconds", up), ("keys", 7)])
+        };
+        reply(REQUEST, ages_s.iter().map(aged).collect(), aged(&0))
+    }
+
+    fn cluster(replies: Vec<StatsReply>) -> ClusterStats {
+        shards(vec![replies])
+    }
+
+    fn shards(replies: Vec<Vec<StatsReply>>) -> ClusterStats {
+        let mut stats = ClusterStats::new(NOW, REQUEST);
+        for (shard, replies) in (0..).zip(replies) {
+            stats.add(
+                ShardId(shard),
+                &ShardStats { members: (1..).zip(replies).collect(), expiring: 0 },
+                None,
+            );
+        }
+        stats
+    }
+
+    /// Goal: keys count once in each shard, and a shard without a limit leaves the whole without one.
+    #[test]
+    fn shards_add_up() {
+        let shard = || vec![member(NOW.0, 10, 500, &[21, 11, 1]), member(NOW.0, 1, 500, &[21, 11, 1])];
+        let points = shards(vec![shard(), shard()]).points();
+        let figures: Vec<_> =
+            points.iter().map(|point| (point.figure("gets"), point.figure("keys"))).collect();
+        assert_eq!(figures, [(22.0, 14.0); 2]);
+        let limited = |limit| vec![reply(REQUEST, Vec::new(), sample(NOW.0, &[("max_bytes", limit)]))];
+        let limit =
+            |limits: [u64; 3]| shards(limits.map(limited).into()).totals().map(|all| all.figure("max_bytes"));
+        assert_eq!([limit([1, 2, 4]), limit([1, 0, 4])], [Some(7.0), Some(0.0)]);
+    }
+
+    fn gets(stats: &ClusterStats) -> Vec<f64> {
+        stats.points().iter().map(|point| point.figure("gets")).collect()
+    }
+
+    /// Goal: requests add up and keys do not, although the clocks differ and one member skips a step.
+    #[test]
+    fn requests_add_up_and_replicated_values_count_once() {
+        let stats = cluster(vec![
+            member(5_000_000, 100, 500, &[41, 31, 21, 11, 1]),
+            member(9_000_000, 10, 500, &[49, 39, 30, 19, 9]),
+            StatsReply::default(),
+        ]);
+        assert_eq!(gets(&stats), [110.0; 4]);
+        assert!(stats.points().is_sorted_by(|a, b| a.at < b.at));
+        let totals = stats.totals().expect("two members responded");
+        assert_eq!((totals.figure("gets"), totals.figure("keys")), (55_000.0, 7.0));
+        assert_eq!(stats.unresponsive, [(ShardId(0), NodeId(3))]);
+    }
+
+    /// Goal: a member counts only for the time in which it ran.
+    #[test]
+    fn a_stopped_member_serves_nothing() {
+        let stats = cluster(vec![
+            member(NOW.0, 100, 500, &[51, 41, 31, 21, 11]),
+            member(NOW.0, 10, 20, &[55, 15, 5]),
+        ]);
+        assert_eq!(gets(&stats), [100.0, 100.0, 100.0, 101.25, 110.0]);
+    }
+
+    /// Goal: a node that is younger than one step has a point.
+    #[test]
+    fn a_young_node_has_a_point() {
+        assert_eq!(gets(&cluster(vec![member(NOW.0, 100, 5, &[5, 3, 1])])), [100.0]);
+    }
+
+    /// Goal: a cut-off member's old leader does not hide the new one.
+    #[test]
+    fn the_newer_term_names_the_leader() {
+        let led =
+            |term, leader| reply(REQUEST, Vec::new(), sample(NOW.0, &[("term", term), ("leader", leader)]));
+        let totals = cluster(vec![led(1, 3), led(2, 2), led(3, 0)]).totals();
+        assert_eq!(totals.map(|point| point.figure("leader")), Some(2.0));
+    }
+}

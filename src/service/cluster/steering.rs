@@ -1,0 +1,64 @@
+//! Lets the simulation change shards without HTTP, and crash a node at a given step of a move.
+
+use crate::model::{KeyScope, Placement, Principal, ShardId};
+use crate::service::error::Error;
+use crate::service::kv::Kv;
+use crate::service::moves::AddOptions;
+
+/// A change of the shards.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub enum Reshard {
+    Add(String),
+    Rebalance,
+    Remove(u8),
+}
+
+/// The steps of a move, as its source or its target has applied them.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MoveStep {
+    Planned,
+    Begun,
+    Copying,
+    Frozen,
+    Committed,
+    Released,
+}
+
+impl Kv {
+    #[doc(hidden)]
+    pub async fn reshard(&self, change: &Reshard) -> Result<(), Error> {
+        let caller = Principal::Node.into();
+        match change {
+            Reshard::Add(address) => self.add_shard(&caller, address, AddOptions::default()).await.map(drop),
+            Reshard::Rebalance => self.rebalance(&caller, 0, false).await.map(drop),
+            Reshard::Remove(id) => self.remove_shard(&caller, ShardId(*id), 0, false).await.map(drop),
+        }
+    }
+
+    /// Keeps the keys with a prefix together, or spreads them.
+    #[doc(hidden)]
+    pub async fn place_prefix(&self, prefix: String, is_together: bool) -> Result<(), Error> {
+        let scope = KeyScope { database: None, prefix: prefix.into() };
+        self.place(&Principal::Node.into(), scope, is_together.then_some(Placement::Together), false)
+            .await
+            .map(drop)
+    }
+
+    /// The source and the target of the running move, and its step in this node's state.
+    #[doc(hidden)]
+    pub fn move_step(&self) -> Option<(u8, u8, MoveStep)> {
+        let state = self.node.shard()?;
+        let running = state.catalog.moves.first()?;
+        let step = match state.staged() {
+            Some(staged) if staged.chunks == 0 => MoveStep::Begun,
+            Some(_) => MoveStep::Copying,
+            None if state.frozen().is_some() => MoveStep::Frozen,
+            None if !state.is_move_done() => MoveStep::Planned,
+            None if state.id == running.to => MoveStep::Committed,
+            None => MoveStep::Released,
+        };
+        Some((running.from.0, running.to.0, step))
+    }
+}

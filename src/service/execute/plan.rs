@@ -1,0 +1,314 @@
+//! Runs plain reads and writes of this shard without a view or a round: as one read, or as one transaction.
+//!
+//! If the store rejects a pipeline as a whole, an evaluation gives each command its own reply.
+
+use std::collections::BTreeMap;
+use std::pin::pin;
+use std::sync::Arc;
+
+use super::job::Job;
+use crate::commands::{Call, Counts, Failure, Output, Plan, Protocol, Replies, Results, Shape, Terms};
+use crate::model::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS};
+use crate::model::{
+    Answer, Check, Command, Condition, FailedCheck, Key, Level, Mode, Outcome, Query, Rules, Timestamp,
+    Transaction, TransactionTooLarge, Version,
+};
+use crate::raft::Reply;
+use crate::service::error::Error;
+use crate::service::kv::Kv;
+
+/// Reads can be repeated, so their replies may take this much before they are counted.
+pub(super) const READ_REPLY_BYTES: usize = 256 << 10;
+
+/// Larger batches whose replies are copied use a view, which counts the memory of replies.
+const MAX_COPIED_QUERIES: usize = 1_024;
+
+/// For each command, the shape of its reply or the error in its arguments.
+type Shapes = Vec<Result<Shape, Failure>>;
+
+/// The result of commands.
+pub(crate) enum Executed {
+    Planned(Planned),
+    Evaluated(Replies),
+}
+
+/// Results that are not encoded yet, so that a connection sends large values from the memory of the store.
+pub(crate) struct Planned {
+    shapes: Shapes,
+    reply: Reply,
+    protocol: Protocol,
+    /// The writes.
+    counts: Counts,
+}
+
+impl Executed {
+    pub(crate) fn into_replies(self) -> Replies {
+        let planned = match self {
+            Executed::Planned(planned) => planned,
+            Executed::Evaluated(replies) => return replies,
+        };
+        let (mut counts, Reply { answers, outcomes, .. }) = (planned.counts, &planned.reply);
+        counts.hits = answers.iter().filter(|answer| matches!(answer, Answer::Value(Some(_)))).count() as u64;
+        counts.misses = answers.iter().filter(|answer| matches!(answer, Answer::Value(None))).count() as u64;
+        let has_written = outcomes.iter().any(Outcome::is_success);
+        let mut output = Output::bounded(planned.protocol, usize::MAX);
+        let starts = planned.write(&mut output);
+        let ends = starts.into_iter().chain([output.end()]).skip(1).map(|end| end as u32).collect();
+        Replies { counts, has_written, ..Replies::new(output, ends) }
+    }
+
+    /// The number of commands that have replies.
+    pub(crate) fn len(&self) -> usize {
+        match self {
+            Executed::Planned(planned) => planned.shapes.len(),
+            Executed::Evaluated(replies) => replies.len(),
+        }
+    }
+
+    fn new(shapes: Shapes, reply: Reply, protocol: Protocol, counts: Counts) -> Executed {
+        if reply.failed_check.is_some() {
+            return Executed::Evaluated(Replies { saw_change: true, ..Replies::default() });
+        }
+        Executed::Planned(Planned { shapes, reply, protocol, counts })
+    }
+}
+
+impl Planned {
+    /// Writes the replies, and returns the position of each.
+    pub(crate) fn write(self, output: &mut Output) -> Vec<usize> {
+        let mut results = Results::new(self.reply.answers, self.reply.outcomes, self.reply.now);
+        let write = |shape: &Result<Shape, Failure>| {
+            let start = output.end();
+            match shape {
+                Ok(shape) => shape.render(&mut results, output),
+                Err(failure) => output.fail(failure),
+            }
+            start
+        };
+        self.shapes.iter().map(write).collect()
+    }
+}
+
+impl Kv {
+    /// `None` if the commands need an evaluation, and have had no effect. With `is_counted`, this node counts their
+    /// operations; otherwise the node of the client does.
+    pub(super) async fn execute_plan(
+        &self,
+        calls: &[Call<'_>],
+        job: Job<'_>,
+        is_counted: bool,
+    ) -> Result<Option<Executed>, Error> {
+        let Some((plan, shapes)) = self.plan(calls, job.terms) else { return Ok(None) };
+        // The store does not learn the commands of a plan, so an evaluation has to reject them.
+        if self.check_restrictions(&job.terms.principal, calls).is_err() {
+            return Ok(None);
+        }
+        let counts = if is_counted { Counts::default() } else { writes_of(&plan) };
+        let result = if plan.commands.is_empty() {
+            self.read_plan(plan.queries, job, is_counted).await
+        } else {
+            // Boxed, so that a read does not move the far larger future of a write.
+            Box::pin(self.write_plan(plan, job, is_counted)).await.map(Some)
+        };
+        match result {
+            Err(Error::Misrouted) => Ok(None),
+            // Nothing has changed. An evaluation rejects only the commands with a long value.
+            Ok(Some(Reply { ref outcomes, .. }))
+                if outcomes.len() > 1 && outcomes.iter().all(|one| *one == Outcome::ValueTooLarge) =>
+            {
+                Ok(None)
+            }
+            // By itself, a command may find free space, be small enough, or use only keys that are open to the user.
+            Err(Error::OutOfMemory | Error::InvalidArgument(_) | Error::Forbidden)
+                if calls.len() > 1 && !job.terms.is_atomic =>
+            {
+                Ok(None)
+            }
+            result => Ok(result?.map(|reply| Executed::new(shapes, reply, job.terms.protocol, counts))),
+        }
+    }
+
+    /// The replies to commands whose transaction had this `reply`. `None` if it does not have all their results.
+    pub(crate) fn render(&self, calls: &[Call<'_>], terms: &Terms, reply: Reply) -> Option<Replies> {
+        let (plan, shapes) = self.plan(calls, terms)?;
+        let is_whole =
+            (plan.commands.len(), plan.queries.len()) == (reply.outcomes.len(), reply.answers.len());
+        (is_whole || reply.failed_check.is_some())
+            .then(|| Executed::new(shapes, reply, terms.protocol, writes_of(&plan)).into_replies())
+    }
+
+    fn plan(&self, calls: &[Call<'_>], terms: &Terms) -> Option<(Plan, Shapes)> {
+        if !terms.allows_plan() || calls.iter().any(|call| call.spec.planner.is_none()) {
+            return None;
+        }
+        let (mut plan, mut shapes) =
+            (Plan::new(self.max_value_bytes(), self.node.level()), Vec::with_capacity(calls.len()));
+        plan.queries.reserve(calls.len());
+        plan.before.reserve(calls.len());
+        for call in calls {
+            shapes.push(call.spec.planner?(&call.request, &mut plan).transpose()?);
+        }
+        // Only a round takes more commands at once than a transaction of the log.
+        let is_short = plan.commands.len() + terms.watched.len() <= MAX_TRANSACTION_COMMANDS;
+        let fits = match (terms.is_atomic, plan.is_unit) {
+            (true, _) => is_short || plan.level < Level::TYPES,
+            (false, true) => is_short,
+            // The tag of another shard covers one transaction.
+            (false, false) => terms.takes_tail || fitting(&plan.commands) == plan.commands.len(),
+        };
+        // A shard takes a clear only in a round.
+        let clears_shard = self.node.is_sharded() && plan.commands.contains(&Command::Clear);
+        let is_too_large = plan.level >= Level::TAGS
+            && plan.commands.iter().any(|command| command.exceeds(plan.max_value_bytes));
+        (fits && !clears_shard && !is_too_large).then_some((plan, shapes))
+    }
+
+    /// `None` if the values would have to be copied and are large. The store shares those, so they have taken no memory yet.
+    async fn read_plan(
+        &self,
+        mut queries: Vec<Query>,
+        job: Job<'_>,
+        is_counted: bool,
+    ) -> Result<Option<Reply>, Error> {
+        let (Job { terms, consistency, started, deadline }, asked) = (job, queries.len());
+        queries.extend(terms.watched.iter().map(|(key, _)| Query::Describe(key.clone())));
+        let query = match queries.len() {
+            0 => return Ok(Some(empty_reply())),
+            1 => queries.swap_remove(0),
+            count if count > MAX_COPIED_QUERIES && !terms.takes_tail => return Ok(None),
+            _ => Query::Many(queries),
+        };
+        if is_counted {
+            self.counters.asked(&query);
+        }
+        self.reserve_read(&terms.principal, &query, deadline).await?;
+        let peek = || self.read_here(&terms.principal, &query, consistency, deadline);
+        let read = pin!(self.read_within_budget(peek, deadline, terms.is_touching));
+        let read = self.read_with_quorum(started, consistency, read).await?;
+        if !terms.takes_tail && value_bytes(&read.answer) > READ_REPLY_BYTES {
+            return Ok(None);
+        }
+        if is_counted {
+            self.counters.answered(&read.answer);
+        }
+        let mut answers = match read.answer {
+            Answer::Many(answers) => answers,
+            answer => vec![answer],
+        };
+        let version =
+            |answer| if let Answer::Item(Some(item)) = answer { item.version } else { Version::ABSENT };
+        let mut versions = answers.drain(asked..).map(version).enumerate();
+        let changed = versions.find(|(at, version)| terms.watched[*at].1 != *version);
+        drop(versions);
+        let failed_check = changed.map(|(at, version)| FailedCheck { at, version });
+        Ok(Some(Reply { outcomes: Vec::new(), answers, failed_check, now: read.now }))
+    }
+
+    /// Commands that need not run all at once run in as many transactions as they fill.
+    async fn write_plan(
+        &self,
+        plan: Plan,
+        Job { terms, started, deadline, .. }: Job<'_>,
+        is_counted: bool,
+    ) -> Result<Reply, Error> {
+        let is_unit = plan.is_unit || terms.is_atomic;
+        if plan.commands.iter().any(|command| command.size() > MAX_TRANSACTION_BYTES) {
+            // Before the first transaction, so that the other commands can still run by themselves.
+            return Err(Error::InvalidArgument(TransactionTooLarge.to_string()));
+        }
+        if is_counted {
+            plan.queries.iter().for_each(|query| self.counters.asked(query));
+            self.counters.wanted(&plan.commands);
+        }
+        // A leader that lacks memory rejects a transaction as a whole, though its deletes could run alone.
+        let may_split = is_unit || !plan.commands.iter().all(Command::stores_value);
+        let (mode, principal) = (if is_unit { Mode::Multi } else { Mode::Each }, terms.principal);
+        let (mut commands, mut total) = (plan.commands, empty_reply());
+        let mut reads = plan.before.into_iter().zip(plan.queries).peekable();
+        self.wait_for_leader(started).await?;
+        while !commands.is_empty() {
+            let rest = commands.split_off(if is_unit { commands.len() } else { fitting(&commands) });
+            let (start, mut own_reads) = (total.outcomes.len(), Vec::new());
+            while let Some((before, query)) =
+                reads.next_if(|(before, _)| *before < start + commands.len() || rest.is_empty())
+            {
+                own_reads.push((before - start, query));
+            }
+            let check = |(key, version): &(Key, Version)| Check {
+                key: key.clone(),
+                condition: Condition::Version(*version),
+            };
+            let mut transaction =
+                Transaction { mode, principal, checks: terms.watched.iter().map(check).collect(), commands };
+            if self.node.is_sharded() && !own_reads.is_empty() {
+                cover_reads(&mut transaction, &own_reads, &self.rules());
+            }
+            let reply = self.write_here(Arc::new(transaction), own_reads, deadline).await;
+            // After an error of a later transaction, the first ones have run.
+            let mut reply = reply.map_err(|error| if start > 0 { Error::UnknownOutcome } else { error })?;
+            reply.answers.splice(..0, total.answers);
+            reply.outcomes.splice(..0, total.outcomes);
+            (total, commands) = (reply, rest);
+        }
+        if is_counted {
+            total.answers.iter().for_each(|answer| self.counters.answered(answer));
+        }
+        let is_rejected = may_split
+            && total.failed_check.is_none()
+            && total.outcomes.iter().all(|outcome| *outcome == Outcome::OutOfMemory);
+        if is_rejected { Err(Error::OutOfMemory) } else { Ok(total) }
+    }
+}
+
+/// The keys that queries name.
+pub(crate) fn keys_of<'a>(queries: impl IntoIterator<Item = &'a Query>) -> Vec<&'a Key> {
+    let mut keys = Vec::new();
+    for query in queries {
+        query.all_keys(&mut |key| {
+            keys.push(key);
+            true
+        });
+    }
+    keys
+}
+
+/// The log has no reads. So a transaction gets a check that always holds for each slot that it only reads, and a shard
+/// that does not serve that one rejects the commands too.
+pub(crate) fn cover_reads(transaction: &mut Transaction, reads: &[(usize, Query)], rules: &Rules) {
+    let slot = |key: &Key| rules.slot(key.database(), key.as_bytes());
+    let keys = keys_of(reads.iter().map(|(_, query)| query));
+    let mut slots: BTreeMap<_, _> = keys.into_iter().map(|key| (slot(key), key)).collect();
+    if !slots.is_empty() {
+        transaction.keys().for_each(|key| _ = slots.remove(&slot(key)));
+        let check = |key: &Key| Check { key: key.clone(), condition: Condition::Always };
+        transaction.checks.extend(slots.into_values().map(check));
+    }
+}
+
+/// The number of first commands that one transaction takes.
+fn fitting(commands: &[Command]) -> usize {
+    let mut bytes = 0;
+    let fits = |command: &&Command| {
+        bytes += command.size();
+        bytes <= MAX_TRANSACTION_BYTES
+    };
+    commands.iter().take(MAX_TRANSACTION_COMMANDS).take_while(fits).count()
+}
+
+fn writes_of(plan: &Plan) -> Counts {
+    let mut counts = Counts::default();
+    plan.commands.iter().for_each(|command| counts.add_command(command));
+    counts
+}
+
+fn value_bytes(answer: &Answer) -> usize {
+    match answer {
+        Answer::Value(Some(found)) => found.value.len(),
+        Answer::Many(answers) => answers.iter().map(value_bytes).sum(),
+        _ => 0,
+    }
+}
+
+fn empty_reply() -> Reply {
+    Reply { outcomes: Vec::new(), answers: Vec::new(), failed_check: None, now: Timestamp(0) }
+}

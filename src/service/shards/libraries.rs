@@ -1,0 +1,118 @@
+//! Libraries of functions change in the log of shard 0, and every other shard copies them into its own.
+//!
+//! The status of a shard has the hash of its libraries. A shard copies when it is told to, and when its hash differs
+//! from that of shard 0. So shards without functions send nothing.
+
+use futures_util::future::join_all;
+use tokio::time::Instant;
+
+use super::directory::Shards;
+use super::wire::reply_of;
+use crate::model::{Level, Operation, Outcome, Phase, RegistryChange, Shard, ShardId};
+use crate::raft::Consistency;
+use crate::raft::message::{LibrariesRequest, RecordsReply, ShardCall, StatusRequest};
+use crate::service::error::Error;
+
+const CONFIRMED: StatusRequest = StatusRequest { is_confirmed: true, is_detailed: false };
+
+impl Shards {
+    /// Fails if a shard is below the level of functions. Only shard 0 has to respond.
+    pub(crate) async fn check_library_level(&self, deadline: Instant) -> Result<(), Error> {
+        let map = self.map()?;
+        let has_level = |level: u32| level >= u32::from(Level::TAGS.0);
+        for shard in &map.catalog.shards {
+            if self.last_status(shard).is_some_and(|status| has_level(status.level)) {
+                continue;
+            }
+            match self.status(shard, CONFIRMED, deadline).await {
+                Ok(status) if !has_level(status.level) => {
+                    let subject = format!("for functions, shard {}", shard.id);
+                    return Err(Error::Conflict(Level::TAGS.requirement(&subject).into()));
+                }
+                Err(error) if shard.id == ShardId::FIRST => return Err(error),
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns once all shards have the libraries that shard 0 had at the call, or newer ones.
+    pub(crate) async fn spread_libraries(&self, deadline: Instant) -> Result<(), Error> {
+        let unconfirmed = |id: ShardId, error: Error| {
+            Error::Unconfirmed(format!(
+                "the libraries are stored, but shard {id} has not confirmed them; it copies them once it is reachable: {error}"
+            ))
+        };
+        let wanted = async { self.status(self.map()?.shard(ShardId::FIRST)?, CONFIRMED, deadline).await };
+        let wanted = wanted.await.map_err(|_| Error::UnknownOutcome)?.libraries;
+        // The response has brought the newest map.
+        let map = self.map().map_err(|_| Error::UnknownOutcome)?;
+        let may_differ = |shard: &&Shard| {
+            shard.id != ShardId::FIRST
+                && self.last_status(shard).is_none_or(|status| status.libraries != wanted)
+        };
+        let copies = map.catalog.shards.iter().filter(may_differ).map(|shard| async move {
+            match self.copy_libraries_to(shard, deadline).await {
+                // A shard that has not joined yet copies them during its admission.
+                Err(error) if shard.phase != Phase::Joining => Err(unconfirmed(shard.id, error)),
+                _ => Ok(()),
+            }
+        });
+        join_all(copies).await.into_iter().collect()
+    }
+
+    /// Makes a shard copy the libraries now. Needs level 5.
+    pub(crate) async fn copy_libraries_to(&self, shard: &Shard, deadline: Instant) -> Result<(), Error> {
+        if self.is_own(shard) {
+            return self.copy_libraries(deadline).await;
+        }
+        self.call(shard, ShardCall::CopyLibraries(()), deadline).await.map(drop)
+    }
+
+    /// Copies the libraries if the last status of shard 0 shows other ones.
+    pub(crate) async fn refresh_libraries(&self, deadline: Instant) -> Result<(), Error> {
+        let status = self.last_status(self.map()?.shard(ShardId::FIRST)?);
+        if status.is_some_and(|status| status.libraries != self.node.registry().libraries().hash()) {
+            self.copy_libraries(deadline).await?;
+        }
+        Ok(())
+    }
+
+    /// Brings the libraries of this shard to a state that shard 0 had after the call.
+    pub(crate) async fn copy_libraries(&self, deadline: Instant) -> Result<(), Error> {
+        while Instant::now() < deadline {
+            // This state is read before that of shard 0, so the change never leads to an older one.
+            self.node.barrier(Consistency::Linearizable, deadline).await?;
+            if self.node.level() < Level::TAGS {
+                return Err(Error::Conflict(Level::TAGS.requirement("a library").into()));
+            }
+            let registry = self.node.registry();
+            let own = registry.libraries();
+            let request = LibrariesRequest { hash: own.hash(), ids: own.ids().into_iter().collect() };
+            let map = self.map()?;
+            let reply =
+                self.call(map.shard(ShardId::FIRST)?, ShardCall::Libraries(request), deadline).await?;
+            let Some(change) = reply_of!(reply, Records)?.records.pop() else { return Ok(()) };
+            let change = RegistryChange::decode(&change).ok_or(Error::Internal)?;
+            if self.change_here(Operation::Registry(change), deadline).await? == Outcome::Configured {
+                return Ok(());
+            }
+        }
+        Err(Error::Overloaded)
+    }
+
+    /// As shard 0: the change that the requesting shard needs, if it needs one.
+    pub(crate) async fn handle_libraries(
+        &self,
+        request: LibrariesRequest,
+        deadline: Instant,
+    ) -> Result<RecordsReply, Error> {
+        // The libraries of a restored shard 0 count only once it is readmitted.
+        self.map()?;
+        self.node.barrier(Consistency::Linearizable, deadline).await?;
+        let change =
+            self.node.registry().libraries().change_from(request.hash, request.ids.into_iter().collect());
+        let encoded = change.map(|change| RegistryChange::Libraries(Box::new(change)).encode().into());
+        Ok(RecordsReply { records: encoded.into_iter().collect() })
+    }
+}

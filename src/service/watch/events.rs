@@ -1,0 +1,163 @@
+//! The events of a watch: its terms, and how they are taken from the feed of this node.
+
+use bytes::Bytes;
+
+use crate::model::{Access, Bookmark, Cause, Database, Key, Kind, Principal, Role, Timestamp, Version};
+use crate::raft::{Compacted, FeedReader, Node};
+use crate::service::error::Error;
+
+/// An update ends with the transaction in which it reaches this size.
+const UPDATE_BYTES: usize = 128 << 10;
+
+/// An update ends at this size even within a transaction. Only changed deadlines and removals can add up to it.
+const MAX_UPDATE_BYTES: usize = 32 << 20;
+
+/// The approximate encoded size of an event without its key and value.
+const EVENT_BYTES: usize = 128;
+
+/// A watcher yields to other tasks after it has looked at this many events.
+const YIELD_EVENTS: usize = 8_192;
+
+/// The keys of a watch.
+#[derive(Clone, Debug)]
+pub(crate) enum WatchKeys {
+    /// All keys with this prefix; it may be empty.
+    Prefix(Bytes),
+    Key(Key),
+}
+
+/// Starts a watch.
+#[derive(Clone, Debug)]
+pub(crate) struct Watch {
+    pub(crate) database: Database,
+    pub(crate) keys: WatchKeys,
+    /// `None` starts after the last write that was acknowledged before the request.
+    pub(crate) after: Option<Bookmark>,
+    /// Whether puts carry their values.
+    pub(crate) values: bool,
+}
+
+/// A change of a key.
+#[derive(Clone, Debug)]
+pub(crate) struct Event {
+    /// The position after this event.
+    pub(crate) position: Bookmark,
+    pub(crate) cause: Cause,
+    pub(crate) database: Database,
+    /// The type of the key; `None` for a clear.
+    pub(crate) kind: Option<Kind>,
+    /// Empty for a clear.
+    pub(crate) key: Bytes,
+    /// The new version of a written key, the last version of a removed one, or the revision after a clear.
+    pub(crate) version: Version,
+    /// The value of a put of a string, if the watch asked for values.
+    pub(crate) value: Option<Bytes>,
+    /// The deadline of a put, in cluster time.
+    pub(crate) deadline: Option<Timestamp>,
+    /// Whether the next event belongs to the same transaction.
+    pub(crate) more: bool,
+}
+
+/// The next events of a watch. Without events it is a progress mark.
+#[derive(Clone, Debug)]
+pub(crate) struct Update {
+    pub(crate) events: Vec<Event>,
+    /// The position at which to resume.
+    pub(crate) position: Bookmark,
+}
+
+impl Watch {
+    /// Takes the next matching events from the feed. A swap of the database has no events for its new keys.
+    pub(crate) fn read(&self, reader: &mut FeedReader) -> Result<Vec<Event>, Compacted> {
+        let (mut selected, mut bytes, mut seen) = (Vec::<Event>::new(), 0, 0);
+        while bytes < UPDATE_BYTES
+            && seen < YIELD_EVENTS
+            && let Some(events) = reader.peek()?
+        {
+            let start = reader.position();
+            let mut count = usize::MAX;
+            for (ordinal, header) in events.headers().iter().enumerate().skip(start.ordinal) {
+                seen += 1;
+                if header.is_swap && header.database == self.database {
+                    return Err(Compacted);
+                }
+                let is_selected = header.cause == Cause::Clear || self.keys.contains(events.key(header));
+                if is_selected && header.database == self.database {
+                    if bytes >= MAX_UPDATE_BYTES {
+                        count = ordinal;
+                        break;
+                    }
+                    let value = self.values.then(|| events.value(header)).flatten();
+                    bytes += EVENT_BYTES + events.key(header).len() + value.as_ref().map_or(0, Bytes::len);
+                    selected.push(Event {
+                        position: start.after(ordinal + 1, events.headers().len()).into(),
+                        cause: header.cause,
+                        database: header.database,
+                        kind: (header.cause != Cause::Clear).then_some(header.kind),
+                        key: events.shared_key(header),
+                        version: header.version,
+                        value,
+                        deadline: header.deadline,
+                        more: true,
+                    });
+                }
+                if header.ends_transaction {
+                    selected.last_mut().into_iter().for_each(|last| last.more = false);
+                    if bytes >= UPDATE_BYTES {
+                        count = ordinal + 1;
+                        break;
+                    }
+                }
+            }
+            reader.advance(&events, count);
+        }
+        Ok(selected)
+    }
+
+    /// Checks the login, and removes the events that it may not read.
+    pub(crate) fn authorize(
+        &self,
+        node: &Node,
+        principal: &Principal,
+        events: &mut Vec<Event>,
+    ) -> Result<(), Error> {
+        if *principal == Principal::Anonymous && !node.has_users() {
+            return Ok(());
+        }
+        node.known_accounts(|accounts, now| {
+            let rights = accounts.rights(principal, now);
+            match &self.keys {
+                WatchKeys::Prefix(_) => rights.as_role(Role::Reader)?,
+                WatchKeys::Key(key) => rights.on_key(Access::Read, key.as_bytes())?,
+            }
+            if rights.on_all_keys(Access::Read).is_ok() {
+                return Ok(());
+            }
+            for event in std::mem::take(events) {
+                if event.cause == Cause::Clear || rights.on_key(Access::Read, &event.key).is_ok() {
+                    events.push(event);
+                } else if let Some(last) = events.last_mut() {
+                    last.more &= event.more;
+                }
+            }
+            Ok(())
+        })
+    }
+}
+
+impl WatchKeys {
+    /// The start of all these keys.
+    pub(crate) fn prefix(&self) -> Bytes {
+        match self {
+            WatchKeys::Prefix(prefix) => prefix.clone(),
+            WatchKeys::Key(key) => key.clone().into_bytes(),
+        }
+    }
+
+    fn contains(&self, key: &[u8]) -> bool {
+        match self {
+            WatchKeys::Prefix(prefix) => key.starts_with(prefix),
+            WatchKeys::Key(watched) => watched.as_bytes() == key,
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! Lets connections join the [hub](crate::service::pubsub).
+
+use std::pin::pin;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use tokio::time::Instant;
+
+use crate::commands::Request;
+use crate::model::{Access, Notifications, Principal, Scope};
+use crate::raft::Consistency;
+use crate::service::error::Error;
+use crate::service::kv::Kv;
+use crate::service::memory::MemoryBudget;
+use crate::service::pubsub::{Listener, Mailbox, PubSubStats, monitor_line};
+
+impl Kv {
+    /// Passes a read barrier of every shard. A subscription that follows gets no message that was acknowledged before.
+    pub(crate) async fn prepare_listening(&self, principal: &Principal) -> Result<(), Error> {
+        let barrier = pin!(self.settle(principal, Consistency::Linearizable));
+        self.read_with_quorum(Instant::now(), Consistency::Linearizable, barrier).await?;
+        if self.node.is_sharded() {
+            Box::pin(self.hub.catch_up_shards(self.patience())).await?;
+        }
+        Ok(())
+    }
+
+    /// Adds a connection to the hub, after [`Kv::prepare_listening`]. All pushes together may take half as much memory as
+    /// `budget` has.
+    pub(crate) fn listen(
+        &self,
+        principal: Principal,
+        mailbox: Arc<Mailbox>,
+        budget: &MemoryBudget,
+    ) -> Listener {
+        let monitor = || self.watchers.monitor(&self.node, self.config.accounts.max_stale);
+        let max_queued_bytes = (budget.limit_bytes() / 2) as usize;
+        Listener::new(
+            (Arc::clone(&self.hub), self.node.clone()),
+            (principal, mailbox),
+            max_queued_bytes,
+            monitor,
+        )
+    }
+
+    /// Whether a client of this node is in MONITOR. It costs one relaxed load.
+    pub(crate) fn is_monitored(&self) -> bool {
+        self.node.tap().is_on()
+    }
+
+    /// Shows a command of the client at `source` to the clients in MONITOR, without the words that `is_secret` names.
+    pub(crate) fn show_monitors(
+        &self,
+        source: &str,
+        request: &Request<'_>,
+        is_secret: impl Fn(usize) -> bool,
+    ) {
+        self.hub.show_monitors(&self.node, monitor_line(source, request, is_secret));
+    }
+
+    /// Checks the right to subscribe. Patterns and notifications need none, because each message is checked.
+    pub(crate) fn may_subscribe(&self, principal: &Principal, scope: Scope, name: &[u8]) -> bool {
+        scope == Scope::Pattern
+            || Notifications::is_channel(name)
+            || self.node.known_accounts(|accounts, now| {
+                accounts.rights(principal, now).on_key(Access::Read, name).is_ok()
+            })
+    }
+
+    /// The channels that have subscribers on this node, and that `principal` may read.
+    pub(crate) fn local_channels(&self, principal: &Principal, scope: Scope) -> Vec<Bytes> {
+        let permit = self.node.known_accounts(|accounts, now| accounts.rights(principal, now).permit());
+        let mut names = self.hub.names(scope);
+        names.retain(|name| permit.rights().on_key(Access::Read, name).is_ok());
+        names
+    }
+
+    /// The number of subscribers of a channel on this node, if `principal` may read the channel.
+    pub(crate) fn local_subscribers(
+        &self,
+        principal: &Principal,
+        scope: Scope,
+        name: &[u8],
+    ) -> Result<usize, Error> {
+        self.node
+            .known_accounts(|accounts, now| accounts.rights(principal, now).on_key(Access::Read, name))?;
+        Ok(self.hub.count(scope, name))
+    }
+
+    pub(crate) fn pubsub_stats(&self) -> PubSubStats {
+        self.hub.stats()
+    }
+}

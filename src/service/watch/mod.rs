@@ -1,0 +1,10 @@
+//! Follows the changes of keys, for watchers, subscribers and tracking clients.
+
+mod events;
+mod follow;
+mod listen;
+mod shards;
+mod watcher;
+
+pub(crate) use events::{Event, Update, Watch, WatchKeys};
+pub(crate) use watcher::{EventStream, Watcher};

@@ -1,0 +1,219 @@
+//! Watches with shards. A watcher keeps one request open in each shard that has some of its keys.
+//!
+//! Watchers do not share the hub's stream: each may resume at an old position, and the shard sends only its keys and values.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::{BoxFuture, try_join_all};
+use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt, StreamExt};
+use tokio::time::{Instant, timeout_at};
+
+use super::events::{Event, Watch, WatchKeys};
+use crate::model::{Bookmark, Cause, Database, Kind, Position, Principal, Query, Shard, Timestamp, Version};
+use crate::raft::Consistency;
+use crate::raft::message::{
+    EventMessage, KeyMessage, ShardCall, StatusRequest, WatchReply, WatchRequest, Work,
+};
+use crate::service::error::Error;
+use crate::service::gate::Gate;
+use crate::service::kv::Kv;
+use crate::service::shards::{MALFORMED, reply_of};
+
+/// How long a request waits for events.
+const POLL_TIME: Duration = Duration::from_secs(2);
+
+/// The place of a shard among the positions, and its reply.
+type Polled = (usize, Result<WatchReply, Error>);
+
+/// The open requests of one watcher.
+pub(crate) struct Polls {
+    gate: Arc<Gate>,
+    request: WatchRequest,
+    database: Database,
+    layout: u64,
+    positions: Vec<Position>,
+    open: FuturesUnordered<BoxFuture<'static, Polled>>,
+    ready: Option<Polled>,
+}
+
+impl Polls {
+    pub(crate) async fn start(gate: &Arc<Gate>, principal: Principal, watch: &Watch) -> Result<Polls, Error> {
+        let (kv, database) = (gate.kv()?, watch.database);
+        let request = WatchRequest {
+            work: Work::encode_read(principal, &Query::Many(Vec::new())),
+            keys: KeyMessage {
+                database: database.number().into(),
+                bytes: watch.keys.prefix().to_vec().into(),
+            },
+            is_prefix: matches!(watch.keys, WatchKeys::Prefix(_)),
+            values: watch.values,
+            ..WatchRequest::default()
+        };
+        let (layout, positions) = loop {
+            let map = kv.shards.map()?;
+            let shards = match &watch.keys {
+                WatchKeys::Key(key) => vec![map.owner_of(key)],
+                WatchKeys::Prefix(_) => map.owners().collect(),
+            };
+            let opened =
+                try_join_all(shards.into_iter().map(|shard| kv.open_watch(shard, &request, watch))).await;
+            // The responses may have brought a newer map.
+            if kv.shards.map()?.catalog.layout == map.catalog.layout {
+                break (map.catalog.layout, opened?);
+            }
+        };
+        if watch.after.as_ref().is_some_and(|after| after.layout != layout) {
+            return Err(Error::Compacted);
+        }
+        let (gate, open) = (Arc::clone(gate), FuturesUnordered::new());
+        let polls = Polls { gate, request, database, layout, positions, open, ready: None };
+        (0..polls.positions.len()).for_each(|place| polls.poll(place));
+        Ok(polls)
+    }
+
+    pub(crate) fn bookmark(&self) -> Bookmark {
+        Bookmark::new(self.layout, &self.positions).expect("some shard owns hash slots")
+    }
+
+    /// Waits until a shard has responded. Cancel safe.
+    pub(crate) async fn readable(&mut self) {
+        if self.ready.is_none() {
+            self.ready = self.open.next().await;
+        }
+    }
+
+    /// The events of the shard that has responded, if one has.
+    pub(crate) fn take(&mut self) -> Result<Vec<Event>, Error> {
+        if self.gate.kv()?.shards.map()?.catalog.layout != self.layout {
+            return Err(Error::Compacted);
+        }
+        let Some((place, reply)) = self.ready.take() else { return Ok(Vec::new()) };
+        let WatchReply { events, position } = reply?;
+        let mut others = self.positions.clone();
+        let cluster = others.remove(place).cluster;
+        let others: Option<Arc<[Position]>> = (!others.is_empty()).then(|| others.into());
+        let decode = |event: EventMessage| {
+            let first = Position { cluster, index: event.index, ordinal: event.ordinal as usize };
+            Some(Event {
+                position: Bookmark { first, others: others.clone(), layout: self.layout },
+                cause: *Cause::ALL.get(event.cause as usize)?,
+                database: self.database,
+                kind: event.kind.and_then(|kind| Kind::from_code(kind.try_into().ok()?)),
+                key: event.key,
+                version: Version(event.version),
+                value: event.value,
+                deadline: event.deadline.map(Timestamp),
+                more: event.more,
+            })
+        };
+        let events = events.into_iter().map(decode).collect::<Option<_>>().ok_or(Error::Internal)?;
+        self.positions[place] = position.parse()?;
+        self.poll(place);
+        Ok(events)
+    }
+
+    fn poll(&self, place: usize) {
+        let (gate, position) = (Arc::clone(&self.gate), self.positions[place]);
+        let request = WatchRequest { after: position.to_string(), waits: true, ..self.request.clone() };
+        let poll = async move {
+            let kv = gate.kv()?;
+            let map = kv.shards.map()?;
+            let shard =
+                map.owners().find(|shard| shard.cluster == position.cluster).ok_or(Error::Compacted)?;
+            let deadline = Instant::now() + POLL_TIME + kv.config.request_timeout;
+            reply_of!(kv.call_shard(shard, ShardCall::Watch(request), deadline).await?, Watch)
+        };
+        self.open.push(poll.map(move |reply| (place, reply)).boxed());
+    }
+}
+
+impl Kv {
+    /// The position at which a watch starts in a shard.
+    async fn open_watch(
+        &self,
+        shard: &Shard,
+        request: &WatchRequest,
+        watch: &Watch,
+    ) -> Result<Position, Error> {
+        let after =
+            watch.after.as_ref().map(|after| after.positions().find(|own| own.cluster == shard.cluster));
+        let after = after.map(|own| own.ok_or(Error::Compacted)).transpose()?;
+        let request =
+            WatchRequest { after: after.map(|own| own.to_string()).unwrap_or_default(), ..request.clone() };
+        let reply = self.call_shard(shard, ShardCall::Watch(request), self.patience()).await?;
+        Ok(reply_of!(reply, Watch)?.position.parse()?)
+    }
+
+    pub(crate) async fn answer_watch(
+        &self,
+        request: WatchRequest,
+        deadline: Instant,
+    ) -> Result<WatchReply, Error> {
+        let (principal, _) = request.work.decode_read().ok_or(MALFORMED)?;
+        let database = Database::new(request.keys.database)?;
+        let keys = match request.is_prefix {
+            true => WatchKeys::Prefix(request.keys.bytes),
+            false => WatchKeys::Key(request.keys.decode().ok_or(MALFORMED)?),
+        };
+        let watch = Watch { database, keys, after: None, values: request.values };
+        let until = deadline.min(Instant::now() + POLL_TIME);
+        self.node.barrier(Consistency::Linearizable, deadline).await?;
+        let start = if request.after.is_empty() { self.node.feed_end() } else { request.after.parse()? };
+        let mut reader = self.node.feed_reader(watch.keys.prefix(), start);
+        reader.peek()?;
+        let mut events = loop {
+            let events = if request.waits { watch.read(&mut reader)? } else { Vec::new() };
+            if !request.waits || !events.is_empty() || Instant::now() >= until {
+                break events;
+            }
+            // After the timeout the feed is read once more, which moves the position on.
+            let _ = timeout_at(until, reader.readable()).await;
+        };
+        watch.authorize(&self.node, &principal, &mut events)?;
+        Ok(WatchReply {
+            events: events.into_iter().map(encode).collect(),
+            position: reader.position().to_string(),
+        })
+    }
+
+    /// Positions that the shards had a moment ago. `None` without shards, and before all have been probed.
+    pub(crate) fn known_bookmark(&self) -> Option<Bookmark> {
+        let map = self.shards.known()?;
+        let position = |shard: &Shard| match self.shards.is_own(shard) {
+            true => Some(self.node.feed_end()),
+            false => Some(Position::before(shard.cluster, self.shards.last_status(shard)?.feed_end)),
+        };
+        Bookmark::new(map.catalog.layout, &map.owners().map(position).collect::<Option<Vec<_>>>()?)
+    }
+
+    /// The present positions of all shards.
+    pub(crate) async fn fresh_bookmark(
+        &self,
+        consistency: Consistency,
+        deadline: Instant,
+    ) -> Result<Bookmark, Error> {
+        let map = self.shards.map()?;
+        let request = StatusRequest { is_confirmed: consistency != Consistency::Stale, is_detailed: false };
+        let positions = map.owners().map(|shard| async move {
+            let status = self.shards.status(shard, request, deadline).await?;
+            Ok::<_, Error>(Position::before(shard.cluster, status.feed_end))
+        });
+        Bookmark::new(map.catalog.layout, &try_join_all(positions).await?).ok_or(Error::Internal)
+    }
+}
+
+fn encode(event: Event) -> EventMessage {
+    EventMessage {
+        index: event.position.first.index,
+        ordinal: event.position.first.ordinal as u64,
+        cause: event.cause as u32,
+        kind: event.kind.map(|kind| kind as u32),
+        key: event.key,
+        version: event.version.0,
+        value: event.value,
+        deadline: event.deadline.map(|deadline| deadline.0),
+        more: event.more,
+    }
+}

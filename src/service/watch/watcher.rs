@@ -1,0 +1,218 @@
+//! Watch: a client follows the changes of a key or of a prefix, on any node.
+//!
+//! ```text
+//! Gate::watch   read barrier -> Watcher: acknowledgement, then events and progress marks, until an error
+//! watchers      one task a node: repeats the barrier, and notices changes of accounts
+//! ```
+//!
+//! Invariants:
+//!
+//! * A watcher gets every event after its position exactly once and in order, or [`Error::Compacted`].
+//! * The events of one transaction come in one update, up to a limit on its size.
+//! * With shards, only the events of one shard have an order, and every move ends a watch with [`Error::Compacted`].
+//! * Events are filtered by the grants at the time of delivery.
+//! * A watch ends when its login is revoked, when the node stops, and when no barrier completes for
+//!   `auth.max_stale_ms`. A silent watch therefore means that nothing has changed.
+//!
+//! A watcher holds no events while it waits. The listener counts each update in the memory budget: see [`EventStream`].
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::{Stream, stream};
+use tokio::time::{Instant, sleep_until};
+
+use super::events::{Event, Update, Watch, WatchKeys};
+use super::shards::Polls;
+use crate::model::limits::MAX_KEY_BYTES;
+use crate::model::{Bookmark, Listing, Principal, Query, SlotSet};
+use crate::raft::{Consistency, FeedReader};
+use crate::service::caller::with_deadline;
+use crate::service::error::Error;
+use crate::service::gate::Gate;
+use crate::service::kv::Kv;
+use crate::service::request::{KeyPage, ListKeys};
+use crate::service::watchers::Registration;
+
+/// A watcher without events gets a progress mark after this time.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
+
+const BEHIND: Error =
+    Error::Unavailable("this node could not confirm its state for auth.max_stale_ms: resume on another node");
+
+/// An extension of an HTTP response whose body is a watch. The listener counts each frame of it in the memory budget,
+/// and drops a client that does not read.
+#[derive(Clone, Copy)]
+pub(crate) struct EventStream;
+
+/// A running watch.
+pub(crate) struct Watcher {
+    gate: Arc<Gate>,
+    principal: Principal,
+    request: Watch,
+    source: Source,
+    registration: Registration,
+    /// When the next progress mark is due; `None` before the acknowledgement.
+    progress_due: Option<Instant>,
+    is_stopped: bool,
+}
+
+enum Source {
+    /// The feed of this node, in a cluster without shards.
+    Feed(FeedReader),
+    Shards(Box<Polls>),
+}
+
+impl Gate {
+    /// Starts a watch.
+    ///
+    /// # Errors
+    /// [`Error::Compacted`] if this node lacks the events after the position, and those of a linearizable read.
+    pub(crate) async fn watch(
+        self: &Arc<Gate>,
+        principal: Principal,
+        request: Watch,
+    ) -> Result<Watcher, Error> {
+        let kv = self.kv()?;
+        let query = match &request.keys {
+            WatchKeys::Prefix(prefix) if prefix.len() > MAX_KEY_BYTES => {
+                return Err(Error::KeyTooLarge(prefix.len()));
+            }
+            WatchKeys::Prefix(_) => Query::Many(Vec::new()),
+            WatchKeys::Key(key) => Query::Describe(key.clone()),
+        };
+        kv.peek(&principal, &query, Consistency::Linearizable, kv.patience(), false).await?;
+        kv.require_database(request.database).await?;
+        let source = if kv.node.is_sharded() {
+            Source::Shards(Box::new(Box::pin(Polls::start(self, principal, &request)).await?))
+        } else {
+            let end = kv.node.feed_end();
+            let start = request.after.clone().unwrap_or(end.into());
+            if start != start.first.into() || start.first.cluster != end.cluster {
+                return Err(Error::Compacted);
+            }
+            let mut reader = kv.node.feed_reader(Bytes::copy_from_slice(&request.keys.prefix()), start.first);
+            reader.peek()?;
+            Source::Feed(reader)
+        };
+        let registration = kv.watchers.register(&kv.node, kv.config.accounts.max_stale)?;
+        Ok(Watcher {
+            gate: Arc::clone(self),
+            principal,
+            request,
+            source,
+            registration,
+            progress_due: None,
+            is_stopped: false,
+        })
+    }
+}
+
+impl Kv {
+    /// A position from which a watch misses no change that later reads on this node do not see.
+    pub(crate) fn position(&self) -> Bookmark {
+        self.known_bookmark().unwrap_or_else(|| self.node.feed_end().into())
+    }
+
+    /// A page of keys, with a position for a watch. A filter by type may leave the page short or empty.
+    pub(crate) async fn scan_with_position(
+        &self,
+        principal: &Principal,
+        ListKeys { scan, kind, consistency }: ListKeys,
+    ) -> Result<KeyPage, Error> {
+        // Without the barrier, a follower's watch would repeat writes that were acknowledged before the scan.
+        let deadline = self.patience();
+        if scan.cursor == 0 {
+            self.admits(principal)?;
+            self.node.barrier(consistency, deadline).await?;
+        }
+        let position = match scan.cursor == 0 && self.node.is_sharded() {
+            true => Box::pin(self.fresh_bookmark(consistency, deadline)).await?,
+            false => self.position(),
+        };
+        let (Listing { mut items, cursor, .. }, now) =
+            with_deadline(Some(deadline), self.list(principal, &scan, consistency)).await?;
+        items.retain(|(_, found)| kind.is_none_or(|kind| kind == *found));
+        Ok(KeyPage { items, cursor, now, position })
+    }
+}
+
+impl Watcher {
+    /// Waits for the next update. The first one has no events and acknowledges the watch. Cancel safe.
+    ///
+    /// # Errors
+    /// Every error ends the watch. After [`Error::Unavailable`] the client may resume on another node.
+    pub(crate) async fn next(&mut self) -> Result<Update, Error> {
+        loop {
+            if self.is_stopped {
+                return Err(Error::Unavailable("the node is stopping"));
+            }
+            if self.registration.is_behind() {
+                return Err(BEHIND);
+            }
+            let Some(progress_due) = self.progress_due else { return Ok(self.update(Vec::new())) };
+            let events = self.read()?;
+            // A last update lets an idle watcher resume elsewhere from a recent position.
+            self.is_stopped = self.gate.is_draining();
+            if !events.is_empty() || self.is_stopped || Instant::now() >= progress_due {
+                return Ok(self.update(events));
+            }
+            tokio::select! {
+                biased;
+                () = self.source.readable() => {}
+                () = self.registration.changed() => {}
+                () = self.gate.drained() => {}
+                () = sleep_until(progress_due) => {}
+            }
+        }
+    }
+
+    /// All updates, and the error that ends them.
+    pub(crate) fn into_stream(self) -> impl Stream<Item = Result<Update, Error>> + Send + 'static {
+        stream::unfold(Some(self), |watcher| async move {
+            let mut watcher = watcher?;
+            let update = watcher.next().await;
+            let rest = update.is_ok().then_some(watcher);
+            Some((update, rest))
+        })
+    }
+
+    fn update(&mut self, events: Vec<Event>) -> Update {
+        self.progress_due = Some(Instant::now() + PROGRESS_INTERVAL);
+        let position = match &self.source {
+            Source::Feed(reader) => reader.position().into(),
+            Source::Shards(polls) => polls.bookmark(),
+        };
+        Update { events, position }
+    }
+
+    fn read(&mut self) -> Result<Vec<Event>, Error> {
+        let node = &self.gate.kv()?.node;
+        let mut events = match &mut self.source {
+            Source::Shards(polls) => polls.take()?,
+            // The feed has all keys until the first move.
+            Source::Feed(_)
+                if node.is_sharded()
+                    && node
+                        .shard()
+                        .is_some_and(|shard| shard.catalog.layout > 0 || shard.owned != SlotSet::all()) =>
+            {
+                return Err(Error::Compacted);
+            }
+            Source::Feed(reader) => self.request.read(reader)?,
+        };
+        self.request.authorize(node, &self.principal, &mut events)?;
+        Ok(events)
+    }
+}
+
+impl Source {
+    /// Waits until there may be events. Cancel safe.
+    async fn readable(&mut self) {
+        match self {
+            Source::Feed(reader) => reader.readable().await,
+            Source::Shards(polls) => polls.readable().await,
+        }
+    }
+}
