@@ -115,10 +115,16 @@ impl SlotSet {
     /// The set as ascending ranges that do not touch.
     pub(crate) fn ranges(&self) -> Vec<SlotRange> {
         let mut ranges: Vec<SlotRange> = Vec::new();
-        for HashSlot(slot) in self.iter() {
-            match ranges.last_mut().filter(|last| last.end == slot) {
-                Some(last) => last.end += 1,
-                None => ranges.push(slot..slot + 1),
+        for (base, mut word) in (0..).step_by(64).zip(self.0.iter().copied()) {
+            while word != 0 {
+                let first = word.trailing_zeros();
+                let end = first + (word >> first).trailing_ones();
+                word &= u64::MAX.checked_shl(end).unwrap_or(0);
+                let run = base + first as u16..base + end as u16;
+                match ranges.last_mut().filter(|last| last.end == run.start) {
+                    Some(last) => last.end = run.end,
+                    None => ranges.push(run),
+                }
             }
         }
         ranges
