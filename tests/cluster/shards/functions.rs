@@ -59,6 +59,9 @@ fn a_shard_that_was_down_catches_up() {
     let mut link = Link::to_node(&mut second);
     eventually("shard 1 has copied", || (link.call(CALLS[1]) == "2").then_some(()));
     first.kill();
+    // The node may send one request before it sees that the connection is closed.
+    let reply = link.call("FUNCTION FLUSH");
+    assert!(reply.starts_with("-UNKNOWN") || reply.starts_with("-CLUSTERDOWN"), "{reply}");
     link.check(&[("FUNCTION FLUSH", "-CLUSTERDOWN"), (CALLS[1], "2")]);
 }
 
