@@ -24,7 +24,7 @@ const ABSENT: i64 = -1;
 const REMOVED: i64 = 1;
 const REFERENCED: i64 = 2;
 
-/// What the removal of an entry does about its references.
+/// The policy for the references to an entry that is removed.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum References {
     /// KEEPREF: the entry stays pending.
