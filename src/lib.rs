@@ -22,6 +22,7 @@ pub mod kubernetes;
 pub mod model;
 pub mod net;
 pub mod raft;
+mod rdb;
 pub mod resp;
 pub mod service;
 pub mod shutdown;

@@ -37,6 +37,7 @@ mod exit;
 mod import;
 mod key;
 mod load;
+mod pinned;
 mod run;
 mod terminal;
 mod time;

@@ -8,8 +8,8 @@ use clap::{CommandFactory, FromArgMatches};
 
 use super::arguments::root::{Arguments, Command};
 use super::commands::{
-    accounts, analyze, backup, cluster, command, files, generate, keys, lifecycle, many, node, secret, serve,
-    settings, shard, watch,
+    accounts, analyze, backup, cluster, command, export, files, generate, keys, lifecycle, many, node,
+    secret, serve, settings, shard, watch,
 };
 use super::exit::{Exit, Failure};
 use super::terminal::output;
@@ -92,6 +92,7 @@ fn dispatch(arguments: Arguments) -> Result<Exit, Failure> {
         Some(Command::Bench(options)) => bench::run(&options),
         Some(Command::Backup(backup)) => backup::backup(&backup),
         Some(Command::Import(arguments)) => import::run(&arguments),
+        Some(Command::Export(arguments)) => export::export(&arguments),
         Some(Command::Restore(restore)) => backup::restore(&restore),
         Some(Command::Recover(recover)) => backup::recover(&recover),
         Some(Command::Maintenance(settings)) => serve::maintenance(&settings),

@@ -2,7 +2,8 @@
 
 use clap::Args;
 
-use crate::model::Ttl;
+use crate::clock::{Clock, SystemClock};
+use crate::model::{Timestamp, Ttl};
 
 /// How long a key lives after it is written.
 #[derive(Args, Clone, Copy, Debug)]
@@ -66,6 +67,18 @@ pub(crate) fn shown(millis: u64) -> String {
         7_200_000..172_800_000 => tenths(3_600_000, "h"),
         _ => tenths(86_400_000, "days"),
     }
+}
+
+/// A time with its zone as in RFC 3339, or a duration before now.
+pub(crate) fn past(text: &str) -> Result<Timestamp, String> {
+    let absolute = chrono::DateTime::parse_from_rfc3339(text.trim()).ok();
+    let ago = || {
+        Some(SystemClock.wall().0.saturating_sub(humantime::parse_duration(text).ok()?.as_millis() as u64))
+    };
+    let millis = absolute.and_then(|time| u64::try_from(time.timestamp_millis()).ok()).or_else(ago);
+    millis
+        .map(Timestamp)
+        .ok_or_else(|| "expected a time such as 2026-05-04T12:00:00Z, or a duration such as 10m".into())
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ use rustls::{ClientConfig, RootCertStore};
 use ureq::tls::{Certificate, ClientCert, PrivateKey, RootCerts, TlsConfig};
 
 use super::exit::{Exit, Failure};
+use super::pinned::Pinned;
 use crate::certificate::Pem;
 use crate::disk::Real;
 
@@ -69,18 +70,23 @@ impl Tls {
         let Material { authorities, own } = self.read()?;
         let mut roots = RootCertStore::empty();
         // The system may have certificates that this library does not take.
-        roots.add_parsable_certificates(authorities);
-        let builder = ClientConfig::builder_with_provider(rustls::crypto::ring::default_provider().into())
+        roots.add_parsable_certificates(authorities.iter().cloned());
+        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let pinned = self.ca.as_ref().and_then(|_| Pinned::new(authorities, roots.clone(), &provider));
+        let builder = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
             .map_err(|error| unusable(&error))?
             .with_root_certificates(roots);
-        let config = match own {
+        let mut config = match own {
             Some((chain, key)) => {
                 let key = key.key().map_err(|error| unusable(&error))?;
                 builder.with_client_auth_cert(chain, key).map_err(|error| unusable(&error))?
             }
             None => builder.with_no_client_auth(),
         };
+        if let Some(pinned) = pinned {
+            config.dangerous().set_certificate_verifier(Arc::new(pinned));
+        }
         Ok(Arc::new(config))
     }
 

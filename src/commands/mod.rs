@@ -37,6 +37,7 @@ pub(crate) mod glob;
 mod leader;
 mod lua;
 mod notify;
+pub(crate) mod offline;
 mod page;
 mod protocol;
 mod script;

@@ -52,7 +52,7 @@ pub use apply::{Gone, Noted, Removals};
 pub use cluster::{Cluster, MemberStatus};
 pub use config::{Config, PeerConfig, SnapshotConfig, TlsFiles};
 pub use datadir::{ADMIN_SOCKET, Restored, check_files, recover, restore};
-pub(crate) use datadir::{Created, check_identity, recover_shard, restore_shard};
+pub(crate) use datadir::{Created, Moment, PastError, check_identity, rebuild, recover_shard, restore_shard};
 pub use error::{AdminError, ClusterError, Failure, OpenError, ReadError, Retired, WriteError};
 pub use member::check_address;
 pub use node::{Backup, Consistency, Node, Read};

@@ -12,7 +12,7 @@ pub(crate) const LAYERS: &[Layer] = &[
     ),
     (
         "cli",
-        "app config http kubernetes net service raft store wal history certificate clock model text disk auth telemetry shutdown",
+        "app config http kubernetes net service raft commands rdb store wal history certificate clock model text disk auth telemetry shutdown",
     ),
     (
         "app",
@@ -34,7 +34,9 @@ pub(crate) const LAYERS: &[Layer] = &[
     ("service", "raft commands history clock model auth telemetry shutdown"),
     ("raft", "commands store wal certificate clock model text disk telemetry shutdown"),
     // The Redis commands, as functions of a view of the keys.
-    ("commands", "store model"),
+    ("commands", "rdb store model"),
+    // The file and payload format of Redis.
+    ("rdb", "store model"),
     // The deterministic core: values in, outcomes out.
     ("store", "model"),
     // Bytes and indexes: neither raft nor commands.
@@ -63,12 +65,12 @@ pub(crate) const FLOORS: &[Layer] = &[
         "snapshot error member config status options proposal types time peer log apply datadir outbound propose \
          read cluster bootstrap inbound node",
     ),
-    ("cli", "exit time key tls load arguments terminal client commands bench import run"),
+    ("cli", "exit time key pinned tls load arguments terminal client commands bench import run"),
     ("http", "codec documents api openapi server probe"),
     ("resp", "wire session control execute server"),
     (
         "commands",
-        "glob decimal protocol lua leader spec control data table describe page batch access target notify dispatch script evaluate",
+        "glob decimal protocol lua leader spec control data table describe page batch access target notify dispatch script evaluate offline",
     ),
     (
         "store",
@@ -100,8 +102,9 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "clap_mangen", places: &["cli/"] },
     Home { name: "config", places: &["config/"] },
     Home { name: "cookie", places: &["http/"] },
+    Home { name: "crc", places: &["rdb/"] },
     Home { name: "crc32c", places: &["wal/", "raft/"] },
-    Home { name: "flate2", places: &["telemetry/"] },
+    Home { name: "flate2", places: &["cli/", "telemetry/"] },
     Home { name: "futures_util", places: ANYWHERE },
     Home {
         name: "getrandom",

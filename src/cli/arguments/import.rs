@@ -1,8 +1,8 @@
-//! The arguments of `import`.
+//! The arguments of `import` and `export`.
 
 use std::path::PathBuf;
 
-use clap::{Args, ValueHint};
+use clap::{Args, ValueEnum, ValueHint};
 
 use super::server::Server;
 
@@ -10,19 +10,29 @@ pub(super) const EXAMPLES: &str = "\
 Examples:
   kvorum import redis://old:6379 --url redis://kvorum-1:6379
   kvorum import rediss://reader@old:6380/2 --source-password-file password
+  kvorum import redis://old:6379 --follow --url redis://kvorum-1:6379,redis://kvorum-2:6379
+  kvorum import dump.rdb
+  kvorum import before.snap --match 'user:*'
 
 --url is the target: redis://HOST:PORT or rediss://HOST:PORT. An HTTP URL stands for port 6379 of its host.
 Exits with 1 if it lists keys that it could not copy.";
 
-#[derive(Args, Debug)]
+#[derive(Args, Clone, Debug)]
 pub(crate) struct Import {
-    /// Server to copy, as redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE] or rediss://... (default: all databases)
+    /// A server, as redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE] or rediss://...; an RDB file, an append-only file or
+    /// directory, a backup, or - for standard input
     #[arg(value_name = "SOURCE")]
     pub(crate) source: String,
     /// Replace keys that have another value or TTL in the target
     #[arg(long)]
     pub(crate) overwrite: bool,
-    /// Copy the keys of one primary of a Redis Cluster
+    /// Attach as a replica and apply the writes of the source until Ctrl-C, then compare both sides
+    #[arg(long, conflicts_with_all = ["pattern", "shard"])]
+    pub(crate) follow: bool,
+    /// Copy only the keys that match this glob pattern, and no functions
+    #[arg(long = "match", value_name = "PATTERN")]
+    pub(crate) pattern: Option<String>,
+    /// Copy only the given primary of a Redis Cluster (default: all primaries)
     #[arg(long)]
     pub(crate) shard: bool,
     /// Read the password of the source from this file, or from standard input for -
@@ -39,4 +49,29 @@ pub(crate) struct Import {
     pub(crate) source_key: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) server: Server,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct Export {
+    /// Output file, or - for standard output
+    pub(crate) file: PathBuf,
+    /// The server that will load the file; needed only if hash fields have TTLs
+    #[arg(long = "for", value_enum, value_name = "SERVER")]
+    pub(crate) reader: Option<Reader>,
+    /// Convert this backup instead of fetching one
+    #[arg(long, value_name = "BACKUP", value_hint = ValueHint::FilePath)]
+    pub(crate) from: Option<PathBuf>,
+    /// Overwrite the file if it exists
+    #[arg(long)]
+    pub(crate) force: bool,
+    #[command(flatten)]
+    pub(crate) server: Server,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub(crate) enum Reader {
+    /// Redis 7.4 or later
+    Redis,
+    /// Valkey 9 or later
+    Valkey,
 }

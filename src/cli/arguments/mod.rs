@@ -2,6 +2,7 @@
 
 pub(super) mod accounts;
 pub(super) mod analyze;
+pub(super) mod backup;
 pub(super) mod cluster;
 pub(super) mod database;
 pub(super) mod generate;

@@ -7,6 +7,7 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 
 use super::accounts::{Audit, Login, Token, User};
 use super::analyze::Analyze;
+use super::backup::Backup;
 use super::cluster::{Cluster, Lifecycle};
 use super::database::{DataCommand, Database};
 use super::generate::{Completions, Generate, Man};
@@ -119,9 +120,11 @@ pub(crate) enum Command {
     Bench(Bench),
     /// Save a backup to a file and verify it
     Backup(Backup),
-    /// Copy the keys of a running Redis or Valkey server, and compare the result
+    /// Copy the keys of a Redis or Valkey server, of its files, or of a backup
     #[command(after_help = import::EXAMPLES)]
     Import(Import),
+    /// Write all keys to an RDB file for Redis or Valkey
+    Export(import::Export),
     /// Create a new cluster from a backup
     Restore(Restore),
     /// Force a new single-node cluster after a permanent loss of quorum
@@ -366,20 +369,6 @@ pub(crate) struct Bench {
     /// Number of threads (default: half the CPU cores)
     #[arg(long, value_name = "N")]
     pub(crate) threads: Option<usize>,
-    #[command(flatten)]
-    pub(crate) server: Server,
-}
-
-#[derive(Args, Debug)]
-pub(crate) struct Backup {
-    /// Output file, or - for standard output (only the length is verified)
-    pub(crate) file: PathBuf,
-    /// Overwrite the file if it exists
-    #[arg(long)]
-    pub(crate) force: bool,
-    /// Treat FILE as a directory: write a timestamped backup and keep only the newest N
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..), conflicts_with = "force")]
-    pub(crate) keep: Option<u16>,
     #[command(flatten)]
     pub(crate) server: Server,
 }

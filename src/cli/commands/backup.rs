@@ -13,19 +13,21 @@ use std::sync::Arc;
 
 use serde_json::json;
 
-use super::files::{about_snapshot, of_snapshot};
-use super::rotation;
+use super::files::{about_snapshot, failed, of_snapshot};
 use super::settings::loaded;
-use crate::cli::arguments::root::{Backup, Recover, Restore};
+use super::{past, rotation};
+use crate::cli::arguments::backup::Backup;
+use crate::cli::arguments::root::{Recover, Restore};
+use crate::cli::arguments::server::Server;
 use crate::cli::client::exchange::Call;
 use crate::cli::client::http::{Stream, stream};
 use crate::cli::exit::{Exit, Failure, of_open};
 use crate::cli::terminal::progress::Progress;
 use crate::cli::terminal::{input, output};
 use crate::clock::{Clock, SystemClock};
-use crate::disk::{Disk, File, Real, TEMPORARY, is_full};
+use crate::disk::{Disk, File, Real, TEMPORARY};
 use crate::model::ShardId;
-use crate::raft::{self, snapshot};
+use crate::raft::{self, Moment, snapshot};
 use crate::text::shell_word;
 
 /// Length of a piece on its way from the server to the file.
@@ -39,38 +41,58 @@ const MAX_LISTED: usize = 20;
 
 /// Fetches a backup.
 pub(crate) fn backup(backup: &Backup) -> Result<Exit, Failure> {
-    let request = Call {
-        method: "GET",
-        path: "/v1/admin/backup".to_owned(),
-        headers: vec![("Accept", "application/octet-stream".to_owned())],
-        patient: true,
-        ..Call::default()
-    };
+    let moment = backup.at.map(Moment::At).or(backup.before_index.map(Moment::BeforeIndex));
     if backup.file.as_os_str() == "-" {
+        if moment.is_some() {
+            return Err(Failure::new(Exit::Usage, "--at and --before-index need a file to write to"));
+        }
         if io::stdout().is_terminal() {
             return Err(Failure::new(
                 Exit::Usage,
                 "cannot write a binary backup to a terminal: redirect the output or specify a file",
             ));
         }
-        return copy(&mut stream(&backup.server, &request)?, &mut |piece| {
+        return copy(&mut stream(&backup.server, &request())?, &mut |piece| {
             io::stdout().write_all(piece).map_err(|error| failed(Path::new("standard output"), &error))
         });
     }
     let dated = backup.keep.map(|_| rotation::path(&backup.file, SystemClock.wall()));
     let path = dated.as_ref().unwrap_or(&backup.file);
-    if !backup.force && Real.exists(path).map_err(|error| failed(path, &error))? {
-        let there = format!("{} already exists; use --force to overwrite it", path.display());
-        return Err(Failure::new(Exit::Refused, there));
-    }
-    let mut arriving = Arriving::create(path)?;
-    copy(&mut stream(&backup.server, &request)?, &mut |piece| arriving.write(piece))?;
-    let summary = arriving.keep(path)?;
+    check_free(path, backup.force)?;
+    let summary = match moment.zip(backup.server.data_dir.as_ref()) {
+        Some((moment, data_dir)) => past::save(data_dir, moment, path)?,
+        None => download(&backup.server, path)?.keep(path)?,
+    };
     if let Some(keep) = backup.keep {
         let removed = rotation::remove_old(&Real, &backup.file, keep.into());
         removed.map_err(|error| failed(&backup.file, &error))?;
     }
     about_snapshot(path, &summary, "saved and verified", backup.server.json)
+}
+
+fn request() -> Call<'static> {
+    Call {
+        method: "GET",
+        path: "/v1/admin/backup".to_owned(),
+        headers: vec![("Accept", "application/octet-stream".to_owned())],
+        patient: true,
+        ..Call::default()
+    }
+}
+
+pub(super) fn check_free(path: &Path, force: bool) -> Result<(), Failure> {
+    if !force && Real.exists(path).map_err(|error| failed(path, &error))? {
+        let there = format!("{} already exists; use --force to overwrite it", path.display());
+        return Err(Failure::new(Exit::Refused, there));
+    }
+    Ok(())
+}
+
+/// Fetches a backup into a temporary file.
+pub(super) fn download(server: &Server, beside: &Path) -> Result<Arriving, Failure> {
+    let mut arriving = Arriving::create(beside)?;
+    copy(&mut stream(server, &request())?, &mut |piece| arriving.write(piece))?;
+    Ok(arriving)
 }
 
 /// Reads a stream to its end, and passes each piece to `write`.
@@ -89,9 +111,9 @@ fn copy(from: &mut Stream<'_>, write: &mut dyn FnMut(&[u8]) -> Result<(), Failur
     }
 }
 
-/// A backup that is arriving, in a temporary file beside its final path. Dropping it without [`Arriving::keep`] removes
-/// the file.
-struct Arriving {
+/// A file that is arriving, under a temporary name beside its final path. Dropping it without [`Arriving::publish`]
+/// removes it.
+pub(super) struct Arriving {
     path: PathBuf,
     file: Arc<dyn File>,
     at: u64,
@@ -100,7 +122,7 @@ struct Arriving {
 }
 
 impl Arriving {
-    fn create(beside: &Path) -> Result<Arriving, Failure> {
+    pub(super) fn create(beside: &Path) -> Result<Arriving, Failure> {
         let mut name = beside
             .file_name()
             .map(OsString::from)
@@ -111,7 +133,11 @@ impl Arriving {
         Ok(Arriving { path, file, at: 0, synced: 0, kept: false })
     }
 
-    fn write(&mut self, piece: &[u8]) -> Result<(), Failure> {
+    pub(super) fn path(&self) -> &Path {
+        &self.path
+    }
+
+    pub(super) fn write(&mut self, piece: &[u8]) -> Result<(), Failure> {
         let written = self.file.write_at(self.at, piece);
         self.at += piece.len() as u64;
         let synced = written.and_then(|()| {
@@ -124,16 +150,20 @@ impl Arriving {
         synced.map_err(|error| failed(&self.path, &error))
     }
 
-    /// Verifies what has arrived and gives it its name, durably.
-    fn keep(mut self, path: &Path) -> Result<snapshot::Verified, Failure> {
-        self.file.sync_all().map_err(|error| failed(&self.path, &error))?;
+    /// Verifies the backup, and publishes it.
+    fn keep(self, path: &Path) -> Result<snapshot::Verified, Failure> {
         let summary = snapshot::verify_backup(&Real, &self.path)
             .map_err(|error| Failure::of(of_snapshot(&error), &error))?;
+        self.publish(path).map(|()| summary)
+    }
+
+    /// Gives the file its name, durably.
+    pub(super) fn publish(mut self, path: &Path) -> Result<(), Failure> {
+        self.file.sync_all().map_err(|error| failed(&self.path, &error))?;
         Real.rename(&self.path, path).map_err(|error| failed(path, &error))?;
         self.kept = true;
         let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
-        Real.sync_dir(parent.unwrap_or(Path::new("."))).map_err(|error| failed(path, &error))?;
-        Ok(summary)
+        Real.sync_dir(parent.unwrap_or(Path::new("."))).map_err(|error| failed(path, &error))
     }
 }
 
@@ -151,6 +181,7 @@ pub(crate) fn restore(restore: &Restore) -> Result<Exit, Failure> {
     let Restore { file, home, ttl, shard, json } = restore;
     let file = find(file)?;
     input::expect_regular(&file)?;
+    reject_rdb(&file)?;
     let config = loaded(&home.settings())?.config;
     let what = raft::Restore { file, lifetimes: (*ttl).into() };
     let what = (&what, shard.map(ShardId));
@@ -167,6 +198,19 @@ pub(crate) fn restore(restore: &Restore) -> Result<Exit, Failure> {
     );
     drop(progress);
     tell(restored, &config.data_dir, *json)
+}
+
+fn reject_rdb(file: &Path) -> Result<(), Failure> {
+    let mut start = [0; 6];
+    if Real.open_read(file).and_then(|opened| opened.read_at(0, &mut start)).is_ok()
+        && crate::rdb::is_rdb(&start)
+    {
+        let name = shell_word(file);
+        let advice =
+            format!("{name} is a file of Redis or Valkey: start a node, and run `kvorum import {name}`");
+        return Err(Failure::new(Exit::Damaged, advice));
+    }
+    Ok(())
 }
 
 /// The backup that `file` names. `DIR/latest` is the newest backup in `DIR`, unless a file has that name.
@@ -252,10 +296,4 @@ fn readmission_hint(shard: ShardId) -> String {
         "\nIt is shard {shard}, and serves nothing until it is readmitted. Stop the old nodes of the shard for good, then \
          run `kvorum shard add PEER_ADDRESS` against {server}, with the new node's peer address. {order}"
     )
-}
-
-/// The system refused something about a file.
-fn failed(path: &Path, error: &io::Error) -> Failure {
-    let exit = if is_full(error) { Exit::NoSpace } else { Exit::Io };
-    Failure::new(exit, format!("{}: {error}", path.display()))
 }

@@ -167,3 +167,9 @@ pub(crate) fn of_snapshot(error: &snapshot::Error) -> Exit {
         _ => Exit::Io,
     }
 }
+
+/// The system refused something about a file.
+pub(super) fn failed(path: &Path, error: &std::io::Error) -> Failure {
+    let exit = if crate::disk::is_full(error) { Exit::NoSpace } else { Exit::Io };
+    Failure::new(exit, format!("{}: {error}", path.display()))
+}

@@ -23,6 +23,7 @@ const INVALID_URL: &str = "expected redis://[USER:PASSWORD@]HOST[:PORT][/DATABAS
 const NAME_THE_PORT: &str = "give the address of resp.listen, as in --url redis://HOST:PORT";
 
 /// The parts of a Redis URL.
+#[derive(Clone)]
 pub(super) struct Address {
     host: String,
     port: u16,
@@ -49,6 +50,11 @@ impl Address {
         Ok(Address { host, port, is_encrypted, user, password, database })
     }
 
+    /// Another server with the same login. Without a host, it is on this one.
+    pub(super) fn neighbour(&self, host: Option<&str>, port: u16) -> Address {
+        Address { host: host.unwrap_or(&self.host).to_owned(), port, ..self.clone() }
+    }
+
     /// The default port for Redis clients on the host of an HTTP API.
     fn beside(base: &str) -> Address {
         let uri: Uri = base.parse().unwrap_or_default();
@@ -68,7 +74,13 @@ impl Address {
         let mut link = Link::open(role, (&self.host, self.port), tls)?;
         let password = password.or_else(|| self.password.clone());
         if password.is_some() || self.user.is_some() {
-            match link.call(cmd("AUTH").arg(&self.user).arg(password.unwrap_or_default())) {
+            // A single word before the `@` is a password, as for `redis-cli -u`, or else a user without one.
+            let word = self.user.as_ref().filter(|_| password.is_none());
+            let as_user = cmd("AUTH").arg(&self.user).arg(password.unwrap_or_default()).take();
+            match link.call(&as_user).or_else(|error| match word {
+                Some(word) => link.call(cmd("AUTH").arg(word)),
+                None => Err(error),
+            }) {
                 Ok(_) => {}
                 Err(Error::Stop(failure)) => return Err(failure),
                 // The text of the error may quote the password.
@@ -82,17 +94,22 @@ impl Address {
     }
 }
 
-pub(super) fn source(import: &Import, address: &Address) -> Result<Store, Failure> {
+/// Reads the password file of the source. It may be standard input, which can be read only once.
+pub(super) fn with_password(import: &Import, address: Address) -> Result<Address, Failure> {
     let password = import.source_password_file.as_deref().map(|file| input::parse(file, text::password));
+    Ok(Address { password: password.transpose()?.or(address.password), ..address })
+}
+
+pub(super) fn source(import: &Import, address: &Address) -> Result<Store, Failure> {
     let tls = Tls::new(import.source_ca.clone(), import.source_cert.clone(), import.source_key.clone());
-    address.open("source", &tls, password.transpose()?).map_err(|failure| match failure.exit {
+    address.open("source", &tls, None).map_err(|failure| match failure.exit {
         Exit::Usage => Failure::new(Exit::Usage, failure.message.replacen("--", "--source-", 1)),
         _ => failure,
     })
 }
 
 /// Connects to the first server of `--url` that is reachable.
-pub(super) fn target(server: &Server, source: &Address) -> Result<Store, Failure> {
+pub(super) fn target(server: &Server, source: Option<&Address>) -> Result<Store, Failure> {
     if server.data_dir.is_some() {
         return Err(Failure::new(Exit::Usage, format!("import cannot use --data-dir: {NAME_THE_PORT}")));
     }
@@ -100,7 +117,11 @@ pub(super) fn target(server: &Server, source: &Address) -> Result<Store, Failure
         return target_beside_http(server, source);
     }
     let addresses = server.parse_urls(|url| match Address::parse(url)? {
-        Address { database: Some(_), .. } => Err("omit the database: keys keep the database that they have"),
+        Address { database: Some(own @ 1..), .. }
+            if source.and_then(|source| source.database) != Some(own) =>
+        {
+            Err("omit the database: keys keep the database that they have")
+        }
         address => Ok(address),
     })?;
     let token = tokens::token(server, &server.url)?;
@@ -108,13 +129,13 @@ pub(super) fn target(server: &Server, source: &Address) -> Result<Store, Failure
 }
 
 /// Guesses the port, and checks that the same cluster listens there.
-fn target_beside_http(server: &Server, source: &Address) -> Result<Store, Failure> {
+fn target_beside_http(server: &Server, source: Option<&Address>) -> Result<Store, Failure> {
     let request = Call { method: "GET", path: "/v1/cluster".to_owned(), ..Call::default() };
     let cluster = call(server, &request)?.success()?.json()?;
     let open = |(_, base): (String, String)| {
         let address = Address::beside(&base);
         let other = format!("port {REDIS_PORT} of {} is not this Kvorum cluster", address.host);
-        if (&address.host, address.port) == (&source.host, source.port) {
+        if source.is_some_and(|source| (&address.host, address.port) == (&source.host, source.port)) {
             return Err(Failure::new(
                 Exit::Usage,
                 format!("port {REDIS_PORT} of {} is the source", address.host),

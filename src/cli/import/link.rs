@@ -11,13 +11,14 @@ use rustls::{ClientConfig, ClientConnection, StreamOwned};
 
 use crate::cli::exit::{Exit, Failure};
 
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+/// For the connection, the TLS handshake and the first reply, each.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Longest silence of a server that owes a reply.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The advice after a failure that may pass.
-const REPEAT: &str = "run the import again: it skips the keys that are copied";
+pub(super) const REPEAT: &str = "run the import again: it skips the keys that are copied";
 
 /// A value, or the text of an error that concerns only its command.
 pub(super) type Reply = Result<Value, String>;
@@ -28,6 +29,20 @@ pub(super) enum Error {
     Key(String),
     /// The import ends.
     Stop(Failure),
+}
+
+impl Error {
+    /// The reason to list, unless the import ends.
+    pub(super) fn into_reason(self) -> Result<String, Failure> {
+        match self {
+            Error::Key(reason) => Ok(reason),
+            Error::Stop(failure) => Err(failure),
+        }
+    }
+
+    pub(super) fn into_failure(self) -> Failure {
+        self.into_reason().map_or_else(|failure| failure, |reason| Failure::new(Exit::Refused, reason))
+    }
 }
 
 impl From<Failure> for Error {
@@ -42,7 +57,7 @@ impl From<String> for Error {
     }
 }
 
-trait Transport: Read + Write {}
+pub(super) trait Transport: Read + Write {}
 
 impl<T: Read + Write> Transport for T {}
 
@@ -53,6 +68,7 @@ pub(super) struct Link {
     /// Host and port, for messages.
     pub(super) address: String,
     transport: Box<dyn Transport>,
+    socket: TcpStream,
     parser: Parser,
 }
 
@@ -63,10 +79,32 @@ impl Link {
         tls: Option<Arc<ClientConfig>>,
     ) -> Result<Link, Failure> {
         let address = if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") };
-        let transport = transport(host, port, tls).map_err(|error| {
+        let is_encrypted = tls.is_some();
+        let (transport, socket) = transport(host, port, tls).map_err(|error| {
             Failure::new(Exit::Unreachable, format!("cannot connect to the {role} {address}: {error}"))
         })?;
-        Ok(Link { role, address, transport, parser: Parser::new() })
+        let mut link = Link { role, address, transport, socket, parser: Parser::new() };
+        // Any reply will do, even an error.
+        let greeted = link.exchange(&[redis::cmd("PING")]).and_then(|_| link.set_timeout(REPLY_TIMEOUT));
+        greeted.map_err(|error| {
+            let hint = match is_encrypted {
+                true => "it may need a client certificate",
+                false => "if the port uses TLS, write rediss://",
+            };
+            let message =
+                format!("the {role} {} does not reply as Redis does ({error}): {hint}", link.address);
+            Failure::new(Exit::Unreachable, message)
+        })?;
+        Ok(link)
+    }
+
+    pub(super) fn set_timeout(&self, timeout: Duration) -> io::Result<()> {
+        self.socket.set_read_timeout(Some(timeout))
+    }
+
+    /// The connection, for data that is no reply. No reply may be outstanding.
+    pub(super) fn into_transport(self) -> Box<dyn Transport> {
+        self.transport
     }
 
     /// Sends commands at once, and returns a reply for each. An error about the whole server is a failure.
@@ -89,10 +127,7 @@ impl Link {
 
     /// Runs a command that the import cannot do without.
     pub(super) fn require(&mut self, command: &Cmd) -> Result<Value, Failure> {
-        self.call(command).map_err(|error| match error {
-            Error::Key(reason) => Failure::new(Exit::Refused, reason),
-            Error::Stop(failure) => failure,
-        })
+        self.call(command).map_err(Error::into_failure)
     }
 
     fn exchange(&mut self, commands: &[Cmd]) -> io::Result<Vec<Value>> {
@@ -126,20 +161,34 @@ impl Link {
     }
 }
 
-fn transport(host: &str, port: u16, tls: Option<Arc<ClientConfig>>) -> io::Result<Box<dyn Transport>> {
+fn transport(
+    host: &str,
+    port: u16,
+    tls: Option<Arc<ClientConfig>>,
+) -> io::Result<(Box<dyn Transport>, TcpStream)> {
     let mut socket = Err(io::Error::other("the host has no address"));
     for address in (host, port).to_socket_addrs()? {
         socket = socket.or_else(|_| TcpStream::connect_timeout(&address, CONNECT_TIMEOUT));
     }
     let mut socket = socket?;
     socket.set_nodelay(true)?;
-    socket.set_read_timeout(Some(REPLY_TIMEOUT))?;
+    socket.set_read_timeout(Some(CONNECT_TIMEOUT))?;
     socket.set_write_timeout(Some(REPLY_TIMEOUT))?;
-    let Some(tls) = tls else { return Ok(Box::new(socket)) };
+    let control = socket.try_clone()?;
+    let Some(tls) = tls else { return Ok((Box::new(socket), control)) };
     let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
     let mut connection = ClientConnection::new(tls, name).map_err(io::Error::other)?;
-    connection.complete_io(&mut socket)?;
-    Ok(Box::new(StreamOwned::new(connection, socket)))
+    while connection.is_handshaking() {
+        connection.complete_io(&mut socket).map_err(|error| {
+            let is_plain =
+                error.kind() != io::ErrorKind::InvalidData || error.to_string().contains("corrupt message");
+            io::Error::other(match is_plain {
+                true => "no reply to the TLS handshake; if the port has no TLS, write redis://".to_owned(),
+                false => format!("the TLS handshake failed: {error}"),
+            })
+        })?;
+    }
+    Ok((Box::new(StreamOwned::new(connection, socket)), control))
 }
 
 /// The bytes of a string or an integer. Empty for other replies.
@@ -178,4 +227,13 @@ pub(super) fn tuple<const N: usize>(value: Value) -> [Value; N] {
 
 pub(super) fn words(value: Value) -> Vec<Vec<u8>> {
     items(value).into_iter().map(bytes).collect()
+}
+
+/// The value after `name` in a reply of names and values, or null.
+pub(super) fn field(pairs: &[Value], name: &str) -> Value {
+    let found = pairs.chunks(2).find_map(|pair| match pair {
+        [found, value] if text(found.clone()) == name => Some(value.clone()),
+        _ => None,
+    });
+    found.unwrap_or_default()
 }

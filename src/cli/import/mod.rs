@@ -1,4 +1,5 @@
-//! `import`: copies a running Redis or Valkey server with ordinary commands, and compares the result.
+//! `import`: copies a Redis or Valkey server, its files, or a backup. `file` and `follow` feed `load`; `copy` uses
+//! ordinary commands, and compares the result:
 //!
 //! ```text
 //! copy      SCAN the source -> read both sides -> write a temporary key in the target -> rename it
@@ -6,17 +7,27 @@
 //! ```
 //!
 //! Invariants:
-//! * The source gets only commands that read. All writes are in `write` and `stream`, on the target's link.
+//! * The source gets only commands that read or replicate.
 //! * A key appears under its name with its whole value and its deadline, or not at all.
 //! * An equal key is skipped, so a second run continues the first.
 //!
-//! The import is no snapshot and no replication: it lists the keys that change while it runs.
+//! `copy` reads no snapshot: it lists the keys that change while it runs.
 
+mod aof;
+mod commands;
 mod connect;
+mod copy;
+mod file;
+mod follow;
+mod input;
+mod layout;
+mod libraries;
 mod link;
+mod load;
 mod passes;
 mod report;
 mod run;
+mod sources;
 mod store;
 mod stream;
 mod value;

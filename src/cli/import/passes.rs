@@ -4,19 +4,20 @@ use std::collections::HashMap;
 
 use redis::{Cmd, Value, cmd};
 
+use super::layout::{Layout, MARK};
 use super::link::{Error, Reply};
-use super::report::{Omission, Report};
+use super::report::Report;
 use super::store::{PART_BYTES, Store, now_ms, part_elements};
 use super::value::{Entry, Kind, Words, hash};
+use super::write::CONFLICT;
 use super::{stream, write};
+use crate::cli::arguments::import::Import;
 use crate::cli::exit::Failure;
-use crate::cli::key;
-use crate::model::limits::MAX_KEY_BYTES;
+use crate::model::Database;
 
 /// Deadlines this close to the present, or to a deadline that is computed from a TTL, count as the same time.
 const CLOCK_TOLERANCE_MS: u64 = 2_000;
 
-const CONFLICT: &str = "the target has another value or TTL; --overwrite replaces it";
 const CHANGED: &str = "changed during the import; stop the writers, and run it again with --overwrite";
 const DELETED: &str = "deleted from the source during the import, but still in the target";
 
@@ -40,9 +41,11 @@ pub(super) struct Passes {
     pub(super) source: Store,
     pub(super) target: Store,
     pub(super) report: Report,
-    overwrite: bool,
-    database: u32,
-    /// The start of temporary keys. It names the source, so that imports of several shards can run together.
+    pub(super) overwrite: bool,
+    pub(super) pattern: Option<String>,
+    layout: Layout,
+    database: Database,
+    /// The start of the labels of temporary keys. It names the source, so that imports of several shards can run together.
     prefix: String,
     /// The start time and a counter make the names of temporary keys unique.
     started_ms: u64,
@@ -52,14 +55,16 @@ pub(super) struct Passes {
 }
 
 impl Passes {
-    pub(super) fn new(source: Store, target: Store, overwrite: bool) -> Passes {
+    pub(super) fn new(source: Store, (target, layout): (Store, Layout), import: &Import) -> Passes {
         Passes {
-            prefix: format!("kvorum-import:{:016x}:", hash(&source.link.address)),
+            prefix: format!("{:016x}:", hash(&source.link.address)),
             source,
             target,
             report: Report::default(),
-            overwrite,
-            database: 0,
+            overwrite: import.overwrite,
+            pattern: import.pattern.clone(),
+            layout,
+            database: Database::DEFAULT,
             started_ms: now_ms(),
             copies: 0,
             states: HashMap::new(),
@@ -67,24 +72,22 @@ impl Passes {
     }
 
     /// Selects a database on both sides.
-    pub(super) fn select(&mut self, database: u32) -> Result<(), Error> {
-        if database != self.database {
-            self.target.link.call(cmd("SELECT").arg(database))?;
-            self.source.link.require(cmd("SELECT").arg(database))?;
-            self.database = database;
-        }
+    pub(super) fn select(&mut self, database: Database) -> Result<(), Error> {
+        self.target.select(database.number().into())?;
+        self.source.select(database.number().into()).map_err(Error::into_failure)?;
+        self.database = database;
         Ok(())
+    }
+
+    /// Ends a run. Further passes begin anew.
+    pub(super) fn take_report(&mut self) -> Report {
+        self.states.clear();
+        std::mem::take(&mut self.report)
     }
 
     /// Deletes the temporary keys of this run and of interrupted ones.
     pub(super) fn remove_temporary_keys(&mut self) -> Result<(), Failure> {
-        let mut cursor = Some("0".to_owned());
-        while let Some(keys) = self.target.scan(&mut cursor, &format!("{}*", self.prefix))? {
-            if !keys.is_empty() {
-                self.target.link.require(cmd("UNLINK").arg(keys))?;
-            }
-        }
-        Ok(())
+        self.target.remove_matching(&format!("*{MARK}{}*", self.prefix))
     }
 
     /// Copies a page of keys: the small ones in one pipeline, the large ones one by one.
@@ -120,10 +123,16 @@ impl Passes {
             return Err(Error::Key(CONFLICT.to_owned()));
         }
         self.copies += 1;
-        let copy = format!("{}{}:{}", self.prefix, self.started_ms, self.copies).into_bytes();
-        let publication = write::publication(&copy, key, source, self.overwrite);
+        let copy = self.layout.beside(
+            self.database,
+            key,
+            &format!("{}{}:{}", self.prefix, self.started_ms, self.copies),
+        );
+        let publication = write::publication(&copy, key, source.deadline_ms, self.overwrite);
         let last = match (&source.words, source.kind) {
-            (Some(value), Kind::String) => return Ok(vec![write::set(key, source, value, self.overwrite)]),
+            (Some(value), Kind::String) => {
+                return Ok(vec![write::set(key, source.deadline_ms, value, self.overwrite)]);
+            }
             // A single command adds all elements. If it fails, the rename finds no key.
             (Some(words), kind) => {
                 return Ok([write::additions(&copy, kind, words, usize::MAX), publication].concat());
@@ -146,8 +155,10 @@ impl Passes {
     fn read_long_string(&mut self, key: &[u8], entry: &Entry) -> Result<Vec<Cmd>, Error> {
         write::check_size(entry.length)?;
         let mut commands = Vec::new();
-        self.source.parts(key, entry, |value| {
-            commands.extend((!value.is_empty()).then(|| write::set(key, entry, &value, self.overwrite)));
+        self.source.parts(key, entry, |value, _| {
+            commands.extend(
+                (!value.is_empty()).then(|| write::set(key, entry.deadline_ms, &value, self.overwrite)),
+            );
             Ok(write::check_sizes(&value)?)
         })?;
         Ok(commands)
@@ -159,13 +170,17 @@ impl Passes {
         if entry.kind == Kind::Stream {
             stream::copy(&mut self.source.link, key, part_elements(entry), target, copy)?;
         } else {
-            self.source.parts(key, entry, |words| {
+            self.source.parts(key, entry, |words, deadlines| {
                 write::check_sizes(&words)?;
                 let commands = write::additions(copy, entry.kind, &words, PART_BYTES);
-                commands.iter().try_for_each(|command| target.call(command).map(drop))
+                commands.iter().try_for_each(|command| target.call(command).map(drop))?;
+                let expire = |(field, deadline): (&Vec<u8>, Option<u64>)| {
+                    Some(cmd("HPEXPIREAT").arg(copy).arg(deadline?).arg("FIELDS").arg(1).arg(field).take())
+                };
+                write::send(target, words.iter().step_by(2).zip(deadlines).filter_map(expire))
             })?;
         }
-        let is_same = self.source.fingerprint(key, entry)? == self.target.fingerprint(copy, entry)?;
+        let is_same = self.has_same_value((key, entry), (copy, entry))?;
         if is_same { Ok(()) } else { Err(Error::Key(CHANGED.to_owned())) }
     }
 
@@ -201,7 +216,7 @@ impl Passes {
     /// Counts the keys that only the target has, and lists those that the source had during the copy.
     pub(super) fn find_surplus(&mut self) -> Result<(), Failure> {
         let mut cursor = Some("0".to_owned());
-        while let Some(mut keys) = self.target.scan(&mut cursor, "*")? {
+        while let Some(mut keys) = self.target.scan(&mut cursor, self.pattern.as_deref().unwrap_or("*"))? {
             self.report.only_in_target += keys.iter().filter(|key| self.state(key).is_none()).count() as u64;
             keys.retain(|key| self.state(key) == Some(State::Visited));
             for (key, found) in keys.iter().zip(self.target.look(&keys)?) {
@@ -214,12 +229,8 @@ impl Passes {
     }
 
     /// Reads keys on both sides. Lists those that cannot be read, and drops those that the source no longer has.
-    fn pairs(&mut self, keys: Words) -> Result<Vec<Pair>, Failure> {
-        let (keys, invalid): (Words, Words) =
-            keys.into_iter().partition(|key| (1..=MAX_KEY_BYTES).contains(&key.len()));
-        for key in invalid {
-            self.list(&key, &format!("the key has {} bytes; Kvorum allows 1 to {MAX_KEY_BYTES}", key.len()));
-        }
+    fn pairs(&mut self, mut keys: Words) -> Result<Vec<Pair>, Failure> {
+        keys.retain(|key| write::check_key(key).map_err(|reason| self.list(key, &reason)).is_ok());
         let sides = self.source.look(&keys)?.into_iter().zip(self.target.look(&keys)?);
         let mut pairs = Vec::new();
         for (key, sides) in keys.into_iter().zip(sides) {
@@ -239,28 +250,27 @@ impl Passes {
             (Some(one), Some(other)) => one.abs_diff(other) <= tolerance_ms,
             (one, other) => one == other,
         };
+        // The length of a hash may include expired fields.
         Ok(has_same_deadline
-            && (source.kind, source.length) == (target.kind, target.length)
-            && self.source.fingerprint(key, source)? == self.target.fingerprint(key, target)?)
+            && source.kind == target.kind
+            && (source.length == target.length || source.kind == Kind::Hash)
+            && self.has_same_value((key, source), (key, target))?)
+    }
+
+    /// Ignores the fields of a hash that one side may expire before the other is read.
+    fn has_same_value(&mut self, source: (&[u8], &Entry), target: (&[u8], &Entry)) -> Result<bool, Error> {
+        let horizon_ms = now_ms() + CLOCK_TOLERANCE_MS;
+        Ok(self.source.fingerprint(source, horizon_ms)? == self.target.fingerprint(target, horizon_ms)?)
     }
 
     fn list_or_stop(&mut self, key: &[u8], error: Error) -> Result<(), Failure> {
-        match error {
-            Error::Key(reason) => self.list(key, &reason),
-            Error::Stop(failure) => return Err(failure),
-        }
+        self.list(key, &error.into_reason()?);
         Ok(())
     }
 
     fn list(&mut self, key: &[u8], reason: &str) {
         if self.advance(key, State::Listed) {
-            // The error of a node names the setting as Redis does.
-            let reason = reason.replace("proto-max-bulk-len", "store.max_value_bytes");
-            self.report.omissions.push(Omission {
-                database: Some(self.database),
-                key: Some(key::bytes(key)),
-                reason,
-            });
+            self.report.omit_key(self.database.number().into(), key, reason);
         }
     }
 
@@ -278,7 +288,7 @@ impl Passes {
     }
 
     fn id(&self, key: &[u8]) -> [u64; 2] {
-        [0_u8, 1].map(|half| hash((half, self.database, key)))
+        [0_u8, 1].map(|half| hash((half, self.database.number(), key)))
     }
 }
 

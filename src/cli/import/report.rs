@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::cli::exit::{Exit, Failure};
+use crate::cli::key;
 use crate::cli::terminal::figures::grouped;
 use crate::cli::terminal::output::{self, Table};
 
@@ -28,6 +29,21 @@ pub(super) struct Report {
 }
 
 impl Report {
+    /// Lists a part of the source that is no key.
+    pub(super) fn omit(&mut self, reason: String) {
+        self.omissions.push(Omission { database: None, key: None, reason });
+    }
+
+    pub(super) fn omit_key(&mut self, database: u64, key: &[u8], reason: &str) {
+        // The error of a node names the setting as Redis does.
+        let reason = reason.replace("proto-max-bulk-len", "store.max_value_bytes");
+        self.omissions.push(Omission {
+            database: database.try_into().ok(),
+            key: Some(key::bytes(key)),
+            reason,
+        });
+    }
+
     /// The result is negative if there are omissions.
     pub(super) fn print(self, as_json: bool) -> Result<Exit, Failure> {
         if as_json {

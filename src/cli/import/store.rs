@@ -7,8 +7,9 @@ use redis::{Cmd, Value, cmd};
 use super::link::{Error, Link, Reply, count, items, text, tuple, words};
 use super::stream;
 use super::value::{Entry, Fingerprint, Kind, Words};
-use crate::cli::exit::Failure;
+use crate::cli::exit::{Exit, Failure};
 use crate::clock::{Clock, SystemClock};
+use crate::model::Database;
 use crate::model::limits::MAX_DEADLINE_MS;
 
 /// Keys that are read in one pipeline.
@@ -26,7 +27,8 @@ const PART_ELEMENTS: u64 = 1_000;
 /// The assumed size of an element, if the server does not report sizes.
 const ELEMENT_BYTES: u64 = 1 << 10;
 
-const FIELD_TTLS: &str = "the hash has fields with a TTL, which Kvorum does not support";
+pub(super) const EVICTED: &str = "the target is full and has evicted keys: raise its limit with `kvorum cluster \
+     settings --max-bytes SIZE` or `--max-keys N`, and run the import again";
 
 /// An entry, `None` for a missing key, or the reason why the key cannot be read.
 pub(super) type Found = Result<Option<Entry>, String>;
@@ -61,6 +63,8 @@ pub(super) struct Store {
     /// Whether it has PEXPIRETIME, as Redis has from 7.0. Otherwise deadlines are computed from TTLs.
     pub(super) has_deadlines: bool,
     has_field_ttls: bool,
+    /// The selected database.
+    pub(super) database: u32,
 }
 
 impl Store {
@@ -72,8 +76,44 @@ impl Store {
             Err(Error::Stop(failure)) => Err(failure),
         };
         let has_deadlines = has("PEXPIRETIME")?;
-        let has_field_ttls = has("HPTTL")?;
-        Ok(Store { link, has_deadlines, has_field_ttls })
+        let has_field_ttls = has("HPEXPIRETIME")?;
+        Ok(Store { link, has_deadlines, has_field_ttls, database: 0 })
+    }
+
+    pub(super) fn select(&mut self, database: u32) -> Result<(), Error> {
+        if database != self.database {
+            self.link.call(cmd("SELECT").arg(database))?;
+            self.database = database;
+        }
+        Ok(())
+    }
+
+    /// Fails if the target has evicted more keys than these.
+    pub(super) fn check_evictions(&mut self, evicted: u64) -> Result<(), Failure> {
+        match self.info("stats")?.number("evicted_keys") > evicted {
+            true => Err(Failure::new(Exit::Refused, EVICTED)),
+            false => Ok(()),
+        }
+    }
+
+    /// The number of keys in all databases of the target.
+    pub(super) fn count_keys(&mut self) -> Result<u64, Failure> {
+        let size = |database: Database| {
+            self.select(database.number().into()).map_err(Error::into_failure)?;
+            Ok(count(&self.link.require(&cmd("DBSIZE"))?).unwrap_or(0))
+        };
+        Database::all().map(size).sum()
+    }
+
+    /// Deletes keys of the selected database of the target.
+    pub(super) fn remove_matching(&mut self, pattern: &str) -> Result<(), Failure> {
+        let mut cursor = Some("0".to_owned());
+        while let Some(keys) = self.scan(&mut cursor, pattern)? {
+            if !keys.is_empty() {
+                self.link.require(cmd("UNLINK").arg(keys))?;
+            }
+        }
+        Ok(())
     }
 
     pub(super) fn info(&mut self, section: &str) -> Result<Info, Failure> {
@@ -108,8 +148,10 @@ impl Store {
             let ask = |key: &[u8], entry: &Entry| {
                 Vec::from_iter(entry.words.as_ref().and_then(|words| ask_field_ttls(key, entry.kind, words)))
             };
-            self.refine(keys, &mut found, ask, |entry, [ttls, _]| {
-                reject_field_ttls(ttls?).map(|()| Some(entry))
+            // A hash with deadlines is read in parts, whatever its size.
+            self.refine(keys, &mut found, ask, |entry, [reply, _]| {
+                let has_deadlines = deadlines(reply?).iter().any(Option::is_some);
+                Ok(Some(Entry { words: entry.words.filter(|_| !has_deadlines), ..entry }))
             })?;
         }
         Ok(found)
@@ -141,17 +183,19 @@ impl Store {
         Ok(())
     }
 
-    /// Reads a value in parts. Streams have a reader of their own.
+    /// Reads a value in parts, with the deadlines of its fields if the server has such. Streams have a reader of their own.
     pub(super) fn parts(
         &mut self,
         key: &[u8],
         entry: &Entry,
-        mut take: impl FnMut(Words) -> Result<(), Error>,
+        mut take: impl FnMut(Words, Vec<Option<u64>>) -> Result<(), Error>,
     ) -> Result<(), Error> {
         let step = part_elements(entry);
         let scan = match entry.kind {
-            Kind::String | Kind::Stream => return take(words(self.link.call(cmd("GET").arg(key))?)),
-            Kind::List => return self.list_parts(key, step, take),
+            Kind::String | Kind::Stream => {
+                return take(words(self.link.call(cmd("GET").arg(key))?), Vec::new());
+            }
+            Kind::List => return self.list_parts(key, step, |words| take(words, Vec::new())),
             Kind::Hash => "HSCAN",
             Kind::Set => "SSCAN",
             Kind::SortedSet => "ZSCAN",
@@ -160,12 +204,9 @@ impl Store {
         loop {
             let [next, part] = tuple(self.link.call(cmd(scan).arg(key).arg(&cursor).arg("COUNT").arg(step))?);
             let part = words(part);
-            if self.has_field_ttls
-                && let Some(ask) = ask_field_ttls(key, entry.kind, &part)
-            {
-                reject_field_ttls(self.link.call(&ask)?)?;
-            }
-            take(part)?;
+            let ask = ask_field_ttls(key, entry.kind, &part).filter(|_| self.has_field_ttls);
+            let reply = ask.map(|ask| self.link.call(&ask)).transpose()?;
+            take(part, reply.map(deadlines).unwrap_or_default())?;
             cursor = text(next);
             if cursor == "0" {
                 return Ok(());
@@ -192,15 +233,28 @@ impl Store {
         }
     }
 
-    pub(super) fn fingerprint(&mut self, key: &[u8], entry: &Entry) -> Result<Fingerprint, Error> {
+    /// Omits the fields of a hash that expire before `horizon_ms`.
+    pub(super) fn fingerprint(
+        &mut self,
+        (key, entry): (&[u8], &Entry),
+        horizon_ms: u64,
+    ) -> Result<Fingerprint, Error> {
         let mut fingerprint = Fingerprint::default();
         match (&entry.words, entry.kind) {
             (Some(words), kind) => fingerprint.add_words(kind, words),
             (None, Kind::Stream) => {
                 stream::fingerprint(&mut self.link, key, part_elements(entry), &mut fingerprint)?
             }
-            (None, kind) => self.parts(key, entry, |words| {
-                fingerprint.add_words(kind, &words);
+            (None, kind) => self.parts(key, entry, |words, deadlines| {
+                for (at, element) in words.chunks(kind.width()).enumerate() {
+                    match deadlines.get(at).copied().flatten() {
+                        None => fingerprint.add_words(kind, element),
+                        Some(deadline_ms) if deadline_ms > horizon_ms => {
+                            fingerprint.add((element, deadline_ms))
+                        }
+                        Some(_) => {}
+                    }
+                }
                 Ok(())
             })?,
         }
@@ -274,10 +328,11 @@ fn with_value(entry: Entry, [value, _]: [Reply; 2]) -> Found {
 fn ask_field_ttls(key: &[u8], kind: Kind, words: &[Vec<u8>]) -> Option<Cmd> {
     (kind == Kind::Hash && !words.is_empty()).then(|| {
         let fields: Vec<_> = words.iter().step_by(2).collect();
-        cmd("HPTTL").arg(key).arg("FIELDS").arg(fields.len()).arg(fields).take()
+        cmd("HPEXPIRETIME").arg(key).arg("FIELDS").arg(fields.len()).arg(fields).take()
     })
 }
 
-fn reject_field_ttls(ttls: Value) -> Result<(), String> {
-    if items(ttls).iter().any(|ttl| count(ttl).is_some()) { Err(FIELD_TTLS.to_owned()) } else { Ok(()) }
+/// Reads the reply of HPEXPIRETIME. A field that has just expired gets a deadline in the past.
+fn deadlines(reply: Value) -> Vec<Option<u64>> {
+    items(reply).iter().map(|one| if *one == Value::Int(-2) { Some(1) } else { count(one) }).collect()
 }

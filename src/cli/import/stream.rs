@@ -8,7 +8,7 @@ use std::fmt;
 
 use redis::{Cmd, Value, cmd};
 
-use super::link::{Error, Link, bytes, count, items, text, tuple, words};
+use super::link::{Error, Link, bytes, count, field, items, text, tuple, words};
 use super::value::{Fingerprint, Words};
 use super::write::{check_sizes, send};
 
@@ -216,13 +216,4 @@ fn pages<const N: usize>(
         take(page)?;
     }
     Ok(())
-}
-
-/// The value after `name` in a reply of XINFO, or null.
-fn field(pairs: &[Value], name: &str) -> Value {
-    let found = pairs.chunks(2).find_map(|pair| match pair {
-        [found, value] if text(found.clone()) == name => Some(value.clone()),
-        _ => None,
-    });
-    found.unwrap_or_default()
 }

@@ -3,8 +3,11 @@
 use redis::{Cmd, cmd};
 
 use super::link::{Error, Link};
-use super::value::{Entry, Kind};
-use crate::model::limits::MAX_VALUE_BYTES;
+use super::value::Kind;
+use crate::model::Database;
+use crate::model::limits::{MAX_KEY_BYTES, MAX_VALUE_BYTES};
+
+pub(super) const CONFLICT: &str = "the target has another value or TTL; --overwrite replaces it";
 
 /// Most commands for one key in a pipeline.
 const PIPELINE_COMMANDS: usize = 1_000;
@@ -16,6 +19,17 @@ pub(super) fn send(target: &mut Link, commands: impl IntoIterator<Item = Cmd>) -
         target.all(&commands.by_ref().take(PIPELINE_COMMANDS).collect::<Vec<_>>())?;
     }
     Ok(())
+}
+
+pub(super) fn no_database() -> String {
+    format!("Kvorum has the databases 0 to {}", Database::COUNT - 1)
+}
+
+pub(super) fn check_key(key: &[u8]) -> Result<(), String> {
+    match (1..=MAX_KEY_BYTES).contains(&key.len()) {
+        true => Ok(()),
+        false => Err(format!("the key has {} bytes; Kvorum allows 1 to {MAX_KEY_BYTES}", key.len())),
+    }
 }
 
 /// Rejects a size that no setting allows: a node closes the connection on a much longer word.
@@ -57,9 +71,9 @@ pub(super) fn additions(key: &[u8], kind: Kind, words: &[Vec<u8>], part_bytes: u
 }
 
 /// The command that writes a string with its deadline. It replies null if it keeps an existing key.
-pub(super) fn set(key: &[u8], entry: &Entry, value: &[Vec<u8>], overwrite: bool) -> Cmd {
+pub(super) fn set(key: &[u8], deadline_ms: Option<u64>, value: &[Vec<u8>], overwrite: bool) -> Cmd {
     let mut set = cmd("SET").arg(key).arg(value).take();
-    if let Some(deadline_ms) = entry.deadline_ms {
+    if let Some(deadline_ms) = deadline_ms {
         set.arg("PXAT").arg(deadline_ms);
     }
     if !overwrite {
@@ -69,8 +83,8 @@ pub(super) fn set(key: &[u8], entry: &Entry, value: &[Vec<u8>], overwrite: bool)
 }
 
 /// The commands that give a complete copy its deadline and its name. The last replies 0 if it keeps an existing key.
-pub(super) fn publication(copy: &[u8], key: &[u8], entry: &Entry, overwrite: bool) -> Vec<Cmd> {
-    let expire = entry.deadline_ms.map(|deadline_ms| cmd("PEXPIREAT").arg(copy).arg(deadline_ms).take());
+pub(super) fn publication(copy: &[u8], key: &[u8], deadline_ms: Option<u64>, overwrite: bool) -> Vec<Cmd> {
+    let expire = deadline_ms.map(|deadline_ms| cmd("PEXPIREAT").arg(copy).arg(deadline_ms).take());
     let rename = cmd(if overwrite { "RENAME" } else { "RENAMENX" }).arg(copy).arg(key).take();
     expire.into_iter().chain([rename]).collect()
 }

@@ -15,6 +15,9 @@ const LOOK: &str = "{prefix} [{bar:30}] {bytes} of {total_bytes}, {binary_bytes_
 /// The look for work that is counted in keys.
 const KEYS_LOOK: &str = "{prefix} [{bar:30}] {human_pos} of {human_len} keys, {eta} left";
 
+/// The look for work of unknown size.
+const ENDLESS_LOOK: &str = "{prefix} {bytes}, {binary_bytes_per_sec}";
+
 /// The look for work that is counted in percent.
 const PERCENT_LOOK: &str = "{prefix} [{bar:30}] {pos} %, {eta} left";
 
@@ -30,6 +33,11 @@ impl Progress {
     /// Starts with nothing done.
     pub(crate) fn new(what: &'static str) -> Progress {
         Progress { what, look: LOOK, begun: Stopwatch::start(), bar: None }
+    }
+
+    /// Counts bytes without a total.
+    pub(crate) fn without_end(what: &'static str) -> Progress {
+        Progress { what, look: ENDLESS_LOOK, begun: Stopwatch::start(), bar: None }
     }
 
     /// Counts keys instead of bytes.

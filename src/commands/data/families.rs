@@ -1,7 +1,7 @@
 //! The list of all families.
 
 use super::{
-    bits, database, expiry, generic, geo, hash, list, object, set, sort, sorted_set, stream, string,
+    bits, database, dump, expiry, generic, geo, hash, list, object, set, sort, sorted_set, stream, string,
 };
 use crate::commands::spec::Family;
 
@@ -37,6 +37,7 @@ pub(in crate::commands) const FAMILIES: &[Family] = &[
     stream::INFO_COMMANDS,
     sort::COMMANDS,
     generic::COMMANDS,
+    dump::COMMANDS,
     expiry::COMMANDS,
     object::COMMANDS,
     object::SERVER_COMMANDS,

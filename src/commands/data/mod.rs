@@ -2,6 +2,7 @@
 
 mod bits;
 mod database;
+mod dump;
 mod expiry;
 mod families;
 mod generic;

@@ -34,6 +34,10 @@ impl StreamId {
         (self.0 >> 64) as u64
     }
 
+    pub(crate) fn sequence(self) -> u64 {
+        self.0 as u64
+    }
+
     pub(crate) fn next(self) -> Option<StreamId> {
         self.0.checked_add(1).map(StreamId)
     }

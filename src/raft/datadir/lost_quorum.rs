@@ -15,21 +15,15 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use bytes::Bytes;
-use openraft::EntryPayload;
-use parking_lot::RwLock;
-
 use super::identity::{ADMIN_SOCKET, Directory, GROUP, RECOVERY};
+use super::replay::{LOG_READ_BYTES, Replay};
 use super::restore::{Created, Restored, create};
 use crate::clock::Clock;
 use crate::disk::Disk;
-use crate::model::codec::{self, Assembly, DecodeError, Stage};
 use crate::raft::log::GroupLog;
 use crate::raft::member::hex;
-use crate::raft::snapshot::{self, Folder, Progress};
-use crate::raft::types::{decode_membership, encode_membership, from_record, from_wal};
+use crate::raft::snapshot::{self, Folder};
 use crate::raft::{Lifetimes, OpenError, Restore};
-use crate::store::{Effects, Prebuilt, Store};
 use crate::wal::{self, Identity, Survey, Wal};
 
 /// Prefix of the directory for the old files.
@@ -37,12 +31,6 @@ const ASIDE_PREFIX: &str = "lost-";
 
 /// Files that stay where they are.
 const KEPT_IN_PLACE: [&str; 5] = ["lock", "history", ADMIN_SOCKET, RECOVERY, "restore.json"];
-
-/// Bytes of log that are read at a time.
-const LOG_READ_BYTES: usize = 4 << 20;
-
-/// Memory for changes during the snapshot. There are none, because no client writes.
-const SIDE_BUFFER_BYTES: usize = 1 << 20;
 
 /// Turns the node in `data_dir` into the sole voter of a new cluster with everything that is on its disk.
 /// Calls `progress` now and then with the amount that is done and the total.
@@ -107,41 +95,6 @@ fn unfinished_run(directory: &Directory) -> Result<Option<(PathBuf, String)>, Op
     Ok(aside.map(|aside| (found.path, aside)))
 }
 
-/// Applies the entries of a log.
-#[derive(Default)]
-struct Replay {
-    effects: Effects,
-    /// The parts that directly precede the next entry, and their entry if they are complete.
-    staged: (Assembly, Option<Bytes>),
-}
-
-impl Replay {
-    fn apply(&mut self, store: &mut Store, index: u64, bytes: &Bytes) -> Result<(), DecodeError> {
-        let (mut assembly, whole) = std::mem::take(&mut self.staged);
-        let bytes = match (codec::decode_stage(bytes)?, &whole) {
-            (None, _) => bytes,
-            (Some(Stage::Commit), Some(whole)) => whole,
-            (Some(Stage::Commit), None) => return Ok(()),
-            (Some(Stage::Part(part)), _) => {
-                let whole = assembly.push(&part);
-                self.staged = (assembly, whole);
-                return Ok(());
-            }
-        };
-        let ((entry, round), effects) = (codec::decode_any(bytes)?, &mut self.effects);
-        effects.begin(index, false);
-        match round {
-            Some(round) => {
-                _ = store.apply_round((entry.at, &entry.touches), &round, Prebuilt::default(), effects)
-            }
-            None => store.open_entry(entry.at, &entry.touches, effects),
-        }
-        entry.transactions.iter().for_each(|transaction| store.transact(transaction, &[], effects));
-        effects.clear();
-        Ok(())
-    }
-}
-
 /// Writes a snapshot of everything on the disk.
 fn snapshot_everything(
     directory: &Directory,
@@ -151,50 +104,17 @@ fn snapshot_everything(
     let disk = directory.disk();
     let snapshots = Folder::open(Arc::clone(disk), &directory.snapshots())?;
     let survey = Survey::of(disk.as_ref(), &directory.wal(), &identity)?;
-    let loaded = snapshots.load_newest(identity.cluster)?;
-    let (mut store, mut last, mut membership) = match loaded {
-        Some(loaded) => {
-            let membership =
-                decode_membership(loaded.meta.membership_log.map(from_wal), &loaded.meta.membership);
-            let membership = membership.map_err(|error| OpenError::io(&loaded.path, error))?;
-            (loaded.store, Some(loaded.meta.last_log), membership.membership().clone())
-        }
-        None => (Store::new(), None, Default::default()),
-    };
+    let mut replay = Replay::new(snapshots.load_newest(identity.cluster)?)?;
     let wal = Wal::open_surveyed(Arc::clone(disk), &directory.wal(), identity, config, survey)?;
     let log = GroupLog::new(&wal, GROUP);
-    let end = log.state().last.map_or(0, |id| id.index);
-    let mut replay = Replay::default();
-    let mut next = last.map_or(0, |id| id.index + 1);
-    while next <= end {
-        let entries = log.read(next..end + 1, LOG_READ_BYTES)?;
-        for record in entries {
-            let id = record.id;
-            let entry = from_record(record).map_err(|error| OpenError::io(directory.wal(), error))?;
-            match &entry.payload {
-                EntryPayload::Blank => replay.staged = Default::default(),
-                EntryPayload::Membership(changed) => {
-                    (membership, replay.staged) = (changed.clone(), Default::default())
-                }
-                EntryPayload::Normal(proposal) => replay
-                    .apply(&mut store, id.index, proposal.bytes())
-                    .map_err(|error| OpenError::LevelTooHigh(error.to_string()))?,
-            }
-            last = Some(id);
-            next = id.index + 1;
-        }
+    let end = log.state().last.map_or(0, |id| id.index + 1);
+    while replay.next_index() < end {
+        replay.push(log.read(replay.next_index()..end, LOG_READ_BYTES)?, &directory.wal())?;
     }
     wal.close()?;
-    let last_log = last.ok_or_else(|| directory.foreign("the node in it has no data"))?;
-    let meta = snapshot::Meta {
-        cluster: identity.cluster,
-        last_log,
-        membership: encode_membership(&membership),
-        membership_log: Some(last_log),
-    };
-    let folder = Folder::open(Arc::clone(disk), &directory.root().join(RECOVERY))?;
-    let globals =
-        store.begin_cut(SIDE_BUFFER_BYTES).map_err(|_| directory.foreign("a snapshot is in progress"))?;
-    let built = snapshot::build(&RwLock::new(store), globals, meta, &folder, &Progress::default())?;
-    Ok(built.path)
+    replay.save(
+        directory,
+        identity.cluster,
+        &Folder::open(Arc::clone(disk), &directory.root().join(RECOVERY))?,
+    )
 }

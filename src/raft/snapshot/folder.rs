@@ -64,7 +64,12 @@ impl Folder {
                 disk.remove(&path).map_err(Error::io("removing", &path))?;
             }
         }
-        Ok(Folder { disk, dir: dir.to_owned(), shared: Arc::default() })
+        Ok(Folder::for_reading(disk, dir))
+    }
+
+    /// Opens the folder of a node that may be running, and changes nothing.
+    pub(crate) fn for_reading(disk: Arc<dyn Disk>, dir: &Path) -> Folder {
+        Folder { disk, dir: dir.to_owned(), shared: Arc::default() }
     }
 
     /// All snapshots by name, the newest first.

@@ -41,6 +41,7 @@ mod account;
 mod archive;
 mod block;
 mod build;
+mod contents;
 mod copy;
 mod end;
 mod error;
@@ -59,6 +60,7 @@ mod writer;
 
 pub(crate) use archive::{Listing, archive_header, is_partition};
 pub use build::{Built, Progress, build};
+pub(crate) use contents::{Content, read_contents};
 pub use error::Error;
 pub use folder::{Folder, Found};
 pub use header::Meta;

@@ -8,12 +8,12 @@ use super::cluster::topology::{Other, member_id, others, replicas};
 use super::version::REDIS;
 use crate::clock::{Clock, SystemClock};
 use crate::commands::{Failure, Output, Request, all};
-use crate::model::{NodeId, Principal};
+use crate::model::{NodeId, Principal, Rule};
 use crate::resp::session::{Session, Shared, Totals};
 use crate::service::{ClusterView, Kv, PubSubStats, Stats, quantile};
 
 /// The sections in their order, and whether INFO without arguments shows them.
-const SECTIONS: [(&str, bool); 14] = [
+const SECTIONS: [(&str, bool); 15] = [
     ("server", true),
     ("clients", true),
     ("memory", true),
@@ -27,6 +27,7 @@ const SECTIONS: [(&str, bool); 14] = [
     ("latencystats", false),
     ("cluster", true),
     ("raft", true),
+    ("placement", false),
     ("keyspace", true),
 ];
 
@@ -112,6 +113,19 @@ fn sections(request: &Request<'_>) -> Vec<&'static str> {
     wanted.map(|(name, _)| name).collect()
 }
 
+/// The placement rules. `kvorum import` reads them, to keep its own keys in the right hash slots.
+fn placement(kv: &Kv, lines: &mut Lines) {
+    lines.add("placement_split", u8::from(kv.is_split()));
+    for (number, Rule { scope, placement }) in kv.rules().list().iter().enumerate() {
+        let database = scope.database.map(|database| database.to_string()).unwrap_or_default();
+        let (name, prefix) = (placement.name(), &scope.prefix);
+        lines.add(
+            format!("placement_rule{number}"),
+            format!("placement={name},database={database},prefix={prefix:x}"),
+        );
+    }
+}
+
 impl Report<'_> {
     fn text(&self, sections: &[&str]) -> String {
         let text = |name: &&str| {
@@ -163,6 +177,7 @@ impl Report<'_> {
             }
             "latencystats" => latencies(shared, lines),
             "raft" => raft(stats, self.cluster.as_ref().map(|(view, _)| *view), lines),
+            "placement" => placement(kv, lines),
             "keyspace" => keyspace(kv, self.is_on_cluster_port, lines),
             _ => {}
         }

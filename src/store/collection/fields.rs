@@ -26,8 +26,13 @@ impl Collection {
     /// A field of a hash, unless it has expired at `now`.
     pub(crate) fn field(&self, name: &[u8], now: Timestamp) -> Option<Field<'_>> {
         let value = self.get(name)?;
-        let deadline = self.deadlines.as_ref().and_then(|all| decode_deadline(all.get(name)?));
+        let deadline = self.deadline(name);
         deadline.is_none_or(|deadline| deadline > now).then_some(Field { value, deadline })
+    }
+
+    /// The deadline of a field, even if it has passed.
+    pub(crate) fn deadline(&self, name: &[u8]) -> Option<Timestamp> {
+        decode_deadline(self.deadlines.as_ref()?.get(name)?)
     }
 
     /// The number of fields that have expired at `now`.

@@ -71,7 +71,7 @@ impl Assembler {
     }
 
     /// Adds the part in a record. Returns the collection after its last part.
-    pub(super) fn push(&mut self, record: &RecordRef<'_>) -> Result<Option<Collection>, Invalid> {
+    pub(crate) fn push(&mut self, record: &RecordRef<'_>) -> Result<Option<Collection>, Invalid> {
         let (kind, is_last, elements) = Assembler::decode(record.value)?;
         let expected = kind.unwrap_or(Kind::Hash);
         let (slot, collection) = self.open.get_or_insert_with(|| (record.slot, Collection::new(expected)));

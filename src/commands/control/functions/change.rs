@@ -9,13 +9,13 @@ use std::sync::Arc;
 use bytes::Bytes;
 use tokio::time::Instant;
 
-use super::payload;
 use crate::commands::leader::{Leader, stopped};
 use crate::commands::lua::{self, Host, Stop};
 use crate::commands::protocol::{Failure, Output, Protocol, Request};
 use crate::model::code::Code;
 use crate::model::limits::{MAX_LIBRARY_BYTES, MAX_SCRIPT_BYTES};
 use crate::model::{Access, Library, LibraryChange, RegistryChange, sha1_hex};
+use crate::rdb::payload::{self, Invalid};
 use crate::store::{Fault, Libraries, View};
 
 /// The code of an error that only says that the command has had its effect already.
@@ -131,7 +131,7 @@ pub(super) fn restore(
         change.removed = libraries.ids();
     }
     let mut names = BTreeSet::new();
-    for source in payload::decode(request.word(2))? {
+    for source in payload::decode_libraries(request.word(2)).map_err(rejection)? {
         let name = lua::library_name(&source)?;
         if !names.insert(name.clone()) {
             return Err(exists(&format!("'{name}'"), false));
@@ -203,7 +203,7 @@ fn check(change: &LibraryChange, libraries: &Libraries) -> Result<(), Failure> {
     }
     let all = libraries.iter().filter(|library| stays(library)).chain(&change.added);
     if all.map(|library| library.size()).sum::<usize>() > MAX_LIBRARY_BYTES {
-        return Err(payload::too_large());
+        return Err(rejection(Invalid::TooLarge));
     }
     Ok(())
 }
@@ -224,5 +224,16 @@ impl Host for Loading<'_> {
             return Err(Stop::Time);
         }
         self.leader.watchdog.check()
+    }
+}
+
+fn rejection(invalid: Invalid) -> Failure {
+    match invalid {
+        Invalid::Checksum => Failure::of("ERR DUMP payload version or checksum are wrong"),
+        Invalid::Type => Failure::of("ERR given type is not a function"),
+        Invalid::Format => Failure::of("ERR the payload has a library that does not decode"),
+        Invalid::TooLarge => {
+            Failure::new(format!("ERR all libraries together may have at most {MAX_LIBRARY_BYTES} bytes"))
+        }
     }
 }

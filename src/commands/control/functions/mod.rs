@@ -4,11 +4,9 @@
 //! rows     the rows of the table
 //! change   LOAD, DELETE, FLUSH and RESTORE, which run on shard 0
 //! read     LIST, STATS and DUMP
-//! payload  the format of DUMP and RESTORE
 //! ```
 
 mod change;
-mod payload;
 mod read;
 mod rows;
 

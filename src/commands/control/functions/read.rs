@@ -1,10 +1,10 @@
 //! FUNCTION LIST, STATS and DUMP. They read the libraries of the shard that runs them.
 
-use super::payload;
 use crate::commands::glob;
 use crate::commands::leader::Leader;
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::model::{Declaration, Library, Role};
+use crate::rdb::payload;
 use crate::store::{Fault, Libraries, View};
 
 const ENGINE: &[u8] = b"LUA";
@@ -71,7 +71,7 @@ pub(super) fn dump(
     _: &Leader<'_>,
     output: &mut Output,
 ) -> Result<(), Failure> {
-    output.bulk(&payload::encode(libraries(view)?.iter().map(|library| &library.source[..])));
+    output.bulk(&payload::encode_libraries(libraries(view)?.iter().map(|library| &library.source[..])));
     Ok(())
 }
 

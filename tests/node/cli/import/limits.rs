@@ -35,18 +35,19 @@ fn omissions_are_listed() {
     ] {
         assert!(reason(&report, key).contains(expected), "{}", reason(&report, key));
     }
-    assert!(report.contains("databases 0 to 15") && report.contains("has functions"), "{report}");
+    assert!(report.contains("databases 0 to 15"), "{report}");
+    assert_eq!(servers.target.call("FCALL f 0"), servers.source.call("FCALL f 0"));
     assert_eq!(servers.target.call("KEYS *"), "[fits]");
 }
 
-/// Goal: an import into its own source, or from a part of a cluster, does not start without a clear request.
+/// Goal: an import into its own source, or one that would follow a part of a cluster, does not start.
 #[test]
 fn wrong_servers_are_explained() {
     let bus = free_port().port().to_string();
     let Some(servers) = Servers::start(&["--cluster-enabled", "yes", "--cluster-port", &bus], &[]) else {
         return;
     };
-    assert!(servers.import("", 2).contains("--shard once for each primary"));
+    assert!(servers.import("--follow", 2).contains("without --follow"));
     assert!(servers.run(&format!("redis://{}", servers.target_address), 2).contains("the same store"));
     let source = format!("redis://{}", servers.source_address);
     assert!(servers.workspace.run(&format!("import {source} --url {source}"), 2).contains("the same store"));

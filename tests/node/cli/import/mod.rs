@@ -1,6 +1,11 @@
 //! `import`, from a real redis-server.
 
+mod contents;
 mod copies;
+mod files;
+mod follow;
 mod limits;
 mod servers;
+mod sources;
 mod streams;
+mod undo;

@@ -10,8 +10,10 @@ use super::reply::{Outcome, ask};
 use super::suites::{SUITES, Suite};
 use crate::harness::link::{Link, Words};
 
-/// Commands and options that cannot be compared: they show the internals of a server.
-const EXEMPT: &[&str] = &["OBJECT FREQ", "OBJECT HELP", "PFDEBUG", "PFSELFTEST", "XGROUP HELP", "XINFO HELP"];
+/// Commands and options that cannot be compared: they show the internals of a server. The tests of the
+/// import exchange payloads with Redis.
+const EXEMPT: &[&str] =
+    &["DUMP", "RESTORE", "OBJECT FREQ", "OBJECT HELP", "PFDEBUG", "PFSELFTEST", "XGROUP HELP", "XINFO HELP"];
 
 /// `scripts` and `functions` compare these.
 const SCRIPTS: &[&str] = &[

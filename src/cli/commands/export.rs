@@ -1,0 +1,86 @@
+//! `export`: converts a backup of all shards into an RDB file.
+
+use std::io::{self, IsTerminal, Write};
+use std::path::Path;
+
+use serde_json::json;
+
+use super::backup::{Arriving, check_free, download};
+use super::files::{failed, of_snapshot};
+use crate::cli::arguments::import::{Export, Reader};
+use crate::cli::exit::{Exit, Failure};
+use crate::cli::terminal::figures::grouped;
+use crate::cli::terminal::output;
+use crate::cli::terminal::progress::Progress;
+use crate::disk::Real;
+use crate::raft::snapshot::{Content, read_contents};
+use crate::rdb::{Dialect, Writer};
+use crate::store::Collection;
+
+/// The size of a write.
+const PIECE_BYTES: usize = 256 << 10;
+
+const NAME_THE_READER: &str = "a hash has fields with a TTL, which Redis and Valkey store differently: add --for redis \
+     (7.4 or later) or --for valkey (9 or later)";
+
+pub(crate) fn export(export: &Export) -> Result<Exit, Failure> {
+    let Export { file, reader, from, force, server } = export;
+    let is_piped = file.as_os_str() == "-";
+    if is_piped && io::stdout().is_terminal() {
+        let message = "cannot write an RDB file to a terminal: redirect the output or specify a file";
+        return Err(Failure::new(Exit::Usage, message));
+    }
+    check_free(file, *force || is_piped)?;
+    let beside =
+        if is_piped { std::env::temp_dir().join("kvorum") } else { file.with_added_extension("backup") };
+    let fetched = from.is_none().then(|| download(server, &beside)).transpose()?;
+    let backup = from.as_deref().or(fetched.as_ref().map(Arriving::path)).expect("one of the two is set");
+    let dialect = reader.map_or(Dialect::Common, |reader| match reader {
+        Reader::Redis => Dialect::Redis,
+        Reader::Valkey => Dialect::Valkey,
+    });
+    if is_piped {
+        let to_stdout = |error| failed(Path::new("standard output"), &error);
+        convert(backup, dialect, &mut |piece| io::stdout().write_all(piece).map_err(to_stdout))?;
+        return io::stdout().flush().map(|()| Exit::Done).map_err(to_stdout);
+    }
+    let mut arriving = Arriving::create(file)?;
+    let keys = convert(backup, dialect, &mut |piece| arriving.write(piece))?;
+    arriving.publish(file)?;
+    match server.json {
+        true => output::line(&json!({ "file": file.display().to_string(), "keys": keys }).to_string()),
+        false => output::line(&format!("{}: exported {} keys", file.display(), grouped(keys))),
+    }
+}
+
+/// Returns the number of keys.
+fn convert(
+    backup: &Path,
+    dialect: Dialect,
+    write: &mut dyn FnMut(&[u8]) -> Result<(), Failure>,
+) -> Result<u64, Failure> {
+    let (mut writer, mut progress) = (Writer::new(dialect), Progress::new("export"));
+    let (mut keys, mut written) = (0, Ok(()));
+    let read = read_contents(&Real, backup, &mut |done, of| progress.at(done, of), &mut |content| {
+        match content {
+            Content::Library(source) => writer.library(source),
+            Content::Entry(_, _, entry)
+                if dialect == Dialect::Common
+                    && entry.collection().is_some_and(Collection::has_deadlines) =>
+            {
+                written = Err(Failure::new(Exit::Usage, NAME_THE_READER));
+            }
+            Content::Entry(database, key, entry) => {
+                writer.entry(database, key, &entry);
+                keys += 1;
+            }
+        }
+        if written.is_ok() && writer.buffered_bytes() >= PIECE_BYTES {
+            written = write(&writer.take());
+        }
+        written.is_ok()
+    });
+    written?;
+    read.map_err(|error| Failure::of(of_snapshot(&error), &error))?;
+    write(&writer.finish()).map(|()| keys)
+}

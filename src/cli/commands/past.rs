@@ -1,0 +1,46 @@
+//! `backup --at` and `--before-index`: rebuilds an earlier state from a data directory, in this process.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use super::files::{failed, of_snapshot};
+use crate::cli::exit::{Exit, Failure, of_open};
+use crate::cli::terminal::output;
+use crate::cli::terminal::progress::Progress;
+use crate::disk::{Disk, Real, TEMPORARY};
+use crate::raft::{self, Moment, PastError, snapshot};
+
+/// Writes the backup to `path`.
+pub(super) fn save(data_dir: &Path, moment: Moment, path: &Path) -> Result<snapshot::Verified, Failure> {
+    let scratch = path.with_added_extension(format!("{}{TEMPORARY}", std::process::id()));
+    let (disk, mut progress): (Arc<dyn Disk>, _) = (Arc::new(Real), Progress::of_percent("replay"));
+    let built =
+        raft::rebuild(&disk, (data_dir, &scratch), moment, &mut |done, of| progress.at(done * 100 / of, 100));
+    let saved = built.map_err(explain).and_then(|built| {
+        let summary = snapshot::verify_backup(&Real, &built)
+            .map_err(|error| Failure::of(of_snapshot(&error), &error))?;
+        let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+        Real.rename(&built, path)
+            .and_then(|()| Real.sync_dir(parent))
+            .map_err(|error| failed(path, &error))?;
+        Ok(summary)
+    });
+    // A directory that stays does no harm.
+    let _ = Real.remove_dir_all(&scratch);
+    saved
+}
+
+fn explain(error: PastError) -> Failure {
+    match &error {
+        PastError::TooEarly(Some((index, time))) => {
+            let time = output::time(time.0);
+            Failure::new(
+                Exit::Compacted,
+                format!("{error}: the oldest state is that of {time}, after index {index}"),
+            )
+        }
+        PastError::TooEarly(None) => Failure::of(Exit::Compacted, &error),
+        PastError::TooLate(_) => Failure::of(Exit::Refused, &error),
+        PastError::Open(error) => Failure::of(of_open(error), error),
+    }
+}

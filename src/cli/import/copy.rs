@@ -1,0 +1,161 @@
+//! Runs the passes over all databases of one server, or of all primaries of a Redis Cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::layout::Layout;
+use super::link::Error;
+use super::passes::Passes;
+use super::report::{Omission, Report};
+use super::store::Store;
+use super::value::Words;
+use super::{libraries, sources};
+use crate::cli::arguments::import::Import;
+use crate::cli::exit::{Exit, Failure};
+use crate::cli::terminal::progress::Progress;
+use crate::model::Database;
+
+/// An import with ordinary commands.
+pub(super) struct Copy {
+    pub(super) passes: Passes,
+    /// The sources beside the one that `passes` reads now.
+    others: Vec<Store>,
+    only_database: Option<u32>,
+    /// The databases that a pass has found.
+    databases: BTreeSet<u32>,
+}
+
+impl Copy {
+    /// There must be a source.
+    pub(super) fn new(
+        import: &Import,
+        mut sources: Vec<Store>,
+        mut target: Store,
+        only_database: Option<u32>,
+    ) -> Result<Copy, Failure> {
+        let layout = Layout::read(&mut target)?;
+        let passes = Passes::new(sources.remove(0), (target, layout), import);
+        Ok(Copy { passes, others: sources, only_database, databases: BTreeSet::new() })
+    }
+
+    pub(super) fn copy(&mut self) -> Result<(), Failure> {
+        let evicted = self.passes.target.info("stats")?.number("evicted_keys");
+        self.each_source(|passes, databases| {
+            copy_libraries(passes)?;
+            copy(passes, databases, evicted)
+        })
+    }
+
+    /// Returns the report of all passes so far, and forgets them.
+    pub(super) fn compare(&mut self) -> Result<Report, Failure> {
+        self.each_source(compare)?;
+        for number in &self.databases {
+            if select(&mut self.passes, *number)?.is_none() {
+                self.passes.find_surplus()?;
+            }
+        }
+        Ok(self.passes.take_report())
+    }
+
+    fn each_source(
+        &mut self,
+        pass: impl Fn(&mut Passes, &BTreeMap<u32, u64>) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        for _ in 0..=self.others.len() {
+            let databases = sources::databases(&mut self.passes.source, self.only_database)?;
+            self.databases.extend(databases.keys());
+            pass(&mut self.passes, &databases)?;
+            sources::check_link(&self.passes.source.info("default")?)?;
+            if let Some(next) = self.others.pop() {
+                self.others.insert(0, std::mem::replace(&mut self.passes.source, next));
+            }
+        }
+        Ok(())
+    }
+}
+
+fn copy_libraries(passes: &mut Passes) -> Result<(), Failure> {
+    let Passes { source, target, report, overwrite, pattern: None, .. } = passes else { return Ok(()) };
+    match libraries::list(&mut source.link) {
+        Ok(all) => all.iter().try_for_each(|one| libraries::copy(one, &mut target.link, *overwrite, report)),
+        Err(error) => {
+            let reason = error.into_reason()?;
+            if source.info("memory")?.number("number_of_functions") > 0 {
+                report.omit(format!("the source has functions, but {reason}"));
+            }
+            Ok(())
+        }
+    }
+}
+
+/// Stops at the first eviction, since further keys would only displace others.
+fn copy(passes: &mut Passes, databases: &BTreeMap<u32, u64>, evicted: u64) -> Result<(), Failure> {
+    let mut pages = Pages::new("copy", databases);
+    for number in databases.keys() {
+        // The comparison lists a database that the target lacks.
+        if select(passes, *number)?.is_some() {
+            continue;
+        }
+        passes.remove_temporary_keys()?;
+        let copied = pages.visit(passes, |passes, keys| {
+            passes.copy(keys)?;
+            passes.target.check_evictions(evicted)
+        });
+        // After a lost connection, the next run removes the temporary keys.
+        if copied.as_ref().is_err_and(|failure| failure.exit == Exit::Unreachable) {
+            return copied;
+        }
+        let removed = passes.remove_temporary_keys();
+        copied.and(removed)?;
+    }
+    Ok(())
+}
+
+fn compare(passes: &mut Passes, databases: &BTreeMap<u32, u64>) -> Result<(), Failure> {
+    let mut pages = Pages::new("compare", databases);
+    for (number, keys) in databases {
+        if let Some(reason) = select(passes, *number)? {
+            let reason = format!("{reason}; keys in this database: {keys}");
+            passes.report.omissions.push(Omission { database: Some(*number), key: None, reason });
+            continue;
+        }
+        pages.visit(passes, Passes::compare)?;
+    }
+    Ok(())
+}
+
+/// Selects a database, or returns why the target lacks it.
+fn select(passes: &mut Passes, number: u32) -> Result<Option<String>, Failure> {
+    let selected = Database::new(number)
+        .map_err(|_| Error::Key(super::write::no_database()))
+        .and_then(|database| passes.select(database));
+    selected.err().map(Error::into_reason).transpose()
+}
+
+/// Scans the source, and shows the progress of a pass.
+struct Pages {
+    progress: Progress,
+    done: u64,
+    total: u64,
+}
+
+impl Pages {
+    fn new(pass: &'static str, databases: &BTreeMap<u32, u64>) -> Pages {
+        Pages { progress: Progress::of_keys(pass), done: 0, total: databases.values().sum() }
+    }
+
+    /// Passes each page of the selected database to `step`.
+    fn visit(
+        &mut self,
+        passes: &mut Passes,
+        step: impl Fn(&mut Passes, Words) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        let mut cursor = Some("0".to_owned());
+        let pattern = passes.pattern.clone().unwrap_or_else(|| "*".to_owned());
+        while let Some(keys) = passes.source.scan(&mut cursor, &pattern)? {
+            self.done += keys.len() as u64;
+            step(passes, keys)?;
+            self.progress.at(self.done.min(self.total), self.total);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,17 @@
+//! `import --follow`: attaches to the source as a replica.
+//!
+//! ```text
+//! PSYNC -> snapshot -> `load`;   then commands -> one script for each slot -> the position
+//! ```
+//!
+//! Invariants:
+//! * A script stores the offset of its last command with its writes, and skips commands up to the stored offset. So a
+//!   script may be repeated after any failure.
+//! * A batch has one script for each slot, and the next batch waits until all have succeeded.
+//! * The position is written after its batch, so it is never ahead of the writes.
+
+mod apply;
+mod replica;
+mod session;
+
+pub(super) use session::run;

@@ -1,0 +1,328 @@
+//! Follows the source through failures of both sides, until a signal ends it.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread::{self, park_timeout};
+use std::time::Duration;
+
+use redis::cmd;
+
+use super::apply::{Batch, SCRIPT};
+use super::replica::{Position, Replica};
+use crate::cli::arguments::import::Import;
+use crate::cli::exit::{Exit, Failure};
+use crate::cli::import::commands::is;
+use crate::cli::import::connect::{self, Address};
+use crate::cli::import::copy::Copy;
+use crate::cli::import::layout::{Layout, MARK};
+use crate::cli::import::link::{Error, REPEAT, text};
+use crate::cli::import::load::Loader;
+use crate::cli::import::report::Report;
+use crate::cli::import::store::Store;
+use crate::cli::import::value::{Words, hash};
+use crate::cli::terminal::figures::grouped;
+use crate::cli::terminal::interrupt::Interrupt;
+use crate::cli::terminal::output;
+use crate::clock::Stopwatch;
+use crate::model::{Database, HashSlot};
+
+/// The key of the position, in the database that applications use least.
+const POSITION_KEY: &str = "kvorum-import:position";
+const POSITION_DATABASE: u32 = Database::COUNT as u32 - 1;
+
+/// The value of that key while the target needs a snapshot.
+const NO_POSITION: &str = "none";
+
+const BATCH_BYTES: usize = 512 << 10;
+const RETRY_DELAY: Duration = Duration::from_millis(250);
+const REPORT_INTERVAL: Duration = Duration::from_secs(1);
+const MAX_WARNINGS: usize = 10;
+
+const NOT_EMPTY: &str = "--follow needs an empty target: run FLUSHALL there, or import without --follow";
+
+const TOO_LATE: &str = "the earlier import cannot be continued, because the source has dropped its \
+     backlog (repl-backlog-size) or the shards have changed: --overwrite deletes all keys of the target and starts \
+     again";
+
+const DIVIDED: &str = "a transaction of the source uses several hash slots, so it was applied slot by slot; the \
+     application needs a placement rule for it";
+
+struct Session {
+    import: Import,
+    address: Address,
+    /// The connection for INFO.
+    source: Store,
+    target: Store,
+    layout: Layout,
+    /// A position is void in another layout, whose offsets are in other keys.
+    layout_hash: u64,
+    is_ending: Arc<AtomicBool>,
+    /// Whether this run has written to the target.
+    has_begun: bool,
+    copied: u64,
+    warnings: BTreeSet<String>,
+    last_notice: String,
+}
+
+/// The first signal ends the replication and starts the comparison. The second ends the process.
+pub(in crate::cli::import) fn run(import: &Import, address: &Address) -> Result<Report, Failure> {
+    let fatal = |error: std::io::Error| Failure::of(Exit::Fatal, &error);
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(fatal)?;
+    runtime.block_on(async {
+        let mut interrupt = Interrupt::listen().map_err(fatal)?;
+        let (is_ending, (sender, mut result)) = (Arc::new(AtomicBool::new(false)), tokio::sync::oneshot::channel());
+        let own = (import.clone(), address.clone(), Arc::clone(&is_ending));
+        let follow = move || _ = sender.send(Session::open(own).and_then(Session::follow));
+        thread::Builder::new().name("follow".into()).spawn(follow).map_err(fatal)?;
+        loop {
+            tokio::select! {
+                result = &mut result => return result.expect("the import does not panic"),
+                () = interrupt.recv() => if is_ending.swap(true, Ordering::Relaxed) {
+                    return Err(Failure::new(Exit::Interrupted, "interrupted before the comparison has ended"));
+                },
+            }
+        }
+    })
+}
+
+impl Session {
+    fn open((import, address, is_ending): (Import, Address, Arc<AtomicBool>)) -> Result<Session, Failure> {
+        let (source, mut target) = (connect::source(&import, &address)?, open_target(&import, &address)?);
+        let layout = Layout::read(&mut target)?;
+        let layout_hash = hash(format!("{layout:?}"));
+        let (has_begun, copied, warnings, last_notice) = Default::default();
+        Ok(Session {
+            import,
+            address,
+            source,
+            target,
+            layout,
+            layout_hash,
+            is_ending,
+            has_begun,
+            copied,
+            warnings,
+            last_notice,
+        })
+    }
+
+    fn follow(mut self) -> Result<Report, Failure> {
+        while let Err(failure) = self.replicate() {
+            self.pause(failure)?;
+        }
+        output::notice("comparing both sides");
+        self.on_target(|target, _| {
+            target.select(POSITION_DATABASE).map_err(Error::into_failure)?;
+            target.link.require(cmd("DEL").arg(POSITION_KEY))?;
+            Database::all().try_for_each(|database| {
+                target.select(database.number().into()).map_err(Error::into_failure)?;
+                target.remove_matching(&format!("*{MARK}*"))
+            })
+        })?;
+        let mut copy = Copy::new(&self.import, vec![self.source], self.target, None)?;
+        let mut report = copy.compare()?;
+        // The target may have expired a key before the command that extends its TTL arrived.
+        if !report.omissions.is_empty() {
+            copy.copy()?;
+            report = copy.compare()?;
+            self.warnings
+                .insert(format!("{} keys differed after the stream, and were copied again", report.copied));
+        }
+        Ok(Report {
+            copied: self.copied + report.copied,
+            skipped: 0,
+            warnings: Vec::from_iter(self.warnings),
+            ..report
+        })
+    }
+
+    /// Returns once the import is ending and the target has all writes of the source.
+    fn replicate(&mut self) -> Result<(), Failure> {
+        let stored = self.on_target(|target, _| {
+            target.select(POSITION_DATABASE).map_err(Error::into_failure)?;
+            Ok(text(target.link.require(cmd("GET").arg(POSITION_KEY))?))
+        })?;
+        if stored.is_empty() && !self.has_begun && self.target.count_keys()? > 0 {
+            return Err(Failure::new(Exit::Refused, NOT_EMPTY));
+        }
+        self.source = connect::source(&self.import, &self.address)?;
+        let link = connect::source(&self.import, &self.address)?.link;
+        let (mut replica, has_snapshot) = Replica::attach(link, self.decode(&stored))?;
+        if has_snapshot
+            && !(["", NO_POSITION].contains(&stored.as_str()) || self.has_begun || self.import.overwrite)
+        {
+            return Err(Failure::new(Exit::Refused, TOO_LATE));
+        }
+        self.has_begun = true;
+        if has_snapshot {
+            self.load(&mut replica)?;
+        }
+        let evicted =
+            self.on_target(|target, _| Ok((identity(target), target.info("stats")?.number("evicted_keys"))))?;
+        let (mut reported, mut end) = (None::<Stopwatch>, None);
+        while end.is_none_or(|end| replica.position.offset < end) {
+            if replica.poll()? {
+                self.apply_batch(&mut replica)?;
+            }
+            replica.acknowledge()?;
+            let is_ending = end.is_none() && self.is_ending.load(Ordering::Relaxed);
+            if is_ending || reported.as_ref().is_none_or(|since| since.elapsed() >= REPORT_INTERVAL) {
+                let offset = self.source.info("replication")?.number("master_repl_offset");
+                self.notice(format!(
+                    "lag: {} bytes",
+                    grouped(offset.saturating_sub(replica.position.offset))
+                ));
+                (reported, end) = (Some(Stopwatch::start()), end.or(is_ending.then_some(offset)));
+                self.on_target(|target, _| match identity(target) == evicted.0 {
+                    true => target.check_evictions(evicted.1),
+                    false => Ok(()),
+                })?;
+            }
+        }
+        Ok(())
+    }
+
+    fn load(&mut self, replica: &mut Replica) -> Result<(), Failure> {
+        self.notice("loading a snapshot of the source".to_owned());
+        self.store(None)?;
+        self.on_target(|target, _| target.link.require(&cmd("FLUSHALL")))?;
+        self.store(None)?;
+        let import = Import { overwrite: true, ..self.import.clone() };
+        let report = Loader::new(&mut self.target, &self.layout, &import)?
+            .run(|visit| replica.read_snapshot(visit))?;
+        self.copied = report.copied;
+        report.omissions.into_iter().for_each(|omission| self.warn(omission.reason));
+        self.store(Some(&replica.position))
+    }
+
+    /// Applies the commands that have arrived, up to the end of a transaction.
+    fn apply_batch(&mut self, replica: &mut Replica) -> Result<(), Failure> {
+        let (mut batch, mut transaction) = (Batch::default(), None::<BTreeSet<HashSlot>>);
+        let (mut whole, mut is_whole) = (replica.position.clone(), false);
+        while !is_whole || replica.has_buffered() && batch.bytes < BATCH_BYTES {
+            let words = replica.command()?;
+            let has = |names: &[&str]| names.iter().any(|name| is(&words, name));
+            if has(&["multi"]) {
+                transaction = Some(BTreeSet::new());
+            } else if has(&["exec"]) {
+                if transaction.take().is_some_and(|slots| slots.len() > 1) {
+                    self.warn(DIVIDED.to_owned());
+                }
+            } else if has(&["flushall", "flushdb", "swapdb", "function"]) {
+                self.run_batch(&std::mem::take(&mut batch))?;
+                self.run_alone(&words, &whole, &replica.position)?;
+                whole = replica.position.clone();
+            } else if !words.is_empty()
+                && !has(&["ping", "select", "replconf", "publish", "spublish", "script"])
+            {
+                let Position { offset, database, .. } = replica.position;
+                match batch.push(&self.layout, (offset, database), words) {
+                    Ok(slots) => transaction.iter_mut().for_each(|all| all.extend(&slots)),
+                    Err(error) => self.warn(error.into_reason()?),
+                }
+            }
+            is_whole = transaction.is_none();
+        }
+        self.run_batch(&batch)?;
+        self.store(Some(&replica.position))
+    }
+
+    fn run_batch(&mut self, batch: &Batch) -> Result<(), Failure> {
+        let errors = self.on_target(|target, layout| batch.run(layout, target))?;
+        errors.into_iter().for_each(|error| self.warn(format!("the target rejected {error}")));
+        Ok(())
+    }
+
+    /// Runs a command that no script can. One that removes or moves the keys with the offsets voids the position
+    /// meanwhile.
+    fn run_alone(&mut self, words: &Words, before: &Position, after: &Position) -> Result<(), Failure> {
+        if is(words, "swapdb") {
+            self.store(None)?;
+            return Err(Failure::new(
+                Exit::Unreachable,
+                "the source has run SWAPDB, which needs a new snapshot",
+            ));
+        }
+        self.store(is(words, "function").then_some(before))?;
+        let reason = self.on_target(|target, _| {
+            let database = if is(words, "flushdb") { after.database as u32 } else { target.database };
+            let ran = target.select(database).and_then(|()| target.link.call(redis::Cmd::new().arg(words)));
+            ran.err().map(Error::into_reason).transpose()
+        })?;
+        reason.into_iter().for_each(|reason| self.warn(reason));
+        self.store(Some(after))
+    }
+
+    fn store(&mut self, position: Option<&Position>) -> Result<(), Failure> {
+        let value = position.map_or(NO_POSITION.to_owned(), |Position { history, offset, database }| {
+            format!("{history} {offset} {database} {}", self.layout_hash)
+        });
+        self.on_target(|target, _| {
+            target.select(POSITION_DATABASE).map_err(Error::into_failure)?;
+            target.link.require(cmd("SET").arg(POSITION_KEY).arg(&value)).map(drop)
+        })
+    }
+
+    fn decode(&self, stored: &str) -> Option<Position> {
+        let [history, offset, database, layout] = stored.split(' ').collect::<Vec<_>>()[..] else {
+            return None;
+        };
+        let (offset, database) = (offset.parse().ok()?, database.parse().ok()?);
+        (layout.parse() == Ok(self.layout_hash)).then(|| Position {
+            history: history.to_owned(),
+            offset,
+            database,
+        })
+    }
+
+    /// Repeats a step on a new connection until it succeeds. The source keeps its commands meanwhile.
+    fn on_target<T>(
+        &mut self,
+        step: impl Fn(&mut Store, &Layout) -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        let mut result = step(&mut self.target, &self.layout);
+        while let Err(failure) = result {
+            self.pause(failure)?;
+            result = open_target(&self.import, &self.address).and_then(|target| {
+                self.target = target;
+                step(&mut self.target, &self.layout)
+            });
+        }
+        result
+    }
+
+    /// Waits after a failure that may pass, and returns any other.
+    fn pause(&mut self, failure: Failure) -> Result<(), Failure> {
+        if !self.has_begun || failure.exit != Exit::Unreachable && !failure.message.ends_with(REPEAT) {
+            return Err(failure);
+        }
+        self.notice(format!("{}; retrying", failure.message.trim_end_matches(REPEAT).trim_end_matches("; ")));
+        park_timeout(RETRY_DELAY);
+        Ok(())
+    }
+
+    fn warn(&mut self, warning: String) {
+        if self.warnings.len() < MAX_WARNINGS && self.warnings.insert(warning.clone()) {
+            self.notice(warning);
+        }
+    }
+
+    fn notice(&mut self, text: String) {
+        if text != self.last_notice {
+            output::notice(&text);
+            self.last_notice = text;
+        }
+    }
+}
+
+fn open_target(import: &Import, source: &Address) -> Result<Store, Failure> {
+    let mut target = connect::target(&import.server, Some(source))?;
+    target.link.require(cmd("SCRIPT").arg("LOAD").arg(SCRIPT))?;
+    Ok(target)
+}
+
+/// Nodes of different shards count different evictions.
+fn identity(target: &Store) -> String {
+    target.link.address.clone()
+}

@@ -1,0 +1,32 @@
+//! Copies libraries of functions.
+
+use redis::cmd;
+
+use super::link::{Error, Link, bytes, field, items};
+use super::report::Report;
+use crate::cli::exit::Failure;
+
+/// The sources of all libraries of a server.
+pub(super) fn list(link: &mut Link) -> Result<Vec<Vec<u8>>, Error> {
+    let libraries = items(link.call(cmd("FUNCTION").arg("LIST").arg("WITHCODE"))?);
+    Ok(libraries.into_iter().map(|library| bytes(field(&items(library), "library_code"))).collect())
+}
+
+/// Loads a library unless the target has it, or lists it.
+pub(super) fn copy(
+    source: &[u8],
+    target: &mut Link,
+    overwrite: bool,
+    report: &mut Report,
+) -> Result<(), Failure> {
+    let loaded = list(target).and_then(|present| match present.iter().any(|one| one == source) {
+        true => Ok(()),
+        false => {
+            target.call(cmd("FUNCTION").arg("LOAD").arg(overwrite.then_some("REPLACE")).arg(source)).map(drop)
+        }
+    });
+    loaded.or_else(|error| {
+        report.omit(format!("a library of functions: {}", error.into_reason()?));
+        Ok(())
+    })
+}

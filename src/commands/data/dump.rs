@@ -1,0 +1,109 @@
+//! DUMP and RESTORE. `rdb::payload` has the format.
+
+use crate::commands::protocol::{Failure, Output, Request};
+use crate::commands::spec::{Family, row};
+use crate::model::limits::{MAX_DEADLINE_MS, MAX_RESULT_BYTES};
+use crate::model::{Edit, Elements, Expiry, Key, Kind, Level, Timestamp};
+use crate::rdb::payload::{self, Invalid};
+use crate::store::{Collection, Fault, Value, View};
+
+#[rustfmt::skip]
+pub(crate) const COMMANDS: Family = Family::new("generic", &[
+    row("dump", 2, "key", "2.6.0", "readonly keyspace random")
+        .summary("Returns the value of a key as a payload for RESTORE").key(1, "RO access").run(dump),
+    row("restore", -4, "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]", "2.6.0", "write denyoom keyspace dangerous")
+        .summary("Creates a key from a payload of DUMP").key(1, "OW update").run(restore),
+]).needs(Level::TAGS);
+
+#[derive(Default)]
+struct Options {
+    replaces: bool,
+    is_absolute: bool,
+    /// Adds the elements to the key. `kvorum import` builds large collections this way.
+    appends: bool,
+}
+
+fn dump(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
+    let now = view.now();
+    let value = view.get(&request.key(1)?)?.map(|entry| live(entry.value.clone(), now));
+    output.bulk_or_null(value.as_ref().map(payload::encode));
+    Ok(())
+}
+
+fn restore(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
+    let (options, key, now) = (options(request)?, request.key(1)?, view.now());
+    if !options.replaces && !options.appends && view.peek(&key)?.is_some() {
+        return Err(Failure::of("BUSYKEY Target key name already exists."));
+    }
+    let ttl =
+        u64::try_from(request.integer(2)?).map_err(|_| Failure::of("ERR Invalid TTL value, must be >= 0"))?;
+    let start = if options.is_absolute { 0 } else { now.0 };
+    let deadline = (ttl > 0).then(|| Timestamp((start + ttl).min(MAX_DEADLINE_MS)));
+    let value = payload::decode(request.word(3)).map_err(|invalid| match invalid {
+        Invalid::Checksum => Failure::of("ERR DUMP payload version or checksum are wrong"),
+        Invalid::TooLarge => Fault::TooLarge(MAX_RESULT_BYTES).into(),
+        Invalid::Type | Invalid::Format => Failure::of("ERR Bad data format"),
+    })?;
+    match live(value, now) {
+        _ if deadline.is_some_and(|deadline| deadline <= now) => _ = view.delete(&key)?,
+        Value::String(string) => view.put(&key, string, deadline.map_or(Expiry::Never, Expiry::At))?,
+        Value::Collection(collection) => {
+            write(view, &key, &collection, options.appends)?;
+            deadline.map_or(Ok(()), |deadline| view.expire(&key, Expiry::At(deadline)))?;
+        }
+    }
+    output.simple("OK");
+    Ok(())
+}
+
+fn options(request: &Request<'_>) -> Result<Options, Failure> {
+    let (mut args, mut options) = (request.args(4), Options::default());
+    let (mut has_idle_time, mut has_frequency) = (false, false);
+    while !args.is_empty() {
+        if args.flag("REPLACE") {
+            options.replaces = true;
+        } else if args.flag("ABSTTL") {
+            options.is_absolute = true;
+        } else if args.flag("APPEND") {
+            options.appends = true;
+        } else if !has_frequency && args.option("IDLETIME", 1) {
+            has_idle_time = true;
+            if args.integer()? < 0 {
+                return Err(Failure::of("ERR Invalid IDLETIME value, must be >= 0"));
+            }
+        } else if !has_idle_time && args.option("FREQ", 1) {
+            has_frequency = true;
+            if !(0..=255).contains(&args.integer()?) {
+                return Err(Failure::of("ERR Invalid FREQ value, must be >= 0 and <= 255"));
+            }
+        } else {
+            return Err(Failure::SYNTAX);
+        }
+    }
+    Ok(options)
+}
+
+fn write(view: &mut View<'_>, key: &Key, collection: &Collection, appends: bool) -> Result<(), Fault> {
+    let (kind, elements) = (collection.kind(), || Elements::from_pairs(collection.iter()));
+    match kind {
+        _ if !appends => view.store(key, kind, collection.iter())?,
+        _ if collection.is_empty() => {}
+        Kind::List => {
+            let rank = view.length_to_push(key)?;
+            view.push(key, rank, elements())?;
+        }
+        _ => view.edit(key, kind, Edit::Put(elements()))?,
+    }
+    if collection.has_deadlines() {
+        view.edit(key, kind, Edit::Expire(Elements::from_pairs(collection.deadline_pairs())))?;
+    }
+    Ok(())
+}
+
+/// The value without its expired fields.
+fn live(value: Value, now: Timestamp) -> Value {
+    match &value {
+        Value::Collection(collection) => collection.without_expired(now).map_or(value, Value::Collection),
+        Value::String(_) => value,
+    }
+}

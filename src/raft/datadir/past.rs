@@ -1,0 +1,105 @@
+//! Rebuilds the store as it was at an earlier moment. It only reads the data directory, so a node may be running there.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use super::identity::{Directory, GROUP};
+use super::replay::{LOG_READ_BYTES, Replay};
+use crate::disk::Disk;
+use crate::model::Timestamp;
+use crate::raft::OpenError;
+use crate::raft::snapshot::{self, Folder, Found};
+use crate::wal::Frozen;
+
+/// A running node may change its files while they are listed.
+const ATTEMPTS: usize = 5;
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Moment {
+    /// After all entries up to this cluster time.
+    At(Timestamp),
+    /// Before the entry with this index.
+    BeforeIndex(u64),
+}
+
+/// The reason why a moment cannot be rebuilt.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum PastError {
+    /// Has the index and the time of the oldest state that can, if there is one.
+    #[error("the log does not reach back that far")]
+    TooEarly(Option<(u64, Timestamp)>),
+    #[error("this node knows the committed entries only up to index {0}")]
+    TooLate(u64),
+    #[error(transparent)]
+    Open(#[from] OpenError),
+}
+
+/// Writes a snapshot of the store at `moment` into the directory `scratch`, and returns its path.
+pub(crate) fn rebuild(
+    disk: &Arc<dyn Disk>,
+    (data_dir, scratch): (&Path, &Path),
+    moment: Moment,
+    progress: &mut dyn FnMut(u64, u64),
+) -> Result<PathBuf, PastError> {
+    let directory = Directory::new(Arc::clone(disk), data_dir);
+    let identity = directory.has_node()?.then(|| directory.known()).transpose()?.flatten();
+    let identity = identity.ok_or_else(|| directory.foreign("it contains no node"))?;
+    let open = || Frozen::open(disk.as_ref(), &directory.wal(), &identity);
+    let log = (1..ATTEMPTS).fold(open(), |log, _| log.or_else(|_| open())).map_err(OpenError::from)?;
+    let state = log.state(GROUP.0);
+    let folder = Folder::for_reading(Arc::clone(disk), &directory.snapshots());
+    let start = choose_start(disk.as_ref(), &folder, state.purged.map(|id| id.index), moment)?;
+    let loaded =
+        start.map(|found| folder.load(&found, identity.cluster)).transpose().map_err(OpenError::from)?;
+    let mut replay = Replay::new(loaded)?;
+    let (first, end) = (replay.next_index(), state.last.map_or(0, |id| id.index + 1));
+    let wanted = match moment {
+        Moment::At(time) => {
+            replay.until = Some(time);
+            end
+        }
+        Moment::BeforeIndex(index) => index,
+    };
+    while replay.next_index() < wanted {
+        // Each entry of a sole voter is committed. Another node's last entries may yet be replaced.
+        let is_alone = replay.membership.voter_ids().eq([identity.node]);
+        let committed = state.committed.map_or(0, |id| id.index + 1);
+        let next = replay.next_index();
+        let known = if next < committed { committed } else { next + u64::from(is_alone || next == 0) };
+        let records = log.read(GROUP.0, next..known.min(wanted), LOG_READ_BYTES).map_err(OpenError::from)?;
+        if records.is_empty() && replay.until.is_none() {
+            return Err(PastError::TooLate(next.saturating_sub(1)));
+        }
+        if records.is_empty() || !replay.push(records, &directory.wal())? {
+            break;
+        }
+        progress(replay.next_index() - first, wanted - first);
+    }
+    let scratch = Folder::open(Arc::clone(disk), scratch).map_err(OpenError::from)?;
+    Ok(replay.save(&directory, identity.cluster, &scratch)?)
+}
+
+/// The newest snapshot before the moment from which the log is whole. `None` stands for the start of the log.
+fn choose_start(
+    disk: &dyn Disk,
+    folder: &Folder,
+    purged: Option<u64>,
+    moment: Moment,
+) -> Result<Option<Found>, PastError> {
+    let mut oldest = None;
+    for found in folder.list().map_err(OpenError::from)? {
+        let index = found.last_log.index;
+        let Some(time) = snapshot::time(disk, &found.path).ok().filter(|_| purged <= Some(index)) else {
+            continue;
+        };
+        let is_before = match moment {
+            Moment::At(at) => time <= at,
+            Moment::BeforeIndex(before) => index < before,
+        };
+        if is_before {
+            return Ok(Some(found));
+        }
+        oldest = Some((index, time));
+    }
+    if purged.is_none() { Ok(None) } else { Err(PastError::TooEarly(oldest)) }
+}

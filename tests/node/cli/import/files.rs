@@ -1,0 +1,152 @@
+//! Files and payloads that real servers write and load.
+
+use std::fs::{File, read};
+use std::io::Write;
+
+use flate2::write::GzEncoder;
+
+use super::contents::{FAR_MS, REDIS_7, REDIS_8, Real, VALKEY_9, assert_same, fill, node, succeed};
+use super::servers::{counts, reason};
+use crate::cli::workspace::Workspace;
+use crate::harness::link::Link;
+use crate::harness::{eventually, shards};
+
+/// Goal: the file of each server arrives whole, a second run changes nothing, and the server loads the export.
+#[test]
+fn files_move_in_and_out() {
+    for (product, option) in [(REDIS_7, ""), (REDIS_8, " --for redis"), (VALKEY_9, " --for valkey")] {
+        let Some(mut real) = Real::start(product, &[]) else { return };
+        let (mut node, _directory) = node();
+        fill(&mut real.link, product != REDIS_7);
+        real.link.call("SAVE");
+        assert_eq!(counts(&real.import("dump.rdb --json", &mut node, 0)), [17, 0, 17], "{product:?}");
+        let mut ours = Link::to_node(&mut node);
+        assert_same(&mut real.link, &mut ours);
+        assert_eq!(counts(&real.import("dump.rdb --json", &mut node, 0)), [0, 17, 17]);
+
+        let workspace = Workspace::new();
+        let export = format!("export dump.rdb --url {}", node.url());
+        if !option.is_empty() {
+            assert!(workspace.run(&export, 2).contains("--for redis"));
+        }
+        assert!(workspace.run(&format!("{export}{option}"), 0).contains("exported 17 keys"));
+        let checks = ["--sanitize-dump-payload", "yes"];
+        let mut again = Real::start_in(workspace, product, &checks).unwrap();
+        assert_same(&mut real.link, &mut again.link);
+        assert_eq!(again.link.call("FCALL f 0"), "7");
+        assert_eq!(again.link.call("XREVRANGE stream + -"), real.link.call("XREVRANGE stream + -"));
+    }
+}
+
+/// Goal: each side restores the payloads of the other.
+#[test]
+fn payloads_move_in_both_directions() {
+    let Some(mut real) = Real::start(REDIS_8, &["--sanitize-dump-payload", "yes"]) else { return };
+    let (mut node, _directory) = node();
+    let mut ours = Link::to_node(&mut node);
+    fill(&mut real.link, true);
+    succeed(&mut real.link, &["SELECT 3", "FLUSHDB", "SELECT 0"]);
+    let keys = real.link.call("KEYS *");
+    let copy = |from: &mut Link, to: &mut Link| {
+        for key in keys.trim_matches(['[', ']']).split(' ') {
+            let reply = from.ask(&["DUMP", key]);
+            let payload = &reply[reply.iter().position(|byte| *byte == b'\n').unwrap() + 1..reply.len() - 2];
+            let deadline = from.number(&format!("PEXPIRETIME {key}")).max(0).to_string();
+            let restore =
+                [b"RESTORE", key.as_bytes(), deadline.as_bytes(), payload, b"ABSTTL"].map(Vec::from);
+            to.send(&[restore.to_vec(), restore.to_vec()]);
+            assert_eq!([to.text(), to.text()], ["OK", "-BUSYKEY Target key name already exists."], "{key}");
+        }
+    };
+    copy(&mut real.link, &mut ours);
+    assert_same(&mut real.link, &mut ours);
+    real.link.call("FLUSHALL");
+    copy(&mut ours, &mut real.link);
+    assert_same(&mut real.link, &mut ours);
+    for line in [
+        "DUMP missing",
+        "RESTORE new 0 short",
+        "RESTORE new -1 short",
+        "RESTORE new 0 short IDLETIME -1",
+        "RESTORE new 0 short FREQ 256",
+        "RESTORE new 0 short FREQ 1 IDLETIME 1",
+    ] {
+        assert_eq!(ours.call(line), real.link.call(line), "{line}");
+    }
+}
+
+/// Goal: an append-only directory arrives in two shards, with a key whose first deadline has passed, and with commands
+/// that cross hash slots.
+#[test]
+fn an_append_only_directory_is_replayed() {
+    let Some(mut real) = Real::start(REDIS_8, &["--appendonly", "yes", "--appendfsync", "always"]) else {
+        return;
+    };
+    let (_places, [mut node, _other]) = shards::pair();
+    fill(&mut real.link, true);
+    real.link.call("BGREWRITEAOF");
+    eventually("the rewrite ends", || {
+        (real.link.info("persistence", "aof_rewrite_in_progress") == 0).then_some(())
+    });
+    let script = "redis.call('set','kept',1,'px',1) redis.call('persist','kept')";
+    real.link.ask(&["EVAL", script, "0"]);
+    succeed(
+        &mut real.link,
+        &[
+            "RENAME list renamed",
+            "MULTI",
+            "INCR i8",
+            "SPOP set",
+            "EXEC",
+            "XADD stream MAXLEN ~ 2000 * a b",
+            "XREADGROUP GROUP workers eve COUNT 2 STREAMS stream >",
+            &format!("HPEXPIREAT hash {FAR_MS} FIELDS 1 a"),
+            "SWAPDB 3 4",
+        ],
+    );
+    real.import("appendonlydir", &mut node, 0);
+    let mut ours = Link::to_node(&mut node);
+    assert_same(&mut real.link, &mut ours);
+    ours.check(&[("GET kept", "1"), ("FCALL f 0", "7")]);
+
+    let export = format!("export again.rdb --for redis --url {}", node.url());
+    real.workspace.run(&export, 0);
+    let file = real.workspace.path("").display().to_string();
+    let mut again = Real::start(REDIS_8, &["--dir", &file, "--dbfilename", "again.rdb"]).unwrap();
+    assert_same(&mut real.link, &mut again.link);
+}
+
+/// Goal: gzip and standard input work, a damaged file writes nothing, and a conflict or an oversized value is listed.
+#[test]
+fn damage_and_conflicts_are_reported() {
+    let Some(mut real) = Real::start(REDIS_7, &[]) else { return };
+    let (mut node, _directory) = node();
+    let mut ours = Link::to_node(&mut node);
+    succeed(&mut real.link, &["MSET a 1 b hello", "RPUSH list x", "SETRANGE huge 20000000 x", "SAVE"]);
+    let file = read(real.workspace.path("dump.rdb")).unwrap();
+    let mut flipped = file.clone();
+    flipped[file.windows(5).position(|word| word == b"hello").unwrap()] ^= 1;
+    for (bytes, expected) in
+        [(&file[..file.len() - 3], "truncated at offset"), (&flipped, "checksum"), (b"text", "no RDB")]
+    {
+        real.workspace.save("bad.rdb", bytes);
+        assert!(real.import("bad.rdb", &mut node, 65).contains(expected), "{expected}");
+    }
+    assert!(real.workspace.run("restore dump.rdb --data-dir new", 65).contains("kvorum import dump.rdb"));
+    assert_eq!(ours.number("DBSIZE"), 0);
+
+    let mut gzip =
+        GzEncoder::new(File::create(real.workspace.path("dump.gz")).unwrap(), flate2::Compression::fast());
+    gzip.write_all(&file).and_then(|()| gzip.finish()).unwrap();
+    ours.calls(&["SET a 2", "RPUSH list y"]);
+    let report = real.import("dump.gz --json", &mut node, 1);
+    assert!(reason(&report, "huge").contains("20000001 bytes"));
+    assert!(["a", "list"].iter().all(|key| reason(&report, key).contains("--overwrite")));
+    ours.check(&[("MGET a b", "[2 hello]"), ("LRANGE list 0 -1", "[y]")]);
+
+    let line = format!("import - --overwrite --match [al]* --url redis://{}", node.redis_address());
+    let piped =
+        real.workspace.command(&line).stdin(File::open(real.workspace.path("dump.gz")).unwrap()).output();
+    assert!(piped.unwrap().status.success());
+    ours.check(&[("GET a", "1"), ("LRANGE list 0 -1", "[x]")]);
+}

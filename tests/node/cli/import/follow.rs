@@ -1,0 +1,134 @@
+//! `import --follow` beside a writer.
+
+use std::process::{Child, Stdio};
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use rustix::process::{Pid, Signal, kill_process};
+
+use super::contents::{REDIS_8, Real, VALKEY_9, assert_same, fill, succeed};
+use crate::harness::cluster::leader_of;
+use crate::harness::link::Link;
+use crate::harness::replies::words;
+use crate::harness::{eventually, shards};
+
+const OPTIONS: [&str; 2] = ["--repl-backlog-size", "100mb"];
+
+const SCRIPT: &str = "redis.call('incr', '{t}a') redis.call('rpush', '{t}b', 'x')";
+
+/// Kills the import when a test fails.
+struct Follower(Child);
+
+impl Follower {
+    fn start(real: &Real, urls: &str) -> Follower {
+        let mut command =
+            real.workspace.command(&format!("import redis://{} --follow --json --url {urls}", real.address));
+        Follower(command.stdout(Stdio::piped()).stderr(Stdio::inherit()).spawn().unwrap())
+    }
+
+    /// Ends the import. The stream alone must have made both sides equal.
+    fn end(mut self) {
+        kill_process(Pid::from_child(&self.0), Signal::INT).unwrap();
+        let report = std::io::read_to_string(self.0.stdout.take().unwrap()).unwrap();
+        assert!(self.0.wait().unwrap().success() && report.contains(r#""warnings":[]"#), "{report}");
+    }
+}
+
+impl Drop for Follower {
+    fn drop(&mut self) {
+        let _ = (self.0.kill(), self.0.wait());
+    }
+}
+
+/// Runs `faults` while a client writes. It ends the writer even if `faults` panics.
+fn beside_a_writer<T>(real: &Real, faults: impl FnOnce() -> T) -> T {
+    let (is_done, address) = (AtomicBool::new(false), real.address);
+    let result = std::thread::scope(|scope| {
+        scope.spawn(|| {
+            let mut link = Link::to_address(address);
+            for n in (0..20_000).take_while(|_| !is_done.load(Ordering::Relaxed)) {
+                let (push, brief) = (format!("RPUSH queue:{} {n}", n % 5), format!("SET brief:{n} 1 PX 20"));
+                link.calls(&["INCR counter", &push, &brief, "SELECT 2", "INCR counter", "SELECT 0"]);
+                link.ask(&["EVAL", SCRIPT, "0"]);
+                link.call("BLPOP nothing 0.005");
+            }
+        });
+        let result = std::panic::catch_unwind(std::panic::AssertUnwindSafe(faults));
+        is_done.store(true, Ordering::Relaxed);
+        result
+    });
+    eventually("the brief keys expire", || (link_to(real).call("KEYS brief:*") == "[]").then_some(()));
+    result.unwrap()
+}
+
+fn link_to(real: &Real) -> Link {
+    Link::to_address(real.address)
+}
+
+fn position(target: &mut Link) -> String {
+    target.calls(&["SELECT 15", "GET kvorum-import:position", "SELECT 0"]).remove(1)
+}
+
+/// Waits until the target has the writes that the source has now, and some more.
+fn catch_up(real: &Real, target: &mut Link) {
+    eventually("the snapshot is loaded", || position(target).contains(' ').then_some(()));
+    let counter = |link: &mut Link| link.call("GET counter").parse::<u64>().unwrap_or(0);
+    let wanted = counter(&mut link_to(real)) + 10;
+    eventually("the import catches up", || (counter(target) >= wanted).then_some(()));
+}
+
+/// Goal: each command applies once through kills of the importer and of the leader that it writes to.
+#[test]
+fn commands_apply_once_through_a_failover() {
+    let Some(mut real) = Real::start(VALKEY_9, &OPTIONS) else { return };
+    let cluster = shards::places(3);
+    let mut nodes = cluster.start_all();
+    let leader = leader_of(&nodes);
+    nodes.swap(0, leader);
+    let urls =
+        Vec::from_iter(nodes.iter_mut().map(|node| format!("redis://{}", node.redis_address()))).join(",");
+    let mut ours = Link::to_node(&mut nodes[2]);
+    fill(&mut real.link, true);
+    let follower = beside_a_writer(&real, || {
+        let follower = Follower::start(&real, &urls);
+        catch_up(&real, &mut ours);
+        nodes.remove(0).kill();
+        catch_up(&real, &mut ours);
+        drop(follower);
+        let follower = Follower::start(&real, &urls);
+        catch_up(&real, &mut ours);
+        follower
+    });
+    succeed(
+        &mut real.link,
+        &[&format!("RPUSH long {}", words(9_000, |n| n.to_string())), "SELECT 3", "FLUSHDB"],
+    );
+    follower.end();
+    assert_eq!(real.link.info("stats", "sync_full"), 1);
+    assert_same(&mut real.link, &mut ours);
+}
+
+/// Goal: in two shards, commands that the target has already are skipped when an old position makes the source repeat
+/// them.
+#[test]
+fn repeated_commands_are_skipped_in_each_slot() {
+    let Some(mut real) = Real::start(REDIS_8, &OPTIONS) else { return };
+    let (_places, [mut node, _other]) = shards::pair();
+    let url = format!("redis://{}", node.redis_address());
+    let (mut ours, mut last) = (Link::to_node(&mut node), Link::to_node(&mut node));
+    last.call("SELECT 15");
+    fill(&mut real.link, true);
+    let follower = beside_a_writer(&real, || {
+        let follower = Follower::start(&real, &url);
+        catch_up(&real, &mut ours);
+        let early = position(&mut ours);
+        catch_up(&real, &mut ours);
+        drop(follower);
+        last.ask(&["SET", "kvorum-import:position", &early]);
+        let follower = Follower::start(&real, &url);
+        catch_up(&real, &mut ours);
+        follower
+    });
+    succeed(&mut real.link, &["MSET a 1 b 2 c 3", "DEL a b"]);
+    follower.end();
+    assert_same(&mut real.link, &mut ours);
+}
