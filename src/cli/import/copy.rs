@@ -75,14 +75,13 @@ impl Copy {
 
 fn copy_libraries(passes: &mut Passes) -> Result<(), Failure> {
     let Passes { source, target, report, overwrite, pattern: None, .. } = passes else { return Ok(()) };
+    if source.info("memory")?.number("number_of_functions") == 0 {
+        return Ok(());
+    }
     match libraries::list(&mut source.link) {
         Ok(all) => all.iter().try_for_each(|one| libraries::copy(one, &mut target.link, *overwrite, report)),
         Err(error) => {
-            let reason = error.into_reason()?;
-            if source.info("memory")?.number("number_of_functions") > 0 {
-                report.omit(format!("the source has functions, but {reason}"));
-            }
-            Ok(())
+            error.into_reason().map(|reason| report.omit(format!("the source has functions, but {reason}")))
         }
     }
 }

@@ -11,7 +11,7 @@ use crate::cli::arguments::import::Import;
 use crate::cli::commands::files::of_snapshot;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::progress::Progress;
-use crate::disk::Real;
+use crate::disk::{Disk, Real};
 use crate::raft::snapshot::{self, Content};
 use crate::rdb::{self, Head, Item, Visit};
 
@@ -28,6 +28,10 @@ const UNKNOWN: &str = "it is no RDB file, append-only file or backup";
 pub(super) fn import(import: &Import) -> Result<Report, Failure> {
     let path = Path::new(&import.source);
     let is_piped = import.source == "-";
+    if !is_piped && !Real.exists(path).map_err(|error| failed(path, &error))? {
+        // The message omits the path, which may be a mistyped URL with a password.
+        return Err(Failure::new(Exit::Usage, "SOURCE: no such file; give a server as redis://HOST:PORT"));
+    }
     let manifest = if is_piped { None } else { aof::manifest(path)? };
     let input = manifest.is_none().then(|| open(path, "check")).transpose()?;
     let mut target = connect::target(&import.server, None)?;

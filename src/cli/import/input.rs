@@ -52,12 +52,8 @@ pub(super) fn failed(path: &Path, error: &io::Error) -> Failure {
 }
 
 pub(super) fn wrong(path: &Path, exit: Exit, reason: &str) -> Failure {
-    // The path may be a mistyped URL with a password.
-    match path.to_string_lossy() {
-        name if name.contains('@') && exit == Exit::Io => Failure::new(exit, format!("SOURCE: {reason}")),
-        name if name == "-" => Failure::new(exit, format!("standard input: {reason}")),
-        name => Failure::new(exit, format!("{name}: {reason}")),
-    }
+    let name = if path == Path::new("-") { Path::new("standard input") } else { path };
+    Failure::new(exit, format!("{}: {reason}", name.display()))
 }
 
 struct Sequential {

@@ -84,8 +84,8 @@ impl Link {
             Failure::new(Exit::Unreachable, format!("cannot connect to the {role} {address}: {error}"))
         })?;
         let mut link = Link { role, address, transport, socket, parser: Parser::new() };
-        // Any reply will do, even an error.
-        let greeted = link.exchange(&[redis::cmd("PING")]).and_then(|_| link.set_timeout(REPLY_TIMEOUT));
+        // Any reply will do. This command fails for its arity, whatever the permissions are.
+        let greeted = link.exchange(&[redis::cmd("TYPE")]).and_then(|_| link.set_timeout(REPLY_TIMEOUT));
         greeted.map_err(|error| {
             let hint = match is_encrypted {
                 true => "it may need a client certificate",

@@ -50,7 +50,7 @@ fn everything_is_copied_without_a_write_to_the_source() {
         "SELECT 15",
         "SET text other",
         "SELECT 0",
-        "ACL SETUSER reader on >secret ~* +@read +select +info +ping +function|list",
+        "ACL SETUSER reader on >secret ~* +@read +select +info",
     ]);
     assert!(!replies.iter().any(|reply| reply.starts_with('-')), "{replies:?}");
     let changes = servers.source.info("persistence", "rdb_changes_since_last_save");

@@ -12,7 +12,7 @@ use crate::harness::{eventually, shards};
 #[test]
 fn shards_are_targets_and_sources() {
     let Some(mut real) = Real::start(VALKEY_9, &[]) else { return };
-    let (places, [mut first, _second]) = shards::joined([shards::places(1), shards::places(1)]);
+    let (_places, [mut first, _second]) = shards::joined([shards::places(1), shards::places(1)]);
     real.workspace.run(&format!("shard place --prefix large-s together --url {}", first.url()), 0);
     shards::rebalance(&first);
     fill(&mut real.link, true);
@@ -26,7 +26,7 @@ fn shards_are_targets_and_sources() {
     let (mut node, _directory) = node();
     real.import(&format!("redis://{}", first.redis_address()), &mut node, 0);
     assert_same(&mut real.link, &mut Link::to_node(&mut node));
-    drop(places);
+    assert_eq!(Link::to_node(&mut node).call("FCALL f 0"), "7");
 }
 
 /// Goal: one address of a Redis Cluster is enough.
