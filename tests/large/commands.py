@@ -19,6 +19,8 @@ MAX_WATCHED_KEYS = 10_000
 MAX_LCS_BYTES = 1_400
 YEAR_2100_S = 4_102_444_800
 OK = b"OK"
+# The payload of DUMP for the string "small".
+SMALL_PAYLOAD = bytes.fromhex("0005736d616c6c0900378488e42a193b3c")
 
 # A number equals an integer reply, or the length of an array or a string. A range contains one of these.
 Expected = int | range | bytes | None
@@ -104,6 +106,8 @@ def whole_key(key: str, length: int) -> list[Case]:
         Case("EXPIRE copy 3600", 1, range(1, 3601), probe="TTL copy"),
         Case(f"MEMORY USAGE {key} SAMPLES 0", POSITIVE),
         Case(f"OBJECT ENCODING {key}", POSITIVE),
+        Case(f"DUMP {key}", POSITIVE),
+        Case("RESTORE copy 0", OK, b"small", probe="GET copy", words=[SMALL_PAYLOAD, "REPLACE"]),
         remove("DEL copy", 1, 0),
         remove("UNLINK copy", 1, 0),
         remove("PEXPIREAT copy 1", 1, 0),
