@@ -150,7 +150,7 @@ async fn run((loaded, reread): (Loaded, Reread), config: Config, raft: Handle) -
     tasks.spawn("hang-ups", follow_hang_ups(HangUps::listen()?, loaded, reread, tasks.stopped()));
     let (redis, cluster_port) = listen(&config, &extras, &gate, &tasks).await?;
     let disk: Arc<dyn Disk> = Arc::new(Real);
-    let mut opening = open(&config, extras.policy, &raft, &disk);
+    let mut opening = open(&config, extras.raft, &raft, &disk);
     let node = tokio::select! {
         node = &mut opening => node.map_err(|panic| Error::Broken(panic.to_string()))??,
         signal = signals.next() => {
@@ -160,7 +160,7 @@ async fn run((loaded, reread): (Loaded, Reread), config: Config, raft: Handle) -
             return Ok(());
         }
     };
-    report(&config, extras.policy, &node, disk.as_ref());
+    report(&config, extras.raft.policy, &node, disk.as_ref());
     node.announce_redis_address(redis);
     let history = History::start(Arc::clone(&disk), Arc::new(SystemClock), config.data_dir.join("history"))?;
     let past = StatsHistory::new(history.clone(), Arc::new(SystemClock), config.history.slow);
@@ -386,7 +386,7 @@ fn administer(config: &Config, gate: &Arc<Gate>, tasks: &Tasks) -> Option<Socket
 
 fn open(
     config: &Config,
-    policy: Policy,
+    extras: crate::raft::Extras,
     raft: &Handle,
     disk: &Arc<dyn Disk>,
 ) -> JoinHandle<Result<Node, OpenError>> {
@@ -403,7 +403,7 @@ fn open(
         restore_shard: config.restore_shard,
         ..Options::new(&config.data_dir, Arc::clone(disk), Arc::new(SystemClock))
     };
-    raft.spawn(Node::open_with(options, None, policy))
+    raft.spawn(Node::open_with(options, None, extras))
 }
 
 async fn stop(

@@ -3,19 +3,19 @@
 //! That type and the types of its fields are public and released, so they cannot grow. A new setting gets its row in
 //! `keys.rs` and its field in `raw.rs` like any other, and then a field here, in a crate-private type of its layer.
 
+use std::time::Duration;
+
 use super::raw::Raw;
 use super::settings::{Invalid, invalid, policy_of};
-use crate::model::Policy;
 use crate::net::ProxyProtocol;
-use crate::resp;
+use crate::{raft, resp};
 
 /// Further settings, by layer.
 #[derive(Clone, Debug)]
 pub(crate) struct Extras {
     pub(crate) resp: resp::Extras,
     pub(crate) proxies: ProxyProtocol,
-    /// The eviction policy of a new cluster.
-    pub(crate) policy: Policy,
+    pub(crate) raft: raft::Extras,
 }
 
 impl Extras {
@@ -31,7 +31,10 @@ impl Extras {
             },
             proxies: ProxyProtocol::trusting(&raw.proxy_protocol.from)
                 .map_err(|reason| invalid("proxy_protocol.from", reason))?,
-            policy: policy_of(&raw.store)?,
+            raft: raft::Extras {
+                policy: policy_of(&raw.store)?,
+                undo_window: Duration::from_secs(raw.snapshot.undo_window_s),
+            },
         })
     }
 }

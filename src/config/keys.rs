@@ -287,6 +287,11 @@ pub const KEYS: &[Key] = &[
         "256MiB",
         "Buffer for the old versions of keys that change during a snapshot; on overflow the node aborts the snapshot and retries",
     ),
+    key(
+        "snapshot.undo_window_s",
+        "0",
+        "Keep snapshots and WAL so that `backup --at` reaches back this long, within 1/4 of the disk; with 0 it reaches the older of two snapshots",
+    ),
     key("raft.heartbeat_ms", "50", "Leader heartbeat interval"),
     key("raft.election_min_ms", "250", "Minimum election timeout"),
     key("raft.election_max_ms", "500", "Maximum election timeout"),

@@ -22,6 +22,27 @@ pub fn limit_bytes(disk: &dyn Disk) -> Option<u64> {
     files(&membership).iter().filter_map(|file| parse(&text(disk, file)?)).min()
 }
 
+/// The memory that this process can take while a tenth of each limit, and of the machine, stays free for the others.
+pub(crate) fn spare_bytes(disk: &dyn Disk) -> u64 {
+    let of_group = |file: &PathBuf| {
+        let limit = parse(&text(disk, file)?)?;
+        let stat = text(disk, &file.with_file_name("memory.stat"))?;
+        let used = field(&stat, "anon").or_else(|| field(&stat, "total_rss"))?;
+        Some(limit.saturating_sub(used + limit / 10))
+    };
+    let of_machine = || {
+        let info = text(disk, Path::new("/proc/meminfo"))?;
+        Some(field(&info, "MemAvailable:")?.saturating_sub(field(&info, "MemTotal:")? / 10) << 10)
+    };
+    let groups = files(&text(disk, Path::new(MEMBERSHIP)).unwrap_or_default());
+    groups.iter().filter_map(of_group).chain(of_machine()).min().unwrap_or(u64::MAX)
+}
+
+/// The number after the word `name`.
+fn field(text: &str, name: &str) -> Option<u64> {
+    text.split_whitespace().skip_while(|word| *word != name).nth(1)?.parse().ok()
+}
+
 /// The text of a small file.
 pub(super) fn text(disk: &dyn Disk, path: &Path) -> Option<String> {
     String::from_utf8(disk.read_to_end(path, MAX_BYTES).ok()?).ok()

@@ -30,6 +30,7 @@ pub(crate) use extras::Extras;
 pub use keys::{KEYS, Key};
 pub use load::{Loaded, Setting, Sources, load};
 pub use memory::limit_bytes as memory_limit_bytes;
+pub(crate) use memory::spare_bytes as spare_memory_bytes;
 pub use open_files::{fit as fit_open_files, raise as raise_open_files};
 pub use origin::Origin;
 pub use settings::{Config, FirstAdmin};

@@ -171,6 +171,8 @@ pub(super) struct Snapshot {
     #[serde(deserialize_with = "whole")]
     pub(super) every_s: u64,
     pub(super) side_buffer_bytes: Size,
+    #[serde(deserialize_with = "whole")]
+    pub(super) undo_window_s: u64,
 }
 
 #[derive(Debug, Deserialize)]

@@ -47,7 +47,7 @@ mod status;
 mod time;
 mod types;
 
-pub(crate) use apply::{Compacted, DEFAULT_FEED_BYTES, FeedReader, Settlement, Waiter};
+pub(crate) use apply::{Base, Compacted, DEFAULT_FEED_BYTES, FeedReader, Settlement, Waiter};
 pub use apply::{Gone, Noted, Removals};
 pub use cluster::{Cluster, MemberStatus};
 pub use config::{Config, PeerConfig, SnapshotConfig, TlsFiles};
@@ -56,8 +56,8 @@ pub(crate) use datadir::{Created, Moment, PastError, check_identity, rebuild, re
 pub use error::{AdminError, ClusterError, Failure, OpenError, ReadError, Retired, WriteError};
 pub use member::check_address;
 pub use node::{Backup, Consistency, Node, Read};
-pub(crate) use options::run_long;
 pub use options::{Cooperative, Lifetimes, Options, Pause, Restore, YieldPolicy};
+pub(crate) use options::{Extras, run_long};
 pub(crate) use peer::message;
 pub(crate) use peer::message::{StatsReply, StatsRequest, StatsSample};
 pub use peer::transport::{Connection, Incoming, Transport};

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -11,7 +12,7 @@ use tokio::task::{block_in_place, yield_now};
 use super::{Config, PeerConfig, SnapshotConfig};
 use crate::clock::Clock;
 use crate::disk::Disk;
-use crate::model::{Level, Settings};
+use crate::model::{Level, Policy, Settings};
 use crate::wal;
 
 /// Apply pauses after this many commands.
@@ -69,6 +70,15 @@ impl Options {
             yield_policy: Arc::new(Cooperative),
         }
     }
+}
+
+/// The options that [`Options`] has no field for.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Extras {
+    /// The eviction policy of a new cluster.
+    pub(crate) policy: Policy,
+    /// How far back earlier states can be rebuilt.
+    pub(crate) undo_window: Duration,
 }
 
 /// When the keys of a backup expire.

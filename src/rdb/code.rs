@@ -34,6 +34,7 @@ pub(super) const HASH_LISTPACK_DEADLINES: u8 = 25;
 pub(super) const STREAM_4: u8 = 26;
 /// Adds the pending entries that XNACK has released.
 pub(super) const STREAM_5: u8 = 27;
+pub(super) const ARRAY: u8 = 28;
 
 /// Kvorum's own type, only in payloads: a kind, and two strings with the elements and the deadlines of a piece.
 pub(super) const PIECE: u8 = 200;
@@ -61,7 +62,7 @@ pub(super) const VERSION_VALKEY: u16 = 80;
 /// The servers that a file is for. Their formats differ in the deadlines of hash fields.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Dialect {
-    /// Redis from 7.2 and every Valkey. It has no deadlines of fields.
+    /// Redis from 7.2 and every Valkey. With a deadline of a field, only Redis from 7.4 loads it.
     Common,
     /// Redis from 7.4.
     Redis,

@@ -37,7 +37,7 @@ impl Writer {
         put_string(&mut self.out, source);
     }
 
-    /// Adds a key. [`Dialect::Common`] drops the deadlines of fields.
+    /// Adds a key.
     pub(crate) fn entry(&mut self, database: Database, key: &[u8], entry: &Entry) {
         let out = &mut self.out;
         if self.database.replace(database) != Some(database) {
@@ -79,8 +79,8 @@ pub(super) fn type_of(value: &Value, dialect: Dialect) -> u8 {
         (Kind::Set, _) => SET,
         (Kind::SortedSet, _) => ZSET,
         (Kind::Stream, _) => STREAM_3,
-        (_, Dialect::Redis) if collection.has_deadlines() => HASH_DEADLINES,
         (_, Dialect::Valkey) if collection.has_deadlines() => HASH_VALKEY,
+        _ if collection.has_deadlines() => HASH_DEADLINES,
         _ => HASH,
     }
 }

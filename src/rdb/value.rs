@@ -31,6 +31,11 @@ pub(super) fn read(
             input.oversized = None;
             return visit(Item::Skipped(head, format!("Kvorum does not support the module type {name:?}")));
         }
+        ARRAY if version < VERSION_VALKEY => {
+            skip_array(input)?;
+            input.oversized = None;
+            return visit(Item::Skipped(head, "Kvorum does not support the type \"array\"".to_owned()));
+        }
         LIST | LIST_ZIPLIST | LIST_ZIPLISTS | LIST_LISTPACKS => Kind::List,
         SET | SET_INTSET | SET_LISTPACK => Kind::Set,
         ZSET | ZSET_TEXT | ZSET_ZIPLIST | ZSET_LISTPACK => Kind::SortedSet,
@@ -63,6 +68,21 @@ pub(super) fn read(
         Some(skipped) => visit(skipped),
         None => pieces.finish(),
     }
+}
+
+/// An array has a count, an optional cursor, and for each element its index, a tag and a number or a string.
+fn skip_array(input: &mut Input<'_>) -> Result<(), Error> {
+    let count = input.length()?;
+    let has_cursor = input.length()? != 0;
+    input.skip_lengths(has_cursor.into())?;
+    (0..count).try_for_each(|_| {
+        input.skip_lengths(1)?;
+        match input.length()? {
+            0 | 3 => input.string().map(drop),
+            1 | 2 => input.array::<8>().map(drop),
+            _ => Err(input.invalid("invalid element of an array")),
+        }
+    })
 }
 
 fn oversized<'a>(input: &mut Input<'_>, head: &'a Head) -> Option<Item<'a>> {

@@ -88,8 +88,8 @@ pub use crate::commands::{ScriptConfig, integer};
 pub(crate) use crate::history::SlowDetails;
 pub use crate::history::{Audit, FIGURES, Kind, Sample, Slow};
 pub use crate::model::code::Code;
+pub(crate) use crate::raft::{Base, Collection, KeyScan, Stream, for_client};
 pub use crate::raft::{
     Cluster, Compaction, Consistency, Gone, MemberStatus, Read, Reply, Status, StoreStatus, Taken,
     entry_bytes,
 };
-pub(crate) use crate::raft::{Collection, KeyScan, Stream, for_client};

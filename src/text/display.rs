@@ -26,6 +26,15 @@ pub(crate) fn shell_quoted(text: &str) -> String {
     quoted(text, "/._-:")
 }
 
+/// The commands that bring back a key which the log entry `index` has removed. `key` is a word of a shell.
+pub(crate) fn undo_commands(index: u64, database: u8, key: &str) -> [String; 2] {
+    let file = format!("before-{index}.snap");
+    [
+        format!("kvorum backup {file} --before-index {index} --data-dir \"${{KVORUM_DATA__DIR:-data}}\""),
+        format!("kvorum import {file} --database {database} --only={key}"),
+    ]
+}
+
 /// Quotes text unless it has only letters, digits and the characters of `plain`.
 fn quoted(text: &str, plain: &str) -> String {
     let is_plain = text.chars().all(|c| c.is_ascii_alphanumeric() || plain.contains(c));

@@ -31,7 +31,7 @@ pub(crate) const LAYERS: &[Layer] = &[
     ("kubernetes", "service certificate model text disk"),
     // Connections, whatever they speak: neither a protocol nor an operation.
     ("net", "certificate clock model disk telemetry shutdown"),
-    ("service", "raft commands history clock model auth telemetry shutdown"),
+    ("service", "raft commands rdb history clock model auth telemetry shutdown"),
     ("raft", "commands store wal certificate clock model text disk telemetry shutdown"),
     // The Redis commands, as functions of a view of the keys.
     ("commands", "rdb store model"),

@@ -23,7 +23,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 const SESSION: [&str; 7] = ["discard", "exec", "hello", "multi", "select", "unwatch", "watch"];
 
 /// Errors that mean a fault of the node, whatever the command was.
-const FAULTS: [&str; 7] =
+pub(crate) const FAULTS: [&str; 7] =
     ["ERR internal error", "CLUSTERDOWN", "LOADING", "MISCONF", "SKIPPED", "TRYAGAIN", "UNKNOWN"];
 
 static SERVER: LazyLock<Server> = LazyLock::new(Server::start);
@@ -66,9 +66,15 @@ async fn listen() -> SocketAddr {
     address
 }
 
-struct Client(BufReader<TcpStream>);
+pub(crate) struct Client(BufReader<TcpStream>);
 
 impl Client {
+    /// Starts a node for one target, and returns a connection to it with the node's runtime.
+    pub(crate) fn with_own_node() -> (Client, Runtime) {
+        let runtime = Runtime::new().expect("a runtime");
+        (Client::connect(runtime.block_on(listen())), runtime)
+    }
+
     fn connect(address: SocketAddr) -> Client {
         let stream = TcpStream::connect(address).expect("the node listens");
         stream.set_read_timeout(Some(PATIENCE)).expect("a socket");
@@ -76,10 +82,13 @@ impl Client {
     }
 
     fn send(&mut self, lines: &[&[u8]]) {
+        self.send_words(lines.iter().map(|line| line.split(|byte| *byte == b' ').collect()));
+    }
+
+    pub(crate) fn send_words<'a>(&mut self, commands: impl IntoIterator<Item = Vec<&'a [u8]>>) {
         let mut bytes = Vec::new();
-        for line in lines {
-            let words = line.split(|byte| *byte == b' ');
-            bytes.extend(format!("*{}\r\n", words.clone().count()).bytes());
+        for words in commands {
+            bytes.extend(format!("*{}\r\n", words.len()).bytes());
             for word in words {
                 bytes.extend(format!("${}\r\n", word.len()).bytes());
                 bytes.extend(word);
@@ -90,7 +99,7 @@ impl Client {
     }
 
     /// Reads one RESP value, and passes the type and the text of each scalar to `visit`.
-    fn read(&mut self, visit: &mut impl FnMut(u8, &[u8])) {
+    pub(crate) fn read(&mut self, visit: &mut impl FnMut(u8, &[u8])) {
         let mut line = Vec::new();
         self.0.read_until(b'\n', &mut line).expect("the node replies");
         let [kind, text @ .., b'\r', b'\n'] = line.as_slice() else {

@@ -9,6 +9,7 @@ pub mod config;
 pub mod document;
 pub mod entry;
 pub mod http;
+pub mod rdb;
 pub mod resp;
 pub mod snapshot;
 pub mod wal;

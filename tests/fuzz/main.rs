@@ -16,6 +16,7 @@ mod config;
 mod document;
 mod entry;
 mod http;
+mod rdb;
 mod resp;
 mod snapshot;
 mod wal;
@@ -129,6 +130,11 @@ fn log_entries_are_refused_or_applied() {
 #[test]
 fn heads_of_requests_are_refused_or_read() {
     exercise("http", 20_000, http::check);
+}
+
+#[test]
+fn rdb_values_are_rejected_or_restored() {
+    exercise("rdb", 10_000, rdb::check);
 }
 
 #[test]

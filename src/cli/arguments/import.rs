@@ -1,10 +1,13 @@
 //! The arguments of `import` and `export`.
 
+use std::ffi::OsString;
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum, ValueHint};
 
+use super::database;
 use super::server::Server;
+use crate::cli::key;
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -23,7 +26,8 @@ pub(crate) struct Import {
     /// directory, a backup, or - for standard input
     #[arg(value_name = "SOURCE")]
     pub(crate) source: String,
-    /// Replace keys that have another value or TTL in the target
+    /// Replace keys that have another value or TTL in the target; with --follow, empty the target if an earlier run cannot
+    /// be continued
     #[arg(long)]
     pub(crate) overwrite: bool,
     /// Attach as a replica and apply the writes of the source until Ctrl-C, then compare both sides
@@ -32,6 +36,12 @@ pub(crate) struct Import {
     /// Copy only the keys that match this glob pattern, and no functions
     #[arg(long = "match", value_name = "PATTERN")]
     pub(crate) pattern: Option<String>,
+    /// Copy only this key of a file, and no functions
+    #[arg(long, value_name = "KEY", value_parser = key::parser(), conflicts_with = "pattern")]
+    pub(crate) only: Option<OsString>,
+    /// Copy only this database
+    #[arg(long, value_name = "N", value_parser = database::parse)]
+    pub(crate) database: Option<u8>,
     /// Copy only the given primary of a Redis Cluster (default: all primaries)
     #[arg(long)]
     pub(crate) shard: bool,

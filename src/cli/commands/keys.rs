@@ -10,8 +10,10 @@ use crate::cli::arguments::root::{self, Del, Get, Incr, Set};
 use crate::cli::client::exchange::Call;
 use crate::cli::client::http::{call, consistency, path};
 use crate::cli::exit::{Exit, Failure};
+use crate::cli::key;
 use crate::cli::terminal::{input, output};
 use crate::model::Ttl;
+use crate::text::{shell_quoted, undo_commands};
 
 /// From this size on the server is asked before the value is sent.
 const ASK_FIRST_BYTES: usize = 1 << 20;
@@ -30,8 +32,21 @@ pub(crate) fn get(get: &Get) -> Result<Exit, Failure> {
         },
     )?
     .success()
-    .map_err(|failure| explain_type(failure, &get.server, get.database, &get.key))?;
+    .map_err(|failure| explain_type(failure, &get.server, get.database, &get.key))
+    .map_err(|failure| offer_undo(failure, get))?;
     if get.server.json { output::line(&answer.json()?.to_string()) } else { output::value(&answer.body) }
+}
+
+/// On a terminal, adds the commands that restore a removed key. An expired key would expire again at once.
+fn offer_undo(mut failure: Failure, get: &Get) -> Failure {
+    let gone =
+        failure.problem.as_ref().map(|problem| &problem["gone"]).filter(|gone| gone["reason"] != "expired");
+    if let Some(index) = gone.and_then(|gone| gone["index"].as_u64()).filter(|_| output::is_terminal()) {
+        let word = shell_quoted(&key::bytes(get.key.as_bytes()));
+        let [backup, import] = undo_commands(index, get.database.number, &word);
+        failure.message += &format!("\nTo restore it, run on a node that held it:\n  {backup}\n  {import}");
+    }
+    failure
 }
 
 /// Writes a value.

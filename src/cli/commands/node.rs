@@ -19,7 +19,7 @@ pub(crate) fn stats(server: &Server) -> Result<Exit, Failure> {
     if !output::is_terminal() {
         // Programs rely on a fixed set of lines.
         if let Some(fields) = stats.as_object_mut() {
-            fields.retain(|name, _| name != "databases" && name != "shards");
+            fields.retain(|name, _| !["databases", "shards", "undo"].contains(&name.as_str()));
         }
         let mut rows = Vec::new();
         flatten("", &stats, &mut rows);

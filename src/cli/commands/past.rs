@@ -7,15 +7,20 @@ use super::files::{failed, of_snapshot};
 use crate::cli::exit::{Exit, Failure, of_open};
 use crate::cli::terminal::output;
 use crate::cli::terminal::progress::Progress;
+use crate::config::spare_memory_bytes;
 use crate::disk::{Disk, Real, TEMPORARY};
 use crate::raft::{self, Moment, PastError, snapshot};
+
+const MORE_MEMORY: &str = "run the command in a container of its own that mounts the data directory, or stop a follower and use its directory";
 
 /// Writes the backup to `path`.
 pub(super) fn save(data_dir: &Path, moment: Moment, path: &Path) -> Result<snapshot::Verified, Failure> {
     let scratch = path.with_added_extension(format!("{}{TEMPORARY}", std::process::id()));
     let (disk, mut progress): (Arc<dyn Disk>, _) = (Arc::new(Real), Progress::of_percent("replay"));
     let built =
-        raft::rebuild(&disk, (data_dir, &scratch), moment, &mut |done, of| progress.at(done * 100 / of, 100));
+        raft::rebuild(&disk, (data_dir, &scratch), moment, &|| spare_memory_bytes(&Real), &mut |done, of| {
+            progress.at(done * 100 / of, 100)
+        });
     let saved = built.map_err(explain).and_then(|built| {
         let summary = snapshot::verify_backup(&Real, &built)
             .map_err(|error| Failure::of(of_snapshot(&error), &error))?;
@@ -41,6 +46,7 @@ fn explain(error: PastError) -> Failure {
         }
         PastError::TooEarly(None) => Failure::of(Exit::Compacted, &error),
         PastError::TooLate(_) => Failure::of(Exit::Refused, &error),
+        PastError::NoMemory => Failure::new(Exit::Refused, format!("{error}: {MORE_MEMORY}")),
         PastError::Open(error) => Failure::of(of_open(error), error),
     }
 }

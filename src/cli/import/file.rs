@@ -72,6 +72,9 @@ pub(super) fn import(import: &Import) -> Result<Report, Failure> {
             }
         }
     })?;
+    if import.only.is_some() && report.verified == 0 && report.omissions.is_empty() {
+        report.omit("the file does not have the key, or its TTL has run out".to_owned());
+    }
     report.warnings.append(&mut warnings);
     Ok(report)
 }

@@ -118,7 +118,7 @@ impl<'a> Loader<'a> {
                 self.discard_large()?;
                 self.report.omit_key(head.database, &head.key, &reason);
             }
-            Item::Library(source) if self.import.pattern.is_none() => {
+            Item::Library(source) if self.import.pattern.is_none() && self.import.only.is_none() => {
                 libraries::copy(source, &mut self.target.link, self.import.overwrite, &mut self.report)?;
             }
             Item::Library(_) | Item::Aux(..) => {}
@@ -128,6 +128,8 @@ impl<'a> Loader<'a> {
 
     fn is_wanted(&self, head: &Head) -> bool {
         head.deadline.is_none_or(|deadline| deadline.0 > self.now_ms)
+            && self.import.database.is_none_or(|only| u64::from(only) == head.database)
+            && self.import.only.as_ref().is_none_or(|only| only.as_encoded_bytes() == head.key)
             && self.import.pattern.as_ref().is_none_or(|pattern| glob::matches(pattern.as_bytes(), &head.key))
     }
 

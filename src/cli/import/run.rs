@@ -14,11 +14,13 @@ const MAY_EVICT: &str = "the target evicts keys when it is full, and the source 
 
 const SLOTS_MOVED: &str = "slots of the Redis Cluster have moved during the import: run it again";
 
-const CANNOT_FOLLOW: &str = "--follow needs all databases of one server: for a file, one database or a Redis Cluster, \
-     stop the writers and run the import without --follow";
+const CANNOT_FOLLOW: &str = "--follow needs one server: for a file or a Redis Cluster, stop the writers and run the import without --follow";
 
 pub(crate) fn run(import: &Import) -> Result<Exit, Failure> {
     let report = match import.source.contains("://") {
+        true if import.only.is_some() => {
+            return Err(Failure::new(Exit::Usage, "--only needs a file: use --match"));
+        }
         true => from_server(import)?,
         false if import.follow => return Err(Failure::new(Exit::Usage, CANNOT_FOLLOW)),
         false => file::import(import)?,
@@ -29,15 +31,15 @@ pub(crate) fn run(import: &Import) -> Result<Exit, Failure> {
 fn from_server(import: &Import) -> Result<Report, Failure> {
     let address = Address::parse(trim(&import.source));
     let address = address.map_err(|reason| Failure::new(Exit::Usage, format!("SOURCE: {reason}")))?;
-    let address = connect::with_password(import, address)?;
+    let mut address = connect::with_password(import, address)?;
+    address.database = import.database.map(u32::from).or(address.database);
     let mut source = connect::source(import, &address)?;
     let mut target = connect::target(&import.server, Some(&address))?;
     let (theirs, ours) = (source.info("default")?, target.info("default")?);
     sources::check(&theirs, &ours)?;
     let is_cluster = sources::is_cluster_node(&theirs);
     let mut report = if import.follow {
-        if is_cluster || address.database.is_some_and(|only| theirs.databases().keys().any(|db| *db != only))
-        {
+        if is_cluster {
             return Err(Failure::new(Exit::Usage, CANNOT_FOLLOW));
         }
         follow::run(import, &address)?

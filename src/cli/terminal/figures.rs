@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::output;
 use crate::cli::time;
 
 /// The label of a figure, its place in the JSON document, and its unit.
@@ -66,6 +67,7 @@ const SECTIONS: [(&str, &[Row]); 4] = [
             ("applied index", "/raft/applied_index", Unit::None),
             ("snapshot index", "/raft/snapshot_index", Unit::None),
             ("purged index", "/raft/purged_index", Unit::None),
+            ("undo back to", "/undo/oldest_at", Unit::Time),
         ],
     ),
 ];
@@ -85,6 +87,8 @@ pub(crate) enum Unit {
     /// Milliseconds with a sign.
     Offset,
     Share,
+    /// Unix milliseconds; 0 stands for the start of the log.
+    Time,
 }
 
 /// The sections with their rows.
@@ -119,6 +123,8 @@ pub(crate) fn shown(value: &Value, unit: Unit) -> String {
         (Unit::Count | Unit::CountLimit, Some(count)) => grouped(count),
         (Unit::Bytes | Unit::BytesLimit, Some(bytes)) => of_bytes(bytes),
         (Unit::Seconds, Some(seconds)) => time::shown(seconds * 1_000),
+        (Unit::Time, Some(0)) => "the first entry".to_owned(),
+        (Unit::Time, Some(millis)) => output::time(millis),
         (Unit::Offset, _) => format!("{value} ms"),
         (Unit::Share, _) => format!("{:.1} %", value.as_f64().unwrap_or_default() * 100.0),
         _ => match value {

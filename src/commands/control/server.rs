@@ -66,6 +66,8 @@ pub(crate) const COMMANDS: Family = Family::new("server", &[
     row("module|help", 2, "", "5.0.0", "loading stale").summary("Lists the subcommands").control(Control::Help),
     row("module|list", 2, "", "4.0.0", "admin noscript unordered")
         .summary("Returns an empty list: Kvorum has no modules").control(Control::ModuleList),
+    row("replconf", -1, "[option value [option value ...]]", "3.0.0", "admin noscript loading stale allow_busy")
+        .summary("Prepares SYNC for redis-cli --rdb").control(Control::Replconf),
     row("role", 1, "", "2.8.12", "noscript loading stale fast dangerous")
         .summary("Returns the replication role, which is always master").control(Control::Role),
     row("save", 1, "", "1.0.0", "admin noscript").summary("Takes a snapshot of this node").control(Control::Save),
@@ -77,6 +79,7 @@ pub(crate) const COMMANDS: Family = Family::new("server", &[
         .summary("Returns the number of slow log entries").routed("all_nodes", "agg_sum").control(Control::SlowlogLen),
     row("slowlog|reset", 2, "", "2.2.12", "admin loading stale")
         .summary("Removes all slow log entries").routed("all_nodes", "all_succeeded").control(Control::SlowlogReset),
+    row("sync", 1, "", "1.0.0", "admin noscript").summary("Sends an RDB file of all shards to redis-cli --rdb").control(Control::Sync),
     row("time", 1, "", "2.6.0", "loading stale fast random")
         .summary("Returns the current time of this node").control(Control::Time).run(time),
 ]);

@@ -51,6 +51,7 @@ impl Node {
             kv.eviction_policy(),
             kv.databases(&caller.principal)?,
             kv.several_shards(),
+            kv.oldest_state(),
         )))
     }
 

@@ -95,7 +95,7 @@ pub(super) struct GoneBody {
     at: u64,
     /// Milliseconds since the removal.
     ago_ms: u64,
-    /// Index of the log entry that removed the key.
+    /// Index of the log entry that removed the key. `kvorum backup --before-index` rebuilds the store before it.
     index: u64,
 }
 

@@ -39,6 +39,9 @@ pub(crate) struct Stats {
     wal: Wal,
     /// Raft status.
     raft: Raft,
+    /// The oldest state that `kvorum backup --at` can rebuild on this node. Absent while there is none.
+    #[oai(skip_serializing_if_is_none)]
+    undo: Option<Undo>,
     /// Present if there are several shards. The other fields describe the shard of the responding node.
     #[oai(skip_serializing_if_is_none)]
     shards: Option<ShardTotals>,
@@ -116,6 +119,15 @@ struct Wal {
     durability: String,
 }
 
+/// The oldest state that a node can rebuild.
+#[derive(Debug, Object)]
+struct Undo {
+    /// Index of its last log entry; 0 if the node has the whole log.
+    oldest_index: u64,
+    /// Its cluster time in Unix milliseconds; 0 if the node has the whole log.
+    oldest_at: u64,
+}
+
 /// Raft status.
 #[derive(Debug, Object)]
 struct Raft {
@@ -162,6 +174,7 @@ impl Stats {
         policy: Policy,
         databases: Vec<(Database, u64, u64)>,
         shards: Option<service::ShardsView>,
+        oldest: Option<service::Base>,
     ) -> Stats {
         let service::Stats { node, log, store, operations, uptime } = stats;
         let database = |(database, keys, keys_with_ttl)| DatabaseStats {
@@ -200,6 +213,7 @@ impl Stats {
                 durability: log.durability,
             },
             raft: node.into(),
+            undo: oldest.map(|base| Undo { oldest_index: base.index, oldest_at: base.at.0 }),
             shards: shards.map(ShardTotals::from),
         }
     }

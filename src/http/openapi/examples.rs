@@ -152,6 +152,7 @@ fn stats() -> Value {
         "hit_ratio": 0.95,
         "evictions": 0,
         "expirations": 0,
+        "undo": { "oldest_index": 0, "oldest_at": 0 },
         "wal": {
             "bytes": 268_435_456,
             "segments": 4,

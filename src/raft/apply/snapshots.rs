@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit, Semaphore, TryAcquireError};
 
 use super::replica::Replica;
+use super::retention::{Base, Retention};
 use crate::clock::{Clock, Stopwatch, SystemClock};
 use crate::disk::is_full;
 use crate::raft::AdminError;
@@ -23,9 +24,6 @@ use crate::raft::types::{
 };
 use crate::store::Globals;
 use crate::telemetry::metrics::{Distribution, Histogram};
-
-/// Snapshots that are kept: the newest, and one that replaces it if it is damaged.
-const KEPT_SNAPSHOTS: usize = 2;
 
 /// Bucket bounds for the duration of a snapshot, in milliseconds.
 const DURATION_BOUNDS_MS: &[u64] =
@@ -49,6 +47,7 @@ pub(crate) struct Snapshots(Arc<Inner>);
 
 struct Inner {
     folder: Folder,
+    retention: Retention,
     cluster: u128,
     side_buffer_bytes: usize,
     current: Mutex<Option<Snapshot>>,
@@ -90,16 +89,17 @@ struct Marked {
 }
 
 impl Snapshots {
-    /// The snapshots in `folder`. `current` is the newest that is whole.
+    /// The snapshots that `retention` keeps. `current` is the newest that is whole.
     pub(crate) fn new(
-        folder: Folder,
+        retention: Retention,
         cluster: u128,
         side_buffer_bytes: usize,
         current: Option<(Meta, Found)>,
     ) -> io::Result<Snapshots> {
         let current = current.map(|(meta, found)| openraft_snapshot(&meta, found)).transpose()?;
         Ok(Snapshots(Arc::new(Inner {
-            folder,
+            folder: retention.folder().clone(),
+            retention,
             cluster,
             side_buffer_bytes,
             current: Mutex::new(current),
@@ -139,18 +139,25 @@ impl Snapshots {
         update(&mut self.0.saves.lock())
     }
 
-    /// Index of the last entry in the older snapshot, if two whole ones are kept. The log after that index
-    /// must stay.
-    pub(crate) async fn older_index(&self) -> Result<Option<u64>, snapshot::Error> {
-        let folder = self.0.folder.clone();
-        let kept = tokio::task::spawn_blocking(move || folder.retain(KEPT_SNAPSHOTS)).await;
-        let kept = kept.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()))?;
-        Ok(kept.get(1).map(|found| found.last_log.index))
+    /// Removes the snapshots that are no longer needed. Returns the index up to which the log may be purged.
+    pub(crate) async fn trim(&self) -> Result<Option<u64>, snapshot::Error> {
+        let snapshots = self.clone();
+        let trimmed = tokio::task::spawn_blocking(move || snapshots.trim_now()).await;
+        trimmed.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()))
+    }
+
+    fn trim_now(&self) -> Result<Option<u64>, snapshot::Error> {
+        self.0.retention.trim(self.0.free_memory_bytes.load(Ordering::Relaxed))
     }
 
     /// Removes all snapshots but the newest whole one. Blocks.
     pub(crate) fn drop_older(&self) -> Result<(), snapshot::Error> {
-        self.0.folder.retain(1).map(drop)
+        self.0.retention.drop_older()
+    }
+
+    /// The oldest state that can be rebuilt.
+    pub(crate) fn oldest(&self) -> Option<Base> {
+        self.0.retention.oldest()
     }
 
     /// Verifies, in the background, the snapshots that the start did not read. It is better to find a damaged
@@ -289,7 +296,7 @@ impl Snapshots {
         let stopwatch = Stopwatch::start();
         let built = snapshot::build(&replica.store, globals, meta, &self.0.folder, progress)?;
         self.0.durations_ms.record_millis(stopwatch.elapsed());
-        if let Err(error) = self.0.folder.retain(KEPT_SNAPSHOTS) {
+        if let Err(error) = self.trim_now() {
             tracing::warn!(%error, "older snapshots could not be removed");
         }
         let found = Found { path: built.path, last_log: built.meta.last_log, bytes: built.bytes };
@@ -413,8 +420,8 @@ impl Snapshots {
         let old = replica.install(loaded.store, Some(last), meta.last_membership.clone());
         tokio::task::spawn_blocking(move || drop(old));
         self.set_current(Snapshot { meta: meta.clone(), snapshot: file });
-        let folder = self.0.folder.clone();
-        let retained = tokio::task::spawn_blocking(move || folder.retain(KEPT_SNAPSHOTS)).await;
+        let snapshots = self.clone();
+        let retained = tokio::task::spawn_blocking(move || snapshots.trim_now()).await;
         if let Err(error) = retained.map_err(io::Error::other)? {
             tracing::warn!(%error, "older snapshots could not be removed");
         }

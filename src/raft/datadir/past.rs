@@ -8,11 +8,14 @@ use super::replay::{LOG_READ_BYTES, Replay};
 use crate::disk::Disk;
 use crate::model::Timestamp;
 use crate::raft::OpenError;
-use crate::raft::snapshot::{self, Folder, Found};
+use crate::raft::snapshot::{Folder, Found};
 use crate::wal::Frozen;
 
 /// A running node may change its files while they are listed.
 const ATTEMPTS: usize = 5;
+
+/// The memory for one read of the log, and for the keys that it adds.
+const STEP_MEMORY_BYTES: u64 = 4 * LOG_READ_BYTES as u64;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Moment {
@@ -30,15 +33,19 @@ pub(crate) enum PastError {
     TooEarly(Option<(u64, Timestamp)>),
     #[error("this node knows the committed entries only up to index {0}")]
     TooLate(u64),
+    #[error("there is not enough free memory for a second store")]
+    NoMemory,
     #[error(transparent)]
     Open(#[from] OpenError),
 }
 
-/// Writes a snapshot of the store at `moment` into the directory `scratch`, and returns its path.
+/// Writes a snapshot of the store at `moment` into the directory `scratch`, and returns its path. `spare_bytes` tells how
+/// much more memory the process may take.
 pub(crate) fn rebuild(
     disk: &Arc<dyn Disk>,
     (data_dir, scratch): (&Path, &Path),
     moment: Moment,
+    spare_bytes: &dyn Fn() -> u64,
     progress: &mut dyn FnMut(u64, u64),
 ) -> Result<PathBuf, PastError> {
     let directory = Directory::new(Arc::clone(disk), data_dir);
@@ -48,7 +55,13 @@ pub(crate) fn rebuild(
     let log = (1..ATTEMPTS).fold(open(), |log, _| log.or_else(|_| open())).map_err(OpenError::from)?;
     let state = log.state(GROUP.0);
     let folder = Folder::for_reading(Arc::clone(disk), &directory.snapshots());
-    let start = choose_start(disk.as_ref(), &folder, state.purged.map(|id| id.index), moment)?;
+    let start = choose_start(&folder, state.purged.map(|id| id.index), moment)?;
+    let reserve = |bytes: u64| if spare_bytes() > bytes { Ok(()) } else { Err(PastError::NoMemory) };
+    if let Some(found) = &start {
+        // Resident memory exceeds the accounted bytes.
+        let bytes = folder.send(&found.path).map_err(OpenError::from)?.globals().bytes;
+        reserve(bytes + bytes / 4)?;
+    }
     let loaded =
         start.map(|found| folder.load(&found, identity.cluster)).transpose().map_err(OpenError::from)?;
     let mut replay = Replay::new(loaded)?;
@@ -61,6 +74,7 @@ pub(crate) fn rebuild(
         Moment::BeforeIndex(index) => index,
     };
     while replay.next_index() < wanted {
+        reserve(STEP_MEMORY_BYTES)?;
         // Each entry of a sole voter is committed. Another node's last entries may yet be replaced.
         let is_alone = replay.membership.voter_ids().eq([identity.node]);
         let committed = state.committed.map_or(0, |id| id.index + 1);
@@ -80,18 +94,13 @@ pub(crate) fn rebuild(
 }
 
 /// The newest snapshot before the moment from which the log is whole. `None` stands for the start of the log.
-fn choose_start(
-    disk: &dyn Disk,
-    folder: &Folder,
-    purged: Option<u64>,
-    moment: Moment,
-) -> Result<Option<Found>, PastError> {
+fn choose_start(folder: &Folder, purged: Option<u64>, moment: Moment) -> Result<Option<Found>, PastError> {
     let mut oldest = None;
-    for found in folder.list().map_err(OpenError::from)? {
+    for (found, time) in folder.list_with_times().map_err(OpenError::from)? {
         let index = found.last_log.index;
-        let Some(time) = snapshot::time(disk, &found.path).ok().filter(|_| purged <= Some(index)) else {
+        if purged > Some(index) {
             continue;
-        };
+        }
         let is_before = match moment {
             Moment::At(at) => time <= at,
             Moment::BeforeIndex(before) => index < before,

@@ -53,6 +53,10 @@ impl GroupLog {
         self.wal.entries(self.group.0)
     }
 
+    pub(crate) fn disk_bytes(&self) -> u64 {
+        self.wal.disk_bytes()
+    }
+
     pub(crate) fn index_behind(&self, keep_bytes: u64) -> Option<u64> {
         self.wal.index_behind(self.group.0, keep_bytes)
     }

@@ -77,12 +77,12 @@ impl Group {
         }
     }
 
-    /// Takes a snapshot, and purges the log up to the older of the two that are kept. So the older one can
+    /// Takes a snapshot, and purges the log up to the oldest one that is kept. So an older one can
     /// always replace the newest. If there is no older one, only the whole log can replace it, and nothing is
     /// purged.
     pub(super) async fn snapshot_and_purge(&self) -> Result<(), AdminError> {
         let index = self.take_snapshot().await?;
-        let older = self.snapshots.older_index().await;
+        let older = self.snapshots.trim().await;
         let Some(older) = older.map_err(|error| AdminError::Failed(error.to_string()))? else {
             return Ok(());
         };
@@ -106,6 +106,7 @@ impl Group {
         let index = self.take_snapshot_in_need().await?;
         self.purge(index).await?;
         self.purged_to(index).await?;
+        self.drop_outdated_snapshots().await;
         Ok(Compaction {
             bytes_before,
             bytes_after: self.host.wal.stats().bytes,
@@ -221,6 +222,13 @@ impl Group {
             tracing::info!(index, bytes, duration_ms, "snapshot taken");
         }
         Ok(())
+    }
+
+    /// Removes the snapshots of the undo window whose log is purged.
+    pub(super) async fn drop_outdated_snapshots(&self) {
+        if let Err(error) = self.snapshots.trim().await {
+            tracing::debug!(%error, "older snapshots could not be removed");
+        }
     }
 
     pub(super) async fn purge(&self, upto: u64) -> Result<(), AdminError> {

@@ -9,7 +9,7 @@ use tokio::time::Duration;
 use super::health::core_failure;
 use super::host::Host;
 use super::peer_setup::PeerSetup;
-use crate::raft::apply::{Raft, Replica, Snapshots, StateMachine};
+use crate::raft::apply::{Raft, Replica, Retention, Snapshots, StateMachine};
 use crate::raft::datadir::{FIRST_NODE, Recovery, noted};
 use crate::raft::log::{GroupLog, HardState, LogStore};
 use crate::raft::member::Member;
@@ -40,6 +40,7 @@ impl Core {
         host: &Host,
         (log, folder, recovery): (GroupLog, Folder, Recovery),
         peers: &PeerSetup,
+        undo_window: Duration,
     ) -> Result<Core, OpenError> {
         let cluster = host.identity.cluster;
         let Recovery { store, applied, current } = recovery;
@@ -48,7 +49,8 @@ impl Core {
         let bounds = (options.max_level, options.state_hash_every);
         let replica = Arc::new(Replica::new(store, applied, Arc::clone(&pending), log.clone(), bounds));
         let side_buffer = usize::try_from(options.snapshot.side_buffer_bytes).unwrap_or(usize::MAX);
-        let snapshots = Snapshots::new(folder, cluster, side_buffer, current)
+        let retention = Retention::new(folder, log.clone(), undo_window);
+        let snapshots = Snapshots::new(retention, cluster, side_buffer, current)
             .map_err(|error| OpenError::io(host.directory.snapshots(), error))?;
         let roster = roster(options, host, &log, &replica, peers);
         roster.learn(&membership);

@@ -168,6 +168,7 @@ impl Group {
         if let Some(index) = self.snapshots.index() {
             // This snapshot is known to be whole: it was verified when it was written, or at the start.
             self.purge_to(index).await?;
+            self.drop_outdated_snapshots().await;
         }
         // Much of the log may be newer than that snapshot. Then only a new one frees it.
         let end = Instant::now() + FREED_SPACE_TIMEOUT / 4;

@@ -9,17 +9,17 @@
 
 use std::sync::Arc;
 
-use tokio::time::Instant;
+use tokio::time::{Duration, Instant};
 
 use super::group::Group;
 use super::handle::Node;
 use super::host::Host;
 use super::peer_setup::PeerSetup;
 use super::start::FAILED_START_TIMEOUT;
-use crate::model::{Policy, ShardId};
+use crate::model::ShardId;
 use crate::raft::bootstrap::Formation;
 use crate::raft::datadir::{Beginning, Claimed, Recovered, claim, recover_node};
-use crate::raft::{OpenError, Options, Transport};
+use crate::raft::{Extras, OpenError, Options, Transport};
 use crate::wal;
 
 impl Node {
@@ -42,15 +42,15 @@ impl Node {
         options: Options,
         transport: Option<Arc<dyn Transport>>,
     ) -> Result<Node, OpenError> {
-        let policy = options.seed.eviction.into();
-        Node::open_with(options, transport, policy).await
+        let extras = Extras { policy: options.seed.eviction.into(), undo_window: Duration::ZERO };
+        Node::open_with(options, transport, extras).await
     }
 
-    /// As [`Node::open_over`], with the eviction policy of a new cluster.
+    /// As [`Node::open_over`], with further options.
     pub(crate) async fn open_with(
         options: Options,
         transport: Option<Arc<dyn Transport>>,
-        policy: Policy,
+        extras: Extras,
     ) -> Result<Node, OpenError> {
         let options = Arc::new(options);
         let mut claimed = blocking(&options, claim).await?;
@@ -59,7 +59,7 @@ impl Node {
         }
         let peers = PeerSetup::listen(&options, &claimed, transport).await?;
         let tasks = peers.tasks.clone();
-        let opened = enter(&options, claimed, peers, policy).await;
+        let opened = enter(&options, claimed, peers, extras).await;
         if opened.is_err() {
             // Frees the address for the next try.
             tasks.stop(Instant::now() + FAILED_START_TIMEOUT).await;
@@ -73,7 +73,7 @@ async fn enter(
     options: &Arc<Options>,
     claimed: Claimed,
     peers: PeerSetup,
-    policy: Policy,
+    extras: Extras,
 ) -> Result<Node, OpenError> {
     let identity = match claimed.known {
         Some(identity) => identity,
@@ -83,7 +83,7 @@ async fn enter(
     peers.bootstrap.entered(identity.cluster);
     let Recovered { directory, lock, wal, log, folder, recovery } = recovered;
     let host = Arc::new(Host::new(options, identity, (directory, lock), wal, &peers));
-    match Group::start(options, &host, (log, folder, recovery), peers, policy).await {
+    match Group::start(options, &host, (log, folder, recovery), peers, extras).await {
         Ok(group) => Ok(Node { host, group }),
         Err(error) => {
             host.unlock();

@@ -6,12 +6,17 @@ use tokio::time::sleep;
 
 use super::handle::Node;
 use super::maintenance::SECOND;
-use crate::raft::{AdminError, Saves};
+use crate::raft::{AdminError, Base, Saves};
 
 impl Node {
     /// The progress and the results of this node's snapshots.
     pub(crate) fn saves(&self) -> Saves {
         self.group.snapshots.saves()
+    }
+
+    /// The oldest state that can be rebuilt from this node's files.
+    pub(crate) fn oldest_state(&self) -> Option<Base> {
+        self.group.snapshots.oldest()
     }
 
     /// Starts a snapshot. It counts as running when this returns.

@@ -15,12 +15,11 @@ use super::group::Group;
 use super::host::Host;
 use super::peer_setup::PeerSetup;
 use super::{removal_watch, succession};
-use crate::model::Policy;
 use crate::raft::apply::Raft;
 use crate::raft::datadir::Recovery;
 use crate::raft::log::GroupLog;
 use crate::raft::snapshot::Folder;
-use crate::raft::{Failure, OpenError, Options, WriteError};
+use crate::raft::{Extras, Failure, OpenError, Options, WriteError};
 
 /// How often a start checks whether its node leads.
 const ELECTED_INTERVAL: Duration = Duration::from_millis(10);
@@ -36,10 +35,10 @@ impl Group {
         host: &Arc<Host>,
         recovered: (GroupLog, Folder, Recovery),
         peers: PeerSetup,
-        policy: Policy,
+        extras: Extras,
     ) -> Result<Arc<Group>, OpenError> {
         let first_level = host.directory.first_level()?;
-        let core = Core::start(options, host, recovered, &peers).await?;
+        let core = Core::start(options, host, recovered, &peers, extras.undo_window).await?;
         let raft = core.raft.clone();
         let is_alone = match core.begin(host, &peers.advertise).await {
             Ok(is_alone) => is_alone,
@@ -48,8 +47,13 @@ impl Group {
                 return Err(error);
             }
         };
-        let group =
-            Arc::new(Group::new(options, host, core, policy, (&peers.advertise, first_level, is_alone)));
+        let group = Arc::new(Group::new(
+            options,
+            host,
+            core,
+            extras.policy,
+            (&peers.advertise, first_level, is_alone),
+        ));
         peers.dispatcher.open(group.member_handles());
         group.spawn_tasks();
         if is_alone && let Err(error) = group.elected().await {

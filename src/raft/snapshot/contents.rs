@@ -1,11 +1,13 @@
 //! Reads the keys and libraries of a backup, without a store. Memory is bounded by its largest collection.
 
 use std::path::Path;
+use std::sync::Arc;
 
 use bytes::Bytes;
 
 use super::archive::Archive;
-use super::block::{Kind, registry_change};
+use super::arriving::Arriving;
+use super::block::{Kind, registry_change, shard_state};
 use super::error::Error;
 use super::reader::Block;
 use super::record::Records;
@@ -28,9 +30,36 @@ pub(crate) fn read_contents(
     visit: &mut dyn FnMut(Content<'_>) -> bool,
 ) -> Result<(), Error> {
     let archive = Archive::open(disk, path)?;
+    archive.states()?;
+    walk(&archive, u64::MAX, progress, visit)
+}
+
+/// As [`read_contents`], for a backup that is still arriving. Only its header is read twice. Ends with
+/// [`Error::NoSpace`] at a collection that is larger than `max_collection_bytes`.
+pub(crate) fn stream_contents(
+    file: Arriving,
+    max_collection_bytes: u64,
+    visit: &mut dyn FnMut(Content<'_>) -> bool,
+) -> Result<(), Error> {
+    walk(
+        &Archive::of_file(Arc::new(file), Path::new("the backup"))?,
+        max_collection_bytes,
+        &mut |_, _| {},
+        visit,
+    )
+}
+
+fn walk(
+    archive: &Archive,
+    max_collection_bytes: u64,
+    progress: &mut dyn FnMut(u64, u64),
+    visit: &mut dyn FnMut(Content<'_>) -> bool,
+) -> Result<(), Error> {
     let mut visit = |content: Content<'_>| if visit(content) { Ok(()) } else { Err(Error::Cancelled) };
     let end = archive.sections.last().map_or(0, |section| section.range.end);
-    for (number, (section, state)) in archive.sections.iter().zip(archive.states()?).enumerate() {
+    for (number, section) in archive.sections.iter().enumerate() {
+        let mut state = None;
+        let mut collection_bytes = 0;
         let (mut reader, mut content, mut assembler) =
             (archive.reader(section)?, Vec::new(), Assembler::default());
         while let Some(Block { kind, records, offset }) = reader.next(&mut content)? {
@@ -42,6 +71,9 @@ pub(crate) fn read_contents(
                 && number == 0
             {
                 change.added.iter().try_for_each(|library| visit(Content::Library(&library.source)))?;
+            }
+            if kind == Kind::Shard {
+                state = Some(shard_state(&content).map_err(corrupt)?);
             }
             if matches!(kind, Kind::Accounts | Kind::Shard | Kind::Registry) {
                 continue;
@@ -56,6 +88,16 @@ pub(crate) fn read_contents(
                         .map(Value::Collection),
                     _ => Some(Value::String(Bytes::copy_from_slice(record.value))),
                 };
+                if kind == Kind::Parts {
+                    collection_bytes =
+                        if value.is_some() { 0 } else { collection_bytes + record.value.len() as u64 };
+                }
+                if collection_bytes > max_collection_bytes {
+                    return Err(Error::NoSpace {
+                        needed_bytes: collection_bytes,
+                        free_bytes: max_collection_bytes,
+                    });
+                }
                 if let Some(value) =
                     value.filter(|_| state.as_ref().is_none_or(|state| state.owns(database, record.key)))
                 {

@@ -17,8 +17,9 @@ use super::load::{self, Loaded};
 use super::pace::Pace;
 use super::temporary::{Temporary, is_temporary};
 use super::transfer::{Receiving, Sending};
-use super::verify::verify_at;
+use super::verify::{time, verify_at};
 use crate::disk::{Ballast, Disk};
+use crate::model::Timestamp;
 use crate::wal::LogId;
 
 /// File extension of a snapshot.
@@ -89,6 +90,12 @@ impl Folder {
         found.collect()
     }
 
+    /// The snapshots whose header is valid, each with the cluster time of its last entry, the newest first.
+    pub(crate) fn list_with_times(&self) -> Result<Vec<(Found, Timestamp)>, Error> {
+        let dated = |found: Found| time(&*self.disk, &found.path).ok().map(|at| (found, at));
+        Ok(self.list()?.into_iter().filter_map(dated).collect())
+    }
+
     /// Loads the newest valid snapshot. `None` if the folder has no snapshots.
     ///
     /// An older snapshot replaces one that is damaged or cannot be read. [`Loaded::damaged`] lists the
@@ -155,6 +162,11 @@ impl Folder {
     /// # Errors
     /// [`Error::Io`]. The kept snapshots are unchanged in any case.
     pub fn retain(&self, keep: usize) -> Result<Vec<Found>, Error> {
+        self.retain_with(keep, &[])
+    }
+
+    /// As [`Folder::retain`], and leaves the snapshots with these indexes too.
+    pub(crate) fn retain_with(&self, keep: usize, spared: &[u64]) -> Result<Vec<Found>, Error> {
         let mut kept = Vec::new();
         let mut removed = false;
         for found in self.list()? {
@@ -162,6 +174,9 @@ impl Folder {
                 if self.is_valid(&found)? {
                     kept.push(found);
                 }
+                continue;
+            }
+            if spared.contains(&found.last_log.index) {
                 continue;
             }
             self.disk.remove(&found.path).map_err(Error::io("removing", &found.path))?;

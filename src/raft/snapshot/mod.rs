@@ -39,6 +39,7 @@
 
 mod account;
 mod archive;
+mod arriving;
 mod block;
 mod build;
 mod contents;
@@ -59,8 +60,9 @@ mod wire;
 mod writer;
 
 pub(crate) use archive::{Listing, archive_header, is_partition};
+pub(crate) use arriving::Arriving;
 pub use build::{Built, Progress, build};
-pub(crate) use contents::{Content, read_contents};
+pub(crate) use contents::{Content, read_contents, stream_contents};
 pub use error::Error;
 pub use folder::{Folder, Found};
 pub use header::Meta;

@@ -273,6 +273,7 @@ fn persistence(kv: &Kv, stats: &Stats, totals: Totals, lines: &mut Lines) {
     lines.add("aof_current_size", stats.log.bytes);
     lines.add("wal_durability", &stats.log.durability);
     lines.add("wal_segments", stats.log.segments);
+    lines.add("undo_oldest_time", kv.oldest_state().map_or(-1, |base| (base.at.0 / 1_000) as i64));
 }
 
 fn counters(shared: &Shared, kv: &Kv, totals: Totals, lines: &mut Lines) {

@@ -21,5 +21,6 @@ pub(crate) use cluster::topology::split as split_address;
 pub(crate) use info::info_for_script;
 pub(crate) use login::{admit, authorize};
 pub(crate) use operator::monitor::{is_monitored, show};
+pub(crate) use persistence::NO_REPLICAS;
 pub(crate) use pubsub::{is_local_pubsub, local_pubsub};
 pub(crate) use run::run;

@@ -1,4 +1,4 @@
-//! SAVE, BGSAVE, BGREWRITEAOF and LASTSAVE. They concern the snapshots and the log of this node.
+//! SAVE, BGSAVE, BGREWRITEAOF, LASTSAVE and REPLCONF. They concern the snapshots and the log of this node.
 
 use super::connection::ok;
 use crate::commands::{Failure, Output, Request};
@@ -8,6 +8,29 @@ use crate::service::Error;
 const SAVING: Failure = Failure::of("ERR Background save already in progress");
 
 const REWRITING: Failure = Failure::of("ERR Background append only file rewriting already in progress");
+
+pub(crate) const NO_REPLICAS: Failure = Failure::of(
+    "ERR Kvorum replicates only among its members: use `kvorum export`, or `redis-cli --rdb` from version 6.2",
+);
+
+/// Accepts the options of a client that wants an RDB file, and rejects those of a replica.
+pub(super) fn prepare_sync(
+    session: &mut Session,
+    request: &Request<'_>,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    if request.len().is_multiple_of(2) {
+        return Err(Failure::SYNTAX);
+    }
+    for at in (1..request.len()).step_by(2) {
+        if request.is(at, "RDB-ONLY") {
+            session.wants_rdb = request.integer(at + 1)? == 1;
+        } else if !request.is(at, "CAPA") {
+            return Err(NO_REPLICAS);
+        }
+    }
+    ok(output)
+}
 
 pub(super) async fn save(session: &Session, output: &mut Output) -> Result<(), Failure> {
     let taken = Box::pin(session.shared.gate.kv()?.snapshot(&session.caller())).await;

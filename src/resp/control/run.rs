@@ -73,6 +73,7 @@ fn on_connection(
         Control::ClientTrackinginfo => tracking::info(session, output),
         Control::ClientUnblock => client::unblock(session, request, output),
         Control::ClientUnpause => client::unpause(session, output),
+        Control::Replconf => persistence::prepare_sync(session, request, output),
         Control::Time => server::time(output),
         _ => describer(control)?(request, output),
     })

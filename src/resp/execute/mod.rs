@@ -10,6 +10,7 @@ mod precedence;
 mod queued;
 mod retries;
 mod savepoint;
+mod sync;
 mod transaction;
 
 pub(crate) use input::Input;

@@ -12,7 +12,7 @@ use super::batch::{self, Batch, Rest};
 use super::blocking::{self, End};
 use super::outlet::Outlet;
 use super::precedence::{self, Precedence};
-use super::{retries, transaction};
+use super::{retries, sync, transaction};
 use crate::commands::{Call, Control, Failure, Flags, Output, Request, Requests, Spec, named};
 use crate::resp::control;
 use crate::resp::session::{Replies, Session, Watched};
@@ -106,7 +106,7 @@ async fn alone(
         session.track(&call);
     }
     let blocks = spec.may_block(&request) && !is_queued;
-    if blocks {
+    if blocks || spec.control == Some(Control::Sync) {
         outlet.send(session, output).await?;
     }
     let share = Arc::clone(&outlet.input.share);
@@ -319,6 +319,7 @@ async fn carry_out(
             }
             result
         }
+        Control::Sync => sync::run(session, outlet).boxed().await,
         Control::Discard => transaction::discard(session, output),
         Control::Watch => transaction::watch(session, &request, output).await,
         Control::Unwatch => {

@@ -162,6 +162,8 @@ pub(crate) struct Session {
     pub(crate) replies: Replies,
     /// Whether it ends after the replies so far.
     pub(crate) is_closing: bool,
+    /// Whether it has sent `REPLCONF rdb-only 1`.
+    pub(crate) wants_rdb: bool,
     /// The held pop whose reply is the next to be written.
     pub(crate) open_pop: Option<OpenPop>,
     /// Finds commands.
@@ -195,6 +197,7 @@ impl Session {
             pipeline: Pipeline::default(),
             replies: Replies::On,
             is_closing: false,
+            wants_rdb: false,
             lookup: Lookup::default(),
         }
     }

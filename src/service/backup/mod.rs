@@ -10,6 +10,7 @@
 //! * The first byte of an archive leaves only after every shard has taken its snapshot, and the snapshots fit together.
 //! * A lender closes a snapshot for which no request arrives, so a lost client or node holds nothing for long.
 
+mod export;
 mod lender;
 mod loan;
 mod stream;

@@ -17,7 +17,7 @@ use tokio::sync::mpsc;
 use crate::raft::{self, Taken};
 
 /// Length of a piece.
-const PIECE_BYTES: usize = 128 << 10;
+pub(super) const PIECE_BYTES: usize = 128 << 10;
 
 /// How long a client may take no piece.
 const STALLED: Duration = Duration::from_secs(60);

@@ -1,6 +1,9 @@
 //! Snapshots and compactions in the background, as Redis clients ask for them.
 
-use crate::raft::Saves;
+use bytes::Bytes;
+use tokio::sync::mpsc::Receiver;
+
+use crate::raft::{Base, Saves};
 use crate::service::caller::Caller;
 use crate::service::error::{Error, administration};
 use crate::service::kv::Kv;
@@ -9,6 +12,16 @@ impl Kv {
     /// The progress and the results of this node's snapshots.
     pub(crate) fn saves(&self) -> Saves {
         self.node.saves()
+    }
+
+    /// The oldest state that can be rebuilt from this node's files.
+    pub(crate) fn oldest_state(&self) -> Option<Base> {
+        self.node.oldest_state()
+    }
+
+    /// An RDB file of all shards, in pieces. An empty piece follows the last one.
+    pub(crate) async fn export(&self, caller: &Caller) -> Result<Receiver<Bytes>, Error> {
+        Ok(self.backup(caller).await?.into_rdb(self.node.spare_bytes()))
     }
 
     /// Starts a snapshot of this node. [`Error::Conflict`] if one is running.

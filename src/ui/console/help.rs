@@ -44,7 +44,8 @@ pub(super) fn obstacle(spec: &Spec) -> Option<&'static str> {
         Some(
             ClientCaching | ClientCapa | ClientGetname | ClientGetredir | ClientId | ClientInfo
             | ClientNoEvict | ClientNoTouch | ClientReply | ClientSetinfo | ClientSetname | ClientTracking
-            | ClientTrackinginfo | Ok | Quit | Readonly | Readwrite | Reset | Wait | Waitaof,
+            | ClientTrackinginfo | Ok | Quit | Readonly | Readwrite | Replconf | Reset | Sync | Wait
+            | Waitaof,
         ) => Some("it concerns a Redis connection, and the console has none"),
         _ => None,
     }

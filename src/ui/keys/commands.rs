@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::ops::Range;
 
 use crate::model::{Database, Key, Kind};
+use crate::text::undo_commands;
 use crate::ui::context::{Context, Redis};
 use crate::ui::fields::{link, segment};
 use crate::ui::visit::Visit;
@@ -98,6 +99,15 @@ pub(super) fn commands(
         commands.push(command("Write with redis-cli", writing));
     }
     commands
+}
+
+/// The commands that restore a key which the log entry `index` has removed.
+pub(super) fn restoring(key: &Key, index: u64) -> Vec<ShellCommand> {
+    // The command line would decode such a key.
+    let word = quoted(key.as_bytes()).filter(|_| !key.as_bytes().starts_with(b"base64:"));
+    let texts = word.into_iter().flat_map(|word| undo_commands(index, key.database().number(), &word));
+    let titles = ["On a node that held the key, rebuild the earlier store", "Import the key from it"];
+    texts.zip(titles).map(|(text, title)| ShellCommand { title, text }).collect()
 }
 
 /// `redis-cli` with the options that lead to the node; `None` if it does not listen where the browser is.

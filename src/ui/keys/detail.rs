@@ -1,6 +1,7 @@
 //! The panel beside the list: a key, the reason why it is gone, or the form for a new key.
 
 use super::collection::{Address, Panel, Window};
+use super::commands::{Server, ShellCommand, restoring};
 use super::draft::Draft;
 use super::editor::Editor;
 use super::place::Place;
@@ -17,6 +18,9 @@ pub(super) struct Gone {
     pub(super) cause: Option<Cause>,
     /// The value that this page has deleted, to restore it.
     pub(super) undo: Option<Undo>,
+    /// The commands that restore it from the log.
+    pub(super) commands: Vec<ShellCommand>,
+    pub(super) needs_token: bool,
     /// The form that stores the key anew.
     pub(super) editor: Editor,
 }
@@ -71,7 +75,11 @@ impl Detail {
             Err(Error::NotFound(removal)) => {
                 let editor = Editor::of_absent(context, visit, place, key);
                 let (name, cause) = (line(key.as_bytes()), removal.map(Cause::of));
-                Ok(Detail::Gone(Gone { name, cause, undo: None, editor }))
+                // An expired key would expire again at once.
+                let gone = removal.map(|removal| removal.gone).filter(|gone| gone.reason != Reason::Expired);
+                let commands = gone.map(|gone| restoring(key, gone.index)).unwrap_or_default();
+                let needs_token = Server::new(context, visit).needs_token;
+                Ok(Detail::Gone(Gone { name, cause, undo: None, commands, needs_token, editor }))
             }
             Err(error) => Err(error),
         }

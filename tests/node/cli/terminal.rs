@@ -9,7 +9,7 @@ use crate::harness::{Node, PROGRAM};
 const RED: &str = "\u{1b}[31m\u{9b}31m";
 
 /// Runs a command with both outputs on a new terminal, and returns the text that the terminal gets.
-fn on_terminal(node: &Node, arguments: &[&str]) -> String {
+pub(super) fn on_terminal(node: &Node, arguments: &[&str]) -> String {
     let mut command = Command::new("python3");
     command.args(["-c", "import pty, sys; pty.spawn(sys.argv[1:])", PROGRAM]).args(arguments);
     command.env("KVORUM_URL", node.url()).env("NO_COLOR", "1").stdin(Stdio::null());

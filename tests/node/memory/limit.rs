@@ -19,7 +19,8 @@ const CRITICAL_BYTES: usize = 230 * MIB;
 fn limited(bytes: usize) -> Option<Command> {
     let script = format!(
         "g=/sys/fs/cgroup; mount -t tmpfs none $g && mkdir $g/memory && echo {bytes} >$g/memory.max \
-         && echo {bytes} >$g/memory/memory.limit_in_bytes && exec \"$0\" \"$@\""
+         && echo {bytes} >$g/memory/memory.limit_in_bytes && echo anon 0 | tee $g/memory.stat >$g/memory/memory.stat \
+         && exec \"$0\" \"$@\""
     );
     let command = |program| {
         let mut command = Command::new("unshare");
@@ -144,4 +145,22 @@ fn a_snapshot_replaces_a_full_store_in_place() {
     // Two stores alone take 240 MiB.
     let peak = peak_bytes(&learner);
     assert!(peak < 240 * MIB, "{} MiB", peak / MIB);
+}
+
+/// Goal: an earlier state is rebuilt only if it fits below the limit.
+#[test]
+fn an_undo_stays_below_the_limit() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let node = Node::start(&directory.path().join("data"));
+    for n in 0..30 {
+        assert_eq!(node.put(&format!("/v1/kv/{n}"), &vec![n; MIB]).status, 201);
+    }
+    assert!(node.client(&["compact"]).status.success());
+    for (limit, status) in [(32 * MIB, 5), (256 * MIB, 0)] {
+        let Some(mut command) = limited(limit) else { return };
+        command.args("backup past.snap --data-dir data --at 0s".split(' ')).current_dir(&directory);
+        let output = command.output().expect("it runs");
+        assert_eq!(output.status.code(), Some(status), "{output:?}");
+        assert_eq!(directory.path().join("past.snap").exists(), status == 0);
+    }
 }

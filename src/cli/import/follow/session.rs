@@ -120,7 +120,7 @@ impl Session {
                 target.remove_matching(&format!("*{MARK}*"))
             })
         })?;
-        let mut copy = Copy::new(&self.import, vec![self.source], self.target, None)?;
+        let mut copy = Copy::new(&self.import, vec![self.source], self.target, self.address.database)?;
         let mut report = copy.compare()?;
         // The target may have expired a key before the command that extends its TTL arrived.
         if !report.omissions.is_empty() {
@@ -188,7 +188,8 @@ impl Session {
         self.store(None)?;
         self.on_target(|target, _| target.link.require(&cmd("FLUSHALL")))?;
         self.store(None)?;
-        let import = Import { overwrite: true, ..self.import.clone() };
+        let database = self.address.database.map(|only| u8::try_from(only).unwrap_or(u8::MAX));
+        let import = Import { overwrite: true, database, ..self.import.clone() };
         let report = Loader::new(&mut self.target, &self.layout, &import)?
             .run(|visit| replica.read_snapshot(visit))?;
         self.copied = report.copied;
@@ -214,6 +215,7 @@ impl Session {
                 self.run_alone(&words, &whole, &replica.position)?;
                 whole = replica.position.clone();
             } else if !words.is_empty()
+                && self.address.database.is_none_or(|only| u64::from(only) == replica.position.database)
                 && !has(&["ping", "select", "replconf", "publish", "spublish", "script"])
             {
                 let Position { offset, database, .. } = replica.position;

@@ -77,6 +77,11 @@ pub(crate) fn archive_header(listings: &[Listing]) -> Vec<u8> {
 impl Archive {
     pub(in crate::raft::snapshot) fn open(disk: &dyn Disk, path: &Path) -> Result<Archive, Error> {
         let file = disk.open_read(path).map_err(Error::io("opening", path))?;
+        Archive::of_file(file, path)
+    }
+
+    /// `path` names the file in errors.
+    pub(in crate::raft::snapshot) fn of_file(file: Arc<dyn File>, path: &Path) -> Result<Archive, Error> {
         let length = file.len().map_err(Error::io("reading", path))?;
         let mut archive = Archive { file, path: path.to_owned(), sections: Vec::new() };
         archive.sections = match length >= MAGIC.len() as u64 && archive.read(0, MAGIC.len())? == MAGIC {

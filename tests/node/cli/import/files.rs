@@ -2,13 +2,17 @@
 
 use std::fs::{File, read};
 use std::io::Write;
+use std::process::Command;
 
 use flate2::write::GzEncoder;
 
 use super::contents::{FAR_MS, REDIS_7, REDIS_8, Real, VALKEY_9, assert_same, fill, node, succeed};
 use super::servers::{counts, reason};
 use crate::cli::workspace::Workspace;
+use crate::harness::cluster::leader_of;
 use crate::harness::link::Link;
+use crate::harness::redis::Redis;
+use crate::harness::require::skip;
 use crate::harness::{eventually, shards};
 
 /// Goal: the file of each server arrives whole, a second run changes nothing, and the server loads the export.
@@ -149,4 +153,54 @@ fn damage_and_conflicts_are_reported() {
         real.workspace.command(&line).stdin(File::open(real.workspace.path("dump.gz")).unwrap()).output();
     assert!(piped.unwrap().status.success());
     ours.check(&[("GET a", "1"), ("LRANGE list 0 -1", "[x]")]);
+}
+
+/// Goal: arrays are listed, and the keys around them arrive.
+#[test]
+fn arrays_are_skipped() {
+    let Some(mut real) = Real::start(REDIS_8, &[]) else { return };
+    let (mut node, _directory) = node();
+    succeed(
+        &mut real.link,
+        &["ARSET a 5 7 1.5 hi a-longer-string", "ARINSERT b x y", "MSET c 1 d 2", "SAVE"],
+    );
+    let report = real.import("dump.rdb --json", &mut node, 1);
+    assert!(["a", "b"].iter().all(|key| reason(&report, key).contains("array")));
+    Link::to_node(&mut node).check(&[("MGET c d", "[1 2]"), ("DBSIZE", "2")]);
+}
+
+/// Goal: each server loads the file that its own CLI fetches, from a follower and from two shards.
+#[test]
+fn redis_cli_fetches_an_rdb_file() {
+    let cluster = shards::places(3);
+    let mut nodes = cluster.start_all();
+    let follower = (leader_of(&nodes) + 1) % 3;
+    let (_places, [_first, mut second]) = shards::pair();
+    for (product, node) in [(VALKEY_9, &mut nodes[follower]), (REDIS_8, &mut second)] {
+        let Some(server) = Redis::find_product(product.0, product.1) else {
+            return skip("a server is not installed");
+        };
+        let mut ours = Link::to_node(node);
+        fill(&mut ours, product == REDIS_8);
+        let workspace = Workspace::new();
+        let mut cli = Command::new(server.with_file_name("redis-cli"));
+        cli.args(["-u", &format!("redis://{}", node.redis_address()), "--rdb"])
+            .arg(workspace.path("dump.rdb"));
+        let output = cli.output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        let mut real = Real::start_in(workspace, product, &["--sanitize-dump-payload", "yes"]).unwrap();
+        assert_same(&mut real.link, &mut ours);
+        assert_eq!(real.link.call("FCALL f 0"), "7");
+
+        // A replica would fetch one snapshot after the other.
+        assert!(ours.call("SYNC").contains("kvorum export"));
+        let replies = ours.calls(&["REPLCONF rdb-only 1", "MULTI", "SYNC", "DISCARD"]);
+        assert_eq!(replies[2], "-ERR Command not allowed inside a transaction");
+
+        let copy = "return redis.call('RESTORE', KEYS[2], 0, redis.call('DUMP', KEYS[1]))";
+        ours.call("MULTI");
+        ours.ask(&["EVAL", copy, "2", "large-list", "{large-list}2"]);
+        assert_eq!(ours.call("EXEC"), "[OK]");
+        assert!(ours.call("LRANGE large-list 0 -1") == ours.call("LRANGE {large-list}2 0 -1"));
+    }
 }

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use super::contents::{REDIS_8, Real, VALKEY_9, assert_same, fill, succeed};
+use super::contents::{REDIS_8, Real, VALKEY_9, assert_same, fill, node, succeed};
 use crate::harness::cluster::leader_of;
 use crate::harness::link::Link;
 use crate::harness::replies::words;
@@ -131,4 +131,19 @@ fn repeated_commands_are_skipped_in_each_slot() {
     succeed(&mut real.link, &["MSET a 1 b 2 c 3", "DEL a b"]);
     follower.end();
     assert_same(&mut real.link, &mut ours);
+}
+
+/// Goal: the chosen database limits the snapshot and the stream.
+#[test]
+fn one_database_is_followed() {
+    let Some(mut real) = Real::start(REDIS_8, &OPTIONS) else { return };
+    let (mut node, _directory) = node();
+    let mut ours = Link::to_node(&mut node);
+    let writes = ["SELECT 0", "INCR other", "SELECT 2", "INCR counter"];
+    succeed(&mut real.link, &writes);
+    let follower = Follower::start(&real, &format!("redis://{} --database 2", node.redis_address()));
+    eventually("the snapshot is loaded", || position(&mut ours).contains(' ').then_some(()));
+    succeed(&mut real.link, &writes);
+    follower.end();
+    ours.check(&[("DBSIZE", "0"), ("SELECT 2", "OK"), ("GET counter", "2")]);
 }

@@ -1,13 +1,18 @@
 //! Rebuilds earlier states, and brings keys back.
 
+use std::process::Command;
+
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt, SeedableRng};
 use serde_json::Value;
 
 use super::contents::{contents, fill, node};
+use crate::cli::terminal::on_terminal;
 use crate::cli::workspace::Workspace;
-use crate::harness::eventually;
+use crate::harness::cluster::leader_of;
 use crate::harness::link::Link;
+use crate::harness::require::require;
+use crate::harness::{Node, PROGRAM, eventually, shards};
 
 fn backup(workspace: &Workspace, options: &str) -> Value {
     serde_json::from_str(
@@ -79,4 +84,76 @@ fn a_purged_moment_is_rejected() {
     assert!(
         workspace.run("backup past.snap --data-dir data --at 1h", 7).contains("the oldest state is that of")
     );
+}
+
+/// Goal: the window outlasts further snapshots and a restart, the stats show it, and a compaction ends it.
+#[test]
+fn the_undo_window_keeps_earlier_states() {
+    let workspace = Workspace::new();
+    let settings = [
+        ("snapshot.undo_window_s", "3600"),
+        ("snapshot.every_entries", "1"),
+        ("wal.keep_bytes", "0"),
+        ("wal.segment_bytes", "1MiB"),
+    ];
+    let start = || Node::start_with(&workspace.path("data"), &settings);
+    let stats = |node: &Node| node.get("/v1/stats").json();
+    let compact = |node: &Node| {
+        eventually("no snapshot is running", || node.client(&["compact"]).status.success().then_some(()))
+    };
+    let mut node = start();
+    node.put("/v1/kv/a", b"first");
+    compact(&node);
+    let oldest = stats(&node)["undo"].clone();
+    assert!(oldest["oldest_at"].as_u64() > Some(0));
+    node.put("/v1/kv/a", b"second");
+    let record = backup(&workspace, "");
+    for round in 0..4 {
+        node.put("/v1/kv/a", &vec![round; 900 << 10]);
+        let index = stats(&node)["raft"]["applied_index"].as_u64();
+        eventually("a snapshot is taken", || {
+            (stats(&node)["raft"]["snapshot_index"].as_u64() >= index).then_some(())
+        });
+        if round == 1 {
+            node.kill();
+            node = start();
+        }
+    }
+    let before = format!(" --before-index {}", record["index"].as_u64().unwrap() + 1);
+    assert_eq!(backup(&workspace, &before)["state_hash"], record["state_hash"]);
+    assert_eq!(stats(&node)["undo"], oldest);
+    compact(&node);
+    assert_eq!(stats(&node)["undo"]["oldest_index"], stats(&node)["raft"]["snapshot_index"]);
+    assert_eq!(std::fs::read_dir(workspace.path("data/snapshots")).unwrap().count(), 2);
+}
+
+/// Goal: at a follower, the commands that `get` prints bring back that key and no other.
+#[test]
+fn the_printed_commands_restore_a_key() {
+    if !require("python3") {
+        return;
+    }
+    let cluster = shards::places(3);
+    let mut nodes = cluster.start_all();
+    let follower = (leader_of(&nodes) + 1) % 3;
+    let node = &mut nodes[follower];
+    let mut link = Link::to_node(node);
+    link.calls(&["SET it's$* 0", "SELECT 2", "MSET it's$* 1 it's$2 2"]);
+    link.call("FLUSHALL");
+    let text = eventually("the removal is known", || {
+        Some(on_terminal(node, &["get", "--database", "2", "it's$*"])).filter(|text| text.contains("cleared"))
+    });
+    let script = Vec::from_iter(text.lines().filter_map(|line| line.strip_prefix("  kvorum")));
+    let workspace = Workspace::new();
+    let mut shell = Command::new("sh");
+    shell
+        .args(["-c", &format!("\"$0\"{}", script.join(" && \"$0\"")), PROGRAM])
+        .current_dir(workspace.path(""));
+    shell
+        .env("KVORUM_URL", format!("redis://{}", node.redis_address()))
+        .env("KVORUM_DATA__DIR", node.directory());
+    assert_eq!(script.len(), 2, "{text}");
+    let output = shell.output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    link.check(&[("GET it's$*", "1"), ("DBSIZE", "1"), ("SELECT 0", "OK"), ("DBSIZE", "0")]);
 }

@@ -1,0 +1,50 @@
+//! Converts a backup into an RDB file while it is read.
+
+use bytes::Bytes;
+use tokio::runtime::Handle;
+use tokio::sync::mpsc;
+
+use super::stream::{Backup, PIECE_BYTES, send};
+use crate::raft::snapshot::{self, Arriving, Content, stream_contents};
+use crate::rdb::{Dialect, Writer};
+
+/// A collection takes up to this many times its size in the backup, as a tree and as RDB bytes.
+const COLLECTION_FACTOR: u64 = 5;
+
+impl Backup {
+    /// The pieces of the RDB file. An empty piece follows the last one; without it the file is incomplete.
+    pub(crate) fn into_rdb(self, spare_memory_bytes: u64) -> mpsc::Receiver<Bytes> {
+        let (sender, pieces) = mpsc::channel(1);
+        // The task ends by itself: with the backup, with its reader, or when the reader stalls.
+        tokio::task::spawn_blocking(move || match convert(self, spare_memory_bytes, &sender) {
+            Ok(()) | Err(snapshot::Error::Cancelled) => {}
+            Err(snapshot::Error::NoSpace { .. }) => tracing::warn!(
+                "an RDB export was aborted: a collection does not fit into the free memory; use `kvorum export`"
+            ),
+            Err(error) => tracing::warn!(%error, "an RDB export was aborted"),
+        });
+        pieces
+    }
+}
+
+fn convert(
+    mut backup: Backup,
+    spare_bytes: u64,
+    sender: &mpsc::Sender<Bytes>,
+) -> Result<(), snapshot::Error> {
+    let length = backup.taken().bytes;
+    let file = Arriving::new(
+        length,
+        Box::new(std::iter::from_fn(move || Handle::current().block_on(backup.next()))),
+    );
+    let deliver = |piece: &[u8]| Handle::current().block_on(send(sender, Bytes::copy_from_slice(piece)));
+    let mut writer = Writer::new(Dialect::Common);
+    stream_contents(file, spare_bytes / COLLECTION_FACTOR, &mut |content| {
+        match content {
+            Content::Library(source) => writer.library(source),
+            Content::Entry(database, key, entry) => writer.entry(database, key, &entry),
+        }
+        writer.buffered_bytes() < PIECE_BYTES / 2 || writer.take().chunks(PIECE_BYTES).all(deliver)
+    })?;
+    if deliver(&writer.finish()) && deliver(&[]) { Ok(()) } else { Err(snapshot::Error::Cancelled) }
+}
