@@ -85,7 +85,10 @@ impl Link {
         })?;
         let mut link = Link { role, address, transport, socket, parser: Parser::new() };
         // Any reply will do. This command fails for its arity, whatever the permissions are.
-        let greeted = link.exchange(&[redis::cmd("TYPE")]).and_then(|_| link.set_timeout(REPLY_TIMEOUT));
+        let greeted = link
+            .write(&[redis::cmd("TYPE")])
+            .and_then(|()| link.read(1))
+            .and_then(|_| link.set_timeout(REPLY_TIMEOUT));
         greeted.map_err(|error| {
             let hint = match is_encrypted {
                 true => "it may need a client certificate",
@@ -109,11 +112,24 @@ impl Link {
 
     /// Sends commands at once, and returns a reply for each. An error about the whole server is a failure.
     pub(super) fn pipeline(&mut self, commands: &[Cmd]) -> Result<Vec<Reply>, Failure> {
-        let values = self.exchange(commands).map_err(|error| {
-            let Link { role, address, .. } = self;
-            Failure::new(Exit::Unreachable, format!("no reply from the {role} {address}: {error}; {REPEAT}"))
-        })?;
+        self.send(commands)?;
+        self.receive(commands.len())
+    }
+
+    /// The first half of [`Link::pipeline`].
+    pub(super) fn send(&mut self, commands: &[Cmd]) -> Result<(), Failure> {
+        self.write(commands).map_err(|error| self.lost(&error))
+    }
+
+    /// The second half of [`Link::pipeline`].
+    pub(super) fn receive(&mut self, count: usize) -> Result<Vec<Reply>, Failure> {
+        let values = self.read(count).map_err(|error| self.lost(&error))?;
         values.into_iter().map(|value| self.judge(value)).collect()
+    }
+
+    fn lost(&self, error: &io::Error) -> Failure {
+        let Link { role, address, .. } = self;
+        Failure::new(Exit::Unreachable, format!("no reply from the {role} {address}: {error}; {REPEAT}"))
     }
 
     /// Runs commands for one key, and returns the last reply.
@@ -130,15 +146,15 @@ impl Link {
         self.call(command).map_err(Error::into_failure)
     }
 
-    fn exchange(&mut self, commands: &[Cmd]) -> io::Result<Vec<Value>> {
+    fn write(&mut self, commands: &[Cmd]) -> io::Result<()> {
         let mut bytes = Vec::new();
         commands.iter().for_each(|command| command.write_packed_command(&mut bytes));
         self.transport.write_all(&bytes)?;
-        self.transport.flush()?;
-        commands
-            .iter()
-            .map(|_| self.parser.parse_value(&mut self.transport).map_err(io::Error::other))
-            .collect()
+        self.transport.flush()
+    }
+
+    fn read(&mut self, count: usize) -> io::Result<Vec<Value>> {
+        (0..count).map(|_| self.parser.parse_value(&mut self.transport).map_err(io::Error::other)).collect()
     }
 
     fn judge(&self, value: Value) -> Result<Reply, Failure> {

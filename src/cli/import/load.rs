@@ -46,6 +46,8 @@ pub(super) struct Loader<'a> {
     report: Report,
     batch: Vec<Small>,
     batch_bytes: usize,
+    /// The batch whose replies are outstanding.
+    sent: Vec<Small>,
     large: Option<Large>,
     evicted: u64,
     now_ms: u64,
@@ -71,6 +73,7 @@ impl<'a> Loader<'a> {
             report,
             batch,
             batch_bytes,
+            sent: Vec::new(),
             large: None,
             evicted,
             now_ms,
@@ -91,7 +94,7 @@ impl<'a> Loader<'a> {
                 rdb::Error::Stopped
             })
         });
-        let discarded = self.discard_large();
+        let discarded = self.receive().and_then(|()| self.discard_large());
         stop.map_or(result, Err).and(discarded)?;
         self.flush()?;
         self.check_count()?;
@@ -119,6 +122,7 @@ impl<'a> Loader<'a> {
                 self.report.omit_key(head.database, &head.key, &reason);
             }
             Item::Library(source) if self.import.pattern.is_none() && self.import.only.is_none() => {
+                self.receive()?;
                 libraries::copy(source, &mut self.target.link, self.import.overwrite, &mut self.report)?;
             }
             Item::Library(_) | Item::Aux(..) => {}
@@ -150,7 +154,7 @@ impl<'a> Loader<'a> {
             return self.settle(head, Err(error));
         }
         if self.batch.len() >= BATCH_KEYS || self.batch_bytes + value.len() > BATCH_BYTES {
-            self.flush()?;
+            self.send()?;
         }
         self.batch_bytes += head.key.len() + value.len();
         self.batch.push(Small { head: head.clone(), is_string, value });
@@ -158,18 +162,27 @@ impl<'a> Loader<'a> {
     }
 
     fn flush(&mut self) -> Result<(), Failure> {
-        if self.batch.is_empty() {
+        self.send()?;
+        self.receive()
+    }
+
+    /// Sends the batch. The target writes it while the next one is decoded.
+    fn send(&mut self) -> Result<(), Failure> {
+        let commands: Vec<_> = self.batch.iter().map(|small| self.command(small)).collect();
+        self.receive()?;
+        self.target.link.send(&commands)?;
+        self.sent = std::mem::take(&mut self.batch);
+        self.batch_bytes = 0;
+        Ok(())
+    }
+
+    /// Reads the replies to the last batch. Call this before any other command.
+    fn receive(&mut self) -> Result<(), Failure> {
+        let sent = std::mem::take(&mut self.sent);
+        if sent.is_empty() {
             return Ok(());
         }
-        let is_plain =
-            |small: &Small| small.is_string && small.head.deadline.is_none() && !self.layout.is_split();
-        let (plain, mut others): (Vec<_>, Vec<_>) =
-            std::mem::take(&mut self.batch).into_iter().partition(is_plain);
-        if !self.write_together(&plain)? {
-            others.extend(plain);
-        }
-        let commands: Vec<_> = others.iter().map(|small| self.command(small)).collect();
-        for (small, reply) in others.iter().zip(self.target.link.pipeline(&commands)?) {
+        for (small, reply) in sent.iter().zip(self.target.link.receive(sent.len())?) {
             let is_taken =
                 reply.as_ref().map_or_else(|reason| reason.contains("BUSYKEY"), |ok| *ok == Value::Nil);
             let outcome = match small.is_string {
@@ -180,21 +193,8 @@ impl<'a> Loader<'a> {
             };
             self.settle(&small.head, outcome)?;
         }
-        (self.batch_bytes, self.now_ms) = (0, now_ms());
+        self.now_ms = now_ms();
         self.target.check_evictions(self.evicted)
-    }
-
-    /// Writes strings with one command, which is several times faster. Returns false if it has written none.
-    fn write_together(&mut self, strings: &[Small]) -> Result<bool, Failure> {
-        let mut command = cmd(if self.import.overwrite { "MSET" } else { "MSETNX" });
-        strings.iter().for_each(|small| _ = command.arg(&small.head.key[..]).arg(&small.value[..]));
-        let is_written = strings.is_empty()
-            || matches!(self.target.link.pipeline(&[command])?[..], [Ok(Value::Okay | Value::Int(1))]);
-        if is_written {
-            self.report.copied += strings.len() as u64;
-            *self.expected.entry(u64::MAX).or_default() += strings.len() as u64;
-        }
-        Ok(is_written)
     }
 
     fn command(&self, Small { head, is_string, value }: &Small) -> Cmd {
@@ -208,6 +208,7 @@ impl<'a> Loader<'a> {
     }
 
     fn append(&mut self, head: &Head, piece: &Piece) -> Result<(), Failure> {
+        self.receive()?;
         let mode = if self.large.is_some() { "APPEND" } else { "REPLACE" };
         let mut large = self.large.take().unwrap_or(Large { copy: Vec::new(), failure: None });
         let mut written = Ok(());
