@@ -130,8 +130,9 @@ fn decompress(mut input: &[u8], length: usize) -> Option<Vec<u8>> {
             let distance = (low << 8) + usize::from(*input.split_off_first()?) + 1;
             let start = out.len().checked_sub(distance)?;
             // A match may overlap its own output.
-            for at in start..start + high + more + 2 {
-                out.push(out[at]);
+            let end = out.len() + high + more + 2;
+            while out.len() < end {
+                out.extend_from_within(start..out.len().min(start + end - out.len()));
             }
         }
         if out.len() > length {

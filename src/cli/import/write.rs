@@ -72,7 +72,8 @@ pub(super) fn additions(key: &[u8], kind: Kind, words: &[Vec<u8>], part_bytes: u
 
 /// The command that writes a string with its deadline. It replies null if it keeps an existing key.
 pub(super) fn set(key: &[u8], deadline_ms: Option<u64>, value: &[Vec<u8>], overwrite: bool) -> Cmd {
-    let mut set = cmd("SET").arg(key).arg(value).take();
+    let mut set = Cmd::with_capacity(6, 32 + key.len() + value.iter().map(Vec::len).sum::<usize>());
+    set.arg("SET").arg(key).arg(value);
     if let Some(deadline_ms) = deadline_ms {
         set.arg("PXAT").arg(deadline_ms);
     }

@@ -13,6 +13,9 @@ use crate::service::{Part, Share};
 /// Space for one read of the socket.
 const READ_BYTES: usize = 16 << 10;
 
+/// The same within a long pipeline of writes.
+const WIDE_READ_BYTES: usize = 128 << 10;
+
 /// Size of a chunk of read-ahead.
 const CHUNK_BYTES: usize = 64 << 10;
 
@@ -50,6 +53,15 @@ impl Input {
         }
         let old = std::mem::replace(&mut self.buffer, BytesMut::with_capacity(capacity));
         self.buffer.extend_from_slice(&old);
+    }
+
+    /// Makes the next read larger if the budget allows it. The writes of one read share a sync.
+    pub(crate) fn widen(&mut self) {
+        let is_due = self.buffer.len() == self.buffer.capacity() && self.buffer.len() < READ_BYTES;
+        if is_due && self.share.try_hold(Part::Request, WIDE_READ_BYTES) {
+            let old = std::mem::replace(&mut self.buffer, BytesMut::with_capacity(WIDE_READ_BYTES));
+            self.buffer.extend_from_slice(&old);
+        }
     }
 
     /// Frees the memory of the requests that have run. The session keeps `session_bytes` of them.

@@ -173,7 +173,7 @@ impl<S: Stream> Connection<S> {
     /// Reads more input. `false`: the connection is to end. While it waits, it holds no buffer but that of an
     /// incomplete request.
     async fn read(&mut self) -> io::Result<bool> {
-        let Connection { stream, input, parser, output, watch, .. } = self;
+        let Connection { stream, session, input, parser, output, watch, .. } = self;
         let readable = poll_fn(|context| {
             let readable = stream.poll_readable(context);
             if readable.is_pending() {
@@ -182,6 +182,9 @@ impl<S: Stream> Connection<S> {
             readable
         });
         input.share.unless_stalled(readable).await??;
+        if session.pipeline.has_written {
+            input.widen();
+        }
         input.reserve(parser.wanted(), watch).await;
         let read = input.share.unless_stalled(stream.read_buf(&mut input.buffer)).await??;
         input.share.progress(read);
