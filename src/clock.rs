@@ -6,10 +6,12 @@
 
 #![expect(clippy::disallowed_methods, reason = "the one reader of clocks")]
 
+use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use rustix::time::{ClockId, clock_gettime};
+use tokio::time::{Interval, MissedTickBehavior, interval_at};
 
 use crate::model::Timestamp;
 
@@ -79,6 +81,17 @@ impl Clock for ManualClock {
     fn boot(&self) -> Duration {
         Duration::from_nanos(self.boot_ns.load(Ordering::SeqCst))
     }
+}
+
+/// Ticks of an interval, the first at once. All intervals count from one moment, so that an idle thread wakes once for
+/// several of them. Missed ticks are skipped.
+pub(crate) fn ticks(every: Duration) -> Interval {
+    static ORIGIN: LazyLock<tokio::time::Instant> = LazyLock::new(tokio::time::Instant::now);
+    let now = tokio::time::Instant::now();
+    let phase = Duration::from_nanos(((now - *ORIGIN).as_nanos() % every.as_nanos()) as u64);
+    let mut ticks = interval_at(now - phase, every);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
+    ticks
 }
 
 /// Measures how long something takes.

@@ -4,8 +4,8 @@ use std::hint::black_box;
 use std::time::Duration;
 
 use tokio::runtime::Handle;
-use tokio::time::sleep;
 
+use crate::clock::ticks;
 use crate::config::{anonymous_bytes, memory_limit_bytes};
 use crate::disk::Real;
 use crate::raft::Node;
@@ -42,10 +42,11 @@ pub(super) fn watch<F: Future<Output = ()>>(
     observe();
     async move {
         let mut stopped = std::pin::pin!(stopped);
+        let mut ticks = ticks(INTERVAL);
         for tick in 1_u64.. {
             tokio::select! {
                 () = &mut stopped => return,
-                () = sleep(INTERVAL) => {}
+                _ = ticks.tick() => {}
             }
             observe();
             if tick.is_multiple_of(COLLECT_EVERY) {

@@ -20,11 +20,13 @@ use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, AtomicU64, Ordering::Re
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio::time::Instant;
+
+use crate::clock::ticks;
 use tokio_util::sync::CancellationToken;
 
 /// Time between two sweeps, unless a limit is shorter.
-const SWEEP_INTERVAL: Duration = Duration::from_millis(250);
+const SWEEP_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The most that one sweep advances the clock. A pause of the process does not count against a client.
 const MAX_CLOCK_STEP: Duration = Duration::from_millis(500);
@@ -319,8 +321,7 @@ impl Watches {
     pub(super) async fn sweep(&self, changed_idle: impl Fn() -> Option<Duration>) {
         let Timeouts { head, idle, send } = self.timeouts;
         let shortest = head.min(idle).min(send);
-        let mut ticks = interval(SWEEP_INTERVAL.min(shortest / 4).max(Duration::from_millis(1)));
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut ticks = ticks(SWEEP_INTERVAL.min(shortest / 4).max(Duration::from_millis(1)));
         let (mut swept_at, mut running) = (Instant::now(), Duration::ZERO);
         loop {
             ticks.tick().await;

@@ -82,15 +82,17 @@ class Etcd(Server):
         return b'"true"' in subprocess.run(probe, capture_output=True).stdout
 
 
-def kvorums(directory, kind=Kvorum):
+def kvorums(directory, kind=Kvorum, route=int):
+    """`route` maps the port of a member to the one at which the others reach it."""
     peers = [free_port() for _ in range(3)]
-    seeds = ",".join(f"127.0.0.1:{port}" for port in peers)
+    addresses = [f"127.0.0.1:{route(port)}" for port in peers]
+    seeds = ",".join(addresses)
     servers = []
     for number, port in enumerate(peers):
         own = pathlib.Path(directory) / f"kvorum{number}"
         own.mkdir()
         settings = {"KVORUM_PEER__LISTEN": f"127.0.0.1:{port}", "KVORUM_CLUSTER__SEEDS": seeds}
-        servers.append(kind(own, **settings))
+        servers.append(kind(own, KVORUM_PEER__ADVERTISE=addresses[number], **settings))
     return Members(servers)
 
 

@@ -47,19 +47,19 @@ def single(options, kind):
 
 
 @contextlib.contextmanager
-def three(options, kind=KvorumForRedisClients):
-    with tempfile.TemporaryDirectory(dir=options.dir) as directory, kvorums(directory, kind) as members:
+def three(options, kind=KvorumForRedisClients, route=int):
+    with tempfile.TemporaryDirectory(dir=options.dir) as directory, kvorums(directory, kind, route) as members:
         yield members
 
 
 @contextlib.contextmanager
-def replicated_valkey(options):
+def replicated_valkey(options, route=int):
     """A primary with two replicas, all with `appendfsync always`."""
     with (
         single(options, with_options(Valkey, *DURABLE, "--repl-diskless-sync-delay", "0")) as primary,
         tempfile.TemporaryDirectory(dir=options.dir) as directory,
     ):
-        replica = with_options(Valkey, *DURABLE, "--replicaof", "127.0.0.1", str(primary.port))
+        replica = with_options(Valkey, *DURABLE, "--replicaof", "127.0.0.1", str(route(primary.port)))
         primary.replicas = [replica(tempfile.mkdtemp(dir=directory)) for _ in range(2)]
         with Members(primary.replicas):
             deadline = time.monotonic() + START_TIMEOUT_S

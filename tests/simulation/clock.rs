@@ -2,7 +2,7 @@
 //! clock.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicI64, AtomicU32, AtomicU64, Ordering};
 
 use kvorum::clock::Clock;
 use kvorum::model::Timestamp;
@@ -24,16 +24,29 @@ struct Inner {
     up: Duration,
     /// The latest simulated time, for threads outside the runtime.
     last_ns: AtomicU64,
+    /// The rate of the boot clock.
+    rate_percent: AtomicU32,
 }
 
 impl SimClock {
     pub(crate) fn new(begin: Instant, up: Duration) -> SimClock {
-        SimClock(Arc::new(Inner { begin, wrong_ms: AtomicI64::new(0), up, last_ns: AtomicU64::new(0) }))
+        SimClock(Arc::new(Inner {
+            begin,
+            wrong_ms: AtomicI64::new(0),
+            up,
+            last_ns: AtomicU64::new(0),
+            rate_percent: 100.into(),
+        }))
     }
 
     /// Sets how far the wall clock is ahead of the right time, in milliseconds.
     pub(crate) fn set_wrong(&self, ms: i64) {
         self.0.wrong_ms.store(ms, Ordering::SeqCst);
+    }
+
+    /// Sets the rate of the boot clock. Call this before the host starts.
+    pub(crate) fn set_rate(&self, percent: u32) {
+        self.0.rate_percent.store(percent, Ordering::SeqCst);
     }
 
     fn elapsed(&self) -> Duration {
@@ -53,6 +66,6 @@ impl Clock for SimClock {
     }
 
     fn boot(&self) -> Duration {
-        self.0.up + self.elapsed()
+        self.0.up + self.elapsed() * self.0.rate_percent.load(Ordering::SeqCst) / 100
     }
 }

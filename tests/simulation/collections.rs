@@ -98,6 +98,10 @@ impl Worker {
     async fn call(&mut self, at: usize, command: &str) -> Option<Reply> {
         let kept = self.connections.remove(&at).filter(|connection| !connection.is_over());
         let mut connection = kept.or_else(|| Connection::open(&self.hosts[at]))?;
+        if command.starts_with("HGET") {
+            let mode = if self.random.percent(50) { "LEASE" } else { "LINEARIZABLE" };
+            connection.call(&format!("CLIENT CONSISTENCY {mode}")).await;
+        }
         let reply = connection.call(command).await;
         self.connections.insert(at, connection);
         Some(reply)

@@ -35,6 +35,7 @@ mod disk;
 mod failover;
 mod history;
 mod host;
+mod leases;
 mod logins;
 mod logs;
 mod net;

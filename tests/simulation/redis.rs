@@ -27,6 +27,7 @@ const NOT_APPLIED: [&str; 6] = ["TRYAGAIN", "CLUSTERDOWN", "LOADING", "SKIPPED",
 pub(crate) enum Reply {
     /// An integer, a string, or the last string of an array.
     Number(u64),
+    /// Null, or a status.
     Null,
     NotApplied,
     Unknown,
@@ -77,7 +78,7 @@ impl Connection {
         Some(match last.kind() {
             b'-' if NOT_APPLIED.iter().any(|word| text.starts_with(word)) => Reply::NotApplied,
             b'-' if text.starts_with("UNKNOWN") => Reply::Unknown,
-            b'_' => Reply::Null,
+            b'_' | b'+' => Reply::Null,
             _ => Reply::Number(text.parse().unwrap_or_else(|_| panic!("{command}: {tree:?}"))),
         })
     }

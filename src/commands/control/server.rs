@@ -66,7 +66,7 @@ pub(crate) const COMMANDS: Family = Family::new("server", &[
     row("module|help", 2, "", "5.0.0", "loading stale").summary("Lists the subcommands").control(Control::Help),
     row("module|list", 2, "", "4.0.0", "admin noscript unordered")
         .summary("Returns an empty list: Kvorum has no modules").control(Control::ModuleList),
-    row("replconf", -1, "[option value [option value ...]]", "3.0.0", "admin noscript loading stale allow_busy")
+    row("replconf", -1, "[CAPA capability] [RDB-ONLY flag]", "3.0.0", "admin noscript loading stale allow_busy")
         .summary("Prepares SYNC for redis-cli --rdb").control(Control::Replconf),
     row("role", 1, "", "2.8.12", "noscript loading stale fast dangerous")
         .summary("Returns the replication role, which is always master").control(Control::Role),

@@ -22,6 +22,7 @@ pub(crate) enum Control {
     Bgsave,
     ClientCaching,
     ClientCapa,
+    ClientConsistency,
     ClientGetname,
     ClientGetredir,
     ClientId,

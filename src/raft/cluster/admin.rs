@@ -237,6 +237,7 @@ impl Members {
         self.check_leads()?;
         let target = self.pick_successor(to).ok_or_else(|| self.transfer_refusal(to))?;
         tracing::info!(to = target, "this leader transfers leadership");
+        self.hard_state.grants.suspend().await.close_term();
         // From here on no read may rely on the lease, because it may end early.
         let transferring = Transferring::begin(&self.leader.transferring);
         let leader = self.transfer_and_wait(own, target).await?;

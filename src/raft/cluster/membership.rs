@@ -231,6 +231,7 @@ impl Members {
         change: ChangeMembers<u64, Member>,
         retain: bool,
     ) -> Result<(), ClusterError> {
+        let _suspension = self.hard_state.grants.suspend().await;
         // From here on another voter may exist, so reads need a confirmation.
         self.alone().store(false, Ordering::Release);
         let changed = timeout(CHANGE_TIMEOUT, self.raft.change_membership(change, retain)).await;

@@ -14,14 +14,14 @@ use openraft::errors::Fatal;
 use openraft::raft::{AppendEntriesRequest, StreamAppendResult};
 use tokio::sync::mpsc;
 use tokio::time::Duration;
-use tonic::{Code, Status, Streaming};
+use tonic::{Code, Status};
 
 use super::dispatcher::{MemberHandles, note};
 use crate::model::codec;
 use crate::raft::apply::Raft;
 use crate::raft::outbound::convert;
 use crate::raft::peer::message;
-use crate::raft::peer::{Answers, Window};
+use crate::raft::peer::{Answers, Messages, Window};
 use crate::raft::types::{TypeConfig, entry_codec};
 use crate::telemetry::trace::Context;
 use crate::wal::{Admission, Grant, Urgency, Wal, append_bytes};
@@ -43,7 +43,7 @@ impl MemberHandles {
     /// Accepts entries. The answers come in order, each once its entries are on disk.
     pub(super) fn append(
         &self,
-        appends: Streaming<message::Append>,
+        appends: Messages<message::Append>,
     ) -> BoxStream<'static, Result<message::Appended, Status>> {
         let window = Window::new(MAX_UNFLUSHED_BYTES);
         let taken = window.clone();
@@ -93,6 +93,17 @@ impl MemberHandles {
         let (parts, mut part) = mpsc::unbounded_channel();
         feed_raft(self.raft.clone(), requests.boxed(), parts);
         let results = stream::poll_fn(move |context| part.poll_recv(context)).flatten();
+        self.acknowledge(results.boxed(), window)
+    }
+
+    /// Turns the results of openraft into responses.
+    fn acknowledge(&self, results: Results, window: Window) -> Messages<message::Appended> {
+        let hard_state = Arc::clone(&self.barrier.hard_state);
+        let results = results.inspect(move |result| {
+            if let Ok(Ok(Some(stored))) = result {
+                hard_state.note_acknowledged(*stored);
+            }
+        });
         let answers = stream::unfold(Some((results, Answers(window))), |under_way| async move {
             let (mut results, window) = under_way?;
             let result = results.next().await?;

@@ -11,7 +11,7 @@ use futures_util::stream::{BoxStream, FuturesUnordered};
 use futures_util::{StreamExt, stream};
 use openraft::raft::VoteResponse;
 use parking_lot::Mutex;
-use tokio::time::{Duration, Instant};
+use tokio::time::{Duration, Instant, timeout};
 use tonic::{Status, Streaming};
 
 use super::shards::{self, ShardHandler};
@@ -24,7 +24,7 @@ use crate::raft::peer::message::{
     self, Envelope, Forward, Forwarded, PeerRequest, PeerResponse, ReadAt, StreamedRequest, StreamedResponse,
     TransactionTrace, frames, reply_frames, together,
 };
-use crate::raft::peer::{Rejection, SHARD_GROUP};
+use crate::raft::peer::{Messages, Rejection, SHARD_GROUP};
 use crate::raft::propose::ForwardedWrite;
 use crate::raft::read::ReadBarrier;
 use crate::telemetry::trace::{Context, Stages};
@@ -32,6 +32,9 @@ use crate::wal::Wal;
 
 /// Most requests of one stream that are answered at the same time. Further ones wait.
 const MAX_CONCURRENT_REQUESTS: usize = 1_024;
+
+/// Heartbeats wait for the disk. While that hangs, they must not fill their stream.
+const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Most frames in one message, if they are ready at the same time.
 const MAX_FRAMES_PER_MESSAGE: usize = 512;
@@ -133,7 +136,7 @@ impl Dispatcher {
     pub(super) fn append(
         &self,
         envelope: &Envelope,
-        appends: Streaming<message::Append>,
+        appends: Messages<message::Append>,
     ) -> Result<BoxStream<'static, Result<message::Appended, Status>>, Rejection> {
         let handles = self.admit(envelope)?;
         Ok(handles.append(appends))
@@ -153,7 +156,7 @@ impl Dispatcher {
     pub(super) fn converse(
         self: &Arc<Self>,
         envelope: Envelope,
-        asked: Streaming<StreamedRequest>,
+        asked: Messages<StreamedRequest>,
     ) -> BoxStream<'static, Result<StreamedResponse, Status>> {
         let dispatcher = Arc::clone(self);
         let asked = asked.take_while(|asked| std::future::ready(asked.is_ok()));
@@ -203,6 +206,11 @@ impl Dispatcher {
         let dispatcher = Arc::clone(self);
         let answer = async move {
             let answer = match request.and_then(|request| request.body) {
+                Some(heartbeat @ PeerRequest::Append(_)) => {
+                    let answer = timeout(HEARTBEAT_TIMEOUT, dispatcher.answer(&envelope, heartbeat)).await;
+                    let Ok(answer) = answer else { return StreamedResponse { last: true, ..part() } };
+                    answer
+                }
                 Some(ask) => dispatcher.answer(&envelope, ask).await,
                 None => Err(Rejection::Malformed),
             };
@@ -238,6 +246,9 @@ impl MemberHandles {
                 PeerResponse::Transferred(convert::transferred(&answer.map_err(|_| Rejection::Forming)?))
             }
             PeerRequest::ReadIndex(read) => PeerResponse::ReadableFrom(self.read_index(from, read).await),
+            PeerRequest::LeaseRequest(_) => {
+                PeerResponse::LeaseGrant(self.barrier.grant(from).unwrap_or_default())
+            }
             PeerRequest::Notes(notes) => {
                 self.take_notes(&notes);
                 PeerResponse::Received(message::Received {})
@@ -444,6 +455,7 @@ pub(super) fn note(barrier: &ReadBarrier, append: &message::Append) {
     if !barrier.hard_state.confirms(&convert::from_vote(append.vote)) {
         return;
     }
+    barrier.hard_state.note_append();
     if let Some(stamp_ms) = append.stamp_ms {
         barrier.time.note_leader_stamp(Timestamp(stamp_ms));
     }

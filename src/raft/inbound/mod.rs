@@ -2,6 +2,7 @@
 
 mod appends;
 mod dispatcher;
+mod framed;
 mod server;
 mod shards;
 

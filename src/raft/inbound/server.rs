@@ -1,4 +1,4 @@
-//! The listener for peers: gRPC on a port of its own.
+//! The listener for peers: gRPC and framed connections on a port of its own.
 //!
 //! It checks the secret and the envelope, which are headers, before it reads a message. Then it passes the
 //! message to the [`Dispatcher`]. It answers from the very start, before the node has a cluster, because
@@ -25,6 +25,7 @@ use tonic::{Code, Request, Response, Status, Streaming};
 use tonic_prost::ProstCodec;
 
 use super::dispatcher::Dispatcher;
+use super::framed::divert;
 use crate::raft::peer::message::{self, Envelope};
 use crate::raft::peer::transport::accept;
 use crate::raft::peer::{
@@ -106,7 +107,13 @@ where
     IO: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
     let admission = UnprovenLimit::default();
-    let incoming = incoming.map(move |accepted| accepted.map(|io| admission.hold(io)));
+    let Peer { dispatcher, secret } = peer.clone();
+    let incoming = incoming
+        .filter_map(|accepted| std::future::ready(accepted.ok()))
+        .map(move |io| divert(admission.hold(io), Arc::clone(&dispatcher), Arc::clone(&secret)))
+        // The admission limits the connections that have sent nothing.
+        .buffer_unordered(usize::MAX)
+        .filter_map(|connection| std::future::ready(connection.map(io::Result::Ok)));
     tonic::transport::Server::builder()
         .initial_stream_window_size(STREAM_WINDOW_BYTES)
         .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
@@ -193,7 +200,7 @@ impl StreamingService<message::Append> for Appends {
 
     fn call(&mut self, request: Request<Streaming<message::Append>>) -> Self::Future {
         let Opened { peer, envelope } = &self.0;
-        let answers = peer.done(peer.dispatcher.append(envelope, request.into_inner()));
+        let answers = peer.done(peer.dispatcher.append(envelope, request.into_inner().boxed()));
         Box::pin(std::future::ready(answers))
     }
 }
@@ -224,7 +231,7 @@ impl StreamingService<message::StreamedRequest> for Converses {
 
     fn call(&mut self, request: Request<Streaming<message::StreamedRequest>>) -> Self::Future {
         let Opened { peer, envelope } = &self.0;
-        let answers = peer.dispatcher.converse(*envelope, request.into_inner());
+        let answers = peer.dispatcher.converse(*envelope, request.into_inner().boxed());
         Box::pin(std::future::ready(Ok(Response::new(answers))))
     }
 }

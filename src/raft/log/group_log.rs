@@ -66,6 +66,12 @@ impl GroupLog {
         if reading.is_in_memory() { reading.run() } else { run_long(|| reading.run()) }
     }
 
+    /// The entry at `index`, if it is in memory.
+    pub(crate) fn cached(&self, index: u64) -> Option<Entry> {
+        let reading = self.wal.plan_read(self.group.0, index..index + 1, usize::MAX).ok()?;
+        reading.is_in_memory().then(|| reading.run().ok()?.pop())?
+    }
+
     pub(crate) fn note_applied(&self, index: u64) {
         self.wal.note_applied(self.group.0, index);
     }

@@ -10,9 +10,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use openraft::Membership;
 use openraft::vote::RaftLeaderId;
 use parking_lot::Mutex;
+use tokio::time::Instant;
 
+use super::grants::Grants;
 use crate::raft::member::Member;
-use crate::raft::types::{StoredMembership, Vote};
+use crate::raft::types::{LogId, StoredMembership, Vote};
 
 /// The last vote, the membership in force, and the highest commit index that this node knows.
 #[derive(Default)]
@@ -23,6 +25,11 @@ pub(crate) struct HardState {
     /// Index of the last entry that this node knows to be committed. It may lack the entry itself. A leader
     /// notes an index here before it sends it.
     committed: AtomicU64,
+    /// The last entry that this node may have acknowledged to a leader.
+    acknowledged: Mutex<Option<LogId>>,
+    /// The arrival of the last append or heartbeat of a leader that this node accepts.
+    last_append: Mutex<Option<Instant>>,
+    pub(crate) grants: Grants,
 }
 
 /// Counts elections since the start of the process.
@@ -85,6 +92,24 @@ impl HardState {
     /// Index of the last entry that this node knows to be committed.
     pub(crate) fn committed(&self) -> u64 {
         self.committed.load(Ordering::Acquire)
+    }
+
+    /// Call this before the acknowledgement is sent.
+    pub(crate) fn note_acknowledged(&self, id: LogId) {
+        let mut acknowledged = self.acknowledged.lock();
+        *acknowledged = acknowledged.max(Some(id));
+    }
+
+    pub(crate) fn acknowledged(&self) -> Option<LogId> {
+        *self.acknowledged.lock()
+    }
+
+    pub(crate) fn note_append(&self) {
+        *self.last_append.lock() = Some(Instant::now());
+    }
+
+    pub(crate) fn last_append(&self) -> Option<Instant> {
+        *self.last_append.lock()
     }
 
     /// Notes a membership that is appended at `index`. It is in force from now on.

@@ -43,6 +43,10 @@ impl LogStore {
     pub(crate) fn new(log: GroupLog, pending: Arc<Pending>) -> LogStore {
         let purged = log.state().purged.map_or(0, |id| id.index);
         let hard_state = Arc::new(HardState::new(log.state().vote.map(vote_from_wal)));
+        // The last process may have acknowledged the whole log.
+        if let Some(last) = log.state().last {
+            hard_state.note_acknowledged(from_wal(last));
+        }
         LogStore { log, pending, hard_state, purged: Arc::new(watch::Sender::new(Some(purged))) }
     }
 
@@ -90,6 +94,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn save_vote(&mut self, vote: &Vote) -> io::Result<()> {
         self.hard_state.vote(*vote);
+        // A leader that has stepped down must not help to elect another one while its read leases run.
+        let _no_leases = self.hard_state.grants.suspend().await;
         let vote = vote_to_wal(vote);
         self.durable(|log, done| log.save_vote(vote, done)).await
     }

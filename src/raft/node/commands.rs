@@ -14,7 +14,8 @@ use crate::store::{Fault, View};
 use crate::telemetry::trace::Stages;
 
 impl Node {
-    /// A view with these keys, as a read of that consistency sees them, at the time of its barrier.
+    /// A view with these keys, as a read of that consistency sees them, at the time of its barrier. With a lease,
+    /// its counts of keys are current only after [`Node::barrier`].
     pub(crate) async fn view<I: Iterator<Item = Key>>(
         &self,
         principal: &Principal,
@@ -22,7 +23,11 @@ impl Node {
         consistency: Consistency,
         deadline: Instant,
     ) -> Result<Result<View<'static>, Fault>, ReadError> {
-        let now = self.begin_read(consistency, deadline).await?.unwrap_or_else(|| self.now());
+        let leased = self.leased_stamp(consistency, &|written| keys().all(|key| !written.contains(&key)));
+        let now = match leased {
+            None => self.begin_read(consistency, deadline).await?.unwrap_or_else(|| self.now()),
+            Some(stamp) => stamp,
+        };
         loop {
             let passed = {
                 let view =

@@ -9,8 +9,8 @@ use tokio::time::{Instant, timeout_at};
 
 use super::backup::Backup;
 use super::group::Group;
-use super::maintenance::{SECOND, ticks};
-use crate::clock::Stopwatch;
+use super::maintenance::SECOND;
+use crate::clock::{Stopwatch, ticks};
 use crate::raft::AdminError;
 use crate::raft::apply::{Snapshot, SnapshotPermit};
 use crate::raft::status::{Compaction, Taken};

@@ -15,13 +15,16 @@ use std::collections::BTreeSet;
 use tokio::time::{Duration, Instant, timeout_at};
 
 use super::group::Group;
-use super::maintenance::ticks;
+use crate::clock::ticks;
 use crate::disk::Ballast;
 use crate::raft::AdminError;
 use crate::raft::cluster::{Members, full_disks};
 use crate::wal::{Lack, Room};
 
 /// How often a node checks its own disk, and a leader the reports of the members' disks.
+const IDLE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
+
+/// How often a node checks for the space that it has freed.
 const DISK_CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// How often a node measures the free space of its disk for the overview of the cluster.
@@ -67,7 +70,7 @@ const SNAPSHOT_OVERHEAD_BYTES: u64 = 64 << 10;
 impl Group {
     /// Frees space when the log finds none. While there is space, keeps the ballast at its size.
     pub(super) async fn relieve_full_disk(&self) {
-        let mut ticks = ticks(DISK_CHECK_INTERVAL);
+        let mut ticks = ticks(IDLE_CHECK_INTERVAL);
         let now = Instant::now();
         let (mut retry_at, mut fit_at, mut hand_over_at, mut trim_at) = (now, now, now, now);
         let mut measure_at = now;
@@ -225,7 +228,7 @@ impl Group {
 
     /// As leader: checks whether a quorum of the members that answer has space, and refuses writes if not.
     pub(super) async fn watch_quorum_disks(&self) {
-        let mut ticks = ticks(DISK_CHECK_INTERVAL);
+        let mut ticks = ticks(IDLE_CHECK_INTERVAL);
         let mut was_full = false;
         while self.host.next_tick(&mut ticks).await {
             if self.batcher.term().is_none() {

@@ -31,7 +31,7 @@ use crate::raft::datadir::TimeNote;
 use crate::raft::inbound::MemberHandles;
 use crate::raft::log::{GroupLog, HardState};
 use crate::raft::propose::{Batcher, Forwarder, Write};
-use crate::raft::read::{Contact, LeaderTracker, ReadBarrier};
+use crate::raft::read::{Contact, LeaderTracker, ReadBarrier, ReadLease};
 use crate::raft::time::ClusterTime;
 use crate::raft::{Options, SnapshotConfig};
 
@@ -64,6 +64,7 @@ pub(super) struct Group {
     pub(super) leadership: Leadership,
     pub(super) leader: Arc<LeaderTracker>,
     pub(super) barrier: Arc<ReadBarrier>,
+    pub(super) read_lease: ReadLease,
     pub(super) members: Arc<Members>,
     pub(super) contact: Contact,
     /// Until then this node gives no vote. A lease may still rest on a promise that it made before its
@@ -90,13 +91,13 @@ impl Group {
         let leader =
             LeaderTracker::new(raft.clone(), node, Arc::clone(&batcher), roster, Arc::clone(&hard_state));
         let leader = Arc::new(leader.silent_after(election));
-        let barrier = ReadBarrier::new(
+        let barrier = Arc::new(ReadBarrier::new(
             Arc::clone(&leader),
             Arc::clone(&hard_state),
             Arc::clone(&replica),
             Arc::clone(&time),
             election,
-        );
+        ));
         let config = members_config(options, advertise);
         let members =
             Members::new(Arc::clone(&leader), Arc::clone(&hard_state), Arc::clone(&replica), config);
@@ -112,6 +113,7 @@ impl Group {
         Group {
             host: Arc::clone(host),
             raft,
+            read_lease: ReadLease::new(Arc::clone(&barrier), log.clone(), Arc::clone(&options.clock)),
             log,
             purged,
             hard_state,
@@ -129,7 +131,7 @@ impl Group {
             leadership,
             contact: Contact::new(Arc::clone(&leader)),
             leader,
-            barrier: Arc::new(barrier),
+            barrier,
             members: Arc::new(members),
             quiet_until: must_be_quiet.then(|| Instant::now() + election),
         }

@@ -1,5 +1,6 @@
 //! [`Node`], the handle through which the service floor writes, reads and administers.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -33,7 +34,7 @@ pub enum Consistency {
     /// The read sees every write that was acknowledged before it. A quorum confirms the leader first.
     #[default]
     Linearizable,
-    /// As `Linearizable`, but the leader's lease replaces the quorum. This holds as long as the members'
+    /// As `Linearizable`, but a lease replaces the round trip. This holds as long as the members'
     /// clocks run at about the same rate.
     Lease,
     /// The read sees the store of this node as it is, which may be behind.
@@ -188,13 +189,46 @@ impl Node {
         self.read_settled((principal, query), consistency, stamp, deadline).await
     }
 
+    /// As [`Node::peek`], but a read lease may pass over entries that write other keys. The time of an answer without
+    /// deadlines can then be that of an older entry.
+    pub(crate) async fn peek_keys(
+        &self,
+        principal: &Principal,
+        query: &Query,
+        consistency: Consistency,
+        deadline: Instant,
+    ) -> Result<Read, ReadError> {
+        let stamp = match query {
+            Query::Scan { .. } => None,
+            _ => self.leased_stamp(consistency, &|written| is_unaffected(query, written)),
+        };
+        match stamp {
+            Some(_) => self.read_settled((principal, query), consistency, stamp, deadline).await,
+            None => self.peek(principal, query, consistency, deadline).await,
+        }
+    }
+
+    /// The cluster time of a read that this follower's read lease covers.
+    pub(super) fn leased_stamp(
+        &self,
+        consistency: Consistency,
+        is_unaffected: &dyn Fn(&BTreeSet<Key>) -> bool,
+    ) -> Option<Timestamp> {
+        (consistency == Consistency::Lease && self.serves_reads())
+            .then(|| self.group.read_lease.admit(is_unaffected))?
+    }
+
+    fn serves_reads(&self) -> bool {
+        !self.host.closing.load(Ordering::Relaxed) && !self.group.replica.diverged.load(Ordering::Relaxed)
+    }
+
     /// Checks that this node serves reads, and passes the barrier.
     pub(super) async fn begin_read(
         &self,
         consistency: Consistency,
         deadline: Instant,
     ) -> Result<Option<Timestamp>, ReadError> {
-        if self.host.closing.load(Ordering::Relaxed) || self.group.replica.diverged.load(Ordering::Relaxed) {
+        if !self.serves_reads() {
             return Err(ReadError::Unavailable);
         }
         let _confirming = trace::current().and_then(|request| Span::child("barrier", request));
@@ -233,6 +267,9 @@ impl Node {
     ) -> Result<Option<Timestamp>, ReadError> {
         if consistency == Consistency::Stale {
             return Ok(None);
+        }
+        if let Some(stamp) = self.leased_stamp(consistency, &|_| false) {
+            return Ok(Some(stamp));
         }
         self.group.barrier.wait(consistency == Consistency::Lease, deadline).await
     }
@@ -393,6 +430,7 @@ impl Node {
     /// [`Failure::Log`] if the log did not close cleanly. Writes that were not synced may be lost.
     pub async fn close(self) -> Result<(), Failure> {
         let Node { host, group } = &self;
+        group.read_lease.resign().await;
         self.transfer_before_close().await;
         host.closing.store(true, Ordering::Relaxed);
         group.batcher.close();
@@ -407,6 +445,15 @@ impl Node {
         group.replica.abandon();
         let time_note = Arc::clone(&group.time_note);
         host.close(move || time_note.write(Duration::from_millis(1))).await
+    }
+}
+
+/// Whether the answer to a query is independent of these keys.
+fn is_unaffected(query: &Query, written: &BTreeSet<Key>) -> bool {
+    match query {
+        Query::Get(key) | Query::Describe(key) => !written.contains(key),
+        Query::Many(queries) => queries.iter().all(|query| is_unaffected(query, written)),
+        Query::Scan { .. } => false,
     }
 }
 

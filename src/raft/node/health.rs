@@ -7,9 +7,11 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use openraft::async_runtime::WatchReceiver;
 use tokio::sync::watch;
-use tokio::time::{interval, timeout};
+use tokio::time::timeout;
 
+use crate::clock::ticks;
 use crate::raft::Failure;
 use crate::raft::apply::{Raft, Replica};
 use crate::raft::propose::Batcher;
@@ -85,7 +87,12 @@ impl Health {
 pub(super) async fn core_failure(raft: &Raft, replica: &Replica) -> Failure {
     let wait = raft.wait(None);
     // A core that panicked closes its metrics. That is an error here and means the same.
-    let core = wait.metrics(|metrics| metrics.running_state.is_err(), "the raft core stopped");
+    let core = async {
+        // These change seldom, and close with the core. The others change several times for each write.
+        let mut roles = raft.server_metrics();
+        while roles.changed().await.is_ok() {}
+        wait.metrics(|metrics| metrics.running_state.is_err(), "the raft core stopped").await
+    };
     tokio::pin!(core);
     let core = tokio::select! {
         core = &mut core => Some(core),
@@ -102,7 +109,7 @@ pub(super) async fn core_failure(raft: &Raft, replica: &Replica) -> Failure {
 }
 
 async fn poisoned(wal: &Wal) -> crate::wal::Error {
-    let mut ticks = interval(LOG_INTERVAL);
+    let mut ticks = ticks(LOG_INTERVAL);
     loop {
         ticks.tick().await;
         if let Some(error) = wal.poisoned() {

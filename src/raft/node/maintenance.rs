@@ -3,9 +3,12 @@
 
 use std::time::Duration;
 
-use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep, timeout_at};
+use openraft::ServerState;
+use openraft::async_runtime::WatchReceiver;
+use tokio::time::{Instant, sleep, timeout_at};
 
 use super::group::Group;
+use crate::clock::ticks;
 use crate::model::Touch;
 use crate::raft::apply::SAMPLE_SIZE;
 use crate::raft::cluster::Notices;
@@ -92,6 +95,26 @@ impl Group {
         self.contact.last_seen().is_some_and(|seen| seen.elapsed() < READY_WITHOUT_LEADER)
     }
 
+    /// Sends the heartbeats of a leader, and runs openraft's timer only while no leader is heard. That timer fires five
+    /// times in each heartbeat interval, which would be most of the CPU time of an idle node.
+    pub(super) async fn keep_pace(&self, heartbeat: Duration) {
+        let mut heartbeats = ticks(heartbeat);
+        let mut checks = ticks(self.barrier.lease / 5);
+        let mut roles = self.raft.server_metrics();
+        loop {
+            let leads = roles.borrow_and_update().state == ServerState::Leader;
+            // No election begins within the lease.
+            let is_led =
+                self.hard_state.last_append().is_some_and(|at| at.elapsed() < self.barrier.lease / 2);
+            self.raft.runtime_config().tick(!leads && !is_led);
+            tokio::select! {
+                _ = heartbeats.tick(), if leads => drop(self.raft.trigger().heartbeat().await),
+                _ = checks.tick(), if !leads => {}
+                changed = roles.changed() => if changed.is_err() { return },
+            }
+        }
+    }
+
     /// Keeps the contact with the leader up to date.
     pub(super) async fn sample_contact(&self) {
         let mut ticks = ticks(CONTACT_INTERVAL);
@@ -102,9 +125,10 @@ impl Group {
 
     /// As a follower under the policy `lfu`: sends its reads to the leader, while that writes entries.
     pub(super) async fn send_prompt_touches(&self) {
+        let mut seconds = ticks(SECOND);
         loop {
             if !self.touches.is_prompt() || self.batcher.term().is_some() {
-                sleep(SECOND).await;
+                seconds.tick().await;
                 continue;
             }
             self.replica.reached(self.replica.applied_index() + 1).await;
@@ -146,11 +170,4 @@ impl Group {
             self.batcher.tick();
         }
     }
-}
-
-/// Ticks of an interval. A tick that comes late delays the following ones, so that they do not pile up.
-pub(super) fn ticks(every: Duration) -> Interval {
-    let mut ticks = interval(every);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    ticks
 }

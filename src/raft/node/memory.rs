@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use super::group::Group;
 use super::handle::Node;
-use super::maintenance::ticks;
+use crate::clock::ticks;
 use crate::model::Transaction;
 use crate::raft::apply::MemoryLimit;
 
 /// How often the node checks whether its store is fragmented.
-const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The pause between two steps, in which reads and writes have the store.
 const STEP_PAUSE: Duration = Duration::from_millis(1);

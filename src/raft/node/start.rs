@@ -56,6 +56,13 @@ impl Group {
         ));
         peers.dispatcher.open(group.member_handles());
         group.spawn_tasks();
+        let heartbeat = Duration::from_millis(options.raft.heartbeat_ms);
+        group
+            .spawn("raft-pace", |group| async move { group.until_stopped(group.keep_pace(heartbeat)).await });
+        group.spawn(
+            "raft-read-lease",
+            |group| async move { group.until_stopped(group.read_lease.renew()).await },
+        );
         if is_alone && let Err(error) = group.elected().await {
             group.batcher.close();
             host.tasks.stop(Instant::now() + FAILED_START_TIMEOUT).await;

@@ -8,7 +8,7 @@
 //!
 //! A follower that answers after a quorum has answered is a spare: no write waits for it. It gets its entries in larger
 //! batches, which cost it fewer syncs, unless a reader waits there. It is no spare once a quorum needs its answer,
-//! or while it has watchers, subscribers or blocked clients.
+//! or while it has a read lease, watchers, subscribers or blocked clients.
 
 use std::sync::Arc;
 use std::time::Duration;

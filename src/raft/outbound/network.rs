@@ -159,7 +159,10 @@ impl PeerNetwork {
             return Err(CallError::Unsent("it was unreachable a moment ago".into()));
         }
         let mut heartbeat = HeartbeatAttempt { backoff, is_answered: false };
-        let answer = self.ask(ask, patience).await;
+        let answer = match self.handle() {
+            Ok(handle) => handle.link().heartbeat(&handle.envelope, ask, patience).await,
+            Err(error) => Err(error),
+        };
         heartbeat.is_answered = !matches!(answer, Err(CallError::Lost(_)));
         match &answer {
             Ok(_) => heartbeat.backoff.succeeded(),
@@ -198,7 +201,7 @@ impl PeerNetwork {
         }
         let progress = Arc::new(Progress::default());
         let sending = Arc::clone(&progress);
-        let input = input.chain(Arc::clone(&progress).end());
+        let input = self.until_raised(input, handle.envelope.level).chain(Arc::clone(&progress).end());
         let window = Window::new(MAX_UNACKNOWLEDGED_BYTES);
         let time = Arc::clone(&self.time);
         let sent = window.clone();
@@ -224,6 +227,7 @@ impl PeerNetwork {
         let answered = Arc::clone(&progress);
         let failing = Arc::clone(backoff);
         let ended = Arc::clone(backoff);
+        let sender = Arc::clone(&peer);
         let results = answers.map(move |answer| {
             window.answered();
             answered_spans.answered();
@@ -250,7 +254,36 @@ impl PeerNetwork {
             }
             Poll::Ready(None)
         });
-        Ok(results.chain(end).boxed())
+        Ok(self.after_holders(results.chain(end).boxed(), sender))
+    }
+
+    /// Ends the requests when the cluster leaves this feature level, which chooses the kind of connection.
+    fn until_raised<S: Stream + Unpin>(
+        &self,
+        mut input: S,
+        level: u32,
+    ) -> impl Stream<Item = S::Item> + Unpin + use<S> {
+        let roster = self.roster.clone();
+        stream::poll_fn(move |context| {
+            if u32::from(roster.level()) == level {
+                input.poll_next_unpin(context)
+            } else {
+                Poll::Ready(None)
+            }
+        })
+    }
+
+    /// Holds each acknowledgement back until the holders of read leases have its entries.
+    fn after_holders(&self, results: Results, peer: Arc<RollbackDetector>) -> Results {
+        let hard_state = Arc::clone(&self.hard_state);
+        let next = |(mut results, hard_state, peer): (Results, Arc<HardState>, Arc<RollbackDetector>)| async move {
+            let result = results.next().await?;
+            if let Ok(Ok(Some(stored))) = &result {
+                hard_state.grants.release(peer.id, peer.term.load(Ordering::Relaxed), stored.index).await;
+            }
+            Some((result, (results, hard_state, peer)))
+        };
+        stream::unfold((results, hard_state, peer), next).fuse().boxed()
     }
 }
 

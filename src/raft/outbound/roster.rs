@@ -139,6 +139,11 @@ impl Roster {
         self.0.max_level
     }
 
+    /// The level in force.
+    pub(super) fn level(&self) -> u16 {
+        self.0.level.load(Ordering::Acquire)
+    }
+
     /// Checks the messages that arrive.
     pub(crate) fn guard(&self) -> &Guard {
         &self.0.guard
@@ -191,6 +196,21 @@ impl Roster {
         let followed = self.0.followed.lock();
         let lately = followed.iter().filter(|(_, (of, sent))| *of == term && sent.elapsed() < age);
         lately.map(|(id, _)| *id).collect()
+    }
+
+    /// The latest time from which a quorum has accepted heartbeats of this node as the leader of `term`.
+    pub(crate) fn followed_at(&self, term: u64, configs: &[BTreeSet<u64>]) -> Option<Instant> {
+        let followed = self.0.followed.lock();
+        let sent = |id: &u64| match followed.get(id) {
+            _ if *id == self.0.me.node => Some(Instant::now()),
+            known => known.filter(|(of, _)| *of == term).map(|(_, sent)| *sent),
+        };
+        let of_majority = |voters: &BTreeSet<u64>| {
+            let mut times: Vec<_> = voters.iter().map(sent).collect();
+            times.sort_unstable();
+            times.into_iter().nth_back(voters.len() / 2)?
+        };
+        configs.iter().map(of_majority).min()?
     }
 
     /// Records that a member has acknowledged the log up to `index` to this node as the leader of `term`.

@@ -30,7 +30,8 @@ impl Spare {
         let holders = self.roster.holders(term, index);
         if !holders.contains(&self.id) {
             let is_late = self.hard_state.membership().is_some_and(|members| is_quorum(&members, &holders));
-            let is_spare = is_late && self.roster.is_unwatched(self.id);
+            let is_spare =
+                is_late && self.roster.is_unwatched(self.id) && !self.hard_state.grants.is_holder(self.id);
             self.is_spare.send_if_modified(|was| std::mem::replace(was, is_spare) != is_spare);
         }
     }

@@ -1,37 +1,41 @@
 //! [`Link`]: the connections to one node.
 //!
 //! A connection is made when it is needed, and again after it broke. Its name is resolved each time, because
-//! a pod that restarts has a new address. There are four connections, so that short messages do not wait
-//! behind long ones: for votes and heartbeats, entries, forwarded writes, and snapshots.
+//! a pod that restarts has a new address. There are several connections, so that short messages do not wait
+//! behind long ones: for votes, heartbeats and reads, entries, forwarded writes, and snapshots.
 
+use std::collections::HashMap;
 use std::io;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use futures_util::Stream;
 use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
+use futures_util::{Stream, StreamExt};
 use hyper_util::rt::TokioIo;
+use parking_lot::Mutex;
 use prost::Message;
+use tokio::net::{TcpStream, lookup_host};
+use tokio::runtime::{self, Handle};
 use tokio::sync::Notify;
+use tokio::time::timeout;
+use tonic::Status;
 use tonic::codegen::Service;
 use tonic::codegen::http::uri::{PathAndQuery, Uri};
 use tonic::metadata::MetadataValue;
 use tonic::transport::{Channel, Endpoint};
-use tonic::{Status, Streaming};
 use tonic_prost::ProstCodec;
 
 use super::error::CallError;
+use super::framed::{Framed, MAX_MESSAGE_BYTES, Messages};
 use super::guard::Rejection;
 use super::multiplex::{Answers, MultiplexedStream};
 use super::secret::Secret;
 use super::transport::{Connection, Transport};
-use crate::raft::peer::message::{self, Envelope, Forward, StreamedRequest, StreamedResponse};
+use crate::model::Level;
+use crate::raft::peer::message::{self, Envelope, Forward, Opening, StreamedRequest};
 use bytes::Bytes;
-
-/// Longest message: a transaction of the largest size, and its envelope.
-pub(crate) const MAX_MESSAGE_BYTES: usize = 17 << 20;
 
 /// The group in the envelope of a stream between shards. No raft group has this number.
 pub(crate) const SHARD_GROUP: u32 = u32::MAX;
@@ -67,9 +71,11 @@ struct Inner {
     writes: Channel,
     snapshots: Channel,
     secret: Arc<Secret>,
-    /// On the connection `quick`.
-    questions: MultiplexedStream,
-    /// On `writes`: a large transaction must not delay questions.
+    address: String,
+    transport: Option<Arc<dyn Transport>>,
+    /// One for each runtime.
+    questions: Mutex<HashMap<runtime::Id, Arc<MultiplexedStream>>>,
+    /// Apart, because a large transaction must not delay questions.
     forwards: MultiplexedStream,
     /// Notified when a reader on that node waits for a commit.
     commit_wanted: Arc<Notify>,
@@ -105,6 +111,8 @@ impl Link {
             writes,
             snapshots,
             secret,
+            address: address.to_owned(),
+            transport: transport.cloned(),
             questions,
             forwards,
             commit_wanted,
@@ -128,8 +136,8 @@ impl Link {
             ..StreamedRequest::default()
         };
         let answering = async {
-            let open = |questions| self.converse(&self.0.quick, envelope, questions);
-            let mut answers = self.0.questions.ask(envelope, open, question).await?;
+            let open = |questions| self.stream(&self.0.quick, CONVERSE_PATH, *envelope, questions);
+            let mut answers = self.questions().ask(envelope, open, question).await?;
             let answer =
                 answers.next().await.ok_or_else(|| CallError::Lost("the connection broke".into()))?;
             if let Some(refusal) = Rejection::named(&answer.refused) {
@@ -145,7 +153,7 @@ impl Link {
     /// Forwards transactions to the leader.
     pub(crate) async fn forward(&self, envelope: &Envelope, forward: Forward) -> Result<Answers, CallError> {
         let question = StreamedRequest { forward: Some(forward), ..StreamedRequest::default() };
-        let open = |questions| self.converse(&self.0.writes, envelope, questions);
+        let open = |questions| self.stream(&self.0.writes, CONVERSE_PATH, *envelope, questions);
         self.0.forwards.ask(envelope, open, question).await
     }
 
@@ -153,7 +161,7 @@ impl Link {
     pub(crate) async fn ask_shard(&self, request: Bytes) -> Result<Bytes, CallError> {
         let envelope = Envelope { group: SHARD_GROUP, ..Envelope::default() };
         let question = StreamedRequest { shard: Some(request), ..StreamedRequest::default() };
-        let open = |questions| self.converse(&self.0.writes, &envelope, questions);
+        let open = |questions| self.stream(&self.0.writes, CONVERSE_PATH, envelope, questions);
         // No request is sent before its stream is open.
         let mut answers =
             self.0.forwards.ask(&envelope, open, question).await.map_err(|error| match error {
@@ -174,20 +182,65 @@ impl Link {
         }
     }
 
-    /// Opens a stream of requests.
-    async fn converse(
+    /// The stream of questions that the caller's runtime drives.
+    fn questions(&self) -> Arc<MultiplexedStream> {
+        Arc::clone(self.0.questions.lock().entry(Handle::current().id()).or_default())
+    }
+
+    /// Opens a stream of a method: on a framed connection, or below that feature level on `channel`.
+    fn stream<T: Message + 'static, U: Message + Default + 'static>(
         &self,
         channel: &Channel,
+        method: &'static str,
+        envelope: Envelope,
+        requests: BoxStream<'static, T>,
+    ) -> BoxFuture<'static, Result<Messages<U>, CallError>> {
+        if is_framed(&envelope) {
+            let opening = Opening { method: method.to_owned(), envelope, secret: self.0.secret.sent() };
+            let link = self.clone();
+            return Box::pin(async move {
+                let connection =
+                    link.connect().await.map_err(|error| CallError::Unsent(error.to_string()))?;
+                Framed::new(connection).open(&opening, requests).await
+            });
+        }
+        let request = self.request(&envelope, requests);
+        let channel = channel.clone();
+        Box::pin(async move {
+            let mut grpc = ready(&channel).await.map_err(|status| CallError::of(&status))?;
+            let opened = grpc
+                .streaming(request, PathAndQuery::from_static(method), ProstCodec::<T, U>::default())
+                .await;
+            opened.map(|response| response.into_inner().boxed()).map_err(|status| CallError::of(&status))
+        })
+    }
+
+    async fn connect(&self) -> io::Result<Connection> {
+        if let Some(transport) = &self.0.transport {
+            return timeout(CONNECT_TIMEOUT, transport.connect(&self.0.address)).await?;
+        }
+        // A slow resolver does not count, and an address that is silent does not hide the next one.
+        let mut result = Err(io::Error::other("the host has no address"));
+        for address in lookup_host(&self.0.address).await? {
+            if result.is_err() {
+                result = async { timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await? }.await;
+            }
+        }
+        result.and_then(|stream| stream.set_nodelay(true).map(|()| Connection::new(stream)))
+    }
+
+    /// Sends a heartbeat.
+    pub(crate) async fn heartbeat(
+        &self,
         envelope: &Envelope,
-        questions: BoxStream<'static, StreamedRequest>,
-    ) -> Result<Streaming<StreamedResponse>, CallError> {
-        let request = self.request(envelope, questions);
-        let opening = async {
-            let mut grpc = ready(channel).await?;
-            let codec = ProstCodec::<StreamedRequest, StreamedResponse>::default();
-            grpc.streaming(request, PathAndQuery::from_static(CONVERSE_PATH), codec).await
-        };
-        opening.await.map(tonic::Response::into_inner).map_err(|status| CallError::of(&status))
+        request: message::PeerRequest,
+        timeout: Duration,
+    ) -> Result<message::PeerResponse, CallError> {
+        if is_framed(envelope) {
+            self.ask(envelope, request, timeout).await
+        } else {
+            self.call(envelope, request, timeout).await
+        }
     }
 
     /// Sends a request and waits for the answer, at most for `patience`.
@@ -214,14 +267,8 @@ impl Link {
         &self,
         envelope: &Envelope,
         entries: impl Stream<Item = message::Append> + Send + 'static,
-    ) -> Result<Streaming<message::Appended>, CallError> {
-        let request = self.request(envelope, entries);
-        let streaming = async {
-            let mut grpc = ready(&self.0.entries).await?;
-            let codec = ProstCodec::<message::Append, message::Appended>::default();
-            grpc.streaming(request, PathAndQuery::from_static(APPEND_PATH), codec).await
-        };
-        streaming.await.map(tonic::Response::into_inner).map_err(|status| CallError::of(&status))
+    ) -> Result<Messages<message::Appended>, CallError> {
+        self.stream(&self.0.entries, APPEND_PATH, *envelope, entries.boxed()).await
     }
 
     /// Sends a snapshot.
@@ -250,6 +297,10 @@ impl Link {
         }
         request
     }
+}
+
+fn is_framed(envelope: &Envelope) -> bool {
+    envelope.level >= u32::from(Level::TAGS.0)
 }
 
 /// Opens connections through a [`Transport`].

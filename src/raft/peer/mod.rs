@@ -11,6 +11,7 @@
 
 mod backoff;
 mod error;
+mod framed;
 mod guard;
 mod link;
 pub(crate) mod message;
@@ -23,12 +24,13 @@ mod window;
 
 pub(crate) use backoff::{PeerBackoff, Purpose};
 pub(crate) use error::{CallError, refused};
+pub(crate) use framed::{FRAMED, Framed, MAX_MESSAGE_BYTES, Messages};
 pub(crate) use guard::{Guard, LocalIdentity, Rejection};
 pub(crate) use link::{
     APPEND_PATH, CALL_PATH, CONVERSE_PATH, ENVELOPE_HEADER, INSTALL_PATH, KEEP_ALIVE_TIMEOUT, Link,
-    MAX_MESSAGE_BYTES, SECRET_HEADER, SHARD_GROUP,
+    SECRET_HEADER, SHARD_GROUP,
 };
 pub(crate) use secret::Secret;
 pub(crate) use tls::Tls;
-pub(crate) use unproven::{Proof, UnprovenLimit};
+pub(crate) use unproven::{Guarded, Proof, UnprovenLimit};
 pub(crate) use window::{Answers, Window};

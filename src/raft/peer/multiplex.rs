@@ -1,4 +1,4 @@
-//! Many requests to one node over one gRPC stream that stays open. Thousands of requests a second do not pay
+//! Many requests to one node over one stream that stays open. Thousands of requests a second do not pay
 //! for a call each.
 //!
 //! ```text
@@ -11,16 +11,17 @@
 //! order.
 
 use std::collections::BTreeMap;
-use std::future::Future;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use futures_util::future::BoxFuture;
 use futures_util::stream::{BoxStream, StreamExt, poll_fn};
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
-use tonic::Streaming;
+use tokio::task::JoinHandle;
 
 use super::error::CallError;
+use super::framed::Messages;
 use crate::raft::peer::message::{Envelope, StreamedRequest, StreamedResponse};
 
 /// Most requests that wait to be sent. Further callers wait.
@@ -29,8 +30,18 @@ const MAX_UNSENT: usize = 256;
 /// The stream of requests to one node.
 #[derive(Default)]
 pub(super) struct MultiplexedStream {
-    open: tokio::sync::Mutex<Option<Arc<Open>>>,
+    state: tokio::sync::Mutex<State>,
 }
+
+#[derive(Default)]
+struct State {
+    current: Option<Arc<Open>>,
+    /// It outlives its caller, because a handshake can take longer than a heartbeat may.
+    opening: Option<OpenTask>,
+}
+
+type OpenTask = JoinHandle<Result<Arc<Open>, CallError>>;
+type Connecting = BoxFuture<'static, Result<Messages<StreamedResponse>, CallError>>;
 
 /// An open stream.
 struct Open {
@@ -55,15 +66,12 @@ impl MultiplexedStream {
     ///
     /// # Errors
     /// [`CallError::Unsent`] if the request was certainly not sent, and the errors of `open`.
-    pub(super) async fn ask<F>(
+    pub(super) async fn ask(
         &self,
         envelope: &Envelope,
-        open: impl FnOnce(BoxStream<'static, StreamedRequest>) -> F,
+        open: impl FnOnce(BoxStream<'static, StreamedRequest>) -> Connecting,
         request: StreamedRequest,
-    ) -> Result<Answers, CallError>
-    where
-        F: Future<Output = Result<Streaming<StreamedResponse>, CallError>>,
-    {
+    ) -> Result<Answers, CallError> {
         let stream = self.stream(envelope, open).await?;
         let number = stream.next.fetch_add(1, Ordering::Relaxed);
         let (sender, parts) = mpsc::unbounded_channel();
@@ -74,34 +82,43 @@ impl MultiplexedStream {
         sent.map(|()| answers).map_err(|_| ended())
     }
 
-    async fn stream<F>(
+    async fn stream(
         &self,
         envelope: &Envelope,
-        open: impl FnOnce(BoxStream<'static, StreamedRequest>) -> F,
-    ) -> Result<Arc<Open>, CallError>
-    where
-        F: Future<Output = Result<Streaming<StreamedResponse>, CallError>>,
-    {
-        let mut opened = self.open.lock().await;
-        if let Some(stream) = opened.as_ref()
-            && stream.envelope == *envelope
-            && stream.pending.lock().is_some()
-        {
+        open: impl FnOnce(BoxStream<'static, StreamedRequest>) -> Connecting,
+    ) -> Result<Arc<Open>, CallError> {
+        let State { current, opening } = &mut *self.state.lock().await;
+        if let Some(task) = opening {
+            // An old failure says nothing about now.
+            let is_old = task.is_finished();
+            let opened = finish(opening).await;
+            *current = if is_old { opened.ok() } else { Some(opened?) };
+        }
+        current.take_if(|stream| stream.envelope != *envelope || stream.pending.lock().is_none());
+        if let Some(stream) = current {
             return Ok(Arc::clone(stream));
         }
-        *opened = None;
         let (requests, mut receiver) = mpsc::channel(MAX_UNSENT);
-        let answers = open(poll_fn(move |context| receiver.poll_recv(context)).boxed()).await?;
-        let pending: PendingResponses = Arc::new(Mutex::new(Some(BTreeMap::new())));
-        tokio::spawn(read(answers, Arc::clone(&pending)));
-        let stream = Arc::new(Open { envelope: *envelope, requests, next: AtomicU64::new(1), pending });
-        *opened = Some(Arc::clone(&stream));
-        Ok(stream)
+        let connecting = open(poll_fn(move |context| receiver.poll_recv(context)).boxed());
+        let envelope = *envelope;
+        *opening = Some(tokio::spawn(async move {
+            let pending: PendingResponses = Arc::new(Mutex::new(Some(BTreeMap::new())));
+            tokio::spawn(read(connecting.await?, Arc::clone(&pending)));
+            Ok(Arc::new(Open { envelope, requests, next: AtomicU64::new(1), pending }))
+        }));
+        Ok(Arc::clone(current.insert(finish(opening).await?)))
     }
 }
 
+/// Waits for the stream that is being opened. Cancel safe.
+async fn finish(opening: &mut Option<OpenTask>) -> Result<Arc<Open>, CallError> {
+    let opened = opening.as_mut().expect("the caller has a task").await;
+    *opening = None;
+    opened.map_err(|error| CallError::Unsent(error.to_string()))?
+}
+
 /// Passes answers to their receivers until the stream ends.
-async fn read(mut answers: Streaming<StreamedResponse>, pending: PendingResponses) {
+async fn read(mut answers: Messages<StreamedResponse>, pending: PendingResponses) {
     while let Some(Ok(answer)) = answers.next().await {
         let mut pending = pending.lock();
         let Some(pending) = pending.as_mut() else { return };

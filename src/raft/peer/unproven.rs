@@ -72,7 +72,7 @@ impl UnprovenLimit {
         unproven.push_back(Arc::downgrade(&state));
         drop(unproven);
         let watch = Some(Box::pin(watch(Arc::clone(&state), Instant::now() + PROOF_TIMEOUT)) as Watch);
-        Guarded { io, proof: Proof(state), watch }
+        Guarded { io, proof: Proof(state), watch, unread: None }
     }
 }
 
@@ -121,12 +121,18 @@ pub(crate) struct Guarded<IO> {
     proof: Proof,
     /// `None` once it is proved.
     watch: Option<Watch>,
+    unread: Option<u8>,
 }
 
 impl<IO> Guarded<IO> {
     /// The state of this connection.
-    pub(super) fn proof(&self) -> Proof {
+    pub(crate) fn proof(&self) -> Proof {
         self.proof.clone()
+    }
+
+    /// Puts back the byte that was read last.
+    pub(crate) fn unread(&mut self, byte: u8) {
+        self.unread = Some(byte);
     }
 }
 
@@ -144,6 +150,10 @@ impl<IO: AsyncRead + Unpin> AsyncRead for Guarded<IO> {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
+        if let Some(byte) = self.unread.take_if(|_| buffer.remaining() > 0) {
+            buffer.put_slice(&[byte]);
+            return Poll::Ready(Ok(()));
+        }
         if self.watch.is_some() && self.proof.0.is_proven.load(Ordering::Relaxed) {
             self.watch = None;
         }

@@ -17,4 +17,4 @@ pub(crate) use held::{Evaluated, Held, RoundSender};
 pub(crate) use packing::{InFlight, InFlightSlot, Packing, ParcelKind, Ticket};
 pub use proposals::Reply;
 pub(crate) use proposals::{Batch, Caller, Pending, Proposal, ReplySender, WriteResult};
-pub(crate) use wakeup::{Gatherers, Side, Wakeup, gather};
+pub(crate) use wakeup::{Wakeup, gather};

@@ -64,7 +64,7 @@ impl Wakeup {
 }
 
 /// Picks the caller that [gathers](gather) for the others: one on the raft runtime, and one at the front-end.
-pub(crate) struct Gatherers {
+struct Gatherers {
     raft: runtime::Id,
     /// Whether a caller gathers, for each [`Side`].
     is_claimed: [AtomicBool; 2],
@@ -72,25 +72,25 @@ pub(crate) struct Gatherers {
 
 /// The runtime of a caller.
 #[derive(Clone, Copy)]
-pub(crate) enum Side {
+enum Side {
     Raft,
     Front,
 }
 
 impl Gatherers {
     /// Call this on the raft runtime.
-    pub(crate) fn new() -> Gatherers {
+    fn new() -> Gatherers {
         Gatherers { raft: Handle::current().id(), is_claimed: Default::default() }
     }
 
     /// Returns the caller's side, which the caller must release. `None` if another caller gathers there.
-    pub(crate) fn claim(&self) -> Option<Side> {
+    fn claim(&self) -> Option<Side> {
         let side = if Handle::current().id() == self.raft { Side::Raft } else { Side::Front };
         (!self.is_claimed[side as usize].swap(true, Ordering::AcqRel)).then_some(side)
     }
 
     /// Lets the next caller of this side gather.
-    pub(crate) fn release(&self, side: Side) {
+    fn release(&self, side: Side) {
         self.is_claimed[side as usize].store(false, Ordering::Release);
     }
 }

@@ -1,10 +1,13 @@
 //! The path of a read: which node leads, and which log index a linearizable read must wait for.
 
 mod contact;
+mod footprint;
 mod leader;
+mod lease;
 mod read_index;
 mod rounds;
 
 pub(crate) use contact::{CONTACT_INTERVAL, Contact};
 pub(crate) use leader::{LeaderTracker, Route};
+pub(crate) use lease::ReadLease;
 pub(crate) use read_index::ReadBarrier;

@@ -36,26 +36,29 @@
 //! No step waits for a disk. A member confirms the leader from memory, by the vote that it last handed to its
 //! log.
 
-use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::collections::{BTreeSet, HashMap};
+use std::pin::{Pin, pin};
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
+use openraft::Membership;
 use parking_lot::Mutex;
-use tokio::runtime::Handle;
-use tokio::sync::oneshot;
-use tokio::time::{Duration, Instant, timeout_at};
+use tokio::runtime::{self, Handle};
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::{Duration, Instant, Sleep, sleep, timeout_at};
 
 use super::leader::{LeaderTracker, Route};
 use crate::model::Timestamp;
 use crate::raft::ReadError;
 use crate::raft::apply::Replica;
-use crate::raft::log::{HardState, is_quorum};
+use crate::raft::log::{HardState, MAX_READ_LEASE, is_quorum};
+use crate::raft::member::Member;
 use crate::raft::outbound::{PeerHandle, clocks_from, convert};
 use crate::raft::peer::CallError;
-use crate::raft::peer::message::{Confirm, PeerRequest, PeerResponse, ReadIndex};
-use crate::raft::proposal::{Gatherers, Side, gather};
+use crate::raft::peer::message::{Confirm, LeaseGrant, PeerRequest, PeerResponse, ReadIndex};
+use crate::raft::proposal::gather;
 use crate::raft::time::ClusterTime;
 use crate::raft::types::{Vote, vote_from_wal};
 use crate::wal;
@@ -66,8 +69,8 @@ const ROUND_TIMEOUT: Duration = Duration::from_millis(300);
 /// The leader first asks as many voters as it needs. After this time it asks the others too.
 const MORE_VOTERS_DELAY: Duration = Duration::from_millis(5);
 
-/// The leader trusts this share of its lease. The rest allows for clocks that run at different rates.
-const LEASE_SHARE: f64 = 0.7;
+/// A node trusts this share of its lease. The rest allows for clocks that run at different rates.
+pub(super) const LEASE_SHARE: f64 = 0.7;
 
 /// The log index that a reader must wait for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,29 +82,8 @@ pub(crate) struct ReadPoint {
     pub(crate) stamp: Option<Timestamp>,
 }
 
-/// Reads that wait for the next round.
-#[derive(Default)]
-struct Rounds {
-    waiting: Vec<oneshot::Sender<Option<ReadPoint>>>,
-    /// A task is running rounds. It runs as long as reads wait.
-    running: bool,
-}
-
-/// Starts the rounds when dropped, so also if the reader's runtime ends.
-struct Start(Arc<ReadBarrier>, Side);
-
-impl Drop for Start {
-    fn drop(&mut self) {
-        let mut rounds = self.0.rounds.lock();
-        self.0.gatherers.release(self.1);
-        // A reader of the other runtime may have started the rounds meanwhile.
-        if !std::mem::replace(&mut rounds.running, true) {
-            drop(rounds);
-            let barrier = Arc::clone(&self.0);
-            self.0.runtime.spawn(async move { barrier.run().await });
-        }
-    }
-}
+/// A read that waits for the next round.
+type Reader = oneshot::Sender<Option<ReadPoint>>;
 
 /// Makes linearizable reads wait until they see every acknowledged write.
 pub(crate) struct ReadBarrier {
@@ -111,14 +93,12 @@ pub(crate) struct ReadBarrier {
     pub(crate) time: Arc<ClusterTime>,
     /// The leader's lease: after a heartbeat, a member votes for no other candidate for this time.
     pub(crate) lease: Duration,
-    rounds: Mutex<Rounds>,
-    /// The readers that are about to start the rounds.
-    gatherers: Gatherers,
+    /// Each runtime runs the rounds of its own readers. So they pass no other thread, and wait for none that is busy.
+    readers: Mutex<HashMap<runtime::Id, mpsc::UnboundedSender<Reader>>>,
     /// Voters that answered late in the last round. The next round asks them last.
     slow: Mutex<BTreeSet<u64>>,
     /// Number of rounds since the start.
     rounds_run: AtomicU64,
-    runtime: Handle,
 }
 
 impl ReadBarrier {
@@ -129,10 +109,8 @@ impl ReadBarrier {
         time: Arc<ClusterTime>,
         lease: Duration,
     ) -> ReadBarrier {
-        let (rounds, slow, rounds_run) = Default::default();
-        let runtime = Handle::current();
-        let gatherers = Gatherers::new();
-        ReadBarrier { leader, hard_state, replica, time, lease, rounds, gatherers, slow, rounds_run, runtime }
+        let (readers, slow, rounds_run) = Default::default();
+        ReadBarrier { leader, hard_state, replica, time, lease, readers, slow, rounds_run }
     }
 
     /// Number of rounds since the start.
@@ -190,61 +168,74 @@ impl ReadBarrier {
         ReadPoint { index, stamp: Some(self.time.now()) }
     }
 
-    /// A read point by the lease: a quorum has lately accepted heartbeats of this leader. (openraft's own
-    /// measure is too generous. Where an answer to earlier entries comes late, it counts from the time at
-    /// which the next commit was due.)
+    /// A read point by this leader's lease.
     fn leased_point(&self) -> Option<ReadPoint> {
         let term = self.leader.batcher.term()?;
-        if self.leader.transferring.load(Ordering::SeqCst) {
+        let point = self.current_point();
+        (self.lease_end(term)? > Instant::now()).then_some(point)
+    }
+
+    /// The end of this leader's lease, which counts from the heartbeats that a quorum has accepted. (openraft's own
+    /// measure is too generous. Where an answer to earlier entries comes late, it counts from the time at
+    /// which the next commit was due.)
+    fn lease_end(&self, term: u64) -> Option<Instant> {
+        if self.leader.transferring.load(Ordering::SeqCst) || !self.hard_state.confirms(&self.vote(term)) {
             return None;
         }
-        let point = self.current_point();
-        let membership = self.hard_state.membership()?;
-        let mut following = self.own_confirmation(&self.vote(term));
-        following.extend(self.leader.roster.followers(term, self.lease.mul_f64(LEASE_SHARE)));
-        is_quorum(&membership, &following).then_some(point)
+        let followed =
+            self.leader.roster.followed_at(term, self.hard_state.membership()?.get_joint_config())?;
+        Some(followed + self.lease.mul_f64(LEASE_SHARE))
+    }
+
+    /// Grants a member a read lease that ends before this leader's own.
+    pub(crate) fn grant(&self, member: u64) -> Option<LeaseGrant> {
+        let term = self.leader.batcher.term()?;
+        let now = Instant::now();
+        let end = self.lease_end(term)?.min(now + MAX_READ_LEASE);
+        // A sole voter commits without an acknowledgement, and a joint membership may lead to one.
+        let needs_followers = |membership: Arc<Membership<u64, Member>>| matches!(&membership.get_joint_config()[..], [voters] if voters.len() > 1 && voters.contains(&self.leader.node));
+        let leads =
+            || self.lease_end(term).is_some() && self.hard_state.membership().is_some_and(needs_followers);
+        let released = self.hard_state.grants.grant(member, term, end, leads)?;
+        let index = released.max(self.current_point().index);
+        Some(LeaseGrant { term, index, duration_ms: (end - now).as_millis() as u64 })
     }
 
     /// Joins the next round.
     fn join(self: &Arc<Self>) -> oneshot::Receiver<Option<ReadPoint>> {
         let (sender, receiver) = oneshot::channel();
-        let mut rounds = self.rounds.lock();
-        rounds.waiting.push(sender);
-        if !rounds.running
-            && let Some(side) = self.gatherers.claim()
-        {
-            // A runtime that is shutting down drops the task at once, and `Start` takes the lock.
-            drop(rounds);
-            let start = Start(Arc::clone(self), side);
-            // The reads that this thread is about to find share the round.
-            tokio::spawn(async move {
-                gather(|| start.0.rounds.lock().waiting.len()).await;
-                drop(start);
-            });
-        }
+        let start = || {
+            let (queue, readers) = mpsc::unbounded_channel();
+            tokio::spawn(ReadBarrier::run(Arc::downgrade(self), readers));
+            queue
+        };
+        // This fails only on a runtime that is shutting down.
+        _ = self.readers.lock().entry(Handle::current().id()).or_insert_with(start).send(sender);
         receiver
     }
 
-    async fn run(&self) {
-        loop {
-            let waiting = {
-                let mut rounds = self.rounds.lock();
-                let waiting = std::mem::take(&mut rounds.waiting);
-                rounds.running = !waiting.is_empty();
-                waiting
-            };
-            if waiting.is_empty() {
-                return;
+    async fn run(barrier: Weak<Self>, mut readers: mpsc::UnboundedReceiver<Reader>) {
+        // A new timer for each round would cost a system call.
+        let mut timer = pin!(sleep(MORE_VOTERS_DELAY));
+        let mut waiting = Vec::new();
+        let mut was_shared = false;
+        while let Some(first) = readers.recv().await {
+            if was_shared {
+                // The reads that this thread is about to find share the round.
+                gather(|| readers.len()).await;
             }
-            let point = self.round().await;
-            for reader in waiting {
+            waiting.extend(std::iter::successors(Some(first), |_| readers.try_recv().ok()));
+            let Some(barrier) = barrier.upgrade() else { return };
+            let point = barrier.round(timer.as_mut()).await;
+            was_shared = waiting.len() + readers.len() > 1;
+            for reader in waiting.drain(..) {
                 // The reader may have gone away. It then needs no answer.
                 let _ = reader.send(point);
             }
         }
     }
 
-    async fn round(&self) -> Option<ReadPoint> {
+    async fn round(&self, timer: Pin<&mut Sleep>) -> Option<ReadPoint> {
         let deadline = Instant::now() + ROUND_TIMEOUT;
         self.rounds_run.fetch_add(1, Ordering::Relaxed);
         match self.leader.route()? {
@@ -252,7 +243,7 @@ impl ReadBarrier {
                 // Taken before any member is asked. Writes that are acknowledged later do not concern the
                 // readers of this round.
                 let point = self.current_point();
-                let confirmed = self.confirm(term, deadline).await;
+                let confirmed = self.confirm(term, deadline, timer).await;
                 (confirmed && self.leader.batcher.term() == Some(term)).then_some(point)
             }
             Route::There(_, handle) => {
@@ -292,7 +283,7 @@ impl ReadBarrier {
 
     /// Asks whether this node still leads. A quorum of the membership in force must confirm it, in both
     /// halves of a joint membership. Asks as many voters as are needed, and the others if these take long.
-    async fn confirm(&self, term: u64, deadline: Instant) -> bool {
+    async fn confirm(&self, term: u64, deadline: Instant, mut more_voters: Pin<&mut Sleep>) -> bool {
         let vote = self.vote(term);
         let Some(membership) = self.hard_state.membership() else { return false };
         let mut confirmed = self.own_confirmation(&vote);
@@ -312,8 +303,7 @@ impl ReadBarrier {
         };
         let (first, mut later) = others.split_at(needed.min(others.len()));
         let mut answers: FuturesUnordered<_> = asked(first).into_iter().collect();
-        let more_voters = tokio::time::sleep(MORE_VOTERS_DELAY);
-        tokio::pin!(more_voters);
+        more_voters.as_mut().reset(Instant::now() + MORE_VOTERS_DELAY);
         while !is_quorum(&membership, &confirmed) {
             // `None` if a voter does not confirm, or if the answers take long.
             let answer = tokio::select! {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::connection::{checked, ok};
 use crate::commands::{Failure, Output, Request};
 use crate::resp::session::{Replies, Session, Unblock};
+use crate::service::{Consistencies, Consistency};
 
 pub(super) fn id(session: &Session, output: &mut Output) -> Result<(), Failure> {
     output.integer(session.client.id as i64);
@@ -65,6 +66,24 @@ pub(super) fn no_evict(session: &Session, request: &Request<'_>, output: &mut Ou
 
 pub(super) fn no_touch(session: &Session, request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
     session.client.no_touch.store(switch(request)?, Relaxed);
+    ok(output)
+}
+
+pub(super) fn consistency(
+    session: &mut Session,
+    request: &Request<'_>,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    let mut modes = Consistencies::ALL.into_iter();
+    if request.len() == 2 {
+        output.bulk_or_null(modes.find(|(_, mode)| *mode == session.consistency).map(|(name, _)| name));
+        return Ok(());
+    }
+    let chosen =
+        modes.find(|(name, _)| request.len() == 3 && request.word(2).eq_ignore_ascii_case(name.as_bytes()));
+    let (_, mode) = chosen.ok_or(Failure::of("ERR consistency must be LINEARIZABLE, LEASE or STALE"))?;
+    session.set_readonly(mode == Consistency::Stale);
+    session.consistency = mode;
     ok(output)
 }
 

@@ -58,6 +58,7 @@ fn on_connection(
         Control::AclWhoami => acl::info::who_am_i(session, output),
         Control::ClientCaching => tracking::caching(session, request, output),
         Control::ClientCapa => client::capa(session, request, output),
+        Control::ClientConsistency => client::consistency(session, request, output),
         Control::ClientGetredir => tracking::redirection(session, output),
         Control::ClientGetname => client::name(session, output),
         Control::ClientId => client::id(session, output),

@@ -315,6 +315,7 @@ impl Lane {
             | Control::ClientGetname
             | Control::ClientGetredir
             | Control::ClientInfo
+            | Control::ClientConsistency
             | Control::ClientNoTouch
             | Control::ClientReply
             | Control::ClientSetinfo

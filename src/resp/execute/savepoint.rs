@@ -9,6 +9,7 @@ use crate::commands::{Call, Control, Output, Protocol, Requests};
 use crate::model::{Database, Principal, Scope};
 use crate::resp::control;
 use crate::resp::session::{Labels, Replies, Session, Tracking};
+use crate::service::Consistency;
 
 /// All that commands on the connection can change.
 pub(super) struct Savepoint {
@@ -18,6 +19,7 @@ pub(super) struct Savepoint {
     labels: Labels,
     replies: Replies,
     is_readonly: bool,
+    consistency: Consistency,
     no_touch: bool,
     /// The options and the prefixes, once a command may change them.
     tracking: Option<(Option<Tracking>, Vec<Bytes>)>,
@@ -36,6 +38,7 @@ impl Savepoint {
             labels: session.client.labels.lock().clone(),
             replies: session.replies,
             is_readonly: session.client.is_readonly.load(Relaxed),
+            consistency: session.consistency,
             no_touch: session.client.no_touch.load(Relaxed),
             tracking: None,
             subscriptions: None,
@@ -73,6 +76,7 @@ impl Savepoint {
         session.listening.iter().for_each(|own| own.listener.act_as(session.principal()));
         *session.client.labels.lock() = self.labels;
         session.set_readonly(self.is_readonly);
+        session.consistency = self.consistency;
         session.client.no_touch.store(self.no_touch, Relaxed);
         session.is_closing |= self.has_gap;
         if let Some((tracking, prefixes)) = self.tracking {

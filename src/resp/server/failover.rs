@@ -8,8 +8,9 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering::Relaxed;
 
-use tokio::time::{Duration, Instant, sleep};
+use tokio::time::{Duration, Instant};
 
+use crate::clock::ticks;
 use crate::model::NodeId;
 use crate::resp::control::split_address;
 use crate::resp::session::{Shared, Unblock};
@@ -35,8 +36,9 @@ pub(super) async fn watch(shared: &Shared) {
 
 async fn close_on_lost_quorum(shared: &Shared) {
     let mut had_quorum = false;
+    let mut ticks = ticks(QUORUM_INTERVAL);
     loop {
-        sleep(QUORUM_INTERVAL).await;
+        ticks.tick().await;
         let has_quorum = shared.gate.kv().is_ok_and(Kv::has_quorum);
         if had_quorum && !has_quorum {
             let mut clients = shared.clients.list();
@@ -55,8 +57,9 @@ async fn close_on_lost_quorum(shared: &Shared) {
 
 async fn announce_lost_members(shared: &Shared) {
     let mut members = Members::default();
+    let mut ticks = ticks(MEMBERS_INTERVAL);
     loop {
-        sleep(MEMBERS_INTERVAL).await;
+        ticks.tick().await;
         // A node that stops must not attract clients.
         let is_needed = !shared.clients.sentinel_subscribers().is_empty() && shared.gate.unready().is_none();
         let Some(kv) = shared.gate.kv().ok().filter(|_| is_needed) else { continue };

@@ -124,7 +124,7 @@ impl Kv {
         if self.node.level() < Level::TYPES {
             self.require_database(last_database(query)).await?;
         }
-        let read = self.node.peek(principal, query, consistency, deadline).await?;
+        let read = self.node.peek_keys(principal, query, consistency, deadline).await?;
         match denied(&read.answer) {
             Some(denial) => Err(denial.into()),
             None => Ok(read),

@@ -14,8 +14,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use tokio::time::{Duration, Instant, sleep, timeout};
+use tokio::time::{Duration, Instant, sleep};
 
+use crate::clock::ticks;
 use crate::commands::{Batch, Terms};
 use crate::model::{HeldPop, Key, Principal, Receipts, Shard};
 use crate::raft::Consistency;
@@ -31,7 +32,7 @@ const LEASE_MS: u64 = 5_000;
 const GRACE: Duration = Duration::from_secs(2);
 
 /// How often a node looks for pops to renew or to return.
-const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The pause after a report, so that a busy queue needs few log entries for them.
 const REPORT_PAUSE: Duration = Duration::from_millis(10);
@@ -104,19 +105,24 @@ impl Kv {
     }
 
     async fn keep_reporting(&self) {
+        let mut ticks = ticks(CHECK_INTERVAL);
         loop {
             if self.report_pops().await {
                 sleep(REPORT_PAUSE).await;
             }
-            _ = timeout(CHECK_INTERVAL, self.own_pops.has_report.notified()).await;
+            tokio::select! {
+                _ = ticks.tick() => {}
+                () = self.own_pops.has_report.notified() => {}
+            }
         }
     }
 
     /// Returns the pops of this node's earlier processes and, as the leader, those whose lease has run out.
     async fn keep_returning(&self) {
         let mut lead = (None, Instant::now());
+        let mut ticks = ticks(CHECK_INTERVAL);
         loop {
-            sleep(CHECK_INTERVAL).await;
+            ticks.tick().await;
             if lead.0 != self.node.leading_term() {
                 lead = (self.node.leading_term(), Instant::now());
             }

@@ -216,6 +216,11 @@ impl Kv {
         (started, deadline): (Instant, Instant),
     ) -> Result<Option<Replies>, Error> {
         let granted = terms.reply_bytes;
+        // A command without keys, such as DBSIZE, depends on all writes.
+        if consistency == Consistency::Lease && calls.iter().any(|call| call.key_names().next().is_none()) {
+            let barrier = pin!(async { Ok(self.node.barrier(consistency, deadline).await?) });
+            self.read_with_quorum(started, consistency, barrier).await?;
+        }
         loop {
             let mut view = {
                 let view = pin!(self.view(&terms.principal, || keys(calls, terms), consistency, deadline));

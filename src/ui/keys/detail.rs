@@ -15,7 +15,7 @@ use crate::ui::words::{Moment, line, number};
 pub(super) struct Gone {
     pub(super) name: String,
     /// `None` if this node does not remember the key.
-    pub(super) cause: Option<Cause>,
+    pub(super) cause: Option<Box<Cause>>,
     /// The value that this page has deleted, to restore it.
     pub(super) undo: Option<Undo>,
     /// The commands that restore it from the log.
@@ -74,7 +74,7 @@ impl Detail {
             }
             Err(Error::NotFound(removal)) => {
                 let editor = Editor::of_absent(context, visit, place, key);
-                let (name, cause) = (line(key.as_bytes()), removal.map(Cause::of));
+                let (name, cause) = (line(key.as_bytes()), removal.map(Cause::of).map(Box::new));
                 // An expired key would expire again at once.
                 let gone = removal.map(|removal| removal.gone).filter(|gone| gone.reason != Reason::Expired);
                 let commands = gone.map(|gone| restoring(key, gone.index)).unwrap_or_default();

@@ -75,8 +75,8 @@ impl<'a, W: Wire> Client<'a, W> {
             addresses,
             began,
             patience,
-            // Two of a dozen clients trust the leader's lease.
-            reads: if number % 6 == 5 { "?consistency=lease" } else { "" },
+            // A third of the clients trust leases, so that followers hold them most of the time.
+            reads: if number % 3 == 2 { "?consistency=lease" } else { "" },
             connection: None,
             random: Random::new(number as u64),
             values: 0,

@@ -203,3 +203,20 @@ async fn freeing_space_purges_behind_a_scheduled_snapshot() {
     tokio::time::timeout(Duration::from_secs(10), shortened).await.expect("the old segments are removed");
     ends(node).await;
 }
+
+/// Goal: a leader that learns of a later term gives no vote while a read lease of its own term runs.
+#[tokio::test]
+async fn a_vote_waits_for_the_read_leases() {
+    let node = node(&Faulty::new()).await;
+    let Group { hard_state, raft, log, .. } = &*node.group;
+    let last = crate::raft::types::from_wal(log.state().last.expect("an entry"));
+    let term = last.leader_id.term;
+    let end = Instant::now() + Duration::from_millis(500);
+    hard_state.grants.release(2, term, last.index).await;
+    assert_eq!(hard_state.grants.grant(2, term, end, || true), Some(last.index));
+    let mut request = openraft::raft::VoteRequest::new(openraft::Vote::new(term + 1, 3), Some(last));
+    request.leadership_transfer = true;
+    assert!(raft.vote(request).await.expect("a response").vote_granted);
+    assert!(Instant::now() >= end);
+    ends(node).await;
+}

@@ -51,3 +51,24 @@ pub(crate) struct Envelope {
     #[prost(message, required, tag = "6")]
     pub(crate) boot: Id,
 }
+
+/// The first message on a framed connection.
+#[derive(Clone, PartialEq, prost::Message)]
+#[prost(skip_debug)]
+pub(crate) struct Opening {
+    /// The path of the gRPC method that the connection replaces.
+    #[prost(string, tag = "1")]
+    pub(crate) method: String,
+    #[prost(message, required, tag = "2")]
+    pub(crate) envelope: Envelope,
+    #[prost(bytes = "vec", optional, tag = "3")]
+    pub(crate) secret: Option<Vec<u8>>,
+}
+
+/// The response to an [`Opening`].
+#[derive(Clone, PartialEq, prost::Message)]
+pub(crate) struct Opened {
+    /// The name of the reason for a rejection; empty if there is none.
+    #[prost(string, tag = "1")]
+    pub(crate) refused: String,
+}

@@ -31,6 +31,22 @@ struct SubscriberCount {
 #[derive(Clone, Copy, PartialEq, prost::Message)]
 pub(crate) struct KillScript {}
 
+/// Asks for a read lease. From level 5 on.
+#[derive(Clone, Copy, PartialEq, prost::Message)]
+pub(crate) struct LeaseRequest {}
+
+/// A read lease. The default grants none.
+#[derive(Clone, Copy, PartialEq, prost::Message)]
+pub(crate) struct LeaseGrant {
+    #[prost(uint64, tag = "1")]
+    pub(crate) term: u64,
+    /// The last entry that may commit without the holder.
+    #[prost(uint64, tag = "2")]
+    pub(crate) index: u64,
+    #[prost(uint64, tag = "3")]
+    pub(crate) duration_ms: u64,
+}
+
 /// Whether a request had its effect.
 #[derive(Clone, Copy, PartialEq, prost::Message)]
 pub(crate) struct Accepted {

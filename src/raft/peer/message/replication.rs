@@ -5,7 +5,7 @@ use bytes::Bytes;
 
 use super::envelope::Id;
 use super::forward::{Forward, Forwarded};
-use super::leader::{Accepted, KillScript, Subscribers};
+use super::leader::{Accepted, KillScript, LeaseGrant, LeaseRequest, Subscribers};
 use super::membership::{
     AdminReply, AdminRequest, Diverged, Hello, HelloReply, Invite, Join, Joined, MembershipQuery,
     MembershipReply, OverviewReply, OverviewRequest, Promise, Promised,
@@ -269,7 +269,7 @@ pub(crate) struct Received {}
 pub(crate) struct Request {
     #[prost(
         oneof = "PeerRequest",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 25"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 25, 26"
     )]
     pub(crate) body: Option<PeerRequest>,
 }
@@ -315,12 +315,14 @@ pub(crate) enum PeerRequest {
     KillScript(KillScript),
     #[prost(message, tag = "25")]
     Probe(Probe),
+    #[prost(message, tag = "26")]
+    LeaseRequest(LeaseRequest),
 }
 
 /// The answer to a call.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct Response {
-    #[prost(oneof = "PeerResponse", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14")]
+    #[prost(oneof = "PeerResponse", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15")]
     pub(crate) body: Option<PeerResponse>,
 }
 
@@ -355,6 +357,8 @@ pub(crate) enum PeerResponse {
     StatsReply(StatsReply),
     #[prost(message, tag = "14")]
     Accepted(Accepted),
+    #[prost(message, tag = "15")]
+    LeaseGrant(LeaseGrant),
 }
 
 /// A request on a stream of many. It has either `request` or `forward`.

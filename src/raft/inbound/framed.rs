@@ -1,0 +1,53 @@
+//! Tells framed connections from gRPC, and serves the former.
+
+use std::future::ready;
+use std::io;
+use std::sync::Arc;
+
+use futures_util::{StreamExt, TryStreamExt};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
+
+use super::dispatcher::Dispatcher;
+use crate::raft::Connection;
+use crate::raft::peer::message::{Opening, StreamedRequest};
+use crate::raft::peer::{APPEND_PATH, CONVERSE_PATH, FRAMED, Framed, Guarded, Proof, Rejection, Secret};
+
+/// Returns a connection that is for gRPC.
+pub(super) async fn divert<IO: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
+    mut connection: Guarded<IO>,
+    dispatcher: Arc<Dispatcher>,
+    secret: Arc<Secret>,
+) -> Option<Guarded<IO>> {
+    let first = connection.read_u8().await.ok()?;
+    if first != FRAMED {
+        connection.unread(first);
+        return Some(connection);
+    }
+    let proof = connection.proof();
+    // The client reports a failure.
+    tokio::spawn(serve(Framed::new(Connection::new(connection)), proof, dispatcher, secret));
+    None
+}
+
+async fn serve(
+    mut framed: Framed,
+    proof: Proof,
+    dispatcher: Arc<Dispatcher>,
+    secret: Arc<Secret>,
+) -> io::Result<()> {
+    let Opening { method, envelope, secret: given } = framed.first().await?;
+    let is_peer = move || secret.accepts(given.as_deref());
+    let responses = match method.as_str() {
+        _ if !is_peer() => Err(Rejection::Secret),
+        _ if !proof.prove() => return Ok(()),
+        CONVERSE_PATH => {
+            // Once a secret is withdrawn, heartbeats and reads must show another one.
+            let is_allowed = move |next: &StreamedRequest| ready(Ok(next.request.is_none() || is_peer()));
+            let requests = framed.messages().try_take_while(is_allowed).boxed();
+            return framed.respond(Ok(dispatcher.converse(envelope, requests))).await;
+        }
+        APPEND_PATH => dispatcher.append(&envelope, framed.messages()),
+        _ => Err(Rejection::Malformed),
+    };
+    framed.respond(responses.inspect_err(|rejection| dispatcher.count(*rejection))).await
+}

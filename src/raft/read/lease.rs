@@ -1,0 +1,142 @@
+//! [`ReadLease`]: lets a follower serve `lease` reads without asking the leader.
+//!
+//! While the lease runs, no entry after its index commits until this node has acknowledged it (`log::grants`). So a read
+//! is current if the entries up to the later of the two are applied, or cannot change its result. Any other read asks
+//! the leader.
+//!
+//! One check after the start of a read is enough: it covers all that was shown before, and the store only moves forward.
+//!
+//! The idea is from Paxos Quorum Leases (Moraru et al., 2014).
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+
+use openraft::EntryPayload;
+use parking_lot::Mutex;
+use tokio::sync::Notify;
+use tokio::time::{Duration, Instant, sleep, sleep_until};
+
+use super::footprint::Footprint;
+use super::leader::Route;
+use super::read_index::{LEASE_SHARE, ReadBarrier};
+use crate::clock::Clock;
+use crate::model::{Key, Level, Timestamp};
+use crate::raft::log::{GroupLog, MAX_READ_LEASE};
+use crate::raft::peer::message::{LeaseGrant, LeaseRequest, PeerRequest, PeerResponse};
+use crate::raft::types::from_record;
+
+const RENEWAL_INTERVAL: Duration = Duration::from_millis(60);
+
+/// The node renews its lease for this long after the last read.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// A node that is further behind asks the leader.
+const MAX_UNAPPLIED_ENTRIES: u64 = 32;
+
+pub(crate) struct ReadLease {
+    barrier: Arc<ReadBarrier>,
+    log: GroupLog,
+    clock: Arc<dyn Clock>,
+    /// The last grant, and its end on the boot clock.
+    held: Mutex<(LeaseGrant, Duration)>,
+    /// By term and index.
+    footprints: Mutex<BTreeMap<(u64, u64), Option<Footprint>>>,
+    /// Whether a read has come since the last renewal.
+    is_used: AtomicBool,
+    wanted: Notify,
+    has_resigned: AtomicBool,
+}
+
+impl ReadLease {
+    pub(crate) fn new(barrier: Arc<ReadBarrier>, log: GroupLog, clock: Arc<dyn Clock>) -> ReadLease {
+        let (held, footprints, is_used, wanted, has_resigned) = Default::default();
+        ReadLease { barrier, log, clock, held, footprints, is_used, wanted, has_resigned }
+    }
+
+    /// The cluster time of a read that may use the store as it is. `is_unaffected` tells whether writes to these keys
+    /// leave its result unchanged.
+    pub(crate) fn admit(&self, is_unaffected: &dyn Fn(&BTreeSet<Key>) -> bool) -> Option<Timestamp> {
+        let ReadBarrier { leader, hard_state, replica, time, .. } = &*self.barrier;
+        if leader.batcher.term().is_some() {
+            return None;
+        }
+        if !self.is_used.load(Relaxed) && !self.is_used.swap(true, Relaxed) {
+            self.wanted.notify_one();
+        }
+        let (grant, end) = *self.held.lock();
+        let acknowledged = hard_state.acknowledged().filter(|id| id.leader_id.term >= grant.term);
+        if self.clock.boot() >= end {
+            return None;
+        }
+        let last = acknowledged.map_or(0, |id| id.index).max(grant.index);
+        let applied = replica.applied_index();
+        let mut stamp = time.estimate()?;
+        if applied >= last {
+            return Some(stamp);
+        }
+        if last - applied > MAX_UNAPPLIED_ENTRIES {
+            return None;
+        }
+        let (mut bytes, mut keys) = (0, 0);
+        let mut footprints = self.footprints.lock();
+        footprints.retain(|id, _| *id > (grant.term, applied));
+        for index in applied + 1..=last {
+            let known =
+                footprints.entry((grant.term, index)).or_insert_with(|| self.footprint(grant.term, index));
+            let footprint = known.as_ref().filter(|footprint| is_unaffected(&footprint.keys))?;
+            stamp = stamp.max(footprint.at);
+            bytes += footprint.growth_bytes;
+            keys += footprint.keys.len() as u64;
+        }
+        drop(footprints);
+        (!replica.readable()?.may_evict_for(bytes, keys)).then_some(stamp)
+    }
+
+    /// `None` also if this node lacks the entry that the leader of `term` has at that index.
+    fn footprint(&self, term: u64, index: u64) -> Option<Footprint> {
+        let record = self.log.cached(index).filter(|record| record.id.term == term)?;
+        let EntryPayload::Normal(proposal) = from_record(record).ok()?.payload else { return None };
+        Footprint::of(proposal.bytes())
+    }
+
+    /// Holds a lease whenever there are readers, until the node resigns.
+    pub(crate) async fn renew(&self) {
+        while !self.has_resigned.load(Relaxed) {
+            while !self.is_used.load(Relaxed) {
+                self.wanted.notified().await;
+            }
+            let mut used_at = Instant::now();
+            while !self.has_resigned.load(Relaxed) {
+                let now = Instant::now();
+                if self.is_used.swap(false, Relaxed) {
+                    used_at = now;
+                } else if now - used_at > IDLE_TIMEOUT {
+                    break;
+                }
+                self.request().await;
+                sleep_until(now + RENEWAL_INTERVAL).await;
+            }
+        }
+    }
+
+    async fn request(&self) {
+        let route = self.barrier.leader.route().filter(|_| self.barrier.replica.level() >= Level::TAGS);
+        let Some(Route::There(_, leader)) = route else { return };
+        let asked_at = self.clock.boot();
+        let response = leader.ask(PeerRequest::LeaseRequest(LeaseRequest {}), MAX_READ_LEASE).await;
+        if let Ok(PeerResponse::LeaseGrant(grant @ LeaseGrant { duration_ms: 1.., .. })) = response {
+            *self.held.lock() =
+                (grant, asked_at + Duration::from_millis(grant.duration_ms).mul_f64(LEASE_SHARE));
+        }
+    }
+
+    /// Lets the lease run out for good, so that the stop of this node delays no write.
+    pub(crate) async fn resign(&self) {
+        self.has_resigned.store(true, Relaxed);
+        let (_, end) = *self.held.lock();
+        if self.clock.boot() < end {
+            sleep(MAX_READ_LEASE).await;
+        }
+    }
+}
