@@ -17,6 +17,10 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
+/// With glibc's allocator, a thread can sleep on a lock that another test holds, and would count as idle.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// How often a waiting thread checks whether the simulation is over, in real time.
 const END_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
