@@ -231,8 +231,14 @@ fn a_node_that_is_killed_while_it_takes_in_a_snapshot_catches_up() {
 #[test]
 fn a_member_that_needs_a_damaged_snapshot_gets_a_new_one() {
     let cluster = Away::begin();
-    cluster.disk.take(Duration::ZERO);
+    let write = || cluster.nodes[0].send("PUT", "/v1/kv/missed", &[], b"v").status;
+    eventually("it is written", || (write() < 300).then_some(()));
     cluster.forget();
+    // After this failed attempt the leader finds its snapshot whole. The damage comes later.
+    cluster.doom().kill_at(Moment::Arrived(1));
+    let (_sender, ticks) = mpsc::channel::<()>();
+    let _ = ticks.recv_timeout(Duration::from_secs(1));
+    cluster.disk.take(Duration::ZERO);
     for node in &cluster.nodes {
         for file in fs::read_dir(node.directory().join("snapshots")).expect("a folder").flatten() {
             let mut bytes = fs::read(file.path()).expect("a snapshot");

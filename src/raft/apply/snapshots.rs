@@ -71,10 +71,10 @@ struct Inner {
 /// The state of the newest snapshot on disk. A new snapshot is whole. The disk may damage it later.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Health {
-    /// The file was not read again since it was taken.
+    /// The file is whole, as far as this node knows.
     #[default]
     Unread,
-    /// The file is being read, or it was found whole.
+    /// The file is being verified.
     Read,
     Damaged,
 }
@@ -177,7 +177,7 @@ impl Snapshots {
         }));
     }
 
-    /// Verifies the newest snapshot again, once, after a member failed to install it.
+    /// Verifies the newest snapshot again, each time a member has failed to install it.
     pub(crate) fn verify_current(&self) {
         let Some(Snapshot { meta, snapshot: file }) = self.current() else { return };
         let Some(last) = meta.last_log_id else { return };
@@ -192,11 +192,11 @@ impl Snapshots {
         let snapshots = self.clone();
         // No task waits for this. The end of the process may cut it off, because it changes nothing on disk.
         drop(tokio::task::spawn_blocking(move || {
-            if let Err(error) = snapshots.0.folder.verify_again(&found)
-                && snapshots.index() == Some(last.index)
-            {
+            let error = snapshots.0.folder.verify_again(&found).err();
+            let error = error.filter(|_| snapshots.index() == Some(last.index));
+            *snapshots.0.health.lock() = if error.is_some() { Health::Damaged } else { Health::Unread };
+            if let Some(error) = error {
                 tracing::error!(%error, "the newest snapshot is corrupt: the node takes a new one");
-                *snapshots.0.health.lock() = Health::Damaged;
             }
         }));
     }
