@@ -9,9 +9,12 @@ use super::error::Error;
 use super::head::path_of;
 use super::read::Reading;
 use super::segment::Segment;
-use super::survey::Survey;
+use super::survey::{Appends, Survey, list, survey};
 use super::values::{Entry, GroupState, Identity};
 use crate::disk::Disk;
+
+/// The maximum number of attempts. A purge deletes its segments one by one, and each deletion can fail one attempt.
+const MAX_ATTEMPTS: usize = 1_000;
 
 /// The entries that a log had when it was opened. Each read verifies them, so a reused segment gives an error.
 pub(crate) struct Frozen {
@@ -21,7 +24,19 @@ pub(crate) struct Frozen {
 
 impl Frozen {
     pub(crate) fn open(disk: &dyn Disk, dir: &Path, identity: &Identity) -> Result<Frozen, Error> {
-        let (survey, mut segments) = (Survey::of(disk, dir, identity)?, BTreeMap::new());
+        for _ in 1..MAX_ATTEMPTS {
+            let (listed, _) = list(disk, dir)?;
+            let opened = Frozen::try_open(disk, dir, identity);
+            if opened.is_ok() || list(disk, dir)?.0.first() == listed.first() {
+                return opened;
+            }
+        }
+        Frozen::try_open(disk, dir, identity)
+    }
+
+    fn try_open(disk: &dyn Disk, dir: &Path, identity: &Identity) -> Result<Frozen, Error> {
+        let survey = survey(disk, dir, Some(identity), Appends::Concurrent)?;
+        let mut segments = BTreeMap::new();
         for (head, _) in &survey.segments {
             let path = path_of(dir, head.sequence);
             let file = disk.open_read(&path).map_err(|error| Error::io("open", &path, error))?;
@@ -43,5 +58,85 @@ impl Frozen {
     ) -> Result<Vec<Entry>, Error> {
         let sources = self.survey.groups.get(&group).map(|group| group.sources(range, budget_bytes));
         Reading::new(sources.unwrap_or_default(), |sequence| self.segments.get(&sequence).cloned())?.run()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io;
+
+    use parking_lot::Mutex;
+
+    use super::*;
+    use crate::disk::{Faulty, File, Lock, LockError, Space};
+    use crate::wal::{Config, LogId, Wal};
+
+    const IDENTITY: Identity = Identity { cluster: 1, node: 1, incarnation: 1 };
+
+    /// A disk on which a purge deletes one more segment after each listing. It is only read.
+    #[derive(Debug)]
+    struct Purging(Faulty, Mutex<Range<u32>>);
+
+    #[rustfmt::skip]
+    impl Disk for Purging {
+        fn read_dir(&self, path: &Path) -> io::Result<Vec<String>> {
+            let names = self.0.read_dir(path);
+            self.1.lock().next().map_or(Ok(()), |sequence| self.0.remove(&path_of(path, sequence))).and(names)
+        }
+        fn open_read(&self, path: &Path) -> io::Result<Arc<dyn File>> { self.0.open_read(path) }
+        fn exists(&self, path: &Path) -> io::Result<bool> { self.0.exists(path) }
+        fn create(&self, _: &Path) -> io::Result<Arc<dyn File>> { unreachable!() }
+        fn open(&self, _: &Path) -> io::Result<Arc<dyn File>> { unreachable!() }
+        fn rename(&self, _: &Path, _: &Path) -> io::Result<()> { unreachable!() }
+        fn remove(&self, _: &Path) -> io::Result<()> { unreachable!() }
+        fn remove_dir_all(&self, _: &Path) -> io::Result<()> { unreachable!() }
+        fn create_dir_all(&self, _: &Path) -> io::Result<()> { unreachable!() }
+        fn sync_dir(&self, _: &Path) -> io::Result<()> { unreachable!() }
+        fn space(&self, _: &Path) -> io::Result<Space> { unreachable!() }
+        fn lock(&self, _: &Path) -> Result<Lock, LockError> { unreachable!() }
+    }
+
+    fn id(index: u64) -> LogId {
+        LogId { term: 1, leader: 1, index }
+    }
+
+    /// An open log in `dir` whose segment `n + 1` has the entry `n`.
+    fn log(disk: &Faulty, dir: &Path, entries: u64) -> Wal {
+        let config = Config { segment_bytes: 1 << 20, ..Config::default() };
+        let wal = Wal::open(Arc::new(disk.clone()), dir, IDENTITY, config).unwrap();
+        for index in 0..entries {
+            wal.append(0, vec![Entry { id: id(index), payload: "payload".into() }], Box::new(Result::unwrap));
+            let (sender, rolled) = std::sync::mpsc::sync_channel(1);
+            wal.roll(Box::new(move |result| sender.send(result).unwrap()));
+            rolled.recv().unwrap().unwrap();
+        }
+        wal
+    }
+
+    /// Goal: the log opens while a purge deletes many segments.
+    #[test]
+    fn a_purge_in_progress_is_no_error() {
+        let (disk, dir) = (Faulty::new(), Path::new("/wal"));
+        let wal = log(&disk, dir, 30);
+        let before = disk.after_kill();
+        wal.purge_upto(0, id(28), Box::new(Result::unwrap));
+        wal.close().unwrap();
+        for path in (1..30).map(|sequence| path_of(dir, sequence)) {
+            disk.put(&path, &before.content(&path).unwrap());
+        }
+        let frozen = Frozen::open(&Purging(disk, Mutex::new(1..30)), dir, &IDENTITY).unwrap();
+        assert_eq!(frozen.read(0, 29..30, 1 << 20).unwrap().first().unwrap().id, id(29));
+    }
+
+    /// Goal: a corrupt record does not pass for the end of a growing log.
+    #[test]
+    fn corruption_is_still_an_error() {
+        let (disk, dir) = (Faulty::new(), Path::new("/wal"));
+        let wal = log(&disk, dir, 3);
+        let (disk, path) = (disk.after_kill(), path_of(dir, 2));
+        wal.close().unwrap();
+        let at = disk.content(&path).unwrap().windows(7).position(|bytes| bytes == b"payload").unwrap();
+        disk.open(&path).unwrap().write_at(at as u64, b"P").unwrap();
+        assert!(matches!(Frozen::open(&disk, dir, &IDENTITY), Err(Error::Corrupt { .. })));
     }
 }

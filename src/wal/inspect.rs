@@ -12,7 +12,7 @@ use super::error::Error;
 use super::head::{path_of, sequence_of};
 use super::record::{Frame, Record};
 use super::scan::{End, Scan, Step};
-use super::survey::{list, read_head, survey};
+use super::survey::{Appends, list, read_head, survey};
 use super::values::{GroupState, Identity, LogId, Vote};
 
 /// One part of a log.
@@ -134,7 +134,7 @@ pub fn verify(disk: &dyn Disk, dir: &Path) -> Result<(Vec<SegmentReport>, Vec<Fi
         }
     }
     // Faults between segments, and faults that turn a torn end into damage.
-    if let Err(error) = survey(disk, dir, None) {
+    if let Err(error) = survey(disk, dir, None, Appends::None) {
         let whole = Finding::from(error);
         findings.retain(|finding| (&finding.file, finding.offset) != (&whole.file, whole.offset));
         findings.push(whole);
@@ -154,7 +154,7 @@ pub fn is_of_log(name: &str) -> bool {
 /// As [`crate::wal::Wal::open`], but without the check of the identity.
 pub fn is_blank(disk: &dyn Disk, dir: &Path) -> Result<bool, Error> {
     let exists = disk.exists(dir).map_err(|error| Error::io("look for", dir, error))?;
-    Ok(!exists || survey(disk, dir, None)?.blank)
+    Ok(!exists || survey(disk, dir, None, Appends::None)?.blank)
 }
 
 fn inspect_segment(disk: &dyn Disk, path: &Path, show: &mut dyn FnMut(u64, Kind)) -> Result<(), Error> {

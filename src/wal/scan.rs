@@ -88,6 +88,12 @@ impl Scan {
         }
     }
 
+    /// Whether a valid record begins at `offset`.
+    pub(super) fn has_record_at(mut self, offset: u32) -> Result<bool, Error> {
+        self.at = offset;
+        Ok(matches!(self.next()?, Step::Record(_) | Step::End(End::Sealed { .. })))
+    }
+
     /// The record at the present offset, if it is one.
     fn frame(&mut self) -> Result<Result<Frame, Flaw>, Error> {
         let at = self.at;

@@ -49,6 +49,14 @@ pub struct Survey {
     pub(super) closed: bool,
 }
 
+/// Whether another process may append to the log during a survey.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Appends {
+    None,
+    /// The survey ends where the log ended when it was read. Records that appear there later are no damage.
+    Concurrent,
+}
+
 impl Survey {
     /// Surveys the log in `dir`, which may be missing, with the checks of
     /// [`Wal::open`](crate::wal::Wal::open).
@@ -57,7 +65,7 @@ impl Survey {
     /// Those with which `open` would refuse the log.
     pub fn of(disk: &dyn Disk, dir: &Path, identity: &Identity) -> Result<Survey, Error> {
         match disk.exists(dir).map_err(|error| Error::io("look for", dir, error))? {
-            true => survey(disk, dir, Some(identity)),
+            true => survey(disk, dir, Some(identity), Appends::None),
             false => Ok(Survey { blank: true, ..Survey::default() }),
         }
     }
@@ -69,7 +77,12 @@ impl Survey {
 }
 
 /// Surveys the log in `dir`. Segments with another identity are refused if one is given.
-pub(super) fn survey(disk: &dyn Disk, dir: &Path, identity: Option<&Identity>) -> Result<Survey, Error> {
+pub(super) fn survey(
+    disk: &dyn Disk,
+    dir: &Path,
+    identity: Option<&Identity>,
+    appends: Appends,
+) -> Result<Survey, Error> {
     let (found, temporaries) = list(disk, dir)?;
     let run = last_run(&found);
     let mut survey = Survey { temporaries, blank: true, ..Survey::default() };
@@ -82,7 +95,7 @@ pub(super) fn survey(disk: &dyn Disk, dir: &Path, identity: Option<&Identity>) -
     survey.obsolete = found.iter().take(below).copied().collect();
     let heads = heads(disk, dir, run, identity)?;
     let mut replay = Replay::new(heads.first().is_some_and(|head| head.previous_id != 0));
-    replay_all(disk, dir, &heads, &mut replay, &mut survey)?;
+    replay_all(disk, dir, &heads, appends, &mut replay, &mut survey)?;
     if let Some(closed) = closed {
         closed.check(dir, &survey.segments)?;
     }
@@ -184,9 +197,11 @@ fn replay_all(
     disk: &dyn Disk,
     dir: &Path,
     heads: &[Head],
+    appends: Appends,
     replay: &mut Replay,
     survey: &mut Survey,
 ) -> Result<(), Error> {
+    let may_grow = appends == Appends::Concurrent;
     for (at, head) in heads.iter().enumerate() {
         let path = path_of(dir, head.sequence);
         if at > 0 {
@@ -195,6 +210,10 @@ fn replay_all(
         let (end, position) = replay_segment(disk, &path, head, replay)?;
         survey.segments.push((*head, position));
         let after = heads.get(at + 1..).unwrap_or_default();
+        let unless_grown = |error| match may_grow && Scan::open(disk, &path, head)?.has_record_at(position)? {
+            true => Ok(()),
+            false => Err(error),
+        };
         match (end, after.first()) {
             (End::Sealed { next_id }, Some(next)) if next.id == next_id => {}
             (End::Sealed { .. }, Some(_)) => {
@@ -202,12 +221,15 @@ fn replay_all(
             }
             (End::Sealed { .. }, None) => {
                 let next = path_of(dir, head.sequence.saturating_add(1));
+                if may_grow && read_head(disk, &next).is_ok() {
+                    return Ok(());
+                }
                 return Err(Error::corrupt(&next, 0, "the segment is missing: the one before it is sealed"));
             }
-            (End::Damaged(what), _) => return Err(Error::corrupt(&path, position.into(), what)),
+            (End::Damaged(what), _) => return unless_grown(Error::corrupt(&path, position.into(), what)),
             (End::Clean | End::Torn, _) => {
                 survey.torn = end == End::Torn;
-                return spare(disk, dir, (&path, position), after, survey);
+                return spare(disk, dir, (&path, position), after, survey).or_else(unless_grown);
             }
         }
     }

@@ -186,8 +186,8 @@ def test_stats_are_those_of_http(nodes, kv):
     stats = kv.Stats(pb.StatsRequest())
     stats = MessageToDict(stats, always_print_fields_with_no_presence=True, preserving_proto_field_name=True)
     expected = nodes.api("GET", "stats")
-    # Only HTTP has the totals of all shards, and the undo window.
-    assert set(expected) - set(stats) == {"hit_ratio", "undo"} | ({"shards"} if nodes.layout == "shards" else set())
+    # Only HTTP has the totals of all shards.
+    assert set(expected) - set(stats) == ({"hit_ratio", "shards"} if nodes.layout == "shards" else {"hit_ratio"})
     for part in ("store", "ops", "wal", "raft"):
         assert set(stats[part]) == set(expected[part])
     assert (stats["cluster"], int(stats["node"])) == (expected["cluster"], expected["node"])

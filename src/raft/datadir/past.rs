@@ -11,9 +11,6 @@ use crate::raft::OpenError;
 use crate::raft::snapshot::{Folder, Found};
 use crate::wal::Frozen;
 
-/// A running node may change its files while they are listed.
-const ATTEMPTS: usize = 5;
-
 /// The memory for one read of the log, and for the keys that it adds.
 const STEP_MEMORY_BYTES: u64 = 4 * LOG_READ_BYTES as u64;
 
@@ -51,8 +48,7 @@ pub(crate) fn rebuild(
     let directory = Directory::new(Arc::clone(disk), data_dir);
     let identity = directory.has_node()?.then(|| directory.known()).transpose()?.flatten();
     let identity = identity.ok_or_else(|| directory.foreign("it contains no node"))?;
-    let open = || Frozen::open(disk.as_ref(), &directory.wal(), &identity);
-    let log = (1..ATTEMPTS).fold(open(), |log, _| log.or_else(|_| open())).map_err(OpenError::from)?;
+    let log = Frozen::open(disk.as_ref(), &directory.wal(), &identity).map_err(OpenError::from)?;
     let state = log.state(GROUP.0);
     let folder = Folder::for_reading(Arc::clone(disk), &directory.snapshots());
     let start = choose_start(&folder, state.purged.map(|id| id.index), moment)?;

@@ -1,6 +1,7 @@
 //! Rebuilds earlier states, and brings keys back.
 
 use std::process::Command;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt, SeedableRng};
@@ -72,6 +73,32 @@ fn a_rebuilt_store_has_the_recorded_hash() {
     assert!(workspace.run(late, 5).contains("only up to index"));
     node.kill();
     recorded.iter().for_each(check);
+}
+
+/// Goal: a rebuild beside a busy node has each earlier write, in one long segment and in many short ones.
+#[test]
+fn a_rebuild_runs_beside_writes() {
+    for segment_bytes in ["64MiB", "1MiB"] {
+        let workspace = Workspace::new();
+        let node = Node::start_with(&workspace.path("data"), &[("wal.segment_bytes", segment_bytes)]);
+        let written = AtomicU64::new(0);
+        let write = || {
+            let path = format!("/v1/kv/{}", written.load(Ordering::SeqCst));
+            assert_eq!(node.put(&path, &[1; 8_000]).status, 201);
+            written.fetch_add(1, Ordering::SeqCst);
+        };
+        std::thread::scope(|scope| {
+            let rebuilds = scope.spawn(|| {
+                for _ in 0..8 {
+                    let before = written.load(Ordering::SeqCst);
+                    assert!(
+                        backup(&workspace, " --at 2200-01-01T00:00:00Z")["keys"].as_u64() >= Some(before)
+                    );
+                }
+            });
+            (0..5_000).take_while(|_| !rebuilds.is_finished()).for_each(|_| write());
+        });
+    }
 }
 
 /// Goal: a moment that the log no longer has is an error that names the oldest one.
