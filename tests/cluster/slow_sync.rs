@@ -71,13 +71,17 @@ impl Cluster {
             }
             assert!(Instant::now() < deadline, "not in time");
             ticks.tick().await;
-            let key = Key::new(format!("key{n}")).expect("a short key");
-            let command =
-                Command::Set { key, value: "v".into(), expiry: Expiry::Never, condition: Condition::Always };
-            let written = self.nodes[n % 3].write(Transaction::single(command), deadline).await;
-            self.failed.fetch_add(u64::from(written.is_err()), Ordering::Relaxed);
+            self.write(n % 3, deadline).await;
         }
         unreachable!("it ends by its condition or its deadline")
+    }
+
+    async fn write(&self, node: usize, deadline: Instant) {
+        let key = Key::new("key").expect("a short key");
+        let command =
+            Command::Set { key, value: "v".into(), expiry: Expiry::Never, condition: Condition::Always };
+        let written = self.nodes[node].write(Transaction::single(command), deadline).await;
+        self.failed.fetch_add(u64::from(written.is_err()), Ordering::Relaxed);
     }
 
     async fn stop(self) {
@@ -133,5 +137,22 @@ async fn a_leader_with_a_slow_disk_hands_over_where_that_helps() {
     cluster.disks[fast].slow_down(SLOW);
     cluster.write_for(4 * after).await;
     assert_eq!(cluster.leads(), Some(now), "a slow disk everywhere changes nothing");
+    cluster.stop().await;
+}
+
+/// Goal: a follower that is always in a sync answers no heartbeat in time. Its last report does not make it the leader.
+#[tokio::test(flavor = "multi_thread", worker_threads = 4)]
+async fn an_old_report_of_a_fast_disk_does_not_count() {
+    let cluster = Cluster::start(Some(Duration::from_secs(4))).await;
+    cluster.write_for(Duration::from_secs(2)).await;
+    let (leader, term) = cluster.write_until(Cluster::leads).await;
+    for (n, sync) in [SLOW, SLOW, 3 * SLOW].into_iter().enumerate() {
+        cluster.disks[(leader + n) % 3].slow_down(sync);
+    }
+    let end = Instant::now() + Duration::from_secs(9);
+    while Instant::now() < end {
+        cluster.write(leader, end + PATIENCE).await;
+    }
+    assert_eq!(cluster.leads(), Some((leader, term)));
     cluster.stop().await;
 }

@@ -64,8 +64,10 @@ impl Members {
     async fn fast_voter(&self) -> Option<u64> {
         let effective = self.effective().await.ok()?;
         let metrics = self.raft.metrics().borrow_watched().clone();
+        // Reports come with heartbeats. A member whose disk has turned slow misses those, and stays present.
+        let reporting = self.leader.roster.followers(metrics.current_term, PRESENCE_TIMEOUT);
         let speed = |node: u64| {
-            let report = self.leader.roster.report(node).filter(|_| self.is_present(node))?;
+            let report = self.leader.roster.report(node).filter(|_| reporting.contains(&node))?;
             let p99_us = report.fsync_p99_us.filter(|us| *us <= FAST_US)?;
             let stays = !report.asks_to_stop && !report.may_stop && has_caught_up(&metrics, node);
             stays.then_some((p99_us, node))
