@@ -313,6 +313,15 @@ pub struct StatsResponse {
     pub raft: ::core::option::Option<RaftStats>,
     #[prost(message, repeated, tag = "14")]
     pub databases: ::prost::alloc::vec::Vec<DatabaseStats>,
+    #[prost(message, optional, tag = "15")]
+    pub undo: ::core::option::Option<UndoStats>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct UndoStats {
+    #[prost(uint64, tag = "1")]
+    pub oldest_index: u64,
+    #[prost(uint64, tag = "2")]
+    pub oldest_at: u64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct StoreStats {

@@ -100,6 +100,7 @@ impl Operations {
                     kv.stats(principal)?,
                     kv.eviction_policy(),
                     kv.databases(principal)?,
+                    kv.oldest_state(),
                 )))
             }
         }

@@ -5,8 +5,8 @@ use prost::Message;
 use super::messages::{self as pb, step_result};
 use crate::model::{Cause, Database, Item, Kind, Policy};
 use crate::service::{
-    Countdown, Entry, Event, KeyPage, Log, Operations, Stats, Status, StepDone, StoreStatus, Sum, Update,
-    Written, remaining,
+    Base, Countdown, Entry, Event, KeyPage, Log, Operations, Stats, Status, StepDone, StoreStatus, Sum,
+    Update, Written, remaining,
 };
 
 /// The events of one watch response take at most this much, unless there is only one. Clients accept 4 MiB by default.
@@ -110,6 +110,7 @@ pub(super) fn stats(
     Stats { node, log, store, operations, uptime }: Stats,
     policy: Policy,
     databases: Vec<(Database, u64, u64)>,
+    oldest: Option<Base>,
 ) -> pb::StatsResponse {
     let database = |(database, keys, keys_with_ttl)| pb::DatabaseStats {
         database: Database::number(database).into(),
@@ -131,6 +132,7 @@ pub(super) fn stats(
         wal: Some(wal_stats(log)),
         raft: Some(raft_stats(&node)),
         databases: databases.into_iter().map(database).collect(),
+        undo: oldest.map(|base| pb::UndoStats { oldest_index: base.index, oldest_at: base.at.0 }),
     }
 }
 

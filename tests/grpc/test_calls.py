@@ -188,7 +188,7 @@ def test_stats_are_those_of_http(nodes, kv):
     expected = nodes.api("GET", "stats")
     # Only HTTP has the totals of all shards.
     assert set(expected) - set(stats) == ({"hit_ratio", "shards"} if nodes.layout == "shards" else {"hit_ratio"})
-    for part in ("store", "ops", "wal", "raft"):
+    for part in ("store", "ops", "wal", "raft", "undo"):
         assert set(stats[part]) == set(expected[part])
     assert (stats["cluster"], int(stats["node"])) == (expected["cluster"], expected["node"])
     assert {name: int(count) for name, count in stats["ops"].items()} == expected["ops"]
