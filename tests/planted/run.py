@@ -1,129 +1,100 @@
 #!/usr/bin/env python3
-"""Plants known bugs, one at a time, and expects a test to catch each. src/docs/testing.md has the format of a bug.
+"""Plants known bugs, and expects a test to catch each. src/docs/testing.md has the format of a bug.
 
-Bugs go into a copy of the tree with a target directory of its own, so cargo never takes a build with a bug for the
+Bugs go into a copy of the tree with a target directory of its own, so cargo never takes a build with bugs for the
 build of the checkout. Both stay in the cache directory.
 """
 
 import argparse
 import fcntl
+import json
 import os
-import re
 import shutil
 import subprocess
 import sys
 import time
 import tomllib
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+
+from switches import SELECTOR, VARIABLE, BugError, patches, with_bugs
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "kvorum/planted"
 TREE = CACHE / "tree"
-LOG = CACHE / "log"
+LOGS = CACHE / "logs"
 TEST_TIMEOUT_S = 600
 
 
-class BugError(Exception):
-    """A bug cannot be planted, or its test does not catch it."""
+def read_sources():
+    return {path: path.read_text() for path in (ROOT / "src").rglob("*.rs")}
 
 
-def edited_files(bug, sources):
-    """Returns the files that a bug changes. Any run of white space matches any other, so indentation may change."""
-    edited = {}
-    for edit in bug["edit"]:
-        pattern = re.compile(r"\s+".join(map(re.escape, edit["replace"].split())))
-        matches = [(path, match) for path, text in (sources | edited).items() for match in pattern.finditer(text)]
-        if len(matches) != 1:
-            raise BugError(f"{len(matches)} places match: {edit['replace'].strip().splitlines()[0]}")
-        path, match = matches[0]
-        edited[path] = match.string[: match.start()] + edit["by"].strip() + match.string[match.end() :]
-    return edited
+def build(bugs, tree, **environment):
+    """Returns the path of each test binary that the bugs name."""
+    command = ["cargo", "test", "--workspace", "--locked", "--no-run", "--message-format=json-render-diagnostics"]
+    command += {"--lib" if bug["binary"] == "lib" else f"--test={bug['binary']}" for bug in bugs.values()}
+    messages = map(json.loads, subprocess.check_output(command, cwd=tree, env=os.environ | environment).splitlines())
+    tests = [message for message in messages if message.get("executable") and message["profile"]["test"]]
+    return {{"kvorum": "lib"}.get(name := test["target"]["name"], name): test["executable"] for test in tests}
 
 
-def read_sources(tree):
-    return {path: path.read_text() for path in (tree / "src").rglob("*.rs")}
-
-
-def cargo_test(binary):
-    return ["cargo", "test", "--workspace", "--locked", *(["--lib"] if binary == "lib" else ["--test", binary])]
-
-
-def copy_tree():
+def copy_tree(bugs):
     """Writes only the files that differ, so that cargo compiles only what has changed."""
+    sources = with_bugs(bugs, read_sources())
+    sources[ROOT / "src/lib.rs"] = "#![allow(warnings)]" + sources[ROOT / "src/lib.rs"] + SELECTOR
     listed = subprocess.check_output(["git", "ls-files", "-zco", "--exclude-standard"], cwd=ROOT, text=True)
     wanted = {TREE / name: ROOT / name for name in listed.split("\0") if (ROOT / name).is_file()}
     for path in TREE.rglob("*"):
         if path.is_file() and path not in wanted:
             path.unlink()
     for copy, original in wanted.items():
-        if not copy.exists() or copy.read_bytes() != original.read_bytes():
+        content = sources[original].encode() if original in sources else original.read_bytes()
+        if not copy.exists() or copy.read_bytes() != content:
             copy.parent.mkdir(parents=True, exist_ok=True)
-            shutil.copy(original, copy)
+            copy.write_bytes(content)
+            shutil.copymode(original, copy)
 
 
-def run_in_copy(command):
-    environment = os.environ | {"CARGO_TARGET_DIR": str(CACHE / "target"), "CARGO_INCREMENTAL": "1", "CI": "true"}
-    done = subprocess.run(command, cwd=TREE, env=environment, capture_output=True, text=True, check=False)
-    with LOG.open("a") as log:
-        log.write(f"=== {' '.join(command)}\n{done.stderr}{done.stdout}")
-    return done
-
-
-def test_passes(bug):
-    command = cargo_test(bug["binary"])
-    if run_in_copy([*command, "--no-run"]).returncode != 0:
-        raise BugError("the tree does not compile")
-    done = run_in_copy(["timeout", "--kill-after=10", str(TEST_TIMEOUT_S), *command, "--", "--exact", bug["test"]])
-    if done.returncode in (124, 137, -9):
+def test_passes(binary, test, bug_name=""):
+    command = ["timeout", "--kill-after=10", str(TEST_TIMEOUT_S), binary, "--exact", test]
+    # A failure that proptest has saved would reach the runs of other bugs.
+    environment = {"CI": "true", "CARGO_MANIFEST_DIR": str(TREE), "PROPTEST_DISABLE_FAILURE_PERSISTENCE": "1"}
+    environment |= os.environ | {VARIABLE: bug_name}
+    log = LOGS / (bug_name or test)
+    with log.open("w") as output:
+        status = subprocess.call(command, cwd=TREE, env=environment, stdout=output, stderr=output)
+    if status in (124, 137, -9):
         raise BugError(f"the test hangs for {TEST_TIMEOUT_S} s")
-    if "running 1 test\n" not in done.stdout:
-        raise BugError(f"there is no test {bug['test']}")
-    return done.returncode == 0
-
-
-def passes_without(bug):
-    if not test_passes(bug):
-        raise BugError("the test fails without the bug")
-
-
-def fails_with(bug):
-    sources = read_sources(TREE)
-    edited = edited_files(bug, sources)
-    try:
-        for path, text in edited.items():
-            path.write_text(text)
-        if test_passes(bug):
-            raise BugError(f"survived: {bug['what']}")
-    finally:
-        for path in edited:
-            path.write_text(sources[path])
+    if b"running 1 test\n" not in log.read_bytes():
+        raise BugError(f"there is no test {test}")
+    return status == 0
 
 
 def try_each(bugs, step, success=None):
-    """Returns the bugs for which `step` succeeds."""
-    good = {}
-    for name, bug in bugs.items():
-        started = time.monotonic()
+    """Returns the names of the bugs for which `step` succeeds."""
+
+    def attempt(name):
+        started, result = time.monotonic(), success
         try:
-            step(bug)
-            good[name], result = bug, success
+            step(name, bugs[name])
         except BugError as error:
             result = f"FAILED: {error}"
         if result:
-            print(f"{name:50} {time.monotonic() - started:4.0f} s  {result}", flush=True)
-    return good
+            print(f"{name:50} {time.monotonic() - started:4.0f} s  {result}\n", end="", flush=True)
+        return result == success
+
+    with ThreadPoolExecutor(int(os.environ.get("RUST_TEST_THREADS", "3"))) as pool:
+        return [name for name, is_good in zip(bugs, pool.map(attempt, bugs), strict=True) if is_good]
 
 
 def check(bugs):
-    sources = read_sources(ROOT)
-    tests = {
-        binary: subprocess.check_output([*cargo_test(binary), "--quiet", "--", "--list"], cwd=ROOT, text=True)
-        for binary in {bug["binary"] for bug in bugs.values()}
-    }
+    sources = read_sources()
+    tests = {name: subprocess.check_output([path, "--list"], text=True) for name, path in build(bugs, ROOT).items()}
 
-    def matches(bug):
-        edited_files(bug, sources)
+    def matches(name, bug):
+        patches(name, bug, sources)
         if not bug.get("what"):
             raise BugError("`what` is missing")
         if f"{bug['test']}: test" not in tests[bug["binary"]].splitlines():
@@ -133,14 +104,28 @@ def check(bugs):
 
 
 def plant(bugs):
-    TREE.mkdir(parents=True, exist_ok=True)
+    passing = set()
+
+    def is_caught(name, bug):
+        test = (binaries[bug["binary"]], bug["test"])
+        if test not in passing and not test_passes(*test):
+            raise BugError("the test fails without the bug")
+        passing.add(test)
+        if test_passes(*test, name):
+            raise BugError(f"survived: {bug['what']}")
+
+    LOGS.mkdir(parents=True, exist_ok=True)
     with (CACHE / "lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        LOG.write_text("")
-        print(f"The output of cargo is in {LOG}", flush=True)
-        copy_tree()
-        # All tests run without a bug first, so that each bug costs one build and not two.
-        return try_each(try_each(bugs, passes_without), fails_with, "caught")
+        # The build has all bugs, so that another selection needs no new one.
+        copy_tree(read_bugs("*"))
+        binaries = build(bugs, TREE, CARGO_TARGET_DIR=str(CACHE / "target"), CARGO_INCREMENTAL="1")
+        print(f"The output of the tests is in {LOGS}", flush=True)
+        return try_each(bugs, is_caught, "caught")
+
+
+def read_bugs(pattern):
+    return {path.stem: tomllib.loads(path.read_text()) for path in sorted(HERE.glob(f"{pattern}.toml"))}
 
 
 def main():
@@ -150,8 +135,7 @@ def main():
     arguments = parser.parse_args()
     bugs = {}
     for name in arguments.names:
-        paths = sorted(HERE.glob(f"{name}.toml")) or parser.error(f"there is no bug {name}")
-        bugs |= {path.stem: tomllib.loads(path.read_text()) for path in paths}
+        bugs |= read_bugs(name) or parser.error(f"there is no bug {name}")
     good = check(bugs) if arguments.check else plant(bugs)
     print(f"planted: {len(good)} passed, {len(bugs) - len(good)} failed")
     return len(good) < len(bugs)
