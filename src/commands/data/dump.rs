@@ -1,11 +1,12 @@
 //! DUMP and RESTORE. `rdb::payload` has the format.
 
+use super::stream::check_piece;
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Family, row};
 use crate::model::limits::{MAX_DEADLINE_MS, MAX_RESULT_BYTES};
 use crate::model::{Edit, Elements, Expiry, Key, Kind, Level, Timestamp};
 use crate::rdb::payload::{self, Invalid};
-use crate::store::{Collection, Fault, Value, View};
+use crate::store::{Collection, Fault, Stream, Value, View};
 
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("generic", &[
@@ -47,7 +48,15 @@ fn restore(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> R
     match live(value, now) {
         _ if deadline.is_some_and(|deadline| deadline <= now) => _ = view.delete(&key)?,
         Value::String(string) => view.put(&key, string, deadline.map_or(Expiry::Never, Expiry::At))?,
-        Value::Collection(collection) => {
+        Value::Collection(mut collection) => {
+            if collection.kind() == Kind::Stream && !collection.is_empty() {
+                let base = if options.appends {
+                    view.collection(&key, Kind::Stream)?.clone()
+                } else {
+                    Collection::new(Kind::Stream)
+                };
+                collection.append(check_piece(&Stream::new(base), &collection)?);
+            }
             write(view, &key, &collection, options.appends)?;
             deadline.map_or(Ok(()), |deadline| view.expire(&key, Expiry::At(deadline)))?;
         }

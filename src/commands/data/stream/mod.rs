@@ -12,6 +12,7 @@
 //! claim        gives pending entries to another consumer
 //! references   XDELEX, XACKDEL, and the options KEEPREF, DELREF and ACKED
 //! info         XINFO
+//! restore      checks the elements that RESTORE adds
 //! ```
 
 mod claim;
@@ -23,6 +24,7 @@ mod pending;
 mod read;
 mod references;
 mod reply;
+mod restore;
 mod syntax;
 mod trim;
 
@@ -33,3 +35,4 @@ pub(super) use info::COMMANDS as INFO_COMMANDS;
 pub(super) use pending::COMMANDS as PENDING_COMMANDS;
 pub(super) use read::COMMANDS as READ_COMMANDS;
 pub(super) use references::COMMANDS as REFERENCE_COMMANDS;
+pub(super) use restore::check_piece;

@@ -4,6 +4,7 @@ use std::fs::{File, read};
 use std::io::Write;
 use std::process::Command;
 
+use crc::{CRC_64_REDIS, Crc};
 use flate2::write::GzEncoder;
 
 use super::contents::{FAR_MS, REDIS_7, REDIS_8, Real, VALKEY_9, assert_same, fill, node, succeed};
@@ -77,6 +78,53 @@ fn payloads_move_in_both_directions() {
     ] {
         assert_eq!(ours.call(line), real.link.call(line), "{line}");
     }
+}
+
+/// Goal: a stream is valid after each piece of RESTORE APPEND, and a piece that contradicts it changes nothing.
+#[test]
+fn stream_pieces_are_checked() {
+    let (mut node, _directory) = node();
+    let mut link = Link::to_node(&mut node);
+    // The names and values are those of `model::stream`.
+    let (fields, delivery) = (b"\x03f\x01v", [&[0; 16][..], b"c"].concat());
+    let (consumer, pending) = (b"\x02\0\0\0\x01gc", b"\x03\0\0\0\x01g\x01\x05\0");
+    let steps: &[(&[u8], &[u8], &str)] = &[
+        (b"\x05\x01\x05\0", fields, "OK"),
+        (b"\x05\x01\x04\0", fields, "out of order"),
+        (b"\x05\x01\x05\0", fields, "out of order"),
+        (b"\x05\x02\0\x06\0", fields, "invalid name"),
+        (b"\x06", b"", "invalid name"),
+        (b"\0", &[0; 40], "contradicts its entries"),
+        (consumer, &[0; 16], "has no group"),
+        (b"\x01g", &[0; 24], "OK"),
+        (pending, &delivery, "has no consumer"),
+        (consumer, &[0; 16], "OK"),
+        (b"\x04\0\0\0\x01g\0\0\0\x01c\x01\x05\0", b"", "is not pending"),
+        (pending, &delivery, "OK"),
+        (pending, &delivery, "pending twice"),
+        (b"\x05\x01\x07\0", fields, "OK"),
+    ];
+    for (name, value, expected) in steps {
+        let restore = [&b"RESTORE"[..], b"s", b"0", &stream_piece(name, value), b"APPEND"].map(Vec::from);
+        link.send(&[restore.to_vec()]);
+        let reply = link.text();
+        assert!(reply.ends_with(expected), "{name:?}: {reply}");
+    }
+    link.check(&[
+        ("XADD s 7-0 f w", "-ERR The ID specified in XADD is equal or smaller"),
+        ("XGROUP DELCONSUMER s g c", "1"),
+        ("XACK s g 5-0", "0"),
+        ("XLEN s", "2"),
+    ]);
+}
+
+/// The import's payload for one short element of a stream.
+fn stream_piece(name: &[u8], value: &[u8]) -> Vec<u8> {
+    let length = Vec::from_iter((!value.is_empty()).then_some(value.len() as u8));
+    let element = [&[(2 * name.len() + length.len()) as u8], name, &length, value].concat();
+    let mut payload = [&[200, 5, element.len() as u8], &element[..], &[0, 12, 0]].concat();
+    payload.extend(Crc::<u64>::new(&CRC_64_REDIS).checksum(&payload).to_le_bytes());
+    payload
 }
 
 /// Goal: an append-only directory arrives in two shards, with a key whose first deadline has passed, and with commands
