@@ -89,10 +89,15 @@ pub(super) fn link(path: &str, fields: &[(&str, &[u8])]) -> String {
     link
 }
 
+/// A [`link`] to a page of a database.
+pub(super) fn link_in(database: Database, path: &str, fields: &[(&str, &[u8])]) -> String {
+    let number = if database == Database::DEFAULT { String::new() } else { database.to_string() };
+    link(path, &[&[("database", number.as_bytes())], fields].concat())
+}
+
 /// The address of a key's page.
 pub(super) fn key_link(database: Database, key: &[u8]) -> String {
-    let number = if database == Database::DEFAULT { String::new() } else { database.to_string() };
-    link("/keys", &[("database", number.as_bytes()), ("key", key)])
+    link_in(database, "/keys", &[("key", key)])
 }
 
 /// Bytes as a segment of a path.

@@ -2,7 +2,7 @@
 
 use std::future::Future;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -94,14 +94,6 @@ impl Server {
 /// Serves one connection with the default settings and no listener. The simulation has no sockets.
 #[doc(hidden)]
 pub async fn serve_connection(stream: impl Stream, gate: Arc<Gate>) {
-    let address = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
-    let resp = Resp::new(
-        gate,
-        address,
-        &Config::default(),
-        Extras::default(),
-        Neighbours::default(),
-        Box::new(Usage::default),
-    );
+    let resp = Resp::without_port(gate, Box::new(Usage::default));
     resp.converse(stream, None, Arc::new(Watch::new(Arc::default())), Stopping::default()).await;
 }

@@ -1,16 +1,15 @@
 //! [`Loopback`]: runs commands on the node, such as INFO and SCAN, for callers that have no Redis connection.
 
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 
 use super::cluster_port::ClusterPort;
-use super::config::{Config, Extras};
 use super::protocol::Resp;
 use crate::commands::{Call, Failure, Output, Request, Requests};
 use crate::model::Database;
-use crate::net::{Neighbours, Watch};
+use crate::net::Watch;
 use crate::resp::control;
 use crate::resp::session::{Session, Shared, Usage};
 use crate::service::{Caller, Gate};
@@ -54,18 +53,7 @@ impl Loopback {
     }
 
     fn shared(&self) -> &Arc<Shared> {
-        self.shared.get_or_init(|| {
-            let (gate, address) = (Arc::clone(&self.gate), SocketAddr::from((Ipv4Addr::LOCALHOST, 0)));
-            Resp::new(
-                gate,
-                address,
-                &Config::default(),
-                Extras::default(),
-                Neighbours::default(),
-                Box::new(self.usage),
-            )
-            .shared
-        })
+        self.shared.get_or_init(|| Resp::without_port(Arc::clone(&self.gate), Box::new(self.usage)).shared)
     }
 
     fn session(&self, caller: &Caller, database: Database) -> Session {

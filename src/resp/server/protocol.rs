@@ -1,6 +1,6 @@
 //! [`Resp`]: starts a session for each connection of the plain port or the cluster port.
 
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::pin::pin;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, OnceLock};
@@ -26,6 +26,12 @@ pub(super) struct Resp {
 }
 
 impl Resp {
+    /// The protocol with default settings, for sessions that no listener has accepted.
+    pub(super) fn without_port(gate: Arc<Gate>, usage: ReadUsage) -> Resp {
+        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
+        Resp::new(gate, address, &Config::default(), Extras::default(), Neighbours::default(), usage)
+    }
+
     /// The protocol of the plain port.
     pub(super) fn new(
         gate: Arc<Gate>,

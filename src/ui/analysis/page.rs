@@ -7,6 +7,7 @@ use super::report::Report;
 use super::selection::Selection;
 use crate::service::{Analysis, Consistency, Error, MAX_STEP_KEYS};
 use crate::ui::context::Context;
+use crate::ui::fields::link_in;
 use crate::ui::frame::{Frame, Section, page_with};
 use crate::ui::keys::Choice;
 use crate::ui::notice::Notice;
@@ -82,7 +83,7 @@ pub(in crate::ui) async fn show(context: &Context, visit: &Visit) -> Result<Resp
             databases,
             prefix: String::from_utf8_lossy(&selection.prefix).into_owned(),
             path: path(&selection),
-            keys: selection.link("/keys", &[("prefix", &selection.prefix)]),
+            keys: link_in(selection.database, "/keys", &[("prefix", &selection.prefix)]),
             is_stale: context.consistency() == Consistency::Stale,
             selection,
             report,

@@ -4,6 +4,7 @@ use askama::Template;
 
 use super::selection::Selection;
 use crate::service::{Analysis, MAX_PREFIXES, Usage};
+use crate::ui::fields::key_link;
 use crate::ui::words::{beginning, count, line, number, size, span};
 
 /// Most prefixes in the chart.
@@ -105,7 +106,7 @@ fn charts(analysis: &Analysis, selection: &Selection) -> Vec<Chart> {
     kinds.sort_by_key(|bar| std::cmp::Reverse(bar.bytes));
     let ttls = analysis.by_ttl().map(|(range, usage)| bar(range.title, None, usage));
     let largest = analysis.largest.iter().map(|large| {
-        let (href, kind) = (selection.link("/keys", &[("key", &large.key)]), large.kind.name());
+        let (href, kind) = (key_link(selection.database, &large.key), large.kind.name());
         Bar {
             detail: large
                 .ttl_ms

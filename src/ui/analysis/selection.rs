@@ -3,7 +3,7 @@
 use crate::model::{Database, Principal};
 use crate::service::{Analysis, Analyze, DEFAULT_DELIMITER, Error};
 use crate::ui::context::Context;
-use crate::ui::fields::{Fields, link};
+use crate::ui::fields::{Fields, link_in};
 
 #[derive(Clone)]
 pub(super) struct Selection {
@@ -43,17 +43,11 @@ impl Selection {
         Ok(())
     }
 
-    /// An address in the same database.
-    pub(super) fn link(&self, path: &str, fields: &[(&str, &[u8])]) -> String {
-        let database =
-            if self.database == Database::DEFAULT { String::new() } else { self.database.to_string() };
-        link(path, &[&[("database", database.as_bytes())], fields].concat())
-    }
-
     /// The address of the analysis of a prefix. `all` asks for every step at once.
     pub(super) fn analysis(&self, path: &str, prefix: &[u8], all: bool) -> String {
         let delimiter = if self.delimiter == DEFAULT_DELIMITER { "" } else { &self.delimiter };
         let all = if all { "1" } else { "" };
-        self.link(path, &[("prefix", prefix), ("delimiter", delimiter.as_bytes()), ("all", all.as_bytes())])
+        let fields = [("prefix", prefix), ("delimiter", delimiter.as_bytes()), ("all", all.as_bytes())];
+        link_in(self.database, path, &fields)
     }
 }

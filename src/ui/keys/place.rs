@@ -2,7 +2,7 @@
 
 use crate::model::{Database, Key, Kind};
 use crate::service::{Error, Search};
-use crate::ui::fields::{Fields, link};
+use crate::ui::fields::{Fields, link_in};
 
 /// Most earlier pages that a link remembers.
 const TRAIL: usize = 20;
@@ -115,15 +115,12 @@ impl Place {
 
     /// An address that keeps the place.
     pub(super) fn link(&self, path: &str, more: &[(&str, &[u8])]) -> String {
-        let database =
-            if self.database == Database::DEFAULT { String::new() } else { self.database.to_string() };
         let cursor = self.cursor.fields(CURSOR);
         let kind = self.search.kind.map_or("", Kind::name);
-        let mut fields: Vec<(&str, &[u8])> =
-            vec![("database", database.as_bytes()), ("prefix", &self.search.text), ("type", kind.as_bytes())];
+        let mut fields: Vec<(&str, &[u8])> = vec![("prefix", &self.search.text), ("type", kind.as_bytes())];
         fields.extend(cursor.iter().map(|(name, value)| (*name, value.as_bytes())));
         fields.extend(more);
-        link(path, &fields)
+        link_in(self.database, path, &fields)
     }
 }
 
