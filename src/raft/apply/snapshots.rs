@@ -73,9 +73,8 @@ struct Inner {
 enum Health {
     /// The file is whole, as far as this node knows.
     #[default]
-    Unread,
-    /// The file is being verified.
-    Read,
+    Whole,
+    Verifying,
     Damaged,
 }
 
@@ -183,10 +182,10 @@ impl Snapshots {
         let Some(last) = meta.last_log_id else { return };
         {
             let mut health = self.0.health.lock();
-            if *health != Health::Unread {
+            if *health != Health::Whole {
                 return;
             }
-            *health = Health::Read;
+            *health = Health::Verifying;
         }
         let found = Found { path: file.path, last_log: to_wal(&last), bytes: file.bytes };
         let snapshots = self.clone();
@@ -194,7 +193,7 @@ impl Snapshots {
         drop(tokio::task::spawn_blocking(move || {
             let error = snapshots.0.folder.verify_again(&found).err();
             let error = error.filter(|_| snapshots.index() == Some(last.index));
-            *snapshots.0.health.lock() = if error.is_some() { Health::Damaged } else { Health::Unread };
+            *snapshots.0.health.lock() = if error.is_some() { Health::Damaged } else { Health::Whole };
             if let Some(error) = error {
                 tracing::error!(%error, "the newest snapshot is corrupt: the node takes a new one");
             }
@@ -208,7 +207,7 @@ impl Snapshots {
 
     fn set_current(&self, snapshot: Snapshot) {
         *self.0.current.lock() = Some(snapshot);
-        *self.0.health.lock() = Health::Unread;
+        *self.0.health.lock() = Health::Whole;
     }
 
     /// The permit to take a snapshot, if it is free.
