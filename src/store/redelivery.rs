@@ -96,7 +96,7 @@ impl Store {
         }
     }
 
-    fn pops_mut(&mut self) -> &mut Pops {
+    pub(super) fn pops_mut(&mut self) -> &mut Pops {
         Arc::make_mut(&mut self.registry).pops_mut()
     }
 }

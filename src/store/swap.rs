@@ -4,8 +4,6 @@
 //! of a keyspace do not depend on its database. A running cut and the held pops follow the keys. A touch from before the
 //! swap finds another version in its slot, and is skipped.
 
-use std::sync::Arc;
-
 use super::effects::Effects;
 use super::state::Store;
 use crate::model::{Database, Key, Mutation, Swap, Version};
@@ -16,7 +14,7 @@ impl Store {
         self.databases.swap(swap);
         self.cut.iter_mut().for_each(|cut| cut.swap(swap));
         if !self.pops().is_empty() {
-            Arc::make_mut(&mut self.registry).pops_mut().swap(swap);
+            self.pops_mut().swap(swap);
         }
         self.revision += 1;
         effects.push_swap(swap, Version(self.revision));

@@ -26,11 +26,6 @@ impl Node {
         self.group.replica.feed.seek(index)
     }
 
-    /// The first index from which the feed lacks no event.
-    fn feed_floor(&self) -> u64 {
-        self.group.replica.feed.floor()
-    }
-
     /// The first index of the feed whose entry is later than `time`.
     pub(crate) fn feed_since(&self, time: Timestamp) -> u64 {
         self.group.replica.feed.since(time)
@@ -38,7 +33,7 @@ impl Node {
 
     /// The first index of the feed since this cluster last joined other shards.
     pub(crate) fn feed_since_join(&self) -> u64 {
-        self.feed_floor().max(self.group.replica.joined_index.load(Ordering::Acquire))
+        self.group.replica.feed.floor().max(self.group.replica.joined_index.load(Ordering::Acquire))
     }
 
     /// Waits until the feed has the entry at `index`.

@@ -152,8 +152,7 @@ impl Kv {
     pub(crate) async fn answer_await(&self, request: AwaitRequest, deadline: Instant) -> Result<bool, Error> {
         self.node.barrier(Consistency::Linearizable, deadline).await?;
         let demands = request.demands.into_iter().map(DemandMessage::decode).collect::<Option<_>>();
-        let since = if request.since == 0 { self.node.arrival() } else { Timestamp(request.since) };
-        let mut waiter = self.node.waiter(demands.ok_or(MALFORMED)?, since);
+        let mut waiter = self.node.waiter(demands.ok_or(MALFORMED)?, self.node.arrival());
         waiter.park();
         let deadline = deadline.min(Instant::now() + AWAIT_TIME);
         while timeout_at(deadline, waiter.changed()).await.is_ok() {

@@ -141,10 +141,7 @@ impl Shards {
     ) -> Result<Result<StatusReply, Error>, CallError> {
         let mut request = ShardRequest { call: Some(ShardCall::Status(asked)), ..ShardRequest::default() };
         let response = exchange(&self.node.shard_link(address)?, &mut request, deadline).await?;
-        Ok(match response.reply {
-            Some(ShardReply::Error(error)) => Err(decode_error(error)),
-            reply => reply.ok_or(Error::Internal).and_then(|reply| reply_of!(reply, Status)),
-        })
+        Ok(response.reply.ok_or(Error::Internal).and_then(decode).and_then(|reply| reply_of!(reply, Status)))
     }
 
     fn request(&self, cluster: u128, call: ShardCall) -> ShardRequest {

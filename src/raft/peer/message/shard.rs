@@ -271,9 +271,6 @@ pub(crate) struct GoneReply {
 pub(crate) struct AwaitRequest {
     #[prost(message, repeated, tag = "1")]
     pub(crate) demands: Vec<DemandMessage>,
-    /// The cluster time at which the client began to wait; 0 from an older node.
-    #[prost(uint64, tag = "2")]
-    pub(crate) since: u64,
 }
 
 /// Asks for the next events of a watch.
