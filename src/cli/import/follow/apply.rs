@@ -41,6 +41,12 @@ const LABEL: &str = "offset";
 /// Lua passes at most 8,000 arguments, so a longer command is divided. The number is even, for pairs.
 const MAX_WORDS: usize = 4_000;
 
+/// The maximum for a command that cannot be divided. A longer one would end its script, with the commands after it.
+const MAX_UNDIVIDED_WORDS: usize = 7_900;
+
+/// Commands that end with `FIELDS count`, and the fields or pairs.
+const WITH_FIELDS: [&str; 3] = ["hpexpireat", "hpersist", "hsetex"];
+
 /// Commands with a key and any number of elements or pairs.
 const VARIADIC: [&str; 12] =
     ["rpush", "lpush", "rpushx", "lpushx", "sadd", "srem", "hset", "hmset", "hdel", "zrem", "pfadd", "xdel"];
@@ -67,6 +73,12 @@ impl Batch {
         write::check_sizes(&words)?;
         let mut all = BTreeSet::new();
         for part in divide(words, layout.is_split()) {
+            if part.len() > MAX_UNDIVIDED_WORDS {
+                let name = part[0].escape_ascii();
+                return Err(
+                    format!("{name} is skipped: it has more than {MAX_UNDIVIDED_WORDS} arguments").into()
+                );
+            }
             let slot = slot_of(layout, database, &part)?;
             let (last, arguments) = self.scripts.entry(slot).or_default();
             *last = offset;
@@ -124,6 +136,14 @@ fn divide(words: Words, is_split: bool) -> Vec<Words> {
         (1, if is_split { 1 } else { MAX_WORDS })
     } else if words.len() <= MAX_WORDS {
         return vec![words];
+    } else if has(&WITH_FIELDS)
+        && let Some(at) = (2..8).find(|at| is(&words[*at..], "fields"))
+    {
+        let width = if has(&["hsetex"]) { 2 } else { 1 };
+        let counted = |part: &[Vec<u8>]| {
+            [&words[..=at], &[(part.len() / width).to_string().into_bytes()], part].concat()
+        };
+        return words[at + 2..].chunks(MAX_WORDS).map(counted).collect();
     } else if has(&["zadd"]) {
         let is_option = |at: &usize| ZADD_OPTIONS.iter().any(|name| is(&words[*at..], name));
         (2 + (2..).take_while(is_option).count(), MAX_WORDS)
