@@ -173,7 +173,15 @@ impl AclUser {
             None => Channels::None,
             Some(prefixes) => self.channels_of(prefixes)?,
         };
-        if self.is_on && has_whole_role && channels == Channels::All && !self.keys.is_empty() {
+        // A later rule may add keys for these commands.
+        let has_unused_writes =
+            role == Role::Reader && all().iter().any(|spec| spec.writes() && allows(&commands, spec));
+        if self.is_on
+            && has_whole_role
+            && !has_unused_writes
+            && channels == Channels::All
+            && !self.keys.is_empty()
+        {
             return Ok(permissions);
         }
         let is_off = !self.is_on;

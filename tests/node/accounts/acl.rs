@@ -154,6 +154,7 @@ fn listed_rules_are_accepted_and_stored() {
         "on ~a:* resetchannels &a:* +@all -@dangerous +info",
         "on ~* resetchannels -@all +config|get +client -client|kill",
         "on %R~* ~a:* &* -@all +get",
+        "on %R~a:* &* +@all -@admin",
     ];
     for (number, rules) in users.iter().enumerate() {
         admin.check(&[(&format!("ACL SETUSER u{number} {rules} >u{number}-password"), "OK")]);
@@ -171,7 +172,8 @@ fn listed_rules_are_accepted_and_stored() {
     let mut admin = user(address, "root");
     assert_eq!(listed(&mut admin)[1..], expected);
     let shown = "[flags [on] passwords [] commands -@all +get keys %R~* ~a:* channels &* selectors []]";
-    admin.check(&[("ACL GETUSER u5", shown)]);
+    admin.check(&[("ACL GETUSER u5", shown), ("ACL SETUSER u6 ~b:*", "OK")]);
+    user(address, "u6").check(&[("SET b:1 x", "OK"), ("SET a:1 x", "-NOPERM")]);
     user(address, "u4").check(&[("CONFIG GET timeout", "[timeout 0]"), ("CLIENT KILL ID 1", NO_COMMAND)]);
 }
 
