@@ -41,6 +41,8 @@ fn events(call: &Call<'_>, mutation: &Mutation, now: Timestamp, send: &mut dyn F
             removal.into_iter().chain([DEL]).for_each(|event| send(key, event));
         }
         Mutation::Command(command) => match (command.key(), addition) {
+            // RESTORE sends no event for its TTL.
+            (Some(key), Some(event @ (Notifications::GENERIC, _))) => send(key, event),
             (Some(key), Some(event)) if !matches!(command, Command::Expire { .. }) => send(key, event),
             (Some(key), _) => command.notifications(now).iter().for_each(|event| send(key, *event)),
             (None, _) => {}

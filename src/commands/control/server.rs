@@ -94,7 +94,10 @@ fn set_in_registry(
     view.rights().as_role(Role::Admin).map_err(Fault::Denied)?;
     let change = if let Some(parameter) = Parameter::named(request.word(2)) {
         if view.level() < Level::TAGS {
-            return Err(Failure::new(format!("ERR {}", Level::TAGS.requirement(parameter.name()))));
+            return Err(Failure::with_code(
+                Code::Conflict,
+                format!("ERR {}", Level::TAGS.requirement(parameter.name())),
+            ));
         }
         // The word `default` removes the value.
         let value = request.integer(3).ok().filter(|value| parameter.range().contains(value));
@@ -102,7 +105,10 @@ fn set_in_registry(
     } else if !request.is(2, "REDELIVER-POPS") {
         RegistryChange::Notifications(Notifications::parse(request.word(3)).ok_or(Failure::SYNTAX)?)
     } else if view.level() < Level::TAGS {
-        return Err(Failure::new(format!("ERR {}", Level::TAGS.requirement("redeliver-pops"))));
+        return Err(Failure::with_code(
+            Code::Conflict,
+            format!("ERR {}", Level::TAGS.requirement("redeliver-pops")),
+        ));
     } else {
         RegistryChange::Redelivery(request.is(3, "YES"))
     };

@@ -13,7 +13,7 @@ pub(crate) const COMMANDS: Family = Family::new("generic", &[
     row("dump", 2, "key", "2.6.0", "readonly keyspace random")
         .summary("Returns the value of a key as a payload for RESTORE").key(1, "RO access").run(dump),
     row("restore", -4, "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]", "2.6.0", "write denyoom keyspace dangerous")
-        .summary("Creates a key from a payload of DUMP").key(1, "OW update").run(restore),
+        .summary("Creates a key from a payload of DUMP").adds("restore").key(1, "OW update").run(restore),
 ]).needs(Level::TAGS);
 
 #[derive(Default)]
@@ -50,6 +50,9 @@ fn restore(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> R
         Value::String(string) => view.put(&key, string, deadline.map_or(Expiry::Never, Expiry::At))?,
         Value::Collection(mut collection) => {
             if collection.kind() == Kind::Stream && !collection.is_empty() {
+                if collection.iter().any(|(_, value)| value.len() as u64 > view.max_value_bytes()) {
+                    return Err(Failure::TOO_LONG);
+                }
                 let base = if options.appends {
                     view.collection(&key, Kind::Stream)?.clone()
                 } else {

@@ -29,6 +29,7 @@ impl Event {
             (Flags::parse("sortedset"), Notifications::SORTED_SET),
             (Flags::parse("geo"), Notifications::SORTED_SET),
             (Flags::parse("stream"), Notifications::STREAM),
+            (Flags::parse("keyspace"), Notifications::GENERIC),
         ];
         let found = CLASSES.iter().find(|(category, _)| flags.has(*category));
         found.map_or(Notifications::STRING, |(_, class)| *class)

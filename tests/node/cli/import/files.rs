@@ -118,6 +118,26 @@ fn stream_pieces_are_checked() {
     ]);
 }
 
+/// Goal: RESTORE sends one event of its own for each type, and keeps to the limit on values.
+#[test]
+fn a_restore_notifies_and_keeps_the_limit() {
+    let (mut node, _directory) = node();
+    let (mut link, mut events) = (Link::to_node(&mut node), Link::to_node(&mut node));
+    succeed(&mut link, &["SET text a", "RPUSH list a", &format!("XADD stream * f {}", "v".repeat(5_000))]);
+    assert!(node.client(&["cluster", "settings", "--max-value-bytes", "4KiB"]).status.success());
+    succeed(&mut link, &["CONFIG SET notify-keyspace-events KA"]);
+    events.call("SUBSCRIBE __keyspace@0__:copy");
+    let script = "return redis.pcall('RESTORE', KEYS[2], 900000, redis.call('DUMP', KEYS[1]))";
+    for key in ["text", "list"] {
+        assert_eq!(link.eval(script, &format!("2 {key} copy")), "OK");
+        link.call("DEL copy");
+        for event in ["restore", "del"] {
+            assert_eq!(events.text(), format!("[message __keyspace@0__:copy {event}]"));
+        }
+    }
+    assert!(link.eval(script, "2 stream copy").starts_with("-ERR string exceeds"));
+}
+
 /// The import's payload for one short element of a stream.
 fn stream_piece(name: &[u8], value: &[u8]) -> Vec<u8> {
     let length = Vec::from_iter((!value.is_empty()).then_some(value.len() as u8));
