@@ -192,7 +192,9 @@ impl Snapshots {
         // No task waits for this. The end of the process may cut it off, because it changes nothing on disk.
         drop(tokio::task::spawn_blocking(move || {
             let error = snapshots.0.folder.verify_again(&found).err();
-            let error = error.filter(|_| snapshots.index() == Some(last.index));
+            if snapshots.index() != Some(last.index) {
+                return;
+            }
             *snapshots.0.health.lock() = if error.is_some() { Health::Damaged } else { Health::Whole };
             if let Some(error) = error {
                 tracing::error!(%error, "the newest snapshot is corrupt: the node takes a new one");
