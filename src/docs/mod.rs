@@ -79,12 +79,20 @@ pub mod migration {}
 pub mod operations {}
 
 #[doc = include_str!("links.txt")]
+#[doc = include_str!("proxies.md")]
+pub mod proxies {}
+
+#[doc = include_str!("links.txt")]
 #[doc = include_str!("pubsub.md")]
 pub mod pubsub {}
 
 #[doc = include_str!("links.txt")]
 #[doc = include_str!("redis.md")]
 pub mod redis {}
+
+#[doc = include_str!("links.txt")]
+#[doc = include_str!("redis_cluster.md")]
+pub mod redis_cluster {}
 
 #[doc = include_str!("links.txt")]
 #[doc = include_str!("redis_commands.md")]
