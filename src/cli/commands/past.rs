@@ -3,9 +3,10 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use chrono::{DateTime, SecondsFormat};
+
 use super::files::{failed, of_snapshot};
 use crate::cli::exit::{Exit, Failure, of_open};
-use crate::cli::terminal::output;
 use crate::cli::terminal::progress::Progress;
 use crate::config::spare_memory_bytes;
 use crate::disk::{Disk, Real, TEMPORARY};
@@ -38,7 +39,9 @@ pub(super) fn save(data_dir: &Path, moment: Moment, path: &Path) -> Result<snaps
 fn explain(error: PastError) -> Failure {
     match &error {
         PastError::TooEarly(Some((index, time))) => {
-            let time = output::time(time.0);
+            // `--at` accepts this form.
+            let time = DateTime::from_timestamp_millis(time.0 as i64).unwrap_or_default();
+            let time = time.to_rfc3339_opts(SecondsFormat::Millis, true);
             Failure::new(
                 Exit::Compacted,
                 format!("{error}: the oldest state is that of {time}, after index {index}"),

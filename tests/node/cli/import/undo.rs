@@ -108,9 +108,9 @@ fn a_purged_moment_is_rejected() {
     Link::to_node(&mut node).call("SET a 1");
     workspace.run("compact --data-dir data", 0);
     Link::to_node(&mut node).call("SET a 2");
-    assert!(
-        workspace.run("backup past.snap --data-dir data --at 1h", 7).contains("the oldest state is that of")
-    );
+    let error = workspace.run("backup past.snap --data-dir data --at 1h", 7);
+    let (oldest, _) = error.split_once("the oldest state is that of ").unwrap().1.split_once(',').unwrap();
+    assert_eq!(backup(&workspace, &format!(" --at {oldest}"))["keys"], 1);
 }
 
 /// Goal: the window outlasts further snapshots and a restart, the stats show it, and a compaction ends it.
