@@ -63,7 +63,7 @@ impl Frozen {
 
 #[cfg(test)]
 mod tests {
-    use std::io;
+    use std::{fmt, io};
 
     use parking_lot::Mutex;
 
@@ -73,17 +73,22 @@ mod tests {
 
     const IDENTITY: Identity = Identity { cluster: 1, node: 1, incarnation: 1 };
 
-    /// A disk on which a purge deletes one more segment after each listing. It is only read.
-    #[derive(Debug)]
-    struct Purging(Faulty, Mutex<Range<u32>>);
+    /// A disk that is only read. Another process acts before each file is opened.
+    struct Shared(Faulty, Mutex<Box<dyn FnMut() + Send>>);
+
+    impl fmt::Debug for Shared {
+        fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+            fmt::Debug::fmt(&self.0, formatter)
+        }
+    }
 
     #[rustfmt::skip]
-    impl Disk for Purging {
-        fn read_dir(&self, path: &Path) -> io::Result<Vec<String>> {
-            let names = self.0.read_dir(path);
-            self.1.lock().next().map_or(Ok(()), |sequence| self.0.remove(&path_of(path, sequence))).and(names)
+    impl Disk for Shared {
+        fn open_read(&self, path: &Path) -> io::Result<Arc<dyn File>> {
+            self.1.lock()();
+            self.0.open_read(path)
         }
-        fn open_read(&self, path: &Path) -> io::Result<Arc<dyn File>> { self.0.open_read(path) }
+        fn read_dir(&self, path: &Path) -> io::Result<Vec<String>> { self.0.read_dir(path) }
         fn exists(&self, path: &Path) -> io::Result<bool> { self.0.exists(path) }
         fn create(&self, _: &Path) -> io::Result<Arc<dyn File>> { unreachable!() }
         fn open(&self, _: &Path) -> io::Result<Arc<dyn File>> { unreachable!() }
@@ -104,13 +109,37 @@ mod tests {
     fn log(disk: &Faulty, dir: &Path, entries: u64) -> Wal {
         let config = Config { segment_bytes: 1 << 20, ..Config::default() };
         let wal = Wal::open(Arc::new(disk.clone()), dir, IDENTITY, config).unwrap();
-        for index in 0..entries {
-            wal.append(0, vec![Entry { id: id(index), payload: "payload".into() }], Box::new(Result::unwrap));
-            let (sender, rolled) = std::sync::mpsc::sync_channel(1);
-            wal.roll(Box::new(move |result| sender.send(result).unwrap()));
-            rolled.recv().unwrap().unwrap();
-        }
+        (0..entries).for_each(|index| append_and_roll(&wal, index));
         wal
+    }
+
+    fn append_and_roll(wal: &Wal, index: u64) {
+        wal.append(
+            0,
+            vec![Entry { id: id(index), payload: vec![1; 10_000].into() }],
+            Box::new(Result::unwrap),
+        );
+        let (sender, rolled) = std::sync::mpsc::sync_channel(1);
+        wal.roll(Box::new(move |result| sender.send(result).unwrap()));
+        rolled.recv().unwrap().unwrap();
+    }
+
+    /// Goal: the log opens with its earlier entries, at whichever step of the survey it grows.
+    #[test]
+    fn appends_in_progress_are_no_error() {
+        for step in 0..12 {
+            let (disk, dir) = (Faulty::new(), Path::new("/wal"));
+            let wal = Arc::new(log(&disk, dir, 1));
+            let (writer, mut steps) = (Arc::clone(&wal), 0..);
+            let grow = move || {
+                if steps.next() == Some(step) {
+                    (1..4).for_each(|index| append_and_roll(&writer, index));
+                }
+            };
+            let frozen = Frozen::open(&Shared(disk, Mutex::new(Box::new(grow))), dir, &IDENTITY).unwrap();
+            assert_eq!(frozen.read(0, 0..1, 1 << 20).unwrap().len(), 1);
+            wal.close().unwrap();
+        }
     }
 
     /// Goal: the log opens while a purge deletes many segments.
@@ -124,7 +153,13 @@ mod tests {
         for path in (1..30).map(|sequence| path_of(dir, sequence)) {
             disk.put(&path, &before.content(&path).unwrap());
         }
-        let frozen = Frozen::open(&Purging(disk, Mutex::new(1..30)), dir, &IDENTITY).unwrap();
+        let (purger, mut purged) = (disk.clone(), 1..30);
+        let delete = move || {
+            if let Some(sequence) = purged.next() {
+                purger.remove(&path_of(dir, sequence)).unwrap();
+            }
+        };
+        let frozen = Frozen::open(&Shared(disk, Mutex::new(Box::new(delete))), dir, &IDENTITY).unwrap();
         assert_eq!(frozen.read(0, 29..30, 1 << 20).unwrap().first().unwrap().id, id(29));
     }
 
@@ -135,8 +170,8 @@ mod tests {
         let wal = log(&disk, dir, 3);
         let (disk, path) = (disk.after_kill(), path_of(dir, 2));
         wal.close().unwrap();
-        let at = disk.content(&path).unwrap().windows(7).position(|bytes| bytes == b"payload").unwrap();
-        disk.open(&path).unwrap().write_at(at as u64, b"P").unwrap();
+        let flipped = !disk.content(&path).unwrap().get(8_000).unwrap();
+        disk.open(&path).unwrap().write_at(8_000, &[flipped]).unwrap();
         assert!(matches!(Frozen::open(&disk, dir, &IDENTITY), Err(Error::Corrupt { .. })));
     }
 }

@@ -60,7 +60,9 @@ def patches(name, bug, sources):
         if body.count(match[0]) != 1:
             raise BugError("two edits overlap")
         bodies[place] = body.replace(match[0], edit["by"].strip())
-    return changes + [(path, at, at, f"if {switch} {{ return {{\n{body}}}; }}\n") for (path, at), body in bodies.items()]
+    for (path, start), body in bodies.items():
+        changes.append((path, start, start, f"if {switch} {{ return {{\n{body}}}; }}\n"))
+    return changes
 
 
 def with_bugs(bugs, sources):

@@ -93,3 +93,18 @@ fn policies_need_level_5() {
         assert!(reply.contains(&format!("`{policy}` needs feature level 5")), "{reply}");
     }
 }
+
+/// Goal: the existing keys of a script are no victims. It gets an error once only they are left.
+#[test]
+fn a_write_evicts_none_of_its_keys() {
+    let (_directory, mut node) = alone(&[("store.max_keys", "60"), ("store.eviction", "allkeys-random")]);
+    let mut link = Link::to_node(&mut node);
+    let push = "for n = 1, ARGV[1] do redis.call('RPUSH', 'own' .. n, 'v') end return 0";
+    set_all(&mut link, "other", 30, "");
+    assert_eq!([link.eval(push, "0 30"), link.eval(push, "0 60")], ["0", "0"]);
+    for n in 1..=60 {
+        assert_eq!(link.number(&format!("LLEN own{n}")), if n <= 30 { 2 } else { 1 });
+    }
+    assert!(link.eval(push, "0 61").starts_with("-OOM"));
+    assert_eq!(link.number("DBSIZE"), 60);
+}

@@ -169,7 +169,10 @@ fn glide_finds_one_master() {
         links.iter_mut().for_each(|link| link.begin(&handshake));
         links.iter_mut().map(|link| link.text() == "OK" && link.text().contains("role:master")).collect()
     };
-    assert_eq!(masters(&[1], "GlidePy"), [true]);
+    // A follower is also a master if the others respond late, which one attempt could hit.
+    for _ in 0..5 {
+        assert_eq!(masters(&[1], "GlidePy"), [true]);
+    }
     // On a busy machine, the third member may respond too late.
     eventually("two clients have one address each", || {
         (masters(&[0, 1], "GlidePy") == [true; 2]).then_some(())

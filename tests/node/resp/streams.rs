@@ -84,6 +84,7 @@ fn limits_stop_no_consumer() {
         link.check(&[("XGROUP CREATE s g 0", "OK"), (&too_large, "-ERR string exceeds")]);
         let counts = [(); 4].map(|()| link.call(&read).matches("[f v]").count());
         assert_eq!((counts.iter().sum::<usize>(), counts[3]), (1_100, 0), "{counts:?}");
+        assert!(counts[0] < 1_100, "a delivery has a limit");
         link.check(&[
             (&format!("XGROUP DELCONSUMER s g {name}"), "1100"),
             ("XPENDING s g", "[0 nil nil nil]"),
