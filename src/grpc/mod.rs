@@ -28,5 +28,7 @@ mod reflection;
 mod replies;
 mod requests;
 mod response;
+#[rustfmt::skip]
+mod stats;
 
 pub(crate) use endpoint::{Config, Grpc};

@@ -9,6 +9,7 @@ use prost::Message;
 use super::call::{Call, decode};
 use super::failure::Failure;
 use super::response::{in_parts, streaming, unary};
+use super::stats::StatsRequest;
 use super::{messages as pb, replies, requests};
 use crate::model::Principal;
 use crate::model::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS};
@@ -95,7 +96,7 @@ impl Operations {
                 Ok(streaming(updates.map(|update| Ok(replies::updates(update?))), call.deadline))
             }
             Operation::Stats => {
-                let pb::StatsRequest {} = self.message(call).await?;
+                let StatsRequest {} = self.message(call).await?;
                 Ok(unary(&replies::stats(
                     kv.stats(principal)?,
                     kv.eviction_policy(),

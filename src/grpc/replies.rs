@@ -3,6 +3,7 @@
 use prost::Message;
 
 use super::messages::{self as pb, step_result};
+use super::stats;
 use crate::model::{Cause, Database, Item, Kind, Policy};
 use crate::service::{
     Base, Countdown, Entry, Event, KeyPage, Log, Operations, Stats, Status, StepDone, StoreStatus, Sum,
@@ -111,13 +112,13 @@ pub(super) fn stats(
     policy: Policy,
     databases: Vec<(Database, u64, u64)>,
     oldest: Option<Base>,
-) -> pb::StatsResponse {
-    let database = |(database, keys, keys_with_ttl)| pb::DatabaseStats {
+) -> stats::StatsResponse {
+    let database = |(database, keys, keys_with_ttl)| stats::DatabaseStats {
         database: Database::number(database).into(),
         keys,
         keys_with_ttl,
     };
-    pb::StatsResponse {
+    stats::StatsResponse {
         node: node.node.0,
         cluster: format!("{:032x}", node.cluster),
         role: node.role.to_owned(),
@@ -132,27 +133,38 @@ pub(super) fn stats(
         wal: Some(wal_stats(log)),
         raft: Some(raft_stats(&node)),
         databases: databases.into_iter().map(database).collect(),
-        undo: oldest.map(|base| pb::UndoStats { oldest_index: base.index, oldest_at: base.at.0 }),
+        undo: oldest.map(|base| stats::UndoStats { oldest_index: base.index, oldest_at: base.at.0 }),
     }
 }
 
-fn store_stats(store: &StoreStatus, policy: Policy) -> pb::StoreStats {
+fn store_stats(store: &StoreStatus, policy: Policy) -> stats::StoreStats {
     let StoreStatus { keys, bytes, max_bytes, max_keys, max_value_bytes, revision, .. } = *store;
     let eviction = policy.name().to_owned();
-    pb::StoreStats { keys, bytes, max_bytes, max_keys, eviction, max_value_bytes, revision }
+    stats::StoreStats { keys, bytes, max_bytes, max_keys, eviction, max_value_bytes, revision }
 }
 
-fn operation_stats(operations: &Operations) -> pb::OperationStats {
+fn operation_stats(operations: &Operations) -> stats::OperationStats {
     let Operations { get, set, delete, ttl, incr, expire, scan, clear, batch, .. } = *operations;
-    pb::OperationStats { total: operations.total(), get, set, delete, ttl, incr, expire, scan, clear, batch }
+    stats::OperationStats {
+        total: operations.total(),
+        get,
+        set,
+        delete,
+        ttl,
+        incr,
+        expire,
+        scan,
+        clear,
+        batch,
+    }
 }
 
-fn wal_stats(Log { bytes, segments, syncs, first_index, last_index, durability }: Log) -> pb::WalStats {
-    pb::WalStats { bytes, segments, first_index, last_index, syncs, durability }
+fn wal_stats(Log { bytes, segments, syncs, first_index, last_index, durability }: Log) -> stats::WalStats {
+    stats::WalStats { bytes, segments, first_index, last_index, syncs, durability }
 }
 
-fn raft_stats(status: &Status) -> pb::RaftStats {
-    pb::RaftStats {
+fn raft_stats(status: &Status) -> stats::RaftStats {
+    stats::RaftStats {
         term: status.term,
         leader: status.leader.map(|leader| leader.0),
         last_log_index: status.last_log_index,

@@ -1,14 +1,14 @@
 //! The message types are checked in, so that building needs no compiler of `.proto` files.
 //!
 //! ```text
-//! openapi/kvorum/v1/kv.proto --protoc, in tests/grpc/run--> descriptor.binpb --this test--> messages.rs
+//! openapi/kvorum/v1/kv.proto --protoc, in tests/grpc/run--> descriptor.binpb --this test--> messages.rs, stats.rs
 //! ```
 
 use std::path::Path;
 use std::{env, fs};
 
 const HEADER: &str = "\
-//! The messages of `openapi/kvorum/v1/kv.proto`, which documents them. `tests/grpc/run write` generates this file.
+//! Messages of `openapi/kvorum/v1/kv.proto`, which documents them. `tests/grpc/run write` generates this file.
 
 #![allow(unreachable_pub, reason = \"generated\")]
 
@@ -25,10 +25,15 @@ fn the_messages_match_the_descriptor() {
     config.compile_protos(&["kvorum/v1/kv.proto"], &["openapi"]).unwrap();
     let code = fs::read_to_string(out.path().join("kvorum.v1.rs")).unwrap();
     let lines = code.lines().filter(|line| !line.trim_start().starts_with("//"));
-    let code = lines.fold(HEADER.to_owned(), |code, line| code + line + "\n");
-    let file = folder.join("messages.rs");
-    if env::var_os("UPDATE_GOLDEN").is_some() {
-        fs::write(&file, &code).unwrap();
+    let code = lines.fold(String::new(), |code, line| code + line + "\n");
+    let is_of_stats =
+        |item: &&str| item.lines().any(|line| line.starts_with("pub struct") && line.contains("Stats"));
+    let (stats, others): (String, String) = code.split_inclusive("\n}\n").partition(is_of_stats);
+    for (name, items) in [("stats.rs", stats), ("messages.rs", others)] {
+        let (file, code) = (folder.join(name), format!("{HEADER}{items}"));
+        if env::var_os("UPDATE_GOLDEN").is_some() {
+            fs::write(&file, &code).unwrap();
+        }
+        assert!(fs::read_to_string(file).unwrap() == code, "{name} is outdated: run `tests/grpc/run write`");
     }
-    assert!(fs::read_to_string(file).unwrap() == code, "messages.rs is outdated: run `tests/grpc/run write`");
 }
