@@ -103,9 +103,9 @@ fn commands_apply_once_through_a_failover() {
         &[
             &format!("RPUSH long {}", words(9_000, |n| n.to_string())),
             &format!("GEOADD places {}", words(5_000, |n| format!("1 2 {n}"))),
-            &format!("HSETEX fields EX 900 FIELDS 9000 {}", words(9_000, |n| format!("{n} v"))),
-            &format!("HEXPIRE fields 9000 FIELDS 8500 {}", words(8_500, |n| n.to_string())),
-            &format!("HPERSIST fields FIELDS 8200 {}", words(8_200, |n| n.to_string())),
+            &format!("HSETEX timed EX 900 FIELDS 9000 {}", words(9_000, |n| format!("{n} v"))),
+            &format!("HEXPIRE timed 9000 FIELDS 8500 {}", words(8_500, |n| n.to_string())),
+            &format!("HPERSIST timed FIELDS 8200 {}", words(8_200, |n| n.to_string())),
             &format!("XADD wide * {}", words(5_000, |n| format!("{n} v"))),
             "DEL wide",
             "SELECT 3",
