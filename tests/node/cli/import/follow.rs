@@ -26,10 +26,17 @@ impl Follower {
     }
 
     /// Ends the import. The stream alone must have made both sides equal.
-    fn end(mut self) {
+    fn end(self) {
+        self.end_with_warnings("");
+    }
+
+    fn end_with_warnings(mut self, list: &str) {
         kill_process(Pid::from_child(&self.0), Signal::INT).unwrap();
         let report = std::io::read_to_string(self.0.stdout.take().unwrap()).unwrap();
-        assert!(self.0.wait().unwrap().success() && report.contains(r#""warnings":[]"#), "{report}");
+        assert!(
+            self.0.wait().unwrap().success() && report.contains(&format!(r#""warnings":[{list}]"#)),
+            "{report}"
+        );
     }
 }
 
@@ -106,8 +113,6 @@ fn commands_apply_once_through_a_failover() {
             &format!("HSETEX timed EX 900 FIELDS 9000 {}", words(9_000, |n| format!("{n} v"))),
             &format!("HEXPIRE timed 9000 FIELDS 8500 {}", words(8_500, |n| n.to_string())),
             &format!("HPERSIST timed FIELDS 8200 {}", words(8_200, |n| n.to_string())),
-            &format!("XADD wide * {}", words(5_000, |n| format!("{n} v"))),
-            "DEL wide",
             "SELECT 3",
             "FLUSHDB",
         ],
@@ -156,4 +161,18 @@ fn one_database_is_followed() {
     succeed(&mut real.link, &writes);
     follower.end();
     ours.check(&[("DBSIZE", "0"), ("SELECT 2", "OK"), ("GET counter", "2")]);
+}
+
+/// Goal: a command that no script can pass is skipped with a warning, and those after it apply.
+#[test]
+fn an_overlong_command_stops_no_other() {
+    let Some(mut real) = Real::start(VALKEY_9, &OPTIONS) else { return };
+    let (mut node, _workspace) = node();
+    let follower = Follower::start(&real, &format!("redis://{}", node.redis_address()));
+    let mut ours = Link::to_node(&mut node);
+    eventually("the snapshot is loaded", || position(&mut ours).contains(' ').then_some(()));
+    let wide = format!("XADD wide * {}", words(5_000, |n| format!("{n} v")));
+    succeed(&mut real.link, &["MULTI", &wide, "INCR after", "DEL wide", "EXEC"]);
+    eventually("the next command applies", || (ours.call("GET after") == "1").then_some(()));
+    follower.end_with_warnings(r#""XADD is skipped: it has more than 7900 arguments""#);
 }
