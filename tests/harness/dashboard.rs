@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use super::events::Events;
-use super::http::Response;
+use super::http::{Connection, Response};
 use super::{Node, PATIENCE};
 
 /// The headers of a form.
@@ -21,8 +21,17 @@ pub fn without_tags(html: &str) -> String {
 
 /// Sends a line to the console. `fields` are further fields of the form.
 pub fn submit(node: &Node, headers: &[(&str, &str)], line: &str, fields: &str) -> Response {
+    node.send("POST", "/console", &[&FORM, headers].concat(), form(line, fields).as_bytes())
+}
+
+/// Sends a line to the console, without reading the response.
+pub fn begin(connection: &mut Connection, line: &str) {
+    connection.request("POST", "/console", &FORM, form(line, "").as_bytes()).expect("the connection is open");
+}
+
+fn form(line: &str, fields: &str) -> String {
     let line: String = line.bytes().map(|byte| format!("%{byte:02x}")).collect();
-    node.send("POST", "/console", &[&FORM, headers].concat(), format!("command={line}&{fields}").as_bytes())
+    format!("command={line}&{fields}")
 }
 
 /// The reply on a page of the console, or the question in its place.

@@ -33,15 +33,17 @@ impl Kv {
         (registry.libraries().iter().len(), registry.libraries().function_count())
     }
 
-    /// The source of a stored script, if this node has it.
-    pub(crate) fn script_source(&self, sha: &[u8]) -> Option<Bytes> {
+    /// The source of a stored script, if this shard has it. The read is linearizable.
+    pub(crate) async fn script_source(&self, sha: &[u8]) -> Result<Option<Bytes>, Error> {
+        self.node.barrier(Consistency::Linearizable, self.patience()).await?;
         let sha = String::from_utf8_lossy(sha).to_ascii_lowercase();
-        self.node.registry().script(&sha).map(|script| script.source.clone())
+        Ok(self.node.registry().script(&sha).map(|script| script.source.clone()))
     }
 
-    /// The source of the library of a function, if this node has it.
-    pub(crate) fn function_source(&self, name: &[u8]) -> Option<Bytes> {
-        self.node.registry().libraries().function(name).map(|(library, _)| library.source.clone())
+    /// The source of the library of a function, if this shard has it. The read is linearizable.
+    pub(crate) async fn function_source(&self, name: &[u8]) -> Result<Option<Bytes>, Error> {
+        self.node.barrier(Consistency::Linearizable, self.patience()).await?;
+        Ok(self.node.registry().libraries().function(name).map(|(library, _)| library.source.clone()))
     }
 
     /// Stops the running script. Returns whether there was one.

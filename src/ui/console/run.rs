@@ -42,8 +42,10 @@ impl Console<'_> {
             Ok(spec) => spec,
             Err(reply) => return Outcome::Reply(reply),
         };
-        if let Some(question) = self.question(kv, spec, &request).filter(|_| !self.is_confirmed) {
-            return Outcome::Question(question);
+        match self.question(kv, spec, &request).await {
+            Ok(Some(question)) => return Outcome::Question(question),
+            Ok(None) => {}
+            Err(failure) => return Outcome::Reply(Reply::error(failure.text())),
         }
         Outcome::Reply(match self.execute(kv, spec, requests, &request).await {
             Ok(bytes) => Reply::of(&bytes, REPORTS.contains(&spec.name)),
@@ -51,28 +53,19 @@ impl Console<'_> {
         })
     }
 
-    /// The question before a command that flushes.
-    fn question(&self, kv: &Kv, spec: &Spec, request: &Request<'_>) -> Option<String> {
-        let names_flush = |text: &[u8]| text.windows(5).any(|part| part.eq_ignore_ascii_case(b"flush"));
-        let script_may_flush = || {
-            // A script that this node does not have may be on the leader, or on another shard.
-            let source = match spec.name {
-                "evalsha" => kv.script_source(request.word(1)),
-                "fcall" => kv.function_source(request.word(1)),
-                _ => Some(Bytes::new()),
-            };
-            request.words(1).any(names_flush) || source.is_none_or(|source| names_flush(&source))
-        };
-        match spec.name {
+    /// The question before a command that flushes, unless the visitor has confirmed it.
+    async fn question(&self, kv: &Kv, spec: &Spec, request: &Request<'_>) -> Result<Option<String>, Failure> {
+        Ok(match spec.name {
+            _ if self.is_confirmed => None,
             "flushall" => Some("Delete all keys of all databases?".to_owned()),
             "flushdb" => Some(format!("Delete all keys of database {}?", self.database)),
             "script|flush" => Some("Delete all stored scripts?".to_owned()),
             "function|flush" => Some("Delete all libraries of functions?".to_owned()),
-            "eval" | "evalsha" | "fcall" if script_may_flush() => {
+            "eval" | "evalsha" | "fcall" if script_may_flush(kv, spec, request).await? => {
                 Some("Run a script that may delete all keys?".to_owned())
             }
             _ => None,
-        }
+        })
     }
 
     async fn execute(
@@ -94,6 +87,18 @@ impl Console<'_> {
             _ => Ok(kv.command_reply(principal, self.database, requests, Consistency::Linearizable).await?),
         }
     }
+}
+
+/// Whether the source or an argument of a script names a flush.
+async fn script_may_flush(kv: &Kv, spec: &Spec, request: &Request<'_>) -> Result<bool, Failure> {
+    let names_flush = |text: &[u8]| text.windows(5).any(|part| part.eq_ignore_ascii_case(b"flush"));
+    let source = match spec.name {
+        "evalsha" => kv.script_source(request.word(1)).await?,
+        "fcall" => kv.function_source(request.word(1)).await?,
+        _ => Some(Bytes::new()),
+    };
+    // A script that this shard does not have may be on another.
+    Ok(request.words(1).any(names_flush) || source.is_none_or(|source| names_flush(&source)))
 }
 
 /// The command of a request. The error is the reply if nothing is to run.

@@ -1,7 +1,9 @@
 //! The dashboard's console, as a browser without scripts uses it.
 
+use rustix::process::Signal;
+
 use crate::harness::Node;
-use crate::harness::dashboard::{reply, submit, without_tags};
+use crate::harness::dashboard::{begin, reply, submit, without_tags};
 use crate::harness::layout::{Layout, layouts};
 
 #[track_caller]
@@ -65,6 +67,33 @@ fn a_flush_needs_a_confirmation() {
         assert_eq!(run(&node, "script flush"), "Delete all stored scripts?");
         let harmless = run(&node, "SCRIPT LOAD 'return 7'");
         assert_eq!(run(&node, &format!("EVALSHA {harmless} 0")), "(integer) 7");
+    }
+}
+
+/// Goal: a follower that lags judges a script or a function by the code that would run.
+#[test]
+fn a_follower_that_lags_asks_about_the_current_code() {
+    let follower = Layout::Follower.start(&[]);
+    let mut browser = follower.connect();
+    let load = |code: &str| {
+        let library = format!("#!lua name=lib\\nredis.register_function('f', function() return {code} end)");
+        assert_eq!(run(follower.owner(), &format!("FUNCTION LOAD REPLACE \"{library}\"")), "\"lib\"");
+    };
+    let mut resume_with = |line: &str| {
+        begin(&mut browser, line);
+        follower.signal(Signal::CONT);
+        reply(&browser.read(false).expect("a response"))
+    };
+    for n in 0..3 {
+        follower.signal(Signal::STOP);
+        let sha = run(follower.owner(), &format!("SCRIPT LOAD 'return {n}'"));
+        assert_eq!(resume_with(&format!("EVALSHA {sha} 0")), format!("(integer) {n}"));
+
+        load("7");
+        assert_eq!(run(&follower, "FCALL f 0"), "(integer) 7");
+        follower.signal(Signal::STOP);
+        load("redis.call('flushall')");
+        assert_eq!(resume_with("FCALL f 0"), "Run a script that may delete all keys?");
     }
 }
 
