@@ -125,6 +125,19 @@ fn without_excerpt(message: &str) -> String {
     message.lines().filter(|line| !is_excerpt(line)).collect::<Vec<_>>().join(": ")
 }
 
+/// Names a character on the line of a TOML error that looks like a space or a quote. Web pages and word processors
+/// insert these.
+fn look_alike(reason: &str, text: &str) -> Option<&'static str> {
+    let number: usize = reason.split_once("at line ")?.1.split_once(',')?.0.parse().ok()?;
+    text.lines().nth(number.checked_sub(1)?)?.chars().find_map(|character| match character {
+        '\u{a0}' | '\u{202f}' => Some("; the line has a no-break space: replace it with a plain space"),
+        '\u{2018}' | '\u{2019}' | '\u{201c}' | '\u{201d}' => {
+            Some("; the line has a typographic quote: replace it with a straight quote")
+        }
+        _ => None,
+    })
+}
+
 fn raw(in_force: &BTreeMap<&'static str, (Value, Origin)>) -> Result<Raw, Error> {
     let mut layers = Layers::builder();
     for (name, (value, _)) in in_force {
@@ -174,7 +187,10 @@ fn from_file(path: &Path, disk: &dyn Disk) -> Result<Vec<Found>, Error> {
     let malformed = |reason: String| Error::Malformed { path: path.to_owned(), reason };
     let text = text::decode(&bytes).map_err(malformed)?;
     let table = File::from_str(&text, FileFormat::Toml).collect().map_err(|error| match error {
-        ConfigError::FileParse { cause, .. } => malformed(without_excerpt(&cause.to_string())),
+        ConfigError::FileParse { cause, .. } => {
+            let reason = without_excerpt(&cause.to_string());
+            malformed(format!("{reason}{}", look_alike(&reason, &text).unwrap_or_default()))
+        }
         other => malformed(other.to_string()),
     })?;
     let mut found = Vec::new();

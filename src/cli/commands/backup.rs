@@ -129,7 +129,12 @@ impl Arriving {
             .ok_or_else(|| Failure::new(Exit::Usage, format!("{} is not a file name", beside.display())))?;
         name.push(format!(".{}{TEMPORARY}", std::process::id()));
         let path = beside.with_file_name(name);
-        let file = Real.create(&path).map_err(|error| failed(&path, &error))?;
+        let file = Real.create(&path).map_err(|error| match (error.kind(), beside.parent()) {
+            (io::ErrorKind::NotFound, Some(directory)) => {
+                Failure::new(Exit::Io, format!("the directory {} does not exist", directory.display()))
+            }
+            _ => failed(&path, &error),
+        })?;
         Ok(Arriving { path, file, at: 0, synced: 0, kept: false })
     }
 

@@ -154,3 +154,14 @@ fn json_errors_name_line_and_field() {
         );
     }
 }
+
+/// Goal: a backup into a directory that does not exist names that directory.
+#[test]
+fn a_missing_directory_is_named() {
+    let home = Workspace::new();
+    let _node = Node::start(&home.path("data"));
+    for line in ["backup nightly --keep 3", "backup nightly/today.backup", "export nightly/dump.rdb"] {
+        let printed = home.run(&format!("{line} --data-dir data"), 74);
+        assert!(printed.contains("the directory nightly does not exist"), "{line}: {printed}");
+    }
+}

@@ -114,6 +114,15 @@ fn kinds_of_values() {
     assert_eq!(config.http.listen.to_string(), "[::]:80");
 }
 
+/// Goal: an error names a character that only looks like a space or a quote.
+#[test]
+fn look_alikes_are_named() {
+    refused(from_file("[store]\nmax_keys\u{a0}= 5\n"), &["line 2", "no-break space"]);
+    refused(from_file("[store]\neviction = \u{201c}lru\u{201d}\n"), &["line 2", "typographic quote"]);
+    let elsewhere = from_file("# a\u{a0}comment\n[store\n").expect_err("no TOML").to_string();
+    assert!(!elsewhere.contains("no-break"), "{elsewhere}");
+}
+
 /// Goal: loopback is loopback however it is written, and nothing else is.
 #[test]
 fn loopback_may_be_mapped() {
