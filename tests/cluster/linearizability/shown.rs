@@ -8,11 +8,12 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use rustix::process::Signal;
 use serde_json::Value;
 
 use super::live::Over;
 use super::nemesis::Cluster;
-use crate::harness::http::Connection;
+use crate::harness::http::{Connection, Response};
 
 const NODES: usize = 3;
 
@@ -142,4 +143,32 @@ fn what_is_shown_beside_values_does_not_go_back_from_one_node_to_another() {
         found_gone > WALKER_STEPS / 10 && repeated.iter().all(|count| *count > 10),
         "too few to mean anything"
     );
+}
+
+/// Goal: a follower with a backlog reports the last removal of a key, not the last one that it has applied.
+#[test]
+fn a_follower_that_lags_shows_the_last_removal() {
+    let cluster = Cluster::start_with(&[("http.request_timeout_ms", "30000")]);
+    let at = cluster.settled_leader();
+    let (leader, follower) = (cluster.node(at), cluster.node((at + 1) % NODES));
+    let remove = || {
+        assert_eq!(leader.put("/v1/kv/k", b"v").status, 201);
+        assert_eq!(leader.send("DELETE", "/v1/kv/k", &[], b"").status, 204);
+    };
+    let removal = |read: Response| read.header("kvorum-gone")?.rsplit_once("index=")?.1.parse::<u64>().ok();
+    let mut reader = follower.connect();
+    remove();
+    for _ in 0..3 {
+        let earlier = removal(reader.send("GET", "/v1/kv/k", &[], b"")).expect("a removal");
+        follower.signal(Signal::STOP);
+        for _ in 0..8 {
+            assert!(leader.put("/v1/kv/backlog", &vec![0; 1 << 20]).status < 300);
+        }
+        remove();
+        reader.request("GET", "/v1/kv/k", &[], b"").expect("the kernel takes the request");
+        follower.signal(Signal::CONT);
+        let shown = removal(reader.read(false).expect("a response"));
+        assert!(shown > Some(earlier), "{shown:?} after {earlier}");
+        assert_eq!(shown, removal(leader.get("/v1/kv/k")));
+    }
 }

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
-use crate::harness::layout::{alone, layouts};
+use crate::harness::layout::{Layout, alone, layouts};
 use crate::harness::link::Link;
 use crate::harness::{Node, PATIENCE, eventually};
 
@@ -49,7 +49,9 @@ fn a_failed_watch_stops_its_transaction() {
 /// Goal: the usual rate limiter, and an edit beside a read of the counter, succeed while others count without a pause.
 #[test]
 fn a_hot_key_starves_no_rate_limiter() {
-    for mut node in layouts(&[]) {
+    // Level 3 has no rounds, so a command that reads its key first can lose against other writers.
+    let without_rounds = std::iter::once_with(|| Layout::Single.start(&[("cluster.max_level", "3")]));
+    for mut node in layouts(&[]).chain(without_rounds) {
         let mut link = Link::to_node(&mut node);
         let address = node.address();
         let is_done = AtomicBool::new(false);

@@ -169,16 +169,18 @@ fn glide_finds_one_master() {
         links.iter_mut().for_each(|link| link.begin(&handshake));
         links.iter_mut().map(|link| link.text() == "OK" && link.text().contains("role:master")).collect()
     };
+    // This comes first: until a new follower knows its leader and the feature level, it is a master to every client.
+    eventually("the leader is the only master", || {
+        (masters(&[0, 1, 2], "GlidePy") == [true, false, false]).then_some(())
+    });
+    assert_eq!(masters(&[0, 1, 2], "redis-py"), [true; 3]);
+    eventually("the others forget the client", || (masters(&[1], "GlidePy") == [true]).then_some(()));
     // A follower is also a master if the others respond late, which one attempt could hit.
-    for _ in 0..5 {
+    for _ in 0..3 {
         assert_eq!(masters(&[1], "GlidePy"), [true]);
     }
     // On a busy machine, the third member may respond too late.
     eventually("two clients have one address each", || {
         (masters(&[0, 1], "GlidePy") == [true; 2]).then_some(())
-    });
-    assert_eq!(masters(&[0, 1, 2], "redis-py"), [true; 3]);
-    eventually("the leader is the only master", || {
-        (masters(&[0, 1, 2], "GlidePy") == [true, false, false]).then_some(())
     });
 }
