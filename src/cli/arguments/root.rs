@@ -73,7 +73,7 @@ pub(crate) enum Command {
     /// Delete one or more keys
     #[command(visible_alias = "delete")]
     Del(Del),
-    /// Increment the integer value of a key
+    /// Increment the integer value of a key; --ttl applies only to a new key
     Incr(Incr),
     /// Get or change a key's time to live; prints milliseconds when piped, or "none"
     Ttl(Ttl),

@@ -11,7 +11,7 @@ use crate::cli::time;
 /// take a wrong `--url` for one.
 const WRONG_PATH: [&str; 3] = ["there is no such path", "this listener knows", "this socket is for"];
 
-const LOGIN_ADVICE: &str = " (use `kvorum login`, or add --data-dir DIR on the node's machine)";
+pub(crate) const LOGIN_ADVICE: &str = " (use `kvorum login`, or add --data-dir DIR on the node's machine)";
 
 /// A request to a server.
 #[derive(Default)]

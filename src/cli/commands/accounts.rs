@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::certificate::date;
 use crate::cli::arguments::accounts::{Audit, Grants, Login, PasswordSource, Role, Token, User};
 use crate::cli::arguments::server::Server;
-use crate::cli::client::exchange::{Answer, Call};
+use crate::cli::client::exchange::{Answer, Call, LOGIN_ADVICE};
 use crate::cli::client::http::{call, encoded};
 use crate::cli::client::tokens;
 use crate::cli::exit::{Exit, Failure};
@@ -59,7 +59,16 @@ pub(crate) fn user(command: &User) -> Result<Exit, Failure> {
 pub(crate) fn token(command: &Token) -> Result<Exit, Failure> {
     let (Token::List { owner, .. } | Token::Create { owner, .. } | Token::Rm { owner, .. }) = command;
     let server = &owner.server;
-    let Some(name) = &owner.login else { return manage_tokens(command, server, None) };
+    let Some(name) = &owner.login else {
+        return manage_tokens(command, server, None).map_err(|mut failure| {
+            // The admin socket has no user, and so no tokens of its own.
+            if server.data_dir.is_some() {
+                failure.message =
+                    failure.message.replace(LOGIN_ADVICE, " (with --data-dir, add --user NAME)");
+            }
+            failure
+        });
+    };
     let password = owner.password.known("Password: ")?;
     within_session(server, (name, &password), |server, cookie| manage_tokens(command, server, cookie))
 }

@@ -22,6 +22,7 @@ fn credentials_are_read_from_any_encoding() {
     eventually("the admin", || (node.get("/readyz").status == 200).then_some(()));
     let login = br##"{"name": "admin", "password": "# correct horse "}"##;
     assert_eq!(node.send("POST", "/v1/auth/login", &JSON, login).status, 200);
+    assert!(home.run("token create ci --data-dir data", 5).contains("add --user NAME"));
     let token = home.run("token create ci --user admin --data-dir data", 0);
     let url = format!("{}\r\n", node.url());
     let url = ("KVORUM_URL", url.as_str());
