@@ -5,7 +5,7 @@
 #   curl --cacert ca.pem https://localhost:8090/readyz
 #
 # The first start generates a CA and a certificate in a separate volume. A later start renews the certificate if it
-# expires within two months, and running nodes reload it. See src/docs/security.md.
+# expires within two months, and running nodes reload it. See src/docs/tls.md.
 
 x-tls: &tls
   depends_on:

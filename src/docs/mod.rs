@@ -62,6 +62,9 @@ pub mod metrics {}
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("migration.md"))]
 pub mod migration {}
 
+#[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("opentelemetry.md"))]
+pub mod opentelemetry {}
+
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("operations.md"))]
 pub mod operations {}
 
@@ -97,6 +100,9 @@ pub mod sharding {}
 
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("testing.md"))]
 pub mod testing {}
+
+#[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("tls.md"))]
+pub mod tls {}
 
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("upgrade.md"))]
 pub mod upgrade {}
