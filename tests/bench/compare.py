@@ -409,9 +409,9 @@ def main():
     parser.add_argument("--dir", help="where the servers keep their data (default: the system's temporary directory)")
     parser.add_argument("--kvorum", type=pathlib.Path, help="a kvorum binary (default: built from this checkout)")
     parser.add_argument("--baseline", type=pathlib.Path, help="an earlier kvorum binary, for `feed` and `strings`")
+    parser.add_argument("--grpc-load", type=pathlib.Path, help="the gRPC client (default: built from this checkout)")
     options = parser.parse_args()
-    if options.kvorum:
-        programs["kvorum"] = options.kvorum.resolve()
+    programs.update({name: path.resolve() for name in ("kvorum", "grpc_load") if (path := getattr(options, name))})
     print("| what | Kvorum | peer | ratio | goal | method |")
     print("|---|---|---|---|---|---|")
     for name in COMPARISONS if "all" in options.what else options.what:
