@@ -23,6 +23,17 @@ TYPES = {str: "string", bool: "boolean", int: "integer", float: "number", list: 
 # A chart that is a part of another one gets these too.
 OF_PARENTS = {"global": {"type": "object"}, "enabled": {"type": "boolean"}}
 
+# Helm removes a key that a values file leaves blank, and the templates cannot render without these. A new key never belongs
+# here, because `--reuse-values` leaves it out.
+REQUIRED: list[str] = """
+    affinity alerts auth backup clusterDomain clusterSecret commonLabels config dashboards http http.allowedHosts httpRoute
+    image image.repository imagePullSecrets ingress lifecycle lifecycle.waitSeconds listenAddress maintenance metrics
+    networkPolicy overrides persistence podDisruptionBudget podLabels probes probes.liveness probes.readiness probes.startup
+    replicaCount resp resp.enabled restore scaling scaling.leave service service.leader service.leader.enabled service.ports
+    service.ports.http service.read serviceAccount serviceBinding settingsJob store store.eviction store.maxBytes
+    store.maxValueBytes tls tls.clients tls.clients.enabled tls.peer
+""".split()
+
 
 def documented():
     """The keys with a comment: path, text, what the comment adds to the schema, and the value."""
@@ -70,6 +81,12 @@ def schema(rows):
             section = section["properties"].setdefault(part, new)
         kind = {} if value is None or "enum" in extra else {"type": TYPES[type(value)]}
         section["properties"][path[-1]] = {"description": words, **kind, **extra}
+    for name in REQUIRED:
+        *parents, key = name.split(".")
+        section = whole
+        for part in parents:
+            section = section["properties"][part]
+        section.setdefault("required", []).append(key)
     return json.dumps(whole, indent=2) + "\n"
 
 

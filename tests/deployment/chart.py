@@ -232,6 +232,24 @@ def check_emptied_lists():
             yield f"{name}={{}} differs from an empty list"
 
 
+def value_names(schema):
+    for key, inner in schema.get("properties", {}).items():
+        yield key
+        yield from (f"{key}.{name}" for name in value_names(inner))
+
+
+def check_blank_values():
+    """Helm removes a blank value. The chart then works without it, or names it in the error."""
+    for name in value_names(json.loads((CHART / "values.schema.json").read_text())):
+        try:
+            text = helm("template", "kvorum", CHART, "--set", f"{name}=null", values=SOUND)
+            if found := re.search(r"no value|<nil>|replicas:$", text, re.MULTILINE):
+                yield f"a blank {name} renders {found[0]!r}"
+        except HelmError as error:
+            if "executing" in str(error) or name.split(".")[-1] not in str(error):
+                yield f"a blank {name}: {error}"
+
+
 def check_clients():
     """Further clients add to the namespace, unless the switch is off or, as in an older release, absent."""
     other = {"namespaceSelector": {"matchLabels": {"a": "b"}}}
@@ -299,6 +317,7 @@ def faults():
     yield from check_generated_secrets()
     yield from check_refused()
     yield from check_emptied_lists()
+    yield from check_blank_values()
     yield from check_clients()
     yield from check_repeated_apply()
     yield from check_proxies()

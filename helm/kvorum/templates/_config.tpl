@@ -25,11 +25,11 @@ auth:
   {{- if .Values.auth.enabled }}
   {{- /* A further shard has no users until it copies those of shard 0, so no client can write to it before. */}}
   {{- if not .Shard }}
-  admin_name: {{ .Values.auth.adminName | quote }}
+  admin_name: {{ .Values.auth.adminName | required "auth.adminName is blank: set a name" | quote }}
   admin_password_file: /secrets/admin/password
   {{- end }}
   enabled: true
-  registration: {{ .Values.auth.registration }}
+  registration: {{ .Values.auth.registration | required "auth.registration is blank: set open or closed" }}
   {{- else }}
   allow_anonymous: true
   {{- end }}

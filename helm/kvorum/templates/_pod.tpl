@@ -213,7 +213,7 @@ spec:
 {{- end -}}
 
 {{- define "kvorum.spread" -}}
-{{- $constraints := .root.Values.topologySpreadConstraints -}}
+{{- $constraints := .root.Values.topologySpreadConstraints | default list -}}
 {{- if .root.Values.zoneSpread -}}
 {{- $unsatisfiable := eq .root.Values.zoneSpread "hard" | ternary "DoNotSchedule" "ScheduleAnyway" -}}
 {{- $selector := dict "matchLabels" (include "kvorum.nodes" (list .root .pool) | fromYaml) -}}
