@@ -41,12 +41,13 @@ fn the_runbooks_work() {
     let cluster = Cluster::up(&image(), "runbooks");
     let read = |name| std::fs::read_to_string(root().join(format!("src/docs/{name}.md")));
     let manual = OPERATOR_PAGES.map(|name| read(name).expect("the page exists")).concat().replace('\n', " ");
-    for start in ["cluster status", "cluster level", "cluster settings", "audit", "compact", "backup FILE"] {
+    for start in ["cluster status", "cluster level", "cluster settings", "audit", "backup FILE", "compact"] {
         let start = format!("kvorum {start}");
         let commands: Vec<_> = manual.split('`').filter(|code| code.starts_with(&start)).collect();
         assert!(!commands.is_empty(), "the manual lacks {start}");
         for (n, command) in commands.iter().enumerate() {
             let command = command.replace("DIR", "/data").replace("FILE", &format!("/tmp/{n}"));
+            let command = command.replace("TIME", "1ms");
             cluster.shell(&format!("docker compose exec kvorum-1 {command}")).expect(&command);
         }
     }
