@@ -4,6 +4,7 @@ use std::process::Command;
 
 use crate::harness::Node;
 use crate::harness::layout::layouts;
+use crate::harness::require::require;
 
 const PAGE: &str = include_str!("../../../src/docs/http.md");
 
@@ -26,6 +27,9 @@ pub(super) fn run_scripts(heading: &str, node: &Node) -> usize {
 /// Goal: the example creates a user and a token that can write, and requests without a token then get 401.
 #[test]
 fn the_token_example_works() {
+    if !require("curl") {
+        return;
+    }
     for node in layouts(&[]) {
         assert_eq!(run_scripts("Authentication", &node), 1);
         assert_eq!(node.get("/v1/kv/shop:open").status, 401);

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::manual::run_scripts;
 use crate::harness::http::Response;
 use crate::harness::layout::{Layout, alone, layouts};
+use crate::harness::require::require;
 use crate::harness::shards::post;
 use crate::harness::{Node, eventually};
 use serde_json::{Value, json};
@@ -83,6 +84,9 @@ fn counters_are_created_with_a_deadline() {
 /// Goal: the recipes in the manual work exactly as written.
 #[test]
 fn the_recipes_work() {
+    if !require("curl") {
+        return;
+    }
     for node in layouts(&[]) {
         assert_eq!(run_scripts("Recipes", &node), 4);
         assert_eq!(node.get("/v1/kv/user:7").body, b"from the source");

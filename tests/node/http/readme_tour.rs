@@ -16,6 +16,7 @@ use std::path::Path;
 use std::process::Command;
 
 use crate::harness::Node;
+use crate::harness::require::require;
 use serde_json::Value;
 
 /// The documents whose commands are run, in this order.
@@ -161,6 +162,9 @@ fn compare(said: &str, output: &Output) -> Result<(), String> {
 
 #[test]
 fn the_documents_show_what_curl_answers() {
+    if !require("curl") {
+        return;
+    }
     let read = |document: &str| {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(document);
         std::fs::read_to_string(path).expect("the document is there")

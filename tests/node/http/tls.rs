@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
 use crate::harness::authority::Authority;
+use crate::harness::require::require;
 use crate::harness::{Node, PROGRAM, eventually, program};
 use crate::watch::support::Running;
 
@@ -76,9 +77,11 @@ fn an_api_with_a_certificate_speaks_https_only() {
     assert_eq!(done(&place.client(&node, &["get", "k"])), "v");
     let url = format!("https://{}", node.address());
     Running::start(program(&["watch", "--url", &url, "--ca", &place.name("ca")])).wait_for("watching after");
-    let version = ["--write-out", "%{http_version}"];
-    assert_eq!(curl(&place, &node, &[&version[..], &["--http2"]].concat()), "v2");
-    assert_eq!(curl(&place, &node, &[&version[..], &["--http1.1", "--tls-max", "1.2"]].concat()), "v1.1");
+    if require("curl") {
+        let version = ["--write-out", "%{http_version}"];
+        assert_eq!(curl(&place, &node, &[&version[..], &["--http2"]].concat()), "v2");
+        assert_eq!(curl(&place, &node, &[&version[..], &["--http1.1", "--tls-max", "1.2"]].concat()), "v1.1");
+    }
     let bench = place.client(&node, &["bench", "--requests", "200", "--connections", "4", "--json"]);
     assert!(done(&bench).contains("\"requests\""));
 
