@@ -81,6 +81,20 @@ fn a_hot_key_starves_no_rate_limiter() {
     }
 }
 
+/// Goal: without rounds, apply decides the condition of EXPIRE. A read before it could lose against other writers.
+#[test]
+fn a_condition_on_a_deadline_is_decided_in_the_log() {
+    let (_directory, mut node) = alone(&[("cluster.max_level", "3")]);
+    let mut link = Link::to_node(&mut node);
+    let last_index = || node.get("/v1/stats").json()["wal"]["last_index"].as_u64().expect("an index");
+    assert_eq!(link.pipeline(&["SET k 1 EX 1000"]), ["+OK"]);
+    let before = last_index();
+    for _ in 0..10 {
+        assert_eq!(link.pipeline(&["EXPIRE k 5 NX"]), [":0"]);
+    }
+    eventually("each command has an entry", || (last_index() >= before + 10).then_some(()));
+}
+
 /// Goal: at a level without conditions on deadlines they work too, and the node can read its log again.
 #[test]
 fn conditions_on_deadlines_keep_to_the_level() {
