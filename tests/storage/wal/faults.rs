@@ -126,7 +126,7 @@ fn what_is_admitted_never_exceeds_what_is_left() {
                 match wal.admit(bytes, urgency) {
                     Admission::Granted(grant) => break grant,
                     Admission::Refused => return false,
-                    Admission::Later => thread::yield_now(),
+                    Admission::Later => thread::park_timeout(Duration::from_millis(1)),
                 }
                 waits += 1;
                 assert!(waits < 10_000, "{payload} {restarted}: it is never known whether there is room");
@@ -266,8 +266,7 @@ fn closing_on_a_full_disk_ends_and_loses_nothing_acknowledged() {
 fn an_append_is_answered_after_its_sync() {
     let disk = Faulty::new();
     let wal = open(&disk, roomy()).unwrap();
-    eventually("the spare", || disk.trace().iter().any(|(_, file)| file == "0000000000000002.seg"));
-    eventually("its name", || matches!(disk.trace().last(), Some((Operation::SyncDir, _))));
+    wait_for_spare(&disk, 2);
     for index in 0..20 {
         let (seen, before) = (disk.clone(), disk.operations() as usize);
         let (tell, told) = mpsc::channel();
@@ -289,8 +288,7 @@ fn interval_mode_answers_after_the_write_and_syncs_soon_but_votes_at_once() {
     let config = Config { durability: Durability::Interval, interval, ..roomy() };
     let disk = Faulty::new();
     let wal = open(&disk, config).unwrap();
-    eventually("the spare", || disk.trace().iter().any(|(_, file)| file == "0000000000000002.seg"));
-    eventually("its name", || matches!(disk.trace().last(), Some((Operation::SyncDir, _))));
+    wait_for_spare(&disk, 2);
     let last_of = |disk: &Faulty| disk.trace().last().map(|(operation, _)| *operation);
     let last = || last_of(&disk);
     let (seen, (tell, told)) = (disk.clone(), mpsc::channel());
