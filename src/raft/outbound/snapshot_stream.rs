@@ -14,9 +14,6 @@ use crate::raft::types::Vote;
 /// Bytes of a snapshot in one message.
 const CHUNK_BYTES: usize = 1 << 20;
 
-/// A member that answered within this time can receive a snapshot.
-const PRESENCE_TIMEOUT: Duration = Duration::from_secs(2);
-
 /// How often the leader checks whether the member answers.
 const PRESENCE_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -29,8 +26,7 @@ impl PeerNetwork {
     pub(super) async fn ready_for_snapshot(&self, index: u64, bytes: u64) -> Result<(), CallError> {
         let backoff = self.backoff();
         loop {
-            let is_heard =
-                self.roster.last_answer(self.id).is_some_and(|at| at.elapsed() <= PRESENCE_TIMEOUT);
+            let is_heard = self.roster.last_answer(self.id).is_some_and(|at| backoff.is_present(at));
             let free_bytes = self.roster.report(self.id).and_then(|report| report.free_disk_bytes);
             if is_heard && backoff.try_start(free_bytes.is_some_and(|free_bytes| free_bytes < bytes)) {
                 return Ok(());

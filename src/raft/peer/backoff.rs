@@ -47,6 +47,9 @@ const SNAPSHOT_PACE: Pace = Pace {
 /// Attempts that time out follow each other without a delay for this time.
 const MAX_UNDELAYED: Duration = Duration::from_secs(2);
 
+/// A member that answered within this time can receive a snapshot.
+const PRESENCE_TIMEOUT: Duration = Duration::from_secs(2);
+
 /// The back-off of the connection to one member for one purpose.
 pub(crate) struct PeerBackoff {
     pace: &'static Pace,
@@ -153,6 +156,13 @@ impl PeerBackoff {
         self.state.lock().failures.is_none_or(|failures| failures.retry_at <= Instant::now())
     }
 
+    /// Whether a member that last answered at `answered_at` is likely to be running. An answer from before the last
+    /// failure does not count: attempts on a dead member would lengthen the delay after its restart.
+    pub(crate) fn is_present(&self, answered_at: Instant) -> bool {
+        let is_current = self.state.lock().failures.is_none_or(|failures| failures.last < answered_at);
+        is_current && answered_at.elapsed() <= PRESENCE_TIMEOUT
+    }
+
     /// The reason of the last failure, if the last attempt failed.
     pub(crate) fn reason(&self) -> Option<String> {
         self.state.lock().reason.as_ref().map(|(reason, _)| reason.clone())
@@ -247,5 +257,18 @@ mod tests {
         assert_eq!(backoff.reason().as_deref(), Some("not reachable: closed"));
         backoff.succeeded();
         assert_eq!(backoff.reason(), None);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_member_must_answer_after_a_failure() {
+        let (backoff, before) = (PeerBackoff::new(Purpose::Snapshots), Instant::now());
+        assert!(backoff.is_present(before));
+        backoff.failed(&CallError::Lost("reset".into()));
+        backoff.ready().await;
+        assert!(!backoff.is_present(before));
+        let after = Instant::now();
+        assert!(backoff.is_present(after));
+        sleep_until(after + PRESENCE_TIMEOUT + TIMER).await;
+        assert!(!backoff.is_present(after));
     }
 }
