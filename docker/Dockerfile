@@ -23,7 +23,7 @@ RUN if [ "$TARGETARCH" != "$BUILDARCH" ]; then \
         && printf '[build]\ntarget = "%s"\n[target.%s]\nlinker = "%s"\n' \
             "$cpu-unknown-linux-gnu" "$cpu-unknown-linux-gnu" "$cpu-linux-gnu-gcc" >.cargo/config.toml; \
     fi
-# `dev` compiles in a third of the time and is enough for tests.
+# `dev` compiles faster and is enough for tests. Releases use `small`.
 ARG PROFILE=dist
 COPY . .
 # What was compiled before is kept outside of the image's layers. Cargo goes by the time of a file, and that of another

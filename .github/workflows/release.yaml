@@ -51,6 +51,7 @@ jobs:
           echo "$TOKEN" | docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
           docker buildx create --use
           docker buildx build --file docker/Dockerfile --push --sbom=true --provenance=mode=max \
+            --build-arg PROFILE=small \
             --build-arg VERSION="${GITHUB_REF_NAME#v}" --build-arg REVISION="$GITHUB_SHA" \
             --build-arg SOURCE="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" \
             --tag "${IMAGE,,}:${GITHUB_REF_NAME#v}-$ARCHITECTURE" .

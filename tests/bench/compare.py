@@ -32,6 +32,7 @@ from rig import (
     Redis,
     build_kvorum,
     built,
+    built,
     http_connection,
     key_of,
     note,
@@ -362,9 +363,9 @@ BASE_MB, IMAGE_MB = 26, 60
 
 
 def size(_):
-    """The program as it is in the image."""
-    ours, most = build_kvorum().stat().st_size / 1e6, IMAGE_MB - BASE_MB
-    method = f"profile dist; the image has {BASE_MB} MB beside it and may have {IMAGE_MB} MB"
+    """The program as it is in the published image."""
+    ours, most = built("bin", "kvorum", "small").stat().st_size / 1e6, IMAGE_MB - BASE_MB
+    method = f"profile small; the image has {BASE_MB} MB beside it and may have {IMAGE_MB} MB"
     row("size of the program", f"{ours:.1f} MB", f"{most} MB", ours / most, "<= 1.0", method)
 
 
