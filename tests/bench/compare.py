@@ -32,7 +32,6 @@ from rig import (
     Redis,
     build_kvorum,
     built,
-    built,
     http_connection,
     key_of,
     note,

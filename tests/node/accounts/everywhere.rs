@@ -58,7 +58,7 @@ fn accounts_hold_on_every_node() {
 /// Goal: a node that the others cannot reach does not go on taking a token that they have revoked.
 #[test]
 fn a_node_alone_does_not_trust_what_it_knows() {
-    let places = Cluster::of(3, 3).with("auth.max_stale_ms", "1000");
+    let places = Cluster::of(3, 3).with("auth.max_stale_ms", "1000").with("http.request_timeout_ms", "1000");
     let nodes = places.start_all();
     settled(&nodes[0], 3, 3);
     let leader = leader_of(&nodes);

@@ -126,7 +126,7 @@ fn what_is_admitted_never_exceeds_what_is_left() {
                 match wal.admit(bytes, urgency) {
                     Admission::Granted(grant) => break grant,
                     Admission::Refused => return false,
-                    Admission::Later => thread::park_timeout(Duration::from_millis(1)),
+                    Admission::Later => thread::yield_now(),
                 }
                 waits += 1;
                 assert!(waits < 10_000, "{payload} {restarted}: it is never known whether there is room");
