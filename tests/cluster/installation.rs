@@ -11,6 +11,7 @@ use rand::{RngExt, SeedableRng};
 
 use super::load::{Load, nothing_is_lost};
 use crate::harness::cluster::{Cluster, leader_of, one_history, settled};
+use crate::harness::network::Network;
 use crate::harness::shim::{self, SlowDisk};
 use crate::harness::{Node, PATIENCE, eventually, wait};
 
@@ -250,4 +251,43 @@ fn a_member_that_needs_a_damaged_snapshot_gets_a_new_one() {
     let back = cluster.back();
     settled(&back, 3, 3);
     assert_eq!(back.get("/v1/kv/large-0?consistency=stale").body.len(), VALUE_BYTES);
+}
+
+/// Goal: connections to a member that waits for a snapshot are limited by time, whatever the rate of writes.
+#[test]
+fn a_pending_snapshot_causes_no_connection_per_write() {
+    const WRITES: usize = 400;
+    let places = Cluster::of(3, 3).with("wal.keep_bytes", "0");
+    let network = Network::between(&places);
+    let nodes = network.start_all(&places);
+    settled(&nodes[0], 3, 3);
+    let leader = leader_of(&nodes);
+    let (other, away) = ((leader + 1) % 3, (leader + 2) % 3);
+    let write = |value: usize| {
+        let put = || nodes[leader].send("PUT", "/v1/kv/key", &[], value.to_string().as_bytes());
+        eventually("it is written", || (put().status < 300).then_some(()));
+    };
+    network.cut(&[(leader, away), (away, leader), (other, away), (away, other)]);
+    network.break_connections();
+    // Without this directory the member rejects every snapshot.
+    let (snapshots, moved) = (places.path(away).join("snapshots"), places.directory_of("moved"));
+    fs::rename(&snapshots, &moved).expect("a directory");
+    eventually("the member is silent", || {
+        nodes[leader].get("/v1/cluster").json().to_string().contains("\"silent\"").then_some(())
+    });
+    for n in [leader, other, leader, other] {
+        write(0);
+        assert_eq!(nodes[n].send("POST", "/v1/admin/compact", &[], b"").status, 200);
+    }
+    network.heal();
+
+    let (started, before) = (Instant::now(), network.opened_connections());
+    (1..=WRITES).for_each(write);
+    let (opened, elapsed) = (network.opened_connections() - before, started.elapsed());
+    let stored = || nodes[away].get("/v1/kv/key?consistency=stale");
+    assert_ne!(stored().status, 200, "the member has caught up without a snapshot");
+    assert!(opened as u64 <= 40 + 4 * elapsed.as_secs(), "{opened} connections in {elapsed:?}");
+
+    fs::rename(&moved, &snapshots).expect("a directory");
+    eventually("the member catches up", || (stored().body == WRITES.to_string().as_bytes()).then_some(()));
 }

@@ -118,6 +118,11 @@ impl Network {
         }
     }
 
+    /// The number of connections opened since the last [`Network::break_connections`].
+    pub(crate) fn opened_connections(&self) -> usize {
+        self.ways.connections.lock().expect("nobody panics with it").len()
+    }
+
     /// Everything is whole again.
     pub(crate) fn heal(&self) {
         self.ways.ways.iter().for_each(|way| way.set(false));

@@ -378,6 +378,8 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
         option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
         tokio::pin!(cancel);
+        // While it has no entries for a member, openraft opens a stream, and so a connection, for each commit.
+        let _throttle = self.roster.backoff(self.id, Purpose::Entries).throttle();
         let index = snapshot.meta.last_log_id.as_ref().map_or(0, |id| id.index);
         let bytes = snapshot.snapshot.bytes;
         tokio::select! {

@@ -7,7 +7,8 @@
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::time::{Instant, sleep_until};
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep_until, timeout};
 
 use super::error::CallError;
 use crate::raft::member::random_id;
@@ -54,6 +55,8 @@ const PRESENCE_TIMEOUT: Duration = Duration::from_secs(2);
 pub(crate) struct PeerBackoff {
     pace: &'static Pace,
     state: Mutex<State>,
+    /// Has one receiver for each guard of [`PeerBackoff::throttle`].
+    throttles: watch::Sender<()>,
 }
 
 #[derive(Default)]
@@ -87,7 +90,7 @@ impl PeerBackoff {
             Purpose::Entries | Purpose::Heartbeats | Purpose::Votes => &LIGHT_PACE,
             Purpose::Snapshots => &SNAPSHOT_PACE,
         };
-        PeerBackoff { pace, state: Mutex::default() }
+        PeerBackoff { pace, state: Mutex::default(), throttles: watch::Sender::new(()) }
     }
 
     /// Records an attempt that failed at once.
@@ -143,8 +146,15 @@ impl PeerBackoff {
         may_start
     }
 
+    /// Gives every attempt the longest delay until the returned guard is dropped.
+    #[must_use]
+    pub(crate) fn throttle(&self) -> watch::Receiver<()> {
+        self.throttles.subscribe()
+    }
+
     /// Waits until the next attempt may start.
     pub(crate) async fn ready(&self) {
+        let _ = timeout(self.pace.longest, self.throttles.closed()).await;
         let retry_at = self.state.lock().failures.map(|failures| failures.retry_at);
         if let Some(retry_at) = retry_at {
             sleep_until(retry_at).await;
@@ -228,6 +238,15 @@ mod tests {
         tokio::time::advance(LIGHT_PACE.longest).await;
         backoff.unanswered(&error);
         assert!(backoff.is_ready());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_throttle_ends_with_its_guard() {
+        let backoff = PeerBackoff::new(Purpose::Entries);
+        let guard = backoff.throttle();
+        assert!(waited(&backoff).await.abs_diff(LIGHT_PACE.longest) <= TIMER);
+        let (delay, ()) = tokio::join!(biased; waited(&backoff), async { drop(guard) });
+        assert_eq!(delay, Duration::ZERO);
     }
 
     #[tokio::test(start_paused = true)]
