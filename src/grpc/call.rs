@@ -64,14 +64,14 @@ impl Call {
             let (scheme, token) = line.to_str().ok()?.split_once(' ')?;
             scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
         });
-        let principal = match token.filter(|_| kv.door().must_log_in) {
-            None => kv.nobody(),
-            Some(token) => {
+        let principal = match token {
+            Some(token) if kv.checks_token(token).await => {
                 let presented = Presented::parse(token).ok_or(Error::Unauthenticated)?;
                 let forwarded = self.request.extensions().get::<Forwarded>().and_then(|proxy| proxy.client);
                 let peer = self.request.remote_addr().as_socket_addr().map(|peer| peer.ip());
                 kv.identify(&presented, forwarded.or(peer)).await?.principal
             }
+            _ => kv.nobody(),
         };
         kv.admits(&principal)?;
         Ok(principal)

@@ -28,7 +28,7 @@ pub(super) async fn identify(gate: &Gate, request: &Request) -> Result<Identity,
     let session = session(headers, &forwarded(request).base_path);
     let token = bearer(headers, session.is_some());
     let Some(shown) = token.or(session) else { return Ok(by(kv.nobody())) };
-    if !kv.door().must_log_in {
+    if !kv.checks_token(shown).await {
         return Ok(by(kv.nobody()));
     }
     let forget = token.is_none().then_some(SessionChange::End);

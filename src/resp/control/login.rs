@@ -95,7 +95,7 @@ async fn authenticate(session: &mut Session, user: Option<&[u8]>, password: &[u8
     let is_token = str::from_utf8(password).is_ok_and(|text| Presented::parse(text).is_some());
     let name = user.unwrap_or(DEFAULT_USER.as_bytes());
     let is_default = name == DEFAULT_USER.as_bytes();
-    if is_default && !kv.door().must_log_in {
+    if is_default && !kv.checks_credentials().await {
         return if user.is_some() || is_token { Ok(()) } else { Err(NO_PASSWORD) };
     }
     let (Ok(name), Ok(password)) = (str::from_utf8(name), str::from_utf8(password)) else {

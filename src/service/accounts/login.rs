@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::views::Me;
-use crate::auth::{Hidden, Password, Secret};
+use crate::auth::{Hidden, Password, Presented, Secret};
 use crate::model::limits::MAX_LABEL_BYTES;
 use crate::model::{
     AccountChange, Accounted, Command, CredentialId, CredentialKind, Level, Mode, NewCredential, Outcome,
@@ -52,6 +52,21 @@ impl Kv {
                 && (accounts.open_registration || !accounts.required && !has_users),
             has_users,
         }
+    }
+
+    /// Whether a client's credentials are checked. They are ignored while nobody has to log in.
+    pub(crate) async fn checks_credentials(&self) -> bool {
+        if !self.door().must_log_in && self.node.has_heard_leader(self.config.accounts.max_stale) {
+            // They may belong to a first user whom this node has not applied yet. Without a leader, the client
+            // stays anonymous. Boxed, so that the future of every request stays small.
+            let _ = Box::pin(self.node.barrier(Consistency::Linearizable, self.patience())).await;
+        }
+        self.door().must_log_in
+    }
+
+    /// As [`Kv::checks_credentials`]. A token of another issuer, such as a proxy, costs no barrier.
+    pub(crate) async fn checks_token(&self, token: &str) -> bool {
+        if Presented::has_prefix(token) { self.checks_credentials().await } else { self.door().must_log_in }
     }
 
     /// Why nobody can log in although everybody has to, if that is so.

@@ -1,11 +1,15 @@
 //! Accounts belong to the cluster: each node knows them, and none knows what was revoked.
 
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpStream;
+
 use rustix::process::Signal;
 use serde_json::json;
 
 use super::holder::{Holder, first_admin, log_in};
 use crate::harness::cluster::{Cluster, leader_of, settled};
-use crate::harness::{Node, eventually};
+use crate::harness::network::Network;
+use crate::harness::{Node, PATIENCE, eventually};
 
 /// Checks that no node takes these credentials, at once.
 #[track_caller]
@@ -55,27 +59,59 @@ fn accounts_hold_on_every_node() {
     assert_known(&nodes, &admin);
 }
 
+/// Goal: a follower accepts the first user's token before it has applied that user.
+#[test]
+fn a_lagging_follower_accepts_the_first_token() {
+    let places = Cluster::of(3, 3).with("resp.listen", "127.0.0.1:0").with("auth.max_stale_ms", "60000");
+    let mut nodes = places.start_all();
+    settled(&nodes[0], 3, 3);
+    let leader = leader_of(&nodes);
+    let redis_address = nodes[(leader + 1) % 3].redis_address();
+    let (follower, leader) = (&nodes[(leader + 1) % 3], &nodes[leader]);
+    eventually("the follower is ready", || (follower.get("/readyz").status == 200).then_some(()));
+    let addresses = [follower.address(), redis_address];
+    let mut sockets = addresses.map(|address| TcpStream::connect(address).expect("a connection"));
+
+    // The requests and the entries wait in its sockets, and the entries take longer.
+    follower.signal(Signal::STOP);
+    let made =
+        first_admin(leader, "ada").ask(leader, "POST", "/v1/auth/tokens", &json!({ "label": "it" })).json();
+    let token = made["token"].as_str().expect("a token");
+    let head = "PUT /v1/kv/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1";
+    write!(sockets[0], "{head}\r\nAuthorization: Bearer {token}\r\n\r\nv").expect("it is sent");
+    write!(sockets[1], "AUTH {token}\r\nSET b v\r\n").expect("it is sent");
+    follower.signal(Signal::CONT);
+
+    let [http, redis] = sockets.map(|socket| {
+        socket.set_read_timeout(Some(PATIENCE)).expect("a socket");
+        BufReader::new(socket).lines().map(|line| line.expect("a response"))
+    });
+    let lines: Vec<_> = http.take(1).chain(redis.take(2)).collect();
+    assert_eq!(lines, ["HTTP/1.1 201 Created", "+OK", "+OK"]);
+}
+
 /// Goal: a node that the others cannot reach does not go on taking a token that they have revoked.
 #[test]
 fn a_node_alone_does_not_trust_what_it_knows() {
     let places = Cluster::of(3, 3).with("auth.max_stale_ms", "1000").with("http.request_timeout_ms", "1000");
-    let nodes = places.start_all();
+    let network = Network::between(&places);
+    let nodes = network.start_all(&places);
     settled(&nodes[0], 3, 3);
     let leader = leader_of(&nodes);
-    let (lost, other) = (&nodes[(leader + 1) % 3], &nodes[(leader + 2) % 3]);
+    let (away, other) = ((leader + 1) % 3, (leader + 2) % 3);
+    let lost = &nodes[away];
     eventually("the follower is ready", || (lost.get("/readyz").status == 200).then_some(()));
     let admin = first_admin(&nodes[leader], "ada");
     assert_eq!(admin.send_with(lost, "PUT", "/v1/kv/k", &[], b"v").status, 201);
     let (token, id) = admin.token(lost, &json!({ "label": "it" }));
     assert_eq!(token.send(lost, "GET", "/v1/kv/k?consistency=stale").body, b"v");
 
-    lost.signal(Signal::STOP);
+    // A process that is only stopped would find the revocation in its sockets.
+    network.cut(&[(leader, away), (away, leader), (other, away), (away, other)]);
     let path = format!("/v1/auth/tokens/{id}");
     eventually("it is revoked", || {
         matches!(admin.send(&nodes[leader], "DELETE", &path).status, 204 | 404).then_some(())
     });
-    [&nodes[leader], other].iter().for_each(|node| node.signal(Signal::STOP));
-    lost.signal(Signal::CONT);
     // It may believe for `auth.max_stale_ms` that it has heard its leader a moment ago.
     eventually("stale reads are refused", || {
         (token.send(lost, "GET", "/v1/kv/k?consistency=stale").status == 503).then_some(())
@@ -84,7 +120,7 @@ fn a_node_alone_does_not_trust_what_it_knows() {
         let answer = token.send(lost, "GET", &format!("/v1/kv/k{query}"));
         assert!(matches!(answer.status, 503 | 504), "{query}: {answer:?}");
     }
-    [&nodes[leader], other].iter().for_each(|node| node.signal(Signal::CONT));
+    network.heal();
     eventually("it hears that the token has ended", || {
         (token.send(lost, "GET", "/v1/kv/k?consistency=stale").status == 401).then_some(())
     });
