@@ -49,14 +49,14 @@ def fails(status, reason, message="", **metadata):
 
 
 class Nodes(Cluster):
-    def __init__(self, directory, layout):
+    def __init__(self, directory, layout, **settings):
         tls = directory / "tls"
         generate = [os.environ["KVORUM_BIN"], "generate", "certificates", tls, "--host", "localhost,127.0.0.1"]
         subprocess.run(generate, check=True, capture_output=True)
         self.layout = layout
         self.ca, self.channels = tls / "ca.pem", []
         self.tls = ssl.create_default_context(cafile=self.ca)
-        settings = {"http.tls_cert_file": tls / "cert.pem", "http.tls_key_file": tls / "key.pem"}
+        settings |= {"http.tls_cert_file": tls / "cert.pem", "http.tls_key_file": tls / "key.pem"}
         super().__init__(directory, LAYOUTS[layout], **settings)
         cookies = urllib.request.HTTPCookieProcessor(http.cookiejar.CookieJar())
         self.session = urllib.request.build_opener(urllib.request.HTTPSHandler(context=self.tls), cookies)

@@ -7,7 +7,7 @@ import pytest
 from kvorum.v1 import kv_pb2 as pb
 
 from cluster import PATIENCE_S
-from nodes import eventually, fails
+from nodes import Nodes, eventually, fails
 
 # These tests stop members of a cluster.
 LAYOUTS = ["follower"]
@@ -50,3 +50,26 @@ def test_writes_without_a_quorum(nodes):
     eventually(lambda: not kv.Put.future(pb.PutRequest(key=b"after")).exception())
     with fails("NOT_FOUND", "not-found"):
         kv.Get(pb.GetRequest(key=b"late"))
+
+
+def test_a_lagging_follower_accepts_the_first_token(tmp_path, request):
+    nodes = Nodes(tmp_path, "follower", **{"auth.max_stale_ms": PATIENCE_S * 1000})
+    request.addfinalizer(nodes.stop)
+    nodes.wait_for_voters()
+    leader, _ = nodes.leader()
+    follower = (leader + 1) % 3
+    kv = nodes.kv(follower, "")
+    kv.Put(pb.PutRequest(key=b"connected"))
+
+    nodes.processes[follower].send_signal(signal.SIGSTOP)
+    # The follower has to sync these entries before it applies the user.
+    writer = nodes.kv(leader, "")
+    for _ in range(16):
+        writer.Put(pb.PutRequest(key=b"backlog", value=bytes(500_000)))
+    nodes.api("POST", "auth/register", {"name": "ada", "password": "correct horse"}, node=leader)
+    token = nodes.api("POST", "auth/tokens", {"label": "test"}, node=leader)["token"]
+    write = kv.Put.future(pb.PutRequest(key=b"a", value=b"v"), metadata=[("authorization", f"Bearer {token}")])
+    nodes.processes[follower].send_signal(signal.SIGCONT)
+
+    write.result(PATIENCE_S)
+    assert nodes.ask(leader, "GET", "/v1/kv/a", Authorization=f"Bearer {token}") == (200, b"v")
