@@ -119,7 +119,7 @@ fn a_rolling_restart_of_another_shard_fails_no_write() {
 
 /// Goal: the same holds during an upgrade from level 4, where a write that is in flight at a stop cannot be settled.
 #[test]
-fn a_stopping_node_takes_no_writes_of_other_shards() {
+fn a_rolling_restart_at_level_4_fails_no_write() {
     restart_another_shard(&[("cluster.max_level", "4")]);
 }
 
@@ -147,4 +147,27 @@ fn restart_another_shard(settings: &[(&str, &str)]) {
         }
         is_done.store(true, Ordering::Relaxed);
     });
+}
+
+/// Goal: a stopping node rejects the writes of other shards. All members stop here, so that the result does not depend on
+/// which one the sender asks.
+#[test]
+fn a_stopping_node_takes_no_writes_of_other_shards() {
+    let far = places(3).with("shutdown.drain_ms", "240000").with("shutdown.deadline_ms", "300000");
+    let near = places(1);
+    let (mut first, nodes) = (near.start(0), far.start_all());
+    settled(&nodes[0], 3, 3);
+    add(&first, &far);
+    rebalance(&first);
+    let mut link = Link::to_node(&mut first);
+    link.check(&[("INCR a", "1")]);
+
+    for node in &nodes {
+        eventually("it is ready", || (node.get("/readyz").status == 200).then_some(()));
+        node.signal(Signal::TERM);
+        eventually("it is stopping", || (node.get("/readyz").status == 503).then_some(()));
+    }
+    let reply = link.call("INCR a");
+    assert!(reply.starts_with("-CLUSTERDOWN"), "{reply}");
+    assert_eq!(nodes[0].get("/v1/kv/a").body, b"1");
 }
