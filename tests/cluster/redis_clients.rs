@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 
-use crate::harness::cluster::{Cluster, leader_of, settled};
+use crate::harness::cluster::{Cluster, await_ready, leader_of, settled};
 use crate::harness::link::Link;
 use crate::harness::ports::free_port;
 use crate::harness::shim::{self, SlowDisk};
@@ -190,4 +190,23 @@ fn a_starting_node_is_loading() {
     let login = send(address, "AUTH admin correct-horse\r\nACL WHOAMI\r\nPING\r\nQUIT\r\n");
     let _nodes = [places.start(2), second.join().unwrap(), first.join().unwrap().unwrap()];
     assert_eq!(until_closed(login), "+OK\r\n$5\r\nadmin\r\n+PONG\r\n+OK\r\n");
+}
+
+/// Goal: a joining node hears its leader before the log or a snapshot brings data. Readiness waits for the data.
+#[test]
+fn a_ready_node_is_not_loading() {
+    for compactions in [0, 2] {
+        let places = Cluster::of(2, 1).with("resp.listen", "127.0.0.1:0").with("wal.keep_bytes", "0");
+        let leader = places.start(0);
+        assert_eq!(leader.put("/v1/kv/k", b"v").status, 201);
+        for _ in 0..compactions {
+            assert_eq!(leader.send("POST", "/v1/admin/compact", &[], b"").status, 200);
+        }
+        let disk = SlowDisk::at(places.directory_of("disk"));
+        disk.take(Duration::from_millis(150));
+        let joining = places.try_begin_with(1, &shim::variables(Some(&disk), &[]));
+        let mut node = joining.join().unwrap().unwrap();
+        await_ready(&node);
+        assert_eq!(ask(&mut node, "PING"), "+PONG", "after {compactions} compactions");
+    }
 }

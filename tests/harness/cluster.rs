@@ -158,10 +158,10 @@ impl Cluster {
         self.begin(n).join().expect("it starts")
     }
 
-    /// Starts all nodes at the same time and waits until they serve.
+    /// Starts all nodes at the same time and waits until they are ready.
     pub(crate) fn start_all(&self) -> Vec<Node> {
         let starting: Vec<_> = (0..self.peers.len()).map(|n| self.begin(n)).collect();
-        starting.into_iter().map(|node| node.join().expect("it starts")).collect()
+        starting.into_iter().map(|node| node.join().expect("it starts")).inspect(await_ready).collect()
     }
 }
 
@@ -193,6 +193,11 @@ pub(crate) fn members(node: &Node) -> Vec<(u64, String, String)> {
 /// The node that says that it leads.
 pub(crate) fn leader_of(nodes: &[Node]) -> usize {
     eventually("a leader", || nodes.iter().position(|node| cluster(node)["role"] == "leader"))
+}
+
+/// Waits for the readiness probe. A member listens, and its leader reports it as well, before it has any data.
+pub(crate) fn await_ready(node: &Node) {
+    eventually("the node is ready", || (node.get("/readyz").status == 200).then_some(()));
 }
 
 /// Waits until a leader reports this number of voters, and that all members are well.

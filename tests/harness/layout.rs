@@ -14,10 +14,10 @@ use std::ops::{Deref, DerefMut};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use crate::harness::Node;
 use crate::harness::cluster::{Cluster, leader_of, settled};
 use crate::harness::link::Link;
 use crate::harness::shards::{add, apart, places, plan, rebalance};
-use crate::harness::{Node, eventually};
 
 /// No request of these tests is too slow for a busy machine.
 const SETTINGS: [(&str, &str); 2] = [("resp.listen", "127.0.0.1:0"), ("http.request_timeout_ms", "30000")];
@@ -146,8 +146,6 @@ fn follower(settings: Settings<'_>) -> (Vec<Cluster>, Vec<Node>) {
     let leader = leader_of(&nodes);
     nodes.swap(leader, 2);
     settled(&nodes[2], 3, 3);
-    // The leader reports a member as well before that member has applied its first entry.
-    eventually("the follower is ready", || (nodes[0].get("/readyz").status == 200).then_some(()));
     (vec![places], nodes)
 }
 

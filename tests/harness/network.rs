@@ -18,7 +18,7 @@ use std::sync::{Arc, Condvar, Mutex, Weak};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use crate::harness::cluster::Cluster;
+use crate::harness::cluster::{Cluster, await_ready};
 use crate::harness::shim;
 use crate::harness::{Ended, Node};
 
@@ -99,10 +99,11 @@ impl Network {
         places.try_begin_with(n, &shim::variables(None, &self.routes[n]))
     }
 
-    /// Starts all nodes and waits until they serve.
+    /// Starts all nodes and waits until they are ready.
     pub(crate) fn start_all(&self, places: &Cluster) -> Vec<Node> {
         let starting: Vec<_> = (0..self.ways.count).map(|n| self.begin(places, n)).collect();
-        starting.into_iter().map(|node| node.join().expect("no panic").expect("it starts")).collect()
+        let nodes = starting.into_iter().map(|node| node.join().expect("no panic").expect("it starts"));
+        nodes.inspect(await_ready).collect()
     }
 
     /// Cuts these ways, each from the first to the second. Once this returns nothing passes.

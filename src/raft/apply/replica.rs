@@ -459,7 +459,7 @@ impl Replica {
     }
 
     /// Frees all keys, so that a snapshot fits into memory. Settings and accounts stay. Blocks.
-    pub(super) fn unload(&self) {
+    pub(crate) fn unload(&self) {
         let mut store = self.store.write();
         self.is_unloaded.store(true, Ordering::Relaxed);
         let keys = store.unload();

@@ -21,6 +21,8 @@ impl Node {
         let index = |id: Option<LogId>| id.map_or(0, |id| id.index);
         let state = self.group.log.state();
         let heard = self.group.contact.sample();
+        // A small lag is no proof of data: the store may be waiting for its first entry or for a snapshot.
+        let has_data = self.group.replica.readable().is_some_and(|store| store.is_initialized());
         Status {
             node: NodeId(self.host.identity.node),
             cluster: self.host.identity.cluster,
@@ -44,6 +46,7 @@ impl Node {
             max_level: self.group.leader.roster.max_level(),
             clock_offset_ms: self.group.time.offset_ms(),
             ready: self.group.has_leader()
+                && has_data
                 && self.group.replica.applied_index() + READY_MAX_LAG_ENTRIES
                     >= self.group.hard_state.committed()
                 && !self.group.replica.diverged.load(Ordering::Relaxed)

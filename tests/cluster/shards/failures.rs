@@ -163,7 +163,6 @@ fn a_stopping_node_takes_no_writes_of_other_shards() {
     link.check(&[("INCR a", "1")]);
 
     for node in &nodes {
-        eventually("it is ready", || (node.get("/readyz").status == 200).then_some(()));
         node.signal(Signal::TERM);
         eventually("it is stopping", || (node.get("/readyz").status == 503).then_some(()));
     }

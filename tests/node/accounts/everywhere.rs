@@ -68,7 +68,6 @@ fn a_lagging_follower_accepts_the_first_token() {
     let leader = leader_of(&nodes);
     let redis_address = nodes[(leader + 1) % 3].redis_address();
     let (follower, leader) = (&nodes[(leader + 1) % 3], &nodes[leader]);
-    eventually("the follower is ready", || (follower.get("/readyz").status == 200).then_some(()));
     let addresses = [follower.address(), redis_address];
     let mut sockets = addresses.map(|address| TcpStream::connect(address).expect("a connection"));
 
@@ -100,7 +99,6 @@ fn a_node_alone_does_not_trust_what_it_knows() {
     let leader = leader_of(&nodes);
     let (away, other) = ((leader + 1) % 3, (leader + 2) % 3);
     let lost = &nodes[away];
-    eventually("the follower is ready", || (lost.get("/readyz").status == 200).then_some(()));
     let admin = first_admin(&nodes[leader], "ada");
     assert_eq!(admin.send_with(lost, "PUT", "/v1/kv/k", &[], b"v").status, 201);
     let (token, id) = admin.token(lost, &json!({ "label": "it" }));

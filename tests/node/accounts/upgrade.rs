@@ -1,7 +1,7 @@
 //! The upgrade of a cluster from feature level 2, which has no accounts.
 
 use super::holder::{PASSWORD, try_log_in};
-use crate::harness::cluster::{Cluster, serves};
+use crate::harness::cluster::{Cluster, await_ready, serves};
 use crate::harness::{Node, eventually, program};
 
 /// Restarts three nodes of level 2 in turn, with a password file and this `auth.enabled`, and calls `check` after each.
@@ -29,10 +29,6 @@ fn upgrade(enabled: &str, check: impl Fn(&Node)) {
         await_ready(node);
         node.get("/v1/kv/before").problem(401, "unauthenticated");
     }
-}
-
-fn await_ready(node: &Node) {
-    eventually("the node is ready", || (node.get("/readyz").status == 200).then_some(()));
 }
 
 /// Goal: a node at which nobody can log in stops a rolling upgrade, and names the reason.

@@ -220,3 +220,12 @@ async fn a_vote_waits_for_the_read_leases() {
     assert!(Instant::now() >= end);
     ends(node).await;
 }
+
+/// Goal: a node that has freed its keys for a snapshot gets no new clients, however small its lag.
+#[tokio::test]
+async fn an_unloaded_node_is_not_ready() {
+    let node = node(&Faulty::new()).await;
+    node.group.replica.unload();
+    assert!(!node.status().ready);
+    ends(node).await;
+}
