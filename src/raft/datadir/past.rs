@@ -2,17 +2,26 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::thread::park_timeout;
+use std::time::Duration;
 
 use super::identity::{Directory, GROUP};
 use super::replay::{LOG_READ_BYTES, Replay};
+use crate::clock::Stopwatch;
 use crate::disk::Disk;
 use crate::model::Timestamp;
 use crate::raft::OpenError;
 use crate::raft::snapshot::{Folder, Found};
-use crate::wal::Frozen;
+use crate::wal::{Frozen, Identity};
 
 /// The memory for one read of the log, and for the keys that it adds.
 const STEP_MEMORY_BYTES: u64 = 4 * LOG_READ_BYTES as u64;
+
+/// Maximum wait for a commit position. An idle node writes it a second late, and a stopped node never does.
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The pause between two reads of the log during that wait.
+const COMMIT_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Moment {
@@ -48,7 +57,7 @@ pub(crate) fn rebuild(
     let directory = Directory::new(Arc::clone(disk), data_dir);
     let identity = directory.has_node()?.then(|| directory.known()).transpose()?.flatten();
     let identity = identity.ok_or_else(|| directory.foreign("it contains no node"))?;
-    let log = Frozen::open(disk.as_ref(), &directory.wal(), &identity).map_err(OpenError::from)?;
+    let log = open_log(disk.as_ref(), &directory.wal(), &identity, moment)?;
     let state = log.state(GROUP.0);
     let folder = Folder::for_reading(Arc::clone(disk), &directory.snapshots());
     let start = choose_start(&folder, state.purged.map(|id| id.index), moment)?;
@@ -87,6 +96,23 @@ pub(crate) fn rebuild(
     }
     let scratch = Folder::open(Arc::clone(disk), scratch).map_err(OpenError::from)?;
     Ok(replay.save(&directory, identity.cluster, &scratch)?)
+}
+
+/// Opens the log once its commit position covers the moment, or after [`COMMIT_TIMEOUT`].
+fn open_log(disk: &dyn Disk, dir: &Path, identity: &Identity, moment: Moment) -> Result<Frozen, OpenError> {
+    let mut log = Frozen::open(disk, dir, identity)?;
+    let needed = match moment {
+        Moment::At(_) => log.state(GROUP.0).last.map(|id| id.index),
+        Moment::BeforeIndex(index) => index.checked_sub(1),
+    };
+    let waiting = Stopwatch::start();
+    while log.state(GROUP.0).committed.map(|id| id.index) < needed && waiting.elapsed() < COMMIT_TIMEOUT {
+        // The index of a long log is large, so only one is in memory at a time.
+        drop(log);
+        park_timeout(COMMIT_CHECK_INTERVAL);
+        log = Frozen::open(disk, dir, identity)?;
+    }
+    Ok(log)
 }
 
 /// The newest snapshot before the moment from which the log is whole. `None` stands for the start of the log.

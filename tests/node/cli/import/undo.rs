@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::contents::{contents, fill, node};
 use crate::cli::terminal::on_terminal;
 use crate::cli::workspace::Workspace;
-use crate::harness::cluster::leader_of;
+use crate::harness::cluster::{leader_of, settled};
 use crate::harness::link::Link;
 use crate::harness::require::require;
 use crate::harness::{Node, PROGRAM, eventually, shards};
@@ -152,6 +152,33 @@ fn the_undo_window_keeps_earlier_states() {
     compact(&node);
     assert_eq!(stats(&node)["undo"]["oldest_index"], stats(&node)["raft"]["snapshot_index"]);
     assert_eq!(std::fs::read_dir(workspace.path("data/snapshots")).unwrap().count(), 2);
+}
+
+/// Goal: a rebuild at any member has the write that was just acknowledged, whose commit position is not yet on disk.
+#[test]
+fn a_rebuild_has_the_latest_write() {
+    let cluster = shards::places(3);
+    let mut nodes = cluster.start_all();
+    settled(&nodes[0], 3, 3);
+    // Each entry now needs the disks of both other members.
+    nodes.remove((leader_of(&nodes) + 1) % 3).kill();
+    let mut keys = 0;
+    for node in &nodes {
+        let workspace = Workspace::new();
+        std::os::unix::fs::symlink(node.directory(), workspace.path("data")).unwrap();
+        for is_by_time in [true, false] {
+            keys += 1;
+            let path = format!("/v1/kv/{keys}");
+            assert_eq!((node.put(&path, b"v").status, node.get(&path).status), (201, 200));
+            let next = node.get("/v1/stats").json()["wal"]["last_index"].as_u64().unwrap() + 1;
+            let moment = if is_by_time {
+                " --at 2200-01-01T00:00:00Z".into()
+            } else {
+                format!(" --before-index {next}")
+            };
+            assert_eq!(backup(&workspace, &moment)["keys"], keys, "{moment}");
+        }
+    }
 }
 
 /// Goal: at a follower, the commands that `get` prints bring back that key and no other.
