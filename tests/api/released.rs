@@ -1,4 +1,4 @@
-//! The public items of 097e722. `generate.py` writes this file; do not edit it.
+//! The public items of fbadf58. `generate.py` writes this file; do not edit it.
 
 #[rustfmt::skip]
 use kvorum::{app, auth, cli, clock, config, disk, docs, history, http, kubernetes, model, net, raft, resp, service, shutdown, store, telemetry, ui, wal};
@@ -150,7 +150,7 @@ call! { disk::listen_at, (&std::path::Path, &str) -> std::io::Result<(tokio::net
 call! { disk::publish, (&std::path::Path, &str, &[u8]) -> std::io::Result<()> }
 call! { disk::replace, (&dyn disk::Disk, &std::path::Path, &str, &[u8]) -> std::io::Result<()> }
 
-compiles! { { use kvorum::docs::{architecture, backup, benchmarks, cluster, command_line, configuration, dashboard, data_types, docker, grpc, guarantees, http, kubernetes, memory, metrics, migration, operations, pubsub, redis, runbooks, scripts, security, sharding, testing, upgrade, watch}; } }
+compiles! { { use kvorum::docs::{architecture, backup, benchmarks, cluster, command_line, configuration, dashboard, data_types, docker, grpc, guarantees, http, kubernetes, kubernetes_shards, memory, metrics, migration, opentelemetry, operations, proxies, pubsub, redis, redis_cluster, redis_commands, redis_tools, runbooks, scripts, security, sharding, testing, tls, upgrade, watch}; } }
 
 compiles! { { use kvorum::history::{Ask, Audit, Config, Durations, FIGURES, Figure, History, Kind, Sample, Slow}; } }
 literal! { history::Ask:  }
@@ -387,7 +387,7 @@ constant! { model::limits::MAX_TRANSACTION_BYTES: usize }
 constant! { model::limits::MAX_TRANSACTION_COMMANDS: usize }
 constant! { model::limits::MAX_VALUE_BYTES: u64 }
 
-compiles! { { use kvorum::net::{Busy, KEEP_ALIVE, Limits, Listener, Port, Protocol, ServerTls, Socket, Stopping, Stream, Timeouts, TlsFiles, Watch, serve}; } }
+compiles! { { use kvorum::net::{Arrival, Busy, KEEP_ALIVE, Limits, Listener, Port, Protocol, ServerTls, Socket, Stopping, Stream, Timeouts, TlsFiles, Watch, serve}; } }
 implements! { net::Busy: Send + Sync }
 call! { net::Busy::answers, (&net::Busy) -> () }
 call! { net::Busy::pauses, (&net::Busy) -> () }
@@ -395,11 +395,13 @@ constant! { net::KEEP_ALIVE: std::time::Duration }
 literal! { net::Limits: connections: usize, timeouts: net::Timeouts, farewell: Option<&'static [u8]> }
 implements! { net::Limits: Clone + Copy + Send + Sync + std::fmt::Debug }
 call! { where [T: net::Listener] <T as net::Listener>::accept, (&T) -> _ }
+call! { where [T: net::Listener] <T as net::Listener>::accept_client, (&T) -> _ }
 implements! { net::Port: Send + Sync + net::Listener }
 call! { net::Port::bind, (std::net::SocketAddr, Option<std::sync::Arc<net::ServerTls>>) -> std::io::Result<net::Port> }
 call! { net::Port::address, (&net::Port) -> std::net::SocketAddr }
 call! { where [T: net::Protocol, S: net::Stream] <T as net::Protocol>::converse, (&T, S, Option<std::net::SocketAddr>, std::sync::Arc<net::Watch>, net::Stopping) -> _ }
 call! { where [T: net::Protocol] <T as net::Protocol>::turned_away, (&T) -> () }
+call! { where [T: net::Protocol] <T as net::Protocol>::idle_timeout, (&T) -> Option<std::time::Duration> }
 compiles! { { #[derive(Debug)] struct Own; impl net::Protocol for Own { async fn converse<S: net::Stream>(self: &Self, _: S, _: Option<std::net::SocketAddr>, _: std::sync::Arc<net::Watch>, _: net::Stopping) { crate::any() } } } }
 implements! { net::ServerTls: Send + Sync }
 call! { net::ServerTls::load, (net::TlsFiles, &'static [&'static str], std::sync::Arc<dyn disk::Disk>, std::sync::Arc<dyn clock::Clock>) -> Result<std::sync::Arc<net::ServerTls>, String> }
@@ -688,6 +690,7 @@ literal! { service::Expire: key: model::Key, expiry: model::Expiry, condition: s
 implements! { service::Expire: Send + Sync + std::fmt::Debug }
 constant! { service::FIGURES: [history::Figure; 18] }
 implements! { service::Gate: Default + Send + Sync }
+call! { where [I0: Future<Output = ()>] service::Gate::serve_shards, (std::sync::Arc<service::Gate>, I0) -> _ }
 call! { service::Gate::new, () -> service::Gate }
 call! { service::Gate::closed, (&'static str) -> service::Gate }
 call! { service::Gate::count_traffic, (&service::Gate, &'static str, &[&'static str]) -> std::sync::Arc<service::Traffic> }
@@ -705,7 +708,6 @@ call! { service::Gate::login_memory, (&service::Gate) -> &service::MemoryBudget 
 call! { service::Gate::kv, (&service::Gate) -> Result<&service::Kv, service::Error> }
 call! { service::Gate::disk, (&service::Gate) -> &'static str }
 call! { service::Gate::unready, (&service::Gate) -> Option<service::Error> }
-call! { where [I0: Future<Output = ()>] service::Gate::serve_shards, (std::sync::Arc<service::Gate>, I0) -> _ }
 literal! { service::Get: key: model::Key, consistency: service::Consistency }
 implements! { service::Get: Send + Sync + std::fmt::Debug }
 literal! { service::Gone: reason: model::Reason, index: u64, at: model::Timestamp }
@@ -759,6 +761,17 @@ call! { service::Kv::raise_level, (&service::Kv, &service::Caller, model::Level)
 call! { service::Kv::settings, (&service::Kv, &model::Principal).await -> Result<model::Settings, service::Error> }
 call! { service::Kv::known_settings, (&service::Kv, &model::Principal) -> Result<model::Settings, service::Error> }
 call! { service::Kv::configure, (&service::Kv, &service::Caller, model::SettingsChange).await -> Result<model::Settings, service::Error> }
+call! { service::Kv::reshard, (&service::Kv, &service::Reshard).await -> Result<(), service::Error> }
+call! { service::Kv::place_prefix, (&service::Kv, String, bool).await -> Result<(), service::Error> }
+call! { service::Kv::move_step, (&service::Kv) -> Option<(u8, u8, service::MoveStep)> }
+call! { where [T, I0: FnMut(&mut service::Draft) -> T + Send] service::Kv::edit, (&service::Kv, &model::Principal, service::Edit<'_>, I0).await -> Result<service::Edited<T>, service::Error> }
+call! { service::Kv::ask, (&service::Kv, &model::Principal, &'static str, &model::Query, service::Consistency, bool).await -> Result<service::Read, service::Error> }
+call! { service::Kv::uses, (&service::Kv, &model::Found) -> u64 }
+call! { service::Kv::settle, (&service::Kv, &model::Principal, service::Consistency).await -> Result<(), service::Error> }
+call! { service::Kv::perform, (&service::Kv, &'static str, model::Transaction, Vec<(usize, model::Query)>).await -> Result<service::Reply, service::Error> }
+call! { service::Kv::count, (&service::Kv, &model::Principal, &bytes::Bytes, usize).await -> Result<service::Tally, service::Error> }
+call! { service::Kv::delete_all, (&service::Kv, &model::Principal, &bytes::Bytes).await -> Result<service::Tally, service::Error> }
+call! { service::Kv::batch, (&service::Kv, &model::Principal, Vec<service::Step>).await -> Result<Vec<service::StepDone>, service::Error> }
 call! { service::Kv::new, (raft::Node, service::Config, Option<service::StatsHistory>) -> service::Kv }
 call! { service::Kv::get, (&service::Kv, &model::Principal, service::Get).await -> Result<service::Entry, service::Error> }
 call! { service::Kv::ttl, (&service::Kv, &model::Principal, service::Describe).await -> Result<service::Countdown, service::Error> }
@@ -779,16 +792,6 @@ call! { service::Kv::slow_limit, (&service::Kv) -> std::time::Duration }
 call! { service::Kv::is_ready, (&service::Kv) -> bool }
 call! { service::Kv::is_out_of_disk, (&service::Kv) -> bool }
 call! { service::Kv::max_value_bytes, (&service::Kv) -> u64 }
-call! { service::Kv::reshard, (&service::Kv, &service::Reshard).await -> Result<(), service::Error> }
-call! { service::Kv::move_step, (&service::Kv) -> Option<(u8, u8, service::MoveStep)> }
-call! { service::Kv::ask, (&service::Kv, &model::Principal, &'static str, &model::Query, service::Consistency, bool).await -> Result<service::Read, service::Error> }
-call! { service::Kv::uses, (&service::Kv, &model::Found) -> u64 }
-call! { service::Kv::settle, (&service::Kv, &model::Principal, service::Consistency).await -> Result<(), service::Error> }
-call! { service::Kv::perform, (&service::Kv, &'static str, model::Transaction, Vec<(usize, model::Query)>).await -> Result<service::Reply, service::Error> }
-call! { where [T, I0: FnMut(&mut service::Draft) -> T + Send] service::Kv::edit, (&service::Kv, &model::Principal, service::Edit<'_>, I0).await -> Result<service::Edited<T>, service::Error> }
-call! { service::Kv::count, (&service::Kv, &model::Principal, &bytes::Bytes, usize).await -> Result<service::Tally, service::Error> }
-call! { service::Kv::delete_all, (&service::Kv, &model::Principal, &bytes::Bytes).await -> Result<service::Tally, service::Error> }
-call! { service::Kv::batch, (&service::Kv, &model::Principal, Vec<service::Step>).await -> Result<Vec<service::StepDone>, service::Error> }
 literal! { service::Log: bytes: u64, segments: u64, syncs: u64, first_index: Option<u64>, last_index: Option<u64>, durability: String }
 implements! { service::Log: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug }
 constant! { service::MAX_POINTS: u64 }
@@ -1023,7 +1026,7 @@ call! { telemetry::dropped, (telemetry::Signal) -> u64 }
 call! { telemetry::set_level, (&str) -> Result<String, String> }
 call! { telemetry::start, (&telemetry::Config) -> Result<(), String> }
 
-compiles! { { use kvorum::telemetry::metrics::{BACKUP_LAST_SUCCESS, BLOCKED_CLIENTS, BUILD, CERTIFICATE_EXPIRY, CLIENT_MEMORY, CLIENT_MEMORY_WAITING, CLOCK_OFFSET, COMMANDS, COMMAND_DURATION, CONNECTIONS, CROSS_SLOT_REQUESTS, DISK_FREE, DISK_SIZE, DURATION_BOUNDS_US, Distribution, EVICTIONS, EVICTION_POLICY, EXPIRATIONS, FORWARDED, HISTORY_DROPPED, HITS, Histogram, KEYS, Kind, LEVEL, LOGINS, METRICS, MISSES, Metric, NODE, PUSHES, RAFT_APPLIED_INDEX, RAFT_BARRIER_ROUNDS, RAFT_COMMIT_INDEX, RAFT_ELECTIONS, RAFT_HAS_LEADER, RAFT_IS_LEADER, RAFT_LEADER_CHANGES, RAFT_MISMATCHES, RAFT_PEER_LAG, RAFT_PROPOSALS_PENDING, RAFT_REFUSED_PEERS, RAFT_TERM, RAFT_VOTERS, RAFT_VOTERS_REACHABLE, READY, SCRIPTS, SCRIPTS_STOPPED, SHARDS, SHARD_DETACHED, SHARD_ID, SHARD_MOVES_PENDING, SHARD_MOVE_FAILED, SHARD_MOVE_REMAINING, SHARD_REQUESTS, SHARD_SLOTS, SHARD_UP, SLOW_SUBSCRIBERS, SNAPSHOT_DURATION, STORE_BYTES, STORE_LIMIT_BYTES, STORE_LIMIT_KEYS, SUBSCRIBERS, Scope, Sheet, TELEMETRY_DROPPED, TRACKING_CLIENTS, TURNED_AWAY, UPTIME, WAL_APPENDED, WAL_BATCH_ENTRIES, WAL_BYTES, WAL_FSYNC_DURATION, WAL_POISONED, WAL_SEGMENTS, WAL_TORN_ENDS, WAL_TRUNCATIONS, WATCHERS, WATCH_BUFFER}; } }
+compiles! { { use kvorum::telemetry::metrics::{BACKUP_LAST_SUCCESS, BLOCKED_CLIENTS, BUILD, CERTIFICATE_EXPIRY, CLIENT_MEMORY, CLIENT_MEMORY_WAITING, CLOCK_OFFSET, COMMANDS, COMMAND_DURATION, CONNECTIONS, CROSS_SLOT_REQUESTS, DISK_FREE, DISK_SIZE, DURATION_BOUNDS_US, Distribution, EVICTIONS, EVICTION_POLICY, EXPIRATIONS, FORWARDED, HISTORY_DROPPED, HITS, Histogram, KEYS, Kind, LEVEL, LOGINS, METRICS, MISSES, Metric, NODE, PUSHES, RAFT_APPLIED_INDEX, RAFT_BARRIER_ROUNDS, RAFT_COMMIT_INDEX, RAFT_ELECTIONS, RAFT_HAS_LEADER, RAFT_IS_LEADER, RAFT_LEADER_CHANGES, RAFT_MISMATCHES, RAFT_PEER_LAG, RAFT_PROPOSALS_PENDING, RAFT_REFUSED_PEERS, RAFT_TERM, RAFT_VOTERS, RAFT_VOTERS_REACHABLE, READY, SCRIPTS, SCRIPTS_STOPPED, SHARDS, SHARD_DETACHED, SHARD_ID, SHARD_MOVES_PENDING, SHARD_MOVE_FAILED, SHARD_MOVE_REMAINING, SHARD_REQUESTS, SHARD_SERVED_DURATION, SHARD_SLOTS, SHARD_UP, SLOW_SUBSCRIBERS, SNAPSHOT_DURATION, STORE_BYTES, STORE_LIMIT_BYTES, STORE_LIMIT_KEYS, SUBSCRIBERS, Scope, Sheet, TELEMETRY_DROPPED, TRACKING_CLIENTS, TURNED_AWAY, UPTIME, WAL_APPENDED, WAL_BATCH_ENTRIES, WAL_BYTES, WAL_FSYNC_DURATION, WAL_POISONED, WAL_SEGMENTS, WAL_TORN_ENDS, WAL_TRUNCATIONS, WATCHERS, WATCH_BUFFER}; } }
 constant! { telemetry::metrics::BACKUP_LAST_SUCCESS: telemetry::metrics::Metric }
 constant! { telemetry::metrics::BLOCKED_CLIENTS: telemetry::metrics::Metric }
 constant! { telemetry::metrics::BUILD: telemetry::metrics::Metric }
@@ -1089,6 +1092,7 @@ constant! { telemetry::metrics::SHARD_MOVES_PENDING: telemetry::metrics::Metric 
 constant! { telemetry::metrics::SHARD_MOVE_FAILED: telemetry::metrics::Metric }
 constant! { telemetry::metrics::SHARD_MOVE_REMAINING: telemetry::metrics::Metric }
 constant! { telemetry::metrics::SHARD_REQUESTS: telemetry::metrics::Metric }
+constant! { telemetry::metrics::SHARD_SERVED_DURATION: telemetry::metrics::Metric }
 constant! { telemetry::metrics::SHARD_SLOTS: telemetry::metrics::Metric }
 constant! { telemetry::metrics::SHARD_UP: telemetry::metrics::Metric }
 constant! { telemetry::metrics::SLOW_SUBSCRIBERS: telemetry::metrics::Metric }

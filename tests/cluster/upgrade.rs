@@ -61,10 +61,19 @@ fn a_cluster_of_the_last_release_upgrades_and_rolls_back() {
 #[test]
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn redis_commands_work_throughout_an_upgrade() {
+    // A cluster of the release may not have raised its level yet.
+    for level in [4, 5] {
+        upgrade_under_commands(level);
+    }
+}
+
+fn upgrade_under_commands(level: u16) {
     let released = std::env::var("KVORUM_RELEASED_BIN").expect("the path of the released program");
     let places = Cluster::of(3, 3).with("cluster.state_hash_every", "1").with("resp.listen", "127.0.0.1:0");
-    let starting =
-        [0, 1, 2].map(|n| places.try_begin_as(Command::new(&released), places.path(n), places.peers[n], &[]));
+    let max_level = level.to_string();
+    let settings = [("cluster.max_level", max_level.as_str())];
+    let starting = [0, 1, 2]
+        .map(|n| places.try_begin_as(Command::new(&released), places.path(n), places.peers[n], &settings));
     let mut nodes = Vec::from(starting.map(|node| node.join().expect("no panic").expect("it starts")));
     settled(&nodes[0], 3, 3);
     let mut edits = 0;
@@ -80,13 +89,11 @@ fn redis_commands_work_throughout_an_upgrade() {
                 edit_strings(&mut Link::to_node(node), edits);
                 edit_collections(&mut Link::to_node(node), LOW, edits);
             }
-            // A newer command fails by itself, although the leader may not know it.
+            // A command of a higher level fails by itself.
             let replies =
                 Link::to_node(&mut nodes[0]).calls(&["HSET h f 1", "HEXPIRE h 9 FIELDS 1 f", "DEL h"]);
-            assert!(
-                replies[0] == "1" && replies[1].contains("feature level 5") && replies[2] == "1",
-                "{replies:?}"
-            );
+            let expected = if level < 5 { "feature level 5" } else { "[1]" };
+            assert!(replies[0] == "1" && replies[1].contains(expected) && replies[2] == "1", "{replies:?}");
         }
     }
     raise_level(&nodes[1]);

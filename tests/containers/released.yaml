@@ -1,4 +1,4 @@
-# Nodes that behave like the last release: they stay at feature level 4, and reject the PROXY protocol header.
+# Nodes that behave like version 0.1: they stay at feature level 4, and reject the PROXY protocol header.
 
 x-released: &released
   environment:

@@ -6,6 +6,7 @@
 mod backup;
 mod entries;
 mod raft;
+mod released;
 mod snapshot;
 mod store;
 mod wal;

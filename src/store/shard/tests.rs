@@ -4,9 +4,10 @@ use super::*;
 use crate::model::HashSlot;
 use crate::model::codec::{decode, decode_shard_state, encode, encode_shard_state};
 use crate::model::{
-    AccountsCopy, Address, Answer, Command, Condition, Denial, Elements, Eviction, Expiry, KeyScope, Level,
-    LogEntry, Move, Phase, Placement, Policy, Principal, Query, RegistryChange, Rules, SettingsChange, Shard,
-    Transaction, Ttl,
+    AccountChange, AccountsCopy, Address, AllKeys, Answer, Channels, Command, Condition, Denial, Elements,
+    Eviction, Expiry, KeyScope, Level, LogEntry, Move, Permissions, Phase, Placement, Policy, Principal,
+    Query, RegistryChange, Restrictions, Role, Rules, SettingsChange, Shard, Transaction, Ttl, UserId,
+    encode_deadlines,
 };
 use crate::store::{KeyScan, Loader, Walk};
 
@@ -317,6 +318,42 @@ fn pair_at_rest() -> ([Store; 2], [Arc<Catalog>; 2]) {
         Rules::default().with(&KeyScope { database: None, prefix: "q".into() }, Some(Placement::Together));
     let proposed = Catalog { epoch: 4, proposal: Some((rules.clone(), 4)), ..done.clone() };
     ([source, target], [proposed, Catalog { epoch: 5, rules, ..done }].map(Arc::new))
+}
+
+/// Goal: the encodings of level 5 never change: placement rules, TTLs of fields, ACL rules and eviction policies.
+#[test]
+fn changes_of_level_5_are_encoded_as_their_golden_file_says() {
+    let ([mut store, _], [proposed, adopted]) = pair_at_rest();
+    let content = Imported::FieldTtls(encode_deadlines([(&b"f"[..], Some(Timestamp(258)))].into_iter()));
+    let imports = vec![Import { key: key("k"), version: Version(3), ttl_ms: None, content }];
+    let mut operations = vec![
+        Operation::Learn(proposed),
+        Operation::Amend(Arc::clone(&adopted)),
+        Operation::Recount,
+        Operation::Chunk { attempt: FIRST, number: 1, imports },
+    ];
+    operations.extend(Policy::ALL.map(|policy| Operation::Registry(RegistryChange::Eviction(policy))));
+    let mut commands: Vec<Command> = operations.into_iter().map(Command::from).collect();
+    let restrictions = Restrictions {
+        is_off: true,
+        all_keys: AllKeys::Write,
+        channels: Channels::None,
+        commands: "+get".into(),
+    };
+    let permissions = Permissions::new(Role::Editor, Vec::new()).unwrap().restricted(restrictions);
+    commands.push(Command::Account(AccountChange::Permit { user: UserId(1), permissions }));
+    let mut text = String::new();
+    for command in commands {
+        let transactions = vec![Transaction::single(command)];
+        let entry = LogEntry { level: Level::TAGS, at: Timestamp(1), touches: Vec::new(), transactions };
+        assert_eq!(decode(&encode(&entry)).as_ref(), Ok(&entry));
+        text += &format!("{:x}\n", encode(&entry));
+    }
+    for operation in [Operation::Learn(adopted), Operation::Recount] {
+        run(&mut store, operation);
+        text += &format!("{:x}\n", encode_shard_state(store.shard().unwrap()));
+    }
+    assert_eq!(text, include_str!("../../../tests/golden/level-5.txt"), "the encoding is now:\n{text}");
 }
 
 /// Goal: a shard rejects a key from the moment at which it has confirmed the rules, and the other one takes it only

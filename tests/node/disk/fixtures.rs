@@ -14,11 +14,17 @@ use crate::harness::ports::reserve;
 use crate::harness::{Node, eventually, program, wait_for_value};
 
 /// Each archive, and its feature level.
-const ARCHIVES: [(&str, u16); 5] =
-    [("level-1", 1), ("level-2", 2), ("level-3", 3), ("level-4", 4), ("level-4-097e722", 4)];
+const ARCHIVES: [(&str, u16); 6] = [
+    ("level-1", 1),
+    ("level-2", 2),
+    ("level-3", 3),
+    ("level-4", 4),
+    ("level-4-097e722", 4),
+    ("level-5-fbadf58", 5),
+];
 
 /// The archives that also have two shards.
-const SHARDED_ARCHIVES: [&str; 1] = ["level-4-097e722"];
+const SHARDED_ARCHIVES: [&str; 2] = ["level-4-097e722", "level-5-fbadf58"];
 
 /// The amount that a restore adds to every version.
 const RESTORE_OFFSET: u64 = 1 << 32;
@@ -153,7 +159,7 @@ fn shards_of_a_release_open_and_upgrade() {
             check_shards(&mut nodes, &expected);
             // A key that moves keeps its remaining TTL, so its deadline shifts by the time in transit.
             let commands = expected["commands"].as_array().expect("a list").iter().map(text);
-            let commands: Vec<_> = commands.filter(|command| !command.starts_with("PEXPIRETIME")).collect();
+            let commands: Vec<_> = commands.filter(|command| !command.contains("PEXPIRETIME")).collect();
             let before = Link::to_node(&mut nodes[0]).calls(&commands);
             let removed = nodes[0].client(&["shard", "remove", "1", "--yes"]);
             assert!(removed.status.success(), "{removed:?}");
