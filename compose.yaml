@@ -368,6 +368,9 @@ services:
       GF_ANALYTICS_CHECK_FOR_UPDATES: "false"
       GF_ANALYTICS_CHECK_FOR_PLUGIN_UPDATES: "false"
       GF_NEWS_NEWS_FEED_ENABLED: "false"
+      # Grafana would download unpinned plugins at its start. This version has both data sources built in; from 13.2 on,
+      # they are plugins.
+      GF_PLUGINS_PREINSTALL_DISABLED: "true"
     ports: ["127.0.0.1:${KVORUM_GRAFANA_PORT-3000}:3000"]
     healthcheck:
       test: [CMD, wget, -q, -O, /dev/null, "http://127.0.0.1:3000/api/health"]

@@ -10,12 +10,12 @@ receivers:
       http:
         endpoint: 0.0.0.0:4318
 
+# The nodes send spans in batches already.
 processors:
   memory_limiter:
     check_interval: 1s
     limit_percentage: 75
     spike_limit_percentage: 20
-  batch: {}
 
 exporters:
   otlp_grpc:
@@ -27,5 +27,5 @@ service:
   pipelines:
     traces:
       receivers: [otlp]
-      processors: [memory_limiter, batch]
+      processors: [memory_limiter]
       exporters: [otlp_grpc]

@@ -1,7 +1,7 @@
 """Checks dashboards and rules against the metrics that a node has, and against the documents.
 
     python check.py dashboards    each panel explains itself, has its place, and asks for metrics that there are
-    python check.py grafana       the version in compose.yaml is known to honour its anonymous role
+    python check.py grafana       the version in compose.yaml is known to honour its anonymous role, and needs no plugins
     python check.py rules         each alert has a runbook and test cases
 
 The list of metrics is the table in src/docs/metrics.md, which a test of its own holds equal to the code.
@@ -139,6 +139,10 @@ def check_grafana():
             f"Grafana {version} may ignore the anonymous role Editor, which the links to traces need:"
             " run tests/deployment/bundle.py with it, then set ANONYMOUS_EDITOR_UNTIL in tests/deployment/check.py"
         )
+    if grafana["environment"].get("GF_PLUGINS_PREINSTALL_DISABLED") != "true":
+        yield "Grafana downloads unpinned plugins at its start"
+    if tuple(map(int, version.split("."))) >= (13, 2):
+        yield f"Grafana {version} needs its data sources as plugins: install pinned versions"
 
 
 def check_rules():
