@@ -35,7 +35,7 @@ RUN --mount=type=cache,id=kvorum-registry,target=/usr/local/cargo/registry \
     && install -d -m 0700 /out/volumes/data /out/volumes/secrets
 
 FROM gcr.io/distroless/cc-debian13:nonroot
-ARG VERSION=0.2.0
+ARG VERSION=0.3.0
 ARG REVISION=unknown
 ARG SOURCE=unknown
 LABEL org.opencontainers.image.title="Kvorum" \
