@@ -24,7 +24,8 @@ jobs:
       matrix:
         steps:
           - release install million portability
-          - upgrade calm simulate linearize fuzz
+          - upgrade calm faults simulate linearize fuzz
+          - contract browser
           - planted
     uses: $/.github/workflows/steps.yaml
     with:

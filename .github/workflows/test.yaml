@@ -24,7 +24,7 @@ jobs:
         steps:
           - build test bugs
           - fmt python deny lint doc deployment
-          - contract clients large grpc browser
+          - clients large grpc
     uses: $/.github/workflows/steps.yaml
     with:
       steps: ${{ matrix.steps }}

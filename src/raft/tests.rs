@@ -63,7 +63,8 @@ async fn what_is_told_to_be_on_disk_survives_a_power_cut() {
     let disk = Faulty::new();
     let found = |disk: &Faulty| {
         let identity = wal::Identity { cluster: CLUSTER, node: 1, incarnation: 1 };
-        let wal = Wal::open(Arc::new(disk.clone()), Path::new("wal"), identity, wal::Config::default());
+        let config = wal::Config { segment_bytes: 64 << 10, ..wal::Config::default() };
+        let wal = Wal::open(Arc::new(disk.clone()), Path::new("wal"), identity, config);
         GroupLog::new(&wal.expect("a log"), GroupId(0))
     };
     let mut log = LogStore::new(found(&disk), Arc::default());

@@ -185,9 +185,10 @@ impl Away {
 }
 
 #[test]
+#[ignore = "waits for twenty restarts: `.ci/run faults` runs it"]
 fn a_node_that_is_killed_while_it_takes_in_a_snapshot_catches_up() {
     let mut cluster = Away::begin();
-    let load = Load::on(&cluster.nodes.iter().collect::<Vec<_>>());
+    let load = Load::paced(&cluster.nodes.iter().collect::<Vec<_>>());
     load.goes_on(50);
     let mut bytes = cluster.forget();
     let begun = Instant::now();

@@ -34,12 +34,21 @@ pub(crate) struct Told {
 impl Load {
     /// Writes to these nodes from now on.
     pub(crate) fn on(nodes: &[&Node]) -> Load {
+        Load::start(nodes, Duration::ZERO)
+    }
+
+    /// As [`Load::on`], with at most 80 writes a second. For a fault that lasts, and need not hit a write in flight.
+    pub(crate) fn paced(nodes: &[&Node]) -> Load {
+        Load::start(nodes, Duration::from_millis(100))
+    }
+
+    fn start(nodes: &[&Node], pause: Duration) -> Load {
         let addresses = Arc::new(Mutex::new(nodes.iter().map(|node| node.address()).collect::<Vec<_>>()));
         let (stopped, written) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicU64::new(0)));
         let writers = (0..WRITERS).map(|writer| {
             let (addresses, stopped) = (Arc::clone(&addresses), Arc::clone(&stopped));
             let written = Arc::clone(&written);
-            std::thread::spawn(move || write(writer, &addresses, &stopped, &written))
+            std::thread::spawn(move || write(writer, pause, &addresses, &stopped, &written))
         });
         let writers = writers.collect();
         Load { addresses, stopped, written, writers }
@@ -75,7 +84,13 @@ impl Load {
     }
 }
 
-fn write(writer: u64, addresses: &Mutex<Vec<SocketAddr>>, stopped: &AtomicBool, written: &AtomicU64) -> Told {
+fn write(
+    writer: u64,
+    pause: Duration,
+    addresses: &Mutex<Vec<SocketAddr>>,
+    stopped: &AtomicBool,
+    written: &AtomicU64,
+) -> Told {
     let mut told = Told::default();
     let mut connection: Option<(SocketAddr, Connection)> = None;
     for n in 0.. {
@@ -114,6 +129,7 @@ fn write(writer: u64, addresses: &Mutex<Vec<SocketAddr>>, stopped: &AtomicBool, 
         } else {
             told.failed.push(format!("{key}: {why}"));
         }
+        std::thread::park_timeout(pause);
     }
     told
 }

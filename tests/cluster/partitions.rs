@@ -151,7 +151,7 @@ fn keeps_its_term(network: &Network, nodes: &[Node], cut: &[(usize, usize)], ser
         let terms: BTreeSet<_> = nodes.iter().map(term).collect();
         terms.first().copied().filter(|_| terms.len() == 1)
     });
-    let load = Load::on(&serving.iter().map(|n| &nodes[*n]).collect::<Vec<_>>());
+    let load = Load::paced(&serving.iter().map(|n| &nodes[*n]).collect::<Vec<_>>());
     network.cut(cut);
     let end = Instant::now() + CUT_DURATION;
     eventually("the cut has lasted", || {
@@ -169,6 +169,7 @@ fn keeps_its_term(network: &Network, nodes: &[Node], cut: &[(usize, usize)], ser
 /// Goal: a follower that receives nothing, or sends nothing, or loses both ways to one node, disturbs no
 /// other node.
 #[test]
+#[ignore = "waits for four partitions: `.ci/run faults` runs it"]
 fn a_follower_with_half_a_network_elects_nobody() {
     let places = places();
     let network = Network::between(&places);
@@ -228,7 +229,7 @@ fn elects_once(
     eventually("another one leads", || (nodes[a].put("/v1/kv/k", b"v").status < 300).then_some(()));
     let elected = term(&nodes[a]);
     assert!(elected > before && elected <= before + MAX_TERMS, "{what}: from {before} to {elected}");
-    let load = Load::on(&[&nodes[a], &nodes[b]]);
+    let load = Load::paced(&[&nodes[a], &nodes[b]]);
     let end = Instant::now() + CUT_DURATION;
     eventually("the cut has lasted", || {
         let terms = BTreeSet::from([term(&nodes[a]), term(&nodes[b])]);

@@ -74,6 +74,7 @@ fn work(mut node: Connection, name: usize, stop: &AtomicBool) -> Times {
         let read = node.send("GET", &path, &[], b"");
         assert_eq!(read.status, 200, "{read:?}");
         times.reads.push(begun.elapsed());
+        std::thread::park_timeout(Duration::from_millis(20));
     }
     times
 }
@@ -139,7 +140,7 @@ fn a_slow_disk_of_the_leader_makes_nobody_stand() {
     let Slow { places: _places, disks, mut nodes } = start();
     let leader = leader_of(&nodes);
     let before = term(&nodes[leader]);
-    let load = Load::on(&nodes.iter().collect::<Vec<_>>());
+    let load = Load::paced(&nodes.iter().collect::<Vec<_>>());
     load.goes_on(MIN_REQUESTS as u64);
     let (written, stood_before) = (load.written(), stood(&mut nodes));
     assert!(stood_before > 0, "the first leader stood, and said so");

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
+use std::time::Duration;
 
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
@@ -220,6 +221,8 @@ fn a_hopping_watcher_rebuilds_the_store() {
             scope.spawn(move || {
                 while !stop.load(SeqCst) {
                     writes.fetch_add(u64::from(write(address(node), &mut random)), SeqCst);
+                    // A dead node rejects at once.
+                    std::thread::park_timeout(Duration::from_millis(5));
                 }
             });
         }

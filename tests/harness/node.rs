@@ -272,24 +272,29 @@ pub fn wait(child: &mut Child) -> ExitStatus {
 
 /// Waits until `condition` returns a value. Panics with `what` if it does not.
 pub fn eventually<T>(what: &str, mut condition: impl FnMut() -> Option<T>) -> T {
-    let deadline = Instant::now() + PATIENCE;
-    let (_sender, ticks) = mpsc::channel::<()>();
+    let started = Instant::now();
     loop {
         if let Some(value) = condition() {
             return value;
         }
-        assert!(Instant::now() < deadline, "not in time: {what}");
-        let _ = ticks.recv_timeout(Duration::from_millis(5));
+        assert!(started.elapsed() < PATIENCE, "not in time: {what}");
+        back_off(started);
     }
+}
+
+/// Pauses between two polls. Most are requests, so a long wait would otherwise take the CPU from other tests.
+fn back_off(started: Instant) {
+    let delay = (started.elapsed() / 10).clamp(Duration::from_millis(5), Duration::from_millis(50));
+    std::thread::park_timeout(delay);
 }
 
 /// Waits until `read` returns `expected`. A gauge may change shortly after the response that the test has seen.
 #[track_caller]
 pub fn wait_for_value<T: PartialEq + Debug>(what: &str, expected: T, mut read: impl FnMut() -> T) {
-    let deadline = Instant::now() + PATIENCE;
+    let started = Instant::now();
     let mut value = read();
-    while value != expected && Instant::now() < deadline {
-        std::thread::park_timeout(Duration::from_millis(5));
+    while value != expected && started.elapsed() < PATIENCE {
+        back_off(started);
         value = read();
     }
     assert_eq!(value, expected, "not in time: {what}");

@@ -7,9 +7,7 @@
 //! thread of the log works.
 //!
 //! Replay: `KVORUM_SIM_SEED=17 cargo test --test simulation` runs one seed and prints its events.
-//! `KVORUM_SIM_SEEDS=200` sets the number of seeds, from `KVORUM_SIM_FIRST` (default 1) on. For many seeds,
-//! `cargo simulate` builds Kvorum with a little optimisation, which makes the simulation three times as fast:
-//! `KVORUM_SIM_SEEDS=200 cargo simulate`.
+//! `KVORUM_SIM_SEEDS=200` sets the number of seeds, from `KVORUM_SIM_FIRST` (default 1) on.
 //!
 //! A seed determines faults, clients, delays and disks, but not everything. Raft draws its election timeouts
 //! from the system's randomness, tokio's `select!` its order, and the kernel decides when the log's thread

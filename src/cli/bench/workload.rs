@@ -95,7 +95,10 @@ mod tests {
     /// Goal: the same seed gives the same run, and another seed another one.
     #[test]
     fn requests_follow_from_the_seed() {
-        let all = |seed| (0..1_000).map(|number| workload(seed).mixed(number)).collect::<Vec<_>>();
+        let all = |seed| {
+            let workload = workload(seed);
+            (0..1_000).map(|number| workload.mixed(number)).collect::<Vec<_>>()
+        };
         assert_eq!(all(1), all(1));
         assert_ne!(all(1), all(2));
     }

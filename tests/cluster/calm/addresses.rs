@@ -18,6 +18,7 @@ const FOUND: Duration = Duration::from_secs(20);
 const REPLACE_AFTER: Duration = Duration::from_secs(50);
 
 #[test]
+#[ignore = "watches a cluster for long: `.ci/run calm` runs it"]
 fn new_addresses_and_an_emptied_seed_disturb_nobody() {
     let mut group =
         Group::at(Cluster::of(3, 3).with("cluster.replace_after_s", &REPLACE_AFTER.as_secs().to_string()));

@@ -91,6 +91,7 @@ impl Group {
 }
 
 #[test]
+#[ignore = "watches a cluster for long: `.ci/run calm` runs it"]
 fn a_disk_of_a_follower_that_is_slow_or_full_disturbs_nobody() {
     let mut group = Group::at(Cluster::of(3, 3).with("wal.keep_bytes", "0"));
     let small = SmallDisk::at(&group.places.path(2), SMALL_MIB);

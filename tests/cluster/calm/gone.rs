@@ -86,6 +86,7 @@ fn connections_to_a_failing_member_back_off() {
 }
 
 #[test]
+#[ignore = "watches a cluster for long: `.ci/run calm` runs it"]
 fn two_of_five_members_that_are_dead_disturb_nobody() {
     let mut group = Group::at(Cluster::of(5, 5));
     group.start_all(0..5);

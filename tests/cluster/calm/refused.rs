@@ -76,6 +76,7 @@ impl Group {
 
 /// The leader must stay the same: only it knows the entries that a member had acknowledged.
 #[test]
+#[ignore = "watches a cluster for long: `.ci/run calm` runs it"]
 fn a_member_that_is_refused_disturbs_nobody() {
     let places = Cluster::of(4, 3)
         .with("cluster.replace_after_s", "3")

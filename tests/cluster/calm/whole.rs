@@ -19,6 +19,7 @@ fn is_trouble(line: &Value) -> bool {
 }
 
 #[test]
+#[ignore = "watches a cluster for long: `.ci/run calm` runs it"]
 fn a_whole_cluster_is_silent_and_a_restart_of_each_node_is_no_trouble() {
     let mut group = Group::at(Cluster::of(3, 3));
     group.start_all(0..3);

@@ -53,7 +53,8 @@ fn a_result_of_many_entries_is_stored_and_replayed() {
 /// Goal: nobody sees the parts of a result, no snapshot covers them, and a failover drops them.
 #[test]
 fn a_failover_between_the_parts_leaves_nothing() {
-    let places = places().with("wal.segment_bytes", "64MiB");
+    // Without a quorum, the compaction first waits for the whole request timeout.
+    let places = places().with("wal.segment_bytes", "64MiB").with("http.request_timeout_ms", "15000");
     let disk = SlowDisk::at(places.directory_of("slow"));
     let starting = [0, 1, 2].map(|n| places.try_begin_with(n, &shim::variables(Some(&disk), &[])));
     let nodes = starting.map(|node| node.join().expect("no panic").expect("it starts"));

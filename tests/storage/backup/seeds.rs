@@ -91,6 +91,7 @@ async fn crash_at(point: u64, backup: Arc<Vec<u8>>) -> bool {
 /// Goal: whatever operation of the creator's start the power fails at, the next start goes on, and all three are one cluster
 /// with the whole backup.
 #[test]
+#[ignore = "waits for an election after each crash: `.ci/run faults` runs it"]
 fn a_crash_of_the_creator_at_any_operation_comes_to_the_same_end() {
     let runtime = runtime();
     runtime.block_on(async {
