@@ -120,6 +120,16 @@ def far(options):
         compare(options, "one client, `lease`", systems, GET)
 
 
+def everysec(options):
+    print(HEADING)
+    with replicated(options) as systems:
+        for server in systems[1]:
+            if (reply := server.call(b"CONFIG", b"SET", b"appendfsync", b"everysec")) != b"+OK":
+                raise SystemExit(reply)
+        compare(options, "one client", systems, SET)
+        compare(options, "50 clients", systems, SET, clients=50)
+
+
 def idle(options):
     print("\n| three idle nodes | share of a core | range |\n|---|---|---|")
     with replicated(options) as systems:
