@@ -757,7 +757,7 @@ def pictures(pages, cluster):
     _collections(cluster)
     page = pages.open("/keys?key=user:1", width=1200, height=720)
     page.screenshot(path=PICTURES / "keys.png")
-    page = pages.open("/stats", width=1200, height=760)
+    page = pages.open("/stats", width=1200, height=662)
     urls = ",".join(cluster.url(node) for node in range(3))
     load = f"{os.environ['KVORUM_BIN']} bench --url {urls} --duration 1m --rate 150 --connections 6 --mix get=70,set=25,del=5 --keys 5000 --value-size 64-1024 --ttl 40s --zipf 0.8 --max-outage 1m"
     subprocess.run(load.split(), stdout=subprocess.DEVNULL, check=True)

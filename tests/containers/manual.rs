@@ -19,13 +19,26 @@ pub(crate) fn block(page: &str, words: &str) -> String {
     blocks.find(|block| block.contains(words)).expect("such a block").replace("docker compose build\n", "")
 }
 
-/// Goal: a reader of the README writes and reads a key, and the load of the Docker page outlives the killed node.
+/// Goal: a reader of the README writes and reads a key, and sees the count go on after the leader is killed.
 #[test]
 #[ignore = "needs Docker: tests/containers/run"]
 fn the_readme_works() {
     let cluster = Cluster::up(&image(), "readme");
-    let output = cluster.shell(&block(README, "REDISCLI_AUTH")).expect("a token, a write and a read");
-    assert!(output.ends_with("hello"), "{output}");
+    cluster.settled(NODES[0], &NODES);
+    let leader = cluster.leader();
+    let script = block(README, "REDISCLI_AUTH") + &block(README, "compose kill");
+    let output = cluster.shell(&script).expect("the commands succeed");
+    assert!(output.ends_with("hello\n1\n2\n3\n4\n5\n6\n7\n8\n9\n10"), "{output}");
+    assert_eq!(cluster.inspect(leader)["State"]["Running"], false);
+    cluster.shell(&block(README, "compose up")).expect("the node starts again");
+    cluster.assert_holds(leader, "count", "10");
+}
+
+/// Goal: the load of the Docker page outlives the killed node.
+#[test]
+#[ignore = "needs Docker: tests/containers/run"]
+fn the_load_outlives_a_node() {
+    let cluster = Cluster::up(&image(), "load");
     cluster.shell(&(block(DOCKER, "compose kill") + "wait $!")).expect("the load runs to its end");
     cluster.settled(NODES[0], &NODES);
 
