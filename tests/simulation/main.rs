@@ -6,7 +6,7 @@
 //! tokio's paused clock, which jumps to the next timer when no task can run. `quiet` holds the clock while a
 //! thread of the log works.
 //!
-//! Replay: `KVORUM_SIM_SEED=17 cargo test --test simulation` runs one seed and prints its events.
+//! Replay: `KVORUM_SIM_SEED=17 cargo test --workspace --test simulation` runs one seed and prints its events.
 //! `KVORUM_SIM_SEEDS=200` sets the number of seeds, from `KVORUM_SIM_FIRST` (default 1) on.
 //!
 //! A seed determines faults, clients, delays and disks, but not everything. Raft draws its election timeouts
@@ -125,7 +125,7 @@ fn run_seeds(test: &str, count: u64, workload: Workload) -> Summary {
         for wrong in wrongs.iter().take(1) {
             let at = wrong.at.as_secs_f64();
             failed.push(format!(
-                "seed {seed}, at {at:.3} s: {}: {} (and {} more)\n  replay: KVORUM_SIM_SEED={seed} cargo test --test simulation {test}",
+                "seed {seed}, at {at:.3} s: {}: {} (and {} more)\n  replay: KVORUM_SIM_SEED={seed} cargo test --workspace --test simulation {test}",
                 wrong.what,
                 wrong.seen,
                 wrongs.len() - 1

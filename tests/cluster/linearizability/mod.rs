@@ -20,7 +20,7 @@
 //! | `hops` | clients that read at one node after the other, under large batches |
 //! | `shown` | the same for the data that a node shows beside values |
 //!
-//! `LINEARIZABILITY_SECONDS=300 cargo test --test cluster linearizability::live -- --nocapture` looks longer at the real nodes,
+//! `LINEARIZABILITY_SECONDS=300 .ci/run linearize` looks longer at the real nodes,
 //! under more kinds of faults (`LINEARIZABILITY_SEED` for others); `LINEARIZABILITY_DUMP=/tmp` writes every history there.
 
 mod accounts;
