@@ -124,6 +124,7 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "memmap2", places: &["store/"] },
     Home { name: "mimalloc", places: &["main.rs"] },
     Home { name: "mlua", places: &["commands/lua/"] },
+    Home { name: "mlua_sys", places: &["commands/lua/"] },
     Home { name: "openraft", places: &["raft/"] },
     Home { name: "opentelemetry", places: &["telemetry/"] },
     Home { name: "opentelemetry_proto", places: &["telemetry/"] },

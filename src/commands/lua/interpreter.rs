@@ -3,7 +3,9 @@
 use std::cell::Cell;
 use std::thread::LocalKey;
 
+// Its feature `external` makes mlua use the Lua of the build script.
 use mlua::{Function, MultiValue, Table, Value};
+use mlua_sys as _;
 
 use super::call::Call;
 use super::context::{Context, contain};
