@@ -60,9 +60,12 @@ pub(super) fn run(
     }
     let (program, header) = match scripting {
         Scripting::Libraries => return dispatch(call, view, Some(leader), output).map(|()| true),
-        Scripting::Function => find_function(call, view)?,
+        Scripting::Function => find_function(request, view)?,
         _ => find_script(request, scripting == Scripting::BySha, view, leader)?,
     };
+    if call.spec.flags.has(Flags::READ_ONLY) && header.is_declared && !header.no_writes {
+        return Err(Failure::of("ERR Can not execute a script with write flag using *_ro command."));
+    }
     let words: Vec<_> = request.words(3).collect();
     let (keys, arguments) = words.split_at(key_count(request)?);
     let is_read_only = call.spec.flags.has(Flags::READ_ONLY) || header.no_writes;
@@ -103,16 +106,13 @@ fn find_script(
     Ok((Program::Script { sha, source }, header))
 }
 
-fn find_function(Call { spec, request }: &Call<'_>, view: &View<'_>) -> Result<(Program, Header), Failure> {
+fn find_function(request: &Request<'_>, view: &View<'_>) -> Result<(Program, Header), Failure> {
     let found = view.registry().libraries().function(request.word(1));
     let (library, position) = found.cloned().ok_or(Failure::of("ERR Function not found"))?;
     request.integer(2).map_err(|_| Failure::of("ERR Bad number of keys provided"))?;
     key_count(request)?;
     let flags = library.functions[position].flags;
-    if spec.flags.has(Flags::READ_ONLY) && !flags.no_writes() {
-        return Err(Failure::of("ERR Can not execute a script with write flag using *_ro command."));
-    }
-    let header = Header { no_writes: flags.no_writes(), allow_oom: flags.allow_oom() };
+    let header = Header { is_declared: true, no_writes: flags.no_writes(), allow_oom: flags.allow_oom() };
     Ok((Program::Function { library, position }, header))
 }
 

@@ -16,6 +16,8 @@ const BYTECODE_MARK: u8 = 0x1b;
 /// Flags of the `#!lua flags=...` line.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Header {
+    /// Whether there is such a line.
+    pub(crate) is_declared: bool,
     /// The script may only read.
     pub(crate) no_writes: bool,
     /// The script may use the reserve of a full store, whatever it writes first.
@@ -24,7 +26,7 @@ pub(crate) struct Header {
 
 /// Reads the `#!lua` line of a script, if it has one.
 pub(crate) fn header(source: &[u8]) -> Result<Header, Failure> {
-    let mut header = Header::default();
+    let mut header = Header { is_declared: source.starts_with(b"#!"), ..Header::default() };
     let line = String::from_utf8_lossy(split(source)?.0);
     let mut words = line.split_ascii_whitespace();
     if let Some(engine) = words.next().filter(|&engine| engine != "#!lua") {

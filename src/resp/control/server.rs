@@ -1,8 +1,10 @@
 //! TIME, SLOWLOG, LATENCY and MEMORY.
 
+use std::collections::BTreeSet;
+
 use super::connection::ok;
 use crate::clock::{Clock, SystemClock};
-use crate::commands::{Failure, Output, Request, all, named};
+use crate::commands::{Failure, Output, Request, all};
 use crate::resp::session::Session;
 
 /// Entries that SLOWLOG GET returns by default.
@@ -75,13 +77,13 @@ pub(super) fn latency_histogram(
     request: &Request<'_>,
     output: &mut Output,
 ) -> Result<(), Failure> {
-    let wanted: Vec<_> = match request.len() {
-        2 => all().iter().collect(),
-        _ => request.words(2).filter_map(named).collect(),
-    };
+    let names: BTreeSet<_> = request.words(2).map(<[u8]>::to_ascii_lowercase).collect();
+    let wanted = all().iter().filter(|spec| {
+        let family = spec.name.split_once('|').map_or(spec.name, |(family, _)| family);
+        names.is_empty() || names.contains(spec.name.as_bytes()) || names.contains(family.as_bytes())
+    });
     let figures = &session.shared.figures;
-    let called: Vec<_> =
-        wanted.into_iter().filter_map(|spec| Some((spec, figures.durations(spec)?))).collect();
+    let called: Vec<_> = wanted.filter_map(|spec| Some((spec, figures.durations(spec)?))).collect();
     output.map(called.len());
     for (spec, durations) in called {
         output.bulk(spec.name.as_bytes());

@@ -87,6 +87,9 @@ fn a_reset_starts_all_statistics_at_zero() {
     link.check(&[("GET c", "1")]);
     assert_eq!(link.info("stats", "keyspace_hits"), 1);
     assert!(link.call("LATENCY HISTOGRAM get").starts_with("[get [calls 1 "));
+    link.call("CLIENT ID");
+    let family = link.call("LATENCY HISTOGRAM CLIENT client|id");
+    assert!(family.starts_with("[client|id [calls 1 ") && family.matches("calls").count() == 1, "{family}");
     let metrics = String::from_utf8(node.get("/metrics").body).expect("text");
     let is_gets =
         |line: &&str| line.starts_with("kvorum_commands_total") && line.contains(r#""resp",command="get""#);

@@ -85,6 +85,10 @@ fn scripts_behave_as_in_redis() {
         let commands: Vec<Words> = evaluated
             .chain([vec!["FLUSHALL"]])
             .chain(others)
+            .chain(
+                ["#!lua\nreturn 1", "#!lua flags=no-writes\nreturn 1"]
+                    .map(|script| vec!["EVAL_RO", script, "0"]),
+            )
             .map(|words| words.into_iter().map(Vec::from).collect())
             .collect();
         // The node that a client talks to encodes the replies, so one protocol suffices for each further layout.
