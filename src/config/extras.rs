@@ -28,6 +28,13 @@ impl Extras {
             resp: resp::Extras {
                 close_on_unknown_outcome: raw.resp.close_on_unknown_outcome,
                 glide_replicas: raw.resp.glide_replicas && !has_balancer,
+                has_shared_master: match raw.resp.sentinel_master.as_str() {
+                    "self" => false,
+                    "shared" => true,
+                    _ => {
+                        return Err(invalid("resp.sentinel_master", "expected self or shared"));
+                    }
+                },
             },
             proxies: ProxyProtocol::trusting(&raw.proxy_protocol.from)
                 .map_err(|reason| invalid("proxy_protocol.from", reason))?,

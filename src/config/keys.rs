@@ -124,6 +124,11 @@ pub const KEYS: &[Key] = &[
         "Comma-separated master names that `SENTINEL MASTERS` lists; empty disables `SENTINEL`",
     ),
     key(
+        "resp.sentinel_master",
+        "self",
+        "The master that `SENTINEL` names: `self` for the node that is asked, or `shared` for the leader, as Redisson needs",
+    ),
+    key(
         "resp.anonymous_handshake",
         "false",
         "Allow `HELLO`, `CLIENT SETINFO` and `CLIENT SETNAME` without a login, for Sentinel clients that have no password",

@@ -68,6 +68,7 @@ pub(super) struct Resp {
     pub(super) cluster_mode: bool,
     #[serde(deserialize_with = "list")]
     pub(super) sentinel_names: String,
+    pub(super) sentinel_master: String,
     #[serde(deserialize_with = "switch")]
     pub(super) anonymous_handshake: bool,
     #[serde(deserialize_with = "whole")]

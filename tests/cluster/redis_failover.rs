@@ -158,3 +158,30 @@ fn the_start_of_a_longer_pipeline_is_skipped() {
     let replies = words(link.calls(&["INCR n"; 2_000]));
     assert_eq!([&replies[0], &replies[1], &replies[1_999]], ["-SKIPPED", "-SKIPPED", "-LOADING"]);
 }
+
+/// Goal: with `resp.sentinel_master = "shared"`, all members name the leader, and announce its successor.
+#[test]
+fn all_sentinels_name_one_master() {
+    let places = places().with("resp.sentinel_master", "shared");
+    let mut nodes = start(&places);
+    let agree = |nodes: &mut [Node]| {
+        eventually("all name the leader", || {
+            let master = address(&mut nodes[leader_of(nodes)]);
+            let names_it = |node: &mut Node| {
+                let replies =
+                    Link::to_node(node).calls(&["SENTINEL GET-MASTER-ADDR-BY-NAME app", "SENTINEL MASTERS"]);
+                replies[0] == format!("[{master}]") && replies[1].contains(&master.replace(' ', " port "))
+            };
+            nodes.iter_mut().all(names_it).then_some(master)
+        })
+    };
+    let old = agree(&mut nodes);
+    let leader = nodes.remove(leader_of(&nodes));
+    let subscribers: Vec<_> =
+        nodes.iter_mut().map(|node| connect(node, &["SUBSCRIBE +switch-master"])).collect();
+    leader.kill();
+    let new = agree(&mut nodes);
+    for mut subscriber in subscribers {
+        assert_eq!(subscriber.text(), format!("[message +switch-master mymaster {old} {new}]"));
+    }
+}

@@ -17,6 +17,7 @@ mod tracking;
 mod version;
 
 pub(crate) use acl::log::note_denials;
+pub(crate) use cluster::sentinel::master_address;
 pub(crate) use cluster::topology::split as split_address;
 pub(crate) use info::info_for_script;
 pub(crate) use login::{admit, authorize};

@@ -53,6 +53,8 @@ pub(crate) struct Extras {
     pub(crate) close_on_unknown_outcome: bool,
     /// Whether a follower is a replica for a GLIDE client that connects to all members.
     pub(crate) glide_replicas: bool,
+    /// Whether SENTINEL names the leader as the master, and not this node.
+    pub(crate) has_shared_master: bool,
 }
 
 impl Default for Config {

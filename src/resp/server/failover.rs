@@ -3,7 +3,8 @@
 //!
 //! * A node that loses its quorum closes its connections, once for each loss. READONLY connections stay.
 //! * A node that has a quorum tells its Sentinel subscribers when another member is lost. Only the leader hears all
-//!   members, so a follower asks it, and only while it has such subscribers.
+//!   members, so a follower asks it, and only while it has such subscribers. If the leader is the master, the node
+//!   tells them of each new leader instead.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering::Relaxed;
@@ -31,7 +32,14 @@ const REPEAT_DELAY: Duration = Duration::from_secs(5);
 
 /// Runs for as long as the listener does.
 pub(super) async fn watch(shared: &Shared) {
-    tokio::join!(close_on_lost_quorum(shared), announce_lost_members(shared));
+    let announce = async {
+        if shared.has_shared_master {
+            announce_leaders(shared).await
+        } else {
+            announce_lost_members(shared).await
+        }
+    };
+    tokio::join!(close_on_lost_quorum(shared), announce);
 }
 
 async fn close_on_lost_quorum(shared: &Shared) {
@@ -68,12 +76,31 @@ async fn announce_lost_members(shared: &Shared) {
         else {
             continue;
         };
-        let address = kv.redis_address(lost).filter(|address| !address.is_empty());
-        let address = address.as_deref().map(split_address).map(|(host, port)| format!("{host} {port}"));
-        let push = Push::member_lost(address.unwrap_or_default());
-        for client in shared.clients.sentinel_subscribers() {
-            client.mailbox.push(push.clone());
+        announce(shared, kv, lost);
+    }
+}
+
+async fn announce_leaders(shared: &Shared) {
+    let mut last = None;
+    let mut ticks = ticks(QUORUM_INTERVAL);
+    loop {
+        ticks.tick().await;
+        if let Ok(kv) = shared.gate.kv()
+            && let Some(leader) = kv.leader()
+            && let Some(old) = last.replace(leader).filter(|old| *old != leader)
+        {
+            announce(shared, kv, old);
         }
+    }
+}
+
+/// Sends `+switch-master` with `lost` as the old master.
+fn announce(shared: &Shared, kv: &Kv, lost: NodeId) {
+    let address = kv.redis_address(lost).filter(|address| !address.is_empty());
+    let address = address.as_deref().map(split_address).map(|(host, port)| format!("{host} {port}"));
+    let push = Push::member_lost(address.unwrap_or_default());
+    for client in shared.clients.sentinel_subscribers() {
+        client.mailbox.push(push.clone());
     }
 }
 

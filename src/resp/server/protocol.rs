@@ -13,6 +13,7 @@ use super::config::{Config, Extras, FULL};
 use super::connection::Connection;
 use crate::model::{Parameter, Principal};
 use crate::net::{Neighbours, Protocol, Stopping, Stream, Watch};
+use crate::resp::control::master_address;
 use crate::resp::session::{Clients, Figures, Pause, ReadUsage, Session, Shared, SlowLog};
 use crate::service::{Gate, Origin, own_shard_only};
 
@@ -56,6 +57,8 @@ impl Resp {
             sentinel_names: config.sentinel_names.clone(),
             closes_on_unknown_outcome: extras.close_on_unknown_outcome,
             has_glide_replicas: extras.glide_replicas,
+            has_shared_master: extras.has_shared_master,
+            master_address,
             consistency: config.default_consistency,
             max_connections: config.max_connections,
             idle_timeout: config.idle_timeout,

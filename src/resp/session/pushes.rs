@@ -39,9 +39,9 @@ impl Session {
         }
     }
 
-    /// Makes the connection a Sentinel subscriber that reaches this node at `address`.
-    pub(crate) fn follow_sentinel(&mut self, address: (String, u16)) {
-        self.sentinel.get_or_insert_with(|| Box::new(Sentinel::new(address, self.client.watch.begin(false))));
+    /// Makes the connection a Sentinel subscriber.
+    pub(crate) fn follow_sentinel(&mut self) {
+        self.sentinel.get_or_insert_with(|| Box::new(Sentinel::new(self.client.watch.begin(false))));
     }
 
     /// Publishes the state for CLIENT LIST, and leaves the hub if nothing is left.
@@ -134,8 +134,17 @@ impl Session {
 
     fn write_switch(&self, lost: &[u8], output: &mut Output) {
         let shown: &[u8] = if self.is_stranger() { &[] } else { lost };
-        if let Some(sentinel) = &self.sentinel {
-            sentinel.write_switch(&self.shared.sentinel_names, &self.client.labels.lock(), shown, output);
+        if let Some(sentinel) = &self.sentinel
+            && let Some((host, port)) = (self.shared.master_address)(self)
+        {
+            let new = format!("{host} {port}");
+            sentinel.write_switch(
+                &self.shared.sentinel_names,
+                &self.client.labels.lock(),
+                shown,
+                &new,
+                output,
+            );
         }
     }
 

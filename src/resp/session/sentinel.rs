@@ -1,6 +1,6 @@
 //! The subscriptions of a Sentinel client, and the `+switch-master` messages that it gets when a member is lost.
 //!
-//! The message names this node as the new master, as every SENTINEL reply does. It does not go through the log or the
+//! The message names the master of the SENTINEL replies of this node. It does not go through the log or the
 //! hub: each node has another text, and a client may subscribe without a login.
 
 use std::collections::BTreeSet;
@@ -17,8 +17,6 @@ pub(crate) const SWITCH_MASTER: &[u8] = b"+switch-master";
 
 /// The state of a connection that has subscribed to [`SWITCH_MASTER`].
 pub(crate) struct Sentinel {
-    /// Host and port at which the client reaches this node.
-    address: (String, u16),
     /// The subscriptions that cover the channel.
     matching: BTreeSet<(Scope, Bytes)>,
     /// The subscriptions that the client has no right to. They are not in the hub, and get no published message.
@@ -28,8 +26,8 @@ pub(crate) struct Sentinel {
 }
 
 impl Sentinel {
-    pub(super) fn new(address: (String, u16), busy: Busy) -> Sentinel {
-        Sentinel { address, matching: BTreeSet::new(), unrouted: BTreeSet::new(), _busy: busy }
+    pub(super) fn new(busy: Busy) -> Sentinel {
+        Sentinel { matching: BTreeSet::new(), unrouted: BTreeSet::new(), _busy: busy }
     }
 
     /// Whether a subscription covers the channel.
@@ -64,13 +62,19 @@ impl Sentinel {
     }
 
     /// Writes one message for each subscription and each of the master `names`. `lost` has the host and port of the lost
-    /// member, or is empty.
-    pub(super) fn write_switch(&self, names: &[String], labels: &Labels, lost: &[u8], output: &mut Output) {
+    /// member, or is empty. `new` has those of the master.
+    pub(super) fn write_switch(
+        &self,
+        names: &[String],
+        labels: &Labels,
+        lost: &[u8],
+        new: &str,
+        output: &mut Output,
+    ) {
         // Lettuce subscribes to `*` on a connection that sends no SENTINEL. Versions before 6.3 send no library name.
         let may_be_sentinel_client = labels.master.is_some()
             || labels.library.is_empty()
             || labels.library.to_ascii_lowercase().starts_with("lettuce");
-        let new = format!("{} {}", self.address.0, self.address.1);
         let old = if lost.is_empty() { new.as_bytes() } else { lost };
         let masters: BTreeSet<_> = names.iter().chain(&labels.master).collect();
         for (scope, name) in &self.matching {

@@ -43,6 +43,10 @@ pub(crate) struct Shared {
     pub(crate) closes_on_unknown_outcome: bool,
     /// Whether a follower is a replica for a GLIDE client that connects to all members.
     pub(crate) has_glide_replicas: bool,
+    /// Whether SENTINEL names the leader as the master, and not this node.
+    pub(crate) has_shared_master: bool,
+    /// Finds the host and the port of that master for a client.
+    pub(crate) master_address: fn(&Session) -> Option<(String, u16)>,
     /// Consistency of reads, unless a client sends READONLY.
     pub(crate) consistency: Consistency,
     /// Most connections at a time.

@@ -45,6 +45,16 @@ impl Kv {
         cluster.is_of_leader.then(|| ClusterView { node: self.node.status(), cluster })
     }
 
+    /// The live leader, as this node knows it.
+    pub(crate) fn leader(&self) -> Option<NodeId> {
+        self.node.contact().leader().map(NodeId)
+    }
+
+    /// The id and the address for peers of each member.
+    pub(crate) fn peer_addresses(&self) -> Vec<(u64, String)> {
+        self.node.peer_addresses()
+    }
+
     /// The address of a member for Redis clients. Empty if it serves none, `None` if it has announced nothing.
     pub(crate) fn redis_address(&self, node: NodeId) -> Option<String> {
         self.node.redis_address(node)

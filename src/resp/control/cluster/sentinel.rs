@@ -1,14 +1,14 @@
-//! SENTINEL. The node that a client asks is the master, and the other members are sentinels. There are no replicas:
-//! clients reject a replica that reports the role `master`.
+//! SENTINEL. The master is the node that a client asks, or the leader if `resp.sentinel_master` is `shared`. The other
+//! members are sentinels. There are no replicas: clients reject a replica that reports the role `master`.
 //!
 //! A node that starts or has no quorum names no master, and so the client asks the next one. It replies with null or an
 //! empty list, because some clients give up after an error.
 //!
-//! Applications often have no password for their sentinels. So a client without a login learns the address of this node
+//! Applications often have no password for their sentinels. So a client without a login learns the address of the master
 //! and the configured names, but nothing about the cluster or its members. It may also subscribe to
 //! `+switch-master`, and then gets only the messages that this node makes itself.
 
-use super::topology::{Other, member_id, others, own_address};
+use super::topology::{Other, leader_address, member_id, others, own_address};
 use crate::commands::{Call, Control, Failure, Output, Request};
 use crate::model::Scope;
 use crate::resp::session::{SWITCH_MASTER, Sentinel, Session};
@@ -55,14 +55,14 @@ pub(in crate::resp::control) fn is_subscription(
 /// Makes the connection a Sentinel subscriber if one of the new subscriptions covers `+switch-master`.
 pub(in crate::resp::control) fn follow(session: &mut Session, scope: Scope, request: &Request<'_>) {
     if is_enabled(session) && request.words(1).any(|name| Sentinel::covers(scope, name)) {
-        session.follow_sentinel(own_address(session));
+        session.follow_sentinel();
     }
 }
 
 /// The cluster as a client may see it. It is empty for a client without a login.
 #[derive(Default)]
 struct Group {
-    own_id: String,
+    master_id: String,
     /// The ID, host and port of the other members that clients can reach.
     others: Vec<(String, String, u16)>,
     majority: usize,
@@ -81,7 +81,8 @@ impl Group {
             }
         }
         let voters = view.cluster.members.iter().filter(|member| member.is_voter).count();
-        Group { own_id: member_id(&view.node, view.node.node), others: listed, majority: voters / 2 + 1 }
+        let master = view.node.leader.filter(|_| session.shared.has_shared_master).unwrap_or(view.node.node);
+        Group { master_id: member_id(&view.node, master), others: listed, majority: voters / 2 + 1 }
     }
 }
 
@@ -93,6 +94,15 @@ fn serving(session: &Session) -> Result<Option<&Kv>, Failure> {
     Ok(session.shared.gate.loaded().ok().filter(|kv| kv.has_quorum()))
 }
 
+/// Host and port at which the client reaches the master.
+pub(crate) fn master_address(session: &Session) -> Option<(String, u16)> {
+    if session.shared.has_shared_master {
+        leader_address(session, session.shared.gate.kv().ok()?)
+    } else {
+        Some(own_address(session))
+    }
+}
+
 pub(in crate::resp::control) fn address(
     session: &Session,
     request: &Request<'_>,
@@ -101,11 +111,10 @@ pub(in crate::resp::control) fn address(
     // Jedis subscribes on this connection next, and ignores the messages for other names.
     let name = str::from_utf8(request.word(2)).ok().filter(|name| name.len() <= MAX_NAME_BYTES);
     session.client.labels.lock().master = name.map(str::to_owned);
-    if serving(session)?.is_none() {
+    let Some((host, port)) = serving(session)?.and_then(|_| master_address(session)) else {
         output.null_array();
         return Ok(());
-    }
-    let (host, port) = own_address(session);
+    };
     output.array(2);
     output.bulk(host.as_bytes());
     output.bulk(port.to_string().as_bytes());
@@ -118,19 +127,20 @@ pub(in crate::resp::control) async fn master(
     output: &mut Output,
 ) -> Result<(), Failure> {
     let group = Group::of(session, serving(session)?.ok_or(NO_QUORUM)?).await;
-    describe_master(session, request.word(2), &group, output);
+    let (host, port) = master_address(session).ok_or(NO_QUORUM)?;
+    describe_master(&host, port, request.word(2), &group, output);
     Ok(())
 }
 
 pub(in crate::resp::control) async fn masters(session: &Session, output: &mut Output) -> Result<(), Failure> {
-    let Some(kv) = serving(session)? else {
+    let Some((kv, (host, port))) = serving(session)?.zip(master_address(session)) else {
         output.array(0);
         return Ok(());
     };
     let group = Group::of(session, kv).await;
     output.array(session.shared.sentinel_names.len());
     for name in &session.shared.sentinel_names {
-        describe_master(session, name.as_bytes(), &group, output);
+        describe_master(&host, port, name.as_bytes(), &group, output);
     }
     Ok(())
 }
@@ -164,12 +174,11 @@ pub(in crate::resp::control) fn check_quorum(session: &Session, output: &mut Out
     Ok(())
 }
 
-fn describe_master(session: &Session, name: &[u8], group: &Group, output: &mut Output) {
-    let (host, port) = own_address(session);
+fn describe_master(host: &str, port: u16, name: &[u8], group: &Group, output: &mut Output) {
     let fields = [
-        ("ip", host.as_str()),
+        ("ip", host),
         ("port", &port.to_string()),
-        ("runid", &group.own_id),
+        ("runid", &group.master_id),
         ("flags", "master"),
         ("role-reported", "master"),
         ("config-epoch", "0"),

@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use crate::model::NodeId;
 use crate::resp::session::Session;
-use crate::service::{ClusterView, MemberStatus, Status};
+use crate::service::{ClusterView, Kv, MemberStatus, Status};
 
 /// Another member.
 pub(in crate::resp::control) struct Other<'a> {
@@ -32,13 +32,33 @@ pub(in crate::resp::control) fn others<'a>(session: &Session, view: &'a ClusterV
     let places = places(members.iter().map(|member| member.name.as_str()), plain_local(session));
     let others = members.iter().zip(places).filter(|(member, _)| member.node != view.node.node);
     let other = |(member, (peer_host, guess)): (&'a MemberStatus, (&str, u16))| {
-        let announced = session.shared.gate.kv().ok().and_then(|kv| kv.redis_address(member.node));
-        let (host, port) =
-            announced.as_deref().and_then(|address| usable(session, address)).unwrap_or((peer_host, guess));
-        let is_any = host.is_empty() || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified());
-        Other { member, host: if is_any { peer_host } else { host }.to_owned(), port }
+        let (host, port) = member_address(session, member.node, peer_host, guess);
+        Other { member, host, port }
     };
     others.map(other).collect()
+}
+
+/// Host and port of the leader, equal on all members. `None` during an election, and if it has no known Redis port.
+pub(super) fn leader_address(session: &Session, kv: &Kv) -> Option<(String, u16)> {
+    let leader = kv.leader()?;
+    let members = kv.peer_addresses();
+    if members.len() == 1 {
+        return Some(own_address(session));
+    }
+    let places = places(members.iter().map(|(_, name)| name.as_str()), plain_local(session));
+    let (_, (peer_host, guess)) = members.iter().zip(places).find(|((id, _), _)| *id == leader.0)?;
+    Some(member_address(session, leader, peer_host, guess)).filter(|(_, port)| *port > 0)
+}
+
+/// The address that a member has announced, if the client can use it.
+fn member_address(session: &Session, member: NodeId, peer_host: &str, guessed_port: u16) -> (String, u16) {
+    let announced = session.shared.gate.kv().ok().and_then(|kv| kv.redis_address(member));
+    let (host, port) = announced
+        .as_deref()
+        .and_then(|address| usable(session, address))
+        .unwrap_or((peer_host, guessed_port));
+    let is_any = host.is_empty() || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified());
+    (if is_any { peer_host } else { host }.to_owned(), port)
 }
 
 /// The other members that are known to respond to the leader.
