@@ -35,7 +35,6 @@ jobs:
     env:
       KIND: v0.33.0
       NODE: kindest/node:v${{ matrix.version }}@${{ matrix.digest }}
-      PYTHON: python:3.13-slim-bookworm
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
@@ -44,12 +43,11 @@ jobs:
         run: |
           docker buildx build --load --file docker/Dockerfile --build-arg PROFILE=dev --tag kvorum:test .
           docker tag kvorum:test kvorum:second
-          docker pull "$PYTHON"
       - name: Start a cluster
         run: |
           go install "sigs.k8s.io/kind@$KIND"
           kind=$(go env GOPATH)/bin/kind
           "$kind" create cluster --image "$NODE" --config tests/kubernetes/kind.yaml --wait 5m
-          "$kind" load docker-image kvorum:test kvorum:second "$PYTHON"
+          "$kind" load docker-image kvorum:test kvorum:second
       - name: Run the tests
         run: KUBECONFIG=$HOME/.kube/config tests/kubernetes/run all
