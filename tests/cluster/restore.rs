@@ -164,3 +164,70 @@ fn one_node_that_is_left_becomes_a_cluster_that_others_join() {
     settled(&nodes[0], 3, 3);
     serves(&nodes, "after");
 }
+
+/// Goal: a node that may lack acknowledged writes saves its state only with `--local`, and `--at` warns that its log ends.
+#[test]
+fn a_node_without_a_leader_saves_nothing_unasked() {
+    let places = Cluster::of(2, 1);
+    let leader = places.start(0);
+    let learner = places.try_begin(1, &[("cluster.role", "learner")]).join().unwrap().unwrap();
+    settled(&leader, 1, 2);
+    assert_eq!(leader.put("/v1/kv/k", b"v").status, 201);
+    eventually("it has the key", || (learner.get("/v1/kv/k").status == 200).then_some(()));
+    leader.kill();
+    let file = places.directory_of("saved");
+    let run = |line: &str| {
+        let mut command = program(&line.split(' ').collect::<Vec<_>>());
+        let output = command.arg(&file).arg("--data-dir").arg(places.path(1)).output().unwrap();
+        assert_eq!(std::fs::remove_file(&file).is_ok(), output.status.success(), "{line}");
+        (String::from_utf8(output.stdout).unwrap(), String::from_utf8(output.stderr).unwrap())
+    };
+    for tool in ["backup", "export"] {
+        let (saved, error) = run(tool);
+        assert!(saved.is_empty() && error.contains("--local"), "{saved}{error}");
+        assert!(run(&format!("{tool} --local --json")).0.contains(r#""keys":1"#));
+    }
+    assert!(run("backup --at 0s").1.contains("warning: this node's log ends at 2"));
+}
+
+/// Flips a bit in the newest snapshot of a data directory.
+fn corrupt_snapshot(data: &std::path::Path) {
+    let files = fs::read_dir(data.join("snapshots")).unwrap().map(|file| file.unwrap().path());
+    let newest = files.max().unwrap();
+    let mut bytes = fs::read(&newest).unwrap();
+    *bytes.last_mut().unwrap() ^= 1;
+    fs::write(newest, bytes).unwrap();
+}
+
+/// Goal: `compact` drops no log behind a corrupt snapshot, and `recover` skips no entries that only such a snapshot has.
+#[test]
+fn no_tool_relies_on_a_corrupt_snapshot() {
+    let directory = tempfile::tempdir().unwrap();
+    let data = directory.path();
+    let node = Node::start(data);
+    assert_eq!(node.put("/v1/kv/a", b"v").status, 201);
+    assert_eq!(node.send("POST", "/v1/admin/snapshot", &[], b"").status, 200);
+    corrupt_snapshot(data);
+    eventually("it compacts", || node.client(&["compact"]).status.success().then_some(()));
+    node.kill();
+    let node = Node::start(data);
+    assert_eq!(node.get("/v1/kv/a").body, b"v");
+
+    assert_eq!(node.put("/v1/kv/b", b"v").status, 201);
+    assert!(node.client(&["compact"]).status.success());
+    assert_eq!(node.put("/v1/kv/c", b"v").status, 201);
+    node.kill();
+    corrupt_snapshot(data);
+    let recovered = program(&["recover", "--yes", "--data-dir"]).arg(data).output().unwrap();
+    assert_eq!(recovered.status.code(), Some(65), "{recovered:?}");
+}
+
+/// Goal: the rotation spares the new backup, although another one has a later time.
+#[test]
+fn the_new_backup_is_kept() {
+    let [data, backups] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    fs::write(backups.path().join("kvorum-29990101T000000Z.backup"), "").unwrap();
+    let saved = Node::start(data.path()).client(&["backup", backups.path().to_str().unwrap(), "--keep", "1"]);
+    assert!(saved.status.success(), "{saved:?}");
+    assert_eq!(fs::read_dir(&backups).unwrap().count(), 2);
+}

@@ -24,6 +24,9 @@ pub(crate) struct Backup {
     /// Rebuild the store as it was before this entry of the log
     #[arg(long, value_name = "N", requires = "data_dir", conflicts_with = "at")]
     pub(crate) before_index: Option<u64>,
+    /// Save this node's own state, even without a quorum; it may lack acknowledged writes
+    #[arg(long, conflicts_with_all = ["keep", "at", "before_index"])]
+    pub(crate) local: bool,
     #[command(flatten)]
     pub(crate) server: Server,
 }

@@ -71,6 +71,9 @@ pub(crate) struct Export {
     /// Convert this backup instead of fetching one
     #[arg(long, value_name = "BACKUP", value_hint = ValueHint::FilePath)]
     pub(crate) from: Option<PathBuf>,
+    /// Save this node's own state, even without a quorum; it may lack acknowledged writes
+    #[arg(long, conflicts_with = "from")]
+    pub(crate) local: bool,
     /// Overwrite the file if it exists
     #[arg(long)]
     pub(crate) force: bool,

@@ -52,28 +52,34 @@ pub(crate) fn backup(backup: &Backup) -> Result<Exit, Failure> {
                 "cannot write a binary backup to a terminal: redirect the output or specify a file",
             ));
         }
-        return copy(&mut stream(&backup.server, &request())?, &mut |piece| {
-            io::stdout().write_all(piece).map_err(|error| failed(Path::new("standard output"), &error))
-        });
+        let to_stdout = |error| failed(Path::new("standard output"), &error);
+        let request = request(backup.local);
+        let mut stream = stream(&backup.server, &request)?;
+        copy(&mut stream, &mut |piece| io::stdout().write_all(piece).map_err(to_stdout))?;
+        return io::stdout().flush().map(|()| Exit::Done).map_err(to_stdout);
     }
     let dated = backup.keep.map(|_| rotation::path(&backup.file, SystemClock.wall()));
     let path = dated.as_ref().unwrap_or(&backup.file);
     check_free(path, backup.force)?;
     let summary = match moment.zip(backup.server.data_dir.as_ref()) {
         Some((moment, data_dir)) => past::save(data_dir, moment, path)?,
-        None => download(&backup.server, path)?.keep(path)?,
+        None => download(&backup.server, backup.local, path)?.keep(path)?,
     };
     if let Some(keep) = backup.keep {
-        let removed = rotation::remove_old(&Real, &backup.file, keep.into());
+        // The new backup stays even if a wrong clock has given others a later time.
+        let removed = rotation::newest_first(&Real, &backup.file).and_then(|names| {
+            let later = names.iter().position(|name| path.ends_with(name)).unwrap_or(0);
+            rotation::remove_old(&Real, &backup.file, later + usize::from(keep))
+        });
         removed.map_err(|error| failed(&backup.file, &error))?;
     }
     about_snapshot(path, &summary, "saved and verified", backup.server.json)
 }
 
-fn request() -> Call<'static> {
+fn request(is_local: bool) -> Call<'static> {
     Call {
         method: "GET",
-        path: "/v1/admin/backup".to_owned(),
+        path: if is_local { "/v1/admin/backup?local=true" } else { "/v1/admin/backup" }.to_owned(),
         headers: vec![("Accept", "application/octet-stream".to_owned())],
         patient: true,
         ..Call::default()
@@ -89,9 +95,9 @@ pub(super) fn check_free(path: &Path, force: bool) -> Result<(), Failure> {
 }
 
 /// Fetches a backup into a temporary file.
-pub(super) fn download(server: &Server, beside: &Path) -> Result<Arriving, Failure> {
+pub(super) fn download(server: &Server, is_local: bool, beside: &Path) -> Result<Arriving, Failure> {
     let mut arriving = Arriving::create(beside)?;
-    copy(&mut stream(server, &request())?, &mut |piece| arriving.write(piece))?;
+    copy(&mut stream(server, &request(is_local))?, &mut |piece| arriving.write(piece))?;
     Ok(arriving)
 }
 

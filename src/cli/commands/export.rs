@@ -13,7 +13,8 @@ use crate::cli::terminal::figures::grouped;
 use crate::cli::terminal::output;
 use crate::cli::terminal::progress::Progress;
 use crate::disk::Real;
-use crate::raft::snapshot::{Content, read_contents};
+use crate::model::HashSlot;
+use crate::raft::snapshot::{Content, read_contents, verify_backup};
 use crate::rdb::{Dialect, Writer};
 use crate::store::Collection;
 
@@ -24,7 +25,7 @@ const NAME_THE_READER: &str = "a hash has fields with a TTL, which Redis and Val
      (7.4 or later) or --for valkey (9 or later)";
 
 pub(crate) fn export(export: &Export) -> Result<Exit, Failure> {
-    let Export { file, reader, from, force, server } = export;
+    let Export { file, reader, from, local, force, server } = export;
     let is_piped = file.as_os_str() == "-";
     if is_piped && io::stdout().is_terminal() {
         let message = "cannot write an RDB file to a terminal: redirect the output or specify a file";
@@ -33,8 +34,11 @@ pub(crate) fn export(export: &Export) -> Result<Exit, Failure> {
     check_free(file, *force || is_piped)?;
     let beside =
         if is_piped { std::env::temp_dir().join("kvorum") } else { file.with_added_extension("backup") };
-    let fetched = from.is_none().then(|| download(server, &beside)).transpose()?;
+    let fetched = from.is_none().then(|| download(server, *local, &beside)).transpose()?;
     let backup = from.as_deref().or(fetched.as_ref().map(Arriving::path)).expect("one of the two is set");
+    if from.is_some() || *local {
+        warn_if_partial(backup)?;
+    }
     let dialect = reader.map_or(Dialect::Common, |reader| match reader {
         Reader::Redis => Dialect::Redis,
         Reader::Valkey => Dialect::Valkey,
@@ -51,6 +55,18 @@ pub(crate) fn export(export: &Export) -> Result<Exit, Failure> {
         true => output::line(&json!({ "file": file.display().to_string(), "keys": keys }).to_string()),
         false => output::line(&format!("{}: exported {} keys", file.display(), grouped(keys))),
     }
+}
+
+/// The snapshot of one node lacks the keys of other shards.
+fn warn_if_partial(backup: &Path) -> Result<(), Failure> {
+    let shards =
+        verify_backup(&Real, backup).map_err(|error| Failure::of(of_snapshot(&error), &error))?.shards;
+    if let [shard] = shards[..]
+        && shard.slots < HashSlot::all().count()
+    {
+        output::notice(&format!("warning: the export has only the keys of shard {}", shard.id));
+    }
+    Ok(())
 }
 
 /// Returns the number of keys.

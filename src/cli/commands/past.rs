@@ -7,9 +7,11 @@ use chrono::{DateTime, SecondsFormat};
 
 use super::files::{failed, of_snapshot};
 use crate::cli::exit::{Exit, Failure, of_open};
+use crate::cli::terminal::output;
 use crate::cli::terminal::progress::Progress;
 use crate::config::spare_memory_bytes;
 use crate::disk::{Disk, Real, TEMPORARY};
+use crate::model::Timestamp;
 use crate::raft::{self, Moment, PastError, snapshot};
 
 const MORE_MEMORY: &str = "run the command in a container of its own that mounts the data directory, or stop a follower and use its directory";
@@ -22,13 +24,21 @@ pub(super) fn save(data_dir: &Path, moment: Moment, path: &Path) -> Result<snaps
         raft::rebuild(&disk, (data_dir, &scratch), moment, &|| spare_memory_bytes(&Real), &mut |done, of| {
             progress.at(done * 100 / of, 100)
         });
+    drop(progress);
     let saved = built.map_err(explain).and_then(|built| {
-        let summary = snapshot::verify_backup(&Real, &built)
+        let summary = snapshot::verify_backup(&Real, &built.path)
             .map_err(|error| Failure::of(of_snapshot(&error), &error))?;
         let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-        Real.rename(&built, path)
+        Real.rename(&built.path, path)
             .and_then(|()| Real.sync_dir(parent))
             .map_err(|error| failed(path, &error))?;
+        if let Some(end) = built.log_end {
+            output::notice(&format!(
+                "warning: this node's log ends at {}, before that time. If the node was down or cut off since, the file \
+                 lacks writes: use the directory of another node",
+                rfc3339(end)
+            ));
+        }
         Ok(summary)
     });
     // A directory that stays does no harm.
@@ -39,9 +49,7 @@ pub(super) fn save(data_dir: &Path, moment: Moment, path: &Path) -> Result<snaps
 fn explain(error: PastError) -> Failure {
     match &error {
         PastError::TooEarly(Some((index, time))) => {
-            // `--at` accepts this form.
-            let time = DateTime::from_timestamp_millis(time.0 as i64).unwrap_or_default();
-            let time = time.to_rfc3339_opts(SecondsFormat::Millis, true);
+            let time = rfc3339(*time);
             Failure::new(
                 Exit::Compacted,
                 format!("{error}: the oldest state is that of {time}, after index {index}"),
@@ -52,4 +60,10 @@ fn explain(error: PastError) -> Failure {
         PastError::NoMemory => Failure::new(Exit::Refused, format!("{error}: {MORE_MEMORY}")),
         PastError::Open(error) => Failure::of(of_open(error), error),
     }
+}
+
+/// `--at` accepts this form.
+fn rfc3339(time: Timestamp) -> String {
+    let time = DateTime::from_timestamp_millis(time.0 as i64).unwrap_or_default();
+    time.to_rfc3339_opts(SecondsFormat::Millis, true)
 }

@@ -6,7 +6,7 @@ use poem_openapi::OpenApi;
 
 use super::context::{ApiContext, Group};
 use super::operations::{Failure, GetBackup, Snapshot};
-use crate::http::codec::{Coding, Encoded, Octets};
+use crate::http::codec::{Coding, Encoded, Octets, Param};
 use crate::http::documents::{SnapshotBody, Streamed};
 use crate::service::Caller;
 
@@ -18,8 +18,8 @@ impl Backups {
     /// Download a backup
     ///
     /// Streams a consistent snapshot of the whole store without blocking writes. It includes every write
-    /// acknowledged before the request. `kvorum restore` creates a new cluster from it and `kvorum snapshot
-    /// verify` checks it; both detect a corrupt or truncated file.
+    /// acknowledged before the request, or fails if the node cannot confirm that. `kvorum restore` creates a new
+    /// cluster from it and `kvorum snapshot verify` checks it; both detect a corrupt or truncated file.
     ///
     /// The request has no timeout. A node streams at most two backups at a time, and aborts one if the client
     /// reads nothing for a minute.
@@ -28,8 +28,15 @@ impl Backups {
     /// curl -s -OJ http://127.0.0.1:8080/v1/admin/backup
     /// ```
     #[oai(path = "/v1/admin/backup", method = "get", operation_id = "getBackup", tag = "Group::Node")]
-    async fn get_backup(&self, caller: Caller, _accept: Octets) -> Result<Streamed, Failure<GetBackup>> {
-        Ok(Streamed(self.0.kv()?.backup(&caller).await?))
+    async fn get_backup(
+        &self,
+        caller: Caller,
+        /// Save this node's own state, which may lack acknowledged writes and has no keys of other shards.
+        local: Param<bool>,
+        _accept: Octets,
+    ) -> Result<Streamed, Failure<GetBackup>> {
+        let kv = self.0.kv()?;
+        Ok(Streamed(if local.0 { kv.local_backup(&caller).await? } else { kv.backup(&caller).await? }))
     }
 
     /// Take a snapshot

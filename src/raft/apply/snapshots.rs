@@ -176,21 +176,21 @@ impl Snapshots {
         }));
     }
 
-    /// Verifies the newest snapshot again, each time a member has failed to install it.
-    pub(crate) fn verify_current(&self) {
-        let Some(Snapshot { meta, snapshot: file }) = self.current() else { return };
-        let Some(last) = meta.last_log_id else { return };
+    /// Verifies the newest snapshot again, in the returned task. `None` if there is nothing to verify.
+    pub(crate) fn verify_current(&self) -> Option<tokio::task::JoinHandle<()>> {
+        let Snapshot { meta, snapshot: file } = self.current()?;
+        let last = meta.last_log_id?;
         {
             let mut health = self.0.health.lock();
             if *health != Health::Whole {
-                return;
+                return None;
             }
             *health = Health::Verifying;
         }
         let found = Found { path: file.path, last_log: to_wal(&last), bytes: file.bytes };
         let snapshots = self.clone();
-        // No task waits for this. The end of the process may cut it off, because it changes nothing on disk.
-        drop(tokio::task::spawn_blocking(move || {
+        // The end of the process may cut it off, because it changes nothing on disk.
+        Some(tokio::task::spawn_blocking(move || {
             let error = snapshots.0.folder.verify_again(&found).err();
             if snapshots.index() != Some(last.index) {
                 return;
@@ -199,7 +199,7 @@ impl Snapshots {
             if let Some(error) = error {
                 tracing::error!(%error, "the newest snapshot is corrupt: the node takes a new one");
             }
-        }));
+        }))
     }
 
     /// Whether the newest snapshot is known to be damaged. Then a new one is due.

@@ -107,6 +107,15 @@ fn snapshot_everything(
     let mut replay = Replay::new(snapshots.load_newest(identity.cluster)?)?;
     let wal = Wal::open_surveyed(Arc::clone(disk), &directory.wal(), identity, config, survey)?;
     let log = GroupLog::new(&wal, GROUP);
+    if let Some(purged) = log.state().purged.filter(|purged| purged.index >= replay.next_index()) {
+        let what = format!(
+            "the log begins after entry {}, and no usable snapshot has the entries up to it. Recover another node, or \
+             restore a backup",
+            purged.index
+        );
+        wal.close()?;
+        return Err(OpenError::Damaged { file: directory.snapshots(), offset: 0, what });
+    }
     let end = log.state().last.map_or(0, |id| id.index + 1);
     while replay.next_index() < end {
         replay.push(log.read(replay.next_index()..end, LOG_READ_BYTES)?, &directory.wal())?;

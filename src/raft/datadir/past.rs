@@ -45,7 +45,14 @@ pub(crate) enum PastError {
     Open(#[from] OpenError),
 }
 
-/// Writes a snapshot of the store at `moment` into the directory `scratch`, and returns its path. `spare_bytes` tells how
+/// The snapshot of an earlier state.
+pub(crate) struct Rebuilt {
+    pub(crate) path: PathBuf,
+    /// The time of the last entry, if no entry after the moment follows. The cluster was then idle, or this node lacks writes.
+    pub(crate) log_end: Option<Timestamp>,
+}
+
+/// Writes a snapshot of the store at `moment` into the directory `scratch`. `spare_bytes` tells how
 /// much more memory the process may take.
 pub(crate) fn rebuild(
     disk: &Arc<dyn Disk>,
@@ -53,7 +60,7 @@ pub(crate) fn rebuild(
     moment: Moment,
     spare_bytes: &dyn Fn() -> u64,
     progress: &mut dyn FnMut(u64, u64),
-) -> Result<PathBuf, PastError> {
+) -> Result<Rebuilt, PastError> {
     let directory = Directory::new(Arc::clone(disk), data_dir);
     let identity = directory.has_node()?.then(|| directory.known()).transpose()?.flatten();
     let identity = identity.ok_or_else(|| directory.foreign("it contains no node"))?;
@@ -78,7 +85,8 @@ pub(crate) fn rebuild(
         }
         Moment::BeforeIndex(index) => index,
     };
-    while replay.next_index() < wanted {
+    let mut has_later_entry = false;
+    while replay.next_index() < wanted && !has_later_entry {
         reserve(STEP_MEMORY_BYTES)?;
         // Each entry of a sole voter is committed. Another node's last entries may yet be replaced.
         let is_alone = replay.membership.voter_ids().eq([identity.node]);
@@ -89,13 +97,15 @@ pub(crate) fn rebuild(
         if records.is_empty() && replay.until.is_none() {
             return Err(PastError::TooLate(next.saturating_sub(1)));
         }
-        if records.is_empty() || !replay.push(records, &directory.wal())? {
+        if records.is_empty() {
             break;
         }
+        has_later_entry = !replay.push(records, &directory.wal())?;
         progress(replay.next_index() - first, wanted - first);
     }
     let scratch = Folder::open(Arc::clone(disk), scratch).map_err(OpenError::from)?;
-    Ok(replay.save(&directory, identity.cluster, &scratch)?)
+    let log_end = (replay.until.is_some() && !has_later_entry).then(|| replay.now());
+    Ok(Rebuilt { path: replay.save(&directory, identity.cluster, &scratch)?, log_end })
 }
 
 /// Opens the log once its commit position covers the moment, or after [`COMMIT_TIMEOUT`].

@@ -43,6 +43,11 @@ impl Replay {
         Ok(Replay { store, last: Some(meta.last_log), membership, ..Replay::default() })
     }
 
+    /// The time of the last entry.
+    pub(super) fn now(&self) -> Timestamp {
+        self.store.now()
+    }
+
     pub(super) fn next_index(&self) -> u64 {
         self.last.map_or(0, |id| id.index + 1)
     }

@@ -119,6 +119,15 @@ impl Group {
     /// As [`Group::take_snapshot`], but on a full disk it uses the reserved space first, and then the space
     /// of the older snapshot. The newest snapshot is whole, so the older one may go.
     pub(super) async fn take_snapshot_in_need(&self) -> Result<u64, AdminError> {
+        // Without new entries the last snapshot is used again, and is about to become the only copy of the data.
+        let index = self.snapshots.index();
+        let is_reused = index == Some(self.replica.applied_index());
+        if is_reused
+            && self.log.state().purged.map(|id| id.index) < index
+            && let Some(check) = self.snapshots.verify_current()
+        {
+            check.await.map_err(|_| AdminError::Unavailable)?;
+        }
         let taken = self.take_snapshot().await;
         let Err(AdminError::OutOfDisk) = taken else { return taken };
         let snapshots = self.snapshots.clone();

@@ -23,7 +23,7 @@ use crate::store::KeyScan;
 use crate::telemetry::trace::{self, Span};
 
 /// How long a backup waits for this node to catch up with all acknowledged writes.
-const BACKUP_BARRIER_TIMEOUT: Duration = Duration::from_secs(2);
+const BACKUP_BARRIER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long a follower waits for the leader to accept a request for an empty entry.
 const TICK_REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
@@ -327,7 +327,7 @@ impl Node {
                 // If the request is lost, the leader's own sweep moves time on a little later.
                 self.group
                     .leader
-                    .unless_deposed(handle.call(PeerRequest::Notes(notes), TICK_REQUEST_TIMEOUT))
+                    .unless_deposed(handle.ask(PeerRequest::Notes(notes), TICK_REQUEST_TIMEOUT))
                     .await;
             }
         }
@@ -375,16 +375,19 @@ impl Node {
     /// Takes a snapshot for a client to download. Writes go on meanwhile. Waits if another snapshot is under
     /// way.
     ///
-    /// The backup holds everything that was acknowledged before the call. If no leader confirms that in time,
-    /// it holds what this node has applied: an older backup is better than none.
+    /// The backup holds everything that was acknowledged before the call.
     ///
     /// # Errors
-    /// [`AdminError::Busy`] if clients already download as many backups as are allowed at a time.
+    /// [`AdminError::Busy`] if clients already download as many backups as are allowed at a time,
+    /// [`AdminError::Unavailable`] if no leader confirms in time that this node is current.
     pub async fn backup(&self) -> Result<Backup, AdminError> {
-        let in_time = Instant::now() + BACKUP_BARRIER_TIMEOUT;
-        if let Err(error) = self.barrier(Consistency::Linearizable, in_time).await {
-            tracing::warn!(%error, "the backup may lack the latest writes: no leader confirmed them in time");
-        }
+        let deadline = Instant::now() + BACKUP_BARRIER_TIMEOUT;
+        self.begin_read(Consistency::Linearizable, deadline).await.map_err(|_| AdminError::Unavailable)?;
+        self.local_backup().await
+    }
+
+    /// As [`Node::backup`], of the state that this node has applied.
+    pub(crate) async fn local_backup(&self) -> Result<Backup, AdminError> {
         self.run_snapshot_task(|group| async move { group.backup().await }).await
     }
 

@@ -22,6 +22,11 @@ const BARRIER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Length of a piece. Each takes a round trip between two shards.
 const PIECE_BYTES: usize = 512 << 10;
 
+const NOT_CURRENT: Error = Error::Unavailable(
+    "this node cannot confirm that it has every acknowledged write: ask another node, or save this node's own state \
+     with --local (local=true over HTTP)",
+);
+
 const NOT_HELD: Error = Error::Unavailable("the node no longer holds this snapshot");
 
 /// A step, and the way back for its piece.
@@ -38,12 +43,17 @@ impl Lender {
         Lender { node, held: Mutex::default() }
     }
 
-    /// Takes a snapshot of this cluster for a download.
+    /// Takes a snapshot with every acknowledged write of this cluster, for a download.
     pub(super) async fn snapshot(&self) -> Result<raft::Backup, Error> {
         self.node.backup().await.map_err(|error| match error {
-            AdminError::Busy => Error::Conflict("too many backups are in progress".into()),
-            error => administration("backup", error),
+            AdminError::Unavailable => NOT_CURRENT,
+            error => failure(error),
         })
+    }
+
+    /// Takes a snapshot of the state that this node has applied.
+    pub(super) async fn local_snapshot(&self) -> Result<raft::Backup, Error> {
+        self.node.local_backup().await.map_err(failure)
     }
 
     /// Takes a snapshot with every acknowledged write of this shard, and holds it open.
@@ -71,6 +81,13 @@ impl Lender {
         let (reply, piece) = oneshot::channel();
         holder.send((request.step, reply)).await.map_err(|_| NOT_HELD)?;
         piece.await.map_err(|_| NOT_HELD)
+    }
+}
+
+fn failure(error: AdminError) -> Error {
+    match error {
+        AdminError::Busy => Error::Conflict("too many backups are in progress".into()),
+        error => administration("backup", error),
     }
 }
 

@@ -57,6 +57,11 @@ impl Backups {
         Err(Error::Conflict(MOVING.into()))
     }
 
+    /// Takes a backup of this node's own state. It needs no leader, and has no keys of other shards.
+    pub(crate) async fn take_local(&self) -> Result<Backup, Error> {
+        self.lender.local_snapshot().await.map(Backup::begin)
+    }
+
     fn is_alone(&self) -> bool {
         self.shards.known().is_none_or(|map| map.catalog.shards.iter().all(|shard| self.shards.is_own(shard)))
     }

@@ -4,6 +4,7 @@ use bytes::Bytes;
 use tokio::sync::mpsc::Receiver;
 
 use crate::raft::{Base, Saves};
+use crate::service::backup::Backup;
 use crate::service::caller::Caller;
 use crate::service::error::{Error, administration};
 use crate::service::kv::Kv;
@@ -17,6 +18,11 @@ impl Kv {
     /// The oldest state that can be rebuilt from this node's files.
     pub(crate) fn oldest_state(&self) -> Option<Base> {
         self.node.oldest_state()
+    }
+
+    /// A backup of this node's own state, which may lack acknowledged writes.
+    pub(crate) async fn local_backup(&self, caller: &Caller) -> Result<Backup, Error> {
+        self.as_admin(caller, "backup", "local", Box::pin(self.backups.take_local())).await
     }
 
     /// An RDB file of all shards, in pieces. An empty piece follows the last one.
