@@ -20,11 +20,19 @@ pub(super) struct Input<'a> {
     checksum: Digest<'static, u64, Table<16>>,
     /// The length of a string that was too long, and was returned as empty.
     pub(super) oversized: Option<u64>,
+    /// The bytes that may still be decompressed before the input [stops](Error::Stopped).
+    pub(super) max_decompressed_bytes: u64,
 }
 
 impl<'a> Input<'a> {
     pub(super) fn new(source: &'a mut dyn Read) -> Input<'a> {
-        Input { source, offset: 0, checksum: CHECKSUM.digest(), oversized: None }
+        Input {
+            source,
+            offset: 0,
+            checksum: CHECKSUM.digest(),
+            oversized: None,
+            max_decompressed_bytes: u64::MAX,
+        }
     }
 
     pub(super) fn checksum(&self) -> u64 {
@@ -94,6 +102,8 @@ impl<'a> Input<'a> {
             self.oversized = Some(stored.max(length));
             return Ok(Vec::new());
         }
+        self.max_decompressed_bytes =
+            self.max_decompressed_bytes.checked_sub(length).ok_or(Error::Stopped)?;
         decompress(&data, length as usize).ok_or_else(|| self.invalid("invalid LZF data ends"))
     }
 

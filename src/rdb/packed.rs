@@ -17,102 +17,147 @@ const END: u8 = 0xFF;
 /// A string, or an integer as text.
 pub(super) type Word<'a> = Cow<'a, [u8]>;
 
-/// Decodes a container. `None` if it is invalid.
-pub(super) type Unpack = for<'a> fn(&'a [u8]) -> Option<Vec<Word<'a>>>;
+/// Opens a container. `None` if its frame is invalid.
+pub(super) type Unpack = for<'a> fn(&'a [u8]) -> Option<Words<'a>>;
+
+/// The words of a container, decoded one at a time: a list of them would take twenty times its bytes. It also ends at an
+/// invalid word, and is then not [empty](Words::is_empty).
+#[derive(Clone)]
+pub(super) struct Words<'a> {
+    rest: &'a [u8],
+    format: Format,
+}
+
+#[derive(Clone, Copy)]
+enum Format {
+    Listpack,
+    Ziplist,
+    Intset { width: usize },
+    Zipmap { is_value: bool },
+}
+
+impl Words<'_> {
+    pub(super) fn is_empty(&self) -> bool {
+        self.rest.is_empty()
+    }
+}
+
+impl<'a> Iterator for Words<'a> {
+    type Item = Word<'a>;
+
+    fn next(&mut self) -> Option<Word<'a>> {
+        let mut rest = self.rest;
+        let word = match self.format {
+            Format::Listpack => listpack_word(&mut rest),
+            Format::Ziplist => ziplist_word(&mut rest),
+            Format::Intset { width } => integer(&mut rest, width).map(text),
+            Format::Zipmap { is_value } => {
+                self.format = Format::Zipmap { is_value: !is_value };
+                zipmap_word(&mut rest, is_value)
+            }
+        }?;
+        self.rest = rest;
+        Some(word)
+    }
+}
 
 pub(super) fn parse<T: std::str::FromStr>(word: &[u8]) -> Option<T> {
     str::from_utf8(word).ok()?.parse().ok()
 }
 
-/// The words of a container, which must come in groups of `width`. None once the value is oversized.
-pub(super) fn unpack<'a>(
-    input: &Input<'_>,
-    bytes: &'a [u8],
+/// Reads a container, and visits its words in groups of `N`. It has none once the value is oversized.
+pub(super) fn unpack<const N: usize>(
+    input: &mut Input<'_>,
     unpack: Unpack,
-    width: usize,
-) -> Result<Vec<Word<'a>>, Error> {
+    mut visit: impl FnMut(&Input<'_>, &[Word<'_>; N]) -> Result<(), Error>,
+) -> Result<(), Error> {
+    let bytes = input.string()?;
     if input.oversized.is_some() {
-        return Ok(Vec::new());
+        return Ok(());
     }
-    let words = unpack(bytes).filter(|words| words.len() % width == 0);
-    words.ok_or_else(|| input.invalid("an invalid packed collection ends"))
+    let invalid = || input.invalid("an invalid packed collection ends");
+    let mut words = unpack(&bytes).ok_or_else(invalid)?;
+    let mut group = std::array::from_fn(|_| Word::default());
+    while !words.is_empty() {
+        for word in &mut group {
+            *word = words.next().ok_or_else(invalid)?;
+        }
+        visit(input, &group)?;
+    }
+    Ok(())
 }
 
-pub(super) fn listpack(bytes: &[u8]) -> Option<Vec<Word<'_>>> {
-    words(bytes, 6, |rest| {
-        let (before, first) = (rest.len(), *rest.split_off_first()?);
-        let word = match first {
-            ..0x80 => text(i64::from(first)),
-            0x80..0xC0 => take(rest, usize::from(first & 0x3F))?,
-            0xC0..0xE0 => text(i64::from(i16::from_be_bytes([first, *rest.split_off_first()?]) << 3 >> 3)),
-            0xE0..0xF0 => {
-                let length = u16::from_be_bytes([first & 0x0F, *rest.split_off_first()?]);
-                take(rest, usize::from(length))?
-            }
-            0xF0 => {
-                let length = usize::try_from(integer(rest, 4)?).ok()?;
-                take(rest, length)?
-            }
-            0xF1..=0xF4 => text(integer(rest, [2, 3, 4, 8][usize::from(first - 0xF1)])?),
-            _ => return None,
-        };
-        rest.split_off(..trailer_bytes(before - rest.len()))?;
-        Some(word)
-    })
+pub(super) fn listpack(bytes: &[u8]) -> Option<Words<'_>> {
+    words(bytes, 6, Format::Listpack)
 }
 
-pub(super) fn ziplist(bytes: &[u8]) -> Option<Vec<Word<'_>>> {
-    words(bytes, 10, |rest| {
-        rest.split_off(..if rest.first() == Some(&0xFE) { 5 } else { 1 })?;
-        let first = *rest.split_off_first()?;
-        let length = match first {
-            ..0x40 => usize::from(first),
-            0x40..0x80 => usize::from(u16::from_be_bytes([first & 0x3F, *rest.split_off_first()?])),
-            0x80 => u32::from_be_bytes(rest.split_off(..4)?.try_into().ok()?) as usize,
-            0xC0 => return integer(rest, 2).map(text),
-            0xD0 => return integer(rest, 4).map(text),
-            0xE0 => return integer(rest, 8).map(text),
-            0xF0 => return integer(rest, 3).map(text),
-            0xFE => return integer(rest, 1).map(text),
-            0xF1..=0xFD => return Some(text(i64::from(first - 0xF1))),
-            _ => return None,
-        };
-        take(rest, length)
-    })
+fn listpack_word<'a>(rest: &mut &'a [u8]) -> Option<Word<'a>> {
+    let (before, first) = (rest.len(), *rest.split_off_first()?);
+    let word = match first {
+        ..0x80 => text(i64::from(first)),
+        0x80..0xC0 => take(rest, usize::from(first & 0x3F))?,
+        0xC0..0xE0 => text(i64::from(i16::from_be_bytes([first, *rest.split_off_first()?]) << 3 >> 3)),
+        0xE0..0xF0 => {
+            let length = u16::from_be_bytes([first & 0x0F, *rest.split_off_first()?]);
+            take(rest, usize::from(length))?
+        }
+        0xF0 => {
+            let length = usize::try_from(integer(rest, 4)?).ok()?;
+            take(rest, length)?
+        }
+        0xF1..=0xF4 => text(integer(rest, [2, 3, 4, 8][usize::from(first - 0xF1)])?),
+        _ => return None,
+    };
+    rest.split_off(..trailer_bytes(before - rest.len()))?;
+    Some(word)
 }
 
-pub(super) fn intset(mut bytes: &[u8]) -> Option<Vec<Word<'_>>> {
+pub(super) fn ziplist(bytes: &[u8]) -> Option<Words<'_>> {
+    words(bytes, 10, Format::Ziplist)
+}
+
+fn ziplist_word<'a>(rest: &mut &'a [u8]) -> Option<Word<'a>> {
+    rest.split_off(..if rest.first() == Some(&0xFE) { 5 } else { 1 })?;
+    let first = *rest.split_off_first()?;
+    let length = match first {
+        ..0x40 => usize::from(first),
+        0x40..0x80 => usize::from(u16::from_be_bytes([first & 0x3F, *rest.split_off_first()?])),
+        0x80 => u32::from_be_bytes(rest.split_off(..4)?.try_into().ok()?) as usize,
+        0xC0 => return integer(rest, 2).map(text),
+        0xD0 => return integer(rest, 4).map(text),
+        0xE0 => return integer(rest, 8).map(text),
+        0xF0 => return integer(rest, 3).map(text),
+        0xFE => return integer(rest, 1).map(text),
+        0xF1..=0xFD => return Some(text(i64::from(first - 0xF1))),
+        _ => return None,
+    };
+    take(rest, length)
+}
+
+pub(super) fn intset(mut bytes: &[u8]) -> Option<Words<'_>> {
     let (width, count) = (integer(&mut bytes, 4)?, integer(&mut bytes, 4)?);
     if ![2, 4, 8].contains(&width) || width * count != bytes.len() as i64 {
         return None;
     }
-    (0..count).map(|_| integer(&mut bytes, width as usize).map(text)).collect()
+    Some(Words { rest: bytes, format: Format::Intset { width: width as usize } })
 }
 
-pub(super) fn zipmap(bytes: &[u8]) -> Option<Vec<Word<'_>>> {
-    let mut is_value = true;
-    words(bytes, 1, |rest| {
-        is_value = !is_value;
-        let length = match *rest.split_off_first()? {
-            0xFE => usize::try_from(integer(rest, 4)?).ok()?,
-            short => usize::from(short),
-        };
-        let free = if is_value { *rest.split_off_first()? } else { 0 };
-        let word = take(rest, length)?;
-        rest.split_off(..usize::from(free)).map(|_| word)
-    })
+pub(super) fn zipmap(bytes: &[u8]) -> Option<Words<'_>> {
+    words(bytes, 1, Format::Zipmap { is_value: false })
 }
 
-fn words<'a>(
-    bytes: &'a [u8],
-    header_bytes: usize,
-    mut next: impl FnMut(&mut &'a [u8]) -> Option<Word<'a>>,
-) -> Option<Vec<Word<'a>>> {
-    let (mut rest, mut words) = (bytes.get(header_bytes..)?.strip_suffix(&[END])?, Vec::new());
-    while !rest.is_empty() {
-        words.push(next(&mut rest)?);
-    }
-    Some(words)
+fn zipmap_word<'a>(rest: &mut &'a [u8], is_value: bool) -> Option<Word<'a>> {
+    let length = match *rest.split_off_first()? {
+        0xFE => usize::try_from(integer(rest, 4)?).ok()?,
+        short => usize::from(short),
+    };
+    let free = if is_value { *rest.split_off_first()? } else { 0 };
+    let word = take(rest, length)?;
+    rest.split_off(..usize::from(free)).map(|_| word)
+}
+
+fn words(bytes: &[u8], header_bytes: usize, format: Format) -> Option<Words<'_>> {
+    Some(Words { rest: bytes.get(header_bytes..)?.strip_suffix(&[END])?, format })
 }
 
 fn take<'a>(rest: &mut &'a [u8], length: usize) -> Option<Word<'a>> {

@@ -55,6 +55,14 @@ pub(crate) fn encode_libraries<'a>(sources: impl Iterator<Item = &'a [u8]>) -> V
 
 /// The value. A collection may be empty.
 pub(crate) fn decode(payload: &[u8]) -> Result<Value, Invalid> {
+    decode_within(payload, &mut |_| true)
+}
+
+/// As [`decode`]. It reports the growth of a collection to `reserve` after each piece, and stops once that returns false.
+pub(crate) fn decode_within(
+    payload: &[u8],
+    reserve: &mut dyn FnMut(usize) -> bool,
+) -> Result<Value, Invalid> {
     let (mut body, version) = open(payload)?;
     let (mut value, mut free_bytes) = (Err(Invalid::Format), MAX_RESULT_BYTES);
     let mut visit = |item: Item<'_>| {
@@ -66,14 +74,21 @@ pub(crate) fn decode(payload: &[u8]) -> Result<Value, Invalid> {
                     value = Ok(Value::Collection(Collection::new(piece.kind)));
                 }
                 if let Ok(Value::Collection(collection)) = &mut value {
+                    let before = collection.cost();
                     piece.add_to(collection);
+                    if !reserve(collection.cost().saturating_sub(before) as usize) {
+                        return Err(Error::Stopped);
+                    }
                 }
             }
             _ => value = Err(Invalid::Type),
         }
         Ok(())
     };
-    let read = read_value(&mut Input::new(&mut body), version, &mut visit);
+    let mut input = Input::new(&mut body);
+    // Deleted entries and the data of modules take time, but yield no piece.
+    input.max_decompressed_bytes = 2 * MAX_RESULT_BYTES as u64;
+    let read = read_value(&mut input, version, &mut visit);
     match read {
         Ok(()) if body.is_empty() => value,
         Err(Error::Stopped) => Err(Invalid::TooLarge),

@@ -9,13 +9,14 @@
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::iter::Take;
 
 use super::code::{STREAM_2, STREAM_3, STREAM_4, STREAM_5};
 use super::input::Input;
 use super::item::{Error, Pieces};
-use super::packed::{self, Word, parse, unpack};
+use super::packed::{self, Words, parse};
 use crate::model::limits::MAX_VALUE_BYTES;
-use crate::model::{Consumer, Delivery, Elements, Group, Section, StreamHeader, StreamId, Timestamp};
+use crate::model::{Consumer, Delivery, Group, Section, StreamHeader, StreamId, Timestamp, encode_element};
 
 const DELETED: i64 = 1;
 pub(super) const COMMON_FIELDS: i64 = 2;
@@ -25,9 +26,8 @@ pub(super) fn read(input: &mut Input<'_>, code: u8, pieces: &mut Pieces<'_, '_>)
     for _ in 0..input.length()? {
         let first = input.string()?.try_into().map_err(|_| input.invalid("invalid ID of a stream node"))?;
         let bytes = input.string()?;
-        let words = unpack(input, &bytes, packed::listpack, 1)?;
         if input.oversized.is_none() {
-            greatest = greatest.max(node(input, binary_id(first), &words, pieces)?);
+            greatest = greatest.max(node(input, binary_id(first), &bytes, pieces)?);
         }
     }
     let length = input.length()? as i64;
@@ -56,49 +56,62 @@ pub(super) fn read(input: &mut Input<'_>, code: u8, pieces: &mut Pieces<'_, '_>)
 fn node(
     input: &mut Input<'_>,
     first: StreamId,
-    mut words: &[Word<'_>],
+    bytes: &[u8],
     pieces: &mut Pieces<'_, '_>,
 ) -> Result<StreamId, Error> {
     const INVALID: &str = "an invalid stream node ends";
+    let mut words = packed::listpack(bytes).ok_or_else(|| input.invalid(INVALID))?;
     let common = common_fields(&mut words).ok_or_else(|| input.invalid(INVALID))?;
     let mut greatest = StreamId::MIN;
     while !words.is_empty() {
-        let (flags, id, fields) = entry(&mut words, first, common).ok_or_else(|| input.invalid(INVALID))?;
+        let (flags, id, fields) =
+            entry(&mut words, first, common.clone()).ok_or_else(|| input.invalid(INVALID))?;
         if flags & DELETED != 0 {
             continue;
         }
-        if fields.as_bytes().len() as u64 > MAX_VALUE_BYTES {
-            input.oversized = Some(fields.as_bytes().len() as u64);
+        if fields.len() as u64 > MAX_VALUE_BYTES {
+            input.oversized = Some(fields.len() as u64);
             break;
         }
-        pieces.push(&Section::entries().with_id(id), fields.as_bytes())?;
+        pieces.push(&Section::entries().with_id(id), &fields)?;
         greatest = greatest.max(id);
     }
     Ok(greatest)
 }
 
-fn common_fields<'a, 'w>(words: &mut &'a [Word<'w>]) -> Option<&'a [Word<'w>]> {
-    let count: usize = parse(&words.split_off(..3)?[2])?;
-    let fields = words.split_off(..count)?;
-    words.split_off_first().map(|_| fields)
+fn common_fields<'a>(words: &mut Words<'a>) -> Option<Take<Words<'a>>> {
+    let count = parse(&words.nth(2)?)?;
+    let fields = words.clone().take(count);
+    words.nth(count).map(|_| fields)
 }
 
-fn entry(words: &mut &[Word<'_>], first: StreamId, common: &[Word<'_>]) -> Option<(i64, StreamId, Elements)> {
-    let mut number = || parse::<i64>(words.split_off_first()?);
+/// The flags, the ID and the encoded fields of the next entry.
+fn entry(
+    words: &mut Words<'_>,
+    first: StreamId,
+    common: Take<Words<'_>>,
+) -> Option<(i64, StreamId, Vec<u8>)> {
+    let mut number = || parse::<i64>(&words.next()?);
     let (flags, millis, sequence) = (number()?, number()?, number()?);
     let id = StreamId::new(
         first.millis().wrapping_add_signed(millis),
         first.sequence().wrapping_add_signed(sequence),
     );
-    let fields = if flags & COMMON_FIELDS == 0 {
-        let count = usize::try_from(number()?).ok()?.checked_mul(2)?;
-        Elements::from_pairs(words.split_off(..count)?.chunks(2).map(|pair| (&pair[0], &pair[1])))
+    let mut fields = Vec::new();
+    if flags & COMMON_FIELDS == 0 {
+        for _ in 0..usize::try_from(number()?).ok()? {
+            encode_element(&mut fields, &[&words.next()?], &words.next()?);
+        }
     } else {
-        // A deleted entry needs no copy of the common fields.
-        let pairs = common.iter().zip(words.split_off(..common.len())?);
-        Elements::from_pairs(pairs.filter(|_| flags & DELETED == 0))
-    };
-    words.split_off_first().map(|_| (flags, id, fields))
+        for field in common {
+            let value = words.next()?;
+            // A deleted entry needs no copy of the common fields.
+            if flags & DELETED == 0 {
+                encode_element(&mut fields, &[&field], &value);
+            }
+        }
+    }
+    words.next().map(|_| (flags, id, fields))
 }
 
 fn group(input: &mut Input<'_>, code: u8, name: &[u8], pieces: &mut Pieces<'_, '_>) -> Result<(), Error> {

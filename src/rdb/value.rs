@@ -132,22 +132,21 @@ fn container(
     kind: Kind,
     pieces: &mut Pieces<'_, '_>,
 ) -> Result<(), Error> {
-    let bytes = input.string()?;
-    let width = if matches!(kind, Kind::Hash | Kind::SortedSet) { 2 } else { 1 };
-    unpack(input, &bytes, format, width)?.chunks(width).try_for_each(|element| match kind {
-        Kind::Hash => pieces.push(&element[0], &element[1]),
-        Kind::SortedSet => pieces.push(&element[0], &score(input, parse(&element[1]))?.0),
-        _ => pieces.push(&element[0], &[]),
-    })
+    match kind {
+        Kind::Hash => unpack(input, format, |_, [field, value]| pieces.push(field, value)),
+        Kind::SortedSet => unpack(input, format, |input, [member, number]| {
+            pieces.push(member, &score(input, parse(number))?.0)
+        }),
+        _ => unpack(input, format, |_, [element]| pieces.push(element, &[])),
+    }
 }
 
 /// The earliest deadline, and a listpack of field, value and deadline or 0.
 fn packed_fields(input: &mut Input<'_>, pieces: &mut Pieces<'_, '_>) -> Result<(), Error> {
     input.millis()?;
-    let bytes = input.string()?;
-    unpack(input, &bytes, packed::listpack, 3)?.chunks(3).try_for_each(|field| {
-        let deadline: u64 = parse(&field[2]).ok_or_else(|| input.invalid("invalid deadline of a field"))?;
-        pieces.push_field(&field[0], &field[1], (deadline > 0).then_some(deadline))
+    unpack(input, packed::listpack, |input, [field, value, deadline]| {
+        let deadline: u64 = parse(deadline).ok_or_else(|| input.invalid("invalid deadline of a field"))?;
+        pieces.push_field(field, value, (deadline > 0).then_some(deadline))
     })
 }
 

@@ -27,6 +27,9 @@ struct Options {
 fn dump(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
     let now = view.now();
     let value = view.get(&request.key(1)?)?.map(|entry| live(entry.value.clone(), now));
+    if let Some(Value::Collection(collection)) = &value {
+        view.reserve(collection.cost() as usize)?;
+    }
     output.bulk_or_null(value.as_ref().map(payload::encode));
     Ok(())
 }
@@ -40,7 +43,9 @@ fn restore(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> R
         u64::try_from(request.integer(2)?).map_err(|_| Failure::of("ERR Invalid TTL value, must be >= 0"))?;
     let start = if options.is_absolute { 0 } else { now.0 };
     let deadline = (ttl > 0).then(|| Timestamp((start + ttl).min(MAX_DEADLINE_MS)));
-    let value = payload::decode(request.word(3)).map_err(|invalid| match invalid {
+    let decoded = payload::decode_within(request.word(3), &mut |bytes| view.reserve(bytes).is_ok());
+    view.check()?;
+    let value = decoded.map_err(|invalid| match invalid {
         Invalid::Checksum => Failure::of("ERR DUMP payload version or checksum are wrong"),
         Invalid::TooLarge => Fault::TooLarge(MAX_RESULT_BYTES).into(),
         Invalid::Type | Invalid::Format => Failure::of("ERR Bad data format"),
@@ -97,6 +102,10 @@ fn options(request: &Request<'_>) -> Result<Options, Failure> {
 
 fn write(view: &mut View<'_>, key: &Key, collection: &Collection, appends: bool) -> Result<(), Fault> {
     let (kind, elements) = (collection.kind(), || Elements::from_pairs(collection.iter()));
+    if appends || collection.has_deadlines() {
+        // The view checks an edit only once it is encoded.
+        view.reserve(collection.cost() as usize)?;
+    }
     match kind {
         _ if !appends => view.store(key, kind, collection.iter())?,
         _ if collection.is_empty() => {}

@@ -18,6 +18,11 @@ impl View<'_> {
     /// Counts memory that a command is about to take until it ends. It counts as work too.
     pub(crate) fn allocate(&mut self, bytes: usize) -> Result<(), Fault> {
         self.spend(bytes as u64)?;
+        self.reserve(bytes)
+    }
+
+    /// As [`View::allocate`], for a command whose work has another bound.
+    pub(crate) fn reserve(&mut self, bytes: usize) -> Result<(), Fault> {
         self.allocated_bytes += bytes;
         self.check_growth(0).map_err(|fault| self.fail(fault))
     }

@@ -131,6 +131,7 @@ pub(super) fn restore(
         change.removed = libraries.ids();
     }
     let mut names = BTreeSet::new();
+    let mut free_bytes = MAX_LIBRARY_BYTES;
     for source in payload::decode_libraries(request.word(2)).map_err(rejection)? {
         let name = lua::library_name(&source)?;
         if !names.insert(name.clone()) {
@@ -140,7 +141,11 @@ pub(super) fn restore(
             Some(old) if old.source == source => _ = change.removed.remove(&old.id),
             old => {
                 change.removed.extend(old.map(|old| old.id.clone()));
-                change.added.push(compile(&name, &source, change.base, leader)?);
+                let library = compile(&name, &source, change.base, leader)?;
+                // A short source can compute long descriptions.
+                free_bytes =
+                    free_bytes.checked_sub(library.size()).ok_or_else(|| rejection(Invalid::TooLarge))?;
+                change.added.push(library);
             }
         }
     }
