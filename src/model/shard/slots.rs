@@ -99,6 +99,18 @@ impl SlotSet {
         }
     }
 
+    pub(crate) fn add(&mut self, other: &SlotSet) {
+        self.0.iter_mut().zip(other.0.iter()).for_each(|(own, other)| *own |= other);
+    }
+
+    pub(crate) fn includes(&self, other: &SlotSet) -> bool {
+        self.0.iter().zip(other.0.iter()).all(|(own, other)| own & other == *other)
+    }
+
+    pub(crate) fn overlaps(&self, other: &SlotSet) -> bool {
+        self.0.iter().zip(other.0.iter()).any(|(own, other)| own & other != 0)
+    }
+
     #[cfg(test)]
     pub(crate) fn len(&self) -> usize {
         self.0.iter().map(|word| word.count_ones() as usize).sum()

@@ -78,13 +78,18 @@ impl Kv {
         let until = self.half_time();
         let (mut tally, mut cursor) = (Tally::default(), Some(0));
         while let Some(from) = cursor.filter(|from| *from == 0 || Instant::now() < until) {
-            let page = self.page(principal, database, prefix, from, REMOVED_AT_ONCE).await?;
+            let in_part = |error| match tally.keys {
+                0 => error,
+                keys => Error::Unconfirmed(format!("{keys} keys were deleted before this error: {error}")),
+            };
+            let page =
+                self.page(principal, database, prefix, from, REMOVED_AT_ONCE).await.map_err(in_part)?;
             let delete = |key| Command::Delete { key, condition: Condition::Always };
             let commands: Vec<Command> = page.items.into_iter().map(|(item, _)| delete(item.key)).collect();
             if !commands.is_empty() {
                 let (principal, checks) = (*principal, Vec::new());
                 let transaction = Transaction { mode: Mode::Each, principal, checks, commands };
-                let reply = self.perform("delete", transaction, Vec::new()).await?;
+                let reply = self.perform("delete", transaction, Vec::new()).await.map_err(in_part)?;
                 let deleted = reply.outcomes.iter().filter(|outcome| matches!(outcome, Outcome::Deleted));
                 tally.keys += deleted.count() as u64;
             }

@@ -1,15 +1,43 @@
 //! Commands that run on all shards, and are atomic on each.
+//!
+//! Invariant: a write runs at most once on each hash slot.
 
 use futures_util::future::join_all;
 use tokio::time::Instant;
 
 use super::route::Route;
 use crate::commands::{Call, Flags, Output, Replies, Requests, Spread, Terms, Token, Tokens};
-use crate::model::{Database, Phase, Principal};
+use crate::model::{Database, Phase, Principal, Shard, ShardId, SlotSet};
 use crate::raft::Consistency;
 use crate::service::error::{Applied, Error};
 use crate::service::execute::{Job, call, check};
 use crate::service::kv::Kv;
+
+/// The part of the keyspace on which commands have run.
+#[derive(Default)]
+struct Progress {
+    slots: SlotSet,
+    /// Whether that includes shard 0, which also has the keys that stay together.
+    has_first: bool,
+    replies: Vec<Replies>,
+}
+
+impl Progress {
+    fn cover(&mut self, shard: &Shard) {
+        self.slots.add(&shard.slots);
+        self.has_first |= shard.id == ShardId::FIRST;
+    }
+
+    /// The shards that are left. Fails if moves have given one of them hash slots that are done: a shard is flushed only
+    /// as a whole, and a second flush would delete later writes.
+    fn rest<'a>(&self, mut shards: Vec<&'a Shard>) -> Result<Vec<&'a Shard>, Error> {
+        let is_first = |shard: &Shard| shard.id == ShardId::FIRST;
+        shards.retain(|shard| !self.slots.includes(&shard.slots) || is_first(shard) && !self.has_first);
+        let is_partly_done =
+            |shard: &&Shard| self.slots.overlaps(&shard.slots) || is_first(shard) && self.has_first;
+        if shards.iter().any(is_partly_done) { Err(Error::Misrouted) } else { Ok(shards) }
+    }
+}
 
 impl Kv {
     /// Removes every key of a database from all shards. Returns how many there were.
@@ -60,29 +88,67 @@ impl Route<'_> {
         Ok(joined([output], &all))
     }
 
-    /// Runs commands on each shard that owns hash slots. All of them run again if a move comes in between.
+    /// Runs commands on each shard that owns hash slots.
     async fn on_keyspace(&mut self, calls: &[Call<'_>], job: Job<'_>) -> Result<Vec<Replies>, Error> {
-        let (is_write, mut all) = (calls.iter().any(|call| call.spec.writes()), Vec::new());
-        loop {
-            let shards = self.keyspace();
-            if let Some(down) = shards.iter().find(|shard| self.kv.shards.is_down(shard)) {
-                return Err(failure(Error::ShardDown(down.id.0), is_write && !all.is_empty()));
-            }
-            let run = shards.iter().map(|shard| {
-                let (terms, route) = (Terms { digest: shard.slots.digest(), ..job.terms.clone() }, &*self);
-                async move { route.execute_at(shard, calls, Job { terms: &terms, ..job }).await }
-            });
-            let (done, errors) = sort(join_all(run).await);
-            let is_complete = done.len() == shards.len();
-            all.retain(|_| is_write);
-            all.extend(done);
-            match errors.into_iter().next() {
-                None if is_complete => return Ok(all),
-                None => self.retry().await,
-                Some(error) => Err(error),
-            }
-            .map_err(|error| failure(error, is_write && !all.is_empty()))?;
+        if !calls.iter().any(|call| call.spec.writes()) {
+            return self.read_keyspace(calls, job).await;
         }
+        if !self.map.catalog.moves.is_empty() {
+            // A read waits out the pause of a move, so that the shards very likely take the write together.
+            let requests = Requests::of(&[b"dbsize"]);
+            let count = requests.iter().map(call).collect::<Result<Vec<_>, _>>()?;
+            let terms = Terms { principal: Principal::Node, ..Terms::default() };
+            let job = Job { terms: &terms, consistency: Consistency::Linearizable, ..job };
+            self.read_keyspace(&count, job).await?;
+        }
+        let mut progress = Progress::default();
+        let written: Result<(), Error> = async {
+            while !self.run_on_rest(calls, job, &mut progress).await? {
+                self.retry().await?;
+            }
+            Ok(())
+        }
+        .await;
+        written.map_err(|error| failure(error, !progress.replies.is_empty()))?;
+        Ok(progress.replies)
+    }
+
+    /// Reads all shards again if a move comes in between.
+    async fn read_keyspace(&mut self, calls: &[Call<'_>], job: Job<'_>) -> Result<Vec<Replies>, Error> {
+        loop {
+            let mut progress = Progress::default();
+            if self.run_on_rest(calls, job, &mut progress).await? {
+                return Ok(progress.replies);
+            }
+            self.retry().await?;
+        }
+    }
+
+    /// Runs commands on the shards whose hash slots they have not covered. Returns whether none is left.
+    async fn run_on_rest(
+        &self,
+        calls: &[Call<'_>],
+        job: Job<'_>,
+        progress: &mut Progress,
+    ) -> Result<bool, Error> {
+        let shards = progress.rest(self.keyspace())?;
+        if let Some(down) = shards.iter().find(|shard| self.kv.shards.is_down(shard)) {
+            return Err(Error::ShardDown(down.id.0));
+        }
+        let run = shards.iter().map(|shard| async move {
+            let terms = Terms { digest: shard.slots.digest(), ..job.terms.clone() };
+            self.execute_at(shard, calls, Job { terms: &terms, ..job }).await
+        });
+        let results = join_all(run).await;
+        for (shard, result) in shards.iter().zip(&results) {
+            if result.as_ref().is_ok_and(|replies| replies.misrouted.is_none()) {
+                progress.cover(shard);
+            }
+        }
+        let (done, errors) = sort(results);
+        let is_complete = done.len() == shards.len();
+        progress.replies.extend(done);
+        errors.into_iter().next().map_or(Ok(is_complete), Err)
     }
 
     /// A shard that misses a script asks for it with NOSCRIPT, so loading one does not need all shards.
