@@ -4,18 +4,18 @@
 //! wall clock does not move it. While a node leads, it moves its course slowly toward the lower median wall
 //! clock of the voters, by at most [`MAX_SLEW_PPM`].
 //!
-//! The leader's time travels with its messages. A follower estimates it from the least delayed message of the
-//! last ten seconds. A new leader continues from its estimate. If it has none, it takes the highest estimate
+//! The leader's time travels with its messages. A follower estimates it from the last one, unless that is later than
+//! a slow clock can explain. A new leader continues from its estimate. If it has none, it takes the highest estimate
 //! of another member. Only if no member has one, after a cold start of the whole cluster, does it take the
 //! lower median of the wall clocks. Even then time does not begin before the last entry of the log, nor
 //! before the time that this node noted on disk (`time_note`).
 //!
 //! ```text
 //! leading     now = at + (boot - since) * (1 + slew)      at, since: both clocks at the last steering
-//! following   now = boot + offset                         offset: largest (stamp - boot) of the last 10 s
+//! following   now = boot + offset                         offset: stamp - boot
 //! ```
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -26,6 +26,9 @@ use crate::model::Timestamp;
 
 /// Largest difference in rate between cluster time and the boot clock, in parts per million.
 pub(crate) const MAX_SLEW_PPM: i64 = 500;
+
+/// The slowest clock that is allowed for, in percent of the rate of another node's.
+pub(crate) const MIN_CLOCK_RATE_PERCENT: u32 = 70;
 
 /// Steering aims to close the offset to the wall clocks in this time, within [`MAX_SLEW_PPM`].
 const SLEW_HORIZON: Duration = Duration::from_secs(10);
@@ -70,8 +73,8 @@ pub(crate) struct ClusterTime {
 struct State {
     /// The course of time; set while this node leads.
     course: Option<Course>,
-    /// Stamps of leaders. Offsets fall and times rise, so the first offset is the largest.
-    stamps: VecDeque<Offset>,
+    /// The estimate of a follower.
+    offset: Option<Offset>,
     /// The last report of each other member's clocks.
     peers: BTreeMap<u64, PeerClock>,
 }
@@ -80,7 +83,9 @@ struct State {
 #[derive(Clone, Copy)]
 struct Offset {
     ns: i128,
-    /// Boot clock when the stamp arrived.
+    /// The last stamp.
+    stamp_ns: i128,
+    /// Boot clock when the last stamp without a delay arrived.
     received_at: Duration,
 }
 
@@ -110,20 +115,22 @@ impl State {
     fn estimate_ns(&self, boot: Duration) -> Option<i128> {
         match &self.course {
             Some(course) => Some(course.at(boot)),
-            None => self.stamps.front().map(|offset| signed(boot) + offset.ns),
+            None => self.offset.map(|offset| signed(boot) + offset.ns),
         }
     }
 
-    fn add_stamp(&mut self, ns: i128, received_at: Duration) {
-        while self.stamps.back().is_some_and(|last| last.ns <= ns) {
-            self.stamps.pop_back();
+    /// A stamp that lowers the offset was delayed, or comes from a slow clock. An estimate that is ahead would let keys
+    /// expire early once this node leads. So the offset falls by as much as the slowest clock loses between two stamps.
+    fn add_stamp(&mut self, stamp_ns: i128, received_at: Duration) {
+        let mut offset = Offset { ns: stamp_ns - signed(received_at), stamp_ns, received_at };
+        if let Some(last) = self.offset.filter(|last| last.received_at + REPORT_LIFETIME >= received_at) {
+            let passed_ns = (stamp_ns - last.stamp_ns).max(0);
+            let lowest_ns = last.ns + passed_ns - passed_ns * 100 / i128::from(MIN_CLOCK_RATE_PERCENT);
+            if offset.ns < lowest_ns {
+                offset = Offset { ns: lowest_ns, stamp_ns, ..last };
+            }
         }
-        self.stamps.push_back(Offset { ns, received_at });
-        while self.stamps.len() > 1
-            && self.stamps.front().is_some_and(|first| first.received_at + REPORT_LIFETIME < received_at)
-        {
-            self.stamps.pop_front();
-        }
+        self.offset = Some(offset);
     }
 }
 
@@ -159,7 +166,7 @@ impl ClusterTime {
     pub(crate) fn note_leader_stamp(&self, stamp: Timestamp) {
         let mut state = self.state.lock();
         let boot = self.clock.boot();
-        state.add_stamp(nanos(stamp) - signed(boot), boot);
+        state.add_stamp(nanos(stamp), boot);
     }
 
     /// Takes another member's report of its clocks.
@@ -194,7 +201,7 @@ impl ClusterTime {
         let mut state = self.state.lock();
         let boot = self.clock.boot();
         if let Some(course) = state.course.take() {
-            state.add_stamp(course.at(boot) - signed(boot), boot);
+            state.add_stamp(course.at(boot), boot);
         }
     }
 
@@ -350,24 +357,33 @@ mod tests {
         }
     }
 
+    /// Goal: a message that was held up for seconds costs the estimate only what a slow clock could have lost.
     #[test]
-    fn a_follower_goes_by_the_least_delayed_stamp_of_the_last_ten_seconds() {
+    fn a_delayed_stamp_hardly_moves_the_estimate() {
         let (clock, time) = new();
         assert_eq!(time.estimate(), None);
-        let leader = |elapsed_ms: u64| 5_000_000 + elapsed_ms;
-        time.note_leader_stamp(Timestamp(leader(0) - 3));
-        clock.advance(Duration::from_secs(1));
-        time.note_leader_stamp(Timestamp(leader(1_000) - 90));
-        assert_eq!(time.now(), Timestamp(leader(1_000) - 3), "a late message does not move the estimate");
-        time.note_leader_stamp(Timestamp(leader(1_000) - 1));
-        assert_eq!(time.now(), Timestamp(leader(1_000) - 1));
-        for second in 2..=12 {
-            clock.advance(Duration::from_secs(1));
-            time.note_leader_stamp(Timestamp(leader(second * 1_000) - 5));
-        }
-        assert_eq!(time.now(), Timestamp(leader(12_000) - 5), "what is older than ten seconds is forgotten");
+        time.note_leader_stamp(START);
+        clock.advance(Duration::from_secs(3));
+        time.note_leader_stamp(Timestamp(START.0 + 70));
+        assert_eq!(time.now(), Timestamp(START.0 + 2_970));
+        time.note_leader_stamp(Timestamp(START.0 + 2_999));
+        assert_eq!(time.now(), Timestamp(START.0 + 2_999));
         clock.advance(Duration::from_secs(60));
-        assert_eq!(time.now(), Timestamp(leader(72_000) - 5), "without a leader time goes on");
+        assert_eq!(time.now(), Timestamp(START.0 + 62_999), "without a leader time goes on");
+        time.note_leader_stamp(START);
+        assert_eq!(time.now(), START, "an old estimate does not outweigh a stamp");
+    }
+
+    /// Goal: time does not jump when the successor of a leader with a slow clock takes over.
+    #[test]
+    fn a_slow_leader_leaves_no_jump() {
+        let (clock, time) = new();
+        for heartbeat in 0..=300 {
+            clock.advance(Duration::from_millis(50));
+            time.note_leader_stamp(Timestamp(START.0 + heartbeat * 35));
+        }
+        time.lead(Timestamp(0));
+        assert_eq!(time.now(), Timestamp(START.0 + 300 * 35));
     }
 
     #[test]
