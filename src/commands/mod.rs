@@ -62,7 +62,7 @@ pub(crate) use leader::{Census, Leader, REPORT_INTERVAL, Report, ScriptStops, Ta
 pub(crate) use leader::{InfoSource, ScriptCall, ScriptCalls};
 pub(crate) use lua::Stop;
 pub use page::command_table;
-pub(crate) use protocol::{Failure, Output, Protocol, Span, Token, Tokens, error_code, split_words};
+pub(crate) use protocol::{Failure, Output, Protocol, Span, Tail, Token, Tokens, error_code, split_words};
 pub use protocol::{Request, Requests, integer};
 pub(crate) use spec::{Control, Flags, Plan, Results, Shape, Spec, Spread, Wait};
 pub(crate) use table::{Lookup, all, find, named};

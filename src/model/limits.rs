@@ -1,5 +1,11 @@
 //! Limits that hold for every request, whatever the settings.
 
+use std::time::Duration;
+
+/// A write that is delayed for this long runs only if its client is still connected. After a shorter delay, a closed
+/// connection more likely belongs to a client that wants no reply than to one that has timed out.
+pub(crate) const MAX_UNCHECKED_DELAY: Duration = Duration::from_millis(500);
+
 /// Longest key, in bytes.
 pub const MAX_KEY_BYTES: usize = 4_096;
 
@@ -8,6 +14,9 @@ pub const DEFAULT_MAX_VALUE_BYTES: u64 = 8 << 20;
 
 /// Largest value that `max_value_bytes` can allow. It leaves room for its key and framing in a transaction.
 pub const MAX_VALUE_BYTES: u64 = (16 << 20) - (64 << 10);
+
+/// Longest hash field together with its value. They share a block of a snapshot, and a transaction of a move.
+pub(crate) const MAX_FIELD_BYTES: usize = MAX_VALUE_BYTES as usize + (32 << 10);
 
 /// Most commands in one transaction.
 pub const MAX_TRANSACTION_COMMANDS: usize = 10_000;

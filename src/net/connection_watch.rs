@@ -22,6 +22,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
+use super::stalls::Stalls;
 use crate::clock::ticks;
 use tokio_util::sync::CancellationToken;
 
@@ -77,6 +78,8 @@ impl Phase {
 /// The state of one connection.
 pub struct Watch {
     clock: Arc<AtomicU64>,
+    /// The stalls of its listener, if it has one.
+    stalls: Option<Arc<Stalls>>,
     phase: AtomicU8,
     since_ms: AtomicU64,
     /// When the client stopped reading; 0 while it reads.
@@ -100,6 +103,7 @@ impl Watch {
         let since_ms = AtomicU64::new(clock.load(Relaxed));
         Watch {
             clock,
+            stalls: None,
             phase: AtomicU8::new(Phase::Fresh as u8),
             since_ms,
             stalled_ms: AtomicU64::new(0),
@@ -120,6 +124,11 @@ impl Watch {
     fn enter(&self, phase: Phase) {
         self.since_ms.store(self.clock.load(Relaxed), Relaxed);
         self.phase.store(phase as u8, Relaxed);
+    }
+
+    /// Whether the node has just stalled, so that the requests in the socket may be old.
+    pub(crate) fn is_after_stall(&self, now: Instant) -> bool {
+        self.stalls.as_ref().is_some_and(|stalls| stalls.is_recent(now))
     }
 
     /// Whether the client has sent nothing yet.
@@ -279,6 +288,7 @@ impl Drop for Busy {
 pub(super) struct Watches {
     /// Milliseconds from the start to the last sweep, without the pauses of the process.
     clock: Arc<AtomicU64>,
+    stalls: Arc<Stalls>,
     timeouts: Timeouts,
     stopping: AtomicBool,
     all: Mutex<All>,
@@ -292,7 +302,13 @@ struct All {
 
 impl Watches {
     pub(super) fn new(timeouts: Timeouts) -> Watches {
-        Watches { clock: Arc::default(), timeouts, stopping: AtomicBool::new(false), all: Mutex::default() }
+        Watches {
+            clock: Arc::default(),
+            stalls: Arc::new(Stalls::new()),
+            timeouts,
+            stopping: AtomicBool::new(false),
+            all: Mutex::default(),
+        }
     }
 
     /// Shortens the time limits while the node stops, so that a client which reads nothing does not delay it.
@@ -309,7 +325,8 @@ impl Watches {
 
     /// Watches a new connection until the guard is dropped.
     pub(super) fn add(self: &Arc<Watches>) -> Watched {
-        let watch = Arc::new(Watch::new(Arc::clone(&self.clock)));
+        let stalls = Some(Arc::clone(&self.stalls));
+        let watch = Arc::new(Watch { stalls, ..Watch::new(Arc::clone(&self.clock)) });
         let mut all = self.all.lock();
         let number = all.next;
         all.next += 1;
@@ -326,6 +343,7 @@ impl Watches {
         loop {
             ticks.tick().await;
             let now = Instant::now();
+            self.stalls.tick(now);
             running += (now - std::mem::replace(&mut swept_at, now)).min(MAX_CLOCK_STEP);
             let now_ms = u64::try_from(running.as_millis()).unwrap_or(u64::MAX);
             self.clock.store(now_ms, Relaxed);

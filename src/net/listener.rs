@@ -3,11 +3,19 @@
 use std::future::{Future, Ready, ready};
 use std::io;
 use std::net::SocketAddr;
+use std::os::fd::AsFd;
 use std::task::{Context, Poll};
 
 use futures_util::future::{BoxFuture, FutureExt, TryFutureExt};
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{UnixListener, UnixStream};
+
+/// The event of a socket whose peer sends nothing more.
+#[cfg(target_os = "linux")]
+const HANG_UP: PollFlags = PollFlags::RDHUP;
+#[cfg(not(target_os = "linux"))]
+const HANG_UP: PollFlags = PollFlags::HUP;
 
 /// Accepts connections.
 pub trait Listener: Send + Sync + 'static {
@@ -46,6 +54,12 @@ pub trait Stream: AsyncRead + AsyncWrite + Unpin + Send + Sync + 'static {
         false
     }
 
+    /// Whether the client has closed its side, even if bytes are left to read. `None` if only a read can tell.
+    #[doc(hidden)]
+    fn has_hung_up(&self) -> Option<bool> {
+        None
+    }
+
     /// Waits until there may be something to read, without a buffer.
     fn poll_readable(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>>;
 }
@@ -68,7 +82,16 @@ impl Stream for UnixStream {
         None
     }
 
+    fn has_hung_up(&self) -> Option<bool> {
+        has_hung_up(self)
+    }
+
     fn poll_readable(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         self.poll_read_ready(context)
     }
+}
+
+/// Asks the kernel, because the runtime learns of a close only at its next turn.
+pub(super) fn has_hung_up(socket: &impl AsFd) -> Option<bool> {
+    poll(&mut [PollFd::new(socket, HANG_UP)], Some(&Timespec::default())).ok().map(|events| events > 0)
 }

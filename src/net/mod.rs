@@ -14,6 +14,7 @@ mod neighbours;
 mod port;
 mod proxy_protocol;
 mod serve;
+mod stalls;
 mod tls;
 
 pub use connection_watch::{Busy, Timeouts, Watch};

@@ -16,7 +16,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
-use super::listener::{Arrival, Listener, Stream};
+use super::listener::{Arrival, Listener, Stream, has_hung_up};
 use super::proxy_protocol::{ProxyProtocol, read_header};
 use super::tls::ServerTls;
 
@@ -131,6 +131,10 @@ impl Stream for Socket {
 
     fn is_encrypted(&self) -> bool {
         matches!(self, Socket::Tls(_))
+    }
+
+    fn has_hung_up(&self) -> Option<bool> {
+        has_hung_up(self.tcp())
     }
 
     fn poll_readable(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {

@@ -13,6 +13,7 @@ use tokio::time::{Duration, Instant, sleep, timeout};
 
 use super::error::Error;
 use super::kv::Kv;
+use crate::model::limits::MAX_UNCHECKED_DELAY;
 use crate::raft::{self, Consistency, ReadError, WriteError};
 
 /// How often a waiting command checks the leader.
@@ -92,6 +93,10 @@ impl Kv {
             if raft::has_client_gone().await {
                 return Err(Error::NoLeader);
             }
+        }
+        // The command may have waited for memory, a lock or a read barrier.
+        if started.elapsed() >= MAX_UNCHECKED_DELAY && raft::has_client_gone().await {
+            return Err(Error::Overloaded);
         }
         Ok(())
     }

@@ -141,7 +141,7 @@ pub(super) fn check(count: usize, lengths: impl Iterator<Item = u64>) -> Result<
 }
 
 /// The memory of an answer. A value that it shares with the store counts too, because the store may drop it.
-fn answer_bytes(answer: &Answer) -> usize {
+pub(super) fn answer_bytes(answer: &Answer) -> usize {
     let of_item =
         |item: &Item| item.key.as_bytes().len() + item.value.as_ref().map_or(0, |value| value.len());
     let content = match answer {

@@ -20,6 +20,7 @@ mod linearizability;
 mod load;
 mod membership;
 mod partitions;
+mod pauses;
 mod redis_clients;
 mod redis_failover;
 mod restore;

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use tokio::time::{Duration, Instant, sleep};
+use tokio::time::{Duration, Instant, sleep, timeout};
 
 use crate::history::History;
 use crate::host::{Crash, Host, SYNC_US};
 use crate::logs::Logs;
-use crate::net::{Net, WHOLE, Way};
+use crate::net::{FILTERED, Net, WHOLE, Way};
 use crate::random::Random;
 
 /// Hosts that found the cluster.
@@ -37,7 +37,8 @@ impl Chaos {
             let pause = self.random.millis(50, 1_200);
             sleep(pause).await;
             match self.random.below(100) {
-                0..24 => self.partition(),
+                0..19 => self.partition(),
+                19..24 => self.filter(),
                 24..30 => self.delay(),
                 30..36 => self.lose(),
                 36..42 => self.break_connections(),
@@ -98,6 +99,16 @@ impl Chaos {
         let all = (0..self.hosts.len()).flat_map(|from| (0..self.hosts.len()).map(move |to| (from, to)));
         let all: Vec<(usize, usize)> = all.filter(|(from, to)| from != to).collect();
         all.into_iter().filter(|_| self.random.percent(40)).collect()
+    }
+
+    fn filter(&mut self) {
+        let ways = self.some_ways();
+        self.spoil("no connections", ways, FILTERED);
+    }
+
+    /// The time after which an operator cancels a call. Half of the calls run to their end.
+    fn cancel_after(&mut self) -> Duration {
+        if self.random.percent(50) { self.random.micros(0, 20_000) } else { Duration::MAX }
     }
 
     fn delay(&mut self) {
@@ -178,6 +189,7 @@ impl Chaos {
     /// Ends a host's process, which comes back by itself.
     fn bring_down(&mut self, host: &Arc<Host>, crash: Crash) {
         host.crash(crash);
+        host.set_election([300, 500, 500, 1_500][self.random.index(4)]);
         let (history, logs, number, image) =
             (self.history.clone(), self.logs.clone(), host.number, host.image());
         tokio::task::spawn_blocking(move || logs.look(&history, number, &image));
@@ -271,8 +283,11 @@ impl Chaos {
         if let Some((node, _)) = host.node() {
             self.history.note(format!("host {} hands over, if it leads", host.number));
             let deadline = Instant::now() + Duration::from_secs(2);
+            let cancel_after = self.cancel_after();
             // Whether it comes to it does not matter.
-            tokio::spawn(async move { drop(node.transfer_leadership(None, deadline).await) });
+            tokio::spawn(async move {
+                drop(timeout(cancel_after, node.transfer_leadership(None, deadline)).await)
+            });
         }
     }
 
@@ -294,10 +309,13 @@ impl Chaos {
         let (number, id) = (newcomer.number, node.status().node);
         self.history.note(format!("host {number}, node {}, is to go; removed: {}", id.0, asked.is_some()));
         let history = self.history.clone();
+        let cancel_after = self.cancel_after();
         tokio::spawn(async move {
             let gone = match asked {
-                Some((other, _)) => other.remove_member(id, deadline).await.map(|_| ()),
-                None => node.leave(deadline).await,
+                Some((other, _)) => timeout(cancel_after, other.remove_member(id, deadline))
+                    .await
+                    .map(|removed| removed.map(drop)),
+                None => Ok(node.leave(deadline).await),
             };
             history.note(format!("host {number}, node {}, was to go: {gone:?}", id.0));
         });

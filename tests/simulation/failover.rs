@@ -3,20 +3,20 @@
 use std::sync::Arc;
 
 use kvorum::model::{Command, Key, Outcome, Transaction};
-use kvorum::raft::{Node, WriteError};
+use kvorum::raft::{AdminError, Node, WriteError};
 use tokio::task::JoinHandle;
 use tokio::time::{Duration, Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::host::{Crash, Host, World};
-use crate::net::{Net, WHOLE, Way};
+use crate::net::{FILTERED, Net, WHOLE, Way};
 use crate::random::Random;
 use crate::redis::{Connection, Reply};
 use crate::run::{eventually, in_simulated_time};
 
 const SEEDS: u64 = 4;
 
-const FAULTS_A_SEED: usize = 8;
+const FAULTS_A_SEED: usize = FAULTS.len();
 
 /// A plain write and two writes of a round. Each replies with the number of its runs.
 const COUNTERS: [&str; 3] = ["INCR {}", "RPUSH {} job", "HINCRBY {} field 1"];
@@ -129,10 +129,12 @@ enum Fault {
         receives: bool,
     },
     BreakLinks,
+    /// The connections of the followers go silent.
+    ForgetLinks,
     Transfer,
 }
 
-const FAULTS: [Fault; 8] = [
+const FAULTS: [Fault; 9] = [
     Fault::Crash(Crash::Kill),
     Fault::Crash(Crash::Power),
     Fault::Cut { sends: false, receives: false },
@@ -140,6 +142,7 @@ const FAULTS: [Fault; 8] = [
     Fault::Cut { sends: false, receives: true },
     Fault::BreakLinks,
     Fault::BreakLinks,
+    Fault::ForgetLinks,
     Fault::Transfer,
 ];
 
@@ -166,6 +169,7 @@ async fn inflict(trio: &Trio, fault: Fault, [leader, a, b]: [usize; 3], random: 
                 sleep(random.millis(1, 100)).await;
             }
         }
+        Fault::ForgetLinks => [a, b].into_iter().for_each(|at| trio.net.forget_connections(at, leader)),
         Fault::Transfer => {
             let deadline = Instant::now() + Duration::from_secs(2);
             trio.node(leader).transfer_leadership(None, deadline).await.expect("a follower takes over");
@@ -337,5 +341,94 @@ fn a_leader_notices_a_lost_majority_within_a_second() {
             }
         }
         assert_eq!(trio.call(leader, "INCR n").await, Reply::NotApplied);
+    });
+}
+
+/// Goal: a follower that hears its leader but cannot connect to it is not ready and names no leader, until it can again.
+#[test]
+fn a_follower_that_cannot_connect_is_not_ready() {
+    with_trio(8, async |trio, _| {
+        let [leader, a, b] = trio.roles().await;
+        trio.net.set(a, leader, FILTERED);
+        sleep(Duration::from_secs(5)).await;
+        assert_eq!([leader, a, b].map(|at| trio.hosts[at].is_ready()), [true, false, true]);
+        assert!(matches!(trio.node(a).backup().await, Err(AdminError::Unavailable)));
+        assert_eq!(trio.node(a).status().leader, None);
+        trio.net.heal();
+        sleep(Duration::from_secs(1)).await;
+        assert!(trio.hosts[a].is_ready());
+        assert_eq!(trio.call(a, "INCR n").await, Reply::Number(1));
+    });
+}
+
+/// Goal: writes leave the queues of a follower and of the leader with their clients. So do the commands behind them.
+#[test]
+fn a_queued_write_leaves_with_its_client() {
+    with_trio(9, async |trio, _| {
+        let [leader, a, _] = trio.roles().await;
+        trio.hosts[leader].processor.hold(Duration::from_millis(1_200));
+        let mut stay = vec![trio.begin(leader, "INCR first").await];
+        for _ in 0..8 {
+            stay.push(trio.begin(a, "HINCRBY stays field 1").await);
+        }
+        for at in [leader, a] {
+            trio.begin(at, "RPUSH q 7\r\nMULTI\r\nINCR n\r\nEXEC").await.abort();
+        }
+        for reply in stay {
+            assert!(matches!(reply.await.expect("no panic"), Reply::Number(_)));
+        }
+        sleep(Duration::from_secs(1)).await;
+        assert_eq!(trio.call(a, "EXISTS q n").await, Reply::Number(0));
+    });
+}
+
+/// Goal: a client that closes at once keeps its write, unless that waits for a pause or behind a slow command.
+#[test]
+fn only_a_delayed_write_needs_its_client() {
+    with_trio(10, async |trio, _| {
+        let [_, a, _] = trio.roles().await;
+        let mut idle = trio.connect(a);
+        idle.call("PING").await;
+        sleep(Duration::from_secs(5)).await;
+        idle.send_and_close("INCR n\r\nMULTI\r\nINCR n\r\nEXEC").await;
+        for delay in ["WAIT 9 600", "CLIENT PAUSE 100 WRITE"] {
+            sleep(MOMENT).await;
+            trio.connect(a).send_and_close(&format!("{delay}\r\nINCR n")).await;
+            sleep(Duration::from_secs(1)).await;
+            assert_eq!(trio.call(a, "GET n").await, Reply::Number(2), "{delay}");
+        }
+    });
+}
+
+/// Goal: a result whose parts are not stored in time is dropped, and its client learns that nothing has changed.
+#[test]
+fn a_staged_write_ends_at_its_timeout() {
+    with_trio(11, async |trio, _| {
+        let [leader, a, b] = trio.roles().await;
+        for part in 0..10 {
+            let members: String = (0..4_000).map(|n| format!(" {part}:{n}")).collect();
+            assert_eq!(trio.call(leader, &format!("SADD set{members}")).await, Reply::Number(4_000));
+        }
+        // The command waits for its round until shortly before its timeout. Its part takes longer than the rest.
+        trio.hosts[leader].processor.hold(Duration::from_millis(4_890));
+        let _first = trio.begin(leader, "INCR n").await;
+        let staged = trio.begin(leader, "SUNIONSTORE union set").await;
+        sleep(Duration::from_millis(4_800)).await;
+        trio.cut(&[(leader, a), (leader, b)]);
+        assert_eq!(staged.await.expect("no panic"), Reply::NotApplied);
+        trio.net.heal();
+        trio.roles().await;
+        assert_eq!(trio.call(a, "EXISTS union").await, Reply::Number(0));
+        assert_eq!(trio.call(a, "SUNIONSTORE union set").await, Reply::Number(40_000));
+    });
+}
+
+/// Goal: a write on a connection that has gone silent gets its reply within the default quorum timeout.
+#[test]
+fn a_silent_connection_is_replaced_in_time() {
+    with_trio(12, async |trio, _| {
+        let [leader, a, _] = trio.roles().await;
+        trio.net.forget_connections(a, leader);
+        assert_eq!(add(trio.node(a), Duration::from_millis(2_500)).await, Ok(1));
     });
 }

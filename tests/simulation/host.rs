@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use kvorum::disk::{Disk, Faulty};
 use kvorum::raft::{Failure, Node, OpenError, Options, PeerConfig, Retired, SnapshotConfig, YieldPolicy};
-use kvorum::wal;
+use kvorum::{raft, wal};
 use parking_lot::Mutex;
 use tokio::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
@@ -56,6 +56,8 @@ pub(crate) struct Host {
     pub(crate) latency_us: Arc<AtomicU64>,
     pub(crate) seeds: Vec<String>,
     pub(crate) learner: bool,
+    /// The timeouts of its next process.
+    raft: Mutex<raft::Config>,
     /// The contents of the disk while no process runs.
     image: Mutex<Faulty>,
     life: Mutex<Option<Life>>,
@@ -99,6 +101,7 @@ impl Host {
             latency_us: Arc::new(AtomicU64::new(SYNC_US)),
             seeds: seeds.iter().map(|seed| address(*seed).to_string()).collect(),
             learner,
+            raft: Mutex::default(),
             image: Mutex::new(Faulty::new()),
             life: Mutex::new(None),
             random: Mutex::new(random),
@@ -111,6 +114,7 @@ impl Host {
     fn options(&self, disk: &SlowDisk) -> Options {
         Options {
             wal: wal::Config { segment_bytes: 64 << 10, cache_bytes: 32 << 10, ..wal::Config::default() },
+            raft: *self.raft.lock(),
             wal_keep_bytes: 0,
             snapshot: SnapshotConfig { every_s: 1_000_000, ..SnapshotConfig::default() },
             peer: PeerConfig {
@@ -246,6 +250,13 @@ impl Host {
     /// The contents of the disk while no process runs.
     pub(crate) fn image(&self) -> Faulty {
         self.image.lock().clone()
+    }
+
+    /// Sets the election timeout from its next start on.
+    pub(crate) fn set_election(&self, max_ms: u64) {
+        let election_min_ms = max_ms / 2;
+        let heartbeat_ms = (election_min_ms / 2).min(50);
+        *self.raft.lock() = raft::Config { heartbeat_ms, election_min_ms, election_max_ms: max_ms };
     }
 
     pub(crate) fn set_latency(&self, most_us: u64) {

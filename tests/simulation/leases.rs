@@ -11,7 +11,7 @@ use kvorum::service::{Config, Error, Get, Kv};
 use tokio::time::{Duration, Instant, sleep, timeout};
 
 use crate::host::{Crash, Host};
-use crate::net::{Net, WHOLE, Way};
+use crate::net::{FILTERED, Net, WHOLE, Way};
 use crate::random::Random;
 use crate::redis::{Connection, Reply};
 use crate::run::{eventually, in_simulated_time};
@@ -113,6 +113,24 @@ impl Rig {
         }
     }
 
+    fn restart(&self, at: usize, election_max_ms: u64) {
+        self.hosts[at].crash(Crash::Power);
+        self.hosts[at].set_election(election_max_ms);
+        self.hosts[at].start();
+    }
+
+    /// Restarts the voters with these election timeouts, and lets the first one lead.
+    async fn set_elections(&self, timeouts_ms: [u64; 3]) {
+        timeouts_ms.into_iter().enumerate().for_each(|(at, max_ms)| self.restart(at, max_ms));
+        let leads = async || {
+            let Some(node) = self.node(0) else { return false };
+            node.transfer_leadership(Some(node.status().node), Instant::now() + SECOND).await.is_ok()
+        };
+        eventually("the first host leads", leads).await;
+        self.wait_for_leases().await;
+        assert_eq!(self.leader().0, 0);
+    }
+
     fn isolate(&self, group: &[usize]) {
         for inside in group {
             for outside in (0..HOSTS).filter(|at| !group.contains(at)) {
@@ -180,6 +198,42 @@ fn a_transfer_ends_all_leases() {
     });
 }
 
+/// Goal: a leader that does not hear of its successor stays without a lease after the transfer is cancelled.
+#[test]
+fn a_cancelled_transfer_leaves_no_lease() {
+    with_rig(1, [100; HOSTS], async |rig, _| {
+        // The read leases end, so the transfer begins at once.
+        sleep(6 * SECOND).await;
+        let (at, leader) = rig.leader();
+        (1..3).for_each(|n| rig.net.set((at + n) % 3, at, Way { cut: true, ..WHOLE }));
+        let transfer = leader.transfer_leadership(None, Instant::now() + SECOND);
+        timeout(MOMENT, transfer).await.expect_err("it hears of no successor");
+        assert_eq!(rig.read_everywhere(), 0);
+    });
+}
+
+/// Goal: a lease ends before voters with a shorter election timeout can elect another leader.
+#[test]
+fn a_lease_fits_the_timeouts_of_the_voters() {
+    with_rig(1, [100; HOSTS], async |rig, _| {
+        rig.set_elections([3_000, 120, 120]).await;
+        rig.isolate(&[0, REPLICA]);
+        sleep(Duration::from_millis(120)).await;
+        assert_eq!(rig.read_everywhere(), 0);
+    });
+}
+
+/// Goal: the same holds if the voters get that timeout by a restart, of which the leader does not hear.
+#[test]
+fn a_lease_outlasts_no_restart_with_a_shorter_timeout() {
+    with_rig(1, [100; HOSTS], async |rig, _| {
+        rig.set_elections([3_000; 3]).await;
+        rig.isolate(&[0, REPLICA]);
+        (1..3).for_each(|at| rig.restart(at, 60));
+        eventually("the others elect a leader", async || rig.write(1).await.is_some()).await;
+    });
+}
+
 /// Goal: no lease outlives the change to a sole voter, which commits without any acknowledgement.
 #[test]
 fn a_change_of_membership_ends_all_leases() {
@@ -228,25 +282,30 @@ fn an_unapplied_entry_holds_back_the_reads_that_it_changes() {
     }
 }
 
-/// Goal: no read goes back in time under partitions, crashes, pauses, transfers, and clocks that drift within the margin.
+/// Goal: no read goes back in time under partitions, crashes, pauses, one-way links, cancelled transfers, unequal
+/// election timeouts, and clocks that drift within the margin.
 #[test]
 fn no_fault_makes_a_lease_read_stale() {
     for seed in 1..=crate::variable("KVORUM_SIM_SEEDS").unwrap_or(3) {
         let mut random = Random::new(seed);
         with_rig(seed, [(); HOSTS].map(|()| 72 + random.below(50) as u32), async |rig, mut random| {
-            for round in 0..12 {
+            for round in 0..14 {
                 let (leader, node) = rig.leader();
                 let (victim, other) = (random.index(HOSTS), random.index(HOSTS));
                 rig.under_load(async {
                     sleep(random.millis(0, 200)).await;
-                    match round % 6 {
+                    match round % 7 {
                         0 => rig.isolate(&[victim]),
                         1 => rig.isolate(&[leader, victim]),
                         2 => rig.net.set(leader, victim, Way { delay_us: (0, 200_000), ..WHOLE }),
                         3 => rig.hosts[victim].processor.set_rest(100_000),
-                        4 => {
-                            rig.hosts[victim].crash(Crash::Power);
-                            rig.hosts[victim].start();
+                        4 => rig.restart(victim, [200, 3_000][random.index(2)]),
+                        5 => {
+                            (0..HOSTS)
+                                .filter(|at| *at != leader)
+                                .for_each(|at| rig.net.set(at, leader, FILTERED));
+                            let transfer = node.transfer_leadership(None, Instant::now() + SECOND);
+                            _ = timeout(random.millis(200, 400), transfer).await;
                         }
                         _ => {
                             rig.net.set(victim, other, Way { cut: true, ..WHOLE });

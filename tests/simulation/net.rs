@@ -27,6 +27,8 @@ const CONNECT_RETRY_DELAY: Duration = Duration::from_millis(200);
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Way {
     pub(crate) cut: bool,
+    /// A firewall drops the connections that are opened in this direction. Those of the other host work both ways.
+    pub(crate) is_filtered: bool,
     /// Shortest and longest delay, in microseconds.
     pub(crate) delay_us: (u64, u64),
     /// Percentage of messages that are lost and sent again a little later.
@@ -34,7 +36,9 @@ pub(crate) struct Way {
 }
 
 /// A way without faults.
-pub(crate) const WHOLE: Way = Way { cut: false, delay_us: (100, 2_000), loss_percent: 0 };
+pub(crate) const WHOLE: Way = Way { cut: false, is_filtered: false, delay_us: (100, 2_000), loss_percent: 0 };
+
+pub(crate) const FILTERED: Way = Way { is_filtered: true, ..WHOLE };
 
 /// A way between neighbours. It is shorter than any timeout of the product.
 pub(crate) const SHORT: Way = Way { delay_us: (0, 0), ..WHOLE };
@@ -117,11 +121,21 @@ impl Net {
             let mut state = self.0.lock();
             (state.ways.insert((from, to), way).is_some_and(|before| before.cut), state.pipes())
         };
+        if way.is_filtered {
+            self.forget_connections(from, to);
+        }
         if was_cut && !way.cut {
             let again = self.0.lock().random.millis(1, 200);
             let pipes = pipes.iter().filter(|pipe| pipe.from == from && pipe.to == to);
             pipes.for_each(|pipe| pipe.release(Instant::now() + again));
         }
+    }
+
+    /// Silences the connections that `from` has opened to `to`, as a firewall does that loses its state. New ones work.
+    pub(crate) fn forget_connections(&self, from: usize, to: usize) {
+        let pipes = self.0.lock().pipes();
+        let opened = pipes.iter().filter(|pipe| pipe.opener == from && [pipe.from, pipe.to].contains(&to));
+        opened.for_each(|pipe| pipe.silence());
     }
 
     /// Changes all ways between this number of hosts.
@@ -140,7 +154,7 @@ impl Net {
 
     /// Whether any way is cut.
     pub(crate) fn is_cut(&self) -> bool {
-        self.0.lock().ways.values().any(|way| way.cut)
+        self.0.lock().ways.values().any(|way| way.cut || way.is_filtered)
     }
 
     /// Resets some of the connections.
@@ -168,8 +182,8 @@ impl Net {
 
     /// Makes the two ends of a connection.
     fn join(&self, from: usize, to: usize) -> (End, End) {
-        let there = Pipe::new(self.clone(), from, to);
-        let back = Pipe::new(self.clone(), to, from);
+        let there = Pipe::new(self.clone(), from, to, from);
+        let back = Pipe::new(self.clone(), to, from, from);
         let mut state = self.0.lock();
         state.connections.retain(|pipe| pipe.strong_count() > 0);
         state.connections.extend([Arc::downgrade(&there), Arc::downgrade(&back)]);
@@ -193,7 +207,11 @@ impl Transport for Socket {
             let round = net.arrival(from, to).max(net.arrival(to, from));
             tokio::time::sleep_until(round).await;
             // Only the caller gives up.
-            while net.way(from, to).cut || net.way(to, from).cut || net.is_silent(to) {
+            while net.way(from, to).cut
+                || net.way(from, to).is_filtered
+                || net.way(to, from).cut
+                || net.is_silent(to)
+            {
                 sleep(CONNECT_RETRY_DELAY).await;
             }
             if !net.is_alive(from, life) {

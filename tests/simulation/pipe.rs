@@ -20,6 +20,8 @@ pub(crate) struct Pipe {
     net: Net,
     pub(crate) from: usize,
     pub(crate) to: usize,
+    /// The host that has opened the connection.
+    pub(crate) opener: usize,
     state: Mutex<State>,
 }
 
@@ -41,8 +43,8 @@ struct State {
 }
 
 impl Pipe {
-    pub(crate) fn new(net: Net, from: usize, to: usize) -> Arc<Pipe> {
-        Arc::new(Pipe { net, from, to, state: Mutex::default() })
+    pub(crate) fn new(net: Net, from: usize, to: usize, opener: usize) -> Arc<Pipe> {
+        Arc::new(Pipe { net, from, to, opener, state: Mutex::default() })
     }
 
     fn change(&self, change: impl FnOnce(&mut State)) {
@@ -56,6 +58,11 @@ impl Pipe {
     /// Resets both ends.
     pub(crate) fn reset(&self) {
         self.change(|state| state.broken = true);
+    }
+
+    /// Loses all further bytes, without a notice to either end.
+    pub(crate) fn silence(&self) {
+        self.change(|state| state.void = true);
     }
 
     /// The process on `host` is no more.

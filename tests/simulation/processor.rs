@@ -9,6 +9,7 @@ use futures_util::FutureExt;
 use kvorum::raft::{Pause, YieldPolicy};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
+use tokio::time::Duration;
 
 use crate::random::Random;
 
@@ -21,12 +22,14 @@ pub(crate) struct Processor {
     random: Mutex<Random>,
     /// Notified when a pause begins.
     resting: Notify,
+    /// The exact length of the next pause.
+    next: Mutex<Option<Duration>>,
 }
 
 impl Processor {
     pub(crate) fn new(random: Random) -> Processor {
         let (most_us, spared, resting) = Default::default();
-        Processor { most_us, spared, random: Mutex::new(random), resting }
+        Processor { most_us, spared, random: Mutex::new(random), resting, next: Mutex::default() }
     }
 
     /// Sets the longest pause, in microseconds.
@@ -40,6 +43,11 @@ impl Processor {
         self.most_us.store(most_us, Ordering::SeqCst);
     }
 
+    /// Pauses once, after the next transaction.
+    pub(crate) fn hold(&self, length: Duration) {
+        *self.next.lock() = Some(length);
+    }
+
     /// Waits for the next pause. A reader may then see a part of an entry.
     pub(crate) async fn rests(&self) {
         self.resting.notified().await;
@@ -48,6 +56,9 @@ impl Processor {
 
 impl YieldPolicy for Processor {
     fn pause(&self, _commands: usize) -> Option<Pause> {
+        if let Some(length) = self.next.lock().take() {
+            return Some(tokio::time::sleep(length).boxed());
+        }
         let most_us = self.most_us.load(Ordering::SeqCst);
         let rest = || {
             self.resting.notify_one();

@@ -48,10 +48,15 @@ impl Connection {
         let (node, over) = host.node()?;
         let gate = Arc::new(Gate::new());
         gate.open(Kv::new(node, Config::default(), None));
+        Some(Connection::through(gate, over))
+    }
+
+    /// A connection to the service of a process.
+    pub(crate) fn through(gate: Arc<Gate>, over: CancellationToken) -> Connection {
         let (near, far) = duplex(BUFFER_BYTES);
         let serving = kvorum::resp::serve_connection(Socket(BufReader::new(far)), gate);
         tokio::spawn(over.clone().run_until_cancelled_owned(serving));
-        Some(Connection { stream: BufReader::new(near), over })
+        Connection { stream: BufReader::new(near), over }
     }
 
     pub(crate) fn is_over(&self) -> bool {
@@ -62,6 +67,11 @@ impl Connection {
     pub(crate) async fn call(&mut self, command: &str) -> Reply {
         let reply = self.exchange(command).await;
         reply.filter(|_| !self.is_over()).unwrap_or(Reply::Unknown)
+    }
+
+    /// Sends inline commands, and reads no reply.
+    pub(crate) async fn send_and_close(mut self, commands: &str) {
+        self.stream.write_all(format!("{commands}\r\n").as_bytes()).await.expect("the host serves");
     }
 
     async fn exchange(&mut self, command: &str) -> Option<Reply> {

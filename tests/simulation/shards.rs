@@ -9,12 +9,13 @@ use kvorum::service::{
     Applied, Config, Consistency, Delete, Error, Gate, Get, Incr, Kv, MoveStep, Precondition, Put, Reshard,
 };
 use parking_lot::Mutex;
-use tokio::time::{Duration, Instant, sleep};
+use tokio::time::{Duration, Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::host::{Crash, Host, World, address};
 use crate::net::{WHOLE, Way};
 use crate::random::Random;
+use crate::redis::{Connection, Reply};
 use crate::run::{eventually, in_simulated_time};
 
 const HOSTS: usize = 9;
@@ -60,7 +61,40 @@ struct Owned {
     is_set: bool,
 }
 
+fn add(shard: usize) -> Reshard {
+    Reshard::Add(address(3 * shard).to_string())
+}
+
 impl Shards {
+    /// Three clusters that do not know each other yet.
+    async fn start(world: World, random: &mut Random) -> Arc<Shards> {
+        let seeds = |host: usize| [0, 1, 2].map(|n| host / 3 * 3 + n);
+        let hosts: Vec<_> =
+            (0..HOSTS).map(|n| Host::new(n, &seeds(n), false, &world, random.fork(n as u64))).collect();
+        hosts.iter().for_each(Host::start);
+        let shards = Arc::new(Shards { world, hosts, services: Mutex::new(vec![None; HOSTS]) });
+        shards.settle().await;
+        shards
+    }
+
+    fn connect(&self, host: usize) -> Connection {
+        let (gate, over) = self.service(host).expect("it serves");
+        Connection::through(gate, over)
+    }
+
+    /// Begins a rebalance, and keeps its move from shard 0 to shard 2 in its pause until the network heals.
+    async fn pause_move(&self) {
+        let pause = async {
+            while !(0..3).any(|host| self.step(host) == Some((0, 2, MoveStep::Frozen))) {
+                sleep(Duration::from_millis(1)).await;
+            }
+            (0..9).for_each(|n| self.world.net.set(n / 3, 6 + n % 3, Way { cut: true, ..WHOLE }));
+        };
+        let ((), paused) =
+            tokio::join!(self.reshard(Reshard::Rebalance), timeout(Duration::from_secs(20), pause));
+        paused.expect("the hash slots freeze");
+    }
+
     /// The service of a host whose process serves.
     fn service(&self, host: usize) -> Option<Service> {
         let (node, over) = self.hosts[host].node()?;
@@ -205,13 +239,7 @@ impl Owned {
 }
 
 async fn move_under_faults(world: World, mut random: Random, victim: Victim) {
-    let seeds = |host: usize| [0, 1, 2].map(|n| host / 3 * 3 + n);
-    let hosts: Vec<_> =
-        (0..HOSTS).map(|n| Host::new(n, &seeds(n), false, &world, random.fork(n as u64))).collect();
-    hosts.iter().for_each(Host::start);
-    let shards = Arc::new(Shards { world, hosts, services: Mutex::new(vec![None; HOSTS]) });
-    shards.settle().await;
-    let add = |shard: usize| Reshard::Add(address(3 * shard).to_string());
+    let shards = Shards::start(world, &mut random).await;
     for change in [add(1), add(2), Reshard::Rebalance, Reshard::Remove(2)] {
         shards.reshard(change).await;
         shards.settle().await;
@@ -262,4 +290,74 @@ fn moves_survive_a_fault_at_every_step() {
         println!("seed {seed}: {victim:?}");
         in_simulated_time(seed, |world, random| move_under_faults(world, random, victim));
     }
+}
+
+/// Shards 0 and 1 have half of the hash slots each. A rebalance moves the key `c` from shard 0 to shard 2, and leaves `d`
+/// on shard 1.
+fn with_an_empty_shard(test: impl AsyncFnOnce(&Shards)) {
+    in_simulated_time(1, |world, mut random| async move {
+        let shards = Shards::start(world, &mut random).await;
+        for change in [add(1), Reshard::Rebalance, add(2)] {
+            shards.reshard(change).await;
+            shards.settle().await;
+        }
+        sleep(Duration::from_secs(2)).await;
+        test(&shards).await;
+        shards.hosts.iter().for_each(|host| host.crash(Crash::Kill));
+    });
+}
+
+/// Goal: a write that waits out the pause of a move ends with its client.
+#[test]
+fn a_paused_write_ends_with_its_client() {
+    with_an_empty_shard(async |shards| {
+        shards.pause_move().await;
+        for (host, command) in [(0, "INCR c"), (3, "RPUSH c 7"), (1, "BLPOP c 0")] {
+            timeout(Duration::from_millis(100), shards.connect(host).call(command))
+                .await
+                .expect_err("it waits");
+        }
+        sleep(Duration::from_millis(100)).await;
+        shards.world.net.heal();
+        assert_eq!(shards.connect(0).call("RPUSH c 8").await, Reply::Number(1));
+        shards.settle().await;
+        assert_eq!(shards.connect(0).call("LLEN c").await, Reply::Number(1));
+    });
+}
+
+/// Goal: a flush that meets the pause of a move on one shard does not run again on the others.
+#[test]
+fn a_flush_runs_once_on_each_shard() {
+    with_an_empty_shard(async |shards| {
+        let mut flusher = shards.connect(3);
+        let mut writer = shards.connect(4);
+        (0..3).for_each(|host| shards.world.net.set(3, host, Way { cut: true, ..WHOLE }));
+        let flushed = tokio::spawn(async move { flusher.call("FLUSHALL").await });
+        sleep(Duration::from_millis(50)).await;
+        shards.pause_move().await;
+        assert_eq!(writer.call("INCR d").await, Reply::Number(1));
+        (0..3).for_each(|host| shards.world.net.set(3, host, WHOLE));
+        sleep(Duration::from_millis(400)).await;
+        assert!(!flushed.is_finished());
+        shards.world.net.heal();
+        // The next move may mix flushed hash slots with the others.
+        assert!([Reply::Null, Reply::Unknown].contains(&flushed.await.expect("no panic")));
+        assert_eq!(writer.call("GET d").await, Reply::Number(1));
+    });
+}
+
+/// Goal: reads and writes get their replies within the quorum timeout if the connections to another shard go silent.
+#[test]
+fn a_silent_connection_between_shards_is_a_pause() {
+    with_an_empty_shard(async |shards| {
+        let mut client = shards.connect(0);
+        assert_eq!(client.call("INCR d").await, Reply::Number(1));
+        for command in ["INCR d", "GET d"] {
+            (3..6).for_each(|host| shards.world.net.forget_connections(0, host));
+            assert_eq!(
+                timeout(Duration::from_millis(2_500), client.call(command)).await,
+                Ok(Reply::Number(2))
+            );
+        }
+    });
 }

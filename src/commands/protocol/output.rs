@@ -23,7 +23,7 @@ pub(crate) type WriteElement = for<'a> fn((&'a [u8], &'a [u8]), &mut Output);
 /// The elements that end the last reply, and are not written yet.
 #[derive(Clone, Debug)]
 pub(crate) struct Tail {
-    slice: Slice,
+    pub(crate) slice: Slice,
     write: WriteElement,
 }
 

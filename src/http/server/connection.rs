@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::time::Instant;
 
 use crate::http::codec::Refusal;
 use crate::net::{Stopping, Stream, Watch};
@@ -33,6 +34,12 @@ pub(super) struct Connection<S: Stream> {
 impl<S: Stream> Connection<S> {
     pub(super) fn new(stream: S, watch: Arc<Watch>, stopping: Stopping) -> Connection<S> {
         Connection { stream, watch, instead: Vec::new(), linger_bytes: LINGER_BYTES, stopping }
+    }
+
+    /// Whether the client has closed the connection while the node stalled. hyper would notice that only after the last
+    /// request in the socket.
+    fn is_abandoned(&self) -> bool {
+        self.watch.is_after_stall(Instant::now()) && self.stream.has_hung_up() == Some(true)
     }
 
     /// Reports the result of a write to the watch.
@@ -85,6 +92,9 @@ impl<S: Stream> AsyncRead for Connection<S> {
         let before = buffer.filled().len();
         let result = Pin::new(&mut self.stream).poll_read(context, buffer);
         match buffer.filled().get(before..) {
+            Some([_, ..]) if self.is_abandoned() => {
+                return Poll::Ready(Err(io::ErrorKind::ConnectionAborted.into()));
+            }
             // How HTTP/2 begins.
             Some(received) if received.starts_with(b"PRI ") && self.watch.is_fresh() => {
                 self.watch.multiplexes()

@@ -25,6 +25,7 @@ use poem::web::{LocalAddr, RemoteAddr};
 use poem::{Addr, Endpoint, Response};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::Notify;
+use tokio::time::{Instant, sleep};
 
 use super::budget::{Budgeted, keep_counted};
 use super::connection::Connection;
@@ -53,6 +54,9 @@ const MAX_STREAMS: u32 = 1_024;
 /// Times that hyper can write into a header `Date`, in milliseconds since the Unix epoch. At any other time it panics,
 /// with that header or without.
 const DATES_MS: RangeInclusive<u64> = 1..=253_402_300_799_999;
+
+/// After a stall, an HTTP/2 request waits this long. Meanwhile hyper drops it if its client has reset the stream.
+const RESET_DELAY: Duration = Duration::from_millis(10);
 
 /// Connections of the listener for probes.
 const PROBE_CONNECTIONS: usize = 64;
@@ -293,6 +297,9 @@ where
 {
     let has_body = !request.body().is_end_stream();
     let is_http2 = request.version() == Version::HTTP_2;
+    if is_http2 && watch.is_after_stall(Instant::now()) {
+        Box::pin(sleep(RESET_DELAY)).await;
+    }
     let mut request = poem::Request::from((request, local, remote, scheme));
     if has_body {
         request.extensions_mut().insert(Arc::clone(&watch));

@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 
 use futures_util::future::join_all;
 use openraft::async_runtime::WatchReceiver;
@@ -237,11 +237,10 @@ impl Members {
         self.check_leads()?;
         let target = self.pick_successor(to).ok_or_else(|| self.transfer_refusal(to))?;
         tracing::info!(to = target, "this leader transfers leadership");
-        self.hard_state.grants.suspend().await.close_term();
-        // From here on no read may rely on the lease, because it may end early.
-        let transferring = Transferring::begin(&self.leader.transferring);
+        let suspension = self.hard_state.grants.suspend().await;
+        self.leader.transfer_term.fetch_max(self.leader.term(), Ordering::SeqCst);
+        drop(suspension);
         let leader = self.transfer_and_wait(own, target).await?;
-        drop(transferring);
         match to {
             Some(to) if to != leader => {
                 Err(ClusterError::Refused(format!("member {leader} won the election instead")))
@@ -383,22 +382,6 @@ impl Members {
 
 fn level_of(said: u32) -> Option<Level> {
     u16::try_from(said).ok().map(Level)
-}
-
-/// Marks a transfer of leadership while this value lives.
-struct Transferring<'a>(&'a AtomicBool);
-
-impl Transferring<'_> {
-    fn begin(is_so: &AtomicBool) -> Transferring<'_> {
-        is_so.store(true, Ordering::SeqCst);
-        Transferring(is_so)
-    }
-}
-
-impl Drop for Transferring<'_> {
-    fn drop(&mut self) {
-        self.0.store(false, Ordering::SeqCst);
-    }
 }
 
 /// The last entry that a member has stored, as far as the leader knows.

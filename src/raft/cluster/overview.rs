@@ -174,6 +174,7 @@ impl Members {
             out_of_disk: self.leader.batcher.disks.is_out_of_disk(),
             free_disk_bytes: *self.free_disk_bytes.lock(),
             is_unwatched: !self.replica.is_watched(),
+            election_max_ms: Some(self.raft.config().election_timeout_max),
         }
     }
 

@@ -34,8 +34,6 @@ struct State {
     released: u64,
     members: BTreeMap<u64, Member>,
     suspensions: usize,
-    /// No lease is granted up to this term.
-    closed_term: u64,
 }
 
 #[derive(Default)]
@@ -62,7 +60,7 @@ impl Grants {
         leads: impl FnOnce() -> bool,
     ) -> Option<u64> {
         let mut state = self.state.lock();
-        if !state.enter(term) || state.suspensions > 0 || term <= state.closed_term || !leads() {
+        if !state.enter(term) || state.suspensions > 0 || !leads() {
             return None;
         }
         let newest = state.members.values().map(|member| member.stored).max()?;
@@ -95,14 +93,6 @@ impl Grants {
             sleep_until(end).await;
         }
         suspension
-    }
-}
-
-impl Suspension<'_> {
-    /// Extends the suspension to the end of the term.
-    pub(crate) fn close_term(self) {
-        let mut state = self.0.state.lock();
-        state.closed_term = state.term;
     }
 }
 

@@ -31,7 +31,7 @@ use crate::raft::datadir::TimeNote;
 use crate::raft::inbound::MemberHandles;
 use crate::raft::log::{GroupLog, HardState};
 use crate::raft::propose::{Batcher, Forwarder, Write};
-use crate::raft::read::{Contact, LeaderTracker, ReadBarrier, ReadLease};
+use crate::raft::read::{Contact, LeaderTracker, MAX_LEADER_LEASE, ReadBarrier, ReadLease};
 use crate::raft::time::ClusterTime;
 use crate::raft::{Options, SnapshotConfig};
 
@@ -133,7 +133,7 @@ impl Group {
             leader,
             barrier,
             members: Arc::new(members),
-            quiet_until: must_be_quiet.then(|| Instant::now() + election),
+            quiet_until: must_be_quiet.then(|| Instant::now() + election.max(MAX_LEADER_LEASE)),
         }
     }
 

@@ -104,6 +104,10 @@ impl Group {
         self.host.tasks.spawn("raft-time-note", time_note.keep(self.host.tasks.stopped()));
         self.spawn("raft-expiry", |group| async move { group.propose_due_removals().await });
         self.spawn("raft-contact", |group| async move { group.sample_contact().await });
+        self.spawn(
+            "raft-uplink",
+            |group| async move { group.until_stopped(group.leader.watch_uplink()).await },
+        );
         self.spawn("raft-defragment", |group| async move { group.until_stopped(group.defragment()).await });
         self.spawn("raft-relief", |group| async move { group.relieve_full_disk().await });
         self.spawn("raft-disks", |group| async move { group.watch_quorum_disks().await });

@@ -46,6 +46,7 @@ impl Node {
             max_level: self.group.leader.roster.max_level(),
             clock_offset_ms: self.group.time.offset_ms(),
             ready: self.group.has_leader()
+                && !self.group.leader.is_blocked()
                 && has_data
                 && self.group.replica.applied_index() + READY_MAX_LAG_ENTRIES
                     >= self.group.hard_state.committed()

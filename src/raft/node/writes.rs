@@ -168,7 +168,7 @@ impl Group {
         match self.leader.route() {
             Some(Route::There(_, handle)) => {
                 let request = PeerRequest::Notes(Notes { fence: Some(fence.into()), ..Notes::default() });
-                self.leader.unless_deposed(handle.call(request, FENCE_REQUEST_TIMEOUT)).await;
+                self.leader.unless_deposed(handle.ask(request, FENCE_REQUEST_TIMEOUT)).await;
             }
             Some(Route::Here(_)) => self.batcher.fence(fence),
             None => {}

@@ -25,7 +25,7 @@ use openraft::{OptionalSend, RaftNetworkFactory, RaftNetworkV2};
 use tokio::time::Instant;
 
 use super::replication_spans::ReplicationSpans;
-use super::roster::{PeerHandle, Roster};
+use super::roster::{Heartbeat, PeerHandle, Roster};
 use super::spare::Spare;
 use super::{commits, convert};
 use crate::model::Timestamp;
@@ -317,7 +317,9 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
             }
             Ok(matching) if appended.partial => AppendEntriesResponse::PartialSuccess(matching),
             Ok(_) => {
-                self.roster.follows(self.id, term, sent);
+                let timeout =
+                    appended.report.and_then(|report| report.election_max_ms).map(Duration::from_millis);
+                self.roster.follows(self.id, Heartbeat { term, sent, timeout });
                 AppendEntriesResponse::Success
             }
         })

@@ -34,9 +34,8 @@ struct Inner {
     answers: Mutex<BTreeMap<u64, (Instant, Report)>>,
     /// Whether each member's disk was full at its last answer to a heartbeat or to a request for its vote.
     disks: Mutex<BTreeMap<u64, (Instant, bool)>>,
-    /// For each member the last term in which it accepted a heartbeat of this node as leader, and when that
-    /// heartbeat was sent.
-    followed: Mutex<BTreeMap<u64, (u64, Instant)>>,
+    /// For each member the last heartbeat that it accepted from this node as leader.
+    followed: Mutex<BTreeMap<u64, Heartbeat>>,
     /// For each member the last entry that it acknowledged to this node as leader, and the term.
     acknowledged: Mutex<BTreeMap<u64, Acknowledged>>,
     /// The present leader, this node or another one, has lost its quorum.
@@ -52,6 +51,15 @@ struct Acknowledged {
     term: u64,
     index: u64,
     is_rolled_back: bool,
+}
+
+/// A heartbeat that a member has accepted. A later one is greater.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Heartbeat {
+    pub(super) term: u64,
+    pub(super) sent: Instant,
+    /// The election timeout of the member, if it has reported one.
+    pub(super) timeout: Option<Duration>,
 }
 
 struct Known {
@@ -182,31 +190,36 @@ impl Roster {
         self.0.answers.lock().get(&id).map(|(at, _)| *at)
     }
 
-    /// Records that a member has accepted a heartbeat, which this node sent at `sent` as the leader of
-    /// `term`.
-    pub(super) fn follows(&self, id: u64, term: u64, sent: Instant) {
+    /// Records that a member has accepted a heartbeat of this node.
+    pub(super) fn follows(&self, id: u64, heartbeat: Heartbeat) {
         let mut followed = self.0.followed.lock();
-        let known = followed.entry(id).or_insert((term, sent));
-        *known = (*known).max((term, sent));
+        let known = followed.entry(id).or_insert(heartbeat);
+        *known = heartbeat.max(*known);
     }
 
     /// The members that have accepted a heartbeat of this node as the leader of `term`, sent less than `age`
     /// ago.
     pub(crate) fn followers(&self, term: u64, age: Duration) -> BTreeSet<u64> {
         let followed = self.0.followed.lock();
-        let lately = followed.iter().filter(|(_, (of, sent))| *of == term && sent.elapsed() < age);
+        let lately = followed.iter().filter(|(_, last)| last.term == term && last.sent.elapsed() < age);
         lately.map(|(id, _)| *id).collect()
     }
 
-    /// The latest time from which a quorum has accepted heartbeats of this node as the leader of `term`.
-    pub(crate) fn followed_at(&self, term: u64, configs: &[BTreeSet<u64>]) -> Option<Instant> {
+    /// The time until which a quorum follows this node as the leader of `term`. `lease` tells how long a heartbeat binds a
+    /// voter with that election timeout.
+    pub(crate) fn followed_until(
+        &self,
+        term: u64,
+        configs: &[BTreeSet<u64>],
+        lease: impl Fn(Option<Duration>) -> Duration,
+    ) -> Option<Instant> {
         let followed = self.0.followed.lock();
-        let sent = |id: &u64| match followed.get(id) {
-            _ if *id == self.0.me.node => Some(Instant::now()),
-            known => known.filter(|(of, _)| *of == term).map(|(_, sent)| *sent),
+        let end = |id: &u64| match followed.get(id) {
+            _ if *id == self.0.me.node => Some(Instant::now() + lease(None)),
+            last => last.filter(|last| last.term == term).map(|last| last.sent + lease(last.timeout)),
         };
         let of_majority = |voters: &BTreeSet<u64>| {
-            let mut times: Vec<_> = voters.iter().map(sent).collect();
+            let mut times: Vec<_> = voters.iter().map(end).collect();
             times.sort_unstable();
             times.into_iter().nth_back(voters.len() / 2)?
         };
@@ -382,15 +395,15 @@ mod tests {
         let (age, step) = (Duration::from_millis(100), Duration::from_millis(60));
         let sent = Instant::now();
         tokio::time::advance(step).await;
-        roster.follows(2, 5, sent);
+        roster.follows(2, Heartbeat { term: 5, sent, timeout: None });
         assert_eq!(roster.followers(5, age), BTreeSet::from([2]));
         assert_eq!((roster.followers(4, age), roster.followers(6, age)), Default::default());
         tokio::time::advance(step).await;
         assert_eq!(roster.followers(5, age), BTreeSet::new(), "the answer was late, not the heartbeat");
         let later = Instant::now();
-        roster.follows(2, 6, later);
-        roster.follows(2, 5, later);
-        roster.follows(2, 6, sent);
+        roster.follows(2, Heartbeat { term: 6, sent: later, timeout: None });
+        roster.follows(2, Heartbeat { term: 5, sent: later, timeout: None });
+        roster.follows(2, Heartbeat { term: 6, sent, timeout: None });
         assert_eq!(roster.followers(6, age), BTreeSet::from([2]), "answers out of order take nothing back");
         assert_eq!(roster.followers(5, age), BTreeSet::new());
     }

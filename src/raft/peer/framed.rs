@@ -4,7 +4,7 @@
 //! ```text
 //! client   0x89, frame(Opening), frame ..     0x89 never starts HTTP/2, so both share the peer port
 //! server   frame(Opened), frame ..
-//! frame    length u32 LE, message  |  0xFFFF_FFFE: a sign of life, each second  |  0xFFFF_FFFF: the end
+//! frame    length u32 LE, message  |  0xFFFF_FFFE: a sign of life  |  0xFFFF_FFFF: the end
 //! ```
 //!
 //! The runtime that opens a connection drives it, so a message passes no other thread.
@@ -43,7 +43,13 @@ const HEAD_BYTES: usize = 4;
 /// The size of each buffer, and of the longest message from a host that has not shown the secret.
 const BUFFER_BYTES: usize = 64 << 10;
 
-const PING_INTERVAL: Duration = Duration::from_secs(1);
+pub(super) const PING_INTERVAL: Duration = Duration::from_millis(500);
+
+/// A client gives up an open connection that is silent for this long. A write then has time left to learn its outcome
+/// over a new one. Version 0.2 pings once a second.
+pub(super) const SILENCE_TIMEOUT: Duration = Duration::from_millis(1_500);
+
+/// The same for a server, and for the first response.
 const READ_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// It is long, because a follower stops reading while its disk is far behind.
@@ -60,7 +66,7 @@ pub(crate) struct Framed {
 impl Framed {
     pub(crate) fn new(connection: Connection) -> Framed {
         let (input, output) = tokio::io::split(connection);
-        let reader = Arc::new(Mutex::new(Reader { input, buffer: BytesMut::new() }));
+        let reader = Arc::new(Mutex::new(Reader { input, buffer: BytesMut::new(), timeout: READ_TIMEOUT }));
         Framed { reader, writer: Writer { output, buffer: Vec::new() } }
     }
 
@@ -81,6 +87,7 @@ impl Framed {
             return Err(Rejection::named(&opened.refused)
                 .map_or(CallError::Unsent(opened.refused), CallError::Refused));
         }
+        self.reader.lock().await.timeout = SILENCE_TIMEOUT;
         let responses = self.messages();
         let sending = AbortOnDropHandle::new(tokio::spawn(self.writer.send_all(requests)));
         Ok(responses.inspect(move |_| _ = &sending).boxed())
@@ -126,6 +133,7 @@ impl Framed {
 struct Reader {
     input: ReadHalf<Connection>,
     buffer: BytesMut,
+    timeout: Duration,
 }
 
 impl Reader {
@@ -156,7 +164,7 @@ impl Reader {
     async fn fill(&mut self, bytes: usize) -> io::Result<()> {
         while self.buffer.len() < bytes {
             self.buffer.reserve(bytes.max(BUFFER_BYTES) - self.buffer.len());
-            if timeout(READ_TIMEOUT, self.input.read_buf(&mut self.buffer)).await?? == 0 {
+            if timeout(self.timeout, self.input.read_buf(&mut self.buffer)).await?? == 0 {
                 return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "the connection was closed"));
             }
         }

@@ -28,7 +28,7 @@ use tonic::transport::{Channel, Endpoint};
 use tonic_prost::ProstCodec;
 
 use super::error::CallError;
-use super::framed::{Framed, MAX_MESSAGE_BYTES, Messages};
+use super::framed::{Framed, MAX_MESSAGE_BYTES, Messages, PING_INTERVAL, SILENCE_TIMEOUT};
 use super::guard::Rejection;
 use super::multiplex::{Answers, MultiplexedStream};
 use super::secret::Secret;
@@ -70,6 +70,8 @@ struct Inner {
     entries: Channel,
     writes: Channel,
     snapshots: Channel,
+    /// For another shard that settles lost writes. It gives up a silent connection as early as a framed one does.
+    settled: (Channel, MultiplexedStream),
     secret: Arc<Secret>,
     address: String,
     transport: Option<Arc<dyn Transport>>,
@@ -100,16 +102,21 @@ impl Link {
             .keep_alive_while_idle(true)
             .initial_stream_window_size(STREAM_WINDOW_BYTES)
             .initial_connection_window_size(CONNECTION_WINDOW_BYTES);
-        let [quick, entries, writes, snapshots] = [(); 4].map(|()| match transport {
+        let channel = |endpoint: &Endpoint| match transport {
             None => endpoint.connect_lazy(),
             Some(transport) => endpoint.connect_with_connector_lazy(Connector(Arc::clone(transport))),
-        });
+        };
+        let [quick, entries, writes, snapshots] = [&endpoint; 4].map(channel);
+        let endpoint = endpoint
+            .http2_keep_alive_interval(PING_INTERVAL)
+            .keep_alive_timeout(SILENCE_TIMEOUT - PING_INTERVAL);
         let (questions, forwards, commit_wanted) = Default::default();
         Ok(Link(Arc::new(Inner {
             quick,
             entries,
             writes,
             snapshots,
+            settled: (channel(&endpoint), MultiplexedStream::default()),
             secret,
             address: address.to_owned(),
             transport: transport.cloned(),
@@ -150,6 +157,12 @@ impl Link {
         said.unwrap_or_else(|_| Err(CallError::Lost("timed out".into())))
     }
 
+    /// Opens the stream of [`Link::forward`], unless it is open. A stream whose peer is silent ends by itself.
+    pub(crate) async fn open_forwards(&self, envelope: &Envelope) -> Result<(), CallError> {
+        let open = |questions| self.stream(&self.0.writes, CONVERSE_PATH, *envelope, questions);
+        self.0.forwards.connect(envelope, open).await
+    }
+
     /// Forwards transactions to the leader.
     pub(crate) async fn forward(&self, envelope: &Envelope, forward: Forward) -> Result<Answers, CallError> {
         let question = StreamedRequest { forward: Some(forward), ..StreamedRequest::default() };
@@ -157,17 +170,21 @@ impl Link {
         self.0.forwards.ask(envelope, open, question).await
     }
 
-    /// Sends a request to a node of another shard, and waits for the response.
-    pub(crate) async fn ask_shard(&self, request: Bytes) -> Result<Bytes, CallError> {
+    /// Sends a request to a node of another shard, and waits for the response. `can_settle` tells whether the shard has
+    /// other members that can report the outcome of a write.
+    pub(crate) async fn ask_shard(&self, request: Bytes, can_settle: bool) -> Result<Bytes, CallError> {
+        let (channel, stream) = match &self.0.settled {
+            (channel, stream) if can_settle => (channel, stream),
+            _ => (&self.0.writes, &self.0.forwards),
+        };
         let envelope = Envelope { group: SHARD_GROUP, ..Envelope::default() };
         let question = StreamedRequest { shard: Some(request), ..StreamedRequest::default() };
-        let open = |questions| self.stream(&self.0.writes, CONVERSE_PATH, envelope, questions);
+        let open = |questions| self.stream(channel, CONVERSE_PATH, envelope, questions);
         // No request is sent before its stream is open.
-        let mut answers =
-            self.0.forwards.ask(&envelope, open, question).await.map_err(|error| match error {
-                CallError::Lost(reason) => CallError::Unsent(reason),
-                error => error,
-            })?;
+        let mut answers = stream.ask(&envelope, open, question).await.map_err(|error| match error {
+            CallError::Lost(reason) => CallError::Unsent(reason),
+            error => error,
+        })?;
         let mut response = Vec::new();
         loop {
             let part = answers.next().await.ok_or_else(|| CallError::Lost("the connection broke".into()))?;

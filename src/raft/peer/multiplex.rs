@@ -82,6 +82,15 @@ impl MultiplexedStream {
         sent.map(|()| answers).map_err(|_| ended())
     }
 
+    /// Opens a stream, if there is none.
+    pub(super) async fn connect(
+        &self,
+        envelope: &Envelope,
+        open: impl FnOnce(BoxStream<'static, StreamedRequest>) -> Connecting,
+    ) -> Result<(), CallError> {
+        self.stream(envelope, open).await.map(drop)
+    }
+
     async fn stream(
         &self,
         envelope: &Envelope,

@@ -16,6 +16,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Duration, Instant, timeout_at};
 
+use super::client::has_client_gone;
 use super::packing::is_large;
 use crate::raft::WriteError;
 
@@ -80,6 +81,7 @@ impl Budget {
             return Ok(BudgetShare { room, large });
         }
         match timeout_at(deadline, room.acquire_many_owned(cost)).await {
+            Ok(Ok(_)) if has_client_gone().await => Err(WriteError::Overloaded),
             Ok(Ok(room)) => Ok(BudgetShare { room, large }),
             Ok(Err(_)) => Err(WriteError::Unavailable),
             Err(_) => Err(WriteError::Overloaded),

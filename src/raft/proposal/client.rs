@@ -7,9 +7,15 @@ use std::cell::Cell;
 use std::future::poll_fn;
 use std::pin::Pin;
 
-use tokio::time::Instant;
+use tokio::sync::oneshot;
+use tokio::time::{Duration, Instant, timeout_at};
 
 use crate::model::Tag;
+use crate::model::limits::MAX_UNCHECKED_DELAY;
+use crate::raft::WriteError;
+
+/// How often a delayed write checks its client.
+pub(crate) const CLIENT_CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 tokio::task_local! {
     static CLIENT: Client;
@@ -24,7 +30,7 @@ struct Client {
 }
 
 /// Runs `work` for a client that waits for a failover until `failover_deadline`. `has_gone` is called only if a write
-/// has had to wait for a leader.
+/// has had to wait.
 pub(crate) fn for_client<F: Future>(
     failover_deadline: Option<Instant>,
     mut has_gone: impl FnMut() -> bool,
@@ -53,6 +59,29 @@ pub(crate) async fn has_client_gone() -> bool {
     }
     tokio::task::yield_now().await;
     CLIENT.with(|client| client.has_gone.get())
+}
+
+/// Waits for the result of a queued write. Calls `withdraw` at the deadline, and if the client leaves while the write is
+/// delayed. That returns whether the write was still in the queue: only then is it certainly not applied.
+pub(crate) async fn wait_or_withdraw<T>(
+    mut receiver: oneshot::Receiver<Result<T, WriteError>>,
+    deadline: Instant,
+    withdraw: impl Fn() -> bool,
+) -> Result<T, WriteError> {
+    let mut check_at = Instant::now() + MAX_UNCHECKED_DELAY;
+    loop {
+        if let Ok(result) = timeout_at(check_at.min(deadline), &mut receiver).await {
+            return result.unwrap_or(Err(WriteError::UnknownOutcome));
+        }
+        let is_late = Instant::now() >= deadline;
+        if (is_late || has_client_gone().await) && withdraw() {
+            return Err(WriteError::Overloaded);
+        }
+        if is_late {
+            return Err(WriteError::UnknownOutcome);
+        }
+        check_at = Instant::now() + CLIENT_CHECK_INTERVAL;
+    }
 }
 
 /// Runs `work` for a node of another shard. Its writes carry `tag`, and are not sent again: that node settles them.

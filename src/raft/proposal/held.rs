@@ -1,6 +1,7 @@
 //! The replies of a round, held back until it is certain that they are true.
 
 use tokio::sync::oneshot;
+use tokio::time::Instant;
 
 use super::budget::BudgetShare;
 use crate::commands::Replies;
@@ -22,6 +23,7 @@ pub(crate) struct Held {
     pub(crate) replies: Replies,
     pub(crate) has_written: bool,
     pub(crate) tag: Option<Tag>,
+    pub(crate) deadline: Instant,
     pub(crate) sender: RoundSender,
     pub(crate) budget: BudgetShare,
 }

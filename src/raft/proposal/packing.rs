@@ -135,6 +135,10 @@ impl<T> Packing<T> {
             .any(|next_kind| flight.is_open(next_kind))
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.small.waiting.is_empty() && self.large.waiting.is_empty()
+    }
+
     /// Whether transactions wait that do not fill a parcel.
     pub(crate) fn is_partial(&self) -> bool {
         matches!(self.small.next_kind(), Some(ParcelKind::Part { .. }))

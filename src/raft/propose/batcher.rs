@@ -16,7 +16,7 @@ use bytes::Bytes;
 use openraft::errors::ClientWriteError;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, sleep, sleep_until};
 
 use super::disks::{DiskSpace, Disks, SPACE_CHECK_INTERVAL};
 use super::queue::{Content, Next, Parcel, Phase, Queue, QueuedTransaction};
@@ -29,6 +29,7 @@ use crate::model::{Command, Fence, LogEntry, Query, Tag, Touch, Transaction, cod
 use crate::raft::apply::{LruSample, MemoryLimit, Raft, Replica};
 use crate::raft::proposal::{
     Batch, Budget, Caller, Evaluated, InFlight, InFlightSlot, Proposal, ReplySender, Ticket, Wakeup,
+    wait_or_withdraw,
 };
 use crate::raft::time::ClusterTime;
 use crate::raft::types::{TypeConfig, committed_leader, type_config};
@@ -142,11 +143,7 @@ impl Batcher {
         };
         let _pending = Counted::one_of(&self.pending);
         self.wakeup.arrived(may_go).await;
-        match timeout_at(deadline, receiver).await {
-            Ok(result) => result.unwrap_or(Err(WriteError::UnknownOutcome)),
-            Err(_) if is_claimed.swap(true, Ordering::AcqRel) => Err(WriteError::UnknownOutcome),
-            Err(_) => Err(WriteError::Overloaded),
-        }
+        wait_or_withdraw(receiver, deadline, || !is_claimed.swap(true, Ordering::AcqRel)).await
     }
 
     /// Queues a transaction and waits for its reply until `deadline`.
@@ -163,19 +160,17 @@ impl Batcher {
         self.disks.wait_for_room(deadline).await?;
         let bytes = transaction.size();
         let budget = self.budget.admit(bytes, deadline).await?;
-        let (sender, mut receiver) = oneshot::channel();
+        let (sender, receiver) = oneshot::channel();
         let caller =
             Caller { reads, sender: ReplySender::Own(sender), budget, stages: Stages::begin("queue") };
         let (ticket, may_go) = self.enqueue(QueuedTransaction { transaction, tag, caller }, bytes)?;
         let _pending = Counted::one_of(&self.pending);
         let mut waiting = Withdrawal(self, Some(ticket));
         self.wakeup.arrived(may_go).await;
-        let answer = timeout_at(deadline, &mut receiver).await;
+        let result =
+            wait_or_withdraw(receiver, deadline, || self.withdraw(ticket) == WriteError::Overloaded).await;
         waiting.1 = None;
-        match answer {
-            Ok(answer) => answer.unwrap_or(Err(WriteError::UnknownOutcome)),
-            Err(_) => Err(self.withdraw(ticket)),
-        }
+        result
     }
 
     /// Starts a lead in `term`. Until [`Batcher::lead`] the node proposes only the first settings of a new
@@ -370,6 +365,8 @@ impl Batcher {
             return Some((bytes, batch));
         }
         let staged = tokio::select! {
+            biased;
+            () = sleep_until(staging::deadline(&batch.held)) => Err(WriteError::Overloaded),
             staged = Box::pin(staging::stage(bytes, term, (raft, &self.disks, replica))) => staged,
             () = self.lead_ended(term) => Err(WriteError::NoLeader),
         };

@@ -6,6 +6,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use crate::raft::WriteError;
+use crate::raft::proposal::has_client_gone;
 use crate::wal::{Admission, Grant, Lack, Urgency, Wal, append_bytes};
 
 /// How often a waiting write checks whether the disk has space again.
@@ -75,7 +76,9 @@ impl DiskSpace {
             match self.state() {
                 Disks::Open => return Ok(()),
                 Disks::Closed(error) => return Err(error),
-                Disks::MakeRoom if Instant::now() >= deadline => return Err(WriteError::OutOfDisk),
+                Disks::MakeRoom if Instant::now() >= deadline || has_client_gone().await => {
+                    return Err(WriteError::OutOfDisk);
+                }
                 Disks::MakeRoom => sleep(SPACE_CHECK_INTERVAL).await,
             }
         }

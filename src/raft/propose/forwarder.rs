@@ -13,15 +13,18 @@ use std::sync::atomic::{AtomicU16, AtomicU64, Ordering};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, oneshot};
-use tokio::time::{Duration, Instant, timeout_at};
+use tokio::time::{Duration, Instant, sleep, timeout, timeout_at};
 
 use super::forwardable::Forwardable;
+use crate::model::limits::MAX_UNCHECKED_DELAY;
 use crate::model::{Level, Tag};
 use crate::raft::WriteError;
 use crate::raft::outbound::PeerHandle;
 use crate::raft::peer::message::{Forward, TagsMessage, TransactionTrace};
 use crate::raft::peer::{CallError, Rejection};
-use crate::raft::proposal::{Budget, InFlight, InFlightSlot, Packing, Ticket, Wakeup, budget};
+use crate::raft::proposal::{
+    Budget, CLIENT_CHECK_INTERVAL, InFlight, InFlightSlot, Packing, Ticket, Wakeup, budget, wait_or_withdraw,
+};
 
 use crate::telemetry::trace::{self, Span};
 
@@ -51,6 +54,8 @@ struct Queue<W: Forwardable> {
     /// Transactions for the leader that was last known.
     packing: Packing<QueuedForward<W>>,
     target: Option<Target>,
+    /// The last time that the queue was empty, or that the forwarder looked at it.
+    seen_at: Instant,
     closed: bool,
 }
 
@@ -75,7 +80,12 @@ impl<W: Forwardable> Forwarder<W> {
     pub(crate) fn new(level: Arc<AtomicU16>) -> Forwarder<W> {
         let changed = Arc::<Notify>::default();
         Forwarder {
-            queue: Mutex::new(Queue { packing: Packing::default(), target: None, closed: false }),
+            queue: Mutex::new(Queue {
+                packing: Packing::default(),
+                target: None,
+                seen_at: Instant::now(),
+                closed: false,
+            }),
             wakeup: Wakeup::new(Arc::clone(&changed)),
             changed,
             budget: Budget::new(),
@@ -100,17 +110,14 @@ impl<W: Forwardable> Forwarder<W> {
     ) -> Result<W::Reply, WriteError> {
         let (commands, bytes) = work.measure().ok_or(WriteError::TooLarge)?;
         let budget = self.budget.admit(bytes, deadline).await?;
-        let (sender, mut receiver) = oneshot::channel();
+        let (sender, receiver) = oneshot::channel();
 
         let span = trace::current().and_then(|request| Span::child("forward", request));
         let waiting = QueuedForward { work, tag, deadline, sender, budget, span };
         let (ticket, may_go) = self.enqueue(to, waiting, commands, bytes)?;
         self.forwarded.fetch_add(1, Ordering::Relaxed);
         self.wakeup.arrived(may_go).await;
-        match timeout_at(deadline, &mut receiver).await {
-            Ok(answer) => answer.unwrap_or(Err(WriteError::UnknownOutcome)),
-            Err(_) => Err(self.withdraw(ticket)),
-        }
+        wait_or_withdraw(receiver, deadline, || self.queue.lock().packing.withdraw(ticket)).await
     }
 
     /// Queues a transaction. Transactions that wait for another leader go back to their callers: they were
@@ -128,6 +135,9 @@ impl<W: Forwardable> Forwarder<W> {
         }
         let former = queue.target.take_if(|target| target.leader != leader);
         let returned = former.map(|_| queue.packing.take_all()).unwrap_or_default();
+        if queue.packing.is_empty() {
+            queue.seen_at = Instant::now();
+        }
         let ticket = queue.packing.push(waiting, commands, bytes);
         let flight = || InFlight::new(Arc::clone(&self.changed));
         let Queue { packing, target, .. } = &mut *queue;
@@ -138,15 +148,6 @@ impl<W: Forwardable> Forwarder<W> {
         drop(queue);
         refuse(returned, WriteError::NoLeader);
         Ok((ticket, may_go))
-    }
-
-    /// Withdraws a transaction whose deadline has passed. Only a transaction that is still in the queue was
-    /// certainly not sent.
-    fn withdraw(&self, ticket: Ticket) -> WriteError {
-        match self.queue.lock().packing.withdraw(ticket) {
-            true => WriteError::Overloaded,
-            false => WriteError::UnknownOutcome,
-        }
     }
 
     /// Refuses new transactions and all waiting ones.
@@ -172,9 +173,20 @@ impl<W: Forwardable> Forwarder<W> {
         }
     }
 
+    /// Whether writes have waited for long since the last call.
+    fn has_stood_still(&self) -> bool {
+        let now = Instant::now();
+        let mut queue = self.queue.lock();
+        now - std::mem::replace(&mut queue.seen_at, now) >= MAX_UNCHECKED_DELAY && !queue.packing.is_empty()
+    }
+
     /// Waits for the content of the next message; `None` once closed.
     async fn next(&self) -> Option<(PeerHandle, Vec<QueuedForward<W>>, InFlightSlot)> {
         loop {
+            if self.has_stood_still() {
+                // The process may have been paused. The callers first withdraw the writes of clients that have gone.
+                sleep(CLIENT_CHECK_INTERVAL).await;
+            }
             let changed = self.changed.notified();
             {
                 let mut queue = self.queue.lock();
@@ -203,6 +215,13 @@ fn refuse<W: Forwardable>(returned: Vec<QueuedForward<W>>, error: WriteError) {
 
 /// Sends one message and passes its answers to the callers.
 async fn send<W: Forwardable>(handle: PeerHandle, mut parcel: Vec<QueuedForward<W>>, level: Level) {
+    // Writes do not wait long for a connection here, where their callers cannot withdraw them. It goes on opening.
+    if !matches!(
+        timeout(MAX_UNCHECKED_DELAY, handle.link().open_forwards(&handle.envelope)).await,
+        Ok(Ok(()))
+    ) {
+        return refuse(parcel, WriteError::NoLeader);
+    }
     // Callers that have given up need no message.
     parcel.retain(|waiting| !waiting.sender.is_closed());
     let Some(latest) = parcel.iter().map(|waiting| waiting.deadline).max() else { return };

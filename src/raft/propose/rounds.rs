@@ -159,6 +159,7 @@ fn settle(Outcome { round, results, touches }: Outcome, waiting: &mut VecDeque<W
                     replies,
                     has_written,
                     tag: next.tag,
+                    deadline: next.deadline,
                     sender: next.sender,
                     budget: next.budget,
                 });
@@ -173,9 +174,9 @@ fn settle(Outcome { round, results, touches }: Outcome, waiting: &mut VecDeque<W
 /// Rejects the batch whose script is stuck. Those before it run again.
 fn abandon(waiting: &mut VecDeque<Waiting>, stuck: usize, config: ScriptConfig) {
     waiting.iter().take(stuck).for_each(|earlier| earlier.is_claimed.store(false, Ordering::Release));
-    if let Some(Waiting { batch, sender, budget, .. }) = waiting.remove(stuck) {
+    if let Some(Waiting { batch, deadline, sender, budget, .. }) = waiting.remove(stuck) {
         let replies = Replies::rejected(&batch, &config.failure(Stop::Time));
-        Held { replies, has_written: false, tag: None, sender, budget }.release(None);
+        Held { replies, has_written: false, tag: None, deadline, sender, budget }.release(None);
     }
 }
 

@@ -10,13 +10,14 @@ use std::collections::VecDeque;
 use bytes::Bytes;
 use openraft::raft::ClientWriteResult;
 use tokio::sync::oneshot;
+use tokio::time::{Duration, Instant};
 
 use super::disks::DiskSpace;
 use crate::model::limits::MAX_ROUND_BYTES;
 use crate::model::{Level, Round, codec};
 use crate::raft::WriteError;
 use crate::raft::apply::{Raft, Replica};
-use crate::raft::proposal::Proposal;
+use crate::raft::proposal::{Held, Proposal};
 use crate::raft::types::{TypeConfig, committed_leader, type_config};
 use crate::wal::Urgency;
 
@@ -25,6 +26,16 @@ const STAGED_ELEMENTS: usize = 1 << 15;
 
 /// Parts that may be proposed and not applied.
 const PARTS_IN_FLIGHT: usize = 4;
+
+/// The time that the commit, or the error, has to reach the client.
+const REPLY_TIME: Duration = Duration::from_millis(100);
+
+/// The time at which the staging of a round is given up, because one of its writers is about to time out.
+pub(super) fn deadline(held: &[Held]) -> Instant {
+    let writers = held.iter().filter(|held| held.has_written);
+    let first = writers.map(|held| held.deadline).min().or(held.last().map(|held| held.deadline));
+    first.unwrap_or_else(Instant::now) - REPLY_TIME
+}
 
 pub(super) fn is_needed(round: &Round, level: Level) -> bool {
     level >= Level::TAGS && (round.size() > MAX_ROUND_BYTES || round.element_count() > STAGED_ELEMENTS)

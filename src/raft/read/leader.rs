@@ -4,7 +4,7 @@
 //! counts only while it gives signs of life.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use openraft::async_runtime::WatchReceiver;
 use parking_lot::Mutex;
@@ -48,8 +48,11 @@ pub(crate) struct LeaderTracker {
     /// This node is the only voter, so no other one can depose it. Set only under the lock that membership
     /// changes hold.
     pub(crate) alone: Arc<AtomicBool>,
-    /// This leader has begun to transfer its role. Its lease may end early.
-    pub(crate) transferring: AtomicBool,
+    /// The last term in which this node has begun to transfer leadership. The voters may elect the successor at any
+    /// later time, so the node has no lease for the rest of that term.
+    pub(crate) transfer_term: AtomicU64,
+    /// The term whose leader this node hears but [cannot connect to](super::uplink), or 0.
+    pub(super) blocked_term: AtomicU64,
 }
 
 impl LeaderTracker {
@@ -60,7 +63,6 @@ impl LeaderTracker {
         roster: Roster,
         hard_state: Arc<HardState>,
     ) -> LeaderTracker {
-        let (led_since, alone, transferring) = Default::default();
         LeaderTracker {
             raft,
             node,
@@ -69,9 +71,10 @@ impl LeaderTracker {
             hard_state,
             silent_after: LEADER_TIMEOUT,
             election: Duration::ZERO,
-            led_since,
-            alone,
-            transferring,
+            led_since: Mutex::default(),
+            alone: Arc::default(),
+            transfer_term: AtomicU64::new(0),
+            blocked_term: AtomicU64::new(0),
         }
     }
 
@@ -88,7 +91,16 @@ impl LeaderTracker {
             return is_followed.then_some(self.node);
         }
         let leader = self.raft.server_metrics().borrow_watched().current_leader?;
-        (leader != self.node && self.is_heard(leader) && !self.roster.quorum_lost()).then_some(leader)
+        (leader != self.node && self.is_heard(leader) && self.can_leader_serve()).then_some(leader)
+    }
+
+    /// Whether this node hears its leader, but cannot connect to it.
+    pub(crate) fn is_blocked(&self) -> bool {
+        self.blocked_term.load(Ordering::Relaxed) >= self.term().max(1)
+    }
+
+    fn can_leader_serve(&self) -> bool {
+        !self.roster.quorum_lost() && !self.is_blocked()
     }
 
     /// Whether this node leads with a quorum, or has heard its leader within this time.
@@ -126,7 +138,7 @@ impl LeaderTracker {
     pub(super) fn quorum_heard(&self) -> Option<Instant> {
         let Some(term) = self.batcher.term() else {
             let leader = self.raft.server_metrics().borrow_watched().current_leader?;
-            return self.roster.last_heard(leader).filter(|_| !self.roster.quorum_lost());
+            return self.roster.last_heard(leader).filter(|_| self.can_leader_serve());
         };
         let membership = self.hard_state.membership()?;
         let heard = |id| if id == self.node { Some(Instant::now()) } else { self.roster.last_answer(id) };

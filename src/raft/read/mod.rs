@@ -6,8 +6,9 @@ mod leader;
 mod lease;
 mod read_index;
 mod rounds;
+mod uplink;
 
 pub(crate) use contact::{CONTACT_INTERVAL, Contact};
 pub(crate) use leader::{LeaderTracker, Route};
 pub(crate) use lease::ReadLease;
-pub(crate) use read_index::ReadBarrier;
+pub(crate) use read_index::{MAX_LEADER_LEASE, ReadBarrier};

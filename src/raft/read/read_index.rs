@@ -59,7 +59,7 @@ use crate::raft::outbound::{PeerHandle, clocks_from, convert};
 use crate::raft::peer::CallError;
 use crate::raft::peer::message::{Confirm, LeaseGrant, PeerRequest, PeerResponse, ReadIndex};
 use crate::raft::proposal::gather;
-use crate::raft::time::ClusterTime;
+use crate::raft::time::{ClusterTime, MIN_CLOCK_RATE_PERCENT};
 use crate::raft::types::{Vote, vote_from_wal};
 use crate::wal;
 
@@ -69,8 +69,12 @@ const ROUND_TIMEOUT: Duration = Duration::from_millis(300);
 /// The leader first asks as many voters as it needs. After this time it asks the others too.
 const MORE_VOTERS_DELAY: Duration = Duration::from_millis(5);
 
+/// The longest time for which a leader relies on a voter, and the shortest for which a voter waits after its start. It is no
+/// setting, because a voter may restart with another one.
+pub(crate) const MAX_LEADER_LEASE: Duration = Duration::from_millis(500);
+
 /// A node trusts this share of its lease. The rest allows for clocks that run at different rates.
-pub(super) const LEASE_SHARE: f64 = 0.7;
+pub(super) const LEASE_SHARE: f64 = MIN_CLOCK_RATE_PERCENT as f64 / 100.0;
 
 /// The log index that a reader must wait for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -91,7 +95,7 @@ pub(crate) struct ReadBarrier {
     pub(crate) hard_state: Arc<HardState>,
     pub(crate) replica: Arc<Replica>,
     pub(crate) time: Arc<ClusterTime>,
-    /// The leader's lease: after a heartbeat, a member votes for no other candidate for this time.
+    /// After a heartbeat, this node votes for no other candidate for this time.
     pub(crate) lease: Duration,
     /// Each runtime runs the rounds of its own readers. So they pass no other thread, and wait for none that is busy.
     readers: Mutex<HashMap<runtime::Id, mpsc::UnboundedSender<Reader>>>,
@@ -179,12 +183,17 @@ impl ReadBarrier {
     /// measure is too generous. Where an answer to earlier entries comes late, it counts from the time at
     /// which the next commit was due.)
     fn lease_end(&self, term: u64) -> Option<Instant> {
-        if self.leader.transferring.load(Ordering::SeqCst) || !self.hard_state.confirms(&self.vote(term)) {
+        if term <= self.leader.transfer_term.load(Ordering::SeqCst)
+            || !self.hard_state.confirms(&self.vote(term))
+        {
             return None;
         }
-        let followed =
-            self.leader.roster.followed_at(term, self.hard_state.membership()?.get_joint_config())?;
-        Some(followed + self.lease.mul_f64(LEASE_SHARE))
+        // Each voter withholds its vote for its own timeout. An older version reports none.
+        let longest = self.lease.min(MAX_LEADER_LEASE);
+        let lease = |timeout: Option<Duration>| {
+            timeout.map_or(longest, |timeout| timeout.min(longest)).mul_f64(LEASE_SHARE)
+        };
+        self.leader.roster.followed_until(term, self.hard_state.membership()?.get_joint_config(), lease)
     }
 
     /// Grants a member a read lease that ends before this leader's own.

@@ -63,6 +63,10 @@ impl<'a> Batch<'a> {
         self.calls.is_empty()
     }
 
+    pub(super) fn may_write(&self) -> bool {
+        self.calls.iter().any(|call| call.spec.may_write())
+    }
+
     pub(super) fn is_full(&self) -> bool {
         self.reads >= self.max_reads || self.keys >= MAX_KEYS || self.bytes >= MAX_BYTES
     }

@@ -127,7 +127,7 @@ async fn repeat(
         let mut delay = None;
         if blocked.is_due() && shared.pause.left(|| call.spec.writes()).is_none() {
             let has_waited = sender.is_none();
-            if has_waited && outlet.closed().now_or_never().is_some() {
+            if has_waited && outlet.has_gone() || outlet.has_given_up() {
                 break;
             }
             let next = outlet.attend(session.failover_deadline(), pin!(blocked.attempt(session))).await?;

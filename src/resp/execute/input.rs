@@ -5,7 +5,10 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::{Buf, BytesMut};
+use tokio::time::Instant;
 
+use super::presence::Presence;
+use crate::model::limits::MAX_UNCHECKED_DELAY;
 use crate::net::Watch;
 use crate::resp::wire::MAX_REQUEST_BYTES;
 use crate::service::{Part, Share};
@@ -30,11 +33,24 @@ pub(crate) struct Input {
     pub(crate) buffer: BytesMut,
     /// The bytes after those, which arrived while a reply waited.
     ahead: VecDeque<BytesMut>,
+    pub(crate) presence: Presence,
 }
 
 impl Input {
     pub(crate) fn new(share: Arc<Share>) -> Input {
-        Input { share, buffer: BytesMut::new(), ahead: VecDeque::new() }
+        Input { share, buffer: BytesMut::new(), ahead: VecDeque::new(), presence: Presence::default() }
+    }
+
+    /// Waits until the budget grants memory for a request.
+    pub(crate) async fn hold(&mut self, part: Part, bytes: usize) {
+        if self.share.try_hold(part, bytes) {
+            return;
+        }
+        let since = Instant::now();
+        self.share.hold(part, bytes).await;
+        if since.elapsed() >= MAX_UNCHECKED_DELAY {
+            self.presence.note_delay();
+        }
     }
 
     /// Waits until the buffer has free space. The parser needs a length of `wanted` to go on.
@@ -49,7 +65,7 @@ impl Input {
         if !self.share.try_hold(Part::Request, capacity) {
             // A client that waits for the node is not idle.
             let _busy = watch.begin(false);
-            self.share.hold(Part::Request, capacity).await;
+            self.hold(Part::Request, capacity).await;
         }
         let old = std::mem::replace(&mut self.buffer, BytesMut::with_capacity(capacity));
         self.buffer.extend_from_slice(&old);

@@ -7,6 +7,7 @@ mod input;
 mod outlet;
 mod pipeline;
 mod precedence;
+mod presence;
 mod queued;
 mod retries;
 mod savepoint;

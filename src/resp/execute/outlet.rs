@@ -68,10 +68,17 @@ impl Outlet<'_> {
 
     /// Writes and sends the rest of a long reply in parts. Other connections run between them.
     async fn send_tail(&mut self, session: &Session, output: &mut Output) -> io::Result<()> {
+        let Some(tail) = &output.tail else { return Ok(()) };
+        let reader = session.shared.gate.memory().streams().begin(tail);
         while output.tail.is_some() {
             output.clear(2 * MAX_OUTPUT_BYTES);
             output.write_tail(MAX_OUTPUT_BYTES);
-            self.send_written(session, output).await?;
+            // A client that keeps up with the node is soon done.
+            tokio::select! {
+                biased;
+                sent = self.send_written(session, output) => sent?,
+                () = reader.evicted.cancelled() => return Err(io::ErrorKind::OutOfMemory.into()),
+            }
             tokio::task::yield_now().await;
         }
         Ok(())
@@ -146,7 +153,27 @@ impl Outlet<'_> {
         deadline: Option<Instant>,
         commands: Pin<&mut F>,
     ) -> impl Future<Output = F::Output> {
-        for_client(deadline, || self.closed().now_or_never().is_some(), commands)
+        for_client(deadline, || self.has_gone(), commands)
+    }
+
+    /// Whether the client has closed the connection. Call this only after a wait: it then counts as having given up.
+    pub(super) fn has_gone(&mut self) -> bool {
+        let has_gone = self.stream.has_hung_up().unwrap_or_else(|| self.closed().now_or_never().is_some());
+        self.input.presence.has_given_up |= has_gone;
+        has_gone
+    }
+
+    /// Whether the client has [given up](super::presence). Call this before each command or batch.
+    pub(super) fn has_given_up(&mut self) -> bool {
+        let now = Instant::now();
+        let is_delayed = self.input.presence.begin_step(now) || self.watch.is_after_stall(now);
+        self.input.presence.has_given_up || is_delayed && self.has_gone()
+    }
+
+    /// Sends the replies so far, and fails so that the connection ends.
+    pub(super) async fn abort(&mut self, session: &mut Session, output: &mut Output) -> io::Result<()> {
+        self.send(session, output).await?;
+        Err(io::ErrorKind::ConnectionAborted.into())
     }
 
     /// Counts the replies in the budget, in place of the values that they were made from.

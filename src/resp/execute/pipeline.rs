@@ -145,6 +145,9 @@ impl Batch<'_> {
         if self.is_empty() {
             return Ok(());
         }
+        if outlet.has_given_up() && self.may_write() {
+            return Box::pin(outlet.abort(session, output)).await;
+        }
         let rest = outlet.attend(session.failover_deadline(), pin!(self.run(session, output))).await;
         match rest {
             Rest::None => {}
@@ -180,6 +183,9 @@ async fn in_parts(
         consume_budget().await;
         let taken = length.clamp(1, calls.len());
         let mut batch = Batch::of(calls.get(..taken).unwrap_or_default());
+        if outlet.has_given_up() && batch.may_write() {
+            return Box::pin(outlet.abort(session, output)).await;
+        }
         let rest = outlet.attend(session.failover_deadline(), pin!(batch.run(session, output))).await;
         let done;
         (done, length) = match rest {
@@ -228,6 +234,11 @@ async fn single(session: &mut Session, call: Call<'_>, output: &mut Output, outl
         && let Some(left) = pause(session, spec)
     {
         sleep(left.min(LOOK)).await;
+        outlet.input.presence.note_delay();
+    }
+    if outlet.has_given_up() && (spec.may_write() || spec.control.is_some()) {
+        session.is_closing = true;
+        return;
     }
     let mut reply = Output::new(output.protocol);
     let replies = session.replies;

@@ -8,6 +8,7 @@
 
 use std::future::poll_fn;
 use std::io;
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll};
@@ -178,6 +179,7 @@ impl<S: Stream> Connection<S> {
             let readable = stream.poll_readable(context);
             if readable.is_pending() {
                 output.clear(0);
+                input.presence.note_idle();
             }
             readable
         });
@@ -186,7 +188,15 @@ impl<S: Stream> Connection<S> {
             input.widen();
         }
         input.reserve(parser.wanted(), watch).await;
-        let read = input.share.unless_stalled(stream.read_buf(&mut input.buffer)).await??;
+        let read = poll_fn(|context| {
+            let read = pin!(stream.read_buf(&mut input.buffer)).poll(context);
+            // A socket can count as readable although it is empty.
+            if read.is_pending() {
+                input.presence.note_idle();
+            }
+            read
+        });
+        let read = input.share.unless_stalled(read).await??;
         input.share.progress(read);
         Ok(read > 0)
     }
@@ -216,7 +226,7 @@ impl<S: Stream> Connection<S> {
             parser.is_strict = session.is_stranger();
             let before = input.buffer.len();
             let result = parser.advance(&mut input.buffer);
-            input.share.hold(Part::Parsed, parser.parsed_bytes()).await;
+            input.hold(Part::Parsed, parser.parsed_bytes()).await;
             if !parser.has_whole() {
                 break result;
             }

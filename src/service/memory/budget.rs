@@ -5,6 +5,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
+use super::streams::Streams;
 use crate::service::error::Error;
 
 /// The budget of a node with 1 GiB of memory or more.
@@ -25,6 +26,7 @@ struct Inner {
     /// The queues for small and for large grants. Only the holder of a lock tries to get memory.
     queues: [tokio::sync::Mutex<()>; 2],
     released: Notify,
+    streams: Streams,
 }
 
 #[derive(Default)]
@@ -74,7 +76,12 @@ impl Default for MemoryBudget {
 impl MemoryBudget {
     fn new(limit: u64) -> MemoryBudget {
         let pool = Mutex::new(Pool { limit, ..Pool::default() });
-        MemoryBudget(Arc::new(Inner { pool, queues: Default::default(), released: Notify::new() }))
+        MemoryBudget(Arc::new(Inner {
+            pool,
+            queues: Default::default(),
+            released: Notify::new(),
+            streams: Streams::default(),
+        }))
     }
 
     /// The budget of clients that have not logged in.
@@ -89,7 +96,16 @@ impl MemoryBudget {
 
     /// Notes the resident memory of the process, and its limit.
     pub(crate) fn observe(&self, resident_bytes: u64, process_bytes: u64) {
-        self.0.pool.lock().is_under_pressure = resident_bytes >= process_bytes / 4 * 3;
+        let is_under_pressure = resident_bytes >= process_bytes / 4 * 3;
+        self.0.pool.lock().is_under_pressure = is_under_pressure;
+        if is_under_pressure {
+            self.0.streams.shrink_to(self.limit_bytes());
+        }
+    }
+
+    /// The streamed replies in flight.
+    pub(crate) fn streams(&self) -> &Streams {
+        &self.0.streams
     }
 
     pub(crate) fn limit_bytes(&self) -> u64 {

@@ -16,6 +16,7 @@
 
 mod budget;
 mod share;
+mod streams;
 
 pub use budget::{MemoryBudget, Reservation};
 pub(crate) use share::{FREE_BYTES, FREE_STREAM_BYTES, Part, Share};

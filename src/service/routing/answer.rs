@@ -22,6 +22,7 @@ use crate::service::error::Error;
 use crate::service::execute::Job;
 use crate::service::gate::Gate;
 use crate::service::kv::Kv;
+use crate::service::read_limit;
 use crate::service::shards::{MALFORMED, consistency_of, encode_error};
 
 /// No request is answered later, whatever its sender asks for.
@@ -118,6 +119,8 @@ impl Kv {
                 let (principal, query) = work.decode_read().ok_or(MALFORMED)?;
                 let read =
                     self.read_here(&principal, &query, consistency_of(work.consistency), deadline).await?;
+                // The values are shared with the store so far. The response copies them.
+                read_limit::check(0, std::iter::once(read_limit::answer_bytes(&read.answer) as u64))?;
                 if work.is_use {
                     self.node.note_use(&read.answer);
                 }

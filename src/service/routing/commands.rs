@@ -9,12 +9,13 @@ use futures_util::future::join_all;
 
 use super::route::Route;
 use crate::commands::{Batch, Call, Replies, Spread, Target, Terms};
-use crate::model::limits::MAX_ROUND_BYTES;
+use crate::model::limits::{MAX_READ_BYTES, MAX_ROUND_BYTES};
 use crate::model::{HashSlot, Shard, ShardId};
 use crate::raft::WriteError;
 use crate::service::error::Error;
 use crate::service::execute::Job;
 use crate::service::memory::{Part, Share};
+use crate::service::read_limit;
 use crate::service::shards::has_client_left;
 
 /// The most memory that the next replies of a shard get because the last ones were large.
@@ -88,8 +89,7 @@ impl Route<'_> {
     }
 
     async fn scatter(&mut self, mut scatter: Scatter<'_, '_>, job: Job<'_>) -> Result<Replies, Error> {
-        let (may_write, mut terms) =
-            (scatter.calls.iter().any(|call| call.spec.may_write()), job.terms.clone());
+        let mut terms = job.terms.clone();
         // A tail must be the last of all replies.
         terms.takes_tail &= scatter.calls.len() == 1;
         loop {
@@ -106,12 +106,16 @@ impl Route<'_> {
                 .for_each(|((_, places), result)| scatter.record(&places, result));
             // Reads can be repeated, so their replies need not wait in memory for the others.
             let done = scatter.replies.iter().take_while(|reply| reply.is_some()).count();
-            if done == scatter.calls.len() || (done > 0 && !may_write) {
+            if done == scatter.calls.len() || (done > 0 && !scatter.has_write_after(done)) {
                 return Ok(scatter.finish());
             }
             terms.reply_bytes = terms.reply_bytes.max(MAX_GUESS_BYTES.min(2 * largest));
-            let held = scatter.results.iter().map(|result| result.bytes.len()).sum();
-            let mut next = Share::grow(Part::Values, held, job.deadline).await;
+            let held: usize = scatter.results.iter().map(|result| result.bytes.len()).sum();
+            let mut next = if held as u64 > MAX_READ_BYTES {
+                Err(read_limit::exceeded())
+            } else {
+                Share::grow(Part::Values, held, job.deadline).await
+            };
             if next.is_ok() && is_misrouted {
                 next = self.retry().await;
                 scatter.slots = scatter.calls.iter().map(|call| self.slot_of(call, &terms)).collect();
@@ -185,6 +189,15 @@ impl Scatter<'_, '_> {
             }
         }
         groups
+    }
+
+    /// Whether a write after the first `done` commands has a reply, and so cannot run again.
+    fn has_write_after(&self, done: usize) -> bool {
+        self.calls
+            .iter()
+            .zip(&self.replies)
+            .skip(done)
+            .any(|(call, reply)| reply.is_some() && call.spec.may_write())
     }
 
     fn record(&mut self, places: &[usize], result: Result<Replies, Error>) {

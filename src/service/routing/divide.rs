@@ -14,6 +14,7 @@ use crate::commands::{Call, Failure, Output, Plan, Replies, Requests, Spread, St
 use crate::model::Shard;
 use crate::service::error::{Applied, Error};
 use crate::service::execute::{Job, check};
+use crate::service::read_limit;
 
 /// A whole command, or one key of a divisible one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -40,6 +41,8 @@ struct Division<'a, 'c> {
     merged: Vec<Merged>,
     /// The results of the shards that have run their part.
     done: Vec<Replies>,
+    /// The size of their replies.
+    reply_bytes: u64,
 }
 
 impl Route<'_> {
@@ -130,7 +133,7 @@ impl<'a, 'c> Division<'a, 'c> {
             }
             merged.push(reply);
         }
-        Division { calls, left, merged, done: Vec::new() }
+        Division { calls, left, merged, done: Vec::new(), reply_bytes: 0 }
     }
 
     fn record(&mut self, pieces: &[Piece], replies: Replies) -> Result<(), Error> {
@@ -158,8 +161,9 @@ impl<'a, 'c> Division<'a, 'c> {
                 _ => *merged = Merged::Whole(reply.clone()),
             }
         }
+        self.reply_bytes += replies.bytes.len() as u64;
         self.done.push(Replies { bytes: Bytes::new(), ..replies });
-        Ok(())
+        read_limit::check(0, std::iter::once(self.reply_bytes)).map(drop)
     }
 }
 

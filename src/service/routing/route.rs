@@ -10,7 +10,7 @@ use crate::model::{Database, HashSlot, Key, Rules, Shard, ShardId};
 use crate::raft::message::{ShardCall, ShardReply};
 use crate::service::error::Error;
 use crate::service::kv::Kv;
-use crate::service::shards::{Map, is_own_shard_only};
+use crate::service::shards::{Map, has_client_left, is_own_shard_only};
 
 const MIN_PAUSE: Duration = Duration::from_millis(2);
 const MAX_PAUSE: Duration = Duration::from_millis(32);
@@ -19,6 +19,7 @@ const MAX_PAUSE: Duration = Duration::from_millis(32);
 pub(crate) struct Route<'a> {
     pub(super) kv: &'a Kv,
     pub(super) map: Arc<Map>,
+    started: Instant,
     give_up: Instant,
     pause: Duration,
 }
@@ -26,7 +27,7 @@ pub(crate) struct Route<'a> {
 impl Kv {
     pub(crate) fn route(&self, deadline: Instant) -> Result<Route<'_>, Error> {
         let give_up = self.failover_deadline().map_or(deadline, |early| early.min(deadline));
-        Ok(Route { kv: self, map: self.shards.map()?, give_up, pause: MIN_PAUSE })
+        Ok(Route { kv: self, map: self.shards.map()?, started: Instant::now(), give_up, pause: MIN_PAUSE })
     }
 
     /// Runs a request on the shard of its keys: `here` on this one, or else as a `call` whose reply needs to `decode`.
@@ -161,13 +162,14 @@ impl Route<'_> {
         self.map.owners().filter(|shard| !is_confined || self.kv.shards.is_own(shard)).collect()
     }
 
-    /// Prepares the next attempt of a misrouted request.
+    /// Prepares the next attempt of a misrouted request, if its client still waits.
     pub(super) async fn retry(&mut self) -> Result<(), Error> {
         if self.kv.shards.map()?.version() == self.map.version() {
             sleep(self.pause).await;
             self.pause = MAX_PAUSE.min(2 * self.pause);
         }
         self.map = self.kv.shards.map()?;
-        if Instant::now() < self.give_up { Ok(()) } else { Err(Error::Misrouted) }
+        let is_over = Instant::now() >= self.give_up || has_client_left(self.started).await;
+        if is_over { Err(Error::Misrouted) } else { Ok(()) }
     }
 }

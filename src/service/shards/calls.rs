@@ -140,7 +140,7 @@ impl Shards {
         deadline: Instant,
     ) -> Result<Result<StatusReply, Error>, CallError> {
         let mut request = ShardRequest { call: Some(ShardCall::Status(asked)), ..ShardRequest::default() };
-        let response = exchange(&self.node.shard_link(address)?, &mut request, deadline).await?;
+        let response = exchange(&self.node.shard_link(address)?, &mut request, false, deadline).await?;
         Ok(response.reply.ok_or(Error::Internal).and_then(decode).and_then(|reply| reply_of!(reply, Status)))
     }
 
@@ -158,7 +158,7 @@ impl Shards {
     }
 
     fn tag(&self, shard: &Shard) -> Option<WriteTag> {
-        let (term, after_index) = self.peers.tag_base(shard).filter(|_| shard.members.len() > 1)?;
+        let (term, after_index) = self.peers.tag_base(shard)?;
         let sequence = self.sequence.fetch_add(1, Ordering::Relaxed) + 1;
         Some(WriteTag {
             sender: self.node.boot_id() | FOREIGN_SENDER,
@@ -227,7 +227,8 @@ impl Shards {
         request: &mut ShardRequest,
         deadline: Instant,
     ) -> Result<ShardReply, CallError> {
-        let mut response = exchange(&self.peers.link(&self.node, &member.peer)?, request, deadline).await?;
+        let link = self.peers.link(&self.node, &member.peer)?;
+        let mut response = exchange(&link, request, self.peers.tag_base(shard).is_some(), deadline).await?;
         if let Some(Ok(catalog)) = response.catalog.as_ref().map(decode_catalog) {
             self.learn(&catalog, response.is_move_done, false);
         }
@@ -301,11 +302,12 @@ fn is_error(reply: &ShardReply, code: Code) -> bool {
 async fn exchange(
     link: &Link,
     request: &mut ShardRequest,
+    can_settle: bool,
     deadline: Instant,
 ) -> Result<ShardResponse, CallError> {
     let left = deadline.saturating_duration_since(Instant::now());
     request.left_ms = (left - (left / 8).min(MAX_RESPONSE_RESERVE)).as_millis() as u64;
-    let response = timeout_at(deadline, link.ask_shard(request.to_bytes())).await;
+    let response = timeout_at(deadline, link.ask_shard(request.to_bytes(), can_settle)).await;
     let response = response.map_err(|_| CallError::Lost("timed out".into()))??;
     ShardResponse::from_bytes(response).map_err(|error| CallError::Lost(error.to_string()))
 }

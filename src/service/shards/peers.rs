@@ -72,13 +72,13 @@ impl Peers {
         since.is_some_and(|since| since.elapsed() >= DOWN_AFTER)
     }
 
-    /// The term for the tag of a write, and an entry that the write will follow.
+    /// The term for the tag of a write, and an entry that the write will follow. `None` if the shard gets no tags.
     pub(super) fn tag_base(&self, shard: &Shard) -> Option<(u64, u64)> {
         self.health
             .lock()
             .get(&shard.cluster)
             .map(|health| (health.term, health.applied_index))
-            .filter(|base| base.0 > 0)
+            .filter(|base| base.0 > 0 && shard.members.len() > 1)
     }
 
     /// Reports a new leader, and a member that is passed over.

@@ -1,9 +1,10 @@
 //! A range of a collection that is read in parts. It holds a clone, so later writes do not change it.
 
 use std::ops::Range;
+use std::sync::Arc;
 
 use super::iter::clamp;
-use super::tree::Pair;
+use super::tree::{Node, Pair};
 use super::value::Collection;
 
 /// The elements that are yet to be read.
@@ -12,6 +13,16 @@ pub(crate) struct Slice {
     collection: Collection,
     ranks: Range<usize>,
     is_reverse: bool,
+}
+
+/// The version of a collection that a slice keeps in memory.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Retained {
+    /// The address of its root. A write to a shared collection copies the root first.
+    pub(crate) id: usize,
+    /// The number of its clones, with that in the store.
+    pub(crate) clones: usize,
+    pub(crate) bytes: u64,
 }
 
 impl Collection {
@@ -28,6 +39,15 @@ impl Slice {
 
     pub(crate) fn is_empty(&self) -> bool {
         self.ranks.is_empty()
+    }
+
+    pub(crate) fn retained(&self) -> Retained {
+        let (id, clones) = match self.collection.ranked().0.root.as_ref().map(|root| &root.node) {
+            Some(Node::Leaf(leaf)) => (Arc::as_ptr(leaf).addr(), Arc::strong_count(leaf)),
+            Some(Node::Branch(branch)) => (Arc::as_ptr(branch).addr(), Arc::strong_count(branch)),
+            None => (0, 0),
+        };
+        Retained { id, clones, bytes: self.collection.cost() }
     }
 
     /// Its accounted bytes, if its elements are of average size.

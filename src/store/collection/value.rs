@@ -192,7 +192,7 @@ impl Collection {
     }
 
     /// The tree that defines the ranks.
-    fn ranked(&self) -> (&Tree, Layout) {
+    pub(super) fn ranked(&self) -> (&Tree, Layout) {
         match (self.kind, &self.index) {
             (Kind::SortedSet, _) => (&self.sequence, Layout::Scored),
             (_, Some(index)) => (index, Layout::Hashed),

@@ -7,6 +7,7 @@ mod errors;
 mod events;
 mod failures;
 mod functions;
+mod limits;
 mod moves;
 mod placement;
 mod placement_surface;

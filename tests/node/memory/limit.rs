@@ -164,3 +164,81 @@ fn an_undo_stays_below_the_limit() {
         assert_eq!(directory.path().join("past.snap").exists(), status == 0);
     }
 }
+
+/// A string of the RDB format.
+fn rdb_string(bytes: &[u8]) -> Vec<u8> {
+    [&[0x80][..], &(bytes.len() as u32).to_be_bytes(), bytes].concat()
+}
+
+/// Adds the version and the checksum of DUMP.
+fn sealed(body: &[u8]) -> Vec<u8> {
+    let body = [body, &[10, 0]].concat();
+    [&body[..], &crc::Crc::<u64>::new(&crc::CRC_64_REDIS).checksum(&body).to_le_bytes()].concat()
+}
+
+/// A listpack of 4 million integers, which LZF compresses to 90 KB.
+fn packed_integers() -> Vec<u8> {
+    let runs = 30_000;
+    let bytes = 11 + 264 * runs as u32;
+    let lzf = [
+        &[9][..],
+        &bytes.to_le_bytes(),
+        &[0xFF, 0xFF, 1, 1, 1, 1],
+        &[0xE0, 0xFF, 1].repeat(runs),
+        &[0, 0xFF],
+    ]
+    .concat();
+    [&[0xC3, 0x80][..], &(lzf.len() as u32).to_be_bytes(), &[0x80], &bytes.to_be_bytes(), &lzf].concat()
+}
+
+/// Goal: a short payload is rejected before its value or its libraries fill the memory.
+#[test]
+fn a_payload_is_charged_while_it_unpacks() {
+    let directory = tempfile::tempdir().unwrap();
+    let Some(command) = limited(96 * MIB) else { return };
+    let mut node = Node::try_start(command, directory.path(), SETTINGS).unwrap();
+    let mut link = Link::to_node(&mut node);
+    let before = peak_bytes(&node);
+    let library = |n| {
+        let source = format!(
+            "#!lua name=l{n}\nlocal s = 'fifteen letters' for i = 1, 16 do s = s .. s end \
+             redis.register_function{{function_name = 'f{n}', description = s, callback = function() end}}"
+        );
+        [vec![0xF5], rdb_string(source.as_bytes())].concat()
+    };
+    // The last library is never reached.
+    let libraries: Vec<_> = (0..20).chain([0]).flat_map(library).collect();
+    link.send(&[vec![b"FUNCTION".into(), b"RESTORE".into(), sealed(&libraries)]]);
+    assert!(link.text().starts_with("-ERR all libraries together"));
+    let list = [vec![18, 12], [vec![2], packed_integers()].concat().repeat(12)].concat();
+    link.send(&[vec![b"RESTORE".into(), b"k".into(), b"0".into(), sealed(&list)]]);
+    assert!(link.text().starts_with("-OOM"));
+    let growth = peak_bytes(&node) - before;
+    assert!(growth < 128 * MIB, "{} MiB", growth / MIB);
+}
+
+/// Goal: slow readers cannot keep many old versions of a list. The reader of an unchanged list stays, however old it is.
+#[test]
+fn readers_of_replaced_collections_are_dropped() {
+    let directory = tempfile::tempdir().unwrap();
+    let Some(command) = limited(256 * MIB) else { return };
+    let mut node = Node::try_start(command, directory.path(), SETTINGS).unwrap();
+    let mut writer = Link::to_node(&mut node);
+    let elements = format!(" {}", "v".repeat(10_000)).repeat(100);
+    let mut read_slowly = |key: &str| {
+        writer.call(&format!("DEL {key}"));
+        for _ in 0..12 {
+            writer.number(&format!("RPUSH {key}{elements}"));
+        }
+        let mut reader = Link::to_node(&mut node);
+        reader.begin(&["PING", &format!("LRANGE {key} 0 -1")]);
+        assert_eq!(reader.text(), "PONG");
+        reader
+    };
+    let mut unchanged = read_slowly("unchanged");
+    let mut readers: Vec<_> = (0..22).map(|_| read_slowly("list")).collect();
+    assert!(readers[0].rest().len() < 12_000_000);
+    for reader in [&mut unchanged, &mut readers[21]] {
+        assert_eq!(reader.tree().items().len(), 1_200);
+    }
+}

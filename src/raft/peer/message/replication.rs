@@ -158,6 +158,9 @@ pub(crate) struct Report {
     /// Whether it has no watcher, subscriber or blocked client, which would wait for its entries.
     #[prost(bool, tag = "10")]
     pub(crate) is_unwatched: bool,
+    /// How long it votes for no other candidate after a heartbeat.
+    #[prost(uint64, optional, tag = "11")]
+    pub(crate) election_max_ms: Option<u64>,
 }
 
 /// The hash of a member's state after an entry.
