@@ -16,10 +16,9 @@ use crate::harness::require::require;
 use crate::harness::{Node, PROGRAM, eventually, shards};
 
 fn backup(workspace: &Workspace, options: &str) -> Value {
-    serde_json::from_str(
-        &workspace.run(&format!("backup past.snap --force --json --data-dir data{options}"), 0),
-    )
-    .unwrap()
+    let printed = workspace.run(&format!("backup past.snap --force --json --data-dir data{options}"), 0);
+    // A warning on standard error may follow.
+    serde_json::from_str(printed.lines().next().unwrap()).unwrap()
 }
 
 /// Goal: the keys of before a FLUSHALL return, all or some, and newer writes stay.
