@@ -140,8 +140,17 @@ pub(super) fn check(count: usize, lengths: impl Iterator<Item = u64>) -> Result<
     }
 }
 
+/// The size of the strings in an answer, which is what [`MAX_READ_BYTES`] limits.
+pub(super) fn value_bytes(answer: &Answer) -> usize {
+    match answer {
+        Answer::Value(Some(found)) => found.value.len(),
+        Answer::Many(answers) => answers.iter().map(value_bytes).sum(),
+        _ => 0,
+    }
+}
+
 /// The memory of an answer. A value that it shares with the store counts too, because the store may drop it.
-pub(super) fn answer_bytes(answer: &Answer) -> usize {
+fn answer_bytes(answer: &Answer) -> usize {
     let of_item =
         |item: &Item| item.key.as_bytes().len() + item.value.as_ref().map_or(0, |value| value.len());
     let content = match answer {

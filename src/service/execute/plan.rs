@@ -16,6 +16,7 @@ use crate::model::{
 use crate::raft::Reply;
 use crate::service::error::Error;
 use crate::service::kv::Kv;
+use crate::service::read_limit::value_bytes;
 
 /// Reads can be repeated, so their replies may take this much before they are counted.
 pub(super) const READ_REPLY_BYTES: usize = 256 << 10;
@@ -299,14 +300,6 @@ fn writes_of(plan: &Plan) -> Counts {
     let mut counts = Counts::default();
     plan.commands.iter().for_each(|command| counts.add_command(command));
     counts
-}
-
-fn value_bytes(answer: &Answer) -> usize {
-    match answer {
-        Answer::Value(Some(found)) => found.value.len(),
-        Answer::Many(answers) => answers.iter().map(value_bytes).sum(),
-        _ => 0,
-    }
 }
 
 fn empty_reply() -> Reply {

@@ -120,7 +120,7 @@ impl Kv {
                 let read =
                     self.read_here(&principal, &query, consistency_of(work.consistency), deadline).await?;
                 // The values are shared with the store so far. The response copies them.
-                read_limit::check(0, std::iter::once(read_limit::answer_bytes(&read.answer) as u64))?;
+                read_limit::check(0, std::iter::once(read_limit::value_bytes(&read.answer) as u64))?;
                 if work.is_use {
                     self.node.note_use(&read.answer);
                 }
