@@ -89,7 +89,11 @@ fn a_snapshot_install_ends_a_watch() {
     eventually("a write", || (nodes[leader].put("/v1/kv/k", b"v").status < 300).then_some(()));
     compact_without(&nodes, follower);
     network.heal();
-    let end = next_but_progress(&mut events);
+    let mut end = next_but_progress(&mut events);
+    // An append that was waiting for its connection may still bring the write, before the snapshot comes.
+    if end.data["cause"] == "put" {
+        end = next_but_progress(&mut events);
+    }
     assert_eq!((end.name.as_str(), &end.data["code"]), ("error", &json!("compacted")));
 }
 
