@@ -26,7 +26,7 @@ pub(super) async fn create(gate: Arc<Gate>, admin: FirstAdmin, stopped: impl Fut
 async fn retry(kv: &Kv, admin: &FirstAdmin) {
     let mut logged = None;
     while let Err(error) = attempt(kv, admin).await {
-        if kv.end_admin_wait() {
+        if kv.accounts.end_admin_wait() {
             return;
         }
         if logged.as_ref() != Some(&error) {
@@ -41,6 +41,6 @@ async fn attempt(kv: &Kv, admin: &FirstAdmin) -> Result<(), String> {
     let file = admin.password_file.clone();
     let read = tokio::task::spawn_blocking(move || admin_password(&file));
     let password = read.await.map_err(|panic| panic.to_string())??;
-    let created = kv.begin_with_admin(&admin.name, password).await;
+    let created = kv.accounts.begin_with_admin(&admin.name, password).await;
     created.map_err(|error| format!("{}: {error}", admin.password_file.display()))
 }

@@ -23,11 +23,10 @@ use crate::kubernetes::{ApiServer, Duties, Pod};
 use crate::model::Policy;
 use crate::net::{Neighbours, ProxyProtocol, ServerTls, TlsFiles};
 use crate::raft::{ADMIN_SOCKET, Failure, Node, OpenError, Options};
-use crate::resp;
 use crate::service::{Gate, Kv, StatsHistory};
 use crate::shutdown::{HangUps, Signals, Tasks};
 use crate::telemetry::otlp::{Exporter, Identity};
-use crate::ui;
+use crate::{resp, ui};
 
 /// Time that a shutdown keeps for closing the log.
 const CLOSING: Duration = Duration::from_secs(2);
@@ -164,10 +163,10 @@ async fn run((loaded, reread): (Loaded, Reread), config: Config, raft: Handle) -
     node.announce_redis_address(redis);
     let history = History::start(Arc::clone(&disk), Arc::new(SystemClock), config.data_dir.join("history"))?;
     let past = StatsHistory::new(history.clone(), Arc::new(SystemClock), config.history.slow);
-    let kv = Kv::new(node.clone(), config.service, Some(past))
-        .with_quorum_timeout(config.resp.quorum_timeout)
-        .with_scripts(config.scripts)
-        .with_watch(config.watch);
+    node.configure_scripts(config.scripts);
+    node.resize_feed(config.watch.buffer_bytes);
+    let kv =
+        Kv::with_options(node.clone(), config.service, Some(past), config.resp.quorum_timeout, config.watch);
     let admin = config.first_admin.clone().filter(|_| !node.has_users());
     if admin.is_some() {
         kv.await_admin();
@@ -421,8 +420,8 @@ async fn stop(
         tracing::warn!("some requests did not finish in time and were aborted");
     }
     if let Ok(kv) = gate.kv() {
-        kv.report_pops().await;
-        if kv.is_removed_shard() {
+        kv.blocked.report_pops().await;
+        if kv.shards.is_removed_shard() {
             tokio::time::sleep_until(requests.min(Instant::now() + REMOVED_SHARD_DELAY)).await;
         }
     }

@@ -54,6 +54,7 @@ pub(crate) use control::generic::wait_timeout;
 pub(crate) use control::pubsub::check_channel;
 pub(crate) use control::search::ScanOptions;
 pub(crate) use control::server::write_time;
+pub(crate) use control::settings::parse_setting;
 pub(crate) use data::cardinality;
 pub(crate) use describe::{check_search, describer};
 pub(crate) use evaluate::{Pace, evaluate};

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use super::raw::Raw;
-use super::settings::{Invalid, invalid, policy_of};
+use super::settings::{Invalid, invalid};
 use crate::net::ProxyProtocol;
 use crate::{raft, resp};
 
@@ -39,7 +39,7 @@ impl Extras {
             proxies: ProxyProtocol::trusting(&raw.proxy_protocol.from)
                 .map_err(|reason| invalid("proxy_protocol.from", reason))?,
             raft: raft::Extras {
-                policy: policy_of(&raw.store)?,
+                policy: raw.store.policy,
                 undo_window: Duration::from_secs(raw.snapshot.undo_window_s),
             },
         })

@@ -1,5 +1,7 @@
 //! Every setting there is.
 
+use crate::model::SETTINGS;
+
 /// One setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Key {
@@ -38,8 +40,29 @@ const fn seed(name: &'static str, default: &'static str, doc: &'static str) -> K
     Key { name, default, doc, seeds: true, secret: false, takes_empty: false }
 }
 
+/// The keys of the node, with those of the cluster settings in between, and their number.
+const fn all_keys() -> ([Key; MAX_KEYS], usize) {
+    let mut all = [key("", "", ""); MAX_KEYS];
+    let mut count = BEFORE_STORE.len();
+    all.split_at_mut(count).0.copy_from_slice(BEFORE_STORE);
+    let mut settings = SETTINGS;
+    while let [setting, rest @ ..] = settings {
+        if let Some(first) = setting.seed {
+            all[count] = seed(first.key, first.default, setting.help);
+            count += 1;
+        }
+        settings = rest;
+    }
+    all.split_at_mut(count).1.split_at_mut(AFTER_STORE.len()).0.copy_from_slice(AFTER_STORE);
+    (all, count + AFTER_STORE.len())
+}
+
 /// All settings, in the order of the table in `src/docs/configuration.md`. Sizes take a number of bytes or `64MiB`, `1GiB`, ..
-pub const KEYS: &[Key] = &[
+pub const KEYS: &[Key] = all_keys().0.split_at(all_keys().1).0;
+
+const MAX_KEYS: usize = BEFORE_STORE.len() + SETTINGS.len() + AFTER_STORE.len();
+
+const BEFORE_STORE: &[Key] = &[
     key("http.listen", "127.0.0.1:8080", "Listen address of the HTTP API; port 0 picks a free port"),
     key(
         "http.allowed_hosts",
@@ -203,14 +226,9 @@ pub const KEYS: &[Key] = &[
         "CA certificates (PEM) to verify members; if all three `peer.tls_*` files are set, peer traffic requires TLS",
     ),
     key("data.dir", "./data", "Directory for the WAL, snapshots and node identity"),
-    seed("store.max_bytes", "0", "Maximum accounted bytes of keys and values; 0 for no limit"),
-    seed("store.max_keys", "0", "Maximum number of keys; 0 for no limit"),
-    seed(
-        "store.eviction",
-        "lru",
-        "Eviction policy when a limit is reached: `lru`, `lfu`, `allkeys-random`, `volatile-lru`, `volatile-lfu`, `volatile-random`, `volatile-ttl` or `noeviction`",
-    ),
-    seed("store.max_value_bytes", "8MiB", "Maximum value size"),
+];
+
+const AFTER_STORE: &[Key] = &[
     key(
         "cluster.seeds",
         "",

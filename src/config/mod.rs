@@ -21,6 +21,7 @@ mod origin;
 mod raw;
 mod settings;
 mod size;
+mod store;
 mod strict;
 mod threads;
 mod usage;

@@ -3,6 +3,7 @@
 use serde::Deserialize;
 
 use super::size::Size;
+use super::store::Store;
 use super::strict::{list, switch, whole};
 
 /// All sections. Defaults stand in `keys.rs`, so every field is there when this is read.
@@ -116,16 +117,6 @@ pub(super) struct Peer {
 #[serde(deny_unknown_fields)]
 pub(super) struct Data {
     pub(super) dir: String,
-}
-
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Store {
-    pub(super) max_bytes: Size,
-    #[serde(deserialize_with = "whole")]
-    pub(super) max_keys: u64,
-    pub(super) eviction: String,
-    pub(super) max_value_bytes: Size,
 }
 
 #[derive(Debug, Deserialize)]

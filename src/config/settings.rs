@@ -8,14 +8,12 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use super::raw::Raw;
-use super::size::Size;
 use super::threads::{self, Threads};
-use crate::model::limits::MAX_VALUE_BYTES;
-use crate::model::{Level, Policy, Settings, UserName};
+use crate::model::{Level, Settings, UserName};
 use crate::net::TlsFiles;
-use crate::service::Consistencies;
+use crate::service::{self, Consistencies};
 use crate::telemetry::otlp::Switch;
-use crate::{history, http, kubernetes, raft, resp, service, shutdown, telemetry, ui, wal};
+use crate::{history, http, kubernetes, raft, resp, shutdown, telemetry, ui, wal};
 
 /// Longest wait for the permission to stop. No orchestrator waits for a hook that long.
 const MAX_LIFECYCLE_WAIT: Duration = Duration::from_secs(86_400);
@@ -118,7 +116,7 @@ impl Config {
                 accounts: accounts_of(&raw.auth)?,
             },
             data_dir: data_dir_of(&raw)?,
-            seed: seed_of(&raw.store)?,
+            seed: raw.store.settings,
             peer: peer_of(&raw.peer, &raw.cluster)?,
             max_level: max_level_of(raw.cluster.max_level)?,
             state_hash_every: raw.cluster.state_hash_every,
@@ -369,27 +367,6 @@ fn data_dir_of(raw: &Raw) -> Result<PathBuf, Invalid> {
         return Err(invalid("data.dir", "expected a directory"));
     }
     Ok(PathBuf::from(&raw.data.dir))
-}
-
-pub(super) fn policy_of(raw: &super::raw::Store) -> Result<Policy, Invalid> {
-    Policy::parse(&raw.eviction).map_err(|reason| invalid("store.eviction", reason))
-}
-
-fn seed_of(raw: &super::raw::Store) -> Result<Settings, Invalid> {
-    let Size(max_value_bytes) = raw.max_value_bytes;
-    if max_value_bytes == 0 || max_value_bytes > MAX_VALUE_BYTES {
-        return Err(invalid(
-            "store.max_value_bytes",
-            format!("must be between 1 and {MAX_VALUE_BYTES} bytes"),
-        ));
-    }
-    Ok(Settings {
-        max_bytes: raw.max_bytes.0,
-        max_keys: raw.max_keys,
-        eviction: policy_of(raw)?.base(),
-        max_value_bytes,
-        voters: 0,
-    })
 }
 
 fn peer_of(peer: &super::raw::Peer, cluster: &super::raw::Cluster) -> Result<raft::PeerConfig, Invalid> {

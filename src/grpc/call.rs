@@ -4,6 +4,9 @@
 //! | compressed: 1 byte | length: 4 bytes, big-endian | message |
 //! ```
 
+use std::net::IpAddr;
+use std::pin::pin;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Buf, Bytes};
@@ -16,7 +19,9 @@ use tokio::time::{Instant, timeout_at};
 use super::failure::Failure;
 use crate::auth::Presented;
 use crate::model::Principal;
-use crate::service::{Bodies, Chunk, Code, Error, Forwarded, Kv, Rejection, Reservation};
+use crate::service::{
+    Bodies, Chunk, Code, Error, Forwarded, Kv, Origin, Rejection, Requester, Reservation, Share,
+};
 
 /// The bytes before each message.
 pub(super) const PREFIX_BYTES: usize = 5;
@@ -57,19 +62,37 @@ impl Call {
         Ok(Call { request, deadline })
     }
 
-    /// Identifies the caller by the bearer token, and rejects a stranger.
-    pub(super) async fn authenticate(&self, kv: &Kv) -> Result<Principal, Error> {
+    /// The caller, with the deadline and the memory share of the call. Rejects a stranger.
+    pub(super) async fn requester(&self, kv: &Kv) -> Result<Requester, Failure> {
+        let forwarded = self.request.extensions().get::<Forwarded>().and_then(|proxy| proxy.client);
+        let address = forwarded.or_else(|| self.request.remote_addr().as_socket_addr().map(|peer| peer.ip()));
+        let principal = self.in_time(pin!(self.authenticate(kv, address))).await??;
+        Ok(Requester {
+            origin: Origin { address, ..Origin::default() },
+            deadline: self.deadline,
+            share: self.request.extensions().get().cloned(),
+            ..principal.into()
+        })
+    }
+
+    async fn in_time<T>(&self, work: impl Future<Output = T>) -> Result<T, Failure> {
+        match self.deadline {
+            None => Ok(work.await),
+            Some(deadline) => timeout_at(deadline, work).await.map_err(|_| Failure::late()),
+        }
+    }
+
+    /// Identifies the caller by the bearer token.
+    async fn authenticate(&self, kv: &Kv, address: Option<IpAddr>) -> Result<Principal, Error> {
         let mut lines = self.request.headers().get_all(header::AUTHORIZATION).into_iter();
         let token = lines.find_map(|line| {
             let (scheme, token) = line.to_str().ok()?.split_once(' ')?;
             scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
         });
         let principal = match token {
-            Some(token) if kv.checks_token(token).await => {
+            Some(token) if kv.accounts.checks_token(token).await => {
                 let presented = Presented::parse(token).ok_or(Error::Unauthenticated)?;
-                let forwarded = self.request.extensions().get::<Forwarded>().and_then(|proxy| proxy.client);
-                let peer = self.request.remote_addr().as_socket_addr().map(|peer| peer.ip());
-                kv.identify(&presented, forwarded.or(peer)).await?.principal
+                kv.accounts.identify(&presented, address).await?.principal
             }
             _ => kv.nobody(),
         };
@@ -89,11 +112,8 @@ impl Call {
             let data = data.map_err(|_| incomplete())?;
             Ok::<_, Failure>(Chunk { announced: progress.add(&data)?, data })
         });
-        let read = bodies.read(chunks, false);
-        let (mut message, reservation) = match self.deadline {
-            None => read.await?,
-            Some(deadline) => timeout_at(deadline, read).await.map_err(|_| Failure::late())??,
-        };
+        let share = self.request.extensions().get::<Arc<Share>>().map(Arc::as_ref);
+        let (mut message, reservation) = self.in_time(pin!(bodies.read(share, chunks, false))).await??;
         if message.is_empty() {
             return Err(Failure::not_one_message());
         }

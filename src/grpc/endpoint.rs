@@ -14,7 +14,7 @@ use super::health::Health;
 use super::operations::{Operation, Operations};
 use super::reflection::{Reflection, Version};
 use super::response::failed;
-use crate::service::{Bodies, Code, Consistency, Gate, Traffic, with_deadline};
+use crate::service::{Bodies, Code, Consistency, Gate, Traffic};
 use crate::telemetry::trace;
 
 /// The names of commands in metrics and traces, in the order of [`Operation`]. They are those of HTTP.
@@ -67,7 +67,7 @@ impl Grpc {
         let call = Call::new(request, begun)?;
         let deadline = call.deadline;
         let result = match method {
-            Method::Kv(operation) => with_deadline(deadline, self.operations.serve(operation, call)).await,
+            Method::Kv(operation) => self.operations.serve(operation, call).await,
             Method::HealthCheck => self.health.check(call).await,
             Method::HealthWatch => self.health.watch(call).await,
             Method::Reflection(version) => self.reflection.serve(version, call).await,

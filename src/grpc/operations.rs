@@ -11,9 +11,8 @@ use super::failure::Failure;
 use super::response::{in_parts, streaming, unary};
 use super::stats::StatsRequest;
 use super::{messages as pb, replies, requests};
-use crate::model::Principal;
 use crate::model::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS};
-use crate::service::{Bodies, Consistency, Error, Gate, Kv, Part, Step};
+use crate::service::{Bodies, Consistency, Error, Gate, Kv, Part, Requester, Step};
 
 /// Maximum size of a message without its value. The longest key leaves ample room.
 const SMALL_MESSAGE_BYTES: usize = 8 << 10;
@@ -54,12 +53,12 @@ pub(super) struct Operations {
 impl Operations {
     pub(super) async fn serve(&self, operation: Operation, mut call: Call) -> Result<Response, Failure> {
         let kv = self.gate.kv()?;
-        let principal = &call.authenticate(kv).await?;
+        let caller = &call.requester(kv).await?;
         let call = &mut call;
         match operation {
             Operation::Get => {
                 let get = requests::get(self.message(call).await?, self.default_consistency)?;
-                Ok(unary(&replies::entry(kv.get(principal, get).await?)))
+                Ok(unary(&replies::entry(kv.keys.get(caller, get).await?)))
             }
             Operation::Put => {
                 let limit_bytes = kv.max_value_bytes();
@@ -70,37 +69,37 @@ impl Operations {
                 if put.value.len() as u64 > limit_bytes {
                     return Err(Error::ValueTooLarge { limit_bytes }.into());
                 }
-                Ok(unary(&replies::written(kv.put(principal, put).await?)))
+                Ok(unary(&replies::written(kv.keys.put(caller, put).await?)))
             }
             Operation::Delete => {
-                kv.delete(principal, requests::delete(self.message(call).await?)?).await?;
+                kv.keys.delete(caller, requests::delete(self.message(call).await?)?).await?;
                 Ok(unary(&pb::DeleteResponse { deleted: true }))
             }
             Operation::Increment => {
                 let increment = requests::increment(self.message(call).await?)?;
-                Ok(unary(&replies::sum(kv.incr(principal, increment).await?)))
+                Ok(unary(&replies::sum(kv.keys.incr(caller, increment).await?)))
             }
             Operation::Expire => {
                 let expire = requests::expire(self.message(call).await?)?;
-                Ok(unary(&replies::countdown(kv.expire(principal, expire).await?)))
+                Ok(unary(&replies::countdown(kv.keys.expire(caller, expire).await?)))
             }
             // Boxed, so that the future of a Get or a Put stays small.
-            Operation::Batch => Box::pin(self.batch(kv, principal, call)).await,
+            Operation::Batch => Box::pin(self.batch(kv, caller, call)).await,
             Operation::Scan => {
                 let scan = requests::scan(self.message(call).await?, self.default_consistency)?;
-                Ok(unary(&replies::page(Box::pin(kv.scan_with_position(principal, scan)).await?)))
+                Ok(unary(&replies::page(Box::pin(kv.watches.scan_with_position(caller, scan)).await?)))
             }
             Operation::Watch => {
                 let watch = requests::watch(self.message(call).await?)?;
-                let updates = Box::pin(self.gate.watch(*principal, watch)).await?.into_stream();
+                let updates = Box::pin(self.gate.watch(caller, watch)).await?.into_stream();
                 Ok(streaming(updates.map(|update| Ok(replies::updates(update?))), call.deadline))
             }
             Operation::Stats => {
                 let StatsRequest {} = self.message(call).await?;
                 Ok(unary(&replies::stats(
-                    kv.stats(principal)?,
+                    kv.stats(&caller.principal)?,
                     kv.eviction_policy(),
-                    kv.databases(principal)?,
+                    kv.databases(&caller.principal)?,
                     kv.oldest_state(),
                 )))
             }
@@ -111,7 +110,7 @@ impl Operations {
         call.read_small(&self.bodies, SMALL_MESSAGE_BYTES).await
     }
 
-    async fn batch(&self, kv: &Kv, principal: &Principal, call: &mut Call) -> Result<Response, Failure> {
+    async fn batch(&self, kv: &Kv, caller: &Requester, call: &mut Call) -> Result<Response, Failure> {
         let too_large = Error::BodyTooLarge { limit_bytes: BATCH_MESSAGE_BYTES as u64 };
         let (message, _reservation) = call.read(&self.bodies, BATCH_MESSAGE_BYTES, too_large).await?;
         let count = decode::<StepCount>(&message[..])?.steps.len();
@@ -122,8 +121,8 @@ impl Operations {
         }
         // A growing vector may have twice the room that it needs.
         let parsed_bytes = count * (2 * size_of::<pb::Step>() + size_of::<Step>());
-        self.bodies.reserve(Part::Parsed, parsed_bytes, false).await?;
-        let done = kv.bounded_batch(principal, requests::batch(decode(message)?)?).await?;
+        self.bodies.reserve(caller.share.as_deref(), Part::Parsed, parsed_bytes, false).await?;
+        let done = kv.keys.bounded_batch(caller, requests::batch(decode(message)?)?).await?;
         let response = pb::BatchResponse { results: done.into_iter().map(replies::step).collect() };
         let length = response.encoded_len();
         if length <= WHOLE_RESULT_BYTES {

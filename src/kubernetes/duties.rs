@@ -83,7 +83,7 @@ impl Duties {
     /// Labels this node's pod. A leader also labels the pods of the other voters: the old leader may be cut off.
     async fn label(&self, kv: &Kv, label: &str, leads: bool) -> Result<(), String> {
         if leads {
-            let view = kv.cluster(&Principal::Node).await.map_err(|error| error.to_string())?;
+            let view = kv.members.cluster(&Principal::Node).await.map_err(|error| error.to_string())?;
             let members = view.cluster.members;
             let pods = members
                 .iter()
@@ -104,7 +104,7 @@ impl Duties {
     }
 
     async fn remove_lost(&self, kv: &Kv) {
-        let Ok(view) = kv.cluster(&Principal::Node).await else { return };
+        let Ok(view) = kv.members.cluster(&Principal::Node).await else { return };
         let lost =
             view.cluster.members.iter().filter(|member| member.silent.is_some_and(|silent| silent >= SILENT));
         for member in lost {
@@ -113,7 +113,7 @@ impl Duties {
             };
             match self.api.is_surplus(&pod, member.is_learner_by_role).await {
                 Ok(false) => {}
-                Ok(true) => match kv.remove_member(&Principal::Node.into(), member.node).await {
+                Ok(true) => match kv.members.remove_member(&Principal::Node.into(), member.node).await {
                     Ok(()) => tracing::info!(
                         node = member.node.0,
                         pod = pod.name(),

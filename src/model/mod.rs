@@ -29,6 +29,7 @@ mod policy;
 mod pops;
 mod query;
 mod registry;
+mod setting_table;
 mod settings;
 mod shard;
 mod stream;
@@ -60,6 +61,9 @@ pub(crate) use pops::{HeldPop, PopId, Receipts};
 pub use query::{Answer, Found, Item, Page, Query};
 pub(crate) use query::{Demand, Listing};
 pub(crate) use registry::{RegistryChange, sha1_hex};
+pub(crate) use setting_table::{
+    Assignment, MAX_VOTERS, SETTINGS, Setting, SettingType, SettingValue, Storage,
+};
 pub use settings::{Eviction, Settings, SettingsChange, UnknownEviction};
 pub use shard::ShardChange;
 pub(crate) use shard::{

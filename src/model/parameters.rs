@@ -26,30 +26,11 @@ impl Parameter {
         Parameter::LruChosen,
     ];
 
-    /// Its name in Redis.
-    pub(crate) fn name(self) -> &'static str {
-        match self {
-            Parameter::SlowMicros => "slowlog-log-slower-than",
-            Parameter::SlowEntries => "slowlog-max-len",
-            Parameter::IdleSeconds => "timeout",
-            Parameter::ScriptMillis => "busy-reply-threshold",
-            Parameter::LruChosen => "maxmemory-policy",
-        }
-    }
-
-    /// The parameter with this name in small letters.
-    pub(crate) fn named(name: &[u8]) -> Option<Parameter> {
-        if name == b"lua-time-limit" {
-            return Some(Parameter::ScriptMillis);
-        }
-        Parameter::ALL.into_iter().find(|parameter| parameter.name().as_bytes() == name)
-    }
-
     /// The values that Redis accepts.
-    pub(crate) fn range(self) -> std::ops::RangeInclusive<i64> {
+    pub(crate) const fn range(self) -> std::ops::RangeInclusive<i64> {
         match self {
             Parameter::SlowMicros => -1..=i64::MAX,
-            Parameter::IdleSeconds => 0..=i32::MAX.into(),
+            Parameter::IdleSeconds => 0..=i32::MAX as i64,
             Parameter::SlowEntries | Parameter::ScriptMillis | Parameter::LruChosen => 0..=i64::MAX,
         }
     }

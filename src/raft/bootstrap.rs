@@ -190,6 +190,14 @@ struct Seed {
     hello: HelloReply,
 }
 
+/// The result of greeting the seeds.
+struct Greetings<'a> {
+    seeds: BTreeMap<&'a String, Seed>,
+    /// The errors of those that did not respond, as one line.
+    errors: Option<String>,
+    has_wrong_secret: bool,
+}
+
 impl Formation {
     /// Joins or creates a cluster, and returns this node's identity in it.
     pub(crate) async fn run(&self) -> Result<NewMember, OpenError> {
@@ -201,13 +209,13 @@ impl Formation {
         let links = self.links();
         let (mut report, mut reported) = (Instant::now(), (String::new(), false));
         loop {
-            let (hello, errors) = self.hello(&links).await;
+            let Greetings { seeds: hello, errors, has_wrong_secret } = self.hello(&links).await;
             let missing = match self.try_form(&hello).await? {
                 Ok(formed) => return Ok(formed),
                 Err(missing) => missing,
             };
             // The text of a connection error may differ with each attempt, so it does not count as a change.
-            let state = (missing, errors.as_ref().is_some_and(|errors| errors.contains(WRONG_SECRET)));
+            let state = (missing, has_wrong_secret);
             if report <= Instant::now() || state != reported {
                 tracing::info!(waiting = state.0, errors, "this node is not a member of a cluster yet");
                 (report, reported) = (Instant::now() + REPORT_INTERVAL, state);
@@ -223,7 +231,7 @@ impl Formation {
         let mut report = Instant::now();
         loop {
             let mut missing = "a response from a member".to_owned();
-            let (hello, errors) = self.hello(&links).await;
+            let Greetings { seeds: hello, errors, .. } = self.hello(&links).await;
             for seed in hello.into_values() {
                 if seed.hello.cluster.map(u128::from) != Some(old.cluster) {
                     continue;
@@ -325,27 +333,32 @@ impl Formation {
         Ok(level)
     }
 
-    /// Greets the seeds. Returns those that responded, and the errors of the others as one line.
-    async fn hello<'a>(
-        &self,
-        links: &BTreeMap<&'a String, Link>,
-    ) -> (BTreeMap<&'a String, Seed>, Option<String>) {
-        let meeting = links.iter().map(|(seed, link)| async move {
+    /// Greets the seeds.
+    async fn hello<'a>(&self, links: &BTreeMap<&'a String, Link>) -> Greetings<'a> {
+        let meeting = links.values().map(|link| {
             let ask = PeerRequest::Hello(Hello {
                 name: self.bootstrap.name.advertise.clone(),
                 seeds: self.bootstrap.name.seeds.clone(),
                 redis_address: None,
             });
-            match self.call(link, ask, SEED_TIMEOUT).await {
-                Ok(PeerResponse::HelloReply(hello)) => Ok((*seed, Seed { link: link.clone(), hello })),
-                Ok(_) => Err(format!("{seed}: unexpected response")),
-                Err(CallError::Refused(Rejection::Secret)) => Err(format!("{seed}: {WRONG_SECRET}")),
-                Err(error) => Err(format!("{seed}: {error}")),
-            }
+            self.call(link, ask, SEED_TIMEOUT)
         });
         let results = futures_util::future::join_all(meeting).await;
-        let errors: Vec<_> = results.iter().filter_map(|result| result.as_ref().err().cloned()).collect();
-        (results.into_iter().flatten().collect(), (!errors.is_empty()).then(|| errors.join(", ")))
+        let has_wrong_secret =
+            results.iter().any(|result| matches!(result, Err(CallError::Refused(Rejection::Secret))));
+        let mut seeds = BTreeMap::new();
+        let mut errors = Vec::new();
+        for ((seed, link), result) in links.iter().zip(results) {
+            match result {
+                Ok(PeerResponse::HelloReply(hello)) => {
+                    _ = seeds.insert(*seed, Seed { link: link.clone(), hello })
+                }
+                Ok(_) => errors.push(format!("{seed}: unexpected response")),
+                Err(CallError::Refused(Rejection::Secret)) => errors.push(format!("{seed}: {WRONG_SECRET}")),
+                Err(error) => errors.push(format!("{seed}: {error}")),
+            }
+        }
+        Greetings { seeds, errors: (!errors.is_empty()).then(|| errors.join(", ")), has_wrong_secret }
     }
 
     /// Asks every other seed for its promise. Returns the incarnation of each seed.

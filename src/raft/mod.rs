@@ -63,7 +63,7 @@ pub(crate) use peer::message::{StatsReply, StatsRequest, StatsSample};
 pub use peer::transport::{Connection, Incoming, Transport};
 pub(crate) use peer::{CallError, Link, Rejection};
 pub use proposal::Reply;
-pub(crate) use proposal::{for_client, gather, has_client_gone, relay};
+pub(crate) use proposal::{Liveness, WriteOptions, gather};
 pub(crate) use status::Saves;
 pub use status::{Compaction, Figures, LeaderFigures, Status, StoreStatus, Taken};
 

@@ -3,30 +3,8 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use tokio::time::Instant;
-
 use crate::auth::Hidden;
 use crate::model::{CredentialId, Principal};
-
-tokio::task_local! {
-    /// The address of the client that the running task serves.
-    static CLIENT: Option<IpAddr>;
-    /// The time after which that client no longer waits, if it has sent one.
-    static DEADLINE: Option<Instant>;
-}
-
-/// Runs `work` for a client that waits until `deadline`. Its operations end then, if their own timeout is later.
-pub(crate) fn with_deadline<F: Future>(
-    deadline: Option<Instant>,
-    work: F,
-) -> impl Future<Output = F::Output> {
-    DEADLINE.scope(deadline, work)
-}
-
-/// The earlier of `own` and the deadline of the client.
-pub(super) fn within_deadline(own: Instant) -> Instant {
-    DEADLINE.try_with(|deadline| *deadline).ok().flatten().map_or(own, |deadline| deadline.min(own))
-}
 
 /// A caller and the origin of the request.
 #[derive(Clone, Debug, Default)]
@@ -61,19 +39,6 @@ pub struct Origin {
     pub address: Option<IpAddr>,
     /// The client's user agent.
     pub agent: String,
-}
-
-impl Origin {
-    /// Runs `work` for the client at `address`. Operations on keys take only a principal, so the audit trail and the
-    /// slow log find the address here.
-    pub(crate) fn scope<F: Future>(address: Option<IpAddr>, work: F) -> impl Future<Output = F::Output> {
-        CLIENT.scope(address, work)
-    }
-
-    /// The origin of the enclosing [`Origin::scope`]. Outside of one it has no address.
-    pub(super) fn current() -> Origin {
-        Origin { address: CLIENT.try_with(|address| *address).ok().flatten(), agent: String::new() }
-    }
 }
 
 /// A request as its client sent it to a reverse proxy. The HTTP listener attaches this for the API and the dashboard.

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use super::outage::Outage;
 use super::request::Removal;
 use crate::commands::Failure;
 use crate::model::code::Code;
@@ -199,23 +200,41 @@ impl Error {
         }
     }
 
-    /// The error of a command or of another shard, which has this code and text.
+    pub(super) fn outage(&self) -> Option<Outage> {
+        let Error::Unavailable(reason) = self else { return None };
+        Outage::ALL.into_iter().find(|outage| std::ptr::eq(outage.sentinel(), *reason))
+    }
+
+    /// The error of a command or of another shard, which has this code and text. A code whose error needs more than a
+    /// text, or that only a front-end has, gets the nearest one.
     pub(super) fn of(code: Code, text: String) -> Error {
         match code {
-            Code::InvalidArgument | Code::KeyTooLarge | Code::ValueTooLarge => Error::InvalidArgument(text),
-            Code::Conflict => Error::Conflict(text.into()),
+            Code::InvalidArgument
+            | Code::KeyTooLarge
+            | Code::ValueTooLarge
+            | Code::BodyTooLarge
+            | Code::HeadTooLarge
+            | Code::MethodNotAllowed
+            | Code::NotAcceptable
+            | Code::UnsupportedMediaType
+            | Code::RequestTimeout
+            | Code::Misdirected
+            | Code::NotImplemented => Error::InvalidArgument(text),
+            Code::NotFound => Error::NotFound(None),
+            Code::NotAnInteger => NOT_AN_INTEGER,
+            Code::Conflict | Code::PreconditionFailed => Error::Conflict(text.into()),
             Code::Unavailable => Error::Unreachable(text),
             Code::Unauthenticated => Error::Unauthenticated,
             Code::Forbidden => Error::Forbidden,
             Code::OutOfMemory => Error::OutOfMemory,
             Code::OutOfDisk => Error::OutOfDisk,
             Code::NoLeader => Error::NoLeader,
-            Code::Overloaded => Error::Overloaded,
+            Code::Overloaded | Code::RateLimited => Error::Overloaded,
             Code::Compacted => Error::Compacted,
             Code::WrongType => Error::WrongType,
             Code::CrossSlot => Error::CrossSlot,
             Code::Internal => Error::Internal,
-            _ => Error::UnknownOutcome,
+            Code::UnknownOutcome => Error::UnknownOutcome,
         }
     }
 
@@ -235,6 +254,12 @@ impl Error {
     }
 }
 
+impl From<Outage> for Error {
+    fn from(outage: Outage) -> Error {
+        Error::Unavailable(outage.sentinel())
+    }
+}
+
 impl From<Error> for Failure {
     /// Uses the words on which clients retry (`TRYAGAIN`, `CLUSTERDOWN`, `LOADING`) only if nothing was changed.
     fn from(error: Error) -> Failure {
@@ -247,7 +272,9 @@ impl From<Error> for Failure {
         }
         let word = match error.code() {
             _ if error == Error::WrongPassword => return Failure::WRONG_PASSWORD,
-            _ if error == Error::CUT_OFF || matches!(error, Error::ShardDown(_)) => "CLUSTERDOWN",
+            _ if error.outage() == Some(Outage::CutOff) || matches!(error, Error::ShardDown(_)) => {
+                "CLUSTERDOWN"
+            }
             _ if error == Error::Misrouted => "TRYAGAIN",
             Code::CrossSlot => return Failure::CROSS_SLOT,
             Code::Unauthenticated => return Failure::NO_LOGIN,
@@ -339,7 +366,7 @@ impl From<raft::WriteError> for Error {
             raft::WriteError::Overloaded => Error::Overloaded,
             raft::WriteError::OutOfDisk => Error::OutOfDisk,
             raft::WriteError::TooLarge => Error::InvalidArgument(error.to_string()),
-            raft::WriteError::Unavailable => Error::Unavailable("the node is not accepting writes"),
+            raft::WriteError::Unavailable => Outage::NoWrites.into(),
             raft::WriteError::UnknownOutcome => Error::UnknownOutcome,
         }
     }
@@ -350,8 +377,8 @@ impl From<raft::ReadError> for Error {
         match error {
             raft::ReadError::NoLeader => Error::NoLeader,
             raft::ReadError::Overloaded => Error::Overloaded,
-            raft::ReadError::Unavailable => Error::Unavailable("the node is not serving reads"),
-            raft::ReadError::Timeout => Error::Unavailable("the read timed out"),
+            raft::ReadError::Unavailable => Outage::NoReads.into(),
+            raft::ReadError::Timeout => Outage::ReadTimeout.into(),
         }
     }
 }
@@ -393,6 +420,41 @@ mod tests {
     use super::*;
     use crate::commands::Replies;
     use crate::model::Level;
+
+    /// Goal: an error of another shard keeps its code, and a rejection never becomes an unknown outcome.
+    #[test]
+    fn an_error_is_rebuilt_from_its_code() {
+        let invalid = [
+            Code::KeyTooLarge,
+            Code::ValueTooLarge,
+            Code::BodyTooLarge,
+            Code::HeadTooLarge,
+            Code::MethodNotAllowed,
+            Code::NotAcceptable,
+            Code::UnsupportedMediaType,
+            Code::RequestTimeout,
+            Code::Misdirected,
+            Code::NotImplemented,
+        ];
+        for code in Code::ALL {
+            let expected = match code {
+                Code::PreconditionFailed => Code::Conflict,
+                Code::RateLimited => Code::Overloaded,
+                _ if invalid.contains(&code) => Code::InvalidArgument,
+                _ => code,
+            };
+            assert_eq!(Error::of(code, "text".to_owned()).code(), expected, "{code:?}");
+        }
+    }
+
+    #[test]
+    fn an_outage_is_not_known_by_its_words() {
+        for outage in Outage::ALL {
+            assert_eq!(Error::from(outage).outage(), Some(outage));
+            assert_eq!(Error::Unavailable(outage.sentinel().to_owned().leak()).outage(), None);
+        }
+        assert_eq!(Failure::from(Error::from(Outage::CutOff)).word(), b"CLUSTERDOWN");
+    }
 
     /// Goal: an error that becomes a reply on its way to HTTP keeps its code, and never turns into `applied: no`.
     #[test]

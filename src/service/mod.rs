@@ -5,9 +5,12 @@
 //! problem documents, RESP, metrics and documentation.
 //!
 //! ```text
-//! http, resp  --(&Principal, Get | Put | ..)-->  Kv  --Transaction, Query-->  raft::Node
-//!             <--Entry, Written, Error---------      <--Outcome, Answer-----
+//! front-end --Requester--> Keys --Context--> Router --> Executor --WriteOptions--> raft::Node
+//!                                               '-----> Shards ------------------> the executor of another shard
 //! ```
+//!
+//! [`Kv`] holds these parts, and those for accounts, blocked clients, watches, backups and administration. A part holds only
+//! parts below it.
 //!
 //! Invariants: the error of a write tells whether the write may have happened ([`Error::applied`]): only after
 //! [`Error::UnknownOutcome`] or [`Error::Internal`]. The text of an error holds no key, no value and no internals.
@@ -15,25 +18,27 @@
 //! This floor deliberately keeps only counters. The store judges the limits that replicas must agree on; a front-end
 //! may only refuse earlier.
 
+mod access;
 mod accounts;
 mod analysis;
 mod backup;
 mod blocking;
-mod bodies;
 mod caller;
 mod cluster;
-mod edit_locks;
+mod config;
+mod context;
 mod error;
 mod execute;
+mod failover;
 mod gate;
 mod keys;
 mod kv;
+mod levels;
 mod logins;
 mod memory;
 mod moves;
+mod outage;
 mod pubsub;
-mod quorum;
-mod read_limit;
 mod request;
 mod routing;
 mod shards;
@@ -50,20 +55,21 @@ pub(crate) use analysis::{
     TTL_RANGES, Usage,
 };
 pub use backup::Backup;
-pub(crate) use blocking::Waiter;
-pub(crate) use bodies::{Bodies, Chunk, TooSlow};
+pub(crate) use blocking::{OpenPop, Waiter};
+pub(crate) use caller::Forwarded;
 pub use caller::{Caller, Origin, SessionChange};
-pub(crate) use caller::{Forwarded, with_deadline};
-pub(crate) use cluster::{ClusterStats, StatsScope};
-pub use cluster::{ClusterView, MAX_VOTERS, MemberState, MoveStep, Quorum, Reshard};
+pub use cluster::{ClusterView, MAX_VOTERS, MemberState, Quorum};
+pub use config::Config;
+pub(crate) use context::Requester;
 pub(crate) use error::Rejection;
 pub use error::{Applied, Error};
 pub(crate) use execute::Executed;
 pub use execute::{Draft, Edit, Edited, Held};
+pub(crate) use gate::{Bodies, Chunk, ClusterStats, StatsScope, TooSlow};
 pub use gate::{Gate, ReadExpiry};
 pub(crate) use keys::{CollectionEntry, Content, Search};
 pub use keys::{Step, StepDone, Tally};
-pub use kv::{Config, Kv};
+pub use kv::{Kv, MoveStep, Reshard};
 pub use logins::AccountsConfig;
 pub(crate) use memory::{FREE_BYTES, FREE_STREAM_BYTES, Part, Share};
 pub use memory::{MemoryBudget, Reservation};
@@ -74,21 +80,18 @@ pub use request::{
     Scan, Sum, Written, remaining,
 };
 pub(crate) use request::{KeyPage, ListKeys};
-pub(crate) use routing::LAYOUT_CHANGED;
-pub(crate) use shards::{is_own_shard_only, own_shard_only};
 pub(crate) use stats::quantile;
 pub use stats::{
     Connected, Log, MAX_POINTS, Operations, Percentiles, Point, Series, Stats, StatsHistory, Traffic, failure,
 };
 pub(crate) use watch::{Event, EventStream, Update, Watch, WatchKeys, Watcher};
-pub(crate) use watchers::OpenPop;
 pub use watchers::WatchConfig;
 
 pub use crate::commands::{ScriptConfig, integer};
 pub(crate) use crate::history::SlowDetails;
 pub use crate::history::{Audit, FIGURES, Kind, Sample, Slow};
 pub use crate::model::code::Code;
-pub(crate) use crate::raft::{Base, Collection, KeyScan, Stream, for_client};
+pub(crate) use crate::raft::{Base, Collection, KeyScan, Liveness, Stream};
 pub use crate::raft::{
     Cluster, Compaction, Consistency, Gone, MemberStatus, Read, Reply, Status, StoreStatus, Taken,
     entry_bytes,

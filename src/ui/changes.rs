@@ -55,7 +55,7 @@ impl Changes {
         let mut changed = Vec::new();
         for part in self.parts.iter_mut().filter(|part| part.task.is_finished()) {
             // The browser reads the part after this, and so sees all changes up to the position.
-            part.watch.after = Some(kv.position());
+            part.watch.after = Some(kv.watches.position());
             part.task = follow(&self.gate, self.principal, &part.watch);
             changed.push(part.id);
         }
@@ -77,7 +77,7 @@ fn follow(gate: &Arc<Gate>, principal: Principal, watch: &Watch) -> AbortOnDropH
 }
 
 async fn first_change(gate: &Arc<Gate>, principal: Principal, watch: Watch) -> Result<(), Error> {
-    let mut watcher = gate.watch(principal, watch).await?;
+    let mut watcher = gate.watch(&principal.into(), watch).await?;
     while watcher.next().await?.events.is_empty() {}
     Ok(())
 }

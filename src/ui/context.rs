@@ -11,7 +11,7 @@ use super::slots::{Slot, Slots, Viewer};
 use super::visit::Visit;
 use crate::commands::Requests;
 use crate::model::{Database, Principal};
-use crate::service::{Caller, Consistency, Error, Gate, Kv};
+use crate::service::{Consistency, Error, Gate, Kv, Requester};
 
 /// The node's listener for Redis clients.
 #[derive(Clone, Copy, Debug)]
@@ -24,7 +24,7 @@ pub struct Redis {
 
 /// Runs a command that the Redis front-end answers by itself, such as INFO or SCAN. Returns its reply in RESP2.
 pub(crate) type NodeCommands =
-    Box<dyn Fn(Caller, Database, Requests) -> BoxFuture<'static, Bytes> + Send + Sync>;
+    Box<dyn Fn(Requester, Database, Requests) -> BoxFuture<'static, Bytes> + Send + Sync>;
 
 /// The node behind the pages.
 pub(super) struct Context {
@@ -58,7 +58,7 @@ impl Context {
 
     /// Whether a page offers to write a key, or for `None` to create keys.
     pub(super) fn may_write(&self, visit: &Visit, key: Option<&[u8]>) -> bool {
-        self.kv().is_ok_and(|kv| kv.may_write(&visit.principal, key))
+        self.kv().is_ok_and(|kv| kv.access.may_write(&visit.principal, key))
     }
 
     /// The best consistency of a page. Without a leader, it shows this node's own state and says so.

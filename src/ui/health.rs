@@ -165,7 +165,7 @@ impl Pulse {
         if let Some(seen) = last.as_ref().filter(|seen| seen.at.elapsed() < FRESH) {
             return seen.clone();
         }
-        let (health, names) = match timeout(PATIENCE, kv.cluster(&Principal::Node)).await {
+        let (health, names) = match timeout(PATIENCE, kv.members.cluster(&Principal::Node)).await {
             Ok(Ok(view)) => (Health::of(&view), Names::of(&view.cluster)),
             // The leader has just gone, and the others have not noticed yet.
             _ => {
@@ -176,7 +176,7 @@ impl Pulse {
                 (Health { tone: Tone::Warning, headline, detail }, names)
             }
         };
-        let health = match kv.several_shards() {
+        let health = match kv.resharding.several_shards() {
             Some(all) => health.among(&all),
             None => health,
         };

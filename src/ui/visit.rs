@@ -13,7 +13,7 @@ use super::fields::Fields;
 use super::notice::Notice;
 use crate::model::{Bookmark, Principal};
 use crate::net::Watch;
-use crate::service::{Caller, Error, Forwarded, Gate, Kv, MemoryBudget, Reservation};
+use crate::service::{Error, Forwarded, Gate, MemoryBudget, Requester, Reservation};
 
 /// Longest form: three times the longest value that a page can edit, and room for the other fields.
 const MAX_FORM_BYTES: u64 = 4 << 20;
@@ -62,8 +62,8 @@ pub(super) struct Visit {
     /// The chosen theme. `None` follows the system.
     pub(super) theme: Option<Theme>,
     /// The principal and its origin.
-    pub(super) caller: Caller,
-    /// The same as [`Caller::principal`].
+    pub(super) caller: Requester,
+    /// The same as [`Requester::principal`].
     pub(super) principal: Principal,
     /// The position before the request reads anything; `None` while the node starts.
     pub(super) position: Option<Bookmark>,
@@ -84,7 +84,7 @@ impl Visit {
             .or(authority)
             .or_else(|| header(header::HOST))
             .unwrap_or("127.0.0.1:8080");
-        let caller = request.extensions().get::<Caller>().cloned().unwrap_or_default();
+        let caller = Requester::of(request.extensions().get(), request.extensions().get());
         Visit {
             here: request.uri().path_and_query().map_or("/", |here| here.as_str()).to_owned(),
             query: Fields::parse(request.uri().query().unwrap_or_default().as_bytes()),
@@ -94,7 +94,7 @@ impl Visit {
             theme: themes.next().and_then(Theme::named),
             principal: caller.principal,
             caller,
-            position: gate.kv().ok().map(Kv::position),
+            position: gate.kv().ok().map(|kv| kv.watches.position()),
         }
     }
 

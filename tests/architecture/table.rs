@@ -66,6 +66,11 @@ pub(crate) const FLOORS: &[Layer] = &[
          read cluster bootstrap inbound node",
     ),
     ("cli", "exit time key pinned tls load arguments terminal client commands bench import run"),
+    (
+        "service",
+        "outage request error caller logins config memory context stats watchers levels failover access shards pubsub \
+         moves backup execute routing keys analysis accounts watch blocking cluster kv gate",
+    ),
     ("http", "codec documents api openapi server probe"),
     ("resp", "wire session control execute server"),
     (

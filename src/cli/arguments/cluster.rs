@@ -1,12 +1,13 @@
 //! Arguments of `cluster` and `lifecycle`.
 
-use clap::builder::PossibleValuesParser;
-use clap::{Args, Subcommand};
+use clap::builder::{PossibleValuesParser, StringValueParser, TypedValueParser};
+use clap::{Arg, ArgMatches, Args, Command, FromArgMatches, Subcommand, value_parser};
+use serde_json::{Map, Value};
 
 use super::home::Home;
 use super::server::Server;
 use crate::config::Size;
-use crate::model::Policy;
+use crate::model::{Policy, Setting, SettingType};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Cluster {
@@ -53,21 +54,8 @@ pub(crate) struct OfMember {
 
 #[derive(Args, Debug)]
 pub(crate) struct ClusterSettings {
-    /// Maximum accounted bytes, as in 1GiB; 0 for no limit
-    #[arg(long, value_name = "SIZE")]
-    pub(crate) max_bytes: Option<Size>,
-    /// Maximum number of keys; 0 for no limit
-    #[arg(long, value_name = "N")]
-    pub(crate) max_keys: Option<u64>,
-    /// Eviction policy when a limit is reached
-    #[arg(long, value_name = "POLICY", value_parser = PossibleValuesParser::new(Policy::ALL.map(Policy::name)))]
-    pub(crate) eviction: Option<String>,
-    /// Maximum value size, as in 8MiB
-    #[arg(long, value_name = "SIZE")]
-    pub(crate) max_value_bytes: Option<Size>,
-    /// Target number of voters (odd); 0 for the largest odd number of eligible members
-    #[arg(long, value_name = "N")]
-    pub(crate) voters: Option<u64>,
+    #[command(flatten)]
+    pub(crate) change: SettingFlags,
     #[command(flatten)]
     pub(crate) server: Server,
 }
@@ -103,4 +91,53 @@ pub(crate) enum Lifecycle {
         #[arg(long)]
         json: bool,
     },
+}
+
+/// A flag for each named row of the table of settings. The values are those of the HTTP API.
+#[derive(Debug, Default)]
+pub(crate) struct SettingFlags(pub(crate) Map<String, Value>);
+
+impl Args for SettingFlags {
+    fn augment_args(command: Command) -> Command {
+        command.args(Setting::named().map(|(name, setting)| {
+            let flag =
+                Arg::new(name).long(&*name.replace('_', "-").leak()).help(setting.help.replace('`', ""));
+            match setting.kind {
+                SettingType::Size => flag
+                    .value_name("SIZE")
+                    .help(format!("{} [example: 8MiB]", setting.help))
+                    .value_parser(|text: &str| text.parse().map(|Size(bytes)| Value::from(bytes))),
+                SettingType::Integer => {
+                    flag.value_name("N").value_parser(value_parser!(u64).map(Value::from))
+                }
+                SettingType::Policy => flag
+                    .value_name("POLICY")
+                    .hide_possible_values(true)
+                    .value_parser(PossibleValuesParser::new(Policy::ALL.map(Policy::name)).map(Value::from)),
+                SettingType::Events | SettingType::Switch => {
+                    flag.value_name("VALUE").value_parser(StringValueParser::new().map(Value::from))
+                }
+            }
+        }))
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        SettingFlags::augment_args(command)
+    }
+}
+
+impl FromArgMatches for SettingFlags {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<SettingFlags, clap::Error> {
+        let mut flags = SettingFlags::default();
+        flags.update_from_arg_matches(matches)?;
+        Ok(flags)
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        self.0.extend(
+            Setting::named()
+                .filter_map(|(name, _)| Some((name.to_owned(), matches.get_one::<Value>(name)?.clone()))),
+        );
+        Ok(())
+    }
 }

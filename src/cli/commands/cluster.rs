@@ -1,6 +1,6 @@
 //! `cluster ...`.
 
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use crate::cli::arguments::cluster::{Cluster, ClusterSettings, LevelAction, OfMember};
 use crate::cli::arguments::server::Server;
@@ -158,25 +158,10 @@ fn text(value: &Value) -> String {
 }
 
 fn change(settings: &ClusterSettings) -> Result<Exit, Failure> {
-    let ClusterSettings { max_bytes, max_keys, eviction, max_value_bytes, voters, server } = settings;
-    let mut change = Map::new();
-    let numbers = [
-        ("max_bytes", max_bytes.map(|size| size.0)),
-        ("max_keys", *max_keys),
-        ("max_value_bytes", max_value_bytes.map(|size| size.0)),
-        ("voters", *voters),
-    ];
-    for (name, number) in numbers {
-        if let Some(number) = number {
-            change.insert(name.to_owned(), json!(number));
-        }
-    }
-    if let Some(eviction) = eviction {
-        change.insert("eviction".to_owned(), json!(eviction));
-    }
-    let now = match change.is_empty() {
+    let ClusterSettings { change, server } = settings;
+    let now = match change.0.is_empty() {
         true => ask(server, "GET", "/settings", None)?,
-        false => ask(server, "PUT", "/settings", Some(&Value::Object(change)))?,
+        false => ask(server, "PUT", "/settings", Some(&Value::Object(change.0.clone())))?,
     };
     if server.json {
         return output::line(&now.to_string());

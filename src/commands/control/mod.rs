@@ -11,4 +11,5 @@ pub(super) mod scripting;
 pub(super) mod search;
 pub(super) mod sentinel;
 pub(super) mod server;
+pub(super) mod settings;
 pub(super) mod transactions;

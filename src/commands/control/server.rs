@@ -1,10 +1,11 @@
 //! Commands on the node.
 
+use super::settings::parse_setting;
 use crate::commands::leader::Leader;
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Control, Family, Spread, row};
 use crate::model::code::Code;
-use crate::model::{Level, Notifications, Parameter, RegistryChange, Role, Timestamp};
+use crate::model::{Level, Parameter, RegistryChange, Role, Setting, SettingValue, Storage, Timestamp};
 use crate::store::{Fault, View};
 
 #[rustfmt::skip]
@@ -92,26 +93,27 @@ fn set_in_registry(
     output: &mut Output,
 ) -> Result<(), Failure> {
     view.rights().as_role(Role::Admin).map_err(Fault::Denied)?;
-    let change = if let Some(parameter) = Parameter::named(request.word(2)) {
-        if view.level() < Level::TAGS {
-            return Err(Failure::with_code(
-                Code::Conflict,
-                format!("ERR {}", Level::TAGS.requirement(parameter.name())),
-            ));
+    let setting = Setting::in_redis(request.word(2)).ok_or(Failure::SYNTAX)?;
+    let (change, since) = match (setting.storage, parse_setting(setting, request.word(3))) {
+        // The policy itself is not in the registry: see `Parameter::LruChosen`.
+        (Storage::Policy, _) => (RegistryChange::Parameter(Parameter::LruChosen, Some(1)), Level::TAGS),
+        (Storage::Parameter(parameter), Ok(_)) => {
+            (RegistryChange::Parameter(parameter, request.integer(3).ok()), setting.since)
         }
-        // The word `default` removes the value.
-        let value = request.integer(3).ok().filter(|value| parameter.range().contains(value));
-        RegistryChange::Parameter(parameter, value)
-    } else if !request.is(2, "REDELIVER-POPS") {
-        RegistryChange::Notifications(Notifications::parse(request.word(3)).ok_or(Failure::SYNTAX)?)
-    } else if view.level() < Level::TAGS {
+        (Storage::Notifications, Ok(SettingValue::Events(events))) => {
+            (RegistryChange::Notifications(events), setting.since)
+        }
+        (Storage::Redelivery, Ok(SettingValue::Switch(is_on))) => {
+            (RegistryChange::Redelivery(is_on), setting.since)
+        }
+        _ => return Err(Failure::SYNTAX),
+    };
+    if view.level() < since {
         return Err(Failure::with_code(
             Code::Conflict,
-            format!("ERR {}", Level::TAGS.requirement("redeliver-pops")),
+            format!("ERR {}", since.requirement(setting.label())),
         ));
-    } else {
-        RegistryChange::Redelivery(request.is(3, "YES"))
-    };
+    }
     view.change_registry(change);
     output.simple("OK");
     Ok(())

@@ -14,7 +14,7 @@ use crate::http::documents::{
     CredentialsBody, Done, LoggedIn, LoginBody, MeBody, NewTokenBody, PasswordBody, TokenBody,
 };
 use crate::model::{CredentialId, CredentialKind, UserName};
-use crate::service::{Caller, Error, SessionChange};
+use crate::service::{Error, Requester, SessionChange};
 
 /// Longest document with key prefixes in it, as it is sent.
 pub(super) const GRANTS_BYTES: u64 = 64 << 10;
@@ -25,7 +25,7 @@ pub(crate) struct Accounts(pub(super) Arc<ApiContext>);
 impl Accounts {
     /// The answer to a client that has a new session.
     async fn logged_in(&self, change: SessionChange, coding: Coding) -> Result<LoggedIn, Error> {
-        let me = self.0.kv()?.me(&change.principal()).await?;
+        let me = self.0.kv()?.accounts.me(&change.principal()).await?;
         Ok(LoggedIn(change, Encoded(coding, MeBody::from(me))))
     }
 }
@@ -44,13 +44,13 @@ impl Accounts {
     #[oai(path = "/v1/auth/login", method = "post", operation_id = "login", tag = "Group::Accounts")]
     async fn login(
         &self,
-        caller: Caller,
+        caller: Requester,
         login: Document<LoginBody, SMALL_BYTES>,
         coding: Coding,
     ) -> Result<LoggedIn, Failure<Login>> {
         let kv = self.0.kv()?;
         let login = login.read(&self.0.bodies.of_logins()).await?;
-        let (change, me) = kv.login_with_view(&caller.origin, login.into()).await?;
+        let (change, me) = kv.accounts.login_with_view(&caller.origin, login.into()).await?;
         Ok(LoggedIn(change, Encoded(coding, MeBody::from(me))))
     }
 
@@ -66,13 +66,13 @@ impl Accounts {
     #[oai(path = "/v1/auth/register", method = "post", operation_id = "register", tag = "Group::Accounts")]
     async fn register(
         &self,
-        caller: Caller,
+        caller: Requester,
         login: Document<LoginBody, SMALL_BYTES>,
         coding: Coding,
     ) -> Result<LoggedIn, Failure<Register>> {
         let kv = self.0.kv()?;
         let login = login.read(&self.0.bodies.of_logins()).await?;
-        let change = kv.register(&caller.origin, login.into()).await?;
+        let change = kv.accounts.register(&caller.origin, login.into()).await?;
         Ok(self.logged_in(change, coding).await?)
     }
 
@@ -84,8 +84,8 @@ impl Accounts {
     /// curl -s -b cookies -X POST http://127.0.0.1:8080/v1/auth/logout
     /// ```
     #[oai(path = "/v1/auth/logout", method = "post", operation_id = "logout", tag = "Group::Accounts")]
-    async fn logout(&self, caller: Caller) -> Result<Done, Failure<Logout>> {
-        Ok(Done(Some(self.0.kv()?.logout(&caller).await?)))
+    async fn logout(&self, caller: Requester) -> Result<Done, Failure<Logout>> {
+        Ok(Done(Some(self.0.kv()?.accounts.logout(&caller).await?)))
     }
 
     /// Get the current user
@@ -94,8 +94,8 @@ impl Accounts {
     /// curl -s -b cookies http://127.0.0.1:8080/v1/auth/me
     /// ```
     #[oai(path = "/v1/auth/me", method = "get", operation_id = "getMe", tag = "Group::Accounts")]
-    async fn get_me(&self, caller: Caller, coding: Coding) -> Result<Encoded<MeBody>, Failure<GetMe>> {
-        Ok(Encoded(coding, self.0.kv()?.me(&caller.principal).await?.into()))
+    async fn get_me(&self, caller: Requester, coding: Coding) -> Result<Encoded<MeBody>, Failure<GetMe>> {
+        Ok(Encoded(coding, self.0.kv()?.accounts.me(&caller.principal).await?.into()))
     }
 
     /// Change your password
@@ -114,13 +114,13 @@ impl Accounts {
     )]
     async fn change_password(
         &self,
-        caller: Caller,
+        caller: Requester,
         passwords: Document<PasswordBody, SMALL_BYTES>,
         coding: Coding,
     ) -> Result<LoggedIn, Failure<ChangePassword>> {
         let kv = self.0.kv_for(&caller)?;
         let PasswordBody { old, new } = passwords.read(&self.0.bodies).await?;
-        let change = kv.change_password(&caller, old.0.into(), new.0.into()).await?;
+        let change = kv.accounts.change_password(&caller, old.0.into(), new.0.into()).await?;
         Ok(self.logged_in(change, coding).await?)
     }
 
@@ -132,12 +132,12 @@ impl Accounts {
     #[oai(path = "/v1/auth/sessions", method = "get", operation_id = "getSessions", tag = "Group::Accounts")]
     async fn get_sessions(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// User whose sessions to list. Defaults to the caller; other users require the admin role.
         user: Param<Option<UserName>>,
         coding: Coding,
     ) -> Result<Encoded<CredentialsBody>, Failure<GetSessions>> {
-        let all = self.0.kv()?.credentials(&caller.principal, user.0.as_ref()).await?;
+        let all = self.0.kv()?.accounts.credentials(&caller.principal, user.0.as_ref()).await?;
         Ok(Encoded(coding, CredentialsBody::new(all, CredentialKind::is_session)))
     }
 
@@ -154,8 +154,8 @@ impl Accounts {
         operation_id = "deleteSessions",
         tag = "Group::Accounts"
     )]
-    async fn delete_sessions(&self, caller: Caller) -> Result<Done, Failure<DeleteSessions>> {
-        self.0.kv()?.revoke_others(&caller).await?;
+    async fn delete_sessions(&self, caller: Requester) -> Result<Done, Failure<DeleteSessions>> {
+        self.0.kv()?.accounts.revoke_others(&caller).await?;
         Ok(Done(None))
     }
 
@@ -174,11 +174,11 @@ impl Accounts {
     )]
     async fn delete_session(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// Session ID.
         id: Param<CredentialId>,
     ) -> Result<Done, Failure<DeleteSession>> {
-        self.0.kv()?.revoke(&caller, id.0).await?;
+        self.0.kv()?.accounts.revoke(&caller, id.0).await?;
         Ok(Done(None))
     }
 
@@ -190,12 +190,12 @@ impl Accounts {
     #[oai(path = "/v1/auth/tokens", method = "get", operation_id = "getTokens", tag = "Group::Accounts")]
     async fn get_tokens(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// User whose tokens to list. Defaults to the caller; other users require the admin role.
         user: Param<Option<UserName>>,
         coding: Coding,
     ) -> Result<Encoded<CredentialsBody>, Failure<GetTokens>> {
-        let all = self.0.kv()?.credentials(&caller.principal, user.0.as_ref()).await?;
+        let all = self.0.kv()?.accounts.credentials(&caller.principal, user.0.as_ref()).await?;
         Ok(Encoded(coding, CredentialsBody::new(all, |kind| !kind.is_session())))
     }
 
@@ -211,7 +211,7 @@ impl Accounts {
     #[oai(path = "/v1/auth/tokens", method = "post", operation_id = "createToken", tag = "Group::Accounts")]
     async fn create_token(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// Owner of the token. Defaults to the caller; other users require the admin role.
         user: Param<Option<UserName>>,
         token: Document<NewTokenBody, GRANTS_BYTES>,
@@ -219,7 +219,7 @@ impl Accounts {
     ) -> Result<Encoded<TokenBody>, Failure<CreateToken>> {
         let kv = self.0.kv_for(&caller)?;
         let token = token.read(&self.0.bodies).await?.token()?;
-        Ok(Encoded(coding, kv.create_token(&caller, user.0.as_ref(), token).await?.into()))
+        Ok(Encoded(coding, kv.accounts.create_token(&caller, user.0.as_ref(), token).await?.into()))
     }
 
     /// Revoke a token
@@ -237,11 +237,11 @@ impl Accounts {
     )]
     async fn delete_token(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// Token ID.
         id: Param<CredentialId>,
     ) -> Result<Done, Failure<DeleteToken>> {
-        self.0.kv()?.revoke(&caller, id.0).await?;
+        self.0.kv()?.accounts.revoke(&caller, id.0).await?;
         Ok(Done(None))
     }
 }

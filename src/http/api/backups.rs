@@ -8,7 +8,7 @@ use super::context::{ApiContext, Group};
 use super::operations::{Failure, GetBackup, Snapshot};
 use crate::http::codec::{Coding, Encoded, Octets, Param};
 use crate::http::documents::{SnapshotBody, Streamed};
-use crate::service::Caller;
+use crate::service::Requester;
 
 /// Operations that make copies of the store.
 pub(crate) struct Backups(pub(super) Arc<ApiContext>);
@@ -30,13 +30,17 @@ impl Backups {
     #[oai(path = "/v1/admin/backup", method = "get", operation_id = "getBackup", tag = "Group::Node")]
     async fn get_backup(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// Save this node's own state, which may lack acknowledged writes and has no keys of other shards.
         local: Param<bool>,
         _accept: Octets,
     ) -> Result<Streamed, Failure<GetBackup>> {
         let kv = self.0.kv()?;
-        Ok(Streamed(if local.0 { kv.local_backup(&caller).await? } else { kv.backup(&caller).await? }))
+        Ok(Streamed(if local.0 {
+            kv.backups.local_backup(&caller).await?
+        } else {
+            kv.backups.backup(&caller).await?
+        }))
     }
 
     /// Take a snapshot
@@ -50,10 +54,10 @@ impl Backups {
     #[oai(path = "/v1/admin/snapshot", method = "post", operation_id = "snapshot", tag = "Group::Node")]
     async fn snapshot(
         &self,
-        caller: Caller,
+        caller: Requester,
         coding: Coding,
     ) -> Result<Encoded<SnapshotBody>, Failure<Snapshot>> {
-        let taken = self.0.kv()?.snapshot(&caller).await?;
+        let taken = self.0.kv()?.backups.snapshot(&caller).await?;
         Ok(Encoded(coding, taken.into()))
     }
 }

@@ -15,7 +15,7 @@ use crate::http::documents::{
     WantedLevel,
 };
 use crate::model::{Level, NodeId};
-use crate::service::Caller;
+use crate::service::{Caller, Requester};
 
 /// Operations on the cluster. Any node accepts them; the leader carries them out.
 pub(crate) struct Cluster(pub(super) Arc<ApiContext>);
@@ -32,11 +32,14 @@ impl Cluster {
     #[oai(path = "/v1/cluster", method = "get", operation_id = "getCluster", tag = "Group::Cluster")]
     async fn get_cluster(
         &self,
-        caller: Caller,
+        caller: Requester,
         coding: Coding,
     ) -> Result<Encoded<ClusterBody>, Failure<GetCluster>> {
         let kv = self.0.kv()?;
-        Ok(Encoded(coding, ClusterBody::new(kv.cluster(&caller.principal).await?, kv.several_shards())))
+        Ok(Encoded(
+            coding,
+            ClusterBody::new(kv.members.cluster(&caller.principal).await?, kv.resharding.several_shards()),
+        ))
     }
 
     /// Add a member
@@ -51,13 +54,13 @@ impl Cluster {
     #[oai(path = "/v1/cluster/members", method = "post", operation_id = "addMember", tag = "Group::Cluster")]
     async fn add_member(
         &self,
-        caller: Caller,
+        caller: Requester,
         member: Document<NewMember, SMALL_BYTES>,
         coding: Coding,
     ) -> Result<Encoded<MemberIdBody>, Failure<AddMember>> {
         let kv = self.0.kv_for(&caller)?;
         let NewMember { address } = member.read(&self.0.bodies).await?;
-        Ok(Encoded(coding, kv.add_member(&caller, address).await?.into()))
+        Ok(Encoded(coding, kv.members.add_member(&caller, address).await?.into()))
     }
 
     /// Remove a member
@@ -76,12 +79,12 @@ impl Cluster {
     )]
     async fn remove_member(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// Member ID.
         id: Param<NodeId>,
         coding: Coding,
     ) -> Result<Encoded<MemberIdBody>, Failure<RemoveMember>> {
-        self.0.kv()?.remove_member(&caller, id.0).await?;
+        self.0.kv()?.members.remove_member(&caller, id.0).await?;
         Ok(Encoded(coding, id.0.into()))
     }
 
@@ -101,12 +104,12 @@ impl Cluster {
     )]
     async fn promote_member(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// Member ID.
         id: Param<NodeId>,
         coding: Coding,
     ) -> Result<Encoded<MemberIdBody>, Failure<PromoteMember>> {
-        Ok(Encoded(coding, self.0.kv()?.promote_member(&caller, id.0).await?.into()))
+        Ok(Encoded(coding, self.0.kv()?.members.promote_member(&caller, id.0).await?.into()))
     }
 
     /// Transfer leadership
@@ -119,13 +122,13 @@ impl Cluster {
     #[oai(path = "/v1/cluster/transfer", method = "post", operation_id = "transfer", tag = "Group::Cluster")]
     async fn transfer(
         &self,
-        caller: Caller,
+        caller: Requester,
         transfer: Document<TransferBody, SMALL_BYTES>,
         coding: Coding,
     ) -> Result<Encoded<MemberIdBody>, Failure<Transfer>> {
         let kv = self.0.kv_for(&caller)?;
         let TransferBody { to } = transfer.read(&self.0.bodies).await?;
-        Ok(Encoded(coding, kv.transfer_leadership(&caller, to.map(NodeId)).await?.into()))
+        Ok(Encoded(coding, kv.members.transfer_leadership(&caller, to.map(NodeId)).await?.into()))
     }
 
     /// Leave the cluster
@@ -151,8 +154,8 @@ impl Cluster {
     /// curl -s -X POST http://127.0.0.1:8080/v1/cluster/stop
     /// ```
     #[oai(path = "/v1/cluster/stop", method = "post", operation_id = "stop", tag = "Group::Cluster")]
-    async fn stop(&self, caller: Caller, coding: Coding) -> Result<Encoded<MemberIdBody>, Failure<Stop>> {
-        Ok(Encoded(coding, self.0.kv()?.ask_to_stop(&caller).await?.into()))
+    async fn stop(&self, caller: Requester, coding: Coding) -> Result<Encoded<MemberIdBody>, Failure<Stop>> {
+        Ok(Encoded(coding, self.0.kv()?.members.ask_to_stop(&caller).await?.into()))
     }
 
     /// Get cluster settings
@@ -170,12 +173,10 @@ impl Cluster {
     )]
     async fn get_settings(
         &self,
-        caller: Caller,
+        caller: Requester,
         coding: Coding,
     ) -> Result<Encoded<SettingsBody>, Failure<GetSettings>> {
-        let kv = self.0.kv()?;
-        let settings = kv.settings(&caller.principal).await?;
-        Ok(Encoded(coding, SettingsBody::new(settings, kv.eviction_policy())))
+        Ok(Encoded(coding, SettingsBody::new(self.0.kv()?.settings.values(&caller.principal).await?)))
     }
 
     /// Update cluster settings
@@ -194,14 +195,13 @@ impl Cluster {
     )]
     async fn put_settings(
         &self,
-        caller: Caller,
+        caller: Requester,
         change: Document<SettingsChangeBody, SMALL_BYTES>,
         coding: Coding,
     ) -> Result<Encoded<SettingsBody>, Failure<PutSettings>> {
         let kv = self.0.kv_for(&caller)?;
-        let (change, policy) = change.read(&self.0.bodies).await?.change()?;
-        let settings = kv.configure_with(&caller, change, policy).await?;
-        Ok(Encoded(coding, SettingsBody::new(settings, kv.eviction_policy())))
+        kv.settings.change(&caller, change.read(&self.0.bodies).await?.assignments()?).await?;
+        Ok(Encoded(coding, SettingsBody::new(kv.settings.values(&caller.principal).await?)))
     }
 
     /// Get the feature level
@@ -212,7 +212,7 @@ impl Cluster {
     #[oai(path = "/v1/cluster/level", method = "get", operation_id = "getLevel", tag = "Group::Cluster")]
     async fn get_level(
         &self,
-        caller: Caller,
+        caller: Requester,
         coding: Coding,
     ) -> Result<Encoded<LevelBody>, Failure<GetLevel>> {
         let (level, max_level) = self.0.kv()?.level(&caller.principal)?;
@@ -230,13 +230,13 @@ impl Cluster {
     #[oai(path = "/v1/cluster/level", method = "post", operation_id = "raiseLevel", tag = "Group::Cluster")]
     async fn raise_level(
         &self,
-        caller: Caller,
+        caller: Requester,
         wanted: Document<WantedLevel, SMALL_BYTES>,
         coding: Coding,
     ) -> Result<Encoded<LevelBody>, Failure<RaiseLevel>> {
         let kv = self.0.kv_for(&caller)?;
         let WantedLevel { level } = wanted.read(&self.0.bodies).await?;
-        kv.raise_level(&caller, Level(level)).await?;
+        kv.members.raise_level(&caller, Level(level)).await?;
         let (_, max_level) = kv.level(&caller.principal)?;
         Ok(Encoded(coding, LevelBody { level, max_level: max_level.0 }))
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use poem_openapi::Tags;
 
 use crate::http::codec::Bodies;
-use crate::service::{Caller, Consistency, Error, Gate, Kv};
+use crate::service::{Consistency, Error, Gate, Kv, Requester};
 
 /// Groups of operations in the document.
 #[derive(Tags)]
@@ -48,7 +48,7 @@ impl ApiContext {
     }
 
     /// The service, for an operation that reads a body. Strangers may not send one.
-    pub(super) fn kv_for(&self, caller: &Caller) -> Result<&Kv, Error> {
+    pub(super) fn kv_for(&self, caller: &Requester) -> Result<&Kv, Error> {
         let kv = self.kv()?;
         kv.admits(&caller.principal)?;
         Ok(kv)

@@ -11,8 +11,8 @@ use crate::http::codec::{
     precondition,
 };
 use crate::http::documents::{CountdownBody, DeadlineBody};
-use crate::model::{Database, Expiry, Key, Principal};
-use crate::service::{Caller, Consistency, Countdown, Describe, Error, Expire};
+use crate::model::{Database, Expiry, Key};
+use crate::service::{Consistency, Countdown, Describe, Error, Expire, Requester};
 
 /// Operations on deadlines.
 pub(crate) struct Deadlines(pub(super) Arc<ApiContext>);
@@ -20,14 +20,14 @@ pub(crate) struct Deadlines(pub(super) Arc<ApiContext>);
 impl Deadlines {
     async fn expire(
         &self,
-        principal: &Principal,
+        caller: &Requester,
         key: Key,
         expiry: Expiry,
         if_match: IfMatch,
     ) -> Result<Countdown, Error> {
         // This cannot fail: only `If-Match` together with `If-None-Match` is refused.
         let condition = precondition(if_match, IfAbsent::UNSAID).map_err(|_| Error::Internal)?;
-        self.0.kv()?.expire(principal, Expire { key, expiry, condition }).await
+        self.0.kv()?.keys.expire(caller, Expire { key, expiry, condition }).await
     }
 }
 
@@ -51,7 +51,7 @@ impl Deadlines {
     #[oai(path = "/v1/kv/:key/ttl", method = "get", operation_id = "getKeyTtl", tag = "Group::Keys")]
     async fn get_key_ttl(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
         key: Param<Key>,
         /// Database, from 0 to 15.
@@ -69,7 +69,7 @@ impl Deadlines {
     ) -> Result<Conditional<CountdownBody>, Failure<GetKeyTtl>> {
         let consistency = self.0.consistency(consistency.0);
         let describe = Describe { key: key.0.in_database(database.0), consistency };
-        let countdown = self.0.kv()?.ttl(&caller.principal, describe).await?;
+        let countdown = self.0.kv()?.keys.ttl(&caller, describe).await?;
         if if_match.0.excludes(countdown.version) {
             return Err(Error::PreconditionFailed { version: countdown.version }.into());
         }
@@ -91,7 +91,7 @@ impl Deadlines {
     #[oai(path = "/v1/kv/:key/ttl", method = "put", operation_id = "putKeyTtl", tag = "Group::Keys")]
     async fn put_key_ttl(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
         key: Param<Key>,
         /// Database, from 0 to 15.
@@ -105,10 +105,7 @@ impl Deadlines {
     ) -> Result<Tagged<CountdownBody>, Failure<PutKeyTtl>> {
         self.0.kv_for(&caller)?;
         let expiry = deadline.read(&self.0.bodies).await?.expiry()?;
-        Ok(tagged(
-            self.expire(&caller.principal, key.0.in_database(database.0), expiry, if_match.0).await?,
-            coding,
-        ))
+        Ok(tagged(self.expire(&caller, key.0.in_database(database.0), expiry, if_match.0).await?, coding))
     }
 
     /// Remove the TTL of a key
@@ -121,7 +118,7 @@ impl Deadlines {
     #[oai(path = "/v1/kv/:key/ttl", method = "delete", operation_id = "deleteKeyTtl", tag = "Group::Keys")]
     async fn delete_key_ttl(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
         key: Param<Key>,
         /// Database, from 0 to 15.
@@ -133,7 +130,7 @@ impl Deadlines {
         coding: Coding,
     ) -> Result<Tagged<CountdownBody>, Failure<DeleteKeyTtl>> {
         Ok(tagged(
-            self.expire(&caller.principal, key.0.in_database(database.0), Expiry::Never, if_match.0).await?,
+            self.expire(&caller, key.0.in_database(database.0), Expiry::Never, if_match.0).await?,
             coding,
         ))
     }

@@ -12,13 +12,13 @@ use crate::http::codec::{
     Refusal, SMALL_BYTES, Tagged, ValueBody, precondition,
 };
 use crate::http::documents::{Found, GetResult, Removed, Stored, SumBody, ttl};
-use crate::model::{Database, Expiry, Key, Principal, Ttl};
-use crate::service::{Caller, Consistency, Delete, Error, Gate, Get, Incr, Put};
+use crate::model::{Database, Expiry, Key, Ttl};
+use crate::service::{Consistency, Delete, Error, Gate, Get, Incr, Put, Requester};
 
 /// Reads a key. Serves both routed requests and plain ones, which need no routing.
 pub(crate) async fn read(
     gate: &Gate,
-    principal: &Principal,
+    caller: &Requester,
     key: Key,
     consistency: Consistency,
     form: Form,
@@ -27,7 +27,7 @@ pub(crate) async fn read(
         Form::Raw => None,
         Form::Enveloped(coding) => Some((key.clone(), coding)),
     };
-    let entry = gate.kv()?.get(principal, Get { key, consistency }).await?;
+    let entry = gate.kv()?.keys.get(caller, Get { key, consistency }).await?;
     Ok(Found { entry, envelope })
 }
 
@@ -35,19 +35,19 @@ pub(crate) async fn read(
 /// which need no routing.
 pub(crate) async fn write(
     gate: &Gate,
-    principal: &Principal,
+    caller: &Requester,
     (body, bodies): (Incoming, &Bodies),
     mut put: Put,
     coding: Coding,
 ) -> Result<Stored, Refusal> {
     let kv = gate.kv()?;
-    kv.admits(principal)?;
+    kv.admits(&caller.principal)?;
     let limit_bytes = kv.max_value_bytes();
     let too_large = Error::ValueTooLarge { limit_bytes };
     let (value, _room) = body.read(limit_bytes, too_large, bodies).await?;
     put.value = value;
     let key = put.key.clone();
-    let written = kv.put(principal, put).await?;
+    let written = kv.keys.put(caller, put).await?;
     Ok(Stored { key, written, coding })
 }
 
@@ -80,7 +80,7 @@ impl Keys {
     #[oai(path = "/v1/kv/:key", method = "get", operation_id = "getKey", tag = "Group::Keys")]
     async fn get_key(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
         key: Param<Key>,
         /// Database, from 0 to 15.
@@ -97,8 +97,7 @@ impl Keys {
         form: Form,
     ) -> Result<GetResult, Failure<GetKey>> {
         let consistency = self.0.consistency(consistency.0);
-        let found =
-            read(&self.0.gate, &caller.principal, key.0.in_database(database.0), consistency, form).await?;
+        let found = read(&self.0.gate, &caller, key.0.in_database(database.0), consistency, form).await?;
         Ok(looked(found, &if_match.0, &if_none_match.0)?)
     }
 
@@ -113,7 +112,7 @@ impl Keys {
     #[oai(path = "/v1/kv/:key", method = "head", operation_id = "headKey", tag = "Group::Keys")]
     async fn head_key(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
         key: Param<Key>,
         /// Database, from 0 to 15.
@@ -131,8 +130,7 @@ impl Keys {
     ) -> Result<GetResult, Failure<HeadKey>> {
         // The server leaves the body out and keeps its length.
         let consistency = self.0.consistency(consistency.0);
-        let found =
-            read(&self.0.gate, &caller.principal, key.0.in_database(database.0), consistency, form).await?;
+        let found = read(&self.0.gate, &caller, key.0.in_database(database.0), consistency, form).await?;
         Ok(looked(found, &if_match.0, &if_none_match.0)?)
     }
 
@@ -154,7 +152,7 @@ impl Keys {
     #[oai(path = "/v1/kv/:key", method = "put", operation_id = "putKey", tag = "Group::Keys")]
     async fn put_key(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
         key: Param<Key>,
         /// Database, from 0 to 15.
@@ -183,7 +181,7 @@ impl Keys {
             (None, false) => Expiry::Never,
         };
         let put = Put { key: key.0.in_database(database.0), value: Bytes::new(), expiry, condition };
-        Ok(write(&self.0.gate, &caller.principal, (value.0, &self.0.bodies), put, coding).await?)
+        Ok(write(&self.0.gate, &caller, (value.0, &self.0.bodies), put, coding).await?)
     }
 
     /// Delete a key
@@ -194,7 +192,7 @@ impl Keys {
     #[oai(path = "/v1/kv/:key", method = "delete", operation_id = "deleteKey", tag = "Group::Keys")]
     async fn delete_key(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
         key: Param<Key>,
         /// Database, from 0 to 15.
@@ -204,10 +202,7 @@ impl Keys {
         if_match: Param<IfMatch>,
     ) -> Result<Removed, Failure<DeleteKey>> {
         let condition = precondition(if_match.0, IfAbsent::UNSAID)?;
-        self.0
-            .kv()?
-            .delete(&caller.principal, Delete { key: key.0.in_database(database.0), condition })
-            .await?;
+        self.0.kv()?.keys.delete(&caller, Delete { key: key.0.in_database(database.0), condition }).await?;
         Ok(Removed)
     }
 
@@ -225,7 +220,7 @@ impl Keys {
     #[oai(path = "/v1/kv/:key/incr", method = "post", operation_id = "incrKey", tag = "Group::Keys")]
     async fn incr_key(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
         key: Param<Key>,
         /// Database, from 0 to 15.
@@ -243,9 +238,8 @@ impl Keys {
         let kv = self.0.kv_for(&caller)?;
         let addition = addition.read(&self.0.bodies).await?;
         let (by, ttl) = addition.map_or(Ok((1, None)), AdditionBody::parts)?;
-        let sum = kv
-            .incr(&caller.principal, Incr { key: key.0.in_database(database.0), by, ttl, condition })
-            .await?;
+        let sum =
+            kv.keys.incr(&caller, Incr { key: key.0.in_database(database.0), by, ttl, condition }).await?;
         Ok(Tagged(sum.version, EntityTag::of_value(sum.version), Encoded(coding, sum.into())))
     }
 }

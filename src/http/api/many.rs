@@ -9,11 +9,11 @@ use super::operations::{Batch, ClearKeys, Failure, GetAnalysis, RunCommand, Scan
 use crate::http::codec::{Coding, Document, Encoded, Param};
 use crate::http::documents::{
     AnalysisBody, BatchBody, Cleared, CommandBody, CommandResult, ConfirmAll, Cursor, Delimiter, Limit,
-    MAX_BATCH_BYTES, PageBody, Prefix, Results, steps, words,
+    MAX_BATCH_BYTES, PageBody, Prefix, Results, setting_command, steps, words,
 };
 use crate::model::limits::MAX_SCAN_ITEMS;
 use crate::model::{Database, Kind};
-use crate::service::{Analyze, Caller, Consistency, KeyScan, ListKeys, MAX_STEP_KEYS};
+use crate::service::{Analyze, Consistency, KeyScan, ListKeys, MAX_STEP_KEYS, Requester};
 
 /// Operations on many keys.
 pub(crate) struct Many(pub(super) Arc<ApiContext>);
@@ -38,7 +38,7 @@ impl Many {
     #[expect(clippy::too_many_arguments, reason = "each is a part of the request")]
     async fn scan_keys(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// Returns only keys with this prefix, percent-encoded.
         prefix: Param<Prefix>,
         /// Database, from 0 to 15.
@@ -65,7 +65,7 @@ impl Many {
             values: values.0,
         };
         let list = ListKeys { scan, kind: kind.0, consistency: self.0.consistency(consistency.0) };
-        Ok(Encoded(coding, self.0.kv()?.scan_with_position(&caller.principal, list).await?.into()))
+        Ok(Encoded(coding, self.0.kv()?.watches.scan_with_position(&caller, list).await?.into()))
     }
 
     /// Analyze memory
@@ -83,7 +83,7 @@ impl Many {
     #[expect(clippy::too_many_arguments, reason = "each is a part of the request")]
     async fn get_analysis(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// Analyzes only keys with this prefix, percent-encoded, and groups them by their next part.
         prefix: Param<Prefix>,
         /// Separates the parts of a key.
@@ -108,7 +108,7 @@ impl Many {
             consistency: self.0.consistency(consistency.0),
         };
         kv.admits(&caller.principal)?;
-        Ok(Encoded(coding, AnalysisBody::from(&kv.analyze(&caller.principal, &request).await?)))
+        Ok(Encoded(coding, AnalysisBody::from(&kv.keys.analyze(&caller, &request).await?)))
     }
 
     /// Delete all keys
@@ -121,7 +121,7 @@ impl Many {
     #[oai(path = "/v1/kv", method = "delete", operation_id = "clearKeys", tag = "Group::Keys")]
     async fn clear_keys(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// Confirmation. Must be `all`.
         confirm: Param<ConfirmAll>,
         /// Database, from 0 to 15.
@@ -129,7 +129,7 @@ impl Many {
         coding: Coding,
     ) -> Result<Encoded<Cleared>, Failure<ClearKeys>> {
         let Param(ConfirmAll) = confirm;
-        let keys = self.0.kv()?.clear_database(&caller.principal, database.0).await?;
+        let keys = self.0.kv()?.keys.clear_database(&caller, database.0).await?;
         Ok(Encoded(coding, Cleared { keys }))
     }
 
@@ -149,7 +149,7 @@ impl Many {
     #[oai(path = "/v1/batch", method = "post", operation_id = "batch", tag = "Group::Keys")]
     async fn batch(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// Database of all steps, from 0 to 15.
         database: Param<Database>,
         batch: Document<BatchBody, MAX_BATCH_BYTES>,
@@ -158,7 +158,7 @@ impl Many {
         let kv = self.0.kv_for(&caller)?;
         let (document, room) = batch.value(&self.0.bodies).await?;
         let steps = steps(document)?.into_iter().map(|step| step.in_database(database.0)).collect();
-        let done = kv.batch(&caller.principal, steps).await?;
+        let done = kv.keys.batch(&caller, steps).await?;
         drop(room);
         Ok(Results { coding, done })
     }
@@ -179,7 +179,7 @@ impl Many {
     #[oai(path = "/v1/command", method = "post", operation_id = "runCommand", tag = "Group::Keys")]
     async fn run_command(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// Consistency of a command that only reads: `linearizable`, `lease` or `stale`. Defaults to
         /// `http.default_consistency`.
         consistency: Param<Option<Consistency>>,
@@ -190,7 +190,11 @@ impl Many {
         let (document, _room) = command.value(&self.0.bodies).await?;
         let (database, words) = words(document)?;
         let words: Vec<_> = words.iter().map(Vec::as_slice).collect();
-        let run = kv.command(&caller.principal, database, &words, self.0.consistency(consistency.0));
+        if let Some(assignment) = setting_command(&words)? {
+            Box::pin(kv.settings.change(&caller, vec![assignment])).await?;
+            return Ok(CommandResult::new(coding, "+OK\r\n".into()));
+        }
+        let run = kv.keys.command(&caller, database, &words, self.0.consistency(consistency.0));
         Ok(CommandResult::new(coding, run.await?))
     }
 }

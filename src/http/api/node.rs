@@ -9,7 +9,7 @@ use super::context::{ApiContext, Group};
 use super::operations::{Compact, Failure, GetHistory, GetSlow, GetStats, PutLogLevel};
 use crate::http::codec::{Coding, Document, Encoded, Param, SMALL_BYTES};
 use crate::http::documents::{Compaction, HistoryBody, Limit, Since, SlowBody, Stats, Step};
-use crate::service::Caller;
+use crate::service::{Caller, Requester};
 
 /// Operations on the node.
 pub(crate) struct Node(pub(super) Arc<ApiContext>);
@@ -44,13 +44,13 @@ impl Node {
     /// curl -s http://127.0.0.1:8080/v1/stats
     /// ```
     #[oai(path = "/v1/stats", method = "get", operation_id = "getStats", tag = "Group::Node")]
-    async fn get_stats(&self, caller: Caller) -> Result<Json<Stats>, Failure<GetStats>> {
+    async fn get_stats(&self, caller: Requester) -> Result<Json<Stats>, Failure<GetStats>> {
         let kv = self.0.kv()?;
         Ok(Json(Stats::new(
             kv.stats(&caller.principal)?,
             kv.eviction_policy(),
             kv.databases(&caller.principal)?,
-            kv.several_shards(),
+            kv.resharding.several_shards(),
             kv.oldest_state(),
         )))
     }
@@ -64,8 +64,8 @@ impl Node {
     /// curl -s -X POST http://127.0.0.1:8080/v1/admin/compact
     /// ```
     #[oai(path = "/v1/admin/compact", method = "post", operation_id = "compact", tag = "Group::Node")]
-    async fn compact(&self, caller: Caller) -> Result<Json<Compaction>, Failure<Compact>> {
-        Ok(Json(self.0.kv()?.compact(&caller).await?.into()))
+    async fn compact(&self, caller: Requester) -> Result<Json<Compaction>, Failure<Compact>> {
+        Ok(Json(self.0.kv()?.backups.compact(&caller).await?.into()))
     }
 
     /// Get stats history
@@ -80,7 +80,7 @@ impl Node {
     #[oai(path = "/v1/stats/history", method = "get", operation_id = "getHistory", tag = "Group::Node")]
     async fn get_history(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// Start time in Unix milliseconds, by the node's clock. Defaults to one hour ago.
         since: Param<Since>,
         /// Seconds between points, increased if the series would exceed 2,000 points. The default gives about
@@ -103,7 +103,7 @@ impl Node {
     #[oai(path = "/v1/stats/slow", method = "get", operation_id = "getSlow", tag = "Group::Node")]
     async fn get_slow(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// Maximum number of entries to return.
         limit: Param<Limit<1_000>>,
         coding: Coding,
@@ -123,13 +123,14 @@ impl Node {
     #[oai(path = "/v1/admin/log-level", method = "put", operation_id = "putLogLevel", tag = "Group::Node")]
     async fn put_log_level(
         &self,
-        caller: Caller,
+        caller: Requester,
         level: Document<LogLevelBody, SMALL_BYTES>,
         coding: Coding,
     ) -> Result<Encoded<LogLevelChange>, Failure<PutLogLevel>> {
         let kv = self.0.kv_for(&caller)?;
         let LogLevelBody { level } = level.read(&self.0.bodies).await?;
-        let before = kv.set_log_level(&caller, &level).await?;
+        let before =
+            kv.set_log_level(&Caller { principal: caller.principal, origin: caller.origin }, &level).await?;
         Ok(Encoded(coding, LogLevelChange { level, before }))
     }
 }

@@ -11,8 +11,7 @@ use crate::http::documents::{
     AdmissionBody, NewShard, PlacementBody, PlanBody, RebalanceBody, RemovalBody, RulesBody, ShardsBody,
 };
 use crate::model::ShardId;
-use crate::service::AddOptions;
-use crate::service::Caller;
+use crate::service::{AddOptions, Requester};
 
 /// Operations on shards. Any node of any shard accepts them.
 pub(crate) struct Shards(pub(super) Arc<ApiContext>);
@@ -29,10 +28,10 @@ impl Shards {
     #[oai(path = "/v1/shards", method = "get", operation_id = "getShards", tag = "Group::Cluster")]
     async fn get_shards(
         &self,
-        caller: Caller,
+        caller: Requester,
         coding: Coding,
     ) -> Result<Encoded<ShardsBody>, Failure<GetShards>> {
-        Ok(Encoded(coding, self.0.kv()?.shards(&caller.principal).await?.into()))
+        Ok(Encoded(coding, self.0.kv()?.resharding.shards(&caller.principal).await?.into()))
     }
 
     /// Add a shard
@@ -48,14 +47,14 @@ impl Shards {
     #[oai(path = "/v1/shards", method = "post", operation_id = "addShard", tag = "Group::Cluster")]
     async fn add_shard(
         &self,
-        caller: Caller,
+        caller: Requester,
         shard: Document<NewShard, SMALL_BYTES>,
         coding: Coding,
     ) -> Result<Encoded<AdmissionBody>, Failure<AddShard>> {
         let kv = self.0.kv_for(&caller)?;
         let NewShard { address, dry_run, force } = shard.read(&self.0.bodies).await?;
         let options = AddOptions { is_dry_run: dry_run, is_forced: force };
-        Ok(Encoded(coding, kv.add_shard(&caller, &address, options).await?.into()))
+        Ok(Encoded(coding, kv.resharding.add_shard(&caller, &address, options).await?.into()))
     }
 
     /// Set a placement rule
@@ -72,7 +71,7 @@ impl Shards {
     #[oai(path = "/v1/shards/place", method = "post", operation_id = "placeKeys", tag = "Group::Cluster")]
     async fn place_keys(
         &self,
-        caller: Caller,
+        caller: Requester,
         request: Document<PlacementBody, SMALL_BYTES>,
         coding: Coding,
     ) -> Result<Encoded<RulesBody>, Failure<PlaceKeys>> {
@@ -80,7 +79,7 @@ impl Shards {
         let request = request.read(&self.0.bodies).await?;
         let is_dry_run = request.dry_run;
         let (scope, placement) = request.change()?;
-        Ok(Encoded(coding, kv.place(&caller, scope, placement, is_dry_run).await?.into()))
+        Ok(Encoded(coding, kv.resharding.place(&caller, scope, placement, is_dry_run).await?.into()))
     }
 
     /// Rebalance shards
@@ -94,13 +93,13 @@ impl Shards {
     #[oai(path = "/v1/shards/rebalance", method = "post", operation_id = "rebalance", tag = "Group::Cluster")]
     async fn rebalance(
         &self,
-        caller: Caller,
+        caller: Requester,
         request: Document<RebalanceBody, SMALL_BYTES>,
         coding: Coding,
     ) -> Result<Encoded<PlanBody>, Failure<Rebalance>> {
         let kv = self.0.kv_for(&caller)?;
         let RebalanceBody { rate_bytes, dry_run } = request.read(&self.0.bodies).await?;
-        Ok(Encoded(coding, kv.rebalance(&caller, rate_bytes, dry_run).await?.into()))
+        Ok(Encoded(coding, kv.resharding.rebalance(&caller, rate_bytes, dry_run).await?.into()))
     }
 
     /// Remove a shard
@@ -114,13 +113,16 @@ impl Shards {
     #[oai(path = "/v1/shards/remove", method = "post", operation_id = "removeShard", tag = "Group::Cluster")]
     async fn remove_shard(
         &self,
-        caller: Caller,
+        caller: Requester,
         request: Document<RemovalBody, SMALL_BYTES>,
         coding: Coding,
     ) -> Result<Encoded<PlanBody>, Failure<RemoveShard>> {
         let kv = self.0.kv_for(&caller)?;
         let RemovalBody { shard, rate_bytes, dry_run } = request.read(&self.0.bodies).await?;
-        Ok(Encoded(coding, kv.remove_shard(&caller, ShardId(shard), rate_bytes, dry_run).await?.into()))
+        Ok(Encoded(
+            coding,
+            kv.resharding.remove_shard(&caller, ShardId(shard), rate_bytes, dry_run).await?.into(),
+        ))
     }
 
     /// Cancel moves
@@ -133,11 +135,11 @@ impl Shards {
     #[oai(path = "/v1/shards/moves", method = "delete", operation_id = "cancelMoves", tag = "Group::Cluster")]
     async fn cancel_moves(
         &self,
-        caller: Caller,
+        caller: Requester,
         coding: Coding,
     ) -> Result<Encoded<ShardsBody>, Failure<CancelMoves>> {
         let kv = self.0.kv()?;
-        kv.cancel_moves(&caller).await?;
-        Ok(Encoded(coding, kv.known_shards().into()))
+        kv.resharding.cancel_moves(&caller).await?;
+        Ok(Encoded(coding, kv.resharding.known_shards().into()))
     }
 }

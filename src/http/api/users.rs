@@ -12,7 +12,7 @@ use crate::http::documents::{
     AuditTrail, Done, Limit, NewUserBody, Since, UserBody, UserChangeBody, UsersBody,
 };
 use crate::model::UserName;
-use crate::service::Caller;
+use crate::service::Requester;
 
 /// Operations on users.
 pub(crate) struct Users(pub(super) Arc<ApiContext>);
@@ -29,14 +29,14 @@ impl Users {
     #[oai(path = "/v1/users", method = "get", operation_id = "getUsers", tag = "Group::Users")]
     async fn get_users(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// Returns users after this name. Pass the `after` value of the previous page.
         after: Param<Option<UserName>>,
         /// Maximum number of users to return.
         limit: Param<Limit<1_000>>,
         coding: Coding,
     ) -> Result<Encoded<UsersBody>, Failure<GetUsers>> {
-        let users = self.0.kv()?.users(&caller.principal, after.0.as_ref(), limit.0.0).await?;
+        let users = self.0.kv()?.accounts.users(&caller.principal, after.0.as_ref(), limit.0.0).await?;
         Ok(Encoded(coding, UsersBody::new(users, limit.0.0)))
     }
 
@@ -51,13 +51,13 @@ impl Users {
     #[oai(path = "/v1/users", method = "post", operation_id = "addUser", tag = "Group::Users")]
     async fn add_user(
         &self,
-        caller: Caller,
+        caller: Requester,
         user: Document<NewUserBody, GRANTS_BYTES>,
         coding: Coding,
     ) -> Result<Encoded<UserBody>, Failure<AddUser>> {
         let kv = self.0.kv_for(&caller)?;
         let user = user.read(&self.0.bodies).await?.user()?;
-        Ok(Encoded(coding, kv.add_user(&caller, user).await?.into()))
+        Ok(Encoded(coding, kv.accounts.add_user(&caller, user).await?.into()))
     }
 
     /// Get a user
@@ -68,12 +68,12 @@ impl Users {
     #[oai(path = "/v1/users/:name", method = "get", operation_id = "getUser", tag = "Group::Users")]
     async fn get_user(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// User name.
         name: Param<UserName>,
         coding: Coding,
     ) -> Result<Encoded<UserBody>, Failure<GetUser>> {
-        Ok(Encoded(coding, self.0.kv()?.user(&caller.principal, &name.0).await?.into()))
+        Ok(Encoded(coding, self.0.kv()?.accounts.user(&caller.principal, &name.0).await?.into()))
     }
 
     /// Update a user
@@ -88,7 +88,7 @@ impl Users {
     #[oai(path = "/v1/users/:name", method = "put", operation_id = "changeUser", tag = "Group::Users")]
     async fn change_user(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// User name.
         name: Param<UserName>,
         change: Document<UserChangeBody, GRANTS_BYTES>,
@@ -96,7 +96,7 @@ impl Users {
     ) -> Result<Encoded<UserBody>, Failure<ChangeUser>> {
         let kv = self.0.kv_for(&caller)?;
         let change = change.read(&self.0.bodies).await?.change()?;
-        Ok(Encoded(coding, kv.change_user(&caller, &name.0, change).await?.into()))
+        Ok(Encoded(coding, kv.accounts.change_user(&caller, &name.0, change).await?.into()))
     }
 
     /// Delete a user
@@ -109,11 +109,11 @@ impl Users {
     #[oai(path = "/v1/users/:name", method = "delete", operation_id = "deleteUser", tag = "Group::Users")]
     async fn delete_user(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// User name.
         name: Param<UserName>,
     ) -> Result<Done, Failure<DeleteUser>> {
-        self.0.kv()?.remove_user(&caller, &name.0).await?;
+        self.0.kv()?.accounts.remove_user(&caller, &name.0).await?;
         Ok(Done(None))
     }
 
@@ -128,14 +128,14 @@ impl Users {
     #[oai(path = "/v1/audit", method = "get", operation_id = "getAudit", tag = "Group::Users")]
     async fn get_audit(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// Returns entries older than this time. Pass the `at` value of the last entry of the previous page.
         before: Param<Since>,
         /// Maximum number of entries to return.
         limit: Param<Limit<1_000>>,
         coding: Coding,
     ) -> Result<Encoded<AuditTrail>, Failure<GetAudit>> {
-        let trail = self.0.kv()?.audit(&caller.principal, before.0.0, limit.0.0).await?;
+        let trail = self.0.kv()?.audit.audit(&caller.principal, before.0.0, limit.0.0).await?;
         Ok(Encoded(coding, trail.into()))
     }
 }

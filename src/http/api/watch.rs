@@ -10,7 +10,7 @@ use super::operations::{Failure, WatchChanges};
 use crate::http::codec::{AcceptsEvents, Param, Refusal};
 use crate::http::documents::{After, Events, LastEventId, Prefix, WatchedKey};
 use crate::model::{Database, Ttl};
-use crate::service::{Caller, Watch, WatchKeys};
+use crate::service::{Requester, Watch, WatchKeys};
 
 /// The watch operation.
 pub(crate) struct Watches(pub(super) Arc<ApiContext>);
@@ -35,7 +35,7 @@ impl Watches {
     #[expect(clippy::too_many_arguments, reason = "each is a part of the request")]
     async fn watch(
         &self,
-        caller: Caller,
+        caller: Requester,
         /// Watches the keys with this prefix, percent-encoded. Omit `prefix` and `key` to watch all keys.
         prefix: Param<Prefix>,
         /// Watches only this key, percent-encoded. Cannot be combined with `prefix`.
@@ -61,6 +61,6 @@ impl Watches {
         let after = last_event_id.0.0.or(after.0.0);
         let watch = Watch { database: database.0, keys, after, values: values.0 };
         let duration = duration_ms.0.map(|duration| Duration::from_millis(duration.millis()));
-        Ok(Events { watcher: self.0.gate.watch(caller.principal, watch).await?, duration })
+        Ok(Events { watcher: self.0.gate.watch(&caller, watch).await?, duration })
     }
 }

@@ -5,7 +5,7 @@ use poem_openapi::registry::{MetaSecurityScheme, Registry};
 use poem_openapi::{ApiExtractor, ApiExtractorType, ExtractParamOptions};
 
 use super::cookies::SESSION;
-use crate::service::Caller;
+use crate::service::{Caller, Requester};
 
 /// The document's names for the two ways to authenticate.
 const SCHEMES: [&str; 2] = ["token", "session"];
@@ -66,5 +66,32 @@ impl<'a> ApiExtractor<'a> for Caller {
     ) -> poem::Result<Caller> {
         // The router puts the caller there. The default is an anonymous one, who may do nothing once there are users.
         Ok(request.extensions().get::<Caller>().cloned().unwrap_or_default())
+    }
+}
+
+impl<'a> ApiExtractor<'a> for Requester {
+    const TYPES: &'static [ApiExtractorType] = Caller::TYPES;
+
+    type ParamType = ();
+    type ParamRawType = ();
+
+    fn register(registry: &mut Registry) {
+        Caller::register(registry);
+    }
+
+    fn security_schemes() -> Vec<&'static str> {
+        Caller::security_schemes()
+    }
+
+    fn has_security_fallback() -> bool {
+        Caller::has_security_fallback()
+    }
+
+    async fn from_request(
+        request: &'a Request,
+        _body: &mut RequestBody,
+        _options: ExtractParamOptions<()>,
+    ) -> poem::Result<Requester> {
+        Ok(Requester::of(request.extensions().get(), request.extensions().get()))
     }
 }

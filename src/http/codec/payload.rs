@@ -101,8 +101,9 @@ impl<T, const LIMIT: u64> Document<T, LIMIT> {
     /// The document as it came, and the room that it takes in `bodies`.
     pub(crate) async fn value(self, bodies: &Bodies) -> Result<(Value, Reservation<'_>), Refusal> {
         let coding = self.coding?;
+        let share = self.body.share.clone();
         let (bytes, room) = self.body.read(LIMIT, Error::BodyTooLarge { limit_bytes: LIMIT }, bodies).await?;
-        bodies.reserve(Part::Parsed, parsed_bytes(coding, &bytes)?, true).await?;
+        bodies.reserve(share.as_deref(), Part::Parsed, parsed_bytes(coding, &bytes)?, true).await?;
         Ok((decoded(coding, &bytes)?, room))
     }
 }

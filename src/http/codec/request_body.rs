@@ -12,7 +12,7 @@ use poem_openapi::{ApiExtractor, ApiExtractorType, ExtractParamOptions};
 use super::accept::{OCTETS, TEXT};
 use super::problem::Refusal;
 use crate::net::Watch;
-use crate::service::{Bodies, Chunk, Error, Reservation, TooSlow};
+use crate::service::{Bodies, Chunk, Error, Reservation, Share, TooSlow};
 
 /// The value in the body of a write, whatever its `Content-Type`.
 pub(crate) struct ValueBody(pub(crate) Incoming);
@@ -50,6 +50,7 @@ pub(crate) struct Incoming {
     /// Whether it may wait for memory. Over HTTP/2 it would fill the window that all requests of the connection share.
     may_wait: bool,
     watch: Option<Arc<Watch>>,
+    pub(super) share: Option<Arc<Share>>,
 }
 
 impl Incoming {
@@ -58,7 +59,13 @@ impl Incoming {
         let length = check(request.headers())?;
         let watch = request.extensions().get::<Arc<Watch>>().cloned();
         let body = body.take().map_err(|_| Refusal::invalid("the request body was already read"))?;
-        Ok(Incoming { body, length, may_wait: request.version() != Version::HTTP_2, watch })
+        Ok(Incoming {
+            body,
+            length,
+            may_wait: request.version() != Version::HTTP_2,
+            watch,
+            share: request.extensions().get().cloned(),
+        })
     }
 
     /// Reads the body, and reserves memory for it. Fails with `too_large` beyond `limit_bytes`.
@@ -80,7 +87,7 @@ impl Incoming {
             received += data.len() as u64;
             if received > limit_bytes { Err(too_large.clone().into()) } else { Ok(Chunk { data, announced }) }
         });
-        let read = bodies.read(chunks, self.may_wait).await;
+        let read = bodies.read(self.share.as_deref(), chunks, self.may_wait).await;
         if let Some(watch) = &self.watch {
             watch.read_body(read.is_ok());
         }

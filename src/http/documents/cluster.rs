@@ -6,9 +6,9 @@ use poem_openapi::registry::{MetaParamIn, MetaSchema};
 
 use super::shards::ShardTotals;
 use crate::http::codec::{Parameter, Refusal, number};
-use crate::model::limits::{MAX_DEADLINE_MS, MAX_VALUE_BYTES};
-use crate::model::{NodeId, Policy, Settings, SettingsChange};
-use crate::service::{ClusterView, MAX_VOTERS, MemberState, MemberStatus, ShardsView};
+use crate::model::NodeId;
+use crate::model::limits::MAX_DEADLINE_MS;
+use crate::service::{ClusterView, MemberState, MemberStatus, ShardsView};
 
 /// Where the paths of single members begin.
 const MEMBERS: &str = "/v1/cluster/members/";
@@ -197,79 +197,6 @@ pub(crate) struct WantedLevel {
     /// Target feature level.
     #[oai(validator(minimum(value = "1"), maximum(value = "65535")))]
     pub(crate) level: u16,
-}
-
-/// Replicated cluster settings.
-#[derive(Debug, Object)]
-#[oai(rename = "Settings")]
-pub(crate) struct SettingsBody {
-    /// Maximum accounted bytes; 0 means unlimited.
-    max_bytes: u64,
-    /// Maximum number of keys; 0 means unlimited.
-    max_keys: u64,
-    /// Eviction policy: `lru`, `lfu`, `allkeys-random`, `volatile-lru`, `volatile-lfu`, `volatile-random`, `volatile-ttl` or `noeviction`.
-    eviction: String,
-    /// Maximum value size in bytes.
-    max_value_bytes: u64,
-    /// Target number of voters; 0 means the largest possible odd number.
-    voters: u64,
-}
-
-impl SettingsBody {
-    pub(crate) fn new(settings: Settings, policy: Policy) -> SettingsBody {
-        SettingsBody {
-            max_bytes: settings.max_bytes,
-            max_keys: settings.max_keys,
-            eviction: policy.name().to_owned(),
-            max_value_bytes: settings.max_value_bytes,
-            voters: settings.voters,
-        }
-    }
-}
-
-/// Settings to update. Omitted settings are unchanged.
-#[derive(Debug, Object)]
-#[oai(rename = "SettingsChange", deny_unknown_fields)]
-pub(crate) struct SettingsChangeBody {
-    /// Maximum accounted bytes; 0 means unlimited. The store shrinks to a lower limit gradually.
-    max_bytes: Option<u64>,
-    /// Maximum number of keys; 0 means unlimited. The store shrinks to a lower limit gradually.
-    max_keys: Option<u64>,
-    /// Eviction policy: `lru`, `lfu`, `allkeys-random`, `volatile-lru`, `volatile-lfu`, `volatile-random`, `volatile-ttl` or `noeviction`.
-    eviction: Option<String>,
-    /// Maximum value size in bytes.
-    max_value_bytes: Option<u64>,
-    /// Target number of voters. Must be odd, or 0 for the largest possible odd number.
-    voters: Option<u64>,
-}
-
-impl SettingsChangeBody {
-    /// The change, if its values are valid.
-    pub(crate) fn change(self) -> Result<(SettingsChange, Option<Policy>), Refusal> {
-        let policy = self.eviction.as_deref().map(Policy::parse).transpose();
-        let policy =
-            policy.map_err(|_| Refusal::invalid(format!("eviction must be one of {}", Policy::names())))?;
-        let change = SettingsChange {
-            max_bytes: self.max_bytes,
-            max_keys: self.max_keys,
-            eviction: None,
-            max_value_bytes: self.max_value_bytes,
-            voters: self.voters,
-        };
-        let numbers = [change.max_bytes, change.max_keys, change.max_value_bytes, change.voters];
-        if numbers.into_iter().flatten().any(|number| number > MAX_DEADLINE_MS) {
-            return Err(Refusal::invalid("numeric settings must be at most 2^53 - 1"));
-        }
-        Ok((change, policy))
-    }
-
-    /// Bounds of the numbers, for the document: name, lowest, highest.
-    pub(crate) const BOUNDS: [(&'static str, u64, u64); 4] = [
-        ("max_bytes", 0, MAX_DEADLINE_MS),
-        ("max_keys", 0, MAX_DEADLINE_MS),
-        ("max_value_bytes", 1, MAX_VALUE_BYTES),
-        ("voters", 0, MAX_VOTERS),
-    ];
 }
 
 /// The member in the path.

@@ -14,6 +14,7 @@ mod keys;
 mod pages;
 mod placement;
 mod results;
+mod settings;
 mod shards;
 mod stats;
 mod users;
@@ -21,10 +22,7 @@ mod users;
 pub(crate) use analysis::{AnalysisBody, Delimiter};
 pub(crate) use backups::{SnapshotBody, Streamed};
 pub(crate) use batch::{BatchBody, MAX_BATCH_BYTES, steps};
-pub(crate) use cluster::{
-    ClusterBody, LevelBody, MemberIdBody, NewMember, SettingsBody, SettingsChangeBody, TransferBody,
-    WantedLevel,
-};
+pub(crate) use cluster::{ClusterBody, LevelBody, MemberIdBody, NewMember, TransferBody, WantedLevel};
 pub(crate) use command::{CommandBody, words};
 pub(crate) use command_result::CommandResult;
 pub(crate) use credentials::{
@@ -37,6 +35,7 @@ pub(crate) use keys::{Cleared, CountdownBody, Found, GetResult, Removed, Stored,
 pub(crate) use pages::{ConfirmAll, Cursor, Limit, PageBody, Prefix};
 pub(crate) use placement::{PlacementBody, RulesBody};
 pub(crate) use results::Results;
+pub(crate) use settings::{SettingsBody, SettingsChangeBody, setting_command};
 pub(crate) use shards::{AdmissionBody, NewShard, PlanBody, RebalanceBody, RemovalBody, ShardsBody};
 pub(crate) use stats::{Compaction, Stats};
 pub(crate) use users::{AuditTrail, NewUserBody, UserBody, UserChangeBody, UsersBody};

@@ -4,10 +4,8 @@
 use serde_json::{Map, Value, json};
 
 use crate::http::codec::BYTES_FIELD;
-use crate::http::documents::SettingsChangeBody;
-use crate::model::limits::MAX_RULE_PREFIX_BYTES;
-use crate::model::{Database, Policy};
-use crate::service::MAX_VOTERS;
+use crate::model::limits::{MAX_DEADLINE_MS, MAX_RULE_PREFIX_BYTES};
+use crate::model::{Database, Policy, Setting, SettingType, SettingValue};
 
 /// Fields of answers that may be null.
 const NULLABLE: [(&str, &str); 32] = [
@@ -116,15 +114,10 @@ pub(super) fn complete(schemas: &mut Value) {
         schemas[schema]["properties"][field]["minimum"] = json!(0);
         schemas[schema]["properties"][field]["maximum"] = json!(maximum);
     }
-    for (field, lowest, highest) in SettingsChangeBody::BOUNDS {
-        let field = &mut schemas["SettingsChange"]["properties"][field];
-        field["minimum"] = json!(lowest);
-        field["maximum"] = json!(highest);
+    for (name, setting) in Setting::named() {
+        constrain(&mut schemas["SettingsChange"]["properties"][name], setting);
     }
     schemas["Command"]["properties"]["command"]["items"] = word();
-    let odd: Vec<u64> = (0..=MAX_VOTERS).filter(|voters| *voters == 0 || voters % 2 == 1).collect();
-    schemas["SettingsChange"]["properties"]["voters"]["enum"] = json!(odd);
-    schemas["SettingsChange"]["properties"]["eviction"]["enum"] = json!(Policy::ALL.map(Policy::name));
     each_object(schemas, &mut |object| {
         if object.get("format").is_some_and(|format| format == "bytes") {
             // The name that OpenAPI has for base64.
@@ -200,5 +193,22 @@ fn each_object(value: &mut Value, change: &mut dyn FnMut(&mut Map<String, Value>
         }
         Value::Array(items) => items.iter_mut().for_each(|value| each_object(value, change)),
         _ => {}
+    }
+}
+
+/// Adds the valid values of a setting to its field.
+fn constrain(field: &mut Value, setting: &Setting) {
+    match setting.kind {
+        SettingType::Size | SettingType::Integer => {
+            field["minimum"] = json!(setting.range.start());
+            field["maximum"] = json!(i128::from(MAX_DEADLINE_MS).min(*setting.range.end()));
+        }
+        SettingType::Policy => field["enum"] = json!(Policy::ALL.map(Policy::name)),
+        SettingType::Events | SettingType::Switch => {}
+    }
+    if setting.is_odd {
+        let valid =
+            setting.range.clone().filter(|number| setting.check(SettingValue::Number(*number)).is_ok());
+        field["enum"] = json!(valid.collect::<Vec<_>>());
     }
 }

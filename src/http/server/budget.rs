@@ -1,7 +1,7 @@
 //! Counts each request and its response in the node's memory budget.
 
 use std::io;
-use std::pin::{Pin, pin};
+use std::pin::Pin;
 use std::sync::{Arc, Weak};
 use std::task::{Context, Poll, ready};
 
@@ -29,10 +29,11 @@ struct Large(Option<Arc<Share>>);
 impl<E: Endpoint<Output = Response>> Endpoint for Budgeted<E> {
     type Output = Response;
 
-    async fn call(&self, request: Request) -> poem::Result<Response> {
+    async fn call(&self, mut request: Request) -> poem::Result<Response> {
         let share = Share::new(&self.1);
         let is_multiplexed = request.version() == Version::HTTP_2;
-        let mut response = Arc::clone(&share).scope(pin!(self.0.call(request))).await?;
+        request.extensions_mut().insert(Arc::clone(&share));
+        let mut response = self.0.call(request).await?;
         if response.extensions_mut().remove::<EventStream>().is_some() {
             response.extensions_mut().insert(self.1.clone());
             return Ok(response);

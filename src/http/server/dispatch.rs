@@ -9,11 +9,11 @@ use poem::http::{Method, header};
 use poem::{Endpoint, Request, Response};
 
 use super::budget::Budgeted;
-use super::proxy::{Proxies, client_address};
+use super::proxy::Proxies;
 use super::response_body::Content;
 use super::router::Router;
 use super::site_policy::SitePolicy;
-use crate::service::{Gate, Origin, Rejection};
+use crate::service::{Gate, Rejection};
 
 /// Everything that the listener of the API answers.
 pub(super) struct Dispatch {
@@ -36,7 +36,7 @@ impl Endpoint for Dispatch {
         if let Err(refusal) = admitted {
             request.extensions_mut().insert(Rejection { code: refusal.code(), message: refusal.to_string() });
         }
-        let mut response = Origin::scope(client_address(&request), grpc.call(request)).await?;
+        let mut response = grpc.call(request).await?;
         // Hides the size from hyper. After a Content-Length, a proxy may end the response before its trailers.
         let content = Content::from(response.take_body()).map_frame(identity);
         response.set_body(content.boxed());

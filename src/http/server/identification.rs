@@ -28,13 +28,13 @@ pub(super) async fn identify(gate: &Gate, request: &Request) -> Result<Identity,
     let session = session(headers, &forwarded(request).base_path);
     let token = bearer(headers, session.is_some());
     let Some(shown) = token.or(session) else { return Ok(by(kv.nobody())) };
-    if !kv.checks_token(shown).await {
+    if !kv.accounts.checks_token(shown).await {
         return Ok(by(kv.nobody()));
     }
     let forget = token.is_none().then_some(SessionChange::End);
     let unknown = || Identity { principal: Principal::STRANGER, change: forget };
     let Some(presented) = Presented::parse(shown) else { return Ok(unknown()) };
-    match kv.identify(&presented, client_address(request)).await {
+    match kv.accounts.identify(&presented, client_address(request)).await {
         Err(Error::Unauthenticated) => Ok(unknown()),
         identified => identified,
     }

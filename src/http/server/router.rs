@@ -1,6 +1,5 @@
 //! The outermost endpoint: a short way for plain reads and writes, and one form for all errors.
 
-use std::pin::pin;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -23,7 +22,9 @@ use crate::http::codec::{Bodies, Coding, Form, Incoming, JSON, KEYS, Refusal, is
 use crate::http::document;
 use crate::http::openapi::{Page, below, page, service};
 use crate::model::{Expiry, Principal};
-use crate::service::{Consistency, Error, Gate, Identity, Origin, Precondition, Put, SessionChange, Traffic};
+use crate::service::{
+    Consistency, Error, Gate, Identity, Origin, Precondition, Put, Requester, SessionChange, Traffic,
+};
 use crate::telemetry::trace;
 
 /// The path of the OpenAPI document.
@@ -174,29 +175,28 @@ impl Router {
         asked: &Asked<'_>,
         request: Request,
     ) -> Result<Response, Refusal> {
-        let address = client_address(&request);
-        let serve = pin!(async {
-            match request.uri().path().strip_prefix(KEYS).filter(|_| asked.is_plain) {
-                Some(segment) if asked.command == SET => {
-                    self.plain_write(principal, segment.to_owned(), request).await
-                }
-                Some(segment) => self.plain_read(principal, segment).await,
-                None => self.routed(asked.operation, principal, request).await,
-            }
-        });
-        Origin::scope(address, serve).await
+        let Some(segment) = request.uri().path().strip_prefix(KEYS).filter(|_| asked.is_plain) else {
+            return self.routed(asked.operation, principal, request).await;
+        };
+        let origin = Origin { address: client_address(&request), ..Origin::default() };
+        let caller = &Requester { origin, share: request.extensions().get().cloned(), ..principal.into() };
+        if asked.command == SET {
+            self.plain_write(caller, segment.to_owned(), request).await
+        } else {
+            self.plain_read(caller, segment).await
+        }
     }
 
     /// Serves a read that names only a key, without routing and parameters. Most requests are of this kind.
-    async fn plain_read(&self, principal: Principal, segment: &str) -> Result<Response, Refusal> {
+    async fn plain_read(&self, caller: &Requester, segment: &str) -> Result<Response, Refusal> {
         let key = key(segment)?;
-        Ok(api::read(&self.gate, &principal, key, self.default_consistency, Form::Raw).await?.into_response())
+        Ok(api::read(&self.gate, caller, key, self.default_consistency, Form::Raw).await?.into_response())
     }
 
     /// Serves a write that has only a key and a value, also without routing.
     async fn plain_write(
         &self,
-        principal: Principal,
+        caller: &Requester,
         segment: String,
         request: Request,
     ) -> Result<Response, Refusal> {
@@ -209,7 +209,7 @@ impl Router {
             condition: Precondition::NONE,
         };
         let body = (body, &self.bodies);
-        Ok(api::write(&self.gate, &principal, body, put, Coding::Json).await?.into_response())
+        Ok(api::write(&self.gate, caller, body, put, Coding::Json).await?.into_response())
     }
 
     async fn routed(

@@ -22,6 +22,7 @@ use crate::raft::peer::CallError;
 use crate::raft::peer::message::{
     AdminReply, AdminRequest, AdminTask, Hello, Invite, Join, PeerRequest, PeerResponse,
 };
+use crate::raft::proposal::WriteOptions;
 use crate::raft::read::Route;
 use crate::raft::types::{StoredMembership, TypeConfig};
 
@@ -328,7 +329,7 @@ impl Members {
             }
         }
         let raised = Transaction { principal: Principal::Node, ..Transaction::single(Command::Raise(level)) };
-        match self.leader.batcher.write(Arc::new(raised), Vec::new(), None, deadline).await {
+        match self.leader.batcher.write(Arc::new(raised), Vec::new(), &WriteOptions::until(deadline)).await {
             Ok(_) => {
                 tracing::info!(from = %current, to = %level, "the feature level was raised");
                 Ok(())

@@ -16,7 +16,6 @@ use openraft::{ChangeMembers, RaftMetrics};
 use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, timeout};
 
-use super::probes::Probes;
 use super::stop_grants::{StopGrants, StopRequest};
 use super::sync_latency::SyncLatency;
 use crate::model::Level;
@@ -25,7 +24,7 @@ use crate::raft::apply::{HashComparison, Raft, Replica};
 use crate::raft::config::FOUNDERS_MAX;
 use crate::raft::log::HardState;
 use crate::raft::member::Member;
-use crate::raft::peer::message::{Join, Joined, PeerRequest, PeerResponse, StatsSource};
+use crate::raft::peer::message::{Join, Joined, PeerRequest, PeerResponse, ProbeHandler, StatsSource};
 use crate::raft::read::{LeaderTracker, Route};
 use crate::raft::types::{StoredMembership, TypeConfig};
 
@@ -93,7 +92,7 @@ pub(crate) struct Members {
     /// The address for Redis clients that each member has announced, this node included.
     pub(super) redis_addresses: Mutex<BTreeMap<u64, String>>,
     pub(crate) stats_source: OnceLock<StatsSource>,
-    pub(crate) probes: Probes,
+    pub(crate) probe_handler: OnceLock<ProbeHandler>,
 }
 
 impl Members {
@@ -121,7 +120,7 @@ impl Members {
             free_disk_bytes: Mutex::default(),
             redis_addresses: Mutex::default(),
             stats_source: OnceLock::new(),
-            probes: Probes::default(),
+            probe_handler: OnceLock::new(),
         }
     }
 

@@ -10,7 +10,7 @@ mod drain;
 mod membership;
 mod notices;
 pub(crate) mod overview;
-mod probes;
+
 mod redis_addresses;
 mod stats;
 mod stop_grants;

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use futures_util::stream::{BoxStream, FuturesUnordered};
-use futures_util::{StreamExt, stream};
+use futures_util::StreamExt;
+use futures_util::stream::{self, BoxStream, FuturesUnordered};
 use openraft::raft::VoteResponse;
 use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, timeout};
@@ -25,6 +25,7 @@ use crate::raft::peer::message::{
     TransactionTrace, frames, reply_frames, together,
 };
 use crate::raft::peer::{Messages, Rejection, SHARD_GROUP};
+use crate::raft::proposal::WriteOptions;
 use crate::raft::propose::ForwardedWrite;
 use crate::raft::read::ReadBarrier;
 use crate::telemetry::trace::{Context, Stages};
@@ -271,7 +272,10 @@ impl MemberHandles {
                 is_accepted: self.barrier.leader.batcher.scripts.kill(),
             }),
             PeerRequest::Probe(probe) => PeerResponse::Accepted(message::Accepted {
-                is_accepted: self.members.probes.wait_for(&probe.address).await,
+                is_accepted: match self.members.probe_handler.get() {
+                    Some(handler) => handler(probe).await,
+                    None => false,
+                },
             }),
             PeerRequest::Diverged(diverged) => {
                 self.members.has_diverged(&diverged);
@@ -443,7 +447,8 @@ impl MemberHandles {
             let (barrier, stages) =
                 (Arc::clone(&self.barrier), trace.map(|request| Stages::of(request, "queue")));
             results.push(async move {
-                reply_frames(place as u32, barrier.evaluate(batch, tag, deadline, stages).await)
+                let options = WriteOptions { tag, ..WriteOptions::until(deadline) };
+                reply_frames(place as u32, barrier.evaluate(batch, &options, stages).await)
             });
         }
         Ok(results.flat_map(stream::iter).boxed())

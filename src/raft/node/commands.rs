@@ -8,6 +8,7 @@ use super::handle::{Consistency, Node};
 use crate::commands::{Batch, Replies};
 use crate::model::{Demand, Key, Principal, Timestamp, Touch};
 use crate::raft::apply::{StreamMarks, Waiter};
+use crate::raft::proposal::WriteOptions;
 use crate::raft::read::Route;
 use crate::raft::{ReadError, WriteError};
 use crate::store::{Fault, View};
@@ -50,22 +51,27 @@ impl Node {
     ///
     /// # Errors
     /// As [`Node::write`].
-    pub(crate) async fn evaluate(&self, batch: Batch, deadline: Instant) -> Result<Replies, WriteError> {
+    pub(crate) async fn evaluate(
+        &self,
+        batch: Batch,
+        options: &WriteOptions<'_>,
+    ) -> Result<Replies, WriteError> {
         let batch = Arc::new(batch);
         let attempt = |route, tag| {
             let batch = Arc::clone(&batch);
             async move {
+                let options = &WriteOptions { tag, ..*options };
                 match route {
                     Route::Here(_) => {
-                        self.group.barrier.evaluate(batch, tag, deadline, Stages::begin("queue")).await
+                        self.group.barrier.evaluate(batch, options, Stages::begin("queue")).await
                     }
                     Route::There(id, handle) => {
-                        self.group.batch_forwarder.write((id, *handle), batch, tag, deadline).await
+                        self.group.batch_forwarder.write((id, *handle), batch, options).await
                     }
                 }
             }
         };
-        self.at_leader(&[], deadline, attempt).await
+        self.at_leader(&[], options, attempt).await
     }
 
     /// Follows the last ids of these streams through the entries whose time is at most `until`.

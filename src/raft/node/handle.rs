@@ -14,7 +14,7 @@ use crate::model::{Answer, Found, Key, Outcome, Principal, Query, Settings, Time
 use crate::raft::apply::Gone;
 use crate::raft::cluster::TRANSFER_TIMEOUT;
 use crate::raft::peer::message::{Notes, PeerRequest};
-use crate::raft::proposal::relayed_tag;
+use crate::raft::proposal::WriteOptions;
 use crate::raft::propose::Write;
 use crate::raft::read::Route;
 use crate::raft::status::{Compaction, Taken};
@@ -111,7 +111,7 @@ impl Node {
         reads: Vec<(usize, Query)>,
         deadline: Instant,
     ) -> Result<Reply, WriteError> {
-        self.transact_shared(Arc::new(transaction), reads, deadline).await
+        self.transact_shared(Arc::new(transaction), reads, &WriteOptions::until(deadline)).await
     }
 
     /// As [`Node::transact`], for a caller that may have to send the transaction elsewhere afterwards.
@@ -119,9 +119,9 @@ impl Node {
         &self,
         transaction: Arc<Transaction>,
         reads: Vec<(usize, Query)>,
-        deadline: Instant,
+        options: &WriteOptions<'_>,
     ) -> Result<Reply, WriteError> {
-        let reply = self.propose(transaction, reads, deadline).await?;
+        let reply = self.propose(transaction, reads, options).await?;
         reply.answers.iter().for_each(|answer| self.note_use(answer));
         Ok(reply)
     }
@@ -131,25 +131,26 @@ impl Node {
         &self,
         transaction: Arc<Transaction>,
         reads: Vec<(usize, Query)>,
-        deadline: Instant,
+        options: &WriteOptions<'_>,
     ) -> Result<Reply, WriteError> {
         let Group { batcher, leader, forwarder, .. } = &*self.group;
 
         if leader.is_alone() && !self.group.replica.diverged.load(Ordering::Relaxed) {
-            return batcher.write(transaction, reads, relayed_tag(), deadline).await;
+            return batcher.write(transaction, reads, options).await;
         }
         let attempt = |route, tag| {
             let (transaction, reads) = (Arc::clone(&transaction), reads.clone());
             async move {
+                let options = &WriteOptions { tag, ..*options };
                 match route {
-                    Route::Here(_) => batcher.write(transaction, reads, tag, deadline).await,
+                    Route::Here(_) => batcher.write(transaction, reads, options).await,
                     Route::There(id, handle) => {
-                        forwarder.write((id, *handle), Write { transaction, reads }, tag, deadline).await
+                        forwarder.write((id, *handle), Write { transaction, reads }, options).await
                     }
                 }
             }
         };
-        self.at_leader(&reads, deadline, attempt).await
+        self.at_leader(&reads, options, attempt).await
     }
 
     /// Answers a query, as far as `principal` may read in the state that answers it. Notes the use of its keys.

@@ -22,6 +22,7 @@ use crate::raft::cluster::full_disks;
 use crate::raft::log::HardState;
 use crate::raft::member::random_id;
 use crate::raft::outbound::Roster;
+use crate::raft::proposal::WriteOptions;
 use crate::raft::propose::Batcher;
 use crate::raft::time::ClusterTime;
 use crate::raft::{Failure, WriteError};
@@ -135,7 +136,8 @@ impl Leadership {
         while !self.replica.store.read().is_initialized() {
             let transaction = self.seed_transaction();
             let deadline = Instant::now() + SEED_TIMEOUT;
-            match self.batcher.write(Arc::new(transaction), Vec::new(), None, deadline).await {
+            match self.batcher.write(Arc::new(transaction), Vec::new(), &WriteOptions::until(deadline)).await
+            {
                 Ok(_) => self.unseeded.send_replace(None),
                 Err(error) => {
                     self.unseeded.send_replace(Some(error));

@@ -1,9 +1,9 @@
 //! Cluster operations that an operator asks any node for. The leader carries them out.
 
 use std::future::Future;
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use tokio::time::Instant;
 
@@ -12,7 +12,9 @@ use super::removal_watch::retire;
 use crate::model::{Level, NodeId};
 use crate::raft::cluster::{Cluster, Members};
 use crate::raft::datadir::Directory;
-use crate::raft::peer::message::{AdminTask, StatsReply, StatsRequest, StatsSource};
+use crate::raft::peer::message::{
+    AdminTask, PeerRequest, PeerResponse, Probe, ProbeHandler, StatsReply, StatsRequest, StatsSource,
+};
 use crate::raft::{ClusterError, OpenError, Retired};
 
 impl Node {
@@ -35,13 +37,17 @@ impl Node {
         self.group.members.redis_address(node.0)
     }
 
-    /// Notes that a client asks for this node's role. Returns the leader if the client asks all members at once, and this
-    /// node does not lead.
-    pub(crate) async fn leader_for_probe(&self, client: IpAddr) -> Option<NodeId> {
-        if self.level() < Level::TAGS {
-            return None;
+    /// Sets the handler of other members' probes. Only the first call counts.
+    pub(crate) fn set_probe_handler(&self, handler: ProbeHandler) {
+        let _ = self.group.members.probe_handler.set(handler);
+    }
+
+    /// Sends a probe to the handler of a member. `None` if the member does not respond.
+    pub(crate) async fn probe(&self, node: u64, probe: Probe, timeout: Duration) -> Option<bool> {
+        match self.group.leader.roster.handle(node)?.call(PeerRequest::Probe(probe), timeout).await {
+            Ok(PeerResponse::Accepted(reply)) => Some(reply.is_accepted),
+            _ => None,
         }
-        self.group.members.probes.leader_for(client, &self.group.members.leader).await
     }
 
     /// Sets the source of this node's stats. Only the first call counts.

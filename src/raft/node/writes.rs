@@ -26,7 +26,7 @@ use crate::commands::Replies;
 use crate::model::{Fence, Level, Query, Tag};
 use crate::raft::apply::{Settlement, Tagged};
 use crate::raft::peer::message::{Notes, PeerRequest, decode_replies};
-use crate::raft::proposal::{failover_deadline, has_client_gone, relayed_tag};
+use crate::raft::proposal::WriteOptions;
 use crate::raft::read::Route;
 use crate::raft::{Reply, WriteError};
 
@@ -61,20 +61,19 @@ impl Node {
     pub(super) async fn at_leader<T: FromLog, F: Future<Output = Result<T, WriteError>>>(
         &self,
         reads: &[(usize, Query)],
-        deadline: Instant,
+        options: &WriteOptions<'_>,
         attempt: impl Fn(Route, Option<Tag>) -> F,
     ) -> Result<T, WriteError> {
         let Group { leader, replica, .. } = &*self.group;
-        let wait_until = failover_deadline().map_or(deadline, |early| early.min(deadline));
+        let WriteOptions { deadline, failover_deadline, .. } = *options;
+        let wait_until = failover_deadline.map_or(deadline, |early| early.min(deadline));
         loop {
             if self.host.is_ending() || replica.diverged.load(Ordering::Relaxed) {
                 return Err(WriteError::Unavailable);
             }
-            if let Some(tag) = relayed_tag() {
-                return Box::pin(
-                    self.relay(tag, attempt(leader.route().ok_or(WriteError::NoLeader)?, Some(tag))),
-                )
-                .await;
+            if let Some(tag) = options.tag {
+                let response = attempt(leader.route().ok_or(WriteError::NoLeader)?, Some(tag));
+                return Box::pin(self.relay(tag, failover_deadline, response)).await;
             }
             let mut is_new_term = false;
             if let Some(route) = leader.route() {
@@ -85,7 +84,7 @@ impl Node {
                 let result = tokio::select! {
                     biased;
                     result = settle(response, tagged, wait_until) => result,
-                    () = self.fails_over_too_long(term) => Err(WriteError::UnknownOutcome),
+                    () = self.fails_over_too_long(term, failover_deadline) => Err(WriteError::UnknownOutcome),
                 };
                 match result {
                     // The leader is about to stop and takes no more writes. Wait for the next one.
@@ -97,7 +96,7 @@ impl Node {
             if !is_new_term {
                 leader.changed(wait_until).await.ok_or(WriteError::NoLeader)?;
             }
-            if has_client_gone().await || Instant::now() >= wait_until {
+            if options.has_client_gone().await || Instant::now() >= wait_until {
                 return Err(WriteError::NoLeader);
             }
         }
@@ -107,13 +106,14 @@ impl Node {
     async fn relay<T>(
         &self,
         tag: Tag,
+        failover_deadline: Option<Instant>,
         attempt: impl Future<Output = Result<T, WriteError>>,
     ) -> Result<T, WriteError> {
         tokio::select! {
             biased;
             // A leader that stops has taken nothing, so the sender may try the next one.
             result = attempt => result.map_err(|error| if error == WriteError::Unavailable { WriteError::NoLeader } else { error }),
-            () = self.fails_over_too_long(tag.term) => Err(WriteError::UnknownOutcome),
+            () = self.fails_over_too_long(tag.term, failover_deadline) => Err(WriteError::UnknownOutcome),
         }
     }
 
@@ -146,8 +146,8 @@ impl Node {
     }
 
     /// Returns once the client's failover deadline has passed, unless the leader of `term` is well.
-    async fn fails_over_too_long(&self, term: u64) {
-        let Some(deadline) = failover_deadline() else { return pending().await };
+    async fn fails_over_too_long(&self, term: u64, failover_deadline: Option<Instant>) {
+        let Some(deadline) = failover_deadline else { return pending().await };
         sleep_until(deadline).await;
         while self.group.leader.term() == term && self.group.contact.leader().is_some() {
             sleep(LEADER_CHECK_INTERVAL).await;

@@ -16,7 +16,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Duration, Instant, timeout_at};
 
-use super::client::has_client_gone;
+use super::client::WriteOptions;
 use super::packing::is_large;
 use crate::raft::WriteError;
 
@@ -68,11 +68,16 @@ impl Budget {
         Budget { small: room(), large: room(), backlog: Arc::new(backlog) }
     }
 
-    /// Waits until the budget has room for a transaction of `bytes`, which should complete before `deadline`.
+    /// Waits until the budget has room for a transaction of `bytes`, which should complete before its deadline.
     ///
     /// # Errors
     /// [`WriteError::Overloaded`] if there is no room in time, [`WriteError::Unavailable`] once closed.
-    pub(crate) async fn admit(&self, bytes: usize, deadline: Instant) -> Result<BudgetShare, WriteError> {
+    pub(crate) async fn admit(
+        &self,
+        bytes: usize,
+        options: &WriteOptions<'_>,
+    ) -> Result<BudgetShare, WriteError> {
+        let deadline = options.deadline;
         let cost = (bytes + OVERHEAD_BYTES).min(BUDGET_BYTES);
         let large = is_large(bytes).then(|| self.backlog.enter(cost as u64, deadline)).transpose()?;
         let room = Arc::clone(if large.is_some() { &self.large } else { &self.small });
@@ -81,7 +86,7 @@ impl Budget {
             return Ok(BudgetShare { room, large });
         }
         match timeout_at(deadline, room.acquire_many_owned(cost)).await {
-            Ok(Ok(_)) if has_client_gone().await => Err(WriteError::Overloaded),
+            Ok(Ok(_)) if options.has_client_gone().await => Err(WriteError::Overloaded),
             Ok(Ok(room)) => Ok(BudgetShare { room, large }),
             Ok(Err(_)) => Err(WriteError::Unavailable),
             Err(_) => Err(WriteError::Overloaded),
@@ -95,7 +100,8 @@ impl Budget {
         deadline: Instant,
     ) -> Result<Vec<BudgetShare>, WriteError> {
         let bytes = sizes.iter().map(|bytes| bytes + OVERHEAD_BYTES).sum::<usize>();
-        let mut all = self.admit(bytes.saturating_sub(OVERHEAD_BYTES), deadline).await?;
+        let mut all =
+            self.admit(bytes.saturating_sub(OVERHEAD_BYTES), &WriteOptions::until(deadline)).await?;
         let Some((_, others)) = sizes.split_last() else { return Ok(Vec::new()) };
         let mut shares: Vec<_> = others.iter().map(|bytes| all.split(bytes + OVERHEAD_BYTES)).collect();
         shares.push(all);
@@ -163,21 +169,30 @@ mod tests {
     async fn what_would_wait_too_long_is_refused_at_once() {
         let budget = Budget::new();
         for _ in 0..20 {
-            let place = budget.admit(LARGE, in_5_s()).await.expect("it is alone");
+            let place = budget.admit(LARGE, &WriteOptions::until(in_5_s())).await.expect("it is alone");
             tokio::time::advance(Duration::from_secs(1)).await;
             place.completed();
         }
         // 8 MiB a second: two come through in 2 s, and three in 3 s, which is more than half of the time.
         let mut places = Vec::new();
         for _ in 0..2 {
-            places.push(budget.admit(LARGE, in_5_s()).await.expect("two are no crowd"));
+            places.push(budget.admit(LARGE, &WriteOptions::until(in_5_s())).await.expect("two are no crowd"));
         }
-        places.push(budget.admit(1, in_5_s()).await.expect("a small one has nothing to do with it"));
-        let refused = budget.admit(LARGE, in_5_s()).now_or_never();
+        places.push(
+            budget
+                .admit(1, &WriteOptions::until(in_5_s()))
+                .await
+                .expect("a small one has nothing to do with it"),
+        );
+        let refused = budget.admit(LARGE, &WriteOptions::until(in_5_s())).now_or_never();
         assert!(matches!(refused, Some(Err(WriteError::Overloaded))));
-        assert!(budget.admit(LARGE, in_5_s() + Duration::from_secs(60)).await.is_ok(), "it has the time");
+        assert!(
+            budget.admit(LARGE, &WriteOptions::until(in_5_s() + Duration::from_secs(60))).await.is_ok(),
+            "it has the time"
+        );
         places.clear();
-        let alone = budget.admit(LARGE, Instant::now() + Duration::from_millis(100)).await;
+        let alone =
+            budget.admit(LARGE, &WriteOptions::until(Instant::now() + Duration::from_millis(100))).await;
         assert!(alone.is_ok());
     }
 
@@ -187,16 +202,20 @@ mod tests {
         let budget = Budget::new();
         let later = Instant::now() + Duration::from_secs(3_600);
         let mut large = Vec::new();
-        while let Some(place) = budget.admit(LARGE, later).now_or_never() {
+        while let Some(place) = budget.admit(LARGE, &WriteOptions::until(later)).now_or_never() {
             large.push(place.expect("they have an hour"));
         }
         assert_eq!(large.len(), BUDGET_BYTES / (LARGE + OVERHEAD_BYTES));
-        let mut waits = Box::pin(budget.admit(LARGE, later));
+        let options = WriteOptions::until(later);
+        let mut waits = Box::pin(budget.admit(LARGE, &options));
         assert!(waits.as_mut().now_or_never().is_none());
-        assert!(budget.admit(1_000, later).now_or_never().is_some());
+        assert!(budget.admit(1_000, &WriteOptions::until(later)).now_or_never().is_some());
         large.pop();
         assert!(waits.now_or_never().is_some());
         budget.close();
-        assert!(matches!(budget.admit(LARGE, later).await, Err(WriteError::Unavailable)));
+        assert!(matches!(
+            budget.admit(LARGE, &WriteOptions::until(later)).await,
+            Err(WriteError::Unavailable)
+        ));
     }
 }

@@ -12,10 +12,7 @@ mod proposals;
 mod wakeup;
 
 pub(crate) use budget::{Budget, BudgetShare};
-pub(crate) use client::{
-    CLIENT_CHECK_INTERVAL, failover_deadline, for_client, has_client_gone, relay, relayed_tag,
-    wait_or_withdraw,
-};
+pub(crate) use client::{CLIENT_CHECK_INTERVAL, Liveness, WriteOptions, wait_or_withdraw};
 pub(crate) use held::{Evaluated, Held, RoundSender};
 pub(crate) use packing::{InFlight, InFlightSlot, Packing, ParcelKind, Ticket};
 pub use proposals::Reply;

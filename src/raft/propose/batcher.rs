@@ -16,7 +16,7 @@ use bytes::Bytes;
 use openraft::errors::ClientWriteError;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{sleep, sleep_until};
 
 use super::disks::{DiskSpace, Disks, SPACE_CHECK_INTERVAL};
 use super::queue::{Content, Next, Parcel, Phase, Queue, QueuedTransaction};
@@ -25,11 +25,11 @@ use super::script_thread::ScriptThread;
 use super::staging;
 use crate::commands::{self, Census, Turns};
 use crate::model::limits::MAX_ROUND_BYTES;
-use crate::model::{Command, Fence, LogEntry, Query, Tag, Touch, Transaction, codec};
+use crate::model::{Command, Fence, LogEntry, Query, Touch, Transaction, codec};
 use crate::raft::apply::{LruSample, MemoryLimit, Raft, Replica};
 use crate::raft::proposal::{
     Batch, Budget, Caller, Evaluated, InFlight, InFlightSlot, Proposal, ReplySender, Ticket, Wakeup,
-    wait_or_withdraw,
+    WriteOptions, wait_or_withdraw,
 };
 use crate::raft::time::ClusterTime;
 use crate::raft::types::{TypeConfig, committed_leader, type_config};
@@ -117,23 +117,29 @@ impl Batcher {
         self.memory.get().map_or(u64::MAX, MemoryLimit::spare_bytes)
     }
 
-    /// Queues a batch for a round, and waits for its replies until `deadline`.
+    /// Queues a batch for a round, and waits for its replies until the deadline.
     pub(crate) async fn evaluate(
         &self,
         batch: Arc<commands::Batch>,
-        tag: Option<Tag>,
-        deadline: Instant,
+        options: &WriteOptions<'_>,
         stages: Option<Box<Stages>>,
     ) -> Result<Evaluated, WriteError> {
         let bytes = batch.size();
         if bytes > MAX_ROUND_BYTES {
             return Err(WriteError::TooLarge);
         }
-        self.disks.wait_for_room(deadline).await?;
-        let budget = self.budget.admit(bytes, deadline).await?;
+        self.disks.wait_for_room(options).await?;
+        let budget = self.budget.admit(bytes, options).await?;
         let ((sender, receiver), is_claimed) = (oneshot::channel(), Arc::<AtomicBool>::default());
-        let waiting =
-            Waiting { batch, tag, deadline, is_claimed: Arc::clone(&is_claimed), sender, budget, stages };
+        let waiting = Waiting {
+            batch,
+            tag: options.tag,
+            deadline: options.deadline,
+            is_claimed: Arc::clone(&is_claimed),
+            sender,
+            budget,
+            stages,
+        };
         let may_go = {
             let mut queue = self.queue.lock();
             queue.check(false)?;
@@ -143,32 +149,32 @@ impl Batcher {
         };
         let _pending = Counted::one_of(&self.pending);
         self.wakeup.arrived(may_go).await;
-        wait_or_withdraw(receiver, deadline, || !is_claimed.swap(true, Ordering::AcqRel)).await
+        wait_or_withdraw(receiver, options, || !is_claimed.swap(true, Ordering::AcqRel)).await
     }
 
-    /// Queues a transaction and waits for its reply until `deadline`.
+    /// Queues a transaction and waits for its reply until the deadline.
     pub(crate) async fn write(
         &self,
         transaction: Arc<Transaction>,
         reads: Vec<(usize, Query)>,
-        tag: Option<Tag>,
-        deadline: Instant,
+        options: &WriteOptions<'_>,
     ) -> Result<Reply, WriteError> {
         if transaction.validate().is_err() {
             return Err(WriteError::TooLarge);
         }
-        self.disks.wait_for_room(deadline).await?;
+        self.disks.wait_for_room(options).await?;
         let bytes = transaction.size();
-        let budget = self.budget.admit(bytes, deadline).await?;
+        let budget = self.budget.admit(bytes, options).await?;
         let (sender, receiver) = oneshot::channel();
         let caller =
             Caller { reads, sender: ReplySender::Own(sender), budget, stages: Stages::begin("queue") };
-        let (ticket, may_go) = self.enqueue(QueuedTransaction { transaction, tag, caller }, bytes)?;
+        let (ticket, may_go) =
+            self.enqueue(QueuedTransaction { transaction, tag: options.tag, caller }, bytes)?;
         let _pending = Counted::one_of(&self.pending);
         let mut waiting = Withdrawal(self, Some(ticket));
         self.wakeup.arrived(may_go).await;
         let result =
-            wait_or_withdraw(receiver, deadline, || self.withdraw(ticket) == WriteError::Overloaded).await;
+            wait_or_withdraw(receiver, options, || self.withdraw(ticket) == WriteError::Overloaded).await;
         waiting.1 = None;
         result
     }

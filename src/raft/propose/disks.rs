@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use crate::raft::WriteError;
-use crate::raft::proposal::has_client_gone;
+use crate::raft::proposal::WriteOptions;
 use crate::wal::{Admission, Grant, Lack, Urgency, Wal, append_bytes};
 
 /// How often a waiting write checks whether the disk has space again.
@@ -71,12 +71,12 @@ impl DiskSpace {
         }
     }
 
-    pub(super) async fn wait_for_room(&self, deadline: Instant) -> Result<(), WriteError> {
+    pub(super) async fn wait_for_room(&self, options: &WriteOptions<'_>) -> Result<(), WriteError> {
         loop {
             match self.state() {
                 Disks::Open => return Ok(()),
                 Disks::Closed(error) => return Err(error),
-                Disks::MakeRoom if Instant::now() >= deadline || has_client_gone().await => {
+                Disks::MakeRoom if Instant::now() >= options.deadline || options.has_client_gone().await => {
                     return Err(WriteError::OutOfDisk);
                 }
                 Disks::MakeRoom => sleep(SPACE_CHECK_INTERVAL).await,

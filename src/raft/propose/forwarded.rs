@@ -9,8 +9,8 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use futures_util::stream::BoxStream;
-use futures_util::{FutureExt, StreamExt, stream};
+use futures_util::stream::{self, BoxStream};
+use futures_util::{FutureExt, StreamExt};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout_at};
 
@@ -18,7 +18,7 @@ use super::batcher::Batcher;
 use super::queue::QueuedTransaction;
 use crate::model::{Outcome, Query, Tag, Timestamp, Transaction};
 use crate::raft::WriteError;
-use crate::raft::proposal::{BudgetShare, Caller, Reply, ReplySender, Ticket, WriteResult};
+use crate::raft::proposal::{BudgetShare, Caller, Reply, ReplySender, Ticket, WriteOptions, WriteResult};
 use crate::telemetry::trace::{Context, Stages};
 
 /// A transaction that another member has forwarded.
@@ -83,7 +83,7 @@ impl Batcher {
             return Err(WriteError::TooLarge);
         }
         let latest = writes.iter().map(|write| write.deadline).max().unwrap_or_else(Instant::now);
-        self.disks.wait_for_room(latest).await?;
+        self.disks.wait_for_room(&WriteOptions::until(latest)).await?;
         let sizes: Vec<usize> = writes.iter().map(|write| write.transaction.size()).collect();
         let shares = self.budget.admit_all(&sizes, latest).await?;
         let now = Instant::now();
@@ -221,7 +221,8 @@ mod tests {
         batcher.lead(1);
         let transaction = Arc::new(Transaction::single(Command::Clear));
         let deadline = Instant::now() + Duration::from_secs(5);
-        let mut write = Box::pin(batcher.write(Arc::clone(&transaction), Vec::new(), None, deadline));
+        let options = WriteOptions::until(deadline);
+        let mut write = Box::pin(batcher.write(Arc::clone(&transaction), Vec::new(), &options));
         assert!(tokio::time::timeout(Duration::from_secs(1), &mut write).await.is_err());
         assert_eq!(Arc::strong_count(&transaction), 2, "the queue has it");
         drop(write);
@@ -236,7 +237,7 @@ mod tests {
         let begun = Instant::now();
         let mut held = Vec::new();
         for bytes in [256 << 10, 0] {
-            while let Ok(share) = batcher.budget.admit(bytes, begun).await {
+            while let Ok(share) = batcher.budget.admit(bytes, &WriteOptions::until(begun)).await {
                 held.push(share);
             }
         }

@@ -23,9 +23,9 @@ use crate::raft::outbound::PeerHandle;
 use crate::raft::peer::message::{Forward, TagsMessage, TransactionTrace};
 use crate::raft::peer::{CallError, Rejection};
 use crate::raft::proposal::{
-    Budget, CLIENT_CHECK_INTERVAL, InFlight, InFlightSlot, Packing, Ticket, Wakeup, budget, wait_or_withdraw,
+    Budget, CLIENT_CHECK_INTERVAL, InFlight, InFlightSlot, Packing, Ticket, Wakeup, WriteOptions, budget,
+    wait_or_withdraw,
 };
-
 use crate::telemetry::trace::{self, Span};
 
 /// The forwarder waits for an answer until this long after the last deadline in the message.
@@ -100,24 +100,24 @@ impl<W: Forwardable> Forwarder<W> {
         self.forwarded.load(Ordering::Relaxed)
     }
 
-    /// Forwards a transaction to the leader `to` and waits for its reply until `deadline`.
+    /// Forwards a transaction to the leader `to` and waits for its reply until the deadline.
     pub(crate) async fn write(
         &self,
         to: (u64, PeerHandle),
         work: W,
-        tag: Option<Tag>,
-        deadline: Instant,
+        options: &WriteOptions<'_>,
     ) -> Result<W::Reply, WriteError> {
         let (commands, bytes) = work.measure().ok_or(WriteError::TooLarge)?;
-        let budget = self.budget.admit(bytes, deadline).await?;
+        let budget = self.budget.admit(bytes, options).await?;
         let (sender, receiver) = oneshot::channel();
 
         let span = trace::current().and_then(|request| Span::child("forward", request));
-        let waiting = QueuedForward { work, tag, deadline, sender, budget, span };
+        let waiting =
+            QueuedForward { work, tag: options.tag, deadline: options.deadline, sender, budget, span };
         let (ticket, may_go) = self.enqueue(to, waiting, commands, bytes)?;
         self.forwarded.fetch_add(1, Ordering::Relaxed);
         self.wakeup.arrived(may_go).await;
-        wait_or_withdraw(receiver, deadline, || self.queue.lock().packing.withdraw(ticket)).await
+        wait_or_withdraw(receiver, options, || self.queue.lock().packing.withdraw(ticket)).await
     }
 
     /// Queues a transaction. Transactions that wait for another leader go back to their callers: they were

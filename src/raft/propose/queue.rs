@@ -190,10 +190,10 @@ mod tests {
     use super::*;
     use crate::commands::{Batch, Terms};
     use crate::model::Command;
-    use crate::raft::proposal::{Budget, BudgetShare, ReplySender};
+    use crate::raft::proposal::{Budget, BudgetShare, ReplySender, WriteOptions};
 
     async fn share() -> BudgetShare {
-        Budget::new().admit(1, Instant::now() + Duration::from_secs(60)).await.unwrap()
+        Budget::new().admit(1, &WriteOptions::until(Instant::now() + Duration::from_secs(60))).await.unwrap()
     }
 
     async fn push_write(queue: &mut Queue, tag: Option<Tag>) {

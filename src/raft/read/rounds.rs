@@ -2,13 +2,10 @@
 
 use std::sync::Arc;
 
-use tokio::time::Instant;
-
 use super::read_index::ReadBarrier;
 use crate::commands::{Batch, Replies};
-use crate::model::Tag;
 use crate::raft::WriteError;
-use crate::raft::proposal::Evaluated;
+use crate::raft::proposal::{Evaluated, WriteOptions};
 use crate::telemetry::trace::Stages;
 
 impl ReadBarrier {
@@ -16,15 +13,14 @@ impl ReadBarrier {
     pub(crate) async fn evaluate(
         self: &Arc<Self>,
         batch: Arc<Batch>,
-        tag: Option<Tag>,
-        deadline: Instant,
+        options: &WriteOptions<'_>,
         stages: Option<Box<Stages>>,
     ) -> Result<Replies, WriteError> {
         let batcher = &self.leader.batcher;
-        let Evaluated { replies, unconfirmed_term } = batcher.evaluate(batch, tag, deadline, stages).await?;
+        let Evaluated { replies, unconfirmed_term } = batcher.evaluate(batch, options, stages).await?;
         let Some(term) = unconfirmed_term else { return Ok(replies) };
         // A barrier that ends in the same term shows that no other leader had written before the round.
-        let is_confirmed = self.wait(false, deadline).await.is_ok() && batcher.term() == Some(term);
+        let is_confirmed = self.wait(false, options.deadline).await.is_ok() && batcher.term() == Some(term);
         if is_confirmed { Ok(replies) } else { Err(WriteError::NoLeader) }
     }
 }

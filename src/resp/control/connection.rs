@@ -51,7 +51,7 @@ pub(super) async fn select(
 async fn selected(session: &Session, request: &Request<'_>) -> Result<Database, Failure> {
     let database = request.args(1).database()?;
     if database != Database::DEFAULT {
-        session.shared.gate.kv()?.require_types("a database other than 0").await?;
+        session.shared.gate.kv()?.levels.require_types("a database other than 0").await?;
     }
     Ok(database)
 }

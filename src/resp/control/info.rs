@@ -64,7 +64,7 @@ pub(super) async fn info(
     // Only these sections ask the leader.
     let asks = sections.contains(&"replication") || sections.contains(&"raft");
     let view = match kv {
-        Some(kv) if asks => Some(kv.cluster(&session.principal()).await?),
+        Some(kv) if asks => Some(kv.members.cluster(&session.principal()).await?),
         _ => None,
     };
     if let Some((master, view)) = master.zip(view.as_ref()) {
@@ -115,8 +115,8 @@ fn sections(request: &Request<'_>) -> Vec<&'static str> {
 
 /// The placement rules. `kvorum import` reads them, to keep its own keys in the right hash slots.
 fn placement(kv: &Kv, lines: &mut Lines) {
-    lines.add("placement_split", u8::from(kv.is_split()));
-    for (number, Rule { scope, placement }) in kv.rules().list().iter().enumerate() {
+    lines.add("placement_split", u8::from(kv.shards.is_split()));
+    for (number, Rule { scope, placement }) in kv.shards.rules().list().iter().enumerate() {
         let database = scope.database.map(|database| database.to_string()).unwrap_or_default();
         let (name, prefix) = (placement.name(), &scope.prefix);
         lines.add(
@@ -201,8 +201,8 @@ fn clients(shared: &Shared, kv: &Kv, lines: &mut Lines) {
     lines.add("connected_clients", shared.clients.len());
     lines.add("maxclients", shared.max_connections);
     lines.add("blocked_clients", shared.clients.list().iter().filter(|client| client.is_blocked()).count());
-    lines.add("held_pops", kv.held_pops());
-    let pubsub = kv.pubsub_stats();
+    lines.add("held_pops", kv.blocked.held_pops());
+    let pubsub = kv.subscriptions.pubsub_stats();
     lines.add("tracking_clients", pubsub.trackers);
     lines.add("pubsub_clients", pubsub.subscribers);
 }
@@ -218,7 +218,7 @@ fn human(bytes: u64) -> String {
 
 /// The policy that clients see. Libraries refuse to work or warn unless it is `noeviction`, the default of Redis.
 pub(super) fn reported_policy(kv: &Kv) -> &'static str {
-    if kv.has_idle_default_policy() { "noeviction" } else { kv.eviction_policy().redis_name() }
+    if kv.settings.has_idle_default_policy() { "noeviction" } else { kv.eviction_policy().redis_name() }
 }
 
 fn memory(shared: &Shared, kv: &Kv, stats: &Stats, lines: &mut Lines) {
@@ -291,7 +291,8 @@ fn counters(shared: &Shared, kv: &Kv, totals: Totals, lines: &mut Lines) {
     lines.add("evicted_keys", totals.evictions);
     lines.add("keyspace_hits", totals.hits);
     lines.add("keyspace_misses", totals.misses);
-    let PubSubStats { names: [channels, patterns, shards], tracked_keys, .. } = kv.pubsub_stats();
+    let PubSubStats { names: [channels, patterns, shards], tracked_keys, .. } =
+        kv.subscriptions.pubsub_stats();
     lines.add("pubsub_channels", channels);
     lines.add("pubsub_patterns", patterns);
     lines.add("pubsubshard_channels", shards);
@@ -374,10 +375,10 @@ fn keyspace(kv: &Kv, is_on_cluster_port: bool, lines: &mut Lines) {
         lines.add(format!("db{database}"), format!("keys={keys},expires={expiring},avg_ttl={ttl_ms}"));
     }
     // Clients of the plain port see all shards, but the lines above count one.
-    if !kv.is_split() || is_on_cluster_port {
+    if !kv.shards.is_split() || is_on_cluster_port {
         return;
     }
-    let view = kv.known_shards();
+    let view = kv.resharding.known_shards();
     lines.add("keyspace_shard", view.own);
     lines.add("keyspace_shards", view.shards.len());
     let owners = view.shards.iter().filter(|shard| !shard.slots.is_empty());

@@ -8,7 +8,7 @@ use crate::commands::{Failure, Output, Request, ScanOptions, glob};
 use crate::model::limits::{MAX_READ_BYTES, MAX_SCAN_ITEMS};
 use crate::model::{Answer, Item, Kind, Listing, Query};
 use crate::resp::session::Session;
-use crate::service::{Error, KeyScan, LAYOUT_CHANGED};
+use crate::service::{Error, KeyScan};
 
 /// Keys among which RANDOMKEY chooses.
 const SAMPLE: usize = 16;
@@ -19,9 +19,10 @@ pub(super) const STEPS_A_TURN: usize = 1 << 16;
 async fn page(session: &Session, cursor: u64, limit: usize, prefix: &[u8]) -> Result<Listing, Error> {
     let scan =
         KeyScan { database: session.database, cursor, limit, prefix: prefix.to_vec().into(), values: false };
-    let (kv, principal) = (session.shared.gate.kv()?, session.principal());
-    let list = pin!(kv.list(&principal, &scan, session.consistency));
-    Ok(kv.read_with_quorum(Instant::now(), session.consistency, list).await?.0)
+    let kv = session.shared.gate.kv()?;
+    let caller = session.caller();
+    let list = pin!(kv.keys.list(&caller, &scan, session.consistency));
+    Ok(kv.failover.read_with_quorum(Instant::now(), session.consistency, list).await?.0)
 }
 
 /// The items whose keys match. Other connections run in between.
@@ -46,7 +47,8 @@ pub(super) async fn count(session: &Session, is_wanted: impl Fn(&[u8]) -> bool) 
     let (mut count, mut cursor) = (0, Some(0));
     while let Some(at) = cursor {
         (count, cursor) = match page(session, at, MAX_SCAN_ITEMS, b"").await {
-            Err(error) if error == LAYOUT_CHANGED => (0, Some(0)),
+            // Hash slots have moved since the first page.
+            Err(Error::Conflict(_)) if at != 0 => (0, Some(0)),
             Err(error) => return Err(error.into()),
             Ok(page) => (
                 count + page.items.iter().filter(|(item, _)| is_wanted(item.key.as_bytes())).count(),
@@ -80,7 +82,8 @@ pub(super) async fn list(
     let mut cursor = Some(0);
     while let Some(at) = cursor {
         let page = match page(session, at, MAX_SCAN_ITEMS, glob::prefix(pattern)).await {
-            Err(error) if error == LAYOUT_CHANGED => {
+            // Hash slots have moved since the first page.
+            Err(Error::Conflict(_)) if at != 0 => {
                 (found, count, cursor) = (Output::new(output.protocol), 0, Some(0));
                 continue;
             }
@@ -98,7 +101,7 @@ pub(super) async fn list(
         if bytes > MAX_READ_BYTES && bytes > kv.stats(&session.principal())?.store.bytes / 4 {
             return Err(Failure::of("ERR too many keys for one reply: use SCAN"));
         }
-        kv.reserve_reply(output.len() + found.len()).await?;
+        kv.keys.reserve_reply(&session.requester, output.len() + found.len()).await?;
         cursor = page.cursor;
     }
     output.array(count);
@@ -114,7 +117,7 @@ pub(super) async fn scan(
     let options @ ScanOptions { cursor, pattern, count, .. } = ScanOptions::parse(request)?;
     let mut page = match page(session, cursor, count, glob::prefix(pattern)).await {
         // SCAN may return a key twice, but must not miss one.
-        Err(error) if error == LAYOUT_CHANGED => page(session, 0, count, glob::prefix(pattern)).await?,
+        Err(Error::Conflict(_)) if cursor != 0 => page(session, 0, count, glob::prefix(pattern)).await?,
         page => page?,
     };
     page.items.retain(|(_, found)| options.wants(*found));
@@ -130,7 +133,7 @@ pub(super) async fn scan(
 pub(super) async fn random(session: &Session, output: &mut Output) -> Result<(), Failure> {
     let luck = getrandom::u64().map_err(|_| Failure::from(Error::Internal))?;
     let mut cursor =
-        Some(session.shared.gate.kv()?.random_cursor(&session.principal(), session.database, luck)?);
+        Some(session.shared.gate.kv()?.keys.random_cursor(&session.caller(), session.database, luck)?);
     let mut is_second_round = cursor == Some(0);
     while let Some(at) = cursor {
         let page = page(session, at, SAMPLE, b"").await?;
@@ -153,7 +156,7 @@ pub(super) async fn frequency(
 ) -> Result<(), Failure> {
     let (kv, query) = (session.shared.gate.kv()?, Query::Get(request.key(2)?));
     // A look at how a key is stored is no use of it.
-    match kv.ask(&session.principal(), "object", &query, session.consistency, false).await?.answer {
+    match kv.keys.ask(&session.caller(), "object", &query, session.consistency, false).await?.answer {
         Answer::Value(Some(found)) | Answer::Collection(found) => output.integer(kv.uses(&found) as i64),
         _ => output.null(),
     }

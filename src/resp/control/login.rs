@@ -62,7 +62,7 @@ pub(crate) fn authorize(session: &Session, call: &Call<'_>) -> Result<(), Failur
             Some(Failure::no_command(&kv.name_of(&principal).unwrap_or_default(), spec.name))
         }
         Err(error) => return Err(error.into()),
-        Ok(()) => kv.check_restrictions(&principal, &[*call]).err(),
+        Ok(()) => kv.access.check_restrictions(&principal, &[*call]).err(),
     };
     if let Some(failure) = denial {
         log::note(session, call, session.queue.is_some());
@@ -95,7 +95,7 @@ async fn authenticate(session: &mut Session, user: Option<&[u8]>, password: &[u8
     let is_token = str::from_utf8(password).is_ok_and(|text| Presented::parse(text).is_some());
     let name = user.unwrap_or(DEFAULT_USER.as_bytes());
     let is_default = name == DEFAULT_USER.as_bytes();
-    if is_default && !kv.checks_credentials().await {
+    if is_default && !kv.accounts.checks_credentials().await {
         return if user.is_some() || is_token { Ok(()) } else { Err(NO_PASSWORD) };
     }
     let (Ok(name), Ok(password)) = (str::from_utf8(name), str::from_utf8(password)) else {
@@ -105,8 +105,8 @@ async fn authenticate(session: &mut Session, user: Option<&[u8]>, password: &[u8
     let named = Some(name).filter(|_| !(is_default && is_token));
     let origin = session.origin();
     let principal = {
-        let check = pin!(kv.authenticate(&origin, named, password.into()));
-        kv.read_with_quorum(Instant::now(), Consistency::Linearizable, check).await?
+        let check = pin!(kv.accounts.authenticate(&origin, named, password.into()));
+        kv.failover.read_with_quorum(Instant::now(), Consistency::Linearizable, check).await?
     };
     session.log_in(principal);
     Ok(())

@@ -33,7 +33,7 @@ pub(super) fn prepare_sync(
 }
 
 pub(super) async fn save(session: &Session, output: &mut Output) -> Result<(), Failure> {
-    let taken = Box::pin(session.shared.gate.kv()?.snapshot(&session.caller())).await;
+    let taken = Box::pin(session.shared.gate.kv()?.backups.snapshot(&session.caller())).await;
     taken.map_err(|error| failure(error, SAVING))?;
     ok(output)
 }
@@ -46,14 +46,14 @@ pub(super) async fn save_in_background(
     if request.len() > 2 || request.len() == 2 && !request.is(1, "SCHEDULE") {
         return Err(Failure::SYNTAX);
     }
-    let begun = Box::pin(session.shared.gate.kv()?.begin_snapshot(&session.caller())).await;
+    let begun = Box::pin(session.shared.gate.kv()?.backups.begin_snapshot(&session.caller())).await;
     begun.map_err(|error| failure(error, SAVING))?;
     output.simple("Background saving started");
     Ok(())
 }
 
 pub(super) async fn rewrite_log(session: &Session, output: &mut Output) -> Result<(), Failure> {
-    let begun = Box::pin(session.shared.gate.kv()?.begin_compaction(&session.caller())).await;
+    let begun = Box::pin(session.shared.gate.kv()?.backups.begin_compaction(&session.caller())).await;
     begun.map_err(|error| failure(error, REWRITING))?;
     output.simple("Background append only file rewriting started");
     Ok(())

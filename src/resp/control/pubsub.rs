@@ -25,11 +25,11 @@ pub(super) async fn subscribe(
 ) -> Result<(), Failure> {
     let (kv, principal) = (session.shared.gate.kv()?, session.principal());
     let is_allowed = kv.knows(&principal).is_ok()
-        && request.words(1).all(|name| kv.may_subscribe(&principal, scope, name));
+        && request.words(1).all(|name| kv.access.may_subscribe(&principal, scope, name));
     if !is_allowed && sentinel::is_subscription(session, scope, request) {
         return subscribe_unrouted(session, scope, request, output);
     }
-    kv.require_types("pub/sub").await?;
+    kv.levels.require_types("pub/sub").await?;
     request.words(1).try_for_each(check_channel)?;
     if !is_allowed {
         log::note(session, &Call { spec: find(request)?, request: *request }, false);
@@ -37,7 +37,7 @@ pub(super) async fn subscribe(
     }
     // As in Redis. The subscription outlasts a move of its hash slot, because every node follows all shards.
     if scope == Scope::Shard && session.is_on_cluster_port() {
-        kv.check_slots(request.words(1).map(|channel| (request.database, channel)))?;
+        kv.shards.check_slots(request.words(1).map(|channel| (request.database, channel)))?;
         if let Some(map) = Map::sharded(session, kv)? {
             map.check_owner(HashSlot::of(request.word(1)))?;
         }
@@ -139,12 +139,13 @@ pub(crate) async fn local_pubsub(
     let is_sharded = request.is(1, "SHARDCHANNELS") || request.is(1, "SHARDNUMSUB");
     let scope = if is_sharded { Scope::Shard } else { Scope::Channel };
     if request.is(1, "NUMPAT") {
-        output.count(kv.pubsub_stats().names.get(Scope::Pattern as usize).copied().unwrap_or(0));
+        output
+            .count(kv.subscriptions.pubsub_stats().names.get(Scope::Pattern as usize).copied().unwrap_or(0));
     } else if request.is(1, "NUMSUB") || request.is(1, "SHARDNUMSUB") {
         output.array(2 * (request.len() - 2));
         for name in request.words(2) {
             output.bulk(name);
-            output.count(kv.local_subscribers(&principal, scope, name)?);
+            output.count(kv.subscriptions.local_subscribers(&principal, scope, name)?);
         }
     } else {
         let pattern: &[u8] = match request.len() {
@@ -153,8 +154,8 @@ pub(crate) async fn local_pubsub(
             _ => return Err(Failure::usage(request)),
         };
         check_channel(pattern)?;
-        let found = matching(pattern, kv.local_channels(&principal, scope)).await;
-        kv.reserve_reply(found.iter().map(Bytes::len).sum()).await?;
+        let found = matching(pattern, kv.subscriptions.local_channels(&principal, scope)).await;
+        kv.keys.reserve_reply(&session.requester, found.iter().map(Bytes::len).sum()).await?;
         output.array(found.len());
         found.iter().for_each(|name| output.bulk(name));
     }

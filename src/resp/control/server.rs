@@ -16,7 +16,7 @@ pub(super) fn time(output: &mut Output) -> Result<(), Failure> {
 }
 
 pub(super) async fn kill_script(session: &Session, output: &mut Output) -> Result<(), Failure> {
-    if !session.shared.gate.kv()?.kill_script(&session.caller()).await? {
+    if !session.shared.gate.kv()?.keys.kill_script(&session.caller()).await? {
         return Err(Failure::of("NOTBUSY No scripts in execution right now."));
     }
     output.simple("OK");
@@ -30,7 +30,7 @@ pub(super) fn slow_log(session: &Session, request: &Request<'_>, output: &mut Ou
         _ => return Err(Failure::usage(request)),
     };
     let count = count.ok_or(Failure::of("ERR count should be greater than or equal to -1"))?;
-    let max_entries = session.shared.gate.kv()?.slow_entries();
+    let max_entries = session.shared.gate.kv()?.settings.slow_entries();
     let entries = session.shared.slow_log.newest(usize::try_from(count).unwrap_or(usize::MAX), max_entries);
     output.array(entries.len());
     for entry in entries {
@@ -47,7 +47,7 @@ pub(super) fn slow_log(session: &Session, request: &Request<'_>, output: &mut Ou
 }
 
 pub(super) fn slow_log_length(session: &Session, output: &mut Output) -> Result<(), Failure> {
-    output.count(session.shared.slow_log.trim(session.shared.gate.kv()?.slow_entries()));
+    output.count(session.shared.slow_log.trim(session.shared.gate.kv()?.settings.slow_entries()));
     Ok(())
 }
 

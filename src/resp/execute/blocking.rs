@@ -88,18 +88,19 @@ pub(super) async fn run(
 ) -> Result<End, Failure> {
     let Some(mut wait) = call.spec.wait(&call.request) else {
         // The handler rejects the command, with the first of its errors.
-        return Ok(End::Reply(
-            evaluate::pipeline(session, &[call], output.protocol).await?.into_replies().into(),
-        ));
+        let liveness = session.begin_command();
+        let executed =
+            outlet.attend(liveness, pin!(evaluate::pipeline(session, &[call], output.protocol))).await?;
+        return Ok(End::Reply(executed.into_replies().into()));
     };
     if wait.unresolved.is_empty() {
         return repeat(session, (call, wait), output, outlet).await;
     }
     let kv = session.shared.gate.kv()?;
-    let ids = match kv.last_ids(&session.principal(), &wait.unresolved_keys()).await {
+    let ids = match kv.keys.last_ids(&session.caller(), &wait.unresolved_keys()).await {
         Ok(ids) => ids,
         // A second try would read the ids of a later time.
-        Err(error) if kv.is_outage(&error) => return Ok(End::Close),
+        Err(error) if kv.failover.is_outage(&error) => return Ok(End::Close),
         Err(error) => return Err(error.into()),
     };
     let resolved = wait.resolve(&call.request, &ids);
@@ -115,8 +116,8 @@ async fn repeat(
 ) -> Result<End, Failure> {
     let (shared, stopping) = (Arc::clone(&session.shared), session.stopping.clone());
     let kv = shared.gate.kv()?;
-    let mut lookout = kv.lookout();
-    let waiter = kv.waiter(demands, session.client.id, timeout);
+    let mut lookout = kv.blocked.lookout();
+    let waiter = kv.blocked.waiter(demands, session.client.id, timeout);
     let deadline = timeout.and_then(|timeout| Instant::now().checked_add(timeout));
     let (protocol, is_tracked) = (output.protocol, session.track(&call));
     let mut blocked = Blocked { kv, call, protocol, waiter, deadline, progress: Progress::New, is_tracked };
@@ -130,7 +131,7 @@ async fn repeat(
             if has_waited && outlet.has_gone() || outlet.has_given_up() {
                 break;
             }
-            let next = outlet.attend(session.failover_deadline(), pin!(blocked.attempt(session))).await?;
+            let next = outlet.attend(session.begin_command(), pin!(blocked.attempt(session))).await?;
             match next {
                 Next::End(end) => {
                     // Dropping the pop of a client that has gone returns its elements.
@@ -152,7 +153,7 @@ async fn repeat(
         if outlet.send_pushes(session, &mut Output::new(output.protocol)).await.is_err() {
             break;
         }
-        let _blocked = kv.count_blocked();
+        let _blocked = kv.blocked.count_blocked();
         let is_waiting = blocked.progress == Progress::Waiting;
         let deadline = deadline.filter(|_| is_waiting || !blocked.is_late());
         tokio::select! {
@@ -167,8 +168,8 @@ async fn repeat(
             () = &mut stopped => break,
             () = blocked.waiter.changed() => {}
             () = poll_fn(|context| session.client.mailbox.poll(context)) => {}
-            () = lookout.changed() => if kv.check_quorum().is_err() { break },
-            () = sleep(delay) => if kv.check_quorum().is_err() { break },
+            () = lookout.changed() => if kv.failover.check_quorum().is_err() { break },
+            () = sleep(delay) => if kv.failover.check_quorum().is_err() { break },
         }
     }
     Ok(End::Close)
@@ -181,9 +182,9 @@ impl Blocked<'_> {
             return Ok(());
         }
         let principal = session.principal();
-        let barrier = pin!(self.kv.settle(&principal, Consistency::Linearizable));
-        match self.kv.read_with_quorum(Instant::now(), Consistency::Linearizable, barrier).await {
-            Err(error) if self.kv.is_outage(&error) => self.progress = Progress::Unanswered,
+        let barrier = pin!(self.kv.access.settle(&principal, Consistency::Linearizable));
+        match self.kv.failover.read_with_quorum(Instant::now(), Consistency::Linearizable, barrier).await {
+            Err(error) if self.kv.failover.is_outage(&error) => self.progress = Progress::Unanswered,
             other => other?,
         }
         Ok(())
@@ -193,12 +194,12 @@ impl Blocked<'_> {
     async fn check_rights(&mut self, session: &Session) -> Result<(), Error> {
         let (kv, call) = (self.kv, self.call);
         let access = if call.spec.writes() { Access::Write } else { Access::Read };
-        let check = || kv.may_wait(&session.principal(), access, call.key_names());
+        let check = || kv.access.may_wait(&session.principal(), access, call.key_names());
         if check().is_ok() {
             return Ok(());
         }
         // This node may not have applied a new grant yet. Without a leader, its own accounts decide.
-        _ = Box::pin(kv.settle(&session.principal(), Consistency::Linearizable)).await;
+        _ = Box::pin(kv.access.settle(&session.principal(), Consistency::Linearizable)).await;
         check()
     }
 
@@ -233,7 +234,7 @@ impl Blocked<'_> {
         let turn =
             Some(self.waiter.begin_attempt()).filter(|_| self.call.spec.writes() && !self.is_last_attempt());
         let (Call { spec, request }, mut has_yielded) = (self.call, false);
-        let parts = self.kv.divide_pop(&self.call);
+        let parts = self.kv.blocked.divide_pop(&self.call);
         let mut calls = Vec::new();
         for part in parts.iter().flat_map(Requests::iter) {
             calls.push(Call { spec, request: part.in_database(request.database) });
@@ -262,7 +263,7 @@ impl Blocked<'_> {
             session.listening.iter().for_each(|own| own.listener.track(call.key_names()));
         }
         let key = call.spec.is_blocking_pop().then(|| call.keys().next()).flatten();
-        let pop = key.and_then(|key| self.kv.begin_pop(&key));
+        let pop = key.and_then(|key| self.kv.blocked.begin_pop(&key));
         let terms =
             Terms { turn, pop_id: pop.as_ref().map(|pop| pop.id), ..evaluate::terms(session, self.protocol) };
         let result =
@@ -315,12 +316,14 @@ impl Blocked<'_> {
 
     fn must_close(&self, error: &Error, session: &Session) -> bool {
         match error {
-            Error::NoLeader | Error::Misrouted => self.is_last_attempt() || self.kv.check_quorum().is_err(),
+            Error::NoLeader | Error::Misrouted => {
+                self.is_last_attempt() || self.kv.failover.check_quorum().is_err()
+            }
             // The node may have stopped waiting for the outcome only because it stops or has no leader.
             Error::UnknownOutcome => {
-                !self.kv.has_leader() || session.stopping.begun().now_or_never().is_some()
+                !self.kv.failover.has_leader() || session.stopping.begun().now_or_never().is_some()
             }
-            _ => self.kv.is_outage(error),
+            _ => self.kv.failover.is_outage(error),
         }
     }
 }

@@ -75,12 +75,13 @@ pub(super) async fn execute(
         session.pipeline.tracks_other_keys && calls.iter().any(|call| call.spec.reads_other_keys());
     let mark = session.listening.as_ref().filter(|_| terms.reports_reads).map(|own| own.listener.mark());
     // A member of another shard may lack a change whose invalidation has passed already.
-    let must_be_current = session.tracking().is_some() && kv.is_split() && !session.is_on_cluster_port();
+    let must_be_current =
+        session.tracking().is_some() && kv.shards.is_split() && !session.is_on_cluster_port();
     let consistency = if must_be_current { Consistency::Linearizable } else { session.consistency };
     let begun = Instant::now();
     let executed = {
         // Pinned, so that tracing does not move this large future.
-        let work = pin!(kv.execute(operation, calls, terms, consistency));
+        let work = pin!(kv.keys.execute(&session.requester, operation, calls, terms, consistency));
         traced(operation, work).await
     };
     note_denials(session, calls, is_atomic, &executed);

@@ -16,7 +16,7 @@ use super::retries;
 use crate::commands::Output;
 use crate::net::{Stream, Watch};
 use crate::resp::session::Session;
-use crate::service::{Part, for_client};
+use crate::service::{Liveness, Part};
 
 /// Bytes of replies after which they are sent before more requests run.
 const MAX_OUTPUT_BYTES: usize = 128 << 10;
@@ -147,13 +147,13 @@ impl Outlet<'_> {
         .await
     }
 
-    /// Runs commands of this client. A write waits for a failover until `deadline`, and only while the client does.
+    /// Runs commands of this client. A delayed write goes on only while the client waits.
     pub(super) fn attend<F: Future>(
         &mut self,
-        deadline: Option<Instant>,
+        liveness: Arc<Liveness>,
         commands: Pin<&mut F>,
     ) -> impl Future<Output = F::Output> {
-        for_client(deadline, || self.has_gone(), commands)
+        liveness.attend(|| self.has_gone(), commands)
     }
 
     /// Whether the client has closed the connection. Call this only after a wait: it then counts as having given up.

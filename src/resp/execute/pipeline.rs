@@ -148,7 +148,7 @@ impl Batch<'_> {
         if outlet.has_given_up() && self.may_write() {
             return Box::pin(outlet.abort(session, output)).await;
         }
-        let rest = outlet.attend(session.failover_deadline(), pin!(self.run(session, output))).await;
+        let rest = outlet.attend(session.begin_command(), pin!(self.run(session, output))).await;
         match rest {
             Rest::None => {}
             rest => Box::pin(in_parts(rest, session, output, outlet)).await?,
@@ -186,7 +186,7 @@ async fn in_parts(
         if outlet.has_given_up() && batch.may_write() {
             return Box::pin(outlet.abort(session, output)).await;
         }
-        let rest = outlet.attend(session.failover_deadline(), pin!(batch.run(session, output))).await;
+        let rest = outlet.attend(session.begin_command(), pin!(batch.run(session, output))).await;
         let done;
         (done, length) = match rest {
             Rest::None => (taken, 2 * taken),
@@ -316,7 +316,7 @@ async fn carry_out(
     }
     let Some(control) = spec.control else {
         let mut batch = Batch::of(&[call]);
-        outlet.attend(session.failover_deadline(), pin!(batch.run(session, output))).await;
+        outlet.attend(session.begin_command(), pin!(batch.run(session, output))).await;
         return Ok(());
     };
     match control {
@@ -324,7 +324,7 @@ async fn carry_out(
         Control::Exec => {
             let is_open = session.queue.is_some();
             let result =
-                outlet.attend(session.failover_deadline(), pin!(transaction::commit(session, output))).await;
+                outlet.attend(session.begin_command(), pin!(transaction::commit(session, output))).await;
             if is_open {
                 control::show(session, &[call]);
             }
@@ -340,7 +340,7 @@ async fn carry_out(
         }
         control => {
             outlet
-                .attend(session.failover_deadline(), pin!(control::run(control, session, request, output)))
+                .attend(session.begin_command(), pin!(control::run(control, session, request, output)))
                 .await
         }
     }

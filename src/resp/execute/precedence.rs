@@ -21,7 +21,7 @@ impl Precedence {
             return false;
         }
         let Ok(kv) = session.shared.gate.kv() else { return false };
-        let mut awaited = call.keys().filter(|key| kv.has_waiters(key));
+        let mut awaited = call.keys().filter(|key| kv.blocked.has_waiters(key));
         let first = awaited.next();
         let must_yield = first.is_some() && (first != self.served || awaited.next().is_some());
         // A move adds elements too.
@@ -34,8 +34,8 @@ impl Precedence {
 pub(super) async fn yield_to_waiters(session: &Session, calls: &[Call<'_>]) {
     let Ok(kv) = session.shared.gate.kv() else { return };
     let popped = calls.iter().filter(|call| call.spec.pops()).flat_map(Call::keys);
-    let awaited: Vec<_> = popped.filter(|key| kv.has_waiters(key)).collect();
+    let awaited: Vec<_> = popped.filter(|key| kv.blocked.has_waiters(key)).collect();
     if !awaited.is_empty() {
-        Box::pin(kv.serve_waiters(&session.principal(), &awaited)).await;
+        Box::pin(kv.blocked.serve_waiters(&session.principal(), &awaited)).await;
     }
 }

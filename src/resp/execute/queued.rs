@@ -244,7 +244,13 @@ impl<'a> Queued<'a> {
             if control_bytes > MAX_CONTROL_REPLY_BYTES {
                 return Err(Failure::of("ERR the replies of the transaction are too large"));
             }
-            session.shared.gate.kv()?.reserve_reply(key_bytes + control_bytes).await?;
+            session
+                .shared
+                .gate
+                .kv()?
+                .keys
+                .reserve_reply(&session.requester, key_bytes + control_bytes)
+                .await?;
             control::run(call.spec.control.ok_or(Failure::NOT_HERE)?, session, call.request, &mut reply).await
         };
         let done = Box::pin(done).await;
@@ -272,7 +278,7 @@ impl Schedule {
             writes: Extent::of(calls, |call| call.spec.may_write()),
             messages: Extent::of(calls, |call| call.spec.flags.has(Flags::PUBLISHES)),
             is_watching,
-            can_search: kv.is_ok_and(|kv| !kv.is_split() && kv.level_in_force() >= Level::TYPES),
+            can_search: kv.is_ok_and(|kv| !kv.shards.is_split() && kv.level_in_force() >= Level::TYPES),
             is_late: [false; 3],
         }
     }

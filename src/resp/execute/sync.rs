@@ -18,7 +18,7 @@ pub(super) async fn run(session: &mut Session, outlet: &mut Outlet<'_>) -> Resul
     }
     let mut random = [0; 20];
     getrandom::fill(&mut random).map_err(|_| Error::Internal)?;
-    let pieces = session.shared.gate.kv()?.export(&session.caller()).await?;
+    let pieces = session.shared.gate.kv()?.backups.export(&session.caller()).await?;
     // After a failure the client misses the second mark.
     _ = send(&sha1_hex(&random), pieces, session, outlet).await;
     session.is_closing = true;

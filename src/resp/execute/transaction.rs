@@ -111,13 +111,14 @@ async fn note_versions(session: &mut Session, request: &Request<'_>) -> Result<(
     let keys = request.words(1).map(copy).collect::<Result<Vec<_>, _>>()?;
     let query = Query::Many(keys.iter().cloned().map(Query::Describe).collect());
     let kv = session.shared.gate.kv()?;
-    let read = kv.ask(&session.principal(), "watch", &query, Consistency::Linearizable, false).await?;
+    let read = kv.keys.ask(&session.caller(), "watch", &query, Consistency::Linearizable, false).await?;
     let Answer::Many(answers) = read.answer else { return Err(Error::Internal.into()) };
     session.watched.swaps.entry(request.database).or_insert(kv.last_swap(request.database));
     for (key, answer) in keys.into_iter().zip(answers) {
         let Answer::Item(item) = answer else { return Err(Error::Internal.into()) };
         let version = item.map_or(Version::ABSENT, |item| item.version);
-        session.watched.can_return |= version == Version::ABSENT || kv.can_swap_elsewhere(key.database());
+        session.watched.can_return |=
+            version == Version::ABSENT || kv.shards.can_swap_elsewhere(key.database());
         session.watched.has_changed |= *session.watched.versions.entry(key).or_insert(version) != version;
     }
     Ok(())

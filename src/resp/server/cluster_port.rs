@@ -43,7 +43,7 @@ impl ClusterPort {
     /// Binds and announces the port. A failure does not end the node, which may have served other clients for long.
     async fn open(&self, peer: Option<&str>) -> Option<Port> {
         let (address, kv) = (self.config.cluster_listen?, self.shared.gate.kv().ok()?);
-        kv.sharded().await;
+        kv.shards.sharded().await;
         let port = Port::bind(address, self.tls.clone())
             .inspect_err(|error| {
                 tracing::error!(%address, %error, "cannot listen on resp.cluster_listen: this node has no cluster port");
@@ -51,7 +51,7 @@ impl ClusterPort {
             .ok()?;
         let address = *self.shared.cluster_address.get_or_init(|| port.address());
         match self.config.advertised_cluster_address(address, peer) {
-            Some(advertised) => kv.announce_cluster_address(advertised),
+            Some(advertised) => kv.shards.announce_cluster_address(advertised),
             None => {
                 tracing::warn!("the cluster port is not announced to clients: set resp.cluster_advertise")
             }

@@ -78,8 +78,9 @@ pub(super) struct Connection<S: Stream> {
 }
 
 impl<S: Stream> Connection<S> {
-    pub(super) fn new(stream: S, session: Session, watch: Arc<Watch>) -> Connection<S> {
+    pub(super) fn new(stream: S, mut session: Session, watch: Arc<Watch>) -> Connection<S> {
         let input = Input::new(Share::new(session.shared.gate.memory()));
+        session.requester.share = Some(Arc::clone(&input.share));
         Connection {
             stream,
             session,
@@ -93,10 +94,6 @@ impl<S: Stream> Connection<S> {
 
     /// Serves the client until the connection ends.
     pub(super) async fn run(&mut self, stopping: Stopping) -> io::Result<()> {
-        Arc::clone(&self.input.share).scope(self.serve(stopping)).await
-    }
-
-    async fn serve(&mut self, stopping: Stopping) -> io::Result<()> {
         self.session.stopping = stopping.clone();
         let watch = Arc::clone(&self.watch);
         let now = {

@@ -47,7 +47,7 @@ async fn close_on_lost_quorum(shared: &Shared) {
     let mut ticks = ticks(QUORUM_INTERVAL);
     loop {
         ticks.tick().await;
-        let has_quorum = shared.gate.kv().is_ok_and(Kv::has_quorum);
+        let has_quorum = shared.gate.kv().is_ok_and(|kv| kv.failover.has_quorum());
         if had_quorum && !has_quorum {
             let mut clients = shared.clients.list();
             clients.retain(|client| !client.is_readonly.load(Relaxed));
@@ -71,7 +71,7 @@ async fn announce_lost_members(shared: &Shared) {
         // A node that stops must not attract clients.
         let is_needed = !shared.clients.sentinel_subscribers().is_empty() && shared.gate.unready().is_none();
         let Some(kv) = shared.gate.kv().ok().filter(|_| is_needed) else { continue };
-        let Some(view) = kv.leader_view().await else { continue };
+        let Some(view) = kv.members.leader_view().await else { continue };
         let Some(lost) = members.update(view.node.node, view.node.leader, &silences(&view), Instant::now())
         else {
             continue;
@@ -86,7 +86,7 @@ async fn announce_leaders(shared: &Shared) {
     loop {
         ticks.tick().await;
         if let Ok(kv) = shared.gate.kv()
-            && let Some(leader) = kv.leader()
+            && let Some(leader) = kv.members.leader()
             && let Some(old) = last.replace(leader).filter(|old| *old != leader)
         {
             announce(shared, kv, old);
@@ -96,7 +96,7 @@ async fn announce_leaders(shared: &Shared) {
 
 /// Sends `+switch-master` with `lost` as the old master.
 fn announce(shared: &Shared, kv: &Kv, lost: NodeId) {
-    let address = kv.redis_address(lost).filter(|address| !address.is_empty());
+    let address = kv.members.redis_address(lost).filter(|address| !address.is_empty());
     let address = address.as_deref().map(split_address).map(|(host, port)| format!("{host} {port}"));
     let push = Push::member_lost(address.unwrap_or_default());
     for client in shared.clients.sentinel_subscribers() {

@@ -12,7 +12,7 @@ use crate::model::Database;
 use crate::net::Watch;
 use crate::resp::control;
 use crate::resp::session::{Session, Shared, Usage};
-use crate::service::{Caller, Gate};
+use crate::service::{Gate, Requester};
 
 /// The name of its sessions in CLIENT LIST.
 const NAME: &str = "dashboard";
@@ -34,7 +34,7 @@ impl Loopback {
 
     /// Runs the first request with the caller's permissions, and returns its reply in RESP2. The command must be one
     /// that a connection runs by itself.
-    pub(crate) async fn run(&self, caller: &Caller, database: Database, requests: &Requests) -> Bytes {
+    pub(crate) async fn run(&self, caller: &Requester, database: Database, requests: &Requests) -> Bytes {
         let mut output = Output::default();
         if let Err(failure) = run(&mut self.session(caller, database), requests, &mut output).await {
             output.clear(0);
@@ -56,11 +56,12 @@ impl Loopback {
         self.shared.get_or_init(|| Resp::without_port(Arc::clone(&self.gate), Box::new(self.usage)).shared)
     }
 
-    fn session(&self, caller: &Caller, database: Database) -> Session {
+    fn session(&self, caller: &Requester, database: Database) -> Session {
         let shared = self.shared();
         let ends = (caller.origin.address.map(|ip| SocketAddr::new(ip, 0)), shared.address);
         let mut session = Session::new(Arc::clone(shared), ends, Arc::new(Watch::new(Arc::default())));
         session.login = Some(caller.principal);
+        session.requester.share.clone_from(&caller.share);
         session.select(database);
         let user = self.gate.kv().ok().and_then(|kv| kv.name_of(&caller.principal));
         let mut labels = session.client.labels.lock();

@@ -1,7 +1,6 @@
 //! [`Resp`]: starts a session for each connection of the plain port or the cluster port.
 
 use std::net::{Ipv4Addr, SocketAddr};
-use std::pin::pin;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -15,7 +14,7 @@ use crate::model::{Parameter, Principal};
 use crate::net::{Neighbours, Protocol, Stopping, Stream, Watch};
 use crate::resp::control::master_address;
 use crate::resp::session::{Clients, Figures, Pause, ReadUsage, Session, Shared, SlowLog};
-use crate::service::{Gate, Origin, own_shard_only};
+use crate::service::Gate;
 
 /// How long a rejected client has to take its error.
 const REJECTION_TIMEOUT: Duration = Duration::from_secs(1);
@@ -95,16 +94,14 @@ impl Protocol for Resp {
             return drop(timeout(REJECTION_TIMEOUT, reject).await);
         }
         let local = stream.local().unwrap_or(self.shared.address);
-        let session = Session::new(Arc::clone(&self.shared), (remote, local), Arc::clone(&watch));
-        let origin = session.origin().address;
-        let mut connection = Connection::new(stream, session, watch);
-        let work = pin!(Origin::scope(origin, connection.run(stopping)));
+        let mut session = Session::new(Arc::clone(&self.shared), (remote, local), Arc::clone(&watch));
+        session.requester.is_own_shard_only = self.is_cluster_port;
         // An error of a connection concerns only its client, who sees it.
-        let _ = if self.is_cluster_port { own_shard_only(work).await } else { work.await };
+        let _ = Connection::new(stream, session, watch).run(stopping).await;
     }
 
     fn idle_timeout(&self) -> Option<Duration> {
-        let seconds = self.shared.gate.kv().ok()?.parameter(Parameter::IdleSeconds)?;
+        let seconds = self.shared.gate.kv().ok()?.settings.parameter(Parameter::IdleSeconds)?;
         Some(if seconds == 0 { Duration::MAX } else { Duration::from_secs(seconds.unsigned_abs()) })
     }
 

@@ -50,7 +50,7 @@ impl Totals {
             misses: stats.operations.misses,
             expirations: stats.store.expirations,
             evictions: stats.store.evictions,
-            slow_clients: kv.pubsub_stats().slow_clients,
+            slow_clients: kv.subscriptions.pubsub_stats().slow_clients,
             saves: kv.saves().count,
         }
     }

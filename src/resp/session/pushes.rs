@@ -15,7 +15,7 @@ use crate::service::{Error, Push, PushKind};
 impl Session {
     /// Passes a read barrier, and joins the hub unless the connection has already.
     pub(crate) async fn listen(&mut self) -> Result<&mut Listening, Error> {
-        self.shared.gate.kv()?.prepare_listening(&self.principal()).await?;
+        self.shared.gate.kv()?.subscriptions.prepare_listening(&self.principal()).await?;
         self.join_hub()
     }
 
@@ -24,7 +24,7 @@ impl Session {
         let (kv, principal) = (self.shared.gate.kv()?, self.principal());
         let (client, budget) = (&self.client, self.shared.gate.memory());
         Ok(self.listening.get_or_insert_with(|| {
-            let listener = kv.listen(principal, Arc::clone(&client.mailbox), budget);
+            let listener = kv.subscriptions.listen(principal, Arc::clone(&client.mailbox), budget);
             Box::new(Listening { listener, tracking: None, _busy: client.watch.begin(false) })
         }))
     }
@@ -34,7 +34,7 @@ impl Session {
     pub(crate) async fn await_own_pushes(&self) {
         let (Ok(kv), Some(own)) = (self.shared.gate.kv(), &self.listening) else { return };
         // After a failure they come later, or the hub closes the connection.
-        if kv.prepare_listening(&self.principal()).await.is_ok() {
+        if kv.subscriptions.prepare_listening(&self.principal()).await.is_ok() {
             own.listener.catch_up().await;
         }
     }

@@ -67,7 +67,7 @@ impl SlowLog {
     /// Records commands that ran together since `begun`, if they were slow. Each has an equal share of the time. If only
     /// their sum is slow, they are one entry under the name `group`.
     pub(crate) fn record(&self, kv: &Kv, client: &Client, group: &str, calls: &[Call<'_>], begun: Instant) {
-        let Ok(limit) = u64::try_from(kv.slow_micros()).map(Duration::from_micros) else { return };
+        let Ok(limit) = u64::try_from(kv.settings.slow_micros()).map(Duration::from_micros) else { return };
         let took = begun.elapsed();
         if took < limit || calls.is_empty() {
             return;
@@ -76,7 +76,7 @@ impl SlowLog {
             let address = client.remote.map(|remote| remote.to_string()).unwrap_or_default();
             let name = client.labels.lock().name.chars().take(MAX_WORD_BYTES).collect();
             let entry = SlowEntry { id: 0, at: SystemClock.wall(), duration, words, address, name };
-            self.add(entry, kv.slow_entries());
+            self.add(entry, kv.settings.slow_entries());
         };
         let share = took / calls.len() as u32;
         if share >= limit {

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicI64, Ordering::Relaxed};
+use std::sync::atomic::AtomicI64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -19,7 +20,7 @@ use super::slow_log::SlowLog;
 use crate::commands::{Call, Lookup, Output, Protocol, Request, Requests, Span, Spec};
 use crate::model::{Database, Key, Principal, Version};
 use crate::net::{Neighbours, Stopping, Watch};
-use crate::service::{Caller, Connected, Consistency, Gate, Kv, OpenPop, Origin, is_own_shard_only};
+use crate::service::{Connected, Consistency, Gate, Kv, Liveness, OpenPop, Origin, Requester};
 
 /// The state that all connections of both ports share.
 pub(crate) struct Shared {
@@ -146,6 +147,8 @@ pub(crate) struct Session {
     _connected: Connected,
     /// The user or token that has logged in, if any.
     pub(crate) login: Option<Principal>,
+    /// The connection as the service sees it, without rights. [`Session::caller`] adds those.
+    pub(crate) requester: Requester,
     /// Consistency of its reads.
     pub(crate) consistency: Consistency,
     pub(crate) database: Database,
@@ -182,12 +185,14 @@ impl Session {
         watch: Arc<Watch>,
     ) -> Session {
         shared.figures.connections.fetch_add(1, Relaxed);
+        let origin = Origin { address: ends.0.map(|remote| remote.ip()), ..Origin::default() };
         let listed = shared.clients.add(ends, watch);
         Session {
             client: Arc::clone(&listed.client),
             _listed: listed,
             _connected: shared.figures.traffic.connect(),
             login: None,
+            requester: Requester { origin, ..Principal::STRANGER.into() },
             consistency: shared.consistency,
             shared,
             database: Database::DEFAULT,
@@ -206,9 +211,9 @@ impl Session {
         }
     }
 
-    /// Whether it belongs to the cluster port. Only the task of the connection may ask.
+    /// Whether it belongs to the cluster port.
     pub(crate) fn is_on_cluster_port(&self) -> bool {
-        is_own_shard_only()
+        self.requester.is_own_shard_only
     }
 
     /// The address of its listener.
@@ -240,14 +245,16 @@ impl Session {
         self.listening.iter().for_each(|own| own.listener.act_as(principal));
     }
 
-    /// The time until which a command that starts now waits for a failover.
-    pub(crate) fn failover_deadline(&self) -> Option<Instant> {
-        self.shared.gate.kv().ok()?.failover_deadline()
+    /// Starts the time for which a command waits for a failover. The command asks the result whether the client has gone.
+    pub(crate) fn begin_command(&mut self) -> Arc<Liveness> {
+        self.requester.failover_deadline =
+            self.shared.gate.kv().ok().and_then(|kv| kv.failover.failover_deadline());
+        Arc::clone(self.requester.liveness.get_or_insert_default())
     }
 
-    /// The caller of its commands, for those that the audit trail has.
-    pub(crate) fn caller(&self) -> Caller {
-        Caller { principal: self.principal(), origin: self.origin() }
+    /// The caller of its commands.
+    pub(crate) fn caller(&self) -> Requester {
+        Requester { principal: self.principal(), ..self.requester.clone() }
     }
 
     /// The origin of its commands.

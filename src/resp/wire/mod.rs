@@ -2,5 +2,5 @@
 
 mod request;
 
-pub(crate) use request::{MAX_BULK_BYTES, MAX_REQUEST_BYTES, WORD_BYTES};
+pub(crate) use request::{MAX_REQUEST_BYTES, WORD_BYTES};
 pub use request::{Parser, Violation};

@@ -6,16 +6,16 @@ use std::sync::Arc;
 use futures_util::future::try_join_all;
 
 use super::acl_rules::AclUser;
-use super::login::{LAST_ADMIN, new_password, user_name};
+use super::login::{Accounts, LAST_ADMIN, new_password, user_name};
 use crate::auth::Password;
-use crate::commands::{Call, Failure, Refusal, check_restrictions, refusal};
+use crate::commands::{Call, Refusal, refusal};
 use crate::model::{
     AccountChange, Level, PasswordHash, Permissions, Principal, Role, User, UserId, UserName,
 };
 use crate::raft::message::StatusRequest;
 use crate::raft::{Consistency, Rights};
-use crate::service::caller::Caller;
-use crate::service::{Error, Kv};
+use crate::service::context::Requester;
+use crate::service::error::Error;
 
 /// Maximum rules of one ACL SETUSER, and users of one ACL DELUSER.
 const MAX_WORDS: usize = 1_024;
@@ -38,11 +38,11 @@ struct PasswordRules<'a> {
     removed: Option<&'a str>,
 }
 
-impl Kv {
+impl Accounts {
     /// Applies all rules to a user, or none. Returns the caller's next login if the change has ended the present one.
     pub(crate) async fn set_user(
         &self,
-        caller: &Caller,
+        caller: &Requester,
         name: &str,
         rules: &[&[u8]],
     ) -> Result<Option<Principal>, Error> {
@@ -61,7 +61,7 @@ impl Kv {
     }
 
     /// Removes the users that exist, all or none. Returns their number.
-    pub(crate) async fn remove_users(&self, caller: &Caller, names: &[&[u8]]) -> Result<usize, Error> {
+    pub(crate) async fn remove_users(&self, caller: &Requester, names: &[&[u8]]) -> Result<usize, Error> {
         check_count(names.len(), "users")?;
         let users = self.look_at_accounts(|accounts, now| {
             accounts.rights(&caller.principal, now).as_role(Role::Admin)?;
@@ -87,7 +87,7 @@ impl Kv {
     /// The reason for which the user `name` could not run a command.
     pub(crate) async fn dry_run<'a>(
         &self,
-        caller: &Caller,
+        caller: &Requester,
         name: &str,
         call: &'a Call<'_>,
     ) -> Result<Option<Refusal<'a>>, Error> {
@@ -96,37 +96,10 @@ impl Kv {
         Ok(refusal(Rights::Of(&user, None), call))
     }
 
-    /// The reason for which `principal` may not run a command, as far as this node knows.
-    pub(crate) fn command_refusal<'a>(
-        &self,
-        principal: &Principal,
-        call: &'a Call<'_>,
-    ) -> Option<Refusal<'a>> {
-        let permit = self.node.known_accounts(|accounts, now| accounts.rights(principal, now).permit());
-        refusal(permit.rights(), call)
-    }
-
-    /// Checks commands against the ACL rules that this node knows for `principal`.
-    pub(crate) fn check_restrictions(
-        &self,
-        principal: &Principal,
-        calls: &[Call<'_>],
-    ) -> Result<(), Failure> {
-        if *principal == Principal::Anonymous {
-            return Ok(());
-        }
-        let restricted = self.node.known_accounts(|accounts, now| {
-            let rights = accounts.rights(principal, now);
-            rights.restrictions().map(|_| rights.permit())
-        });
-        let Some(permit) = restricted else { return Ok(()) };
-        calls.iter().try_for_each(|call| check_restrictions(permit.rights(), call))
-    }
-
     /// A user, and the number of admins without restrictions. Only a cluster without users has none.
     async fn find_as_admin(
         &self,
-        caller: &Caller,
+        caller: &Requester,
         name: &UserName,
     ) -> Result<(Option<Arc<User>>, u64), Error> {
         let found = self.look_at_accounts(|accounts, now| {
@@ -138,7 +111,7 @@ impl Kv {
 
     async fn apply_rules(
         &self,
-        caller: &Caller,
+        caller: &Requester,
         name: &UserName,
         known: Option<&User>,
         admins: u64,
@@ -216,8 +189,11 @@ impl Kv {
         if self.node.is_sharded() {
             let map = self.shards.map()?;
             let request = || StatusRequest { is_confirmed: true, ..StatusRequest::default() };
-            let statuses =
-                map.catalog.shards.iter().map(|shard| self.shards.status(shard, request(), self.patience()));
+            let statuses = map
+                .catalog
+                .shards
+                .iter()
+                .map(|shard| self.shards.status(shard, request(), self.config.deadline()));
             level = try_join_all(statuses).await?.iter().map(|status| status.level).fold(level, u32::min);
         }
         if level < u32::from(Level::TAGS.0) {
@@ -227,18 +203,22 @@ impl Kv {
         Ok(())
     }
 
-    /// Makes the changes in one entry of the log, and notes them as [`Kv::audited`] does.
-    async fn take_steps(&self, caller: &Caller, steps: Vec<Step>) -> Result<u64, Error> {
+    /// Makes the changes in one entry of the log, and notes them as [`AuditTrail::audited`] does.
+    async fn take_steps(&self, caller: &Requester, steps: Vec<Step>) -> Result<u64, Error> {
         let (changes, entries): (Vec<_>, Vec<_>) =
             steps.into_iter().map(|(change, action, about)| (change, (action, about))).unzip();
-        entries.iter().for_each(|(action, about)| self.note(caller, action, about));
-        let id = self.change_accounts(caller.principal, changes).await.inspect_err(|error| {
+        entries.iter().for_each(|(action, about)| self.audit.note(caller, action, about));
+        let id = self.change_accounts(caller, changes).await.inspect_err(|error| {
             for (action, about) in &entries {
-                self.note(caller, &format!("{action}-failed"), &format!("{about} ({})", error.code().name()));
+                self.audit.note(
+                    caller,
+                    &format!("{action}-failed"),
+                    &format!("{about} ({})", error.code().name()),
+                );
             }
         })?;
         // The change is made. After the barrier, the next command on this node meets it too.
-        _ = self.node.barrier(Consistency::Linearizable, self.patience()).await;
+        _ = self.node.barrier(Consistency::Linearizable, self.config.deadline()).await;
         Ok(id)
     }
 }
@@ -304,7 +284,7 @@ fn read_rules<'a>(
 
 /// The changes that give a user these permissions, and perhaps a new password.
 fn steps(
-    caller: &Caller,
+    caller: &Requester,
     name: &UserName,
     known: Option<&User>,
     permissions: Permissions,

@@ -2,16 +2,16 @@
 
 use std::sync::Arc;
 
-use super::login::label;
+use super::login::{Accounts, label};
 use super::views::{CredentialView, Me, UserView};
 use crate::auth::{Hidden, Secret};
 use crate::model::{
     AccountChange, CredentialId, CredentialKind, NewCredential, Permissions, Principal, Role, Ttl, User,
     UserId, UserName,
 };
-use crate::raft::{Accounts, Consistency, Rights};
-use crate::service::caller::Caller;
-use crate::service::{Error, Kv};
+use crate::raft::{self, Consistency, Rights};
+use crate::service::context::Requester;
+use crate::service::error::Error;
 
 /// A token to be made.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,14 +24,14 @@ pub struct NewToken {
     pub lifetime: Option<Ttl>,
 }
 
-impl Kv {
+impl Accounts {
     /// The caller's user, as far as this node knows; `None` where nobody needs to log in.
-    pub fn known_user(&self, principal: &Principal) -> Option<UserView> {
+    pub(crate) fn known_user(&self, principal: &Principal) -> Option<UserView> {
         self.node.known_accounts(|accounts, now| accounts.rights(principal, now).user().map(UserView::from))
     }
 
     /// The caller.
-    pub async fn me(&self, principal: &Principal) -> Result<Me, Error> {
+    pub(crate) async fn me(&self, principal: &Principal) -> Result<Me, Error> {
         let me = self.look_at_accounts(|accounts, now| {
             let rights = accounts.rights(principal, now);
             rights.as_role(crate::model::Role::Reader)?;
@@ -48,7 +48,7 @@ impl Kv {
     }
 
     /// The caller's sessions and tokens, newest first. Admins may name another user.
-    pub async fn credentials(
+    pub(crate) async fn credentials(
         &self,
         principal: &Principal,
         of: Option<&UserName>,
@@ -67,9 +67,9 @@ impl Kv {
 
     /// Makes a token for the caller; admins may name another user. Returns the token's text. No node stores it, so
     /// nobody can see it again.
-    pub async fn create_token(
+    pub(crate) async fn create_token(
         &self,
-        caller: &Caller,
+        caller: &Requester,
         of: Option<&UserName>,
         new: NewToken,
     ) -> Result<(CredentialView, Hidden<String>), Error> {
@@ -93,18 +93,18 @@ impl Kv {
             lifetime: new.lifetime,
             idle: None,
         }));
-        let id = CredentialId(self.account(caller.principal, issue).await?);
+        let id = CredentialId(self.account(caller, issue).await?);
         // Afterwards, for the id. A client that hangs up before gets no secret, so nobody can use that token.
-        self.note(caller, "token-create", &format!("token {id} ({label}) of {}", user.name));
+        self.audit.note(caller, "token-create", &format!("token {id} ({label}) of {}", user.name));
         // Another node may have applied the change before this one.
-        let find = |accounts: &Accounts, _| accounts.credential(id).cloned();
-        let held = self.node.accounts(Consistency::Linearizable, self.patience(), find).await;
+        let find = |accounts: &raft::Accounts, _| accounts.credential(id).cloned();
+        let held = self.node.accounts(Consistency::Linearizable, self.config.deadline(), find).await;
         let held = held.ok().flatten().ok_or(Error::UnknownOutcome)?;
         Ok((CredentialView::new(&held, &user, None), secret.text(id)))
     }
 
     /// Ends a session or a token of the caller. Admins can end anybody's.
-    pub async fn revoke(&self, caller: &Caller, id: CredentialId) -> Result<(), Error> {
+    pub(crate) async fn revoke(&self, caller: &Requester, id: CredentialId) -> Result<(), Error> {
         // A request that would be refused stays out of the log and the audit trail.
         let allowed = self.look_at_accounts(|accounts, now| {
             let rights = accounts.rights(&caller.principal, now);
@@ -113,36 +113,36 @@ impl Kv {
             if caller.credential() == Some(id) { Ok(()) } else { may_manage(&rights, owner) }
         });
         allowed.await?;
-        let write = self.account(caller.principal, AccountChange::Revoke(id));
-        self.audited(caller, "revoke", &format!("session or token {id}"), write).await?;
+        let write = self.account(caller, AccountChange::Revoke(id));
+        self.audit.audited(caller, "revoke", &format!("session or token {id}"), write).await?;
         Ok(())
     }
 
     /// Ends all other sessions of the caller.
-    pub async fn revoke_others(&self, caller: &Caller) -> Result<(), Error> {
+    pub(crate) async fn revoke_others(&self, caller: &Requester) -> Result<(), Error> {
         let user = self.look_at_accounts(|accounts, now| {
             let rights = accounts.rights(&caller.principal, now);
             Ok(subject(accounts, &rights, None)?.id)
         });
         let (user, keep) = (user.await?, caller.credential());
-        let write = self.account(caller.principal, AccountChange::RevokeSessions { user, keep });
-        self.audited(caller, "revoke", "all other sessions", write).await?;
+        let write = self.account(caller, AccountChange::RevokeSessions { user, keep });
+        self.audit.audited(caller, "revoke", "all other sessions", write).await?;
         Ok(())
     }
 
     /// Reads the accounts with a linearizable read.
     pub(super) async fn look_at_accounts<T>(
         &self,
-        look: impl FnOnce(&Accounts, crate::model::Timestamp) -> Result<T, Error>,
+        look: impl FnOnce(&raft::Accounts, crate::model::Timestamp) -> Result<T, Error>,
     ) -> Result<T, Error> {
-        self.node.accounts(Consistency::Linearizable, self.patience(), look).await?
+        self.node.accounts(Consistency::Linearizable, self.config.deadline(), look).await?
     }
 }
 
 /// The user called `name`, or else the caller, if the caller may decide on that account. Only admins learn that a name
 /// has no user.
 fn subject<'a>(
-    accounts: &'a Accounts,
+    accounts: &'a raft::Accounts,
     rights: &Rights<'a>,
     name: Option<&UserName>,
 ) -> Result<&'a Arc<User>, Error> {

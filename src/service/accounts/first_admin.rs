@@ -1,20 +1,20 @@
 //! The first admin of a new cluster, where the configuration names one.
 
-use std::sync::atomic::Ordering;
+use std::sync::atomic::Ordering::{self, Relaxed};
 use std::time::Duration;
 
-use super::login::{new_password, user_name};
+use super::login::{Accounts, new_password, user_name};
 use crate::auth::Hidden;
 use crate::model::{AccountChange, Level, Permissions, Principal};
 use crate::raft::Consistency;
-use crate::service::{Error, Kv};
+use crate::service::error::Error;
 
 /// Time between two tries.
 const AGAIN: Duration = Duration::from_millis(200);
 
-impl Kv {
-    /// Keeps the node unready until [`Kv::begin_with_admin`] succeeds, so that clients of a ready node can log in.
-    pub fn await_admin(&self) {
+impl Accounts {
+    /// Keeps the node unready until [`Accounts::begin_with_admin`] succeeds, so that clients of a ready node can log in.
+    pub(crate) fn await_admin(&self) {
         self.logins.awaits_admin.store(true, Ordering::Relaxed);
     }
 
@@ -32,7 +32,7 @@ impl Kv {
     ///
     /// # Errors
     /// The name or the password is invalid. The node stays unready until somebody corrects the file.
-    pub async fn begin_with_admin(&self, name: &str, password: Hidden<String>) -> Result<(), Error> {
+    pub(crate) async fn begin_with_admin(&self, name: &str, password: Hidden<String>) -> Result<(), Error> {
         let made = self.make_admin(name, password).await;
         if made.is_ok() {
             self.logins.awaits_admin.store(false, Ordering::Relaxed);
@@ -45,7 +45,7 @@ impl Kv {
         let password = self.logins.passwords.hash(password).await?;
         loop {
             // A node that joins must receive the users before it looks for them.
-            let barrier = self.node.barrier(Consistency::Linearizable, self.patience()).await;
+            let barrier = self.node.barrier(Consistency::Linearizable, self.config.deadline()).await;
             if barrier.is_ok() && self.node.has_users() {
                 return Ok(());
             }
@@ -55,8 +55,8 @@ impl Kv {
             }
             let (permissions, password) = (Permissions::ALL, Some(password.clone()));
             let change = AccountChange::AddUser { name: name.clone(), password, permissions };
-            if barrier.is_ok() && self.account(Principal::Node, change).await.is_ok() {
-                self.note(&Principal::Node.into(), "user-add", &format!("{name}, admin"));
+            if barrier.is_ok() && self.account(&Principal::Node.into(), change).await.is_ok() {
+                self.audit.note(&Principal::Node.into(), "user-add", &format!("{name}, admin"));
                 return Ok(());
             }
             tokio::time::sleep(AGAIN).await;
@@ -76,5 +76,12 @@ impl Kv {
         while self.node.level() < Level::ACCOUNTS {
             tokio::time::sleep(AGAIN).await;
         }
+    }
+
+    /// Whether this node knows by now if the cluster has users.
+    pub(crate) fn can_check_logins(&self) -> bool {
+        // No admin comes while the feature level is too low, and the login reports that.
+        let awaits_admin = self.logins.awaits_admin.load(Relaxed) && self.lockout().is_none();
+        self.node.has_users() || self.node.contact().last_seen().is_some() && !awaits_admin
     }
 }

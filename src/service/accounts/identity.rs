@@ -4,6 +4,9 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::time::Instant;
+
+use super::login::Accounts;
 use crate::auth::{Hidden, Password, Presented, Secret};
 use crate::model::{
     AccountChange, Accounted, Command, Credential, CredentialId, CredentialKind, Mode, Outcome, Principal,
@@ -11,8 +14,9 @@ use crate::model::{
 };
 use crate::raft::Consistency;
 use crate::service::caller::{Origin, SessionChange};
+use crate::service::context::Context;
+use crate::service::error::Error;
 use crate::service::logins::Logins;
-use crate::service::{Error, Kv};
 
 /// A remembered session is offered a new secret this long after the last change, in milliseconds: an hour.
 const ROTATION_MS: u64 = 3_600_000;
@@ -69,13 +73,17 @@ fn compare(presented: &Presented, held: Option<Arc<Credential>>, now: Timestamp)
     if is_crossing { Compared::Crossing } else { Compared::Stolen(held) }
 }
 
-impl Kv {
+impl Accounts {
     /// Identifies a caller by a session or a token. Each operation checks the permissions itself.
     ///
     /// # Errors
     /// [`Error::Unauthenticated`] if the secret is not valid. Without a leader this node cannot reject a secret that it
     /// does not know. A user with ACL rules is rejected too, because only Redis commands obey those.
-    pub async fn identify(&self, presented: &Presented, address: Option<IpAddr>) -> Result<Identity, Error> {
+    pub(crate) async fn identify(
+        &self,
+        presented: &Presented,
+        address: Option<IpAddr>,
+    ) -> Result<Identity, Error> {
         let identity = self.check_secret(presented, address).await?;
         let is_unrestricted = self.node.known_accounts(|accounts, _| {
             let user = accounts.credential(presented.credential).and_then(|held| accounts.user(held.user));
@@ -92,7 +100,7 @@ impl Kv {
             // Another node may have just made or renewed the credential.
             let (held, now) = self
                 .node
-                .accounts(Consistency::Linearizable, self.patience(), |accounts, now| {
+                .accounts(Consistency::Linearizable, self.config.deadline(), |accounts, now| {
                     (accounts.credential(id).cloned(), now)
                 })
                 .await?;
@@ -120,8 +128,8 @@ impl Kv {
     /// Identifies a Redis client by name and password, or by a token in place of the password. A token needs no name.
     ///
     /// # Errors
-    /// As [`Kv::login`].
-    pub async fn authenticate(
+    /// As [`Accounts::login_with_view`].
+    pub(crate) async fn authenticate(
         &self,
         origin: &Origin,
         name: Option<&str>,
@@ -134,7 +142,7 @@ impl Kv {
         let password = Password::shown(password).map_err(|_| Error::WrongPassword)?;
         let user = self.check_password(origin, name, password).await?;
         Logins::count(&self.logins.succeeded);
-        self.note_once(user.name.as_str(), "login", "resp", origin);
+        self.audit.note_once(user.name.as_str(), "login", "resp", origin);
         Ok(Principal::Password { user: user.id, epoch: user.epoch })
     }
 
@@ -154,10 +162,10 @@ impl Kv {
         let is_meant =
             |owner: &UserName| name.is_none_or(|name| UserName::new(name).is_ok_and(|name| name == *owner));
         let Some(owner) = owner.filter(is_meant) else {
-            self.note_once("", "login-failed", "resp, token", origin);
+            self.audit.note_once("", "login-failed", "resp, token", origin);
             return Err(Error::WrongPassword);
         };
-        self.note_once(owner.as_str(), "login", &format!("resp, token {}", token.credential), origin);
+        self.audit.note_once(owner.as_str(), "login", &format!("resp, token {}", token.credential), origin);
         Ok(principal)
     }
 
@@ -195,18 +203,20 @@ impl Kv {
         });
         Logins::count(&self.logins.failed);
         let origin = Origin { address, agent: String::new() };
-        self.note_of(&name, "session-stolen", &format!("session {}", held.id), &origin);
+        self.audit.note_of(&name, "session-stolen", &format!("session {}", held.id), &origin);
         let change = AccountChange::Revoke(held.id);
         let transaction =
             Transaction { principal: Principal::Node, ..Transaction::single(Command::Account(change)) };
-        if let Err(error) = self.write(transaction, Vec::new(), self.patience()).await {
+        if let Err(error) =
+            self.router.write(&Context::of_node(self.config.deadline()), transaction, Vec::new()).await
+        {
             tracing::warn!(%error, "cannot revoke a session whose old secret was reused");
         }
     }
 }
 
 /// Notes the use of a credential, and offers it the secret `to` if that is another. `true` on success.
-async fn renew(kv: &Kv, credential: CredentialId, from: SecretHash, to: SecretHash) -> bool {
+async fn renew(accounts: &Accounts, credential: CredentialId, from: SecretHash, to: SecretHash) -> bool {
     let change = AccountChange::Renew { credential, from, to };
     let transaction = Transaction {
         mode: Mode::Each,
@@ -214,7 +224,7 @@ async fn renew(kv: &Kv, credential: CredentialId, from: SecretHash, to: SecretHa
         checks: Vec::new(),
         commands: vec![Command::Account(change)],
     };
-    let deadline = tokio::time::Instant::now() + NOTING;
-    let outcomes = kv.write(transaction, Vec::new(), deadline).await.map(|reply| reply.outcomes);
+    let context = Context::of_node(Instant::now() + NOTING);
+    let outcomes = accounts.router.write(&context, transaction, Vec::new()).await.map(|reply| reply.outcomes);
     matches!(outcomes.as_deref(), Ok([Outcome::Accounted(Accounted::Done { .. })]))
 }

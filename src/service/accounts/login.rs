@@ -11,10 +11,15 @@ use crate::model::{
     AccountChange, Accounted, Command, CredentialId, CredentialKind, Level, Mode, NewCredential, Outcome,
     Permissions, Principal, Transaction, Ttl, User, UserId, UserName,
 };
-use crate::raft::Consistency;
-use crate::service::caller::{Caller, Origin, SessionChange};
+use crate::raft::{Consistency, Node};
+use crate::service::access::{AuditTrail, Authorizer};
+use crate::service::caller::{Origin, SessionChange};
+use crate::service::config::Config;
+use crate::service::context::{Context, Requester};
+use crate::service::error::Error;
 use crate::service::logins::{Logins, Verdict};
-use crate::service::{Error, Kv};
+use crate::service::routing::Router;
+use crate::service::shards::Shards;
 
 pub(super) const LAST_ADMIN: &str = "this is the only admin: create another one first";
 
@@ -40,9 +45,20 @@ pub struct Door {
     pub has_users: bool,
 }
 
-impl Kv {
+/// The operations on users, sessions and tokens.
+pub(crate) struct Accounts {
+    pub(in crate::service) node: Node,
+    pub(in crate::service) config: Config,
+    pub(in crate::service) access: Arc<Authorizer>,
+    pub(in crate::service) audit: Arc<AuditTrail>,
+    pub(in crate::service) logins: Arc<Logins>,
+    pub(in crate::service) shards: Arc<Shards>,
+    pub(in crate::service) router: Arc<Router>,
+}
+
+impl Accounts {
     /// The rules for clients without a session.
-    pub fn door(&self) -> Door {
+    pub(crate) fn door(&self) -> Door {
         let has_users = self.node.has_users();
         let accounts = &self.config.accounts;
         Door {
@@ -59,12 +75,12 @@ impl Kv {
         if !self.door().must_log_in && self.node.has_heard_leader(self.config.accounts.max_stale) {
             // They may belong to a first user whom this node has not applied yet. Without a leader, the client
             // stays anonymous. Boxed, so that the future of every request stays small.
-            let _ = Box::pin(self.node.barrier(Consistency::Linearizable, self.patience())).await;
+            let _ = Box::pin(self.node.barrier(Consistency::Linearizable, self.config.deadline())).await;
         }
         self.door().must_log_in
     }
 
-    /// As [`Kv::checks_credentials`]. A token of another issuer, such as a proxy, costs no barrier.
+    /// As [`Accounts::checks_credentials`]. A token of another issuer, such as a proxy, costs no barrier.
     pub(crate) async fn checks_token(&self, token: &str) -> bool {
         if Presented::has_prefix(token) { self.checks_credentials().await } else { self.door().must_log_in }
     }
@@ -77,15 +93,7 @@ impl Kv {
         )
     }
 
-    /// Begins a session.
-    ///
-    /// # Errors
-    /// [`Error::WrongPassword`] for a wrong name too; [`Error::RateLimited`] after several failures.
-    pub async fn login(&self, origin: &Origin, shown: Credentials) -> Result<SessionChange, Error> {
-        Ok(self.login_with_view(origin, shown).await?.0)
-    }
-
-    /// As [`Kv::login`], and returns the user and the session too.
+    /// Begins a session, and returns it with its user. A wrong name is a wrong password too.
     pub(crate) async fn login_with_view(
         &self,
         origin: &Origin,
@@ -100,7 +108,7 @@ impl Kv {
         }
         let session = self.open_session(origin, &user, shown.remember).await?;
         Logins::count(&self.logins.succeeded);
-        self.note_of(user.name.as_str(), "login", "", origin);
+        self.audit.note_of(user.name.as_str(), "login", "", origin);
         let me = match self.me(&session.principal()).await {
             // Concurrent logins of the user have displaced the session already. This login succeeded all the same.
             Err(Error::Unauthenticated) => Me { user: Some((&user).into()), credential: None },
@@ -113,9 +121,13 @@ impl Kv {
     ///
     /// # Errors
     /// [`Error::Forbidden`] if registration is off, [`Error::Conflict`] if the name is taken.
-    pub async fn register(&self, origin: &Origin, wanted: Credentials) -> Result<SessionChange, Error> {
+    pub(crate) async fn register(
+        &self,
+        origin: &Origin,
+        wanted: Credentials,
+    ) -> Result<SessionChange, Error> {
         // Another node may have added the first user a moment ago.
-        self.node.barrier(Consistency::Linearizable, self.patience()).await?;
+        self.node.barrier(Consistency::Linearizable, self.config.deadline()).await?;
         if !self.door().may_register {
             return Err(Error::Forbidden);
         }
@@ -133,29 +145,30 @@ impl Kv {
         };
         let password = Some(self.logins.passwords.hash(password).await?);
         let change = AccountChange::AddUser { name: name.clone(), password, permissions };
-        let write = self.account(Principal::Anonymous, change);
-        let made = self.audited_as(name.as_str(), origin, "register", "", write).await;
+        let anonymous = Requester::default();
+        let write = self.account(&anonymous, change);
+        let made = self.audit.audited_as(name.as_str(), origin, "register", "", write).await;
         let id = UserId(made.map_err(|error| match error {
             Error::Unauthenticated => Error::Forbidden,
             error => error,
         })?);
         // Another node may have applied the change before this one.
         let find = |accounts: &crate::raft::Accounts, _| accounts.user(id).cloned();
-        let user = self.node.accounts(Consistency::Linearizable, self.patience(), find).await;
+        let user = self.node.accounts(Consistency::Linearizable, self.config.deadline(), find).await;
         let user = user.ok().flatten().ok_or(Error::UnknownOutcome)?;
         self.open_session(origin, &user, wanted.remember).await
     }
 
     /// Ends the caller's session or token on all nodes.
-    pub async fn logout(&self, caller: &Caller) -> Result<SessionChange, Error> {
+    pub(crate) async fn logout(&self, caller: &Requester) -> Result<SessionChange, Error> {
         if let Some(id) = caller.credential() {
             // Read first: a revoked session names no user.
-            let name = self.name_of(&caller.principal).unwrap_or_default();
-            match self.account(caller.principal, AccountChange::Revoke(id)).await {
+            let name = self.access.name_of(&caller.principal).unwrap_or_default();
+            match self.account(caller, AccountChange::Revoke(id)).await {
                 Ok(_) | Err(Error::Unauthenticated | Error::NoSuchAccount) => {}
                 Err(error) => return Err(error),
             }
-            self.note_of(&name, "logout", "", &caller.origin);
+            self.audit.note_of(&name, "logout", "", &caller.origin);
         }
         Ok(SessionChange::End)
     }
@@ -164,16 +177,16 @@ impl Kv {
     ///
     /// # Errors
     /// [`Error::WrongPassword`] if `old` is wrong.
-    pub async fn change_password(
+    pub(crate) async fn change_password(
         &self,
-        caller: &Caller,
+        caller: &Requester,
         old: Hidden<String>,
         new: Hidden<String>,
     ) -> Result<SessionChange, Error> {
-        let Caller { principal, origin } = caller;
+        let Requester { principal, origin, .. } = caller;
         let (user, is_remembered) = self
             .node
-            .accounts(Consistency::Linearizable, self.patience(), |accounts, now| {
+            .accounts(Consistency::Linearizable, self.config.deadline(), |accounts, now| {
                 let user = accounts.rights(principal, now).user().cloned();
                 let held = caller.credential().and_then(|id| accounts.credential(id));
                 (user, held.is_some_and(|held| held.kind == CredentialKind::Remembered))
@@ -186,8 +199,8 @@ impl Kv {
         let password = self.logins.passwords.hash(new).await?;
         let change =
             AccountChange::SetPassword { user: user.id, password, epoch: Some(user.epoch), keep: None };
-        let write = self.account(*principal, change);
-        self.audited(caller, "password", "", write).await?;
+        let write = self.account(caller, change);
+        self.audit.audited(caller, "password", "", write).await?;
         let user = User { epoch: user.epoch + 1, ..User::clone(&user) };
         self.open_session(origin, &user, is_remembered).await
     }
@@ -205,7 +218,8 @@ impl Kv {
             let user = UserName::new(name).ok().and_then(|name| accounts.find_user(&name).cloned());
             (user, accounts.is_empty())
         };
-        let (user, is_unused) = self.node.accounts(Consistency::Linearizable, self.patience(), find).await?;
+        let (user, is_unused) =
+            self.node.accounts(Consistency::Linearizable, self.config.deadline(), find).await?;
         if let Some(reason) = self.lockout() {
             return Err(Error::Conflict(reason.into()));
         }
@@ -223,8 +237,8 @@ impl Kv {
         let name = user.as_ref().map_or("", |user| user.name.as_str());
         // The throttle bounds the entries of new guesses, but not those of repeated ones.
         match verdict {
-            Verdict::Repeated => self.note_once(name, "login-failed", "repeated", origin),
-            _ => self.note_of(name, "login-failed", "", origin),
+            Verdict::Repeated => self.audit.note_once(name, "login-failed", "repeated", origin),
+            _ => self.audit.note_of(name, "login-failed", "", origin),
         }
         Err(Error::WrongPassword)
     }
@@ -251,21 +265,22 @@ impl Kv {
             idle: idle.and_then(ttl),
         };
         let principal = Principal::Password { user: user.id, epoch: user.epoch };
-        let session = CredentialId(self.account(principal, AccountChange::Issue(Box::new(new))).await?);
+        let session =
+            CredentialId(self.account(&principal.into(), AccountChange::Issue(Box::new(new))).await?);
         let keep = remember.then_some(lifetime);
         Ok(SessionChange::Begin { session, token: secret.text(session), keep })
     }
 
     /// Changes accounts. Returns the id of the changed user or credential.
-    pub(super) async fn account(&self, principal: Principal, change: AccountChange) -> Result<u64, Error> {
-        self.change_accounts(principal, vec![change]).await
+    pub(super) async fn account(&self, caller: &Requester, change: AccountChange) -> Result<u64, Error> {
+        self.change_accounts(caller, vec![change]).await
     }
 
     /// Makes changes in one step, and returns the id of the first. The store does not undo them if one fails, so the
     /// caller checks them first.
     pub(super) async fn change_accounts(
         &self,
-        principal: Principal,
+        caller: &Requester,
         changes: Vec<AccountChange>,
     ) -> Result<u64, Error> {
         if self.node.level() < Level::ACCOUNTS {
@@ -274,8 +289,9 @@ impl Kv {
         }
         let mode = if changes.len() > 1 { Mode::Multi } else { Mode::Each };
         let commands = changes.into_iter().map(Command::Account).collect();
-        let transaction = Transaction { mode, principal, checks: Vec::new(), commands };
-        let reply = self.write(transaction, Vec::new(), self.patience()).await?;
+        let transaction = Transaction { mode, principal: caller.principal, checks: Vec::new(), commands };
+        let context = &Context::new(caller, self.config.request_timeout);
+        let reply = self.router.write(context, transaction, Vec::new()).await?;
         let conflict = |what: &'static str| Err(Error::Conflict(what.into()));
         let is_done = |outcome: &Outcome| matches!(outcome, Outcome::Accounted(Accounted::Done { .. }));
         if reply.outcomes.iter().any(is_done) && !reply.outcomes.iter().all(is_done) {

@@ -6,7 +6,7 @@
 //! ```
 //!
 //! A principal only names an entry of the replicated state. The store looks up its permissions there for each read and
-//! command. [`permission`](self) asks earlier only to keep refused transactions out of the log.
+//! command. [`access`](super::access) asks earlier only to keep refused transactions out of the log.
 //!
 //! Invariants: passwords are hashed before they are proposed, few at a time, and away from the threads that serve
 //! clients. Guessing gets slower. An answer and its duration never tell whether name or password was wrong.
@@ -16,12 +16,10 @@
 
 mod acl;
 mod acl_rules;
-mod audit;
 mod credentials;
 mod first_admin;
 mod identity;
 mod login;
-mod permission;
 mod users;
 mod views;
 
@@ -31,7 +29,7 @@ mod tests;
 pub(crate) use acl_rules::AclUser;
 pub use credentials::NewToken;
 pub use identity::Identity;
+pub(crate) use login::Accounts;
 pub use login::{Credentials, Door};
-pub(crate) use permission::check_reply;
 pub use users::{NewUser, UserChange};
 pub use views::{CredentialView, Me, UserView};

@@ -1,12 +1,12 @@
 //! Users, for admins.
 
-use super::login::{new_password, user_name};
+use super::login::{Accounts, new_password, user_name};
 use super::views::UserView;
 use crate::auth::Hidden;
 use crate::model::{AccountChange, Grant, Permissions, Principal, Role, UserName};
 use crate::raft::Consistency;
-use crate::service::caller::Caller;
-use crate::service::{Error, Kv};
+use crate::service::context::Requester;
+use crate::service::error::Error;
 
 /// Most users in a page.
 const MOST: usize = 1_000;
@@ -33,9 +33,9 @@ pub struct UserChange {
     pub password: Option<Hidden<String>>,
 }
 
-impl Kv {
+impl Accounts {
     /// Users in the order of their names, behind `after`.
-    pub async fn users(
+    pub(crate) async fn users(
         &self,
         principal: &Principal,
         after: Option<&UserName>,
@@ -49,7 +49,7 @@ impl Kv {
     }
 
     /// A user.
-    pub async fn user(&self, principal: &Principal, name: &UserName) -> Result<UserView, Error> {
+    pub(crate) async fn user(&self, principal: &Principal, name: &UserName) -> Result<UserView, Error> {
         let user = self.look_at_accounts(|accounts, now| {
             accounts.rights(principal, now).as_role(Role::Admin)?;
             accounts.find_user(name).map(UserView::from).ok_or(Error::NoSuchAccount)
@@ -58,9 +58,9 @@ impl Kv {
     }
 
     /// Adds a user. The first one is an admin whatever `new` says.
-    pub async fn add_user(&self, caller: &Caller, new: NewUser) -> Result<UserView, Error> {
+    pub(crate) async fn add_user(&self, caller: &Requester, new: NewUser) -> Result<UserView, Error> {
         // First, so that only admins make the node hash.
-        self.administers(&caller.principal).await?;
+        self.access.administers(&caller.principal).await?;
         let name = user_name(&new.name)?;
         if new.password.is_none() && !self.node.has_users() {
             let what = "the first user needs a password: once it exists, every client must log in";
@@ -72,18 +72,19 @@ impl Kv {
         };
         let role = if self.node.has_users() { new.permissions.role() } else { Role::Admin };
         let change = AccountChange::AddUser { name: name.clone(), password, permissions: new.permissions };
-        self.audited(caller, "user-add", &format!("{name}, {role}"), self.account(caller.principal, change))
+        self.audit
+            .audited(caller, "user-add", &format!("{name}, {role}"), self.account(caller, change))
             .await?;
         // Another node may have applied the change before this one.
         let find = |accounts: &crate::raft::Accounts, _| accounts.find_user(&name).map(UserView::from);
-        let user = self.node.accounts(Consistency::Linearizable, self.patience(), find).await;
+        let user = self.node.accounts(Consistency::Linearizable, self.config.deadline(), find).await;
         user.ok().flatten().ok_or(Error::UnknownOutcome)
     }
 
     /// Changes a user.
-    pub async fn change_user(
+    pub(crate) async fn change_user(
         &self,
-        caller: &Caller,
+        caller: &Requester,
         name: &UserName,
         change: UserChange,
     ) -> Result<UserView, Error> {
@@ -100,24 +101,24 @@ impl Kv {
                 Some(grants) => Permissions::new(role, grants)?,
                 None => known.permissions.with_role(role),
             };
-            let write = self.account(caller.principal, AccountChange::Permit { user, permissions });
-            self.audited(caller, "user-change", &format!("{name}, {role}"), write).await?;
+            let write = self.account(caller, AccountChange::Permit { user, permissions });
+            self.audit.audited(caller, "user-change", &format!("{name}, {role}"), write).await?;
         }
         if let Some(password) = change.password {
             let password = self.logins.passwords.hash(new_password(password)?).await?;
             let change =
                 AccountChange::SetPassword { user, password, epoch: None, keep: caller.credential() };
-            let write = self.account(caller.principal, change);
-            self.audited(caller, "user-password", name.as_str(), write).await?;
+            let write = self.account(caller, change);
+            self.audit.audited(caller, "user-password", name.as_str(), write).await?;
         }
         self.user(&caller.principal, name).await
     }
 
     /// Removes a user, with all sessions and tokens.
-    pub async fn remove_user(&self, caller: &Caller, name: &UserName) -> Result<(), Error> {
+    pub(crate) async fn remove_user(&self, caller: &Requester, name: &UserName) -> Result<(), Error> {
         let user = self.user(&caller.principal, name).await?.id;
-        let write = self.account(caller.principal, AccountChange::RemoveUser(user));
-        self.audited(caller, "user-remove", name.as_str(), write).await?;
+        let write = self.account(caller, AccountChange::RemoveUser(user));
+        self.audit.audited(caller, "user-remove", name.as_str(), write).await?;
         Ok(())
     }
 }

@@ -6,11 +6,12 @@ use bytes::Bytes;
 use tokio::time::Instant;
 
 use super::report::Analysis;
+use crate::model::Database;
 use crate::model::limits::MAX_SCAN_ITEMS;
-use crate::model::{Database, Principal};
 use crate::raft::{Consistency, KeyScan, entry_bytes};
+use crate::service::context::Requester;
 use crate::service::error::Error;
-use crate::service::kv::Kv;
+use crate::service::keys::Keys;
 use crate::service::request::remaining;
 
 /// A step begins no further page after this time.
@@ -61,16 +62,16 @@ fn check_delimiter(delimiter: &str) -> Result<(), Error> {
     Err(Error::InvalidArgument(format!("the delimiter must have 1 to {MAX_DELIMITER_CHARS} characters")))
 }
 
-impl Kv {
-    /// Analyzes the next keys that `principal` may read.
-    pub(crate) async fn analyze(&self, principal: &Principal, request: &Analyze) -> Result<Analysis, Error> {
+impl Keys {
+    /// Analyzes the next keys that the caller may read.
+    pub(crate) async fn analyze(&self, caller: &Requester, request: &Analyze) -> Result<Analysis, Error> {
         check_delimiter(&request.delimiter)?;
         let Analyze { database, cursor, mut consistency, .. } = *request;
         let mut scan = KeyScan { database, cursor, limit: 0, prefix: request.prefix.clone(), values: false };
         let (mut analysis, until) = (Analysis::default(), Instant::now() + STEP_TIME);
         loop {
             scan.limit = MAX_SCAN_ITEMS.min(request.limit - analysis.total.keys as usize);
-            let (page, now) = self.list(principal, &scan, consistency).await?;
+            let (page, now) = self.list(caller, &scan, consistency).await?;
             for (item, kind) in &page.items {
                 let key = item.key.as_bytes();
                 let bytes = entry_bytes(key.len(), item.size as usize);

@@ -13,6 +13,7 @@ use crate::model::codec::decode_shard_state;
 use crate::model::{Address, Shard, ShardId, ShardState};
 use crate::raft::Taken;
 use crate::raft::message::{BackupRequest, BackupStep, ShardCall};
+use crate::service::context::Context;
 use crate::service::error::Error;
 use crate::service::shards::{Shards, reply_of};
 
@@ -61,7 +62,9 @@ impl Loan {
         let (held, holder) = if shards.is_own(&shard) {
             (lender.lend().await?, Holder::Here(lender))
         } else {
-            let reply = shards.call(&shard, ShardCall::TakeBackup(()), started + SNAPSHOT_TIMEOUT).await?;
+            let reply = shards
+                .call(&Context::of_node(started + SNAPSHOT_TIMEOUT), &shard, ShardCall::TakeBackup(()))
+                .await?;
             let held = reply_of!(reply, Backup)?;
             let members = vec![Address { node: held.node, peer: held.address.clone(), redis: String::new() }];
             (held, Holder::Elsewhere(shards, Shard { members, ..shard }))
@@ -103,7 +106,10 @@ impl Holder {
         match self {
             Holder::Here(lender) => lender.answer(request).await,
             Holder::Elsewhere(shards, shard) => {
-                reply_of!(shards.call(shard, ShardCall::Backup(request), deadline).await?, Piece)
+                reply_of!(
+                    shards.call(&Context::of_node(deadline), shard, ShardCall::Backup(request)).await?,
+                    Piece
+                )
             }
         }
     }

@@ -13,6 +13,7 @@
 mod export;
 mod lender;
 mod loan;
+mod saves;
 mod stream;
 mod whole;
 

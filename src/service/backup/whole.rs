@@ -14,6 +14,7 @@ use super::stream::{Backup, send};
 use crate::model::Phase;
 use crate::raft::snapshot::{Listing, archive_header, is_partition};
 use crate::raft::{Node, Taken};
+use crate::service::access::AuditTrail;
 use crate::service::error::Error;
 use crate::service::shards::Shards;
 
@@ -30,11 +31,13 @@ const MOVING: &str =
 pub(crate) struct Backups {
     pub(crate) lender: Arc<Lender>,
     shards: Arc<Shards>,
+    pub(super) node: Node,
+    pub(super) audit: Arc<AuditTrail>,
 }
 
 impl Backups {
-    pub(crate) fn new(node: Node, shards: Arc<Shards>) -> Backups {
-        Backups { lender: Arc::new(Lender::new(node)), shards }
+    pub(crate) fn new(node: Node, shards: Arc<Shards>, audit: Arc<AuditTrail>) -> Backups {
+        Backups { lender: Arc::new(Lender::new(node.clone())), shards, node, audit }
     }
 
     /// Takes a backup of all keys, and begins to hand it out.

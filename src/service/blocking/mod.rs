@@ -1,6 +1,10 @@
 //! Blocked clients: their places in line, and the fate of their pops.
 
+mod own_pops;
+mod patrol;
 mod redelivery;
 mod waiter;
 
-pub(crate) use waiter::Waiter;
+pub(crate) use own_pops::OpenPop;
+pub(crate) use patrol::Patrol;
+pub(crate) use waiter::{BlockedClients, Waiter};

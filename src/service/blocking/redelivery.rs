@@ -16,14 +16,14 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 use tokio::time::{Duration, Instant, sleep};
 
+use super::own_pops::{Fate, MAX_REPORTED, OpenPop};
+use super::waiter::BlockedClients;
 use crate::clock::ticks;
 use crate::commands::{Batch, Terms};
 use crate::model::{HeldPop, Key, Principal, Receipts, Shard};
 use crate::raft::Consistency;
+use crate::service::context::Context;
 use crate::service::error::Error;
-use crate::service::gate::Gate;
-use crate::service::kv::Kv;
-use crate::service::watchers::{Fate, MAX_REPORTED, OpenPop};
 
 /// The leader returns a pop that its node has neither confirmed nor renewed for this long.
 const LEASE_MS: u64 = 5_000;
@@ -39,23 +39,12 @@ const REPORT_PAUSE: Duration = Duration::from_millis(10);
 
 const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
 
-impl Gate {
-    /// Reports this node's pops, and returns those of silent nodes, until `stopped`.
-    pub(crate) async fn settle_pops(self: Arc<Gate>, stopped: impl Future<Output = ()>) {
-        let work = async {
-            if let Ok(kv) = self.kv() {
-                tokio::join!(kv.keep_reporting(), kv.keep_returning());
-            }
-            std::future::pending().await
-        };
-        tokio::select! {
-            () = work => {}
-            () = stopped => {}
-        }
+impl BlockedClients {
+    /// Reports this node's pops, and returns those of silent nodes. Never returns.
+    pub(crate) async fn settle_pops(&self) {
+        tokio::join!(self.keep_reporting(), self.keep_returning());
     }
-}
 
-impl Kv {
     /// Whether redelivery is on, as this node has it.
     pub(crate) fn redelivers(&self) -> bool {
         self.node
@@ -76,7 +65,7 @@ impl Kv {
         Some(self.own_pops.begin(
             self.pop_node(),
             self.node.boot_id(),
-            self.rules().slot(key.database(), key.as_bytes()),
+            self.shards.rules().slot(key.database(), key.as_bytes()),
         ))
     }
 
@@ -147,12 +136,13 @@ impl Kv {
     async fn send_receipts(&self, shard: Option<&Shard>, receipts: Receipts) -> Result<(), Error> {
         let terms =
             Terms { principal: Principal::Node, receipts: Some(Arc::new(receipts)), ..Terms::default() };
-        let (batch, deadline) = (Batch::new(&[], terms), Instant::now() + REPORT_TIMEOUT);
+        let batch = Batch::new(&[], terms);
+        let context = Context::of_node(Instant::now() + REPORT_TIMEOUT);
         match shard {
             Some(shard) => {
-                self.shards.execute(shard, &batch, true, (Consistency::Linearizable, deadline)).await?
+                self.shards.execute(&context, shard, &batch, true, Consistency::Linearizable).await?
             }
-            None => self.node.evaluate(batch, deadline).await?,
+            None => self.node.evaluate(batch, &context.write_options()).await?,
         };
         Ok(())
     }

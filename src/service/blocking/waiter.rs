@@ -4,20 +4,23 @@
 //! client that has gone.
 
 use std::future::pending;
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
+use super::own_pops::OwnPops;
+use super::patrol::{Conditions, Patrol};
 use crate::commands::{Call, Crossing, Requests, Terms, Turn};
-use crate::model::{Access, Demand, Key, Placement, Principal, Timestamp};
+use crate::model::{Demand, Key, Placement, Principal, Timestamp};
 use crate::raft::message::{AwaitRequest, DemandMessage};
-use crate::raft::{self, Consistency};
+use crate::raft::{self, Consistency, Node};
 use crate::service::error::Error;
-use crate::service::kv::Kv;
-use crate::service::pubsub::Place;
-use crate::service::shards::MALFORMED;
-use crate::service::watchers::Conditions;
+use crate::service::failover::Failover;
+use crate::service::pubsub::{Hub, Place};
+use crate::service::shards::{MALFORMED, Shards};
+use crate::service::watch::Subscriptions;
 
 /// How long the request of a node of version 0.1 waits here. That node cannot cancel it.
 const AWAIT_TIME: Duration = Duration::from_secs(1);
@@ -35,7 +38,7 @@ const SERVE_INTERVAL: Duration = Duration::from_millis(1);
 
 /// A place in the lines of some keys.
 pub(crate) struct Waiter<'a> {
-    kv: &'a Kv,
+    clients: &'a BlockedClients,
     demands: Vec<(Key, Demand)>,
     /// Its places for the keys of this shard, and for those of others.
     here: Option<raft::Waiter>,
@@ -48,42 +51,39 @@ pub(crate) struct Waiter<'a> {
 
 /// A blocked client's link to the patrol of its node.
 pub(crate) struct Lookout<'a> {
-    kv: &'a Kv,
+    clients: &'a BlockedClients,
     seen: watch::Receiver<Conditions>,
 }
 
 impl Lookout<'_> {
     /// Waits until the accounts, the shard map or the quorum change. Misses no change since its creation. Cancel safe.
     pub(crate) async fn changed(&mut self) {
-        let kv = self.kv;
+        let clients = self.clients;
         let check = || Conditions {
-            accounts: kv.node.known_accounts(|accounts, _| accounts.totals()),
-            map: kv.shards.known().map(|map| map.version()),
-            is_cut_off: kv.check_quorum().is_err(),
+            accounts: clients.node.known_accounts(|accounts, _| accounts.totals()),
+            map: clients.shards.known().map(|map| map.version()),
+            is_cut_off: clients.failover.check_quorum().is_err(),
         };
-        kv.patrol.changed(&mut self.seen, check).await;
+        clients.patrol.changed(&mut self.seen, check).await;
     }
 }
 
-impl Kv {
-    pub(crate) fn lookout(&self) -> Lookout<'_> {
-        Lookout { kv: self, seen: self.patrol.subscribe() }
-    }
+/// The clients of this node that wait for elements.
+pub(crate) struct BlockedClients {
+    pub(in crate::service) node: Node,
+    pub(in crate::service) failover: Arc<Failover>,
+    pub(in crate::service) shards: Arc<Shards>,
+    pub(in crate::service) hub: Arc<Hub>,
+    pub(in crate::service) subscriptions: Arc<Subscriptions>,
+    pub(in crate::service) own_pops: Arc<OwnPops>,
+    pub(in crate::service) patrol: Patrol,
+    /// Each blocked client holds a clone.
+    pub(in crate::service) count: Arc<()>,
+}
 
-    /// Checks the right of a blocked client to its keys, by the accounts that this node has.
-    pub(crate) fn may_wait<'k>(
-        &self,
-        principal: &Principal,
-        access: Access,
-        mut keys: impl Iterator<Item = &'k [u8]>,
-    ) -> Result<(), Error> {
-        if *principal == Principal::Anonymous && !self.node.has_users() {
-            return Ok(());
-        }
-        self.node.known_accounts(|accounts, now| {
-            let rights = accounts.rights(principal, now);
-            Ok(keys.try_for_each(|key| rights.on_key(access, key))?)
-        })
+impl BlockedClients {
+    pub(crate) fn lookout(&self) -> Lookout<'_> {
+        Lookout { clients: self, seen: self.patrol.subscribe() }
     }
 
     /// Lines `client` up for elements of these keys, behind the clients that already wait for them.
@@ -97,9 +97,9 @@ impl Kv {
         let timeout_ms = timeout.map_or(u64::MAX, |timeout| timeout.as_millis() as u64);
         let until = Timestamp(since.0.saturating_add(timeout_ms));
         let turn = Turn { since, boot: self.node.boot_id(), client, until };
-        let (layout, last_attempt) = (self.layout(), Instant::now());
+        let (layout, last_attempt) = (self.shards.layout(), Instant::now());
         let mut waiter =
-            Waiter { kv: self, demands, here: None, elsewhere: None, layout, turn, last_attempt };
+            Waiter { clients: self, demands, here: None, elsewhere: None, layout, turn, last_attempt };
         waiter.line_up();
         waiter
     }
@@ -112,7 +112,7 @@ impl Kv {
     /// Waits until those clients have taken the elements that the keys have now, at most for [`SERVE_TIME`].
     pub(crate) async fn serve_waiters(&self, principal: &Principal, keys: &[Key]) {
         // The command that follows reports the error.
-        if self.prepare_listening(principal).await.is_err() {
+        if self.subscriptions.prepare_listening(principal).await.is_err() {
             return;
         }
         let end = Instant::now() + SERVE_TIME;
@@ -124,11 +124,12 @@ impl Kv {
 
     /// A blocking pop for each of its keys, in their order, if a `split` rule lets them belong to several shards.
     pub(crate) fn divide_pop(&self, call @ Call { spec, request }: &Call<'_>) -> Vec<Requests> {
-        let Some(keys) = spec.declared_keys().next().filter(|_| spec.is_blocking_pop() && self.is_split())
+        let Some(keys) =
+            spec.declared_keys().next().filter(|_| spec.is_blocking_pop() && self.shards.is_split())
         else {
             return Vec::new();
         };
-        let rules = self.rules();
+        let rules = self.shards.rules();
         let is_split =
             call.placed_keys().all(|(database, key)| rules.placement(database, key) == Placement::Split);
         if !is_split || Crossing::of(&rules, &[*call], &Terms::default()).is_none() {
@@ -142,10 +143,6 @@ impl Kv {
         let part =
             |at| Vec::from_iter(before.iter().copied().chain([request.word(at)]).chain(request.words(end)));
         positions.into_iter().map(|at| Requests::of(&part(at))).collect()
-    }
-
-    fn layout(&self) -> u64 {
-        self.node.is_sharded().then(|| self.shards.known()).flatten().map_or(0, |map| map.catalog.layout + 1)
     }
 
     /// Waits for the client of a node of version 0.1. Returns whether it should run its command.
@@ -163,18 +160,25 @@ impl Kv {
         }
         Ok(false)
     }
+
+    /// Counts a client as blocked while the result lives.
+    pub(crate) fn count_blocked(&self) -> impl Send + use<> {
+        Arc::clone(&self.count)
+    }
 }
 
 impl Waiter<'_> {
     fn line_up(&mut self) {
-        let (kv, since) = (self.kv, self.turn.since);
-        let map = kv.node.is_sharded().then(|| kv.shards.known()).flatten();
-        let is_here =
-            |(key, _): &(Key, Demand)| map.as_ref().is_none_or(|map| kv.shards.is_own(map.owner_of(key)));
+        let (clients, since) = (self.clients, self.turn.since);
+        let map = clients.node.is_sharded().then(|| clients.shards.known()).flatten();
+        let is_here = |(key, _): &(Key, Demand)| {
+            map.as_ref().is_none_or(|map| clients.shards.is_own(map.owner_of(key)))
+        };
         let (here, elsewhere): (Vec<_>, Vec<_>) = self.demands.iter().cloned().partition(is_here);
-        self.here = (!here.is_empty() || elsewhere.is_empty()).then(|| kv.node.waiter(here, since));
-        self.elsewhere =
-            map.filter(|_| !elsewhere.is_empty()).map(|map| kv.hub.wait_elsewhere(&map, &elsewhere, since));
+        self.here = (!here.is_empty() || elsewhere.is_empty()).then(|| clients.node.waiter(here, since));
+        self.elsewhere = map
+            .filter(|_| !elsewhere.is_empty())
+            .map(|map| clients.hub.wait_elsewhere(&map, &elsewhere, since));
     }
 
     /// Whether earlier clients wait in this node for one of its keys of this shard.
@@ -184,7 +188,7 @@ impl Waiter<'_> {
 
     /// Whether its command should run now. It follows its keys to another shard.
     pub(crate) fn is_due(&mut self) -> bool {
-        let layout = self.kv.layout();
+        let layout = self.clients.shards.layout();
         if std::mem::replace(&mut self.layout, layout) != layout {
             self.line_up();
         }

@@ -1,17 +1,15 @@
-//! The cluster as operators see and change it: members, settings, shards and metrics.
+//! The cluster as operators see and change it: members, settings and shards.
 
-mod admin;
 mod condition;
-mod figures;
+mod members;
 mod parameters;
-mod saves;
+mod probes;
 mod settings;
 mod shards;
-mod startup;
-mod stats;
-mod steering;
 
-pub use admin::{ClusterView, MAX_VOTERS};
 pub use condition::{MemberState, Quorum};
-pub(crate) use stats::{ClusterStats, StatsScope};
-pub use steering::{MoveStep, Reshard};
+pub(crate) use members::Members;
+pub use members::{ClusterView, MAX_VOTERS};
+pub(crate) use probes::Probes;
+pub(crate) use settings::ClusterSettings;
+pub(crate) use shards::Resharding;

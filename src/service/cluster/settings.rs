@@ -1,122 +1,166 @@
-//! The settings of scripts, notifications and redelivery, and SCRIPT KILL.
+//! [`ClusterSettings`]: reads and changes the rows of [`SETTINGS`].
 
-use std::pin::pin;
+use std::sync::Arc;
 
-use bytes::Bytes;
-use futures_util::future::join_all;
-
-use crate::commands::{Call, Lookup, Requests, ScriptConfig, Terms};
-use crate::model::{Level, Notifications};
-use crate::raft::Consistency;
-use crate::raft::message::{ShardCall, ShardReply};
-use crate::service::caller::Caller;
+use crate::commands::{Batch, Call, Lookup, Requests, Terms};
+use crate::model::{
+    Assignment, Command, Level, Mode, Outcome, Parameter, Policy, Principal, SETTINGS, Setting, SettingType,
+    SettingValue, Settings, SettingsChange, Storage, Transaction,
+};
+use crate::raft::{Consistency, Node};
+use crate::service::access::{AuditTrail, Authorizer};
+use crate::service::config::Config;
+use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
 use crate::service::execute::check;
-use crate::service::kv::Kv;
+use crate::service::keys::Keys;
 
-impl Kv {
-    /// Applies the settings of scripts.
-    pub(crate) fn with_scripts(self, config: ScriptConfig) -> Kv {
-        self.node.configure_scripts(config);
-        self
+/// The replicated settings.
+pub(crate) struct ClusterSettings {
+    pub(in crate::service) node: Node,
+    pub(in crate::service) config: Config,
+    pub(in crate::service) access: Arc<Authorizer>,
+    pub(in crate::service) audit: Arc<AuditTrail>,
+    pub(in crate::service) keys: Arc<Keys>,
+}
+
+impl ClusterSettings {
+    /// The replicated settings, as a linearizable read has them.
+    pub(crate) async fn settings(&self, principal: &Principal) -> Result<Settings, Error> {
+        self.access.settle(principal, Consistency::Linearizable).await?;
+        Ok(self.node.settings())
     }
 
-    /// The stored scripts and their bytes, as this node has them.
-    pub(crate) fn scripts(&self) -> (usize, usize) {
-        let registry = self.node.registry();
-        (registry.script_count(), registry.script_bytes())
+    /// The replicated settings as this node has them: the latest ones may be missing.
+    pub(crate) fn known_settings(&self, principal: &Principal) -> Result<Settings, Error> {
+        self.access.knows(principal)?;
+        Ok(self.node.settings())
     }
 
-    /// The numbers of libraries and of functions, as this node has them.
-    pub(crate) fn libraries(&self) -> (usize, usize) {
-        let registry = self.node.registry();
-        (registry.libraries().iter().len(), registry.libraries().function_count())
+    /// All settings with their values, after a read barrier.
+    pub(crate) async fn values(&self, principal: &Principal) -> Result<Vec<Assignment>, Error> {
+        self.access.settle(principal, Consistency::Linearizable).await?;
+        Ok(SETTINGS.iter().map(|setting| (setting, self.value(setting))).collect())
     }
 
-    /// The source of a stored script, if this shard has it. The read is linearizable.
-    pub(crate) async fn script_source(&self, sha: &[u8]) -> Result<Option<Bytes>, Error> {
-        self.node.barrier(Consistency::Linearizable, self.patience()).await?;
-        let sha = String::from_utf8_lossy(sha).to_ascii_lowercase();
-        Ok(self.node.registry().script(&sha).map(|script| script.source.clone()))
+    fn value(&self, setting: &Setting) -> SettingValue {
+        let number = |number: Option<i128>| number.map_or(SettingValue::Unset, SettingValue::Number);
+        match setting.storage {
+            Storage::Field(field) => number(field(&mut self.node.settings().into()).map(i128::from)),
+            Storage::Policy => SettingValue::Policy(self.node.eviction_policy()),
+            Storage::Notifications => SettingValue::Events(self.node.registry().notifications()),
+            Storage::Redelivery => SettingValue::Switch(self.node.registry().redelivers()),
+            Storage::Parameter(Parameter::SlowMicros) => SettingValue::Number(self.slow_micros().into()),
+            Storage::Parameter(Parameter::SlowEntries) => SettingValue::Number(self.slow_entries() as i128),
+            Storage::Parameter(Parameter::ScriptMillis) => SettingValue::Number(self.script_millis().into()),
+            Storage::Parameter(parameter) => number(self.parameter(parameter).map(i128::from)),
+        }
     }
 
-    /// The source of the library of a function, if this shard has it. The read is linearizable.
-    pub(crate) async fn function_source(&self, name: &[u8]) -> Result<Option<Bytes>, Error> {
-        self.node.barrier(Consistency::Linearizable, self.patience()).await?;
-        Ok(self.node.registry().libraries().function(name).map(|(library, _)| library.source.clone()))
-    }
-
-    /// Stops the running script. Returns whether there was one.
-    pub(crate) async fn kill_script(&self, caller: &Caller) -> Result<bool, Error> {
-        let kill = async {
-            let Some(map) = self.shards.known() else {
-                return self.node.kill_script(self.patience()).await.ok_or(Error::NoLeader);
-            };
-            let kills = map
-                .catalog
-                .shards
-                .iter()
-                .map(|shard| self.call_shard(shard, ShardCall::KillScript(()), self.patience()));
-            let replies = join_all(kills).await;
-            if replies.contains(&Ok(ShardReply::Flag(true))) {
-                return Ok(true);
-            }
-            replies.into_iter().try_fold(false, |_, reply| reply.map(|_| false))
+    /// Changes settings, and waits until this node has them. Nothing changes unless all values are valid.
+    pub(crate) async fn change(
+        &self,
+        caller: &Requester,
+        mut assignments: Vec<Assignment>,
+    ) -> Result<(), Error> {
+        // This node's copy of the level may be old.
+        self.node.barrier(Consistency::Linearizable, self.config.deadline()).await?;
+        let level = self.node.level();
+        // Frameworks set the notifications at each start, which needs no entry in the log or the audit trail.
+        let may_skip = |setting: &Setting| {
+            setting.kind == SettingType::Events || setting.is_in_registry() && setting.since > level
         };
-        self.as_admin(caller, "kill-script", "", kill).await
-    }
-
-    /// The notification setting, as this node has it.
-    pub(crate) fn notifications(&self) -> Notifications {
-        self.node.registry().notifications()
-    }
-
-    /// Changes the notification setting of the cluster.
-    pub(crate) async fn set_notifications(
-        &self,
-        caller: &Caller,
-        setting: Notifications,
-    ) -> Result<(), Error> {
-        self.require_types("notify-keyspace-events").await?;
-        self.set_in_registry(caller, "notify-keyspace-events", &setting.to_string()).await
-    }
-
-    /// Reads the value of `redeliver-pops`.
-    pub(crate) fn parse_switch(word: &[u8]) -> Result<bool, &'static str> {
-        match &word.to_ascii_lowercase()[..] {
-            b"yes" => Ok(true),
-            b"no" => Ok(false),
-            _ => Err("argument must be 'yes' or 'no'"),
+        assignments.retain(|(setting, value)| !may_skip(setting) || self.value(setting) != *value);
+        for (setting, value) in &assignments {
+            setting
+                .check(*value)
+                .map_err(|why| Error::InvalidArgument(format!("{} {why}", setting.label())))?;
+            setting.check_level(*value, level).map_err(|why| Error::Conflict(why.into()))?;
         }
-    }
-
-    /// Switches the redelivery of blocking pops on or off, in all shards.
-    pub(crate) async fn set_redelivery(&self, caller: &Caller, is_on: bool) -> Result<(), Error> {
-        self.administers(&caller.principal).await?;
-        // This node may not have applied a raise of the level yet.
-        self.node.barrier(Consistency::Linearizable, self.patience()).await?;
-        if self.node.level() >= Level::TAGS {
-            self.set_in_registry(caller, "redeliver-pops", if is_on { "yes" } else { "no" }).await
-        } else if is_on {
-            Err(Error::Conflict(Level::TAGS.requirement("redeliver-pops").into()))
-        } else {
-            Ok(())
+        self.access.administers(&caller.principal).await?;
+        let (in_registry, in_shard): (Vec<_>, Vec<_>) =
+            assignments.into_iter().partition(|(setting, _)| setting.is_in_registry());
+        if !in_shard.is_empty() {
+            self.audit
+                .audited(caller, "settings", &describe(&in_shard), self.set_in_shard(caller, &in_shard))
+                .await?;
         }
+        for assignment in in_registry {
+            let write = Box::pin(self.set_in_registry(caller, assignment));
+            self.audit.audited(caller, "settings", &describe(&[assignment]), write).await?;
+        }
+        // The change is made even if this node learns of it later.
+        _ = self.node.barrier(Consistency::Linearizable, self.config.deadline()).await;
+        Ok(())
     }
 
-    pub(super) async fn set_in_registry(
-        &self,
-        caller: &Caller,
-        name: &str,
-        value: &str,
-    ) -> Result<(), Error> {
-        let requests = Requests::of(&[b"config", b"set", name.as_bytes(), value.as_bytes()]);
-        let request = requests.iter().next().expect("there is one request");
-        let calls = [Call { spec: Lookup::default().find(&request).expect("the table has it"), request }];
+    async fn set_in_shard(&self, caller: &Requester, assignments: &[Assignment]) -> Result<(), Error> {
+        let (change, policy) = SettingsChange::of(assignments);
+        let refinement = policy.and_then(Policy::refinement);
+        let transaction = Transaction {
+            mode: if refinement.is_some() { Mode::Multi } else { Mode::Each },
+            principal: caller.principal,
+            checks: Vec::new(),
+            commands: [Command::Configure(change)].into_iter().chain(refinement).collect(),
+        };
+        let context = &Context::new(caller, self.config.request_timeout);
+        match self
+            .keys
+            .executor
+            .write_here(context, Arc::new(transaction), Vec::new())
+            .await?
+            .outcomes
+            .as_slice()
+        {
+            [Outcome::Configured, ..] => {}
+            [Outcome::Denied(denial), ..] => return Err((*denial).into()),
+            _ => return Err(Error::unexpected("the outcome of a configure")),
+        }
+        if policy == Some(Policy::Lru) {
+            Box::pin(self.note_chosen_lru(context)).await;
+        }
+        Ok(())
+    }
+
+    /// The leader of each shard makes the change in a round, so it travels as a command.
+    async fn set_in_registry(&self, caller: &Requester, assignment: Assignment) -> Result<(), Error> {
+        let (setting, value) = assignment;
+        let requests = Requests::of(&[
+            b"config",
+            b"set",
+            setting.redis_names[0].as_bytes(),
+            value.to_string().as_bytes(),
+        ]);
         let terms = Terms { principal: caller.principal, ..Terms::default() };
-        let write = pin!(async {
-            check(&self.execute("config", &calls, terms, Consistency::Linearizable).await?.into_replies())
-        });
-        self.as_admin(caller, "settings", &format!("{name}={value}"), write).await
+        let executed = self
+            .keys
+            .execute(caller, "config", &[config_set(&requests)], terms, Consistency::Linearizable)
+            .await?;
+        check(&executed.into_replies())
     }
+
+    /// Records in this shard that an admin has chosen `lru`. That only changes reports, so a failure is logged.
+    async fn note_chosen_lru(&self, context: &Context<'_>) {
+        if self.node.level() < Level::TAGS || self.parameter(Parameter::LruChosen).is_some() {
+            return;
+        }
+        let requests = Requests::of(&[b"config", b"set", b"maxmemory-policy", b"1"]);
+        let terms = Terms { principal: *context.principal, reply_bytes: 1 << 10, ..Terms::default() };
+        let batch = Batch::new(&[config_set(&requests)], terms);
+        if let Err(error) = self.node.evaluate(batch, &context.write_options()).await {
+            tracing::warn!(%error, "the choice of the eviction policy was not recorded for INFO");
+        }
+    }
+}
+
+fn config_set(requests: &Requests) -> Call<'_> {
+    let request = requests.iter().next().expect("there is one request");
+    Call { spec: Lookup::default().find(&request).expect("the table has it"), request }
+}
+
+/// As in `max_keys=9 eviction=lru`.
+fn describe(assignments: &[Assignment]) -> String {
+    let parts: Vec<_> =
+        assignments.iter().map(|(setting, value)| format!("{}={value}", setting.label())).collect();
+    parts.join(" ")
 }

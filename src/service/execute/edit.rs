@@ -1,21 +1,22 @@
 //! Writes without rounds: a task runs on a view, and its changes are proposed with version checks. It runs again if
 //! another client was faster.
 //!
-//! Only clusters below feature level 4 and the public [`Kv::edit`] need this.
+//! Only clusters below feature level 4 and the public `Kv::edit` need this.
 
 use std::pin::pin;
+use std::sync::Arc;
 
 use tokio::time::Instant;
 
 use super::draft::Draft;
+use super::executor::{Executor, max_value_bytes};
 use super::job::{keys, pace};
+use super::read_limit;
 use crate::commands::{Call, Counts, Replies, Terms, evaluate};
-use crate::model::{Check, Condition, Key, Level, Mode, Outcome, Principal, Transaction};
+use crate::model::{Check, Condition, Key, Level, Mode, Outcome, Transaction};
 use crate::raft::{Consistency, Fault};
+use crate::service::context::Context;
 use crate::service::error::Error;
-use crate::service::kv::Kv;
-use crate::service::memory::{Part, Share};
-use crate::service::read_limit;
 
 /// Attempts of a pipeline with version checks. Then it fails with a conflict, and its caller runs it in parts.
 const PIPELINE_ATTEMPTS: usize = 2;
@@ -40,65 +41,46 @@ pub enum Edited<T> {
     Changed,
 }
 
-impl Kv {
+impl Executor {
     /// `None` if the level turns out to have rounds.
     pub(crate) async fn write_with_checks(
         &self,
+        context: &Context<'_>,
         calls: &[Call<'_>],
         terms: &Terms,
-        (started, deadline): (Instant, Instant),
     ) -> Result<Option<Replies>, Error> {
         let attempts = (calls.len() > 1 && !terms.is_atomic).then_some(PIPELINE_ATTEMPTS);
         let edit = Edit { operation: "", watched: &[], attempts };
         let task = |Draft { view, .. }: &mut Draft| {
             (view.level() < Level::TYPES)
-                .then(|| evaluate(view, None, calls, terms, &|view| pace(view, deadline)))
+                .then(|| evaluate(view, None, calls, terms, &|view| pace(view, context.deadline)))
         };
-        let edited = self
-            .edit_keys(&terms.principal, edit, keys(calls, terms).collect(), (started, deadline), task)
-            .await?;
+        let edited = self.edit_keys(context, edit, keys(calls, terms).collect(), task).await?;
         let Edited::Done(Some(replies)) = edited else { return Ok(None) };
         // The edit has counted the writes.
         let counts = Counts { hits: replies.counts.hits, misses: replies.counts.misses, ..Counts::default() };
         Ok(Some(Replies { counts, ..replies }))
     }
 
-    /// Runs `task` on the keys that it asks for, and proposes its changes. `task` may run several times, so it must
-    /// begin anew each time.
-    ///
-    /// # Errors
-    /// [`Error::Overloaded`] if others change the same keys until the deadline, [`Error::Conflict`] if they do so in
-    /// every allowed attempt. After every error but [`Error::UnknownOutcome`], nothing was changed.
-    pub async fn edit<T>(
-        &self,
-        principal: &Principal,
-        edit: Edit<'_>,
-        task: impl FnMut(&mut Draft) -> T + Send,
-    ) -> Result<Edited<T>, Error> {
-        let timed = self.time(edit.operation, principal, None);
-        self.edit_keys(principal, edit, Vec::new(), (timed.started(), self.deadline(&timed)), task).await
-    }
-
-    /// As [`Kv::edit`], for a task that is known to need `keys`.
+    /// Runs a task that is known to need `keys`, and proposes its changes. It loads further keys as the task asks for them.
     pub(crate) async fn edit_keys<T>(
         &self,
-        principal: &Principal,
+        context: &Context<'_>,
         Edit { watched, attempts, .. }: Edit<'_>,
         mut keys: Vec<Key>,
-        (started, deadline): (Instant, Instant),
         mut task: impl FnMut(&mut Draft) -> T + Send,
     ) -> Result<Edited<T>, Error> {
         let mut lost = 0;
-        while Instant::now() < deadline {
+        while Instant::now() < context.deadline {
             if Some(lost) == attempts {
                 return Err(Error::Conflict("the keys keep changing concurrently: try again".into()));
             }
-            let bytes = self.limit_read(principal, keys.len(), keys.iter())?;
-            Share::grow(Part::Values, bytes, deadline).await?;
+            let bytes = self.limit_read(context.principal, keys.len(), keys.iter())?;
+            context.reserve(bytes).await?;
             let held = self.edits.hold(&keys).await;
             let (mut draft, is_unchanged) = {
-                let read = pin!(self.read_draft(principal, &keys, watched, deadline));
-                self.read_with_quorum(started, Consistency::Linearizable, read).await?
+                let read = pin!(self.read_draft(context, &keys, watched));
+                self.failover.read_with_quorum(context.started, Consistency::Linearizable, read).await?
             };
             let result = task(&mut draft);
             self.check_draft(&draft)?;
@@ -116,17 +98,17 @@ impl Kv {
                 return Ok(Edited::Changed);
             }
             let bytes = draft.view.held_bytes() + draft.view.spent_bytes() as usize;
-            if !Share::try_grow(Part::Values, bytes) {
+            if !context.try_reserve(bytes) {
                 // The clients that hold the memory may be waiting for these keys.
                 drop((held, draft, result));
-                read_limit::wait_to_repeat(bytes, deadline).await?;
+                read_limit::wait_to_repeat(context, bytes).await?;
                 continue;
             }
             self.node.note_touches(draft.view.take_touches());
             if draft.view.mutations().is_empty() {
                 return Ok(Edited::Done(result));
             }
-            match self.propose(principal, watched, draft, (started, deadline)).await? {
+            match self.propose(context, watched, draft).await? {
                 Some(edited) => return Ok(if edited { Edited::Done(result) } else { Edited::Changed }),
                 None => lost += 1,
             }
@@ -137,13 +119,12 @@ impl Kv {
     /// Reads the keys, and whether the watched ones are unchanged.
     async fn read_draft(
         &self,
-        principal: &Principal,
+        context: &Context<'_>,
         keys: &[Key],
         watched: &[Check],
-        deadline: Instant,
     ) -> Result<(Draft, bool), Error> {
         let all = || keys.iter().chain(watched.iter().map(|check| &check.key)).cloned();
-        let mut view = self.view(principal, all, Consistency::Linearizable, deadline).await?;
+        let mut view = self.view(context, all, Consistency::Linearizable).await?;
         let holds = |Check { key, condition }: &Check| match condition {
             Condition::Version(version) => view.is_at(key, *version) == Ok(true),
             _ => false,
@@ -158,7 +139,9 @@ impl Kv {
             Err(Fault::Denied(denial)) => Err(denial.into()),
             Err(Fault::Misrouted(_)) => Err(Error::Misrouted),
             _ if draft.is_overspent() => Err(read_limit::exceeded()),
-            _ if draft.has_long_value => Err(Error::ValueTooLarge { limit_bytes: self.max_value_bytes() }),
+            _ if draft.has_long_value => {
+                Err(Error::ValueTooLarge { limit_bytes: max_value_bytes(&self.node) })
+            }
             _ => Ok(()),
         }
     }
@@ -166,21 +149,23 @@ impl Kv {
     /// Proposes the draft. `false` if a watched key has changed, `None` if somebody else was faster.
     async fn propose(
         &self,
-        principal: &Principal,
+        context: &Context<'_>,
         watched: &[Check],
         draft: Draft,
-        (started, deadline): (Instant, Instant),
     ) -> Result<Option<bool>, Error> {
         let (checks, commands) = draft.view.into_commands();
         self.counters.wanted(&commands);
         let transaction = Transaction {
             mode: Mode::All,
-            principal: *principal,
+            principal: *context.principal,
             checks: watched.iter().cloned().chain(checks).collect(),
             commands,
         };
-        self.wait_for_leader(started).await?;
-        let reply = self.write(transaction, Vec::new(), deadline).await?;
+        self.failover.wait_for_leader(context).await?;
+        if self.node.is_sharded() {
+            self.shards.check_transaction(&transaction)?;
+        }
+        let reply = self.write_here(context, Arc::new(transaction), Vec::new()).await?;
         if let Some(failed) = reply.failed_check {
             return Ok((failed.at < watched.len()).then_some(false));
         }
@@ -189,7 +174,9 @@ impl Kv {
             None => Ok(Some(true)),
             Some(Outcome::Denied(denial)) => Err((*denial).into()),
             Some(Outcome::OutOfMemory) => Err(Error::OutOfMemory),
-            Some(Outcome::ValueTooLarge) => Err(Error::ValueTooLarge { limit_bytes: self.max_value_bytes() }),
+            Some(Outcome::ValueTooLarge) => {
+                Err(Error::ValueTooLarge { limit_bytes: max_value_bytes(&self.node) })
+            }
             Some(_) => Err(Error::unexpected("the outcome of an edit")),
         }
     }

@@ -6,7 +6,9 @@ use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::Arc;
 
+use super::executor::{Executor, max_value_bytes};
 use super::job::Job;
+use super::read_limit::value_bytes;
 use crate::commands::{Call, Counts, Failure, Output, Plan, Protocol, Replies, Results, Shape, Terms};
 use crate::model::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS};
 use crate::model::{
@@ -15,8 +17,6 @@ use crate::model::{
 };
 use crate::raft::Reply;
 use crate::service::error::Error;
-use crate::service::kv::Kv;
-use crate::service::read_limit::value_bytes;
 
 /// Reads can be repeated, so their replies may take this much before they are counted.
 pub(super) const READ_REPLY_BYTES: usize = 256 << 10;
@@ -90,7 +90,7 @@ impl Planned {
     }
 }
 
-impl Kv {
+impl Executor {
     /// `None` if the commands need an evaluation, and have had no effect. With `is_counted`, this node counts their
     /// operations; otherwise the node of the client does.
     pub(super) async fn execute_plan(
@@ -101,7 +101,7 @@ impl Kv {
     ) -> Result<Option<Executed>, Error> {
         let Some((plan, shapes)) = self.plan(calls, job.terms) else { return Ok(None) };
         // The store does not learn the commands of a plan, so an evaluation has to reject them.
-        if self.check_restrictions(&job.terms.principal, calls).is_err() {
+        if self.access.check_restrictions(&job.terms.principal, calls).is_err() {
             return Ok(None);
         }
         let counts = if is_counted { Counts::default() } else { writes_of(&plan) };
@@ -143,7 +143,7 @@ impl Kv {
             return None;
         }
         let (mut plan, mut shapes) =
-            (Plan::new(self.max_value_bytes(), self.node.level()), Vec::with_capacity(calls.len()));
+            (Plan::new(max_value_bytes(&self.node), self.node.level()), Vec::with_capacity(calls.len()));
         plan.queries.reserve(calls.len());
         plan.before.reserve(calls.len());
         for call in calls {
@@ -171,7 +171,8 @@ impl Kv {
         job: Job<'_>,
         is_counted: bool,
     ) -> Result<Option<Reply>, Error> {
-        let (Job { terms, consistency, started, deadline }, asked) = (job, queries.len());
+        let Job { terms, consistency, context } = job;
+        let asked = queries.len();
         queries.extend(terms.watched.iter().map(|(key, _)| Query::Describe(key.clone())));
         let query = match queries.len() {
             0 => return Ok(Some(empty_reply())),
@@ -182,10 +183,10 @@ impl Kv {
         if is_counted {
             self.counters.asked(&query);
         }
-        self.reserve_read(&terms.principal, &query, deadline).await?;
-        let peek = || self.read_here(&terms.principal, &query, consistency, deadline);
-        let read = pin!(self.read_within_budget(peek, deadline, terms.is_touching));
-        let read = self.read_with_quorum(started, consistency, read).await?;
+        self.reserve_read(context, &query).await?;
+        let peek = || self.read_here(context, &query, consistency);
+        let read = pin!(self.read_within_budget(context, peek, terms.is_touching));
+        let read = self.failover.read_with_quorum(context.started, consistency, read).await?;
         if !terms.takes_tail && value_bytes(&read.answer) > READ_REPLY_BYTES {
             return Ok(None);
         }
@@ -209,7 +210,7 @@ impl Kv {
     async fn write_plan(
         &self,
         plan: Plan,
-        Job { terms, started, deadline, .. }: Job<'_>,
+        Job { terms, context, .. }: Job<'_>,
         is_counted: bool,
     ) -> Result<Reply, Error> {
         let is_unit = plan.is_unit || terms.is_atomic;
@@ -226,7 +227,7 @@ impl Kv {
         let (mode, principal) = (if is_unit { Mode::Multi } else { Mode::Each }, terms.principal);
         let (mut commands, mut total) = (plan.commands, empty_reply());
         let mut reads = plan.before.into_iter().zip(plan.queries).peekable();
-        self.wait_for_leader(started).await?;
+        self.failover.wait_for_leader(context).await?;
         while !commands.is_empty() {
             let rest = commands.split_off(if is_unit { commands.len() } else { fitting(&commands) });
             let (start, mut own_reads) = (total.outcomes.len(), Vec::new());
@@ -242,9 +243,9 @@ impl Kv {
             let mut transaction =
                 Transaction { mode, principal, checks: terms.watched.iter().map(check).collect(), commands };
             if self.node.is_sharded() && !own_reads.is_empty() {
-                cover_reads(&mut transaction, &own_reads, &self.rules());
+                cover_reads(&mut transaction, &own_reads, &self.shards.rules());
             }
-            let reply = self.write_here(Arc::new(transaction), own_reads, deadline).await;
+            let reply = self.write_here(context, Arc::new(transaction), own_reads).await;
             // After an error of a later transaction, the first ones have run.
             let mut reply = reply.map_err(|error| if start > 0 { Error::UnknownOutcome } else { error })?;
             reply.answers.splice(..0, total.answers);

@@ -4,21 +4,19 @@
 use std::future::ready;
 use std::iter::once;
 
-use tokio::time::Instant;
-
-use crate::commands::{Failure, Requests, Terms};
+use super::strings::Keys;
+use crate::commands::{Requests, Terms};
+use crate::model::code::Code;
 use crate::model::codec::{decode_import, encode_import};
 use crate::model::limits::MAX_READ_BYTES;
 use crate::model::{
-    Access, Database, HashSlot, Import, Imported, Key, Level, Principal, Query, Reason, Role, Rules,
-    Timestamp, Version,
+    Access, Database, HashSlot, Import, Imported, Key, Principal, Query, Reason, Rules, Timestamp, Version,
 };
 use crate::raft::message::{GoneReply, KeyMessage, RecordsReply, ShardCall, Work};
 use crate::raft::{Collection, Consistency, Gone, Value};
+use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
-use crate::service::execute::{call, check};
-use crate::service::kv::Kv;
-use crate::service::read_limit;
+use crate::service::execute::{call, check, max_value_bytes, read_limit};
 use crate::service::request::{Entry, Removal, remaining};
 use crate::service::shards::{MALFORMED, consistency_code, consistency_of, imports, reply_of};
 
@@ -44,29 +42,30 @@ struct Versioned {
     ttl_ms: Option<u64>,
 }
 
-impl Kv {
+impl Keys {
     /// Reads a key of any type. [`Error::NotFound`] if there is none.
     pub(crate) async fn content(
         &self,
-        principal: &Principal,
+        caller: &Requester,
         key: &Key,
         consistency: Consistency,
     ) -> Result<Content, Error> {
-        let timed = self.begin(&self.counters.get, "get", principal, Some(key));
-        self.require_database(key.database()).await?;
-        let deadline = self.deadline(&timed);
+        let timed = self.begin(&self.counters.get, "get", caller, Some(key));
+        let context = &timed.context;
+        self.levels.require_database(key.database()).await?;
         let call = || {
-            let mut work = Work::encode_read(*principal, &Query::Get(key.clone()));
+            let mut work = Work::encode_read(caller.principal, &Query::Get(key.clone()));
             work.consistency = consistency_code(consistency);
             ShardCall::Content(work)
         };
-        let here = || self.content_here(principal, key, consistency, deadline);
+        let here = || self.content_here(context, key, consistency);
         let held = self
-            .on_owner(|| vec![key], deadline, here, call, |reply| assemble(reply_of!(reply, Records)?))
+            .router
+            .on_owner(context, || vec![key], here, call, |reply| assemble(reply_of!(reply, Records)?))
             .await?;
         self.counters.looked_up(held.is_some());
         let Some(Versioned { value, version, ttl_ms }) = held else {
-            return Err(self.absent(&Query::Get(key.clone()), Timestamp(0)).await);
+            return Err(self.absent(context, &Query::Get(key.clone()), Timestamp(0)).await);
         };
         Ok(match value {
             Value::String(value) => Content::String(Entry { value, version, ttl_ms }),
@@ -74,9 +73,14 @@ impl Kv {
         })
     }
 
-    pub(crate) async fn answer_content(&self, work: &Work, deadline: Instant) -> Result<RecordsReply, Error> {
+    pub(crate) async fn answer_content(
+        &self,
+        context: &Context<'_>,
+        work: &Work,
+    ) -> Result<RecordsReply, Error> {
         let Some((principal, Query::Get(key))) = work.decode_read() else { return Err(MALFORMED) };
-        let held = self.content_here(&principal, &key, consistency_of(work.consistency), deadline).await?;
+        let held =
+            self.content_here(&context.acting_as(&principal), &key, consistency_of(work.consistency)).await?;
         let Some(Versioned { value, version, ttl_ms }) = held else { return Ok(RecordsReply::default()) };
         if matches!(&value, Value::Collection(collection) if collection.cost() > MAX_READ_BYTES) {
             return Err(read_limit::exceeded());
@@ -88,12 +92,11 @@ impl Kv {
 
     async fn content_here(
         &self,
-        principal: &Principal,
+        context: &Context<'_>,
         key: &Key,
         consistency: Consistency,
-        deadline: Instant,
     ) -> Result<Option<Versioned>, Error> {
-        let mut view = self.view(principal, || once(key.clone()), consistency, deadline).await?;
+        let mut view = self.executor.view(context, || once(key.clone()), consistency).await?;
         view.is_touching = true;
         let version = view.version(key)?;
         let entry = view.get(key)?.cloned();
@@ -109,7 +112,7 @@ impl Kv {
     }
 
     /// The error for the key of a query that has found nothing at `now`. It says why, if the key's shard remembers.
-    pub(crate) async fn absent(&self, query: &Query, now: Timestamp) -> Error {
+    pub(crate) async fn absent(&self, context: &Context<'_>, query: &Query, now: Timestamp) -> Error {
         let (Query::Get(key) | Query::Describe(key)) = query else {
             return Error::unexpected("a question that finds nothing");
         };
@@ -120,7 +123,7 @@ impl Kv {
         };
         let (here, call) =
             (|| ready(Ok(self.removal(key, now))), || ShardCall::Gone(KeyMessage::encode(key)));
-        Error::NotFound(self.on_owner(|| vec![key], self.patience(), here, call, decode).await.ok().flatten())
+        Error::NotFound(self.router.on_owner(context, || vec![key], here, call, decode).await.ok().flatten())
     }
 
     pub(crate) fn answer_gone(&self, key: &Key) -> GoneReply {
@@ -136,7 +139,7 @@ impl Kv {
         database: Database,
         slot: HashSlot,
     ) -> Result<Option<u32>, Error> {
-        self.settle(principal, Consistency::Linearizable).await?;
+        self.access.settle(principal, Consistency::Linearizable).await?;
         let sees_all = self
             .node
             .known_accounts(|accounts, now| accounts.rights(principal, now).on_all_keys(Access::Read));
@@ -166,7 +169,7 @@ impl Kv {
     /// The first error reply. As in MULTI, the other commands have run.
     pub(crate) async fn change(
         &self,
-        principal: &Principal,
+        caller: &Requester,
         key: &Key,
         version: Option<Version>,
         commands: &[Vec<&[u8]>],
@@ -178,31 +181,20 @@ impl Kv {
         let requests = Requests { ends: ends.collect(), ..Requests::of(&commands.concat()) };
         let calls = requests.iter().map(|request| call(request.in_database(key.database())));
         let calls = calls.collect::<Result<Vec<_>, _>>()?;
-        self.require_types("a collection").await?;
+        self.levels.require_types("a collection").await?;
         let watched = version.map(|version| (key.clone(), version)).into_iter().collect();
-        let terms = Terms { principal: *principal, is_atomic: true, watched, ..Terms::default() };
+        let terms = Terms { principal: caller.principal, is_atomic: true, watched, ..Terms::default() };
         let operation = calls.first().map_or("", |call| call.spec.name);
-        let replies = self.execute(operation, &calls, terms, Consistency::Linearizable).await?.into_replies();
+        let replies =
+            self.execute(caller, operation, &calls, terms, Consistency::Linearizable).await?.into_replies();
         match check(&replies) {
-            Err(Error::InvalidArgument(_)) if replies.failure() == Some(Failure::TOO_LONG) => {
-                Err(Error::ValueTooLarge { limit_bytes: self.max_value_bytes() })
+            Err(Error::InvalidArgument(_))
+                if replies.failure().is_some_and(|failure| failure.code == Code::ValueTooLarge) =>
+            {
+                Err(Error::ValueTooLarge { limit_bytes: max_value_bytes(&self.node) })
             }
             checked => checked.map(|()| !replies.saw_change),
         }
-    }
-
-    /// Whether this node knows that the cluster has collections and databases.
-    pub(crate) fn has_types(&self) -> bool {
-        self.node.level() >= Level::TYPES
-    }
-
-    /// Whether `principal` may write a key, or for `None` has a role that writes. This only selects the controls of
-    /// a page: the store checks each write.
-    pub(crate) fn may_write(&self, principal: &Principal, key: Option<&[u8]>) -> bool {
-        self.node.known_accounts(|accounts, now| {
-            let rights = accounts.rights(principal, now);
-            key.map_or_else(|| rights.as_role(Role::Editor), |key| rights.on_key(Access::Write, key)).is_ok()
-        })
     }
 }
 

@@ -1,13 +1,18 @@
-//! Operations on several keys, or on a key of any type.
+//! The operations on keys. Each gets its context here, is counted and timed, and goes to the router.
 
 mod batch;
+mod commands;
 mod content;
 mod pipeline;
 mod prefix;
+mod scripts;
 mod search;
 mod steps;
+mod streams;
+mod strings;
 
 pub use batch::{Step, StepDone};
 pub(crate) use content::{CollectionEntry, Content};
 pub use prefix::Tally;
 pub(crate) use search::Search;
+pub(crate) use strings::Keys;

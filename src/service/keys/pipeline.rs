@@ -1,110 +1,140 @@
 //! Many operations of one client at a time, as queries and commands: for protocols that pipeline.
 //!
-//! * [`Kv::ask`]: queries to one state.
-//! * [`Kv::perform`]: commands, with queries in between, in one transaction.
+//! * [`Keys::ask`]: queries to one state.
+//! * [`Keys::perform`]: commands, with queries in between, in one transaction.
 
 use std::pin::pin;
 
-use tokio::time::Instant;
-
-use crate::model::{Found, Listing, Principal, Query, Timestamp, Transaction};
+use super::strings::Keys;
+use crate::model::{Database, Listing, Query, Timestamp, Transaction};
 use crate::raft::{Consistency, KeyScan, Read, Reply};
+use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
-use crate::service::kv::Kv;
-use crate::service::memory::{Part, Share};
-use crate::service::read_limit;
+use crate::service::execute::{Draft, Edit, Edited};
 use crate::service::stats::Counters;
 
-impl Kv {
+impl Keys {
     /// Answers a query, or many to one state. `operation` is its name in the slow log. With `is_use`, the keys count as
     /// used in the LRU order.
-    pub async fn ask(
+    pub(crate) async fn ask(
         &self,
-        principal: &Principal,
+        caller: &Requester,
         operation: &'static str,
         query: &Query,
         consistency: Consistency,
         is_use: bool,
     ) -> Result<Read, Error> {
-        let timed = self.time(operation, principal, query.first_key().cloned());
+        let timed = self.time(operation, caller, query.first_key().cloned());
+        let context = &timed.context;
         self.counters.asked(query);
-        let deadline = self.deadline(&timed);
-        self.reserve_read(principal, query, deadline).await?;
-        let read = pin!(self.read(principal, query, consistency, deadline, is_use));
-        let read = self.read_with_quorum(timed.started(), consistency, read).await?;
+        self.executor.reserve_read(context, query).await?;
+        let read = pin!(self.read(context, query, consistency, is_use));
+        let read = self.failover.read_with_quorum(context.started, consistency, read).await?;
         self.counters.answered(&read.answer);
         Ok(read)
     }
 
     /// A page of the keys of a database with their types, and the time from which their times to live count.
+    ///
+    /// # Errors
+    /// [`Error::Conflict`] for a later page if hash slots have moved since the first one. The scan must start again.
     pub(crate) async fn list(
         &self,
-        principal: &Principal,
+        caller: &Requester,
         scan: &KeyScan,
         consistency: Consistency,
     ) -> Result<(Listing, Timestamp), Error> {
-        let timed = self.time("scan", principal, None);
-        self.require_database(scan.database).await?;
+        let timed = self.time("scan", caller, None);
+        let context = &timed.context;
+        self.levels.require_database(scan.database).await?;
         Counters::bump(&self.counters.scan);
-        let deadline = self.deadline(&timed);
         match self.node.is_sharded() {
-            true => Box::pin(self.route(deadline)?.list(principal, scan, consistency, deadline)).await,
-            false => self.list_here(principal, scan, consistency, deadline).await,
+            true => Box::pin(self.router.route(context)?.list(scan, consistency)).await,
+            false => self.executor.list_here(context, scan, consistency).await,
         }
+    }
+
+    /// A cursor at about a random key of a database.
+    pub(crate) fn random_cursor(
+        &self,
+        caller: &Requester,
+        database: Database,
+        random: u64,
+    ) -> Result<u64, Error> {
+        self.access.knows(&caller.principal)?;
+        self.router.random_cursor(&Context::new(caller, self.config.request_timeout), database, random)
     }
 
     /// The consistency for the later pages of a scan. This node's state only moves forward from the first page. With
     /// several shards, though, any page may be the first of its shard.
     pub(crate) fn later_consistency(&self, first: Consistency) -> Consistency {
-        if self.is_split() { first } else { Consistency::Stale }
-    }
-
-    /// A page of the keys of this shard.
-    pub(crate) async fn list_here(
-        &self,
-        principal: &Principal,
-        scan: &KeyScan,
-        consistency: Consistency,
-        deadline: Instant,
-    ) -> Result<(Listing, Timestamp), Error> {
-        loop {
-            self.check_staleness(consistency)?;
-            let (page, now) = self.node.list(principal, scan, consistency, deadline).await?;
-            let page = page?;
-            let bytes = page.bytes() + size_of_val(page.items.as_slice());
-            if Share::try_grow(Part::Values, bytes) {
-                return Ok((page, now));
-            }
-            drop(page);
-            read_limit::wait_to_repeat(bytes, deadline).await?;
-        }
-    }
-
-    /// How often this node read a value in the last second: an estimate from a sample.
-    pub fn uses(&self, found: &Found) -> u64 {
-        self.node.uses(found)
-    }
-
-    /// Waits until this node can serve a read of that consistency, if `principal` may read.
-    pub async fn settle(&self, principal: &Principal, consistency: Consistency) -> Result<(), Error> {
-        self.node.barrier(consistency, Instant::now() + self.config.request_timeout).await?;
-        self.knows(principal)
+        if self.shards.is_split() { first } else { Consistency::Stale }
     }
 
     /// Carries out a transaction. A read `(n, query)` sees the effects of its first `n` commands. Reads are
     /// sorted by `n`.
-    pub async fn perform(
+    pub(crate) async fn perform(
         &self,
+        caller: &Requester,
         operation: &'static str,
         transaction: Transaction,
         reads: Vec<(usize, Query)>,
     ) -> Result<Reply, Error> {
-        let timed = self.time(operation, &transaction.principal, transaction.keys().next().cloned());
+        let timed = self.time(operation, caller, transaction.keys().next().cloned());
+        let context = &timed.context;
         reads.iter().for_each(|(_, query)| self.counters.asked(query));
         self.counters.wanted(&transaction.commands);
-        self.wait_for_leader(timed.started()).await?;
-        let reply = self.write(transaction, reads, self.deadline(&timed)).await?;
+        self.failover.wait_for_leader(context).await?;
+        let reply = self.router.write(context, transaction, reads).await?;
         reply.answers.iter().for_each(|answer| self.counters.answered(answer));
         Ok(reply)
+    }
+
+    /// Reads, and notes the use of the keys.
+    pub(crate) async fn look(
+        &self,
+        context: &Context<'_>,
+        query: &Query,
+        consistency: Consistency,
+    ) -> Result<Read, Error> {
+        let read = self.router.peek(context, query, consistency, true).await?;
+        self.node.note_use(&read.answer);
+        Ok(read)
+    }
+
+    /// Runs `task` on the keys that it asks for, and proposes its changes. `task` may run several times, so it must
+    /// begin anew each time.
+    ///
+    /// # Errors
+    /// [`Error::Overloaded`] if others change the same keys until the deadline, [`Error::Conflict`] if they do so in
+    /// every allowed attempt. After every error but [`Error::UnknownOutcome`], nothing was changed.
+    pub(crate) async fn edit<T>(
+        &self,
+        caller: &Requester,
+        edit: Edit<'_>,
+        task: impl FnMut(&mut Draft) -> T + Send,
+    ) -> Result<Edited<T>, Error> {
+        let timed = self.time(edit.operation, caller, None);
+        let context = &timed.context;
+        self.executor.edit_keys(context, edit, Vec::new(), task).await
+    }
+
+    /// Waits until the budget has `bytes` for a reply that a front-end collects from several reads.
+    pub(crate) async fn reserve_reply(&self, caller: &Requester, bytes: usize) -> Result<(), Error> {
+        Context::new(caller, self.config.request_timeout).reserve(bytes).await
+    }
+
+    /// Reads within the budget. An answer that does not fit is dropped, and read again once there is memory for it.
+    /// With `is_use`, the keys count as used in the LRU order.
+    pub(super) async fn read(
+        &self,
+        context: &Context<'_>,
+        query: &Query,
+        consistency: Consistency,
+        is_use: bool,
+    ) -> Result<Read, Error> {
+        self.executor
+            .read_within_budget(context, || self.router.peek(context, query, consistency, is_use), is_use)
+            .await
     }
 }

@@ -6,10 +6,11 @@
 use bytes::Bytes;
 use tokio::time::Instant;
 
-use crate::model::{Command, Condition, Database, Key, Listing, Mode, Outcome, Principal, Transaction};
+use super::strings::Keys;
+use crate::model::{Command, Condition, Database, Key, Listing, Mode, Outcome, Transaction};
 use crate::raft::{Consistency, KeyScan};
+use crate::service::context::Requester;
 use crate::service::error::Error;
-use crate::service::kv::Kv;
 
 /// Keys of one page of a count.
 const COUNTED_AT_ONCE: usize = 10_000;
@@ -28,21 +29,11 @@ pub struct Tally {
     pub is_whole: bool,
 }
 
-impl Kv {
-    /// Counts the keys of database 0 that begin with `prefix`, and names up to `examples` of them.
-    pub async fn count(
-        &self,
-        principal: &Principal,
-        prefix: &Bytes,
-        examples: usize,
-    ) -> Result<Tally, Error> {
-        self.count_in(principal, Database::DEFAULT, prefix, examples).await
-    }
-
-    /// As [`Kv::count`], in any database.
+impl Keys {
+    /// Counts the keys that begin with `prefix`, and names up to `examples` of them.
     pub(crate) async fn count_in(
         &self,
-        principal: &Principal,
+        caller: &Requester,
         database: Database,
         prefix: &Bytes,
         examples: usize,
@@ -50,7 +41,7 @@ impl Kv {
         let until = self.half_time();
         let (mut tally, mut cursor) = (Tally::default(), Some(0));
         while let Some(from) = cursor.filter(|from| *from == 0 || Instant::now() < until) {
-            let page = self.page(principal, database, prefix, from, COUNTED_AT_ONCE).await?;
+            let page = self.page(caller, database, prefix, from, COUNTED_AT_ONCE).await?;
             tally.keys += page.items.len() as u64;
             let missing = examples.saturating_sub(tally.examples.len());
             tally.examples.extend(page.items.into_iter().take(missing).map(|(item, _)| item.key));
@@ -60,18 +51,10 @@ impl Kv {
         Ok(tally)
     }
 
-    /// Removes the keys of database 0 that begin with `prefix`.
-    ///
-    /// # Errors
-    /// After an error some of the keys may be gone.
-    pub async fn delete_all(&self, principal: &Principal, prefix: &Bytes) -> Result<Tally, Error> {
-        self.delete_all_in(principal, Database::DEFAULT, prefix).await
-    }
-
-    /// As [`Kv::delete_all`], in any database.
+    /// Removes the keys that begin with `prefix`. After an error some of them may be gone.
     pub(crate) async fn delete_all_in(
         &self,
-        principal: &Principal,
+        caller: &Requester,
         database: Database,
         prefix: &Bytes,
     ) -> Result<Tally, Error> {
@@ -82,14 +65,17 @@ impl Kv {
                 0 => error,
                 keys => Error::Unconfirmed(format!("{keys} keys were deleted before this error: {error}")),
             };
-            let page =
-                self.page(principal, database, prefix, from, REMOVED_AT_ONCE).await.map_err(in_part)?;
+            let page = self.page(caller, database, prefix, from, REMOVED_AT_ONCE).await.map_err(in_part)?;
             let delete = |key| Command::Delete { key, condition: Condition::Always };
             let commands: Vec<Command> = page.items.into_iter().map(|(item, _)| delete(item.key)).collect();
             if !commands.is_empty() {
-                let (principal, checks) = (*principal, Vec::new());
-                let transaction = Transaction { mode: Mode::Each, principal, checks, commands };
-                let reply = self.perform("delete", transaction, Vec::new()).await.map_err(in_part)?;
+                let transaction = Transaction {
+                    mode: Mode::Each,
+                    principal: caller.principal,
+                    checks: Vec::new(),
+                    commands,
+                };
+                let reply = self.perform(caller, "delete", transaction, Vec::new()).await.map_err(in_part)?;
                 let deleted = reply.outcomes.iter().filter(|outcome| matches!(outcome, Outcome::Deleted));
                 tally.keys += deleted.count() as u64;
             }
@@ -101,7 +87,7 @@ impl Kv {
 
     async fn page(
         &self,
-        principal: &Principal,
+        caller: &Requester,
         database: Database,
         prefix: &Bytes,
         cursor: u64,
@@ -110,7 +96,7 @@ impl Kv {
         let first = Consistency::Linearizable;
         let consistency = if cursor == 0 { first } else { self.later_consistency(first) };
         let scan = KeyScan { database, prefix: prefix.clone(), cursor, limit, values: false };
-        Ok(self.list(principal, &scan, consistency).await?.0)
+        Ok(self.list(caller, &scan, consistency).await?.0)
     }
 
     fn half_time(&self) -> Instant {

@@ -1,11 +1,12 @@
 //! Searches keys by prefix or glob pattern, and by type.
 
+use super::strings::Keys;
 use crate::commands::glob;
 use crate::model::limits::MAX_SCAN_ITEMS;
-use crate::model::{Database, Item, Kind, Listing, Principal, Timestamp};
+use crate::model::{Database, Item, Kind, Listing, Timestamp};
 use crate::raft::{Consistency, KeyScan};
+use crate::service::context::Requester;
 use crate::service::error::Error;
-use crate::service::kv::Kv;
 
 /// Longest pattern. Matching takes time in proportion to its length.
 const MAX_PATTERN_BYTES: usize = 512;
@@ -60,23 +61,25 @@ impl Search {
     }
 }
 
-impl Kv {
-    /// A page of up to `limit` matches from `cursor` on, as [`Kv::list`] returns it. It may be empty before the end.
+impl Keys {
+    /// A page of up to `limit` matches from `cursor` on, as [`Keys::list`] returns it. It may be empty before the end.
     pub(crate) async fn search(
         &self,
-        principal: &Principal,
-        (database, search): (Database, &Search),
-        (cursor, limit): (u64, usize),
+        caller: &Requester,
+        database: Database,
+        search: &Search,
+        cursor: u64,
+        limit: usize,
         consistency: Consistency,
     ) -> Result<(Listing, Timestamp), Error> {
         let mut scan =
             KeyScan { database, cursor, limit, prefix: search.prefix().to_vec().into(), values: false };
         if search.is_prefix() {
-            return self.list(principal, &scan, consistency).await;
+            return self.list(caller, &scan, consistency).await;
         }
         scan.limit = MAX_SCAN_ITEMS;
         loop {
-            let (mut page, now) = self.list(principal, &scan, consistency).await?;
+            let (mut page, now) = self.list(caller, &scan, consistency).await?;
             let places = search.find(&page.items, limit + 1).await;
             match places.get(limit) {
                 // Only a page that ends before the surplus match has the cursor from which to go on.

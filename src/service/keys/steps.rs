@@ -1,23 +1,27 @@
 //! Runs a batch.
 
-use tokio::time::Instant;
-
 use super::batch::{Guesses, Planned, Step, StepDone};
-use crate::model::{Answer, Level, Principal, Query, Timestamp};
+use super::strings::Keys;
+use crate::model::{Answer, Level, Query, Timestamp};
 use crate::raft::{Consistency, Reply};
+use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
-use crate::service::kv::Kv;
-use crate::service::read_limit;
+use crate::service::execute::{max_value_bytes, read_limit};
 
-impl Kv {
+impl Keys {
     /// Does all steps or none. A batch that only reads is one linearizable read.
-    pub async fn batch(&self, principal: &Principal, mut steps: Vec<Step>) -> Result<Vec<StepDone>, Error> {
-        let timed = self.begin(&self.counters.batch, "batch", principal, steps.first().map(Step::key));
-        self.check_slots(steps.iter().map(|step| step.key().placed()))?;
-        let mut guesses = self.guess(principal, &steps, self.deadline(&timed)).await?;
+    pub(crate) async fn batch(
+        &self,
+        caller: &Requester,
+        mut steps: Vec<Step>,
+    ) -> Result<Vec<StepDone>, Error> {
+        let timed = self.begin(&self.counters.batch, "batch", caller, steps.first().map(Step::key));
+        let context = &timed.context;
+        self.shards.check_slots(steps.iter().map(|step| step.key().placed()))?;
+        let mut guesses = self.guess(context, &steps).await?;
         let (plan, reply) = loop {
             let kept = if guesses.is_empty() { Vec::new() } else { steps.clone() };
-            let mut planned = Planned::new(principal, steps, &guesses)?;
+            let mut planned = Planned::new(&caller.principal, steps, &guesses)?;
             if self.node.level() >= Level::TYPES {
                 planned.require_strings();
             }
@@ -25,11 +29,10 @@ impl Kv {
             let Planned { plan, transaction, reads } = planned;
             let reply = if only_reads {
                 let query = Query::Many(reads.into_iter().map(|(_, query)| query).collect());
-                let answers =
-                    self.many(principal, &query, Consistency::Linearizable, self.deadline(&timed)).await?;
+                let answers = self.many(context, &query, Consistency::Linearizable).await?;
                 Reply { outcomes: Vec::new(), answers: answers.0, failed_check: None, now: answers.1 }
             } else {
-                self.write(transaction, reads, self.deadline(&timed)).await?
+                self.router.write(context, transaction, reads).await?
             };
             // A wrong guess changed nothing: try the corrected one.
             if !plan.corrects(&reply, &mut guesses) {
@@ -40,18 +43,18 @@ impl Kv {
         for answer in &reply.answers {
             self.counters.looked_up(!matches!(answer, Answer::Value(None)));
         }
-        plan.results(reply, self.max_value_bytes())
+        plan.results(reply, max_value_bytes(&self.node))
     }
 
-    /// As [`Kv::batch`], for a response of one message: a batch that only reads has the limit too. Its results are
+    /// As [`Keys::batch`], for a response of one message: a batch that only reads has the limit too. Its results are
     /// measured, because they may come from another shard.
     pub(crate) async fn bounded_batch(
         &self,
-        principal: &Principal,
+        caller: &Requester,
         steps: Vec<Step>,
     ) -> Result<Vec<StepDone>, Error> {
         let only_reads = steps.iter().all(|step| matches!(step, Step::Get(_) | Step::Check(_)));
-        let done = self.batch(principal, steps).await?;
+        let done = self.batch(caller, steps).await?;
         if only_reads {
             let length = |done: &StepDone| match done {
                 StepDone::Get(Some(entry)) => entry.value.len() as u64,
@@ -63,12 +66,7 @@ impl Kv {
     }
 
     /// Guesses which keys of additions with a time to live are present, from this node's state.
-    async fn guess(
-        &self,
-        principal: &Principal,
-        steps: &[Step],
-        deadline: Instant,
-    ) -> Result<Guesses, Error> {
+    async fn guess(&self, context: &Context<'_>, steps: &[Step]) -> Result<Guesses, Error> {
         let counters = steps.iter().enumerate().filter_map(|(at, step)| match step {
             Step::Incr { key, ttl: Some(_), .. } => Some((at, Query::Describe(key.clone()))),
             _ => None,
@@ -77,19 +75,18 @@ impl Kv {
         if places.is_empty() {
             return Ok(Guesses::new());
         }
-        let (answers, _) = self.many(principal, &Query::Many(queries), Consistency::Stale, deadline).await?;
+        let (answers, _) = self.many(context, &Query::Many(queries), Consistency::Stale).await?;
         let is_there = answers.iter().map(|answer| !matches!(answer, Answer::Item(None)));
         Ok(places.into_iter().zip(is_there).collect())
     }
 
     async fn many(
         &self,
-        principal: &Principal,
+        context: &Context<'_>,
         query: &Query,
         consistency: Consistency,
-        deadline: Instant,
     ) -> Result<(Vec<Answer>, Timestamp), Error> {
-        let read = self.read(principal, query, consistency, deadline, true).await?;
+        let read = self.read(context, query, consistency, true).await?;
         match read.answer {
             Answer::Many(answers) => Ok((answers, read.now)),
             _ => Err(Error::unexpected("the answer to a batch")),

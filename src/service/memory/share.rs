@@ -15,7 +15,7 @@ pub(crate) const FREE_BYTES: usize = 32 << 10;
 /// The same for one of the many requests of an HTTP/2 connection.
 pub(crate) const FREE_STREAM_BYTES: usize = 1 << 10;
 
-/// Operations do not look for the current share if they need no more than this.
+/// A part does not grow for an operation that needs no more than this.
 const NEGLIGIBLE_BYTES: usize = 8 << 10;
 
 /// A client stalls if the node waits this long for it to send or receive [`PROGRESS_BYTES`].
@@ -24,10 +24,6 @@ const PROGRESS_BYTES: usize = 256 << 10;
 
 /// How often the node checks whether others need the memory of a stalled client.
 const STALL_INTERVAL: Duration = Duration::from_millis(100);
-
-tokio::task_local! {
-    static CURRENT: Arc<Share>;
-}
 
 /// A use of memory.
 #[derive(Clone, Copy)]
@@ -65,28 +61,15 @@ impl Share {
         Arc::new(Share { budget: budget.clone(), parts, total, grant, moved_bytes, waited_us })
     }
 
-    /// Makes this the current share while `work` runs.
-    pub(crate) fn scope<F: Future>(self: Arc<Share>, work: F) -> impl Future<Output = F::Output> {
-        CURRENT.scope(self, work)
-    }
-
-    /// The share of the client that this task serves. The node's own work has none.
-    pub(crate) fn current() -> Option<Arc<Share>> {
-        CURRENT.try_with(Arc::clone).ok()
-    }
-
-    /// Grows a part of the current share to at least `bytes`, unless it would have to wait.
-    pub(crate) fn try_grow(part: Part, bytes: usize) -> bool {
-        let grow = |share: &Arc<Share>| share.try_hold(part, bytes.max(share.part(part)));
-        bytes <= NEGLIGIBLE_BYTES || CURRENT.try_with(grow).unwrap_or(true)
+    /// Grows a part to at least `bytes`, unless it would have to wait.
+    pub(crate) fn try_grow(&self, part: Part, bytes: usize) -> bool {
+        bytes <= NEGLIGIBLE_BYTES || self.try_hold(part, bytes.max(self.part(part)))
     }
 
     /// As [`Share::try_grow`], but waits. Fails with [`Error::Overloaded`] at the deadline.
-    pub(crate) async fn grow(part: Part, bytes: usize, deadline: Instant) -> Result<(), Error> {
-        if !Share::try_grow(part, bytes)
-            && let Some(share) = Share::current()
-        {
-            Box::pin(timeout_at(deadline, share.hold(part, bytes))).await.map_err(|_| Error::Overloaded)?;
+    pub(crate) async fn grow(&self, part: Part, bytes: usize, deadline: Instant) -> Result<(), Error> {
+        if !self.try_grow(part, bytes) {
+            Box::pin(timeout_at(deadline, self.hold(part, bytes))).await.map_err(|_| Error::Overloaded)?;
         }
         Ok(())
     }

@@ -10,7 +10,6 @@ use crate::model::codec::decode_shard_state;
 use crate::model::{Address, Catalog, Operation, Outcome, Shard, ShardId, ShardState};
 use crate::raft::message::{StatusReply, StatusRequest};
 use crate::raft::{Consistency, Node};
-use crate::service::caller::within_deadline;
 use crate::service::error::Error;
 use crate::service::shards::Shards;
 
@@ -33,7 +32,7 @@ impl Moves {
 
     /// The deadline of one step.
     pub(super) fn patience(&self) -> Instant {
-        within_deadline(Instant::now() + self.request_timeout)
+        Instant::now() + self.request_timeout
     }
 
     pub(super) async fn change_here(&self, operation: Operation) -> Result<Outcome, Error> {

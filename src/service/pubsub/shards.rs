@@ -23,6 +23,7 @@ use super::streams::{Interest, Next, Stream, Streams};
 use crate::model::{Demand, HashSlot, Key, Message, Phase, Shard, ShardId, Timestamp};
 use crate::raft::Node;
 use crate::raft::message::{FollowReply, FollowRequest, FollowedMessage, ShardCall, ShardReply, Subscribers};
+use crate::service::context::Context;
 use crate::service::error::Error;
 use crate::service::shards::{Map, reply_of};
 
@@ -109,9 +110,10 @@ impl Hub {
         let Some(map) = self.shards.known() else { return true };
         let (cluster, id) = node.identity();
         report.reporter = (cluster as u64).wrapping_add(id) | 1 << 63;
+        let context = Context::of_node(deadline);
         let reports = self
             .others(&map)
-            .map(|shard| self.shards.call(shard, ShardCall::Report(report.clone()), deadline));
+            .map(|shard| self.shards.call(&context, shard, ShardCall::Report(report.clone())));
         !join_all(reports).await.contains(&Ok(ShardReply::Flag(false)))
     }
 
@@ -240,7 +242,7 @@ impl Hub {
             // The first response gives the position. Version 0.1 would otherwise miss the events before it.
             waits: waits && matches!(asked, Next::At(_)),
         };
-        let reply = self.shards.call(shard, ShardCall::Follow(request), deadline).await;
+        let reply = self.shards.call(&Context::of_node(deadline), shard, ShardCall::Follow(request)).await;
         let state = &mut *self.state.lock();
         let is_narrow = interest < state.streams.interest();
         let Some(stream) = state.streams.by_cluster.get_mut(&shard.cluster) else { return Ok((0, 0)) };

@@ -7,23 +7,32 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 
+use super::retry::{Attempt, Routed};
 use super::route::Route;
 use crate::commands::{Batch, Call, Replies, Spread, Target, Terms};
 use crate::model::limits::{MAX_READ_BYTES, MAX_ROUND_BYTES};
 use crate::model::{HashSlot, Shard, ShardId};
 use crate::raft::WriteError;
 use crate::service::error::Error;
-use crate::service::execute::Job;
-use crate::service::memory::{Part, Share};
-use crate::service::read_limit;
-use crate::service::shards::has_client_left;
+use crate::service::execute::{Job, read_limit};
 
 /// The most memory that the next replies of a shard get because the last ones were large.
 const MAX_GUESS_BYTES: usize = 4 << 20;
 
+/// A command or a transaction. It runs on the shard of its keys, or on that of the first key that it turns out to use.
+struct Unit<'a, 'c> {
+    calls: &'a [Call<'c>],
+    job: Job<'a>,
+    /// The slot of an undeclared key that a shard has met.
+    needed: Option<HashSlot>,
+}
+
 /// The commands of a pipeline on their way to several shards.
 struct Scatter<'a, 'c> {
     calls: &'a [Call<'c>],
+    job: Job<'a>,
+    /// The terms of the next attempt.
+    terms: Terms,
     /// The slot of each command; `None` once it has no single one.
     slots: Vec<Option<HashSlot>>,
     /// The results of the shards so far.
@@ -51,12 +60,11 @@ impl Route<'_> {
             Box::pin(self.change_libraries(&calls[..1], job)).await
         } else if matches!(first.spec.spread, Spread::Keyspace | Spread::Shards) {
             Box::pin(self.fan_out(first, job)).await
-        // A blocked client needs its error as such, and its turn fits into no parcel.
+        // A blocked client needs its error as such, so a blocking command is not batched.
         } else if slots.is_empty() || calls.len() == 1 && first.spec.may_block(&first.request) {
             Box::pin(self.execute_unit(&calls[..1], job)).await
         } else {
-            let (calls, replies) = (&calls[..slots.len()], vec![None; slots.len()]);
-            self.scatter(Scatter { calls, slots, results: Vec::new(), replies }, job).await
+            Ok(self.scatter(&calls[..slots.len()], slots, job).await)
         };
         // The error is that of the first command. The others may have their shards.
         replies.or_else(|error| if calls.len() > 1 { Ok(Replies::failed(&error.into())) } else { Err(error) })
@@ -66,65 +74,24 @@ impl Route<'_> {
         if let Target::Slot(slot) = self.map.target(&[*call], terms) { Some(slot) } else { None }
     }
 
-    /// Runs a command or a transaction on the shard of its keys, or on that of the first key that it turns out to use.
     async fn execute_unit(&mut self, calls: &[Call<'_>], job: Job<'_>) -> Result<Replies, Error> {
-        let mut needed = None;
-        loop {
-            let declared = match self.map.target(calls, job.terms) {
-                Target::Anywhere => None,
-                Target::Slot(slot) => Some(slot),
-                Target::Divided => return Box::pin(self.divide(calls, job)).await,
-                Target::CrossSlot => return Err(Error::CrossSlot),
-            };
-            let replies = self.execute_at(self.shard(needed.or(declared))?, calls, job).await?;
-            match replies.misrouted.filter(|_| replies.ends.is_empty()) {
-                None => return Ok(replies),
-                Some(slot @ Some(_)) if needed.is_none() && slot != declared => needed = slot,
-                Some(_) => {
-                    needed = None;
-                    self.retry().await?;
-                }
-            }
+        match self.run(&mut Unit { calls, job, needed: None }).await? {
+            Some(replies) => Ok(replies),
+            None => Box::pin(self.divide(calls, job)).await,
         }
     }
 
-    async fn scatter(&mut self, mut scatter: Scatter<'_, '_>, job: Job<'_>) -> Result<Replies, Error> {
+    async fn scatter(&mut self, calls: &[Call<'_>], slots: Vec<Option<HashSlot>>, job: Job<'_>) -> Replies {
         let mut terms = job.terms.clone();
         // A tail must be the last of all replies.
-        terms.takes_tail &= scatter.calls.len() == 1;
-        loop {
-            let (groups, wave) = (scatter.groups(self), Job { terms: &terms, ..job });
-            let run = groups.values().map(|(shard, places)| {
-                self.execute_shared(shard, places.iter().map(|at| scatter.calls[*at]).collect(), wave)
-            });
-            let results = join_all(run).await;
-            let is_misrouted = results.iter().flatten().any(|replies| replies.misrouted.is_some());
-            let largest = results.iter().flatten().map(|replies| replies.bytes.len()).max().unwrap_or(0);
-            groups
-                .into_values()
-                .zip(results)
-                .for_each(|((_, places), result)| scatter.record(&places, result));
-            // Reads can be repeated, so their replies need not wait in memory for the others.
-            let done = scatter.replies.iter().take_while(|reply| reply.is_some()).count();
-            if done == scatter.calls.len() || (done > 0 && !scatter.has_write_after(done)) {
-                return Ok(scatter.finish());
-            }
-            terms.reply_bytes = terms.reply_bytes.max(MAX_GUESS_BYTES.min(2 * largest));
-            let held: usize = scatter.results.iter().map(|result| result.bytes.len()).sum();
-            let mut next = if held as u64 > MAX_READ_BYTES {
-                Err(read_limit::exceeded())
-            } else {
-                Share::grow(Part::Values, held, job.deadline).await
-            };
-            if next.is_ok() && is_misrouted {
-                next = self.retry().await;
-                scatter.slots = scatter.calls.iter().map(|call| self.slot_of(call, &terms)).collect();
-            }
-            if let Err(error) = next {
-                scatter.record(&Vec::from_iter(0..scatter.calls.len()), Err(error));
-                return Ok(scatter.finish());
-            }
+        terms.takes_tail &= calls.len() == 1;
+        let mut scatter =
+            Scatter { calls, job, terms, slots, results: Vec::new(), replies: vec![None; calls.len()] };
+        if let Err(error) = self.run(&mut scatter).await {
+            // Each command has its own reply, so only those that have not run fail.
+            scatter.record(&Vec::from_iter(0..calls.len()), Err(error));
         }
+        scatter.finish()
     }
 
     /// As [`Route::execute_at`], in a request that other connections may share.
@@ -134,13 +101,16 @@ impl Route<'_> {
         calls: Vec<Call<'_>>,
         job: Job<'_>,
     ) -> Result<Replies, Error> {
-        if !self.kv.shards.is_own(shard) {
-            if let Some(result) =
-                self.kv.parcels.execute(shard, &calls, job.terms, (job.consistency, job.deadline)).await
+        if !self.router.shards.is_own(shard) {
+            if let Some(result) = self
+                .router
+                .parcels
+                .execute(shard, &calls, job.terms, job.consistency, job.context.deadline)
+                .await
             {
                 return result;
             }
-            if has_client_left(job.started).await {
+            if job.context.has_client_left().await {
                 return Err(Error::NoLeader);
             }
         }
@@ -159,15 +129,77 @@ impl Route<'_> {
         if !terms.is_atomic {
             terms.watched.retain(|(key, _)| self.map.owner_of(key).id == shard.id);
         }
-        if self.kv.shards.is_own(shard) {
-            return self.kv.execute_part(calls, Job { terms: &terms, ..job }).await;
+        if self.router.shards.is_own(shard) {
+            return self.router.executor.execute_part(calls, Job { terms: &terms, ..job }).await;
         }
         let may_write = calls.iter().any(|call| call.spec.may_write());
         let batch = Batch::new(calls, terms);
         if batch.size() > MAX_ROUND_BYTES {
             return Err(WriteError::TooLarge.into());
         }
-        self.kv.shards.execute(shard, &batch, may_write, (job.consistency, job.deadline)).await
+        self.router.shards.execute(job.context, shard, &batch, may_write, job.consistency).await
+    }
+}
+
+impl Routed for Unit<'_, '_> {
+    /// `None` if it has to be divided among several shards.
+    type Output = Option<Replies>;
+
+    async fn attempt(&mut self, route: &Route<'_>) -> Result<Attempt<Option<Replies>>, Error> {
+        let declared = match route.map.target(self.calls, self.job.terms) {
+            Target::Anywhere => None,
+            Target::Slot(slot) => Some(slot),
+            Target::Divided => return Ok(Attempt::Done(None)),
+            Target::CrossSlot => return Err(Error::CrossSlot),
+        };
+        let needed = self.needed.take();
+        let replies = route.execute_at(route.shard(needed.or(declared))?, self.calls, self.job).await?;
+        Ok(match replies.misrouted.filter(|_| replies.ends.is_empty()) {
+            None => Attempt::Done(Some(replies)),
+            Some(slot @ Some(_)) if needed.is_none() && slot != declared => {
+                self.needed = slot;
+                Attempt::Unfinished
+            }
+            Some(_) => Attempt::Misrouted,
+        })
+    }
+}
+
+impl Routed for Scatter<'_, '_> {
+    type Output = ();
+
+    async fn attempt(&mut self, route: &Route<'_>) -> Result<Attempt<()>, Error> {
+        if self.slots.is_empty() {
+            self.slots = self.calls.iter().map(|call| route.slot_of(call, &self.terms)).collect();
+        }
+        let groups = self.groups(route);
+        let job = Job { terms: &self.terms, ..self.job };
+        let run = groups.values().map(|(shard, places)| {
+            route.execute_shared(shard, places.iter().map(|at| self.calls[*at]).collect(), job)
+        });
+        let results = join_all(run).await;
+        let is_misrouted = results.iter().flatten().any(|replies| replies.misrouted.is_some());
+        let largest = results.iter().flatten().map(|replies| replies.bytes.len()).max().unwrap_or(0);
+        for ((_, places), result) in groups.into_values().zip(results) {
+            self.record(&places, result);
+        }
+        // Reads can be repeated, so their replies need not wait in memory for the others.
+        let done = self.replies.iter().take_while(|reply| reply.is_some()).count();
+        if done == self.calls.len() || (done > 0 && !self.has_write_after(done)) {
+            return Ok(Attempt::Done(()));
+        }
+        self.terms.reply_bytes = self.terms.reply_bytes.max(MAX_GUESS_BYTES.min(2 * largest));
+        let held: usize = self.results.iter().map(|result| result.bytes.len()).sum();
+        if held as u64 > MAX_READ_BYTES {
+            return Err(read_limit::exceeded());
+        }
+        route.context.reserve(held).await?;
+        if !is_misrouted {
+            return Ok(Attempt::Unfinished);
+        }
+        // The next map may have other placement rules.
+        self.slots.clear();
+        Ok(Attempt::Misrouted)
     }
 }
 

@@ -8,13 +8,13 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use futures_util::future::join_all;
 
-use super::fan_out::{failure, joined};
+use super::fan_out::joined;
+use super::retry::{Attempt, Routed};
 use super::route::Route;
 use crate::commands::{Call, Failure, Output, Plan, Replies, Requests, Spread, Status, Token, Tokens};
 use crate::model::Shard;
 use crate::service::error::{Applied, Error};
-use crate::service::execute::{Job, check};
-use crate::service::read_limit;
+use crate::service::execute::{Job, check, max_value_bytes, read_limit};
 
 /// A whole command, or one key of a divisible one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,6 +36,7 @@ enum Merged {
 /// The progress of a request.
 struct Division<'a, 'c> {
     calls: &'a [Call<'c>],
+    job: Job<'a>,
     /// The pieces that have not run.
     left: Vec<Piece>,
     merged: Vec<Merged>,
@@ -50,25 +51,21 @@ impl Route<'_> {
         let is_write = calls.iter().any(|call| call.spec.may_write());
         if is_write {
             // A shard would reject only its own part.
-            self.kv.node.known_accounts(|accounts, now| {
+            self.router.node.known_accounts(|accounts, now| {
                 let rights = accounts.rights(&job.terms.principal, now);
                 calls.iter().flat_map(Call::accesses).try_for_each(|(access, key)| rights.on_key(access, key))
             })?;
         }
-        let mut division = Division::new(calls, Plan::new(self.kv.max_value_bytes(), self.kv.node.level()));
-        while !division.left.is_empty() {
-            let mut result = self.run_pieces(&mut division, job).await;
-            if result.is_ok() && !division.left.is_empty() {
-                result = self.retry().await;
-            }
-            result.map_err(|error| failure(error, is_write && !division.done.is_empty()))?;
-        }
+        let plan = Plan::new(max_value_bytes(&self.router.node), self.router.node.level());
+        let mut division = Division::new(calls, job, plan);
+        self.run(&mut division).await?;
         Ok(joined(division.merged.into_iter().map(Merged::into_output), &division.done))
     }
 
     /// Sends each shard its pieces. Those that are misrouted stay.
-    async fn run_pieces(&self, division: &mut Division<'_, '_>, job: Job<'_>) -> Result<(), Error> {
-        let (calls, mut groups) = (division.calls, BTreeMap::<_, (&Shard, Vec<Piece>)>::new());
+    async fn run_pieces(&self, division: &mut Division<'_, '_>) -> Result<(), Error> {
+        let Division { calls, job, .. } = *division;
+        let mut groups = BTreeMap::<_, (&Shard, Vec<Piece>)>::new();
         division.left.sort_unstable();
         for piece in division.left.drain(..) {
             let call = &calls[piece.call];
@@ -117,8 +114,21 @@ impl Route<'_> {
     }
 }
 
+impl Routed for Division<'_, '_> {
+    type Output = ();
+
+    async fn attempt(&mut self, route: &Route<'_>) -> Result<Attempt<()>, Error> {
+        route.run_pieces(self).await?;
+        Ok(if self.left.is_empty() { Attempt::Done(()) } else { Attempt::Misrouted })
+    }
+
+    fn is_partly_applied(&self) -> bool {
+        !self.done.is_empty() && self.calls.iter().any(|call| call.spec.may_write())
+    }
+}
+
 impl<'a, 'c> Division<'a, 'c> {
-    fn new(calls: &'a [Call<'c>], mut plan: Plan) -> Division<'a, 'c> {
+    fn new(calls: &'a [Call<'c>], job: Job<'a>, mut plan: Plan) -> Division<'a, 'c> {
         let (mut left, mut merged) = (Vec::new(), Vec::new());
         for (number, Call { spec, request }) in calls.iter().enumerate() {
             let mut reply = Merged::Whole(Bytes::new());
@@ -133,7 +143,7 @@ impl<'a, 'c> Division<'a, 'c> {
             }
             merged.push(reply);
         }
-        Division { calls, left, merged, done: Vec::new(), reply_bytes: 0 }
+        Division { calls, job, left, merged, done: Vec::new(), reply_bytes: 0 }
     }
 
     fn record(&mut self, pieces: &[Piece], replies: Replies) -> Result<(), Error> {

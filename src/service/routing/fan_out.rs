@@ -3,15 +3,42 @@
 //! Invariant: a write runs at most once on each hash slot.
 
 use futures_util::future::join_all;
-use tokio::time::Instant;
 
-use super::route::Route;
+use super::retry::{Attempt, Routed, failure};
+use super::route::{Route, Router};
 use crate::commands::{Call, Flags, Output, Replies, Requests, Spread, Terms, Token, Tokens};
 use crate::model::{Database, Phase, Principal, Shard, ShardId, SlotSet};
 use crate::raft::Consistency;
+use crate::service::context::Context;
 use crate::service::error::{Applied, Error};
 use crate::service::execute::{Job, call, check};
-use crate::service::kv::Kv;
+
+/// Commands for each shard that owns hash slots.
+struct OnKeyspace<'a, 'c> {
+    calls: &'a [Call<'c>],
+    job: Job<'a>,
+    is_write: bool,
+    progress: Progress,
+}
+
+impl Routed for OnKeyspace<'_, '_> {
+    type Output = Vec<Replies>;
+
+    async fn attempt(&mut self, route: &Route<'_>) -> Result<Attempt<Vec<Replies>>, Error> {
+        if route.run_on_rest(self.calls, self.job, &mut self.progress).await? {
+            return Ok(Attempt::Done(std::mem::take(&mut self.progress.replies)));
+        }
+        if !self.is_write {
+            // A move has come in between, so a read starts again on all shards.
+            self.progress = Progress::default();
+        }
+        Ok(Attempt::Misrouted)
+    }
+
+    fn is_partly_applied(&self) -> bool {
+        self.is_write && !self.progress.replies.is_empty()
+    }
+}
 
 /// The part of the keyspace on which commands have run.
 #[derive(Default)]
@@ -39,19 +66,17 @@ impl Progress {
     }
 }
 
-impl Kv {
+impl Router {
     /// Removes every key of a database from all shards. Returns how many there were.
-    pub(crate) async fn clear_shards(&self, principal: &Principal, database: Database) -> Result<u64, Error> {
+    pub(crate) async fn clear_shards(&self, context: &Context<'_>, database: Database) -> Result<u64, Error> {
         let requests = Requests { ends: vec![1, 2], ..Requests::of(&[b"dbsize", b"flushdb"]) };
         let calls = requests
             .iter()
             .map(|request| call(request.in_database(database)))
             .collect::<Result<Vec<_>, _>>()?;
-        let terms = Terms { principal: *principal, is_atomic: true, ..Terms::default() };
-        let deadline = self.patience();
-        let job =
-            Job { terms: &terms, consistency: Consistency::Linearizable, started: Instant::now(), deadline };
-        let all = self.route(deadline)?.on_keyspace(&calls, job).await?;
+        let terms = Terms { principal: *context.principal, is_atomic: true, ..Terms::default() };
+        let job = Job { terms: &terms, consistency: Consistency::Linearizable, context };
+        let all = self.route(context)?.on_keyspace(&calls, job).await?;
         all.iter().try_for_each(check)?;
         Ok(sum(&all) as u64)
     }
@@ -90,38 +115,18 @@ impl Route<'_> {
 
     /// Runs commands on each shard that owns hash slots.
     async fn on_keyspace(&mut self, calls: &[Call<'_>], job: Job<'_>) -> Result<Vec<Replies>, Error> {
-        if !calls.iter().any(|call| call.spec.writes()) {
-            return self.read_keyspace(calls, job).await;
-        }
-        if !self.map.catalog.moves.is_empty() {
+        let is_write = calls.iter().any(|call| call.spec.writes());
+        if is_write && !self.map.catalog.moves.is_empty() {
             // A read waits out the pause of a move, so that the shards very likely take the write together.
             let requests = Requests::of(&[b"dbsize"]);
             let count = requests.iter().map(call).collect::<Result<Vec<_>, _>>()?;
             let terms = Terms { principal: Principal::Node, ..Terms::default() };
-            let job = Job { terms: &terms, consistency: Consistency::Linearizable, ..job };
-            self.read_keyspace(&count, job).await?;
+            let context = &job.context.acting_as(&terms.principal);
+            let job = Job { terms: &terms, consistency: Consistency::Linearizable, context };
+            self.run(&mut OnKeyspace { calls: &count, job, is_write: false, progress: Progress::default() })
+                .await?;
         }
-        let mut progress = Progress::default();
-        let written: Result<(), Error> = async {
-            while !self.run_on_rest(calls, job, &mut progress).await? {
-                self.retry().await?;
-            }
-            Ok(())
-        }
-        .await;
-        written.map_err(|error| failure(error, !progress.replies.is_empty()))?;
-        Ok(progress.replies)
-    }
-
-    /// Reads all shards again if a move comes in between.
-    async fn read_keyspace(&mut self, calls: &[Call<'_>], job: Job<'_>) -> Result<Vec<Replies>, Error> {
-        loop {
-            let mut progress = Progress::default();
-            if self.run_on_rest(calls, job, &mut progress).await? {
-                return Ok(progress.replies);
-            }
-            self.retry().await?;
-        }
+        self.run(&mut OnKeyspace { calls, job, is_write, progress: Progress::default() }).await
     }
 
     /// Runs commands on the shards whose hash slots they have not covered. Returns whether none is left.
@@ -132,7 +137,7 @@ impl Route<'_> {
         progress: &mut Progress,
     ) -> Result<bool, Error> {
         let shards = progress.rest(self.keyspace())?;
-        if let Some(down) = shards.iter().find(|shard| self.kv.shards.is_down(shard)) {
+        if let Some(down) = shards.iter().find(|shard| self.router.shards.is_down(shard)) {
             return Err(Error::ShardDown(down.id.0));
         }
         let run = shards.iter().map(|shard| async move {
@@ -169,14 +174,6 @@ fn sort(results: Vec<Result<Replies, Error>>) -> (Vec<Replies>, Vec<Error>) {
     let mut errors: Vec<_> = results.iter().filter_map(|result| result.as_ref().err().cloned()).collect();
     errors.sort_by_key(|error| error.applied() == Applied::No);
     (results.into_iter().flatten().filter(|replies| replies.misrouted.is_none()).collect(), errors)
-}
-
-/// An error must not claim that nothing was changed if some shards have applied the write.
-pub(super) fn failure(error: Error, is_partly_applied: bool) -> Error {
-    match is_partly_applied {
-        true => Error::Unconfirmed(format!("the command was applied on some shards only: {error}")),
-        false => error,
-    }
 }
 
 /// The sum of the first replies that are integers.

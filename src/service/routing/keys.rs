@@ -1,43 +1,87 @@
 //! Routes queries and transactions. Each goes to one shard as a whole.
 
+use std::future::Future;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use tokio::time::Instant;
 
-use crate::commands::Target;
-use crate::model::{
-    AccountChange, Answer, Command, Found, Key, Mode, Outcome, Phase, Principal, Query, ShardId, Transaction,
-};
+use super::retry::{Attempt, Routed};
+use super::route::{Route, Router};
+use crate::model::{AccountChange, Answer, Command, Found, Key, Outcome, Phase, Query, ShardId, Transaction};
 use crate::raft::message::{ShardCall, ShardReply, Work};
 use crate::raft::{Consistency, KeyScan, Read, Reply};
+use crate::service::context::Context;
 use crate::service::error::Error;
 use crate::service::execute::{cover_reads, keys_of};
-use crate::service::kv::Kv;
 use crate::service::shards::{consistency_code, reply_of};
 
-impl Kv {
-    /// Reads on behalf of `principal`. This node does not note the use of the keys; another shard does if `is_use`.
+/// A request whose keys belong to one shard. The fields are the arguments of [`Router::on_owner`].
+struct OnOwner<'k, H, C, D> {
+    keys: Vec<&'k Key>,
+    here: H,
+    call: C,
+    decode: D,
+}
+
+impl<T, F, H, C, D> Routed for OnOwner<'_, H, C, D>
+where
+    F: Future<Output = Result<T, Error>>,
+    H: Fn() -> F,
+    C: Fn() -> ShardCall,
+    D: Fn(ShardReply) -> Result<T, Error>,
+{
+    type Output = T;
+
+    async fn attempt(&mut self, route: &Route<'_>) -> Result<Attempt<T>, Error> {
+        let shard = route.shard_of(&self.keys)?;
+        let shards = &route.router.shards;
+        if shards.is_own(shard) {
+            return Attempt::of((self.here)().await);
+        }
+        Attempt::of(shards.call(route.context, shard, (self.call)()).await.and_then(&self.decode))
+    }
+}
+
+impl Router {
+    /// Runs a request on the shard of its keys: `here` on this one, or else as a `call` whose reply needs to `decode`.
+    ///
+    /// # Errors
+    /// [`Error::CrossSlot`] if the keys belong to several shards.
+    pub(crate) async fn on_owner<'k, T, F: Future<Output = Result<T, Error>>>(
+        &self,
+        context: &Context<'_>,
+        keys: impl FnOnce() -> Vec<&'k Key>,
+        here: impl Fn() -> F,
+        call: impl Fn() -> ShardCall,
+        decode: impl Fn(ShardReply) -> Result<T, Error>,
+    ) -> Result<T, Error> {
+        if !self.node.is_sharded() {
+            return here().await;
+        }
+        // Boxed, so that the future stays small without shards.
+        Box::pin(async { self.route(context)?.run(&mut OnOwner { keys: keys(), here, call, decode }).await })
+            .await
+    }
+
+    /// Reads on the shard of the keys. This node does not note the use of the keys; another shard does if `is_use`.
     pub(crate) async fn peek(
         &self,
-        principal: &Principal,
+        context: &Context<'_>,
         query: &Query,
         consistency: Consistency,
-        deadline: Instant,
         is_use: bool,
     ) -> Result<Read, Error> {
         if let Some(scan) = KeyScan::from_query(query).filter(|_| self.node.is_sharded()) {
-            let (page, now) =
-                Box::pin(self.route(deadline)?.list(principal, &scan, consistency, deadline)).await?;
+            let (page, now) = Box::pin(self.route(context)?.list(&scan, consistency)).await?;
             return Ok(Read { answer: Answer::Page(page.into()), now });
         }
         let call = || {
-            let mut work = Work::encode_read(*principal, query);
+            let mut work = Work::encode_read(*context.principal, query);
             (work.consistency, work.is_use) = (consistency_code(consistency), is_use);
             ShardCall::Read(work)
         };
-        let here = || self.read_here(principal, query, consistency, deadline);
-        self.on_owner(|| keys_of([query]), deadline, here, call, |reply| only(decode(reply)?)).await
+        let here = || self.executor.read_here(context, query, consistency);
+        self.on_owner(context, || keys_of([query]), here, call, |reply| only(decode(reply)?)).await
     }
 
     /// Writes, with reads in between, if the permissions suffice.
@@ -46,38 +90,32 @@ impl Kv {
     /// [`Error::CrossSlot`] if the keys belong to several shards, or if an atomic transaction has several slots.
     pub(crate) async fn write(
         &self,
+        context: &Context<'_>,
         mut transaction: Transaction,
         reads: Vec<(usize, Query)>,
-        deadline: Instant,
     ) -> Result<Reply, Error> {
         if self.node.is_sharded() {
             match transaction.commands.first() {
                 Some(Command::Account(_)) => {
-                    return Box::pin(self.write_account(transaction, deadline)).await;
+                    return Box::pin(self.write_account(context, transaction)).await;
                 }
                 Some(Command::Configure(_)) => {
-                    return Box::pin(self.write_here(Arc::new(transaction), reads, deadline)).await;
+                    return Box::pin(self.executor.write_here(context, Arc::new(transaction), reads)).await;
                 }
-                _ if transaction.commands.contains(&Command::Clear) => return Err(Error::CrossSlot),
                 _ => {}
             }
-            let rules = self.rules();
-            cover_reads(&mut transaction, &reads, &rules);
-            transaction.validate().map_err(|error| Error::InvalidArgument(error.to_string()))?;
-            let target = Target::of_keys(&rules, transaction.keys().map(Key::placed));
-            if transaction.mode != Mode::Each && target == Target::CrossSlot && self.is_split() {
-                return Err(Error::CrossSlot);
-            }
+            cover_reads(&mut transaction, &reads, &self.shards.rules());
+            self.shards.check_transaction(&transaction)?;
         }
         let transaction = Arc::new(transaction);
-        let here = || self.write_here(Arc::clone(&transaction), reads.clone(), deadline);
+        let here = || self.executor.write_here(context, Arc::clone(&transaction), reads.clone());
         let call = || ShardCall::Write(Work::encode(&transaction, &reads));
-        self.on_owner(|| transaction.keys().collect(), deadline, here, call, decode).await
+        self.on_owner(context, || transaction.keys().collect(), here, call, decode).await
     }
 
     /// Accounts change in the log of shard 0. A change that takes rights away succeeds only when every shard has it.
     /// Otherwise its outcome is unknown, and the shard copies it once it reaches shard 0 again.
-    async fn write_account(&self, transaction: Transaction, deadline: Instant) -> Result<Reply, Error> {
+    async fn write_account(&self, context: &Context<'_>, transaction: Transaction) -> Result<Reply, Error> {
         let only_grants = match transaction.commands.first() {
             Some(Command::Account(AccountChange::Issue(_) | AccountChange::Renew { .. })) => true,
             // The first user ends anonymous access.
@@ -85,8 +123,14 @@ impl Kv {
             _ => false,
         };
         let map = self.shards.map()?;
-        let call = ShardCall::Write(Work::encode(&transaction, &[]));
-        let reply = decode(self.call_shard(map.shard(ShardId::FIRST)?, call, deadline).await?)?;
+        let first = map.shard(ShardId::FIRST)?;
+        let reply = if self.shards.is_own(first) {
+            self.executor.write_here(context, Arc::new(transaction), Vec::new()).await?
+        } else {
+            decode(
+                self.shards.call(context, first, ShardCall::Write(Work::encode(&transaction, &[]))).await?,
+            )?
+        };
         if !matches!(reply.outcomes.first(), Some(Outcome::Accounted(_))) {
             return Ok(reply);
         }
@@ -98,7 +142,7 @@ impl Kv {
             .iter()
             .filter(|shard| shard.id != ShardId::FIRST && shard.phase != Phase::Joining);
         let copies = others.map(|shard| async {
-            self.shards.copy_accounts_to(shard, deadline).await.err().map(|_| shard.id.to_string())
+            self.shards.copy_accounts_to(shard, context.deadline).await.err().map(|_| shard.id.to_string())
         });
         let missing: Vec<_> = join_all(copies).await.into_iter().flatten().collect();
         if missing.is_empty() || only_grants {

@@ -4,12 +4,12 @@
 //! and the other shards go on copying.
 
 use super::fan_out::joined;
+use super::retry::{Attempt, Routed};
 use super::route::Route;
 use crate::commands::{Call, Replies, Status, Target, reply_to_repeat};
 use crate::model::{HashSlot, ShardId};
 use crate::service::error::Error;
 use crate::service::execute::Job;
-use crate::service::shards::is_own_shard_only;
 
 impl Route<'_> {
     pub(super) async fn change_libraries(
@@ -17,37 +17,45 @@ impl Route<'_> {
         calls: &[Call<'_>],
         job: Job<'_>,
     ) -> Result<Replies, Error> {
-        self.kv.shards.check_library_level(job.deadline).await?;
-        let mut replies = self.on_first_shard(calls, job).await?;
+        self.router.shards.check_library_level(job.context.deadline).await?;
+        let mut replies = self.run(&mut OnFirstShard { calls, job, needed: None }).await?;
         if replies.saw_change && job.terms.is_atomic || replies.status == Status::Aborted {
             return Ok(replies);
         }
         if let Some(failure) = replies.failure().filter(|_| !job.terms.is_atomic) {
             match reply_to_repeat(&calls[0].request, &failure) {
-                Some(output) if is_own_shard_only() && self.map.is_split() => {
+                Some(output) if self.context.requester.is_own_shard_only && self.map.is_split() => {
                     replies = joined([output], &[replies])
                 }
                 _ => return Ok(replies),
             }
         }
-        self.kv.shards.spread_libraries(job.deadline).await?;
+        self.router.shards.spread_libraries(job.context.deadline).await?;
         Ok(replies)
     }
+}
 
-    /// The keys of a transaction must stay together, because only those are always on shard 0.
-    async fn on_first_shard(&mut self, calls: &[Call<'_>], job: Job<'_>) -> Result<Replies, Error> {
-        let mut target = self.map.target(calls, job.terms);
-        loop {
-            if self.map.is_split() && ![Target::Anywhere, Target::Slot(HashSlot::TOGETHER)].contains(&target)
-            {
-                return Err(Error::CrossSlot);
-            }
-            let replies = self.execute_at(self.map.shard(ShardId::FIRST)?, calls, job).await?;
-            let Some(slot) = replies.misrouted.filter(|_| replies.ends.is_empty()) else {
-                return Ok(replies);
-            };
-            self.retry().await?;
-            target = slot.map_or_else(|| self.map.target(calls, job.terms), Target::Slot);
+/// The change on shard 0. The keys of a transaction must stay together, because only those are always there.
+struct OnFirstShard<'a, 'c> {
+    calls: &'a [Call<'c>],
+    job: Job<'a>,
+    /// The slot for which the shard has rejected the last attempt.
+    needed: Option<HashSlot>,
+}
+
+impl Routed for OnFirstShard<'_, '_> {
+    type Output = Replies;
+
+    async fn attempt(&mut self, route: &Route<'_>) -> Result<Attempt<Replies>, Error> {
+        let target = self.needed.map_or_else(|| route.map.target(self.calls, self.job.terms), Target::Slot);
+        if route.map.is_split() && ![Target::Anywhere, Target::Slot(HashSlot::TOGETHER)].contains(&target) {
+            return Err(Error::CrossSlot);
         }
+        let replies = route.execute_at(route.map.shard(ShardId::FIRST)?, self.calls, self.job).await?;
+        let Some(slot) = replies.misrouted.filter(|_| replies.ends.is_empty()) else {
+            return Ok(Attempt::Done(replies));
+        };
+        self.needed = slot;
+        Ok(Attempt::Misrouted)
     }
 }

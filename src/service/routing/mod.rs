@@ -1,4 +1,4 @@
-//! Sends each request to the shards of its keys, and answers the requests of other shards.
+//! Sends each request to the shards of its keys.
 //!
 //! ```text
 //! request --map--> this shard, or a node of another one --served--> reply
@@ -11,13 +11,13 @@
 //! * A request that covers all keys names the hash slots that it expects of each shard. It fails if a shard is down.
 //! * Without shards every owner is local, and no request gets a [`Route`](route::Route).
 
-mod answer;
 mod commands;
 mod divide;
 mod fan_out;
 mod keys;
 mod libraries;
+mod retry;
 mod route;
 mod scan;
 
-pub(crate) use scan::LAYOUT_CHANGED;
+pub(crate) use route::Router;

@@ -8,6 +8,7 @@ use crate::model::codec::{decode_account, encode_account};
 use crate::model::{AccountRecord, AccountsCopy, Operation, Outcome, Shard, ShardId};
 use crate::raft::Consistency;
 use crate::raft::message::{AccountsReply, AccountsRequest, ShardCall};
+use crate::service::context::Context;
 use crate::service::error::Error;
 
 /// The maximum number of records in one log entry.
@@ -19,7 +20,7 @@ impl Shards {
         if self.is_own(shard) {
             return self.copy_accounts(deadline).await;
         }
-        self.call(shard, ShardCall::CopyAccounts(()), deadline).await.map(drop)
+        self.call(&Context::of_node(deadline), shard, ShardCall::CopyAccounts(())).await.map(drop)
     }
 
     /// Brings the accounts of this shard to a state that shard 0 had after the call.
@@ -43,8 +44,9 @@ impl Shards {
         });
         let (mut number, hashes, present) = own.flatten().ok_or(Error::NoLeader)?;
         let map = self.map()?;
+        let context = Context::of_node(deadline);
         let reply =
-            self.call(map.shard(ShardId::FIRST)?, ShardCall::Accounts(AccountsRequest { hashes }), deadline);
+            self.call(&context, map.shard(ShardId::FIRST)?, ShardCall::Accounts(AccountsRequest { hashes }));
         let AccountsReply { last_id, parts, records } = reply_of!(reply.await?, Accounts)?;
         let mut wanted =
             records.iter().map(decode_account).collect::<Result<Vec<_>, _>>().map_err(|_| Error::Internal)?;

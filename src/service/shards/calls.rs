@@ -27,7 +27,8 @@ use crate::model::{Address, FOREIGN_SENDER, Shard};
 use crate::raft::message::{
     ExecuteRequest, ShardCall, ShardReply, ShardRequest, ShardResponse, StatusReply, StatusRequest, WriteTag,
 };
-use crate::raft::{self, CallError, Consistency, Link};
+use crate::raft::{CallError, Consistency, Link};
+use crate::service::context::Context;
 use crate::service::error::Error;
 
 /// The pause after all members of a shard have failed.
@@ -41,9 +42,6 @@ const SURVEY_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The most of a request's time that is reserved for the way of the response.
 const MAX_RESPONSE_RESERVE: Duration = Duration::from_millis(500);
-
-/// A write that has waited this long checks that its client is still there.
-const CLIENT_CHECK_AFTER: Duration = Duration::from_millis(50);
 
 /// Why a member has given no reply.
 enum Miss {
@@ -61,11 +59,13 @@ impl Shards {
     /// [`Error::ShardDown`] if no member serves it, and the errors of the shard.
     pub(crate) async fn call(
         &self,
+        context: &Context<'_>,
         shard: &Shard,
         call: ShardCall,
-        deadline: Instant,
     ) -> Result<ShardReply, Error> {
-        let (started, is_write) = (Instant::now(), is_write(&call));
+        let deadline = context.deadline;
+        let started = Instant::now();
+        let is_write = is_write(&call);
         let mut request = self.request(shard.cluster, call);
         let mut give_up = started + DOWN_AFTER;
         self.sent.fetch_add(1, Ordering::Relaxed);
@@ -77,7 +77,7 @@ impl Shards {
             if attempt > shard.members.len() && !self.is_listed(shard) {
                 break;
             }
-            if is_write && attempt > 1 && has_client_left(started).await {
+            if is_write && attempt > 1 && context.has_client_left().await {
                 return Err(Error::NoLeader);
             }
             request.tag = is_write.then(|| self.tag(shard)).flatten();
@@ -109,14 +109,15 @@ impl Shards {
     /// Runs commands on another shard.
     pub(crate) async fn execute(
         &self,
+        context: &Context<'_>,
         shard: &Shard,
         batch: &Batch,
         may_write: bool,
-        (consistency, deadline): (Consistency, Instant),
+        consistency: Consistency,
     ) -> Result<Replies, Error> {
         let mut request = ExecuteRequest::encode(batch, may_write);
         request.work.consistency = consistency_code(consistency);
-        let reply = self.call(shard, ShardCall::Execute(request), deadline).await?;
+        let reply = self.call(context, shard, ShardCall::Execute(request)).await?;
         reply_of!(reply, Replies)?.decode().ok_or(Error::UnknownOutcome)
     }
 
@@ -177,8 +178,8 @@ impl Shards {
         started: Instant,
         mut deadline: Instant,
     ) -> Result<Option<ShardReply>, Error> {
-        if let (Some(ShardCall::Execute(_)), Some(timeout)) = (&request.call, self.quorum_timeout.get())
-            && let Some(until) = started.checked_add(*timeout)
+        if matches!(request.call, Some(ShardCall::Execute(_)))
+            && let Some(until) = started.checked_add(self.quorum_timeout)
         {
             // A Redis client would send the command again by itself.
             deadline = deadline.min(until.max(Instant::now() + SURVEY_INTERVAL));
@@ -277,11 +278,6 @@ impl Shards {
             self.peers.pass_over(shard, *other);
         }
     }
-}
-
-/// Whether the client of a write has gone while the write has waited since `started`.
-pub(crate) async fn has_client_left(started: Instant) -> bool {
-    started.elapsed() >= CLIENT_CHECK_AFTER && raft::has_client_gone().await
 }
 
 /// Pauses after each turn through the members.

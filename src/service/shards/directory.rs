@@ -1,8 +1,7 @@
 //! [`Shards`]: keeps the newest map, and the health of the other shards.
 
-use std::future::Future;
+use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use parking_lot::{Mutex, RwLock};
@@ -20,20 +19,6 @@ const DETACHED: Error = Error::Unavailable(
     "this shard was restored, recovered or replaced: it serves nothing until `kvorum shard add` readmits it",
 );
 
-tokio::task_local! {
-    static OWN_SHARD_ONLY: ();
-}
-
-/// Runs `work` for a client that knows the map. Its requests cover this shard, and other keys get [`Error::Moved`].
-pub(crate) fn own_shard_only<F: Future>(work: F) -> impl Future<Output = F::Output> {
-    OWN_SHARD_ONLY.scope((), work)
-}
-
-/// Whether the task runs in [`own_shard_only`].
-pub(crate) fn is_own_shard_only() -> bool {
-    OWN_SHARD_ONLY.try_with(|()| ()).is_ok()
-}
-
 /// The other shards of one node.
 pub(crate) struct Shards {
     pub(super) node: Node,
@@ -41,8 +26,8 @@ pub(crate) struct Shards {
     pub(super) peers: Peers,
     /// The sequence of the last tag.
     pub(super) sequence: AtomicU64,
-    /// How long a Redis command waits for a failover, if that is limited.
-    pub(crate) quorum_timeout: OnceLock<Duration>,
+    /// How long a Redis command waits for a failover.
+    pub(super) quorum_timeout: Duration,
 
     /// The address of this node for Redis Cluster clients.
     pub(crate) redis_address: Mutex<String>,
@@ -56,13 +41,13 @@ pub(crate) struct Shards {
 }
 
 impl Shards {
-    pub(crate) fn new(node: Node) -> Shards {
+    pub(crate) fn new(node: Node, quorum_timeout: Duration) -> Shards {
         Shards {
             node,
             map: RwLock::default(),
             peers: Peers::default(),
             sequence: AtomicU64::new(0),
-            quorum_timeout: OnceLock::new(),
+            quorum_timeout,
             redis_address: Mutex::default(),
             cross_slot: CrossSlotCount::default(),
             copying: tokio::sync::Mutex::default(),

@@ -11,6 +11,7 @@ use super::wire::reply_of;
 use crate::model::{Level, Operation, Outcome, Phase, RegistryChange, Shard, ShardId};
 use crate::raft::Consistency;
 use crate::raft::message::{LibrariesRequest, RecordsReply, ShardCall, StatusRequest};
+use crate::service::context::Context;
 use crate::service::error::Error;
 
 const CONFIRMED: StatusRequest = StatusRequest { is_confirmed: true, is_detailed: false };
@@ -66,7 +67,7 @@ impl Shards {
         if self.is_own(shard) {
             return self.copy_libraries(deadline).await;
         }
-        self.call(shard, ShardCall::CopyLibraries(()), deadline).await.map(drop)
+        self.call(&Context::of_node(deadline), shard, ShardCall::CopyLibraries(())).await.map(drop)
     }
 
     /// Copies the libraries if the last status of shard 0 shows other ones.
@@ -90,8 +91,9 @@ impl Shards {
             let own = registry.libraries();
             let request = LibrariesRequest { hash: own.hash(), ids: own.ids().into_iter().collect() };
             let map = self.map()?;
-            let reply =
-                self.call(map.shard(ShardId::FIRST)?, ShardCall::Libraries(request), deadline).await?;
+            let reply = self
+                .call(&Context::of_node(deadline), map.shard(ShardId::FIRST)?, ShardCall::Libraries(request))
+                .await?;
             let Some(change) = reply_of!(reply, Records)?.records.pop() else { return Ok(()) };
             let change = RegistryChange::decode(&change).ok_or(Error::Internal)?;
             if self.change_here(Operation::Registry(change), deadline).await? == Outcome::Configured {

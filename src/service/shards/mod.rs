@@ -6,6 +6,7 @@ mod accounts;
 mod calls;
 mod cross_slot;
 mod directory;
+mod layout;
 mod libraries;
 mod map;
 mod parcels;
@@ -14,8 +15,7 @@ mod plan;
 mod state;
 mod wire;
 
-pub(crate) use calls::has_client_left;
-pub(crate) use directory::{Shards, is_own_shard_only, own_shard_only};
+pub(crate) use directory::Shards;
 pub(crate) use map::Map;
 pub(crate) use parcels::Parcels;
 pub(crate) use plan::{Load, plan};

@@ -5,7 +5,6 @@
 //!
 //! Invariant: a caller sends its commands again only if none of them has run.
 
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,7 +15,8 @@ use tokio::time::Instant;
 use super::directory::Shards;
 use crate::commands::{Batch, Call, Protocol, Replies, Requests, Terms};
 use crate::model::{Database, Principal, Shard};
-use crate::raft::{Consistency, for_client, gather};
+use crate::raft::{Consistency, Liveness, gather};
+use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
 
 /// Commands with more bytes than this travel alone.
@@ -85,7 +85,8 @@ impl Parcels {
         shard: &Shard,
         calls: &[Call<'_>],
         terms: &Terms,
-        (consistency, deadline): (Consistency, Instant),
+        consistency: Consistency,
+        deadline: Instant,
     ) -> Part {
         let is_small =
             terms.reply_bytes == 0 && calls.iter().map(Call::size).sum::<usize>() <= MAX_SHARED_BYTES;
@@ -122,9 +123,10 @@ impl Parcels {
             terms: Terms { principal, protocol, is_touching, ..Terms::default() },
         };
         let deadline = callers.iter().map(|caller| caller.deadline).fold(open.first_deadline, Instant::min);
-        let execute = pin!(self.shards.execute(&shard, &batch, may_write, (consistency, deadline)));
         // After a wait, only each caller knows whether its client is still there.
-        let result = for_client(None, || true, execute).await;
+        let requester = Requester { liveness: Some(Arc::new(Liveness::gone())), ..principal.into() };
+        let context = Context::new(&requester, deadline.saturating_duration_since(Instant::now()));
+        let result = self.shards.execute(&context, &shard, &batch, may_write, consistency).await;
         let parts = divide(result, callers.iter().map(|caller| caller.commands));
         // A caller that has gone away needs no reply.
         callers.into_iter().zip(parts).for_each(|(caller, part)| drop(caller.sender.send(part)));

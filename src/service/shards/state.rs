@@ -11,6 +11,7 @@ use crate::model::codec::{encode_catalog, encode_shard_state};
 use crate::model::{Catalog, Operation, Outcome, Principal, Shard, Slot, Transaction};
 use crate::raft::Consistency;
 use crate::raft::message::{CrossingMessage, ShardCall, StatusReply, StatusRequest, Work};
+use crate::service::context::Context;
 use crate::service::error::Error;
 
 /// How often a count checks that an earlier recount or purge has ended.
@@ -26,7 +27,7 @@ impl Shards {
         if self.is_own(shard) {
             return self.status_here(request, deadline).await;
         }
-        reply_of!(self.call(shard, ShardCall::Status(request), deadline).await?, Status)
+        reply_of!(self.call(&Context::of_node(deadline), shard, ShardCall::Status(request)).await?, Status)
     }
 
     pub(crate) async fn status_here(
@@ -85,7 +86,7 @@ impl Shards {
             return self.change_here(operation, deadline).await;
         }
         let call = ShardCall::Write(Work::encode(&transaction(operation), &[]));
-        let reply = reply_of!(self.call(shard, call, deadline).await?, Reply)?.decode();
+        let reply = reply_of!(self.call(&Context::of_node(deadline), shard, call).await?, Reply)?.decode();
         reply.and_then(|reply| reply.outcomes.first().copied()).ok_or(Error::UnknownOutcome)
     }
 
@@ -108,7 +109,11 @@ impl Shards {
         if self.is_own(shard) {
             return self.count_misplaced_here(catalog, deadline).await;
         }
-        reply_of!(self.call(shard, ShardCall::Misplaced(encode_catalog(catalog)), deadline).await?, Count)
+        reply_of!(
+            self.call(&Context::of_node(deadline), shard, ShardCall::Misplaced(encode_catalog(catalog)))
+                .await?,
+            Count
+        )
     }
 
     pub(crate) async fn count_misplaced_here(

@@ -3,15 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::Instant;
-
 use super::node::Stats;
 use super::percentiles::Percentiles;
 use crate::clock::Clock;
 use crate::history::{Audit, Durations, FIGURES, History, Kind, Sample, Slow, SlowDetails};
-use crate::model::{Key, Principal, Timestamp};
+use crate::model::{Key, Timestamp};
 use crate::raft::Node;
-use crate::service::caller::Origin;
+use crate::service::context::Context;
 use crate::service::error::Error;
 
 /// Most points of a series.
@@ -214,9 +212,8 @@ pub(crate) struct Timed<'a> {
     past: Option<&'a StatsHistory>,
     node: &'a Node,
     operation: &'static str,
-    principal: Principal,
+    pub(crate) context: Context<'a>,
     key: Option<Key>,
-    started: Instant,
     /// Bytes of the value that was read or written.
     pub(crate) bytes: u64,
 }
@@ -226,34 +223,29 @@ impl<'a> Timed<'a> {
         past: Option<&'a StatsHistory>,
         node: &'a Node,
         operation: &'static str,
-        principal: Principal,
+        context: Context<'a>,
         key: Option<Key>,
     ) -> Timed<'a> {
         let past = past.filter(|past| !past.slow.is_zero());
-        Timed { past, node, operation, principal, key, started: Instant::now(), bytes: 0 }
-    }
-
-    /// When it began.
-    pub(crate) fn started(&self) -> Instant {
-        self.started
+        Timed { past, node, operation, context, key, bytes: 0 }
     }
 }
 
 impl Drop for Timed<'_> {
     fn drop(&mut self) {
         let Some(past) = self.past else { return };
-        let duration = self.started.elapsed();
+        let duration = self.context.started.elapsed();
         if duration >= past.slow {
             let (at, operation) = (past.clock.wall(), self.operation.to_owned());
             let user = self.node.known_accounts(|accounts, now| {
-                accounts.rights(&self.principal, now).user().map(|user| user.name.to_string())
+                accounts.rights(self.context.principal, now).user().map(|user| user.name.to_string())
             });
             // A copy, because a key may share the memory of a whole pipeline.
             let key = self
                 .key
                 .as_ref()
                 .and_then(|key| Some(Key::new(key.as_bytes().to_vec()).ok()?.in_database(key.database())));
-            let details = SlowDetails { key, user, address: Origin::current().address };
+            let details = SlowDetails { key, user, address: self.context.requester.origin.address };
             past.history.add_detailed_slow(Slow { at, operation, duration, bytes: self.bytes }, details);
         }
     }

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use tokio::time::{Instant, timeout_at};
 
+use super::listen::Subscriptions;
 use crate::model::{Cause, Kind, Message, Timestamp};
 use crate::raft::message::{FollowReply, FollowRequest, FollowedEntry, FollowedMessage};
 use crate::raft::{Consistency, Events};
 use crate::service::error::Error;
-use crate::service::kv::Kv;
 
 /// How long a request waits for messages. A response proves to its sender that it has missed nothing.
 const FOLLOW_TIME: Duration = Duration::from_secs(1);
@@ -16,7 +16,7 @@ const FOLLOW_TIME: Duration = Duration::from_secs(1);
 /// A reply ends with the entry at which it reaches this size.
 const REPLY_BYTES: usize = 1 << 20;
 
-impl Kv {
+impl Subscriptions {
     pub(crate) async fn answer_follow(
         &self,
         request: FollowRequest,

@@ -7,25 +7,38 @@ use bytes::Bytes;
 use tokio::time::Instant;
 
 use crate::commands::Request;
-use crate::model::{Access, Notifications, Principal, Scope};
-use crate::raft::Consistency;
+use crate::model::{Access, Principal, Scope};
+use crate::raft::{Consistency, Node};
+use crate::service::access::Authorizer;
+use crate::service::config::Config;
 use crate::service::error::Error;
-use crate::service::kv::Kv;
+use crate::service::failover::Failover;
 use crate::service::memory::MemoryBudget;
-use crate::service::pubsub::{Listener, Mailbox, PubSubStats, monitor_line};
+use crate::service::pubsub::{Hub, Listener, Mailbox, PubSubStats, monitor_line};
+use crate::service::watchers::Watchers;
 
-impl Kv {
+/// The operations of subscribers, tracking clients and MONITOR.
+pub(crate) struct Subscriptions {
+    pub(in crate::service) node: Node,
+    pub(in crate::service) config: Config,
+    pub(in crate::service) access: Arc<Authorizer>,
+    pub(in crate::service) failover: Arc<Failover>,
+    pub(in crate::service) hub: Arc<Hub>,
+    pub(in crate::service) watchers: Arc<Watchers>,
+}
+
+impl Subscriptions {
     /// Passes a read barrier of every shard. A subscription that follows gets no message that was acknowledged before.
     pub(crate) async fn prepare_listening(&self, principal: &Principal) -> Result<(), Error> {
-        let barrier = pin!(self.settle(principal, Consistency::Linearizable));
-        self.read_with_quorum(Instant::now(), Consistency::Linearizable, barrier).await?;
+        let barrier = pin!(self.access.settle(principal, Consistency::Linearizable));
+        self.failover.read_with_quorum(Instant::now(), Consistency::Linearizable, barrier).await?;
         if self.node.is_sharded() {
-            Box::pin(self.hub.catch_up_shards(self.patience())).await?;
+            Box::pin(self.hub.catch_up_shards(self.config.deadline())).await?;
         }
         Ok(())
     }
 
-    /// Adds a connection to the hub, after [`Kv::prepare_listening`]. All pushes together may take half as much memory as
+    /// Adds a connection to the hub, after [`Subscriptions::prepare_listening`]. All pushes together may take half as much memory as
     /// `budget` has.
     pub(crate) fn listen(
         &self,
@@ -56,15 +69,6 @@ impl Kv {
         is_secret: impl Fn(usize) -> bool,
     ) {
         self.hub.show_monitors(&self.node, monitor_line(source, request, is_secret));
-    }
-
-    /// Checks the right to subscribe. Patterns and notifications need none, because each message is checked.
-    pub(crate) fn may_subscribe(&self, principal: &Principal, scope: Scope, name: &[u8]) -> bool {
-        scope == Scope::Pattern
-            || Notifications::is_channel(name)
-            || self.node.known_accounts(|accounts, now| {
-                accounts.rights(principal, now).on_key(Access::Read, name).is_ok()
-            })
     }
 
     /// The channels that have subscribers on this node, and that `principal` may read.

@@ -3,8 +3,11 @@
 mod events;
 mod follow;
 mod listen;
+mod positions;
 mod shards;
 mod watcher;
 
 pub(crate) use events::{Event, Update, Watch, WatchKeys};
+pub(crate) use listen::Subscriptions;
+pub(crate) use positions::Watches;
 pub(crate) use watcher::{EventStream, Watcher};

@@ -11,14 +11,12 @@ use futures_util::{FutureExt, StreamExt};
 use tokio::time::{Instant, timeout_at};
 
 use super::events::{Event, Watch, WatchKeys};
-use crate::model::{Bookmark, Cause, Database, Kind, Position, Principal, Query, Shard, Timestamp, Version};
+use super::positions::Watches;
+use crate::model::{Bookmark, Cause, Database, Kind, Position, Query, Shard, Timestamp, Version};
 use crate::raft::Consistency;
-use crate::raft::message::{
-    EventMessage, KeyMessage, ShardCall, StatusRequest, WatchReply, WatchRequest, Work,
-};
+use crate::raft::message::{EventMessage, KeyMessage, ShardCall, WatchReply, WatchRequest, Work};
+use crate::service::context::Context;
 use crate::service::error::Error;
-use crate::service::gate::Gate;
-use crate::service::kv::Kv;
 use crate::service::shards::{MALFORMED, reply_of};
 
 /// How long a request waits for events.
@@ -29,7 +27,7 @@ type Polled = (usize, Result<WatchReply, Error>);
 
 /// The open requests of one watcher.
 pub(crate) struct Polls {
-    gate: Arc<Gate>,
+    watches: Arc<Watches>,
     request: WatchRequest,
     database: Database,
     layout: u64,
@@ -39,10 +37,14 @@ pub(crate) struct Polls {
 }
 
 impl Polls {
-    pub(crate) async fn start(gate: &Arc<Gate>, principal: Principal, watch: &Watch) -> Result<Polls, Error> {
-        let (kv, database) = (gate.kv()?, watch.database);
+    pub(crate) async fn start(
+        watches: &Arc<Watches>,
+        context: &Context<'_>,
+        watch: &Watch,
+    ) -> Result<Polls, Error> {
+        let database = watch.database;
         let request = WatchRequest {
-            work: Work::encode_read(principal, &Query::Many(Vec::new())),
+            work: Work::encode_read(*context.principal, &Query::Many(Vec::new())),
             keys: KeyMessage {
                 database: database.number().into(),
                 bytes: watch.keys.prefix().to_vec().into(),
@@ -52,23 +54,25 @@ impl Polls {
             ..WatchRequest::default()
         };
         let (layout, positions) = loop {
-            let map = kv.shards.map()?;
+            let map = watches.shards.map()?;
             let shards = match &watch.keys {
                 WatchKeys::Key(key) => vec![map.owner_of(key)],
                 WatchKeys::Prefix(_) => map.owners().collect(),
             };
-            let opened =
-                try_join_all(shards.into_iter().map(|shard| kv.open_watch(shard, &request, watch))).await;
+            let opened = try_join_all(
+                shards.into_iter().map(|shard| watches.open_watch(context, shard, &request, watch)),
+            )
+            .await;
             // The responses may have brought a newer map.
-            if kv.shards.map()?.catalog.layout == map.catalog.layout {
+            if watches.shards.map()?.catalog.layout == map.catalog.layout {
                 break (map.catalog.layout, opened?);
             }
         };
         if watch.after.as_ref().is_some_and(|after| after.layout != layout) {
             return Err(Error::Compacted);
         }
-        let (gate, open) = (Arc::clone(gate), FuturesUnordered::new());
-        let polls = Polls { gate, request, database, layout, positions, open, ready: None };
+        let (watches, open) = (Arc::clone(watches), FuturesUnordered::new());
+        let polls = Polls { watches, request, database, layout, positions, open, ready: None };
         (0..polls.positions.len()).for_each(|place| polls.poll(place));
         Ok(polls)
     }
@@ -86,7 +90,7 @@ impl Polls {
 
     /// The events of the shard that has responded, if one has.
     pub(crate) fn take(&mut self) -> Result<Vec<Event>, Error> {
-        if self.gate.kv()?.shards.map()?.catalog.layout != self.layout {
+        if self.watches.shards.map()?.catalog.layout != self.layout {
             return Err(Error::Compacted);
         }
         let Some((place, reply)) = self.ready.take() else { return Ok(Vec::new()) };
@@ -115,24 +119,24 @@ impl Polls {
     }
 
     fn poll(&self, place: usize) {
-        let (gate, position) = (Arc::clone(&self.gate), self.positions[place]);
+        let (watches, position) = (Arc::clone(&self.watches), self.positions[place]);
         let request = WatchRequest { after: position.to_string(), waits: true, ..self.request.clone() };
         let poll = async move {
-            let kv = gate.kv()?;
-            let map = kv.shards.map()?;
+            let map = watches.shards.map()?;
             let shard =
                 map.owners().find(|shard| shard.cluster == position.cluster).ok_or(Error::Compacted)?;
-            let deadline = Instant::now() + POLL_TIME + kv.config.request_timeout;
-            reply_of!(kv.call_shard(shard, ShardCall::Watch(request), deadline).await?, Watch)
+            let context = Context::of_node(Instant::now() + POLL_TIME + watches.config.request_timeout);
+            watches.poll_shard(&context, shard, request).await
         };
         self.open.push(poll.map(move |reply| (place, reply)).boxed());
     }
 }
 
-impl Kv {
+impl Watches {
     /// The position at which a watch starts in a shard.
     async fn open_watch(
         &self,
+        context: &Context<'_>,
         shard: &Shard,
         request: &WatchRequest,
         watch: &Watch,
@@ -142,8 +146,19 @@ impl Kv {
         let after = after.map(|own| own.ok_or(Error::Compacted)).transpose()?;
         let request =
             WatchRequest { after: after.map(|own| own.to_string()).unwrap_or_default(), ..request.clone() };
-        let reply = self.call_shard(shard, ShardCall::Watch(request), self.patience()).await?;
-        Ok(reply_of!(reply, Watch)?.position.parse()?)
+        Ok(self.poll_shard(context, shard, request).await?.position.parse()?)
+    }
+
+    async fn poll_shard(
+        &self,
+        context: &Context<'_>,
+        shard: &Shard,
+        request: WatchRequest,
+    ) -> Result<WatchReply, Error> {
+        if self.shards.is_own(shard) {
+            return self.answer_watch(request, context.deadline).await;
+        }
+        reply_of!(self.shards.call(context, shard, ShardCall::Watch(request)).await?, Watch)
     }
 
     pub(crate) async fn answer_watch(
@@ -176,31 +191,6 @@ impl Kv {
             events: events.into_iter().map(encode).collect(),
             position: reader.position().to_string(),
         })
-    }
-
-    /// Positions that the shards had a moment ago. `None` without shards, and before all have been probed.
-    pub(crate) fn known_bookmark(&self) -> Option<Bookmark> {
-        let map = self.shards.known()?;
-        let position = |shard: &Shard| match self.shards.is_own(shard) {
-            true => Some(self.node.feed_end()),
-            false => Some(Position::before(shard.cluster, self.shards.last_status(shard)?.feed_end)),
-        };
-        Bookmark::new(map.catalog.layout, &map.owners().map(position).collect::<Option<Vec<_>>>()?)
-    }
-
-    /// The present positions of all shards.
-    pub(crate) async fn fresh_bookmark(
-        &self,
-        consistency: Consistency,
-        deadline: Instant,
-    ) -> Result<Bookmark, Error> {
-        let map = self.shards.map()?;
-        let request = StatusRequest { is_confirmed: consistency != Consistency::Stale, is_detailed: false };
-        let positions = map.owners().map(|shard| async move {
-            let status = self.shards.status(shard, request, deadline).await?;
-            Ok::<_, Error>(Position::before(shard.cluster, status.feed_end))
-        });
-        Bookmark::new(map.catalog.layout, &try_join_all(positions).await?).ok_or(Error::Internal)
     }
 }
 

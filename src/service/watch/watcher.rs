@@ -22,17 +22,16 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::{Stream, stream};
 use tokio::time::{Instant, sleep_until};
+use tokio_util::sync::CancellationToken;
 
 use super::events::{Event, Update, Watch, WatchKeys};
+use super::positions::Watches;
 use super::shards::Polls;
 use crate::model::limits::MAX_KEY_BYTES;
-use crate::model::{Bookmark, Listing, Principal, Query, SlotSet};
+use crate::model::{Principal, Query, SlotSet};
 use crate::raft::{Consistency, FeedReader};
-use crate::service::caller::with_deadline;
+use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
-use crate::service::gate::Gate;
-use crate::service::kv::Kv;
-use crate::service::request::{KeyPage, ListKeys};
 use crate::service::watchers::Registration;
 
 /// A watcher without events gets a progress mark after this time.
@@ -48,7 +47,8 @@ pub(crate) struct EventStream;
 
 /// A running watch.
 pub(crate) struct Watcher {
-    gate: Arc<Gate>,
+    watches: Arc<Watches>,
+    draining: CancellationToken,
     principal: Principal,
     request: Watch,
     source: Source,
@@ -64,17 +64,18 @@ enum Source {
     Shards(Box<Polls>),
 }
 
-impl Gate {
+impl Watcher {
     /// Starts a watch.
     ///
     /// # Errors
     /// [`Error::Compacted`] if this node lacks the events after the position, and those of a linearizable read.
-    pub(crate) async fn watch(
-        self: &Arc<Gate>,
-        principal: Principal,
+    pub(crate) async fn start(
+        watches: Arc<Watches>,
+        caller: &Requester,
         request: Watch,
+        draining: CancellationToken,
     ) -> Result<Watcher, Error> {
-        let kv = self.kv()?;
+        let context = &Context::new(caller, watches.config.request_timeout);
         let query = match &request.keys {
             WatchKeys::Prefix(prefix) if prefix.len() > MAX_KEY_BYTES => {
                 return Err(Error::KeyTooLarge(prefix.len()));
@@ -82,24 +83,26 @@ impl Gate {
             WatchKeys::Prefix(_) => Query::Many(Vec::new()),
             WatchKeys::Key(key) => Query::Describe(key.clone()),
         };
-        kv.peek(&principal, &query, Consistency::Linearizable, kv.patience(), false).await?;
-        kv.require_database(request.database).await?;
-        let source = if kv.node.is_sharded() {
-            Source::Shards(Box::new(Box::pin(Polls::start(self, principal, &request)).await?))
+        watches.router.peek(context, &query, Consistency::Linearizable, false).await?;
+        watches.levels.require_database(request.database).await?;
+        let source = if watches.node.is_sharded() {
+            Source::Shards(Box::new(Box::pin(Polls::start(&watches, context, &request)).await?))
         } else {
-            let end = kv.node.feed_end();
+            let end = watches.node.feed_end();
             let start = request.after.clone().unwrap_or(end.into());
             if start != start.first.into() || start.first.cluster != end.cluster {
                 return Err(Error::Compacted);
             }
-            let mut reader = kv.node.feed_reader(Bytes::copy_from_slice(&request.keys.prefix()), start.first);
+            let mut reader =
+                watches.node.feed_reader(Bytes::copy_from_slice(&request.keys.prefix()), start.first);
             reader.peek()?;
             Source::Feed(reader)
         };
-        let registration = kv.watchers.register(&kv.node, kv.config.accounts.max_stale)?;
+        let registration = watches.watchers.register(&watches.node, watches.config.accounts.max_stale)?;
         Ok(Watcher {
-            gate: Arc::clone(self),
-            principal,
+            watches,
+            draining,
+            principal: caller.principal,
             request,
             source,
             registration,
@@ -107,38 +110,7 @@ impl Gate {
             is_stopped: false,
         })
     }
-}
 
-impl Kv {
-    /// A position from which a watch misses no change that later reads on this node do not see.
-    pub(crate) fn position(&self) -> Bookmark {
-        self.known_bookmark().unwrap_or_else(|| self.node.feed_end().into())
-    }
-
-    /// A page of keys, with a position for a watch. A filter by type may leave the page short or empty.
-    pub(crate) async fn scan_with_position(
-        &self,
-        principal: &Principal,
-        ListKeys { scan, kind, consistency }: ListKeys,
-    ) -> Result<KeyPage, Error> {
-        // Without the barrier, a follower's watch would repeat writes that were acknowledged before the scan.
-        let deadline = self.patience();
-        if scan.cursor == 0 {
-            self.admits(principal)?;
-            self.node.barrier(consistency, deadline).await?;
-        }
-        let position = match scan.cursor == 0 && self.node.is_sharded() {
-            true => Box::pin(self.fresh_bookmark(consistency, deadline)).await?,
-            false => self.position(),
-        };
-        let (Listing { mut items, cursor, .. }, now) =
-            with_deadline(Some(deadline), self.list(principal, &scan, consistency)).await?;
-        items.retain(|(_, found)| kind.is_none_or(|kind| kind == *found));
-        Ok(KeyPage { items, cursor, now, position })
-    }
-}
-
-impl Watcher {
     /// Waits for the next update. The first one has no events and acknowledges the watch. Cancel safe.
     ///
     /// # Errors
@@ -154,7 +126,7 @@ impl Watcher {
             let Some(progress_due) = self.progress_due else { return Ok(self.update(Vec::new())) };
             let events = self.read()?;
             // A last update lets an idle watcher resume elsewhere from a recent position.
-            self.is_stopped = self.gate.is_draining();
+            self.is_stopped = self.draining.is_cancelled();
             if !events.is_empty() || self.is_stopped || Instant::now() >= progress_due {
                 return Ok(self.update(events));
             }
@@ -162,7 +134,7 @@ impl Watcher {
                 biased;
                 () = self.source.readable() => {}
                 () = self.registration.changed() => {}
-                () = self.gate.drained() => {}
+                () = self.draining.cancelled() => {}
                 () = sleep_until(progress_due) => {}
             }
         }
@@ -188,7 +160,7 @@ impl Watcher {
     }
 
     fn read(&mut self) -> Result<Vec<Event>, Error> {
-        let node = &self.gate.kv()?.node;
+        let node = &self.watches.node;
         let mut events = match &mut self.source {
             Source::Shards(polls) => polls.take()?,
             // The feed has all keys until the first move.

@@ -1,11 +1,7 @@
-//! The state that all waiting clients of a node share: the limits and the monitor of watches, and the patrol.
+//! The limits of watches, and the monitor that watchers and subscribers share.
 
 mod config;
 mod monitor;
-mod own_pops;
-mod patrol;
 
 pub use config::WatchConfig;
 pub(super) use monitor::{Registration, Watchers};
-pub(crate) use own_pops::{Fate, MAX_REPORTED, OpenPop, OwnPops};
-pub(super) use patrol::{Conditions, Patrol};

@@ -26,7 +26,7 @@ struct AuditPage {
 /// Shows the audit trail of this node, the newest first.
 pub(in crate::ui) async fn audit(context: &Context, visit: &Visit) -> Result<Response, Error> {
     let before = visit.query.number("before").map(Timestamp);
-    let found = context.kv()?.audit(&visit.principal, before, ROWS).await?;
+    let found = context.kv()?.audit.audit(&visit.principal, before, ROWS).await?;
     let now = context.gate.measure()?.at;
     let last = found.last().filter(|_| found.len() == ROWS).map(|last| last.at.0.to_string());
     Ok(page(&AuditPage {

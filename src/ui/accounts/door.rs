@@ -52,13 +52,13 @@ pub(in crate::ui) async fn log_in(context: &Context, visit: &Visit) -> Result<Re
 
 /// Makes an account and logs in.
 pub(in crate::ui) async fn sign_up(context: &Context, visit: &Visit) -> Result<Response, Error> {
-    let begun = context.kv()?.register(&visit.caller.origin, credentials(visit)).await;
+    let begun = context.kv()?.accounts.register(&visit.caller.origin, credentials(visit)).await;
     enter(context, visit, true, begun).await
 }
 
 /// Logs out, on all nodes.
 pub(in crate::ui) async fn log_out(context: &Context, visit: &Visit) -> Result<Response, Error> {
-    match context.kv()?.logout(&visit.caller).await {
+    match context.kv()?.accounts.logout(&visit.caller).await {
         Ok(ended) => Ok(with(see_other("/login"), ended)),
         // The session has ended already.
         Err(Error::Unauthenticated) => Ok(see_other("/login")),

@@ -54,13 +54,13 @@ pub(in crate::ui) async fn show(context: &Context, visit: &Visit) -> Result<Resp
 /// Ends a session or a token.
 pub(in crate::ui) async fn revoke(context: &Context, visit: &Visit) -> Result<Response, Error> {
     let Some(id) = visit.form.number("id").map(CredentialId) else { return Ok(see_other("/account")) };
-    let done = context.kv()?.revoke(&visit.caller, id).await;
+    let done = context.kv()?.accounts.revoke(&visit.caller, id).await;
     tell(context, visit, done, "Revoked", "All nodes reject it from now on.").await
 }
 
 /// Ends all sessions but this one.
 pub(in crate::ui) async fn revoke_others(context: &Context, visit: &Visit) -> Result<Response, Error> {
-    let done = context.kv()?.revoke_others(&visit.caller).await;
+    let done = context.kv()?.accounts.revoke_others(&visit.caller).await;
     tell(context, visit, done, "Logged out everywhere else", "").await
 }
 
@@ -73,7 +73,7 @@ pub(in crate::ui) async fn create_token(context: &Context, visit: &Visit) -> Res
     };
     let label = visit.form.text("label").unwrap_or_default().to_owned();
     let new = NewToken { label, permissions, lifetime };
-    match context.kv()?.create_token(&visit.caller, None, new).await {
+    match context.kv()?.accounts.create_token(&visit.caller, None, new).await {
         Ok((_, token)) => render(context, visit, None, Some(token.0)).await,
         Err(error) => render(context, visit, Some(Notice::of_write(&error)), None).await,
     }
@@ -82,7 +82,8 @@ pub(in crate::ui) async fn create_token(context: &Context, visit: &Visit) -> Res
 /// Changes the password, and ends all other sessions.
 pub(in crate::ui) async fn change_password(context: &Context, visit: &Visit) -> Result<Response, Error> {
     let text = |name| visit.form.text(name).unwrap_or_default().to_owned();
-    match context.kv()?.change_password(&visit.caller, text("old").into(), text("new").into()).await {
+    match context.kv()?.accounts.change_password(&visit.caller, text("old").into(), text("new").into()).await
+    {
         Ok(change) => Ok(with(see_other("/account?done=password"), change)),
         Err(error) => render(context, visit, Some(Notice::of_write(&error)), None).await,
     }
@@ -113,8 +114,8 @@ async fn render(
     token: Option<String>,
 ) -> Result<Response, Error> {
     let kv = context.kv()?;
-    let Some(user) = kv.me(&visit.principal).await?.user else { return Ok(see_other("/register")) };
-    let held = kv.credentials(&visit.principal, None).await?;
+    let Some(user) = kv.accounts.me(&visit.principal).await?.user else { return Ok(see_other("/register")) };
+    let held = kv.accounts.credentials(&visit.principal, None).await?;
     let now = context.gate.measure()?.at;
     let (sessions, tokens): (Vec<_>, Vec<_>) = held.into_iter().partition(|held| held.kind.is_session());
     let shown = |held: Vec<CredentialView>| held.into_iter().map(|held| Held::of(held, now)).collect();

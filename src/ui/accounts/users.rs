@@ -62,7 +62,7 @@ pub(in crate::ui) async fn add(context: &Context, visit: &Visit) -> Result<Respo
     };
     let password = Some(text("password")).filter(|password| !password.is_empty()).map(Into::into);
     let new = NewUser { name: text("name").trim().to_owned(), password, permissions };
-    let done = context.kv()?.add_user(&visit.caller, new).await;
+    let done = context.kv()?.accounts.add_user(&visit.caller, new).await;
     tell(context, visit, done.map(|user| format!("{} was added", user.name))).await
 }
 
@@ -80,21 +80,21 @@ pub(in crate::ui) async fn change(context: &Context, visit: &Visit) -> Result<Re
             return render(context, visit, Some(Notice::wrong("Not saved", what))).await;
         }
     };
-    let done = context.kv()?.change_user(&visit.caller, &name, change).await;
+    let done = context.kv()?.accounts.change_user(&visit.caller, &name, change).await;
     tell(context, visit, done.map(|user| format!("{} was changed", user.name))).await
 }
 
 /// Asks before a user is removed.
 pub(in crate::ui) async fn confirm(context: &Context, visit: &Visit) -> Result<Response, Error> {
     let Some(name) = name(visit.query.text("name")) else { return Ok(see_other("/users")) };
-    let name = context.kv()?.user(&visit.principal, &name).await?.name.to_string();
+    let name = context.kv()?.accounts.user(&visit.principal, &name).await?.name.to_string();
     Ok(page(&RemovePage { frame: Frame::new(context, visit, Section::Users).await, name }))
 }
 
 /// Removes a user.
 pub(in crate::ui) async fn remove(context: &Context, visit: &Visit) -> Result<Response, Error> {
     let Some(name) = name(visit.form.text("name")) else { return Ok(see_other("/users")) };
-    let done = context.kv()?.remove_user(&visit.caller, &name).await;
+    let done = context.kv()?.accounts.remove_user(&visit.caller, &name).await;
     tell(context, visit, done.map(|()| format!("{name} was removed"))).await
 }
 
@@ -112,7 +112,7 @@ async fn tell(context: &Context, visit: &Visit, done: Result<String, Error>) -> 
 
 async fn render(context: &Context, visit: &Visit, notice: Option<Notice>) -> Result<Response, Error> {
     let after = name(visit.query.text("after"));
-    let mut found = context.kv()?.users(&visit.principal, after.as_ref(), ROWS + 1).await?;
+    let mut found = context.kv()?.accounts.users(&visit.principal, after.as_ref(), ROWS + 1).await?;
     let has_more = found.len() > ROWS;
     found.truncate(ROWS);
     let last = found.last().filter(|_| has_more).map(|user| user.name.to_string());

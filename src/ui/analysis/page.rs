@@ -57,9 +57,9 @@ pub(in crate::ui) async fn show(context: &Context, visit: &Visit) -> Result<Resp
     let (kv, selection) = (context.kv()?, Selection::of(&visit.query)?);
     kv.admits(&visit.principal)?;
     let (mut analysis, wants_all) = (Analysis::default(), visit.query.bytes("all").is_some());
-    let mut done = selection.step(context, &visit.principal, &mut analysis, FIRST_KEYS).await;
+    let mut done = selection.step(context, &visit.caller, &mut analysis, FIRST_KEYS).await;
     while wants_all && done.is_ok() && analysis.cursor.is_some() {
-        done = selection.step(context, &visit.principal, &mut analysis, MAX_STEP_KEYS).await;
+        done = selection.step(context, &visit.caller, &mut analysis, MAX_STEP_KEYS).await;
     }
     if done == Err(Error::Unauthenticated) {
         return Err(Error::Unauthenticated);
@@ -72,7 +72,7 @@ pub(in crate::ui) async fn show(context: &Context, visit: &Visit) -> Result<Resp
     let report =
         done.map(|()| Report::new(&analysis, &selection, &visit.base)).map_err(|error| Notice::of(&error));
     let mut databases = Choice::all(kv, &visit.principal);
-    if kv.is_split() {
+    if kv.shards.is_split() {
         // Their numbers of keys are those of one shard, and the analysis covers all.
         databases.iter_mut().for_each(|choice| choice.title = format!("db {}", choice.database));
     }

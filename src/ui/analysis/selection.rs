@@ -1,7 +1,7 @@
 //! The keys that the Memory page analyzes.
 
-use crate::model::{Database, Principal};
-use crate::service::{Analysis, Analyze, DEFAULT_DELIMITER, Error};
+use crate::model::Database;
+use crate::service::{Analysis, Analyze, DEFAULT_DELIMITER, Error, Requester};
 use crate::ui::context::Context;
 use crate::ui::fields::{Fields, link_in};
 
@@ -27,7 +27,7 @@ impl Selection {
     pub(super) async fn step(
         &self,
         context: &Context,
-        principal: &Principal,
+        caller: &Requester,
         analysis: &mut Analysis,
         limit: usize,
     ) -> Result<(), Error> {
@@ -39,7 +39,7 @@ impl Selection {
             limit,
             consistency: context.consistency(),
         };
-        analysis.merge(&context.kv()?.analyze(principal, &request).await?);
+        analysis.merge(&context.kv()?.keys.analyze(caller, &request).await?);
         Ok(())
     }
 

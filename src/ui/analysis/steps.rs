@@ -11,8 +11,7 @@ use serde_json::json;
 
 use super::report::Report;
 use super::selection::Selection;
-use crate::model::Principal;
-use crate::service::{Analysis, Error, MAX_STEP_KEYS};
+use crate::service::{Analysis, Error, MAX_STEP_KEYS, Requester};
 use crate::ui::context::Context;
 use crate::ui::live::response;
 use crate::ui::notice::sentence;
@@ -22,7 +21,7 @@ use crate::ui::visit::Visit;
 /// A running analysis.
 struct Run {
     context: Arc<Context>,
-    principal: Principal,
+    caller: Requester,
     base: String,
     selection: Selection,
     analysis: Analysis,
@@ -34,7 +33,7 @@ pub(in crate::ui) fn steps(context: &Arc<Context>, visit: &Visit) -> Result<Resp
     context.kv()?.knows(&visit.principal)?;
     let run = Run {
         context: Arc::clone(context),
-        principal: visit.principal,
+        caller: visit.principal.into(),
         base: visit.base.clone(),
         selection: Selection::of(&visit.query)?,
         analysis: Analysis::default(),
@@ -59,7 +58,7 @@ pub(in crate::ui) fn steps(context: &Arc<Context>, visit: &Visit) -> Result<Resp
 impl Run {
     async fn step(&mut self) -> Result<(), Error> {
         tokio::select! {
-            done = self.selection.step(&self.context, &self.principal, &mut self.analysis, MAX_STEP_KEYS) => done,
+            done = self.selection.step(&self.context, &self.caller, &mut self.analysis, MAX_STEP_KEYS) => done,
             () = self.context.gate.drained() => Err(Error::Unavailable("the node is stopping")),
         }
     }

@@ -28,14 +28,14 @@ struct RemovePage {
 
 /// Hands leadership to a member.
 pub(in crate::ui) async fn transfer(context: &Context, visit: &Visit) -> Result<Response, Error> {
-    let done = context.kv()?.transfer_leadership(&visit.caller, node(visit)).await;
+    let done = context.kv()?.members.transfer_leadership(&visit.caller, node(visit)).await;
     tell(context, visit, done, |name| (format!("{name} is now the leader"), String::new())).await
 }
 
 /// Admits a node.
 pub(in crate::ui) async fn add(context: &Context, visit: &Visit) -> Result<Response, Error> {
     let address = visit.form.text("address").unwrap_or_default().trim().to_owned();
-    let done = context.kv()?.add_member(&visit.caller, address).await;
+    let done = context.kv()?.members.add_member(&visit.caller, address).await;
     let text = "It replicates the log now. It becomes a voter once it has caught up and the cluster needs another voter.";
     tell(context, visit, done, |name| (format!("{name} joins"), text.to_owned())).await
 }
@@ -43,13 +43,13 @@ pub(in crate::ui) async fn add(context: &Context, visit: &Visit) -> Result<Respo
 /// Makes a learner a voter.
 pub(in crate::ui) async fn promote(context: &Context, visit: &Visit) -> Result<Response, Error> {
     let Some(node) = node(visit) else { return Ok(see_other("/cluster")) };
-    let done = context.kv()?.promote_member(&visit.caller, node).await;
+    let done = context.kv()?.members.promote_member(&visit.caller, node).await;
     tell(context, visit, done, |name| (format!("{name} is now a voter"), String::new())).await
 }
 
 /// Asks before a member is removed.
 pub(in crate::ui) async fn confirm(context: &Context, visit: &Visit) -> Result<Response, Error> {
-    let view = context.kv()?.cluster(&visit.principal).await?;
+    let view = context.kv()?.members.cluster(&visit.principal).await?;
     let known = visit.query.number("node").map(NodeId);
     let Some(node) = known.filter(|node| view.cluster.members.iter().any(|member| member.node == *node))
     else {
@@ -67,8 +67,8 @@ pub(in crate::ui) async fn confirm(context: &Context, visit: &Visit) -> Result<R
 /// Removes a member for good.
 pub(in crate::ui) async fn remove(context: &Context, visit: &Visit) -> Result<Response, Error> {
     let Some(node) = node(visit) else { return Ok(see_other("/cluster")) };
-    let name = Names::of(&context.kv()?.cluster(&visit.principal).await?.cluster).of_node(node);
-    let done = context.kv()?.remove_member(&visit.caller, node).await.map(|()| node);
+    let name = Names::of(&context.kv()?.members.cluster(&visit.principal).await?.cluster).of_node(node);
+    let done = context.kv()?.members.remove_member(&visit.caller, node).await.map(|()| node);
     tell(context, visit, done, |_| (format!("{name} was removed"), String::new())).await
 }
 
@@ -86,8 +86,8 @@ pub(in crate::ui) async fn configure(context: &Context, visit: &Visit) -> Result
     if change == SettingsChange::default() && policy.is_none() {
         return render(context, visit, Some(Notice::new(Tone::Good, "Nothing to change", "")), None).await;
     }
-    match kv.configure_with(&visit.caller, change, policy).await {
-        Ok(_) => {
+    match kv.settings.change(&visit.caller, change.assignments(policy)).await {
+        Ok(()) => {
             let text =
                 "The settings apply to all members. After a limit is lowered, keys are evicted in steps.";
             render(context, visit, Some(Notice::new(Tone::Good, "Saved", text)), None).await

@@ -48,7 +48,7 @@ pub(super) async fn render(
     typed: Option<(SettingsForm, SettingsForm)>,
 ) -> Result<Response, Error> {
     let kv = context.kv()?;
-    let view = kv.cluster(&visit.principal).await?;
+    let view = kv.members.cluster(&visit.principal).await?;
     let node = &view.node;
     let hash = view.cluster.checkpoint.as_ref();
     let facts = vec![
@@ -72,8 +72,8 @@ pub(super) async fn render(
             notice,
             address,
             members: members(&view),
-            shards: kv.several_shards().as_ref().map(Shards::new),
-            rules: kv.known_shards().rules.iter().map(RuleRow::new).collect(),
+            shards: kv.resharding.several_shards().as_ref().map(Shards::new),
+            rules: kv.resharding.known_shards().rules.iter().map(RuleRow::new).collect(),
             is_told: view.cluster.is_of_leader,
             facts,
             settings,

@@ -75,16 +75,18 @@ impl Console<'_> {
         requests: &Requests,
         request: &Request<'_>,
     ) -> Result<Bytes, Failure> {
-        let Visit { caller, principal, .. } = self.visit;
+        let caller = &self.visit.caller;
         match (spec.control, &self.context.node_commands) {
             (Some(Control::Select), _) => {
                 let database = request.args(1).database()?;
-                kv.require_database(database).await?;
+                kv.levels.require_database(database).await?;
                 self.database = database;
                 Ok(Bytes::from_static(b"+OK\r\n"))
             }
             (Some(_), Some(run)) => Ok(run(caller.clone(), self.database, requests.clone()).await),
-            _ => Ok(kv.command_reply(principal, self.database, requests, Consistency::Linearizable).await?),
+            _ => {
+                Ok(kv.keys.command_reply(caller, self.database, requests, Consistency::Linearizable).await?)
+            }
         }
     }
 }
@@ -93,8 +95,8 @@ impl Console<'_> {
 async fn script_may_flush(kv: &Kv, spec: &Spec, request: &Request<'_>) -> Result<bool, Failure> {
     let names_flush = |text: &[u8]| text.windows(5).any(|part| part.eq_ignore_ascii_case(b"flush"));
     let source = match spec.name {
-        "evalsha" => kv.script_source(request.word(1)).await?,
-        "fcall" => kv.function_source(request.word(1)).await?,
+        "evalsha" => kv.keys.script_source(request.word(1)).await?,
+        "fcall" => kv.keys.function_source(request.word(1)).await?,
         _ => Some(Bytes::new()),
     };
     // A script that this shard does not have may be on another.

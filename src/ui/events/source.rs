@@ -76,16 +76,16 @@ impl Source {
                 // People type `session:*` for the prefix `session:`.
                 let keys = WatchKeys::Prefix(prefix.strip_suffix(b"*").unwrap_or(prefix).to_vec().into());
                 let watch = Watch { database: *database, keys, after, values: false };
-                Ok(Source::Keys(Box::new(gate.watch(principal, watch).await?)))
+                Ok(Source::Keys(Box::new(gate.watch(&principal.into(), watch).await?)))
             }
             Filter::Channels { pattern } => {
                 let kv = gate.kv()?;
-                kv.require_types("pub/sub").await?;
-                kv.prepare_listening(&principal).await?;
+                kv.levels.require_types("pub/sub").await?;
+                kv.subscriptions.prepare_listening(&principal).await?;
                 let closed = CancellationToken::new();
                 let close = closed.clone();
                 let mailbox = Arc::new(Mailbox::new(move || close.cancel()));
-                let mut listener = kv.listen(principal, Arc::clone(&mailbox), gate.memory());
+                let mut listener = kv.subscriptions.listen(principal, Arc::clone(&mailbox), gate.memory());
                 listener.subscribe(Scope::Pattern, pattern);
                 // Patterns never match shard channels, so these are found by their whole name.
                 if !pattern.iter().any(|byte| b"*?[\\".contains(byte)) {

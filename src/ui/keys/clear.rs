@@ -55,7 +55,7 @@ pub(in crate::ui) async fn clear(context: &Context, visit: &Visit) -> Result<Res
         return Ok(see_other(&place.list()));
     }
     let prefix = Bytes::from(place.search.text);
-    let notice = match context.kv()?.delete_all_in(&visit.principal, place.database, &prefix).await {
+    let notice = match context.kv()?.keys.delete_all_in(&visit.caller, place.database, &prefix).await {
         Ok(Tally { keys, is_whole: true, .. }) => {
             Notice::new(Tone::Good, format!("{} deleted", counted(keys, "key")), "")
         }
@@ -77,7 +77,7 @@ async fn ask(context: &Context, visit: &Visit, notice: Option<Notice>) -> Result
         return Ok(see_other(&place.list()));
     }
     let prefix = Bytes::from(place.search.text.clone());
-    let tally = context.kv()?.count_in(&visit.principal, place.database, &prefix, EXAMPLES).await?;
+    let tally = context.kv()?.keys.count_in(&visit.caller, place.database, &prefix, EXAMPLES).await?;
     let keys = counted(tally.keys, "key");
     let others = tally.keys.saturating_sub(tally.examples.len() as u64);
     let list = place.first();

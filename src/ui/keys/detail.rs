@@ -44,7 +44,7 @@ impl Undo {
     /// `None` if the deadline cannot be read: the restored key would never expire.
     pub(super) async fn of(context: &Context, visit: &Visit, key: &Key, entry: &Entry) -> Option<Undo> {
         let describe = Describe { key: key.clone(), consistency: context.consistency() };
-        let countdown = context.kv().ok()?.ttl(&visit.principal, describe).await.ok()?;
+        let countdown = context.kv().ok()?.keys.ttl(&visit.caller, describe).await.ok()?;
         Some(Undo { draft: Draft::natural(&entry.value), until: countdown.expires_at.map(|at| at.0) })
     }
 }
@@ -103,7 +103,7 @@ impl Detail {
     ) -> Result<Option<Detail>, Error> {
         let Ok(key) = place.named(&place.search.text) else { return Ok(None) };
         let describe = Describe { key: key.clone(), consistency: Consistency::Stale };
-        match context.kv()?.ttl(&visit.principal, describe).await {
+        match context.kv()?.keys.ttl(&visit.caller, describe).await {
             Err(Error::NotFound(None) | Error::Forbidden) => Ok(None),
             _ => Detail::of(context, visit, place, &key).await.map(Some),
         }
@@ -112,7 +112,7 @@ impl Detail {
 
 /// Reads a key as freshly as it can be read.
 pub(super) async fn read(context: &Context, visit: &Visit, key: &Key) -> Result<Content, Error> {
-    context.kv()?.content(&visit.principal, key, context.consistency()).await
+    context.kv()?.keys.content(&visit.caller, key, context.consistency()).await
 }
 
 impl Cause {

@@ -107,7 +107,7 @@ pub(in crate::ui) async fn expire(context: &Context, visit: &Visit) -> Result<Re
     let notice = match expiry {
         Ok(expiry) => {
             let (key, condition) = (sent.address.key.clone(), Precondition::Is(Condition::Always));
-            match context.kv()?.expire(&visit.principal, Expire { key, expiry, condition }).await {
+            match context.kv()?.keys.expire(&visit.caller, Expire { key, expiry, condition }).await {
                 Ok(_) | Err(Error::NotFound(_)) => return Ok(sent.done("saved")),
                 Err(error) => Notice::of_write(&error),
             }
@@ -127,7 +127,7 @@ pub(in crate::ui) async fn delete_collection(context: &Context, visit: &Visit) -
     let Address { place, key, .. } = &sent.address;
     let delete = Delete { key: key.clone(), condition: Precondition::Is(Condition::Always) };
     let deleted = match sent.entry().await {
-        Ok(_) => context.kv()?.delete(&visit.principal, delete).await,
+        Ok(_) => context.kv()?.keys.delete(&visit.caller, delete).await,
         Err(error) => Err(error),
     };
     match deleted {
@@ -168,7 +168,7 @@ impl<'a> Sent<'a> {
     }
 
     async fn run(&self, version: Option<Version>, commands: &[Vec<&[u8]>]) -> Result<bool, Error> {
-        self.context.kv()?.change(&self.visit.principal, &self.address.key, version, commands).await
+        self.context.kv()?.keys.change(&self.visit.caller, &self.address.key, version, commands).await
     }
 
     async fn add(&self, text: &[u8]) -> Result<(), Error> {

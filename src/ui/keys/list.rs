@@ -6,7 +6,7 @@ use tokio::time::Instant;
 
 use super::place::Place;
 use crate::model::{Database, Item, Key, Kind, Principal, Timestamp};
-use crate::service::{Consistency, Error, Kv, remaining};
+use crate::service::{Consistency, Error, Kv, Requester, remaining};
 use crate::ui::words::{Moment, beginning, count, line, number, size, span};
 
 /// Most keys on a page.
@@ -72,14 +72,14 @@ impl List {
     /// Reads the page at `place`. The panel beside it shows `open`.
     pub(super) async fn read(
         kv: &Kv,
-        principal: &Principal,
+        caller: &Requester,
         place: &Place,
         open: Option<&Key>,
         consistency: Consistency,
     ) -> Result<List, Error> {
         let mut page = Reading {
             kv,
-            principal,
+            caller,
             place,
             items: Vec::new(),
             now: Timestamp(0),
@@ -89,7 +89,7 @@ impl List {
         };
         let until = Instant::now() + LOOKING;
         page.add(place.cursor.from, ROWS, consistency).await?;
-        let later = kv.later_consistency(consistency);
+        let later = kv.keys.later_consistency(consistency);
         while let Some(cursor) = page.cursor
             && page.items.len() < ROWS
             && Instant::now() < until
@@ -110,7 +110,8 @@ impl List {
             next: next.map(|cursor| place.next(cursor).list()),
             is_unfinished,
             searched_percent: percent,
-            is_live: scans <= MAX_LIVE_SCANS + kv.several_shards().map_or(0, |all| all.shards.len()),
+            is_live: scans
+                <= MAX_LIVE_SCANS + kv.resharding.several_shards().map_or(0, |all| all.shards.len()),
         })
     }
 }
@@ -126,7 +127,7 @@ impl Choice {
     /// All databases; none while the feature level has only one.
     pub(in crate::ui) fn all(kv: &Kv, principal: &Principal) -> Vec<Choice> {
         let counts = kv.databases(principal).unwrap_or_default();
-        let shard = kv.is_split().then(|| kv.shard_id());
+        let shard = kv.shards.is_split().then(|| kv.shards.shard_id());
         let choice = |database| {
             let keys = counts.iter().find(|(known, ..)| *known == database).map(|(_, keys, _)| *keys);
             let keys = match (keys.unwrap_or(0), shard) {
@@ -143,7 +144,7 @@ impl Choice {
 /// The keys of a page that have been read so far.
 struct Reading<'a> {
     kv: &'a Kv,
-    principal: &'a Principal,
+    caller: &'a Requester,
     place: &'a Place,
     items: Vec<(Item, Kind)>,
     now: Timestamp,
@@ -155,8 +156,11 @@ struct Reading<'a> {
 
 impl Reading<'_> {
     async fn add(&mut self, cursor: u64, limit: usize, consistency: Consistency) -> Result<(), Error> {
-        let keys = (self.place.database, &self.place.search);
-        let (page, now) = self.kv.search(self.principal, keys, (cursor, limit), consistency).await?;
+        let (page, now) = self
+            .kv
+            .keys
+            .search(self.caller, self.place.database, &self.place.search, cursor, limit, consistency)
+            .await?;
         (self.percent, self.scans) = (page.progress_percent(), self.scans + 1);
         self.items.extend(page.items);
         (self.now, self.cursor) = (self.now.max(now), page.cursor);

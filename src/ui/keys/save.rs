@@ -59,7 +59,7 @@ pub(in crate::ui) async fn save(context: &Context, visit: &Visit) -> Result<Resp
     }
     let condition = Precondition::Is(Condition::Version(sent.version));
     let put = Put { key: key.clone(), value: value.into(), expiry, condition };
-    match context.kv()?.put(&visit.principal, put).await {
+    match context.kv()?.keys.put(&visit.caller, put).await {
         Ok(written) => {
             let version = written.version.0.to_string();
             let fields: [(&str, &[u8]); 2] = [("key", key.as_bytes()), ("saved", version.as_bytes())];
@@ -105,7 +105,7 @@ pub(in crate::ui) async fn delete(context: &Context, visit: &Visit) -> Result<Re
     }
     let undo = if is_short { Undo::of(context, visit, &key, &before).await } else { None };
     let condition = Precondition::Is(Condition::Version(sent.version));
-    match context.kv()?.delete(&visit.principal, Delete { key: key.clone(), condition }).await {
+    match context.kv()?.keys.delete(&visit.caller, Delete { key: key.clone(), condition }).await {
         Ok(()) | Err(Error::NotFound(_) | Error::PreconditionFailed { .. }) => {}
         Err(error) if visit.form.bytes("value").is_none() => return Err(error),
         Err(error) => return sent.again(Notice::of_write(&error)).await,
@@ -144,7 +144,8 @@ impl<'a> Sent<'a> {
         let name = key.as_bytes();
         let mut commands = vec![self.input.add(name, value)];
         commands.extend(ttl_ms.iter().map(|ttl_ms| vec![b"pexpire", name, ttl_ms.as_bytes()]));
-        match self.context.kv()?.change(&self.visit.principal, &key, Some(Version::ABSENT), &commands).await {
+        match self.context.kv()?.keys.change(&self.visit.caller, &key, Some(Version::ABSENT), &commands).await
+        {
             Ok(true) => Ok(see_other(&self.place.link("/keys", &[("key", name), ("done", b"saved")]))),
             Ok(false) => self.conflict(key).await,
             Err(error) => self.again(Notice::of_write(&error)).await,

@@ -9,7 +9,7 @@ use super::editor::Editor;
 use super::list::{Choice, List};
 use super::place::Place;
 use crate::model::{Database, Key, Kind};
-use crate::service::{Consistency, Error, LAYOUT_CHANGED};
+use crate::service::{Consistency, Error};
 use crate::ui::context::Context;
 use crate::ui::frame::{Frame, Section, page_with};
 use crate::ui::health::Tone;
@@ -129,12 +129,12 @@ pub(super) async fn render(
     Beside { detail, open, is_open }: Beside,
 ) -> Result<Response, Error> {
     let (kv, consistency) = (context.kv()?, context.consistency());
-    let mut list = List::read(kv, &visit.principal, place, open.as_ref(), consistency).await;
-    let has_moved = list.as_ref().is_err_and(|error| *error == LAYOUT_CHANGED);
+    let mut list = List::read(kv, &visit.caller, place, open.as_ref(), consistency).await;
+    let has_moved = matches!(list, Err(Error::Conflict(_)));
     let is_restarted = has_moved && place.cursor.from > 0;
     let place = &if has_moved { place.first() } else { place.clone() };
     if has_moved {
-        list = List::read(kv, &visit.principal, place, open.as_ref(), consistency).await;
+        list = List::read(kv, &visit.caller, place, open.as_ref(), consistency).await;
     }
     let list = match list {
         // The keys of the other shards can still be opened.

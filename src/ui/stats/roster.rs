@@ -26,7 +26,7 @@ pub(in crate::ui) struct Roster {
 impl Roster {
     pub(in crate::ui) async fn new(context: &Context, view: View) -> Result<Roster, Error> {
         let kv = context.kv()?;
-        Ok(Roster { view, own: context.pulse.names(kv).await, shards: kv.several_shards() })
+        Ok(Roster { view, own: context.pulse.names(kv).await, shards: kv.resharding.several_shards() })
     }
 
     /// The leader at a point, as its id and the label of its mark. `assets/charts.js` marks each change of the id.

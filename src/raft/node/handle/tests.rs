@@ -14,7 +14,7 @@ use super::*;
 use crate::clock::SystemClock;
 use crate::disk::Faulty;
 use crate::model::{Command, Condition, Expiry, Key};
-use crate::raft::proposal::Proposal;
+use crate::raft::proposal::{Proposal, WriteOptions};
 use crate::raft::{OpenError, Options};
 use crate::wal;
 
@@ -176,7 +176,7 @@ async fn a_busy_front_end_delays_no_write_of_another_member() {
 async fn a_busy_front_end_delays_no_round_of_another_member() {
     let batch = Arc::new(crate::commands::Batch::new(&[], Default::default()));
     passes_a_busy_front_end(async |node, deadline| {
-        node.group.barrier.evaluate(Arc::clone(&batch), None, deadline, None).await
+        node.group.barrier.evaluate(Arc::clone(&batch), &WriteOptions::until(deadline), None).await
     })
     .await;
 }

@@ -2,6 +2,7 @@
 //! that carry all messages.
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 
 use super::envelope::Id;
 use super::forward::{Forward, Forwarded};
@@ -417,3 +418,6 @@ pub(crate) struct Installed {
     #[prost(message, required, tag = "1")]
     pub(crate) vote: Vote,
 }
+
+/// Responds to a [`Probe`]. Its meaning is up to the service.
+pub(crate) type ProbeHandler = Box<dyn Fn(Probe) -> BoxFuture<'static, bool> + Send + Sync>;

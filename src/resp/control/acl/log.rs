@@ -82,7 +82,7 @@ pub(crate) fn note_denials(
 /// Records the command for which all of `calls` were denied.
 fn note_first(session: &Session, calls: &[Call<'_>], is_atomic: bool) {
     let Ok(kv) = session.shared.gate.kv() else { return };
-    let denied = calls.iter().find(|call| kv.command_refusal(&session.principal(), call).is_some());
+    let denied = calls.iter().find(|call| kv.access.command_refusal(&session.principal(), call).is_some());
     if let Some(call) = denied.or_else(|| calls.iter().find(|call| call.spec.scripting.is_some())) {
         note(session, call, is_atomic);
     }
@@ -92,7 +92,7 @@ fn note_first(session: &Session, calls: &[Call<'_>], is_atomic: bool) {
 pub(crate) fn note(session: &Session, call: &Call<'_>, is_in_multi: bool) {
     let Ok(kv) = session.shared.gate.kv() else { return };
     let (name, context) = (call.spec.name.as_bytes(), if is_in_multi { "multi" } else { "toplevel" });
-    let (reason, context, object) = match kv.command_refusal(&session.principal(), call) {
+    let (reason, context, object) = match kv.access.command_refusal(&session.principal(), call) {
         Some(Refusal::Command) => ("command", context, name),
         Some(Refusal::Key(key)) => ("key", context, key),
         Some(Refusal::Channel(channel)) => ("channel", context, channel),

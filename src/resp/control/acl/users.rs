@@ -22,7 +22,7 @@ pub(crate) async fn set(
     let rules: Vec<_> = request.words(3).collect();
     let (kv, caller) = (session.shared.gate.kv()?, session.caller());
     // Boxed, so that the future of every other command stays small.
-    let login = Box::pin(kv.set_user(&caller, &name, &rules)).await?;
+    let login = Box::pin(kv.accounts.set_user(&caller, &name, &rules)).await?;
     if let Some(principal) = login {
         session.log_in(principal);
     }
@@ -38,7 +38,7 @@ pub(crate) async fn remove(
     if names.iter().any(|name| name.eq_ignore_ascii_case(DEFAULT_USER.as_bytes())) {
         return Err(Failure::of("ERR The 'default' user cannot be removed"));
     }
-    output.count(Box::pin(session.shared.gate.kv()?.remove_users(&session.caller(), &names)).await?);
+    output.count(Box::pin(session.shared.gate.kv()?.accounts.remove_users(&session.caller(), &names)).await?);
     Ok(())
 }
 
@@ -57,7 +57,7 @@ pub(crate) async fn dry_run(
         return Err(Failure::arity(spec.name));
     }
     let (kv, call) = (session.shared.gate.kv()?, Call { spec, request: tried });
-    let refusal = match kv.dry_run(&session.caller(), &name, &call).await {
+    let refusal = match kv.accounts.dry_run(&session.caller(), &name, &call).await {
         Err(Error::NoSuchAccount) if name == DEFAULT_USER && !kv.door().must_log_in => None,
         Err(Error::NoSuchAccount) => return Err(Failure::new(format!("ERR User '{name}' not found"))),
         refusal => refusal?,
@@ -79,7 +79,7 @@ async fn users(session: &Session) -> Result<Vec<(String, Permissions)>, Failure>
     let mut users: Vec<(UserName, Permissions)> = Vec::new();
     loop {
         let last = users.last().map(|(name, _)| name.clone());
-        let page = kv.users(&session.principal(), last.as_ref(), PAGE).await?;
+        let page = kv.accounts.users(&session.principal(), last.as_ref(), PAGE).await?;
         let is_last = page.len() < PAGE;
         users.extend(page.into_iter().map(|user| (user.name, user.permissions)));
         if is_last {

@@ -18,5 +18,5 @@ pub(in crate::resp::control) async fn master(session: &Session, request: &Reques
         && session.client.since.elapsed() < MAX_AGE
         && session.client.labels.lock().library.starts_with("Glide");
     let client = session.client.remote.filter(|_| is_probe)?;
-    Box::pin(session.shared.gate.kv().ok()?.leader_for_probe(client.ip())).await
+    Box::pin(session.shared.gate.kv().ok()?.members.leader_for_probe(client.ip())).await
 }

@@ -51,7 +51,7 @@ impl Map {
             return Err(Failure::of("ERR This instance has cluster support disabled"));
         }
         let kv = session.shared.gate.loaded()?;
-        kv.check_quorum()?;
+        kv.failover.check_quorum()?;
         match Map::sharded(session, kv)? {
             Some(map) => Ok(map),
             None => Map::plain(session, kv).await,
@@ -60,10 +60,10 @@ impl Map {
 
     /// The sharded map; `None` if the client gets the plain one. It asks no other node.
     pub(in crate::resp::control) fn sharded(session: &Session, kv: &Kv) -> Result<Option<Map>, Failure> {
-        if !kv.is_split() && !session.is_on_cluster_port() {
+        if !kv.shards.is_split() && !session.is_on_cluster_port() {
             return Ok(None);
         }
-        let (node, view) = (kv.stats(&session.principal())?.node, kv.known_shards());
+        let (node, view) = (kv.stats(&session.principal())?.node, kv.resharding.known_shards());
         let (mut shards, mut taken) = (Vec::new(), BTreeSet::new());
         for shard in view.shards.iter().filter(|shard| shard.phase != Phase::Joining) {
             let mut places = places(session, shard);
@@ -90,7 +90,7 @@ impl Map {
     }
 
     async fn plain(session: &Session, kv: &Kv) -> Result<Map, Failure> {
-        let view = kv.cluster(&session.principal()).await?;
+        let view = kv.members.cluster(&session.principal()).await?;
         let (node, (host, port)) = (&view.node, own_address(session));
         let own_id = member_id(node, node.node);
         let master = Place { id: own_id.clone(), host, port, offset: node.commit_index };

@@ -36,7 +36,7 @@ async fn copied(session: &Session, wanted: i64, timeout_ms: u64) -> Result<i64, 
     let kv = session.shared.gate.kv()?;
     let mut index = None;
     loop {
-        let view = kv.cluster(&session.principal()).await?;
+        let view = kv.members.cluster(&session.principal()).await?;
         let index = *index.get_or_insert(view.cluster.commit_index);
         let copies = copies(&view, index);
         let now = Instant::now();
@@ -77,7 +77,7 @@ pub(in crate::resp::control) async fn wait_for_disks(
 }
 
 pub(in crate::resp::control) async fn role(session: &Session, output: &mut Output) -> Result<(), Failure> {
-    let view = session.shared.gate.kv()?.cluster(&session.principal()).await?;
+    let view = session.shared.gate.kv()?.members.cluster(&session.principal()).await?;
     let others = replicas(session, &view);
     output.array(3);
     output.bulk(b"master");
@@ -103,10 +103,16 @@ pub(in crate::resp::control) async fn cluster_info(
             let served = served.map(|range| range.end - range.start).sum();
             let size = shards.iter().filter(|shard| !shard.slots.is_empty()).count();
             // Clients wait for the state `ok`. A shard that is down must not keep them from the others.
-            (kv.check_quorum().is_ok(), served, shards.iter().flat_map(Shard::places).count(), size, epoch)
+            (
+                kv.failover.check_quorum().is_ok(),
+                served,
+                shards.iter().flat_map(Shard::places).count(),
+                size,
+                epoch,
+            )
         }
         None => {
-            let view = kv.cluster(&session.principal()).await?;
+            let view = kv.members.cluster(&session.principal()).await?;
             let is_ok = view.node.leader.is_some();
             (is_ok, if is_ok { SLOTS } else { 0 }, view.cluster.members.len(), 1, view.node.term)
         }
@@ -225,7 +231,8 @@ pub(in crate::resp::control) async fn count_keys_in_slot(
     output: &mut Output,
 ) -> Result<(), Failure> {
     let wanted = asked_slot(request)?;
-    match session.shared.gate.kv()?.count_in_slot(&session.principal(), request.database, wanted).await? {
+    match session.shared.gate.kv()?.keys.count_in_slot(&session.principal(), request.database, wanted).await?
+    {
         Some(keys) => output.integer(keys.into()),
         None => output.count(count(session, |key| HashSlot::of(key) == wanted).await?),
     }

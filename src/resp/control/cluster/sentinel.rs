@@ -70,7 +70,7 @@ struct Group {
 
 impl Group {
     async fn of(session: &Session, kv: &Kv) -> Group {
-        let Ok(view) = kv.cluster(&session.principal()).await else { return Group::default() };
+        let Ok(view) = kv.members.cluster(&session.principal()).await else { return Group::default() };
         let own = own_address(session);
         let mut listed: Vec<(String, String, u16)> = Vec::new();
         for Other { member, host, port } in others(session, &view).into_iter().filter(Other::is_reachable) {
@@ -91,7 +91,7 @@ fn serving(session: &Session) -> Result<Option<&Kv>, Failure> {
     if !is_enabled(session) {
         return Err(DISABLED);
     }
-    Ok(session.shared.gate.loaded().ok().filter(|kv| kv.has_quorum()))
+    Ok(session.shared.gate.loaded().ok().filter(|kv| kv.failover.has_quorum()))
 }
 
 /// Host and port at which the client reaches the master.

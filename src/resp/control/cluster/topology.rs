@@ -40,8 +40,8 @@ pub(in crate::resp::control) fn others<'a>(session: &Session, view: &'a ClusterV
 
 /// Host and port of the leader, equal on all members. `None` during an election, and if it has no known Redis port.
 pub(super) fn leader_address(session: &Session, kv: &Kv) -> Option<(String, u16)> {
-    let leader = kv.leader()?;
-    let members = kv.peer_addresses();
+    let leader = kv.members.leader()?;
+    let members = kv.members.peer_addresses();
     if members.len() == 1 {
         return Some(own_address(session));
     }
@@ -52,7 +52,7 @@ pub(super) fn leader_address(session: &Session, kv: &Kv) -> Option<(String, u16)
 
 /// The address that a member has announced, if the client can use it.
 fn member_address(session: &Session, member: NodeId, peer_host: &str, guessed_port: u16) -> (String, u16) {
-    let announced = session.shared.gate.kv().ok().and_then(|kv| kv.redis_address(member));
+    let announced = session.shared.gate.kv().ok().and_then(|kv| kv.members.redis_address(member));
     let (host, port) = announced
         .as_deref()
         .and_then(|address| usable(session, address))

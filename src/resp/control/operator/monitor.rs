@@ -8,27 +8,26 @@ use std::sync::atomic::Ordering::Relaxed;
 use crate::commands::{Call, Control, Failure, Flags, Output};
 use crate::resp::control::connection::ok;
 use crate::resp::session::Session;
-use crate::service::Kv;
 
 pub(crate) async fn start(session: &mut Session, output: &mut Output) -> Result<(), Failure> {
-    session.shared.gate.kv()?.administers(&session.principal()).await?;
+    session.shared.gate.kv()?.access.administers(&session.principal()).await?;
     session.join_hub()?.listener.start_monitor();
     session.client.is_monitor.store(true, Relaxed);
     ok(output)
 }
 
 pub(crate) fn is_monitored(session: &Session) -> bool {
-    session.shared.gate.kv().is_ok_and(Kv::is_monitored)
+    session.shared.gate.kv().is_ok_and(|kv| kv.subscriptions.is_monitored())
 }
 
 /// Shows commands of a connection. As in Redis, denied commands and those for admins are left out; the second rule
 /// hides the passwords of ACL SETUSER and CONFIG SET.
 pub(crate) fn show(session: &Session, calls: &[Call<'_>]) {
-    let Some(kv) = session.shared.gate.kv().ok().filter(|kv| kv.is_monitored()) else { return };
+    let Some(kv) = session.shared.gate.kv().ok().filter(|kv| kv.subscriptions.is_monitored()) else { return };
     let (source, principal) = (session.client.address(), session.principal());
     for call in calls {
-        if !call.spec.flags.has(Flags::ADMIN) && kv.command_refusal(&principal, call).is_none() {
-            kv.show_monitors(&source, &call.request, |at| is_secret(call, at));
+        if !call.spec.flags.has(Flags::ADMIN) && kv.access.command_refusal(&principal, call).is_none() {
+            kv.subscriptions.show_monitors(&source, &call.request, |at| is_secret(call, at));
         }
     }
 }

@@ -4,83 +4,53 @@
 //! The lengths are those of this node's copy. A value that grows at the same moment counts with its old length.
 
 use std::collections::HashMap;
+use std::future::Future;
 
-use tokio::time::Instant;
-
-use super::error::Error;
-use super::kv::Kv;
-use super::memory::{Part, Share};
+use super::executor::Executor;
 use crate::model::limits::MAX_READ_BYTES;
 use crate::model::{Answer, Command, Item, Key, Principal, Query, Transaction};
-use crate::raft::{Consistency, Read};
+use crate::raft::Read;
+use crate::service::context::Context;
+use crate::service::error::Error;
 
 /// Queries of a read that need no check: a reader shares values with the store, and copies at most 16 KiB of each.
 const UNCHECKED_QUERIES: usize = (MAX_READ_BYTES >> 14) as usize;
 
 /// The error of such a request.
-pub(super) fn exceeded() -> Error {
+pub(crate) fn exceeded() -> Error {
     Error::InvalidArgument(format!("a request may read or compute at most {MAX_READ_BYTES} bytes of values"))
 }
 
-impl Kv {
-    /// Waits until the budget has `bytes` for a reply that a front-end collects from several reads.
-    pub(crate) async fn reserve_reply(&self, bytes: usize) -> Result<(), Error> {
-        Share::grow(Part::Values, bytes, Instant::now() + self.config.request_timeout).await
-    }
-
-    /// Reads within the budget. An answer that does not fit is dropped, and read again once there is memory for it.
-    /// With `is_use`, the keys count as used in the LRU order.
-    pub(super) async fn read(
+impl Executor {
+    /// Reads with `peek`. An answer that does not fit the budget is dropped, and read again once there is memory for it.
+    pub(crate) async fn read_within_budget<F: Future<Output = Result<Read, Error>>>(
         &self,
-        principal: &Principal,
-        query: &Query,
-        consistency: Consistency,
-        deadline: Instant,
-        is_use: bool,
-    ) -> Result<Read, Error> {
-        self.read_within_budget(
-            || self.peek(principal, query, consistency, deadline, is_use),
-            deadline,
-            is_use,
-        )
-        .await
-    }
-
-    /// As [`Kv::read`], with the given way to read.
-    pub(super) async fn read_within_budget<F: Future<Output = Result<Read, Error>>>(
-        &self,
+        context: &Context<'_>,
         peek: impl Fn() -> F,
-        deadline: Instant,
         is_use: bool,
     ) -> Result<Read, Error> {
         loop {
             let read = peek().await?;
             let bytes = answer_bytes(&read.answer);
-            if Share::try_grow(Part::Values, bytes) {
+            if context.try_reserve(bytes) {
                 if is_use {
                     self.node.note_use(&read.answer);
                 }
                 return Ok(read);
             }
             drop(read);
-            wait_to_repeat(bytes, deadline).await?;
+            wait_to_repeat(context, bytes).await?;
         }
     }
 
     /// Waits for the memory of a read with many queries.
-    pub(super) async fn reserve_read(
-        &self,
-        principal: &Principal,
-        query: &Query,
-        deadline: Instant,
-    ) -> Result<(), Error> {
+    pub(crate) async fn reserve_read(&self, context: &Context<'_>, query: &Query) -> Result<(), Error> {
         let Query::Many(queries) = query else { return Ok(()) };
-        Share::grow(Part::Values, self.limit_read(principal, queries.len(), value_keys(queries))?, deadline)
-            .await
+        context.reserve(self.limit_read(context.principal, queries.len(), value_keys(queries))?).await
     }
 
     /// The memory to reserve before a read of `count` queries for the values of `keys`.
-    pub(super) fn limit_read<'a>(
+    pub(crate) fn limit_read<'a>(
         &self,
         principal: &Principal,
         count: usize,
@@ -94,7 +64,7 @@ impl Kv {
 
     /// Checks that the node has the memory for a transaction, and returns the bytes to reserve for its reads. A write
     /// cannot be repeated, and a follower gets a copy of each value from the leader.
-    pub(super) fn limit_write(
+    pub(crate) fn limit_write(
         &self,
         transaction: &Transaction,
         reads: &[(usize, Query)],
@@ -126,12 +96,12 @@ fn value_keys<'a>(queries: impl IntoIterator<Item = &'a Query>) -> impl Iterator
 }
 
 /// Waits for the memory to repeat an operation that needed `bytes`. Its values may grow meanwhile.
-pub(super) async fn wait_to_repeat(bytes: usize, deadline: Instant) -> Result<(), Error> {
-    Share::grow(Part::Values, bytes + bytes / 4, deadline).await
+pub(crate) async fn wait_to_repeat(context: &Context<'_>, bytes: usize) -> Result<(), Error> {
+    context.reserve(bytes + bytes / 4).await
 }
 
 /// The memory of `count` answers with values of these lengths.
-pub(super) fn check(count: usize, lengths: impl Iterator<Item = u64>) -> Result<usize, Error> {
+pub(crate) fn check(count: usize, lengths: impl Iterator<Item = u64>) -> Result<usize, Error> {
     let bytes = lengths.sum::<u64>();
     if bytes > MAX_READ_BYTES {
         Err(exceeded())
@@ -141,7 +111,7 @@ pub(super) fn check(count: usize, lengths: impl Iterator<Item = u64>) -> Result<
 }
 
 /// The size of the strings in an answer, which is what [`MAX_READ_BYTES`] limits.
-pub(super) fn value_bytes(answer: &Answer) -> usize {
+pub(crate) fn value_bytes(answer: &Answer) -> usize {
     match answer {
         Answer::Value(Some(found)) => found.value.len(),
         Answer::Many(answers) => answers.iter().map(value_bytes).sum(),

@@ -3,10 +3,9 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use crate::model::Policy;
-use crate::model::Timestamp;
+use super::parts::Kv;
+use crate::model::{Policy, Timestamp};
 use crate::raft::{Figures, LeaderFigures, Status, StoreStatus};
-use crate::service::kv::Kv;
 use crate::service::logins::Logins;
 use crate::telemetry::metrics::{
     BACKUP_LAST_SUCCESS, BLOCKED_CLIENTS, CERTIFICATE_EXPIRY, CLOCK_OFFSET, CROSS_SLOT_REQUESTS, DISK_FREE,
@@ -31,14 +30,14 @@ impl Kv {
         let status = self.node.status();
         sheet.identify(&format!("{:032x}", status.cluster), status.node.0);
         if self.is_sharded() {
-            sheet.identify_shard(self.shard_id().0);
+            sheet.identify_shard(self.shards.shard_id().0);
         }
         sheet.count(&NODE, &[self.node.name()], 1);
         self.write_reads(sheet);
         self.write_logins(sheet);
         self.write_redis_clients(sheet);
         self.write_shards(sheet);
-        sheet.count(&WATCHERS, &[], self.watchers.count());
+        sheet.count(&WATCHERS, &[], self.watches.watchers.count());
         sheet.count(&WATCH_BUFFER, &[], self.node.feed_bytes());
         write_store(sheet, &self.node.store_status(), self.eviction_policy(), &status);
         write_log(sheet, &status);
@@ -47,8 +46,8 @@ impl Kv {
     }
 
     fn write_redis_clients(&self, sheet: &mut Sheet) {
-        let pubsub = self.pubsub_stats();
-        sheet.count(&BLOCKED_CLIENTS, &[], Arc::strong_count(&self.blocked) as u64 - 1);
+        let pubsub = self.subscriptions.pubsub_stats();
+        sheet.count(&BLOCKED_CLIENTS, &[], Arc::strong_count(&self.blocked.count) as u64 - 1);
         sheet.count(&SUBSCRIBERS, &[], pubsub.subscribers as u64);
         sheet.count(&TRACKING_CLIENTS, &[], pubsub.trackers as u64);
         sheet.count(&PUSHES, &[], pubsub.pushes);
@@ -60,12 +59,12 @@ impl Kv {
     }
 
     fn write_shards(&self, sheet: &mut Sheet) {
-        let (sent, cross_slot) = self.shard_counts();
+        let (sent, cross_slot) = self.shards.shard_counts();
         sheet.count(&CROSS_SLOT_REQUESTS, &[], cross_slot);
         if !self.is_sharded() {
             return;
         }
-        let view = self.known_shards();
+        let view = self.resharding.known_shards();
         let own = view.shards.iter().find(|shard| shard.is_own);
         sheet.count(&SHARD_ID, &[], view.own.0.into());
         sheet.count(&SHARDS, &[], view.shards.len() as u64);
@@ -84,7 +83,7 @@ impl Kv {
     }
 
     fn write_logins(&self, sheet: &mut Sheet) {
-        let Logins { succeeded, failed, throttled, .. } = &*self.logins;
+        let Logins { succeeded, failed, throttled, .. } = &*self.accounts.logins;
         for (outcome, count) in [("ok", succeeded), ("failed", failed), ("throttled", throttled)] {
             sheet.count(&LOGINS, &[outcome], count.load(Ordering::Relaxed));
         }

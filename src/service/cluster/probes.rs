@@ -6,14 +6,16 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::sync::Arc;
 
+use futures_util::FutureExt;
 use futures_util::future::join_all;
 use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, sleep};
 
-use crate::model::NodeId;
-use crate::raft::peer::message::{PeerRequest, PeerResponse, Probe};
-use crate::raft::read::LeaderTracker;
+use crate::model::{Level, NodeId};
+use crate::raft::Node;
+use crate::raft::message::Probe;
 
 /// Probes of one client are at most this far apart. GLIDE gives its whole start at least 750 ms.
 const WINDOW: Duration = Duration::from_millis(250);
@@ -31,6 +33,17 @@ const MAX_ADDRESSES: usize = 4_096;
 pub(crate) struct Probes(Mutex<BTreeMap<String, Instant>>);
 
 impl Probes {
+    /// Starts to respond to the other members.
+    pub(crate) fn start(node: &Node) -> Arc<Probes> {
+        let probes = Arc::<Probes>::default();
+        let shared = Arc::clone(&probes);
+        node.set_probe_handler(Box::new(move |probe| {
+            let probes = Arc::clone(&shared);
+            async move { probes.wait_for(&probe.address).await }.boxed()
+        }));
+        probes
+    }
+
     fn add(&self, address: &str, now: Instant) {
         let mut all = self.0.lock();
         all.retain(|_, at| now.duration_since(*at) < WINDOW);
@@ -40,7 +53,7 @@ impl Probes {
     }
 
     /// Whether this node has a recent probe from the address, or gets one soon.
-    pub(crate) async fn wait_for(&self, address: &str) -> bool {
+    async fn wait_for(&self, address: &str) -> bool {
         let asked = Instant::now();
         loop {
             if self.0.lock().get(address).is_some_and(|at| asked.duration_since(*at) < WINDOW) {
@@ -55,24 +68,20 @@ impl Probes {
 
     /// Notes a probe. Returns the leader if that is another node, and the client probes it and all other members that
     /// respond.
-    pub(crate) async fn leader_for(&self, client: IpAddr, tracker: &LeaderTracker) -> Option<NodeId> {
+    pub(crate) async fn leader_for(&self, client: IpAddr, node: &Node) -> Option<NodeId> {
+        if node.level() < Level::TAGS {
+            return None;
+        }
         let address = client.to_canonical().to_string();
         self.add(&address, Instant::now());
-        let leader = tracker.live_leader().filter(|leader| *leader != tracker.node)?;
-        let mut others: Vec<u64> = tracker.membership().nodes().map(|(node, _)| *node).collect();
-        others.retain(|node| *node != tracker.node);
-        let replies = join_all(others.iter().map(|node| has_probe(tracker, *node, &address))).await;
+        let own = node.identity().1;
+        let leader = node.contact().leader().filter(|leader| *leader != own)?;
+        let others: Vec<u64> =
+            node.peer_addresses().into_iter().map(|(id, _)| id).filter(|id| *id != own).collect();
+        let ask = |member: &u64| node.probe(*member, Probe { address: address.clone() }, TIMEOUT);
+        let replies = join_all(others.iter().map(ask)).await;
         let is_at_leader =
             others.iter().zip(&replies).any(|(node, reply)| *node == leader && *reply == Some(true));
         (is_at_leader && !replies.contains(&Some(false))).then_some(NodeId(leader))
-    }
-}
-
-/// `None` if the member does not respond.
-async fn has_probe(tracker: &LeaderTracker, node: u64, address: &str) -> Option<bool> {
-    let request = PeerRequest::Probe(Probe { address: address.to_owned() });
-    match tracker.roster.handle(node)?.call(request, TIMEOUT).await {
-        Ok(PeerResponse::Accepted(reply)) => Some(reply.is_accepted),
-        _ => None,
     }
 }

@@ -1,8 +1,8 @@
 //! Lets the simulation change shards without HTTP, and crash a node at a given step of a move.
 
+use super::parts::Kv;
 use crate::model::{KeyScope, Placement, Principal, ShardId};
 use crate::service::error::Error;
-use crate::service::kv::Kv;
 use crate::service::moves::AddOptions;
 
 /// A change of the shards.
@@ -31,9 +31,13 @@ impl Kv {
     pub async fn reshard(&self, change: &Reshard) -> Result<(), Error> {
         let caller = Principal::Node.into();
         match change {
-            Reshard::Add(address) => self.add_shard(&caller, address, AddOptions::default()).await.map(drop),
-            Reshard::Rebalance => self.rebalance(&caller, 0, false).await.map(drop),
-            Reshard::Remove(id) => self.remove_shard(&caller, ShardId(*id), 0, false).await.map(drop),
+            Reshard::Add(address) => {
+                self.resharding.add_shard(&caller, address, AddOptions::default()).await.map(drop)
+            }
+            Reshard::Rebalance => self.resharding.rebalance(&caller, 0, false).await.map(drop),
+            Reshard::Remove(id) => {
+                self.resharding.remove_shard(&caller, ShardId(*id), 0, false).await.map(drop)
+            }
         }
     }
 
@@ -41,7 +45,8 @@ impl Kv {
     #[doc(hidden)]
     pub async fn place_prefix(&self, prefix: String, is_together: bool) -> Result<(), Error> {
         let scope = KeyScope { database: None, prefix: prefix.into() };
-        self.place(&Principal::Node.into(), scope, is_together.then_some(Placement::Together), false)
+        self.resharding
+            .place(&Principal::Node.into(), scope, is_together.then_some(Placement::Together), false)
             .await
             .map(drop)
     }

@@ -1,28 +1,25 @@
 //! Answers the requests of other shards. They are never passed on to a third one.
 
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 
+use super::phase::Gate;
 use crate::model::codec::{decode_catalog, encode_catalog};
-use crate::model::{Denial, Outcome};
+use crate::model::{Denial, Outcome, Principal, Tag};
 use crate::raft::message::{
     ExecuteReply, ListReply, ReplyMessage, ShardCall, ShardReply, ShardRequest, ShardResponse, WriteTag,
     decode_replies,
 };
-use crate::raft::{Reply, Settlement, for_client, relay};
-use crate::service::accounts::check_reply;
+use crate::raft::{Reply, Settlement};
+use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
-use crate::service::execute::Job;
-use crate::service::gate::Gate;
+use crate::service::execute::{Job, check_reply, read_limit};
 use crate::service::kv::Kv;
-use crate::service::read_limit;
 use crate::service::shards::{MALFORMED, consistency_of, encode_error};
 
 /// No request is answered later, whatever its sender asks for.
@@ -51,7 +48,7 @@ impl Gate {
         let own = kv.node.shard().filter(|own| catalog != 0 && own.catalog.id != catalog);
         let is_foreign = own.is_some_and(|own| !own.owned.is_empty());
         let leader = || kv.node.contact().leader().filter(|_| is_meant && !is_foreign);
-        let deadline = Instant::now() + MAX_REQUEST_TIME.min(Duration::from_millis(request.left_ms));
+        let timeout = MAX_REQUEST_TIME.min(Duration::from_millis(request.left_ms));
         // A write that is in flight when this node ends has an unknown outcome.
         let is_leaving = self.is_draining()
             && request.call.as_ref().is_some_and(is_for_keys)
@@ -67,11 +64,7 @@ impl Gate {
             None => Err(MALFORMED),
             Some(call) => {
                 let started = is_for_keys(&call).then(Instant::now);
-                let reply = match request.tag {
-                    Some(tag) if tag.is_repeat => kv.answer_repeat(call, tag, deadline).await,
-                    Some(tag) => relay(tag.into(), kv.answer(call, deadline)).await,
-                    None => kv.answer(call, deadline).await,
-                };
+                let reply = kv.answer(call, request.tag, timeout).await;
                 if let Some(started) = started {
                     kv.shards.served.record_micros(started.elapsed());
                 }
@@ -96,29 +89,43 @@ impl Gate {
 }
 
 impl Kv {
-    /// Carries out a request on this shard. Boxed, because some requests make further ones.
-    pub(super) fn answer(
+    /// Carries out a request on this shard.
+    async fn answer(
         &self,
         call: ShardCall,
-        deadline: Instant,
-    ) -> BoxFuture<'_, Result<ShardReply, Error>> {
-        match is_for_keys(&call) {
-            true => self.answer_keys(call, deadline).boxed(),
-            false => self.answer_other(call, deadline).boxed(),
+        tag: Option<WriteTag>,
+        timeout: Duration,
+    ) -> Result<ShardReply, Error> {
+        let requester = Requester {
+            tag: tag.map(Tag::from),
+            failover_deadline: self
+                .failover
+                .failover_deadline()
+                .filter(|_| matches!(call, ShardCall::Execute(_))),
+            // A call that reads keys names its principal.
+            ..Principal::STRANGER.into()
+        };
+        let context = &Context::new(&requester, timeout);
+        match tag {
+            Some(tag) if tag.is_repeat => self.answer_repeat(context, call, tag).boxed().await,
+            _ if is_for_keys(&call) => self.answer_keys(context, call).boxed().await,
+            _ => self.answer_other(context, call).boxed().await,
         }
     }
 
-    async fn answer_keys(&self, call: ShardCall, deadline: Instant) -> Result<ShardReply, Error> {
+    async fn answer_keys(&self, context: &Context<'_>, call: ShardCall) -> Result<ShardReply, Error> {
         Ok(match call {
             ShardCall::Write(work) => {
                 let (transaction, reads) = work.decode().ok_or(MALFORMED)?;
-                let reply = self.write_here(Arc::new(transaction), reads, deadline).await?;
+                let reply = self.executor.write_here(context, Arc::new(transaction), reads).await?;
                 ShardReply::Reply(ReplyMessage::encode(reply))
             }
             ShardCall::Read(work) => {
                 let (principal, query) = work.decode_read().ok_or(MALFORMED)?;
-                let read =
-                    self.read_here(&principal, &query, consistency_of(work.consistency), deadline).await?;
+                let read = self
+                    .executor
+                    .read_here(&context.acting_as(&principal), &query, consistency_of(work.consistency))
+                    .await?;
                 // The values are shared with the store so far. The response copies them.
                 read_limit::check(0, std::iter::once(read_limit::value_bytes(&read.answer) as u64))?;
                 if work.is_use {
@@ -136,9 +143,9 @@ impl Kv {
                 let consistency = consistency_of(request.work.consistency);
                 let batch = request.decode().ok_or(MALFORMED)?;
                 let calls = batch.calls().ok_or(MALFORMED)?;
-                let job = Job { terms: &batch.terms, consistency, started: Instant::now(), deadline };
-                let execute = pin!(self.execute_part(&calls, job));
-                let replies = for_client(self.failover_deadline(), || false, execute).await?;
+                let context = &context.acting_as(&batch.terms.principal);
+                let job = Job { terms: &batch.terms, consistency, context };
+                let replies = self.executor.execute_part(&calls, job).await?;
                 ShardReply::Replies(ExecuteReply::encode(replies))
             }
             _ => return Err(MALFORMED),
@@ -148,12 +155,12 @@ impl Kv {
     /// The outcome of a write whose response was lost. `Flag(false)` lets its sender try again.
     async fn answer_repeat(
         &self,
+        context: &Context<'_>,
         call: ShardCall,
         tag: WriteTag,
-        deadline: Instant,
     ) -> Result<ShardReply, Error> {
         let replies = |replies| ShardReply::Replies(ExecuteReply::encode(replies));
-        let settlement = self.node.settle_foreign(tag.into(), tag.after_index, deadline).await;
+        let settlement = self.node.settle_foreign(tag.into(), tag.after_index, context.deadline).await;
         let reply = match (settlement.ok_or(Error::UnknownOutcome)?, call) {
             (Settlement::NotApplied, _) => Some(ShardReply::Flag(false)),
             (Settlement::Evaluated(bytes), _) => decode_replies(bytes).map(replies),
@@ -170,7 +177,7 @@ impl Kv {
                 let calls = batch.calls().ok_or(Error::UnknownOutcome)?;
                 check_reply(reply, true)
                     .ok()
-                    .and_then(|reply| self.render(&calls, &batch.terms, reply))
+                    .and_then(|reply| self.executor.render(&calls, &batch.terms, reply))
                     .map(replies)
             }
             _ => None,
@@ -178,48 +185,56 @@ impl Kv {
         reply.ok_or(Error::UnknownOutcome)
     }
 
-    async fn answer_other(&self, call: ShardCall, deadline: Instant) -> Result<ShardReply, Error> {
+    async fn answer_other(&self, context: &Context<'_>, call: ShardCall) -> Result<ShardReply, Error> {
         Ok(match call {
             ShardCall::Status(request) => {
-                ShardReply::Status(self.shards.status_here(request, deadline).await?)
+                ShardReply::Status(self.shards.status_here(request, context.deadline).await?)
             }
             ShardCall::List(request) => {
                 let (principal, scan) = request.decode().ok_or(MALFORMED)?;
                 let consistency = consistency_of(request.work.consistency);
-                let page =
-                    self.list_covering(&principal, (&scan, request.digest), consistency, deadline).await?;
+                let page = self
+                    .executor
+                    .list_covering(&context.acting_as(&principal), &scan, request.digest, consistency)
+                    .await?;
                 ShardReply::List(ListReply::encode(page, self.node.level()))
             }
-            ShardCall::Content(work) => ShardReply::Records(self.answer_content(&work, deadline).await?),
-            ShardCall::LastIds(work) => ShardReply::Records(self.answer_last_ids(&work, deadline).await?),
-            ShardCall::Gone(key) => ShardReply::Gone(self.answer_gone(&key.decode().ok_or(MALFORMED)?)),
-            ShardCall::Await(request) => ShardReply::Flag(self.answer_await(request, deadline).await?),
-            ShardCall::Watch(request) => ShardReply::Watch(self.answer_watch(request, deadline).await?),
-            ShardCall::Follow(request) => ShardReply::Follow(self.answer_follow(request, deadline).await?),
+            ShardCall::Content(work) => ShardReply::Records(self.keys.answer_content(context, &work).await?),
+            ShardCall::LastIds(work) => ShardReply::Records(self.keys.answer_last_ids(context, &work).await?),
+            ShardCall::Gone(key) => ShardReply::Gone(self.keys.answer_gone(&key.decode().ok_or(MALFORMED)?)),
+            ShardCall::Await(request) => {
+                ShardReply::Flag(self.blocked.answer_await(request, context.deadline).await?)
+            }
+            ShardCall::Watch(request) => {
+                ShardReply::Watch(self.watches.answer_watch(request, context.deadline).await?)
+            }
+            ShardCall::Follow(request) => {
+                ShardReply::Follow(self.subscriptions.answer_follow(request, context.deadline).await?)
+            }
             ShardCall::Report(report) => {
-                ShardReply::Flag(self.node.report_subscribers(report, deadline).await)
+                ShardReply::Flag(self.node.report_subscribers(report, context.deadline).await)
             }
             ShardCall::Accounts(request) => {
-                ShardReply::Accounts(self.shards.answer_accounts(request, deadline).await?)
+                ShardReply::Accounts(self.shards.answer_accounts(request, context.deadline).await?)
             }
             ShardCall::CopyAccounts(()) => {
-                ShardReply::Flag(self.shards.copy_accounts(deadline).await.map(|()| true)?)
+                ShardReply::Flag(self.shards.copy_accounts(context.deadline).await.map(|()| true)?)
             }
             ShardCall::Libraries(request) => {
-                ShardReply::Records(self.shards.handle_libraries(request, deadline).await?)
+                ShardReply::Records(self.shards.handle_libraries(request, context.deadline).await?)
             }
             ShardCall::CopyLibraries(()) => {
-                ShardReply::Flag(self.shards.copy_libraries(deadline).await.map(|()| true)?)
+                ShardReply::Flag(self.shards.copy_libraries(context.deadline).await.map(|()| true)?)
             }
             ShardCall::Stats(request) => ShardReply::Stats(self.shard_stats(request, None).await),
             ShardCall::Misplaced(catalog) => {
                 let catalog = decode_catalog(&catalog).map_err(|_| MALFORMED)?;
-                ShardReply::Count(self.shards.count_misplaced_here(&catalog, deadline).await?)
+                ShardReply::Count(self.shards.count_misplaced_here(&catalog, context.deadline).await?)
             }
             ShardCall::TakeBackup(()) => ShardReply::Backup(self.backups.lender.lend().await?),
             ShardCall::Backup(request) => ShardReply::Piece(self.backups.lender.answer(request).await?),
             ShardCall::KillScript(()) => {
-                ShardReply::Flag(self.node.kill_script(deadline).await.ok_or(Error::NoLeader)?)
+                ShardReply::Flag(self.node.kill_script(context.deadline).await.ok_or(Error::NoLeader)?)
             }
             ShardCall::Write(_) | ShardCall::Read(_) | ShardCall::Execute(_) => return Err(MALFORMED),
         })

@@ -3,13 +3,11 @@
 //! A node that joins or restarts may have an empty store until a leader sends or commits its entries. It must not
 //! conclude from that store that the cluster has no users.
 
-use std::sync::atomic::Ordering::Relaxed;
-
 use tokio::time::{Duration, Instant, sleep};
 
+use super::phase::Gate;
 use crate::raft::Consistency;
 use crate::service::error::Error;
-use crate::service::gate::Gate;
 use crate::service::kv::Kv;
 
 /// Maximum time that a login waits for a starting node.
@@ -31,23 +29,15 @@ impl Gate {
     pub(crate) async fn wait_for_accounts(&self) -> Result<&Kv, Error> {
         let deadline = Instant::now() + LOGIN_TIMEOUT;
         let kv = loop {
-            match self.loaded().and_then(|kv| kv.can_check_logins().then_some(kv).ok_or(LOADING)) {
+            match self.loaded().and_then(|kv| kv.accounts.can_check_logins().then_some(kv).ok_or(LOADING)) {
                 Err(_) if Instant::now() < deadline => sleep(CHECK_INTERVAL).await,
                 result => break result?,
             }
         };
         if !kv.node.has_users() && kv.node.contact().leader().is_some() {
             // The first user may be in an entry that this node has not applied yet.
-            kv.node.barrier(Consistency::Linearizable, kv.patience()).await?;
+            kv.node.barrier(Consistency::Linearizable, kv.config.deadline()).await?;
         }
         Ok(kv)
-    }
-}
-
-impl Kv {
-    fn can_check_logins(&self) -> bool {
-        // No admin comes while the feature level is too low, and the login reports that.
-        let awaits_admin = self.logins.awaits_admin.load(Relaxed) && self.lockout().is_none();
-        self.node.has_users() || self.node.contact().last_seen().is_some() && !awaits_admin
     }
 }

@@ -6,40 +6,38 @@
 //!
 //! A command that arrives at a node that is cut off fails at once. Any other has the whole timeout, from its arrival.
 
+use std::future::Future;
 use std::pin::Pin;
 
 use futures_util::future::poll_immediate;
 use tokio::time::{Duration, Instant, sleep, timeout};
 
+use super::config::Config;
+use super::context::Context;
 use super::error::Error;
-use super::kv::Kv;
+use super::outage::Outage;
 use crate::model::limits::MAX_UNCHECKED_DELAY;
-use crate::raft::{self, Consistency, ReadError, WriteError};
+use crate::raft::{Consistency, Node};
 
 /// How often a waiting command checks the leader.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
-impl Error {
-    /// The node has lost its majority as the leader, or has had no leader for the quorum timeout. Nothing was changed.
-    pub(crate) const CUT_OFF: Error = Error::Unavailable("this node cannot reach a majority of the cluster");
+/// Decides how long a request waits for a leader.
+pub(crate) struct Failover {
+    pub(in crate::service) node: Node,
+    pub(in crate::service) config: Config,
+    pub(in crate::service) quorum_timeout: Duration,
 }
 
-impl Kv {
-    /// Sets the quorum timeout. Without it only the request timeout applies.
-    pub(crate) fn with_quorum_timeout(mut self, timeout: Duration) -> Kv {
-        self.quorum_timeout = timeout;
-        self.shards.quorum_timeout.get_or_init(|| timeout);
-        self
-    }
-
+impl Failover {
     /// The time until which a Redis command that arrives now waits for a failover.
     pub(crate) fn failover_deadline(&self) -> Option<Instant> {
         Instant::now().checked_add(self.quorum_timeout)
     }
 
-    /// Fails with [`Error::CUT_OFF`] if clients should turn to another node.
+    /// Fails with [`Outage::CutOff`] if clients should turn to another node.
     pub(crate) fn check_quorum(&self) -> Result<(), Error> {
-        if self.node.contact().is_lost_for(self.quorum_timeout) { Err(Error::CUT_OFF) } else { Ok(()) }
+        if self.node.contact().is_lost_for(self.quorum_timeout) { Err(Outage::CutOff.into()) } else { Ok(()) }
     }
 
     /// Whether this node has a live leader now.
@@ -49,13 +47,9 @@ impl Kv {
 
     /// Whether an error only means that this node stops, or that no leader serves the keys now. Nothing was changed.
     pub(crate) fn is_outage(&self, error: &Error) -> bool {
-        let of_raft =
-            [WriteError::Unavailable.into(), ReadError::Unavailable.into(), ReadError::Timeout.into()];
         match error {
             Error::NoLeader | Error::Misrouted | Error::ShardDown(_) => true,
-            Error::Unavailable(_) => {
-                *error == Error::CUT_OFF || of_raft.contains(error) || !self.has_leader()
-            }
+            Error::Unavailable(_) => error.outage().is_some() || !self.has_leader(),
             _ => false,
         }
     }
@@ -83,19 +77,19 @@ impl Kv {
         }
     }
 
-    /// Waits for a leader before a write, so that one without a quorum does not leave its outcome unknown. `started` is
-    /// the start of the write's command.
-    pub(super) async fn wait_for_leader(&self, started: Instant) -> Result<(), Error> {
+    /// Waits for a leader before a write, so that one without a quorum does not leave its outcome unknown.
+    pub(super) async fn wait_for_leader(&self, context: &Context<'_>) -> Result<(), Error> {
+        let started = context.started;
         self.check_quorum()?;
         while self.node.contact().leader().is_none() {
             sleep(CHECK_INTERVAL).await;
             self.may_wait_for_leader(started)?;
-            if raft::has_client_gone().await {
+            if context.has_client_left().await {
                 return Err(Error::NoLeader);
             }
         }
         // The command may have waited for memory, a lock or a read barrier.
-        if started.elapsed() >= MAX_UNCHECKED_DELAY && raft::has_client_gone().await {
+        if started.elapsed() >= MAX_UNCHECKED_DELAY && context.has_client_left().await {
             return Err(Error::Overloaded);
         }
         Ok(())
@@ -106,5 +100,10 @@ impl Kv {
             return Ok(());
         }
         self.check_quorum().and(Err(Error::NoLeader))
+    }
+
+    /// Whether this node has had a quorum since its start, and [has not lost it](Failover::check_quorum).
+    pub(crate) fn has_quorum(&self) -> bool {
+        self.check_quorum().is_ok() && self.node.contact().last_seen().is_some()
     }
 }

@@ -11,7 +11,7 @@ const LOCKS: usize = 64;
 
 /// Runs edits of the same keys on this node one after the other. An edit that loses a race begins anew, and in a crowd
 /// nearly all lose.
-pub(super) struct EditLocks {
+pub(crate) struct EditLocks {
     hasher: RandomState,
     locks: [Mutex<()>; LOCKS],
 }

@@ -11,12 +11,13 @@ use futures_util::FutureExt;
 use futures_util::future::join_all;
 use tokio::time::Instant;
 
+use super::phase::Gate;
 use crate::history::{Durations, FIGURES, Sample};
 use crate::model::{Level, NodeId, Principal, Shard, ShardId, Timestamp};
 use crate::raft::message::{ShardCall, ShardStats};
 use crate::raft::{StatsReply, StatsRequest, StatsSample};
+use crate::service::context::Context;
 use crate::service::error::Error;
-use crate::service::gate::Gate;
 use crate::service::kv::Kv;
 use crate::service::shards::reply_of;
 use crate::service::stats::{MAX_POINTS, NO_HISTORY, Percentiles, Point, growth};
@@ -154,7 +155,7 @@ impl Gate {
         kv.knows(principal)?;
         let now = kv.past().ok_or(NO_HISTORY)?.now();
         let request = StatsRequest { span_ms: span_s * 1_000, step_ms: step_s * 1_000 };
-        let (mut stats, own) = (ClusterStats::new(now, request), kv.shard_id());
+        let (mut stats, own) = (ClusterStats::new(now, request), kv.shards.shard_id());
         let wanted = scope.shard_or(own);
         let Some(map) = kv.shards.known().filter(|_| wanted != Some(own)) else {
             stats.add(own, &kv.shard_stats(request, scope.node).await, scope.node);
@@ -195,15 +196,16 @@ impl Kv {
     }
 
     async fn stats_of(&self, shard: &Shard, request: StatsRequest) -> Result<ShardStats, Error> {
-        if !self.shards.is_own(shard) && self.node.level() < Level::TAGS {
+        if self.shards.is_own(shard) {
+            return Ok(self.shard_stats(request, None).await);
+        }
+        if self.node.level() < Level::TAGS {
             return Err(Error::Conflict(
                 Level::TAGS.requirement("reading the stats of another shard").into(),
             ));
         }
-        reply_of!(
-            self.call_shard(shard, ShardCall::Stats(request), Instant::now() + SHARD_TIMEOUT).await?,
-            Stats
-        )
+        let context = Context::of_node(Instant::now() + SHARD_TIMEOUT);
+        reply_of!(self.shards.call(&context, shard, ShardCall::Stats(request)).await?, Stats)
     }
 }
 

@@ -9,10 +9,15 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use super::{Caller, Error, Kv, MemoryBudget, Traffic};
 use crate::commands::InfoSource;
 use crate::history::{Durations, Sample};
 use crate::model::{NodeId, Timestamp};
+use crate::service::caller::Caller;
+use crate::service::context::Requester;
+use crate::service::error::Error;
+use crate::service::kv::Kv;
+use crate::service::memory::MemoryBudget;
+use crate::service::stats::Traffic;
 use crate::telemetry::metrics::{
     BUILD, CERTIFICATE_EXPIRY, CLIENT_MEMORY, CLIENT_MEMORY_WAITING, Sheet, TELEMETRY_DROPPED, UPTIME,
 };
@@ -28,7 +33,7 @@ pub struct Gate {
     kv: OnceLock<Kv>,
     /// Why the gate is closed, if it is.
     closed: &'static str,
-    draining: CancellationToken,
+    pub(super) draining: CancellationToken,
     /// Whether the node is leaving its cluster.
     leaving: AtomicBool,
     dismissal: Arc<Notify>,
@@ -156,7 +161,7 @@ impl Gate {
     /// Takes the node out of its cluster for good, which ends it. Its clients go elsewhere first: the node turns
     /// unready, serves for the time of a drain, and ends their connections. If it cannot leave, it is ready again.
     pub async fn leave(self: &Arc<Gate>, caller: Caller) -> Result<NodeId, Error> {
-        self.kv()?.administers(&caller.principal).await?;
+        self.kv()?.access.administers(&caller.principal).await?;
         let gate = Arc::clone(self);
         // A task of its own: a caller that goes away must not leave it half done.
         let leaving = tokio::spawn(async move {
@@ -164,7 +169,7 @@ impl Gate {
             gate.leaving.store(true, Ordering::Relaxed);
             sleep(kv.config.drain).await;
             gate.dismissal.notify_waiters();
-            let left = kv.leave(&caller).await;
+            let left = kv.members.leave(&Requester::from(&caller)).await;
             gate.leaving.store(left.is_ok(), Ordering::Relaxed);
             left
         });
@@ -201,7 +206,7 @@ impl Gate {
             }
             // Before the lockout: a node that is still joining does not know the feature level of its cluster.
             Ok(kv) if !kv.node.status().ready => Some(NOT_READY),
-            Ok(kv) => kv.lockout().map(Error::Unavailable).or((!kv.is_ready()).then_some(NOT_READY)),
+            Ok(kv) => kv.accounts.lockout().map(Error::Unavailable).or((!kv.is_ready()).then_some(NOT_READY)),
         }
     }
 }

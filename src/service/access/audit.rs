@@ -1,49 +1,62 @@
 //! The audit trail: who did what to accounts, members and settings through this node, and who cleared all keys.
 
+use std::future::Future;
+use std::sync::Arc;
+
+use super::authorizer::Authorizer;
 use crate::history::Audit;
 use crate::model::{Principal, Timestamp};
-use crate::service::caller::{Caller, Origin};
-use crate::service::stats::NO_HISTORY;
-use crate::service::{Error, Kv};
+use crate::service::caller::Origin;
+use crate::service::context::{Context, Requester};
+use crate::service::error::Error;
+use crate::service::logins::Logins;
+use crate::service::stats::{NO_HISTORY, StatsHistory};
 
 /// Most entries of an answer.
 const MOST: usize = 1_000;
 
-impl Kv {
+/// The audit trail of this node.
+pub(crate) struct AuditTrail {
+    pub(in crate::service) access: Arc<Authorizer>,
+    pub(in crate::service) logins: Arc<Logins>,
+    pub(in crate::service) past: Option<Arc<StatsHistory>>,
+}
+
+impl AuditTrail {
     /// The newest entries of the node's audit trail that are older than `before`, newest first. For admins.
-    pub async fn audit(
+    pub(crate) async fn audit(
         &self,
         principal: &Principal,
         before: Option<Timestamp>,
         most: usize,
     ) -> Result<Vec<Audit>, Error> {
-        self.administers(principal).await?;
+        self.access.administers(principal).await?;
         let before = before.unwrap_or(Timestamp(u64::MAX));
-        self.past().ok_or(NO_HISTORY)?.audit(before, most.min(MOST)).await
+        self.past.as_ref().ok_or(NO_HISTORY)?.audit(before, most.min(MOST)).await
     }
 
     /// Notes an action in the audit trail and in the log of the process.
-    pub(crate) fn note(&self, caller: &Caller, action: &str, about: &str) {
+    pub(crate) fn note(&self, caller: &Requester, action: &str, about: &str) {
         self.note_of(&self.author(&caller.principal), action, about, &caller.origin);
     }
 
     /// Runs an action that needs an admin, with an entry in the audit trail.
     pub(crate) async fn as_admin<T>(
         &self,
-        caller: &Caller,
+        caller: &Requester,
         action: &str,
         about: &str,
         work: impl Future<Output = Result<T, impl Into<Error>>>,
     ) -> Result<T, Error> {
-        self.administers(&caller.principal).await?;
+        self.access.administers(&caller.principal).await?;
         self.audited(caller, action, about, work).await
     }
 
     /// Runs an action that the caller may do. The trail notes it first, because a change goes on when the client hangs
     /// up. A second entry, `<action>-failed`, notes a failure with its code.
-    pub(super) async fn audited<T>(
+    pub(crate) async fn audited<T>(
         &self,
-        caller: &Caller,
+        caller: &Requester,
         action: &str,
         about: &str,
         work: impl Future<Output = Result<T, impl Into<Error>>>,
@@ -51,8 +64,8 @@ impl Kv {
         self.audited_as(&self.author(&caller.principal), &caller.origin, action, about, work).await
     }
 
-    /// As [`Kv::audited`], for a user who has no principal yet.
-    pub(super) async fn audited_as<T>(
+    /// As [`AuditTrail::audited`], for a user who has no principal yet.
+    pub(crate) async fn audited_as<T>(
         &self,
         user: &str,
         origin: &Origin,
@@ -67,14 +80,14 @@ impl Kv {
         })
     }
 
-    /// Runs a write that clears all keys, with entries as those of [`Kv::audited`].
+    /// Runs a write that clears all keys, with entries as those of [`AuditTrail::audited`].
     pub(crate) async fn audited_clear<T>(
         &self,
-        principal: Principal,
+        context: &Context<'_>,
         write: impl Future<Output = Result<T, impl Into<Error>>>,
         has_cleared: fn(&T) -> bool,
     ) -> Result<T, Error> {
-        let caller = Caller { principal, origin: Origin::current() };
+        let caller = Requester { principal: *context.principal, ..context.requester.clone() };
         let reply = self.audited(&caller, "clear", "", write).await?;
         if !has_cleared(&reply) {
             self.note(&caller, "clear-failed", "(aborted)");
@@ -83,12 +96,12 @@ impl Kv {
     }
 
     /// Notes a clear that a script has made. Only its result shows it.
-    pub(crate) fn note_clear(&self, principal: Principal) {
-        self.note(&Caller { principal, origin: Origin::current() }, "clear", "");
+    pub(crate) fn note_clear(&self, context: &Context<'_>) {
+        self.note_of(&self.author(context.principal), "clear", "", &context.requester.origin);
     }
 
-    /// As [`Kv::note_of`], but equal entries are written once in ten minutes: a connection pool must not flood the trail.
-    pub(super) fn note_once(&self, user: &str, action: &str, about: &str, origin: &Origin) {
+    /// As [`AuditTrail::note_of`], but equal entries are written once in ten minutes: a connection pool must not flood the trail.
+    pub(crate) fn note_once(&self, user: &str, action: &str, about: &str, origin: &Origin) {
         if self.logins.is_first((action, user, about), origin.address) {
             self.note_of(user, action, about, origin);
         }
@@ -98,15 +111,15 @@ impl Kv {
     fn author(&self, principal: &Principal) -> String {
         match principal {
             Principal::Node => "the node's own machine".to_owned(),
-            principal => self.name_of(principal).unwrap_or_default(),
+            principal => self.access.name_of(principal).unwrap_or_default(),
         }
     }
 
     /// Notes an action of a user, proven or only claimed.
-    pub(super) fn note_of(&self, user: &str, action: &str, about: &str, origin: &Origin) {
+    pub(crate) fn note_of(&self, user: &str, action: &str, about: &str, origin: &Origin) {
         let address = origin.address.map(|address| address.to_string()).unwrap_or_default();
         tracing::info!(target: "kvorum::audit", action, user, about, address, "audit");
-        if let Some(past) = self.past() {
+        if let Some(past) = self.past.as_ref() {
             past.add_audit(action, user, about, address);
         }
     }

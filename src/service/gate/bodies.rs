@@ -1,5 +1,6 @@
 //! Reads the bodies of HTTP requests and gRPC calls, within the memory budget and a time limit.
 
+use std::future::Future;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,9 +9,9 @@ use bytes::{Bytes, BytesMut};
 use futures_util::{FutureExt, Stream, StreamExt};
 use tokio::time::Instant;
 
-use super::error::Error;
-use super::gate::Gate;
-use super::memory::{FREE_BYTES, FREE_STREAM_BYTES, Part, Reservation, Share};
+use super::phase::Gate;
+use crate::service::error::Error;
+use crate::service::memory::{FREE_BYTES, FREE_STREAM_BYTES, Part, Reservation, Share};
 
 /// Each time this many bytes of a body arrive, it gets a second more than `http.body_timeout_ms`.
 const PACE_BYTES: u64 = 16 << 10;
@@ -54,6 +55,7 @@ impl Bodies {
     /// window that all requests of the connection share.
     pub(crate) async fn read<E: From<Error> + From<TooSlow>>(
         &self,
+        share: Option<&Share>,
         chunks: impl Stream<Item = Result<Chunk, E>>,
         may_wait: bool,
     ) -> Result<(Bytes, Reservation<'_>), E> {
@@ -67,7 +69,7 @@ impl Bodies {
         loop {
             let chunk = match stream.next().now_or_never() {
                 Some(chunk) => chunk,
-                None => self.wait::<_, E>(stream.next(), started, received as u64).await?,
+                None => self.wait::<_, E>(share, stream.next(), started, received as u64).await?,
             };
             let Some(chunk) = chunk else { break };
             let Chunk { data: chunk, announced } = chunk?;
@@ -83,12 +85,12 @@ impl Bodies {
                 Some(length) if received > UNANNOUNCED_BYTES => received.max(length),
                 _ => received.next_power_of_two(),
             };
-            started += self.reserve(Part::Request, capacity, may_wait).await?;
+            started += self.reserve(share, Part::Request, capacity, may_wait).await?;
             if received == chunk.len() {
                 first = chunk;
                 continue;
             }
-            if let Some(share) = Share::current() {
+            if let Some(share) = share {
                 share.progress(chunk.len());
             }
             rest.reserve(capacity - rest.len());
@@ -99,18 +101,25 @@ impl Bodies {
     }
 
     /// Reserves memory in the share of the request. Returns how long it has waited.
-    pub(crate) async fn reserve(&self, part: Part, bytes: usize, may_wait: bool) -> Result<Duration, Error> {
-        if self.are_logins || Share::try_grow(part, bytes) {
+    pub(crate) async fn reserve(
+        &self,
+        share: Option<&Share>,
+        part: Part,
+        bytes: usize,
+        may_wait: bool,
+    ) -> Result<Duration, Error> {
+        let Some(share) = share.filter(|share| !self.are_logins && !share.try_grow(part, bytes)) else {
             return Ok(Duration::ZERO);
-        }
+        };
         let since = Instant::now();
-        Share::grow(part, bytes, if may_wait { since + self.timeout } else { since }).await?;
+        share.grow(part, bytes, if may_wait { since + self.timeout } else { since }).await?;
         Ok(since.elapsed())
     }
 
     /// Waits for the next chunk, as long as the body keeps its pace.
     async fn wait<T, E: From<Error> + From<TooSlow>>(
         &self,
+        share: Option<&Share>,
         next: impl Future<Output = T>,
         started: Instant,
         received_bytes: u64,
@@ -122,7 +131,7 @@ impl Bodies {
         };
         let timeout = tokio::time::sleep_until(started + self.timeout + pace);
         let too_slow = async {
-            match Share::current() {
+            match share {
                 Some(share) => drop(share.unless_stalled(timeout).await),
                 None => timeout.await,
             }

@@ -1,0 +1,272 @@
+//! The table of cluster settings. The configuration, CONFIG, the HTTP API and the command line all read it.
+
+use std::fmt;
+use std::ops::RangeInclusive;
+
+use super::limits::MAX_VALUE_BYTES;
+use super::{Level, Notifications, Parameter, Policy, SettingsChange};
+
+/// Maximum number of voters.
+pub(crate) const MAX_VOTERS: u64 = 31;
+
+/// All cluster settings.
+pub(crate) const SETTINGS: &[Setting] = &[
+    Setting {
+        name: Some("max_bytes"),
+        redis_names: &["maxmemory"],
+        seed: Some(Seed { key: "store.max_bytes", default: "0" }),
+        help: "Maximum accounted bytes of keys and values; 0 for no limit",
+        ..row(SettingType::Size, Level::FIRST, Storage::Field(|all| &mut all.max_bytes))
+    },
+    Setting {
+        name: Some("max_keys"),
+        seed: Some(Seed { key: "store.max_keys", default: "0" }),
+        help: "Maximum number of keys; 0 for no limit",
+        ..row(SettingType::Integer, Level::FIRST, Storage::Field(|all| &mut all.max_keys))
+    },
+    Setting {
+        name: Some("eviction"),
+        redis_names: &["maxmemory-policy"],
+        seed: Some(Seed { key: "store.eviction", default: "lru" }),
+        help: "Eviction policy when a limit is reached: `lru`, `lfu`, `allkeys-random`, `volatile-lru`, `volatile-lfu`, \
+               `volatile-random`, `volatile-ttl` or `noeviction`",
+        ..row(SettingType::Policy, Level::FIRST, Storage::Policy)
+    },
+    Setting {
+        name: Some("max_value_bytes"),
+        redis_names: &["proto-max-bulk-len"],
+        seed: Some(Seed { key: "store.max_value_bytes", default: "8MiB" }),
+        help: "Maximum value size in bytes",
+        range: 1..=MAX_VALUE_BYTES as i128,
+        ..row(SettingType::Size, Level::FIRST, Storage::Field(|all| &mut all.max_value_bytes))
+    },
+    Setting {
+        name: Some("voters"),
+        help: "Target number of voters (odd); 0 for the largest odd number of eligible members",
+        range: 0..=MAX_VOTERS as i128,
+        is_odd: true,
+        ..row(SettingType::Integer, Level::VOTERS, Storage::Field(|all| &mut all.voters))
+    },
+    Setting {
+        redis_names: &["notify-keyspace-events"],
+        ..row(SettingType::Events, Level::TYPES, Storage::Notifications)
+    },
+    Setting {
+        redis_names: &["redeliver-pops"],
+        is_http_command: true,
+        ..row(SettingType::Switch, Level::TAGS, Storage::Redelivery)
+    },
+    parameter(&["slowlog-log-slower-than"], Level::TAGS, Parameter::SlowMicros),
+    parameter(&["slowlog-max-len"], Level::TAGS, Parameter::SlowEntries),
+    parameter(&["timeout"], Level::TAGS, Parameter::IdleSeconds),
+    parameter(&["busy-reply-threshold", "lua-time-limit"], Level::TAGS, Parameter::ScriptMillis),
+];
+
+/// A setting that the members of a cluster agree on.
+#[derive(Debug)]
+pub(crate) struct Setting {
+    /// Its field in the HTTP API and its flag on the command line, if it has those.
+    pub(crate) name: Option<&'static str>,
+    /// Its name in CONFIG, and aliases.
+    pub(crate) redis_names: &'static [&'static str],
+    /// Whether `POST /v1/command` accepts its CONFIG SET.
+    pub(crate) is_http_command: bool,
+    pub(crate) seed: Option<Seed>,
+    pub(crate) help: &'static str,
+    pub(crate) kind: SettingType,
+    /// The feature level from which it can change.
+    pub(crate) since: Level,
+    /// The valid numbers. With `is_odd`, only the odd ones and 0.
+    pub(crate) range: RangeInclusive<i128>,
+    pub(crate) is_odd: bool,
+    pub(crate) storage: Storage,
+}
+
+/// The configuration key that gives a new cluster its first value.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Seed {
+    pub(crate) key: &'static str,
+    pub(crate) default: &'static str,
+}
+
+/// Each interface has its own syntax for these: the units of a size differ between Redis and the configuration.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum SettingType {
+    Size,
+    Integer,
+    Policy,
+    Events,
+    Switch,
+}
+
+/// The place of a value in the log and in snapshots. The first two belong to one shard. The others are in the registry,
+/// and a change goes to all shards.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Storage {
+    /// A number of the public `Settings`, which cannot grow.
+    Field(fn(&mut SettingsChange) -> &mut Option<u64>),
+    Policy,
+    Notifications,
+    Redelivery,
+    Parameter(Parameter),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum SettingValue {
+    Number(i128),
+    Policy(Policy),
+    Events(Notifications),
+    Switch(bool),
+    /// A parameter without a value. Each node follows its own configuration.
+    Unset,
+}
+
+/// A setting and its value.
+pub(crate) type Assignment = (&'static Setting, SettingValue);
+
+impl Setting {
+    /// The settings of the HTTP API and the command line, with their names.
+    pub(crate) fn named() -> impl Iterator<Item = (&'static str, &'static Setting)> {
+        SETTINGS.iter().filter_map(|setting| Some((setting.name?, setting)))
+    }
+
+    pub(crate) fn in_redis(name: &[u8]) -> Option<&'static Setting> {
+        let is_meant = |known: &&str| known.as_bytes().eq_ignore_ascii_case(name);
+        SETTINGS.iter().find(|setting| setting.redis_names.iter().any(is_meant))
+    }
+
+    /// Its name in errors and in the audit trail.
+    pub(crate) fn label(&self) -> &'static str {
+        self.name.or(self.redis_names.first().copied()).unwrap_or_default()
+    }
+
+    pub(crate) fn is_in_registry(&self) -> bool {
+        !matches!(self.storage, Storage::Field(_) | Storage::Policy)
+    }
+
+    /// Checks a value. The error continues a sentence that begins with the setting's name.
+    pub(crate) fn check(&self, value: SettingValue) -> Result<(), String> {
+        let SettingValue::Number(number) = value else { return Ok(()) };
+        let is_in_range = self.range.contains(&number);
+        if self.is_odd && (!is_in_range || number > 0 && number % 2 == 0) {
+            return Err(format!("must be an odd number up to {}, or 0 for automatic", self.range.end()));
+        }
+        if !is_in_range {
+            return Err(format!("must be from {} to {}", self.range.start(), self.range.end()));
+        }
+        Ok(())
+    }
+
+    /// Checks that a cluster at `level` can store a value.
+    pub(crate) fn check_level(&self, value: SettingValue, level: Level) -> Result<(), String> {
+        match value {
+            SettingValue::Policy(policy) if policy.since() > level => {
+                Err(policy.since().requirement(&format!("the eviction policy `{}`", policy.name())))
+            }
+            _ if self.since <= level => Ok(()),
+            _ if self.name.is_some() => {
+                Err(self.since.requirement(&format!("the `{}` setting", self.label())))
+            }
+            _ => Err(self.since.requirement(self.label())),
+        }
+    }
+}
+
+impl fmt::Display for SettingValue {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            SettingValue::Number(number) => number.fmt(f),
+            SettingValue::Policy(policy) => f.write_str(policy.name()),
+            SettingValue::Events(events) => events.fmt(f),
+            SettingValue::Switch(is_on) => f.write_str(if *is_on { "yes" } else { "no" }),
+            SettingValue::Unset => f.write_str("default"),
+        }
+    }
+}
+
+impl SettingsChange {
+    /// The part of checked assignments that `Settings` stores, and the full policy.
+    pub(crate) fn of(assignments: &[Assignment]) -> (SettingsChange, Option<Policy>) {
+        let mut change = SettingsChange::default();
+        let mut policy = None;
+        for (setting, value) in assignments {
+            match (setting.storage, *value) {
+                (Storage::Field(field), SettingValue::Number(number)) => {
+                    *field(&mut change) = number.try_into().ok()
+                }
+                (Storage::Policy, SettingValue::Policy(chosen)) => policy = Some(chosen),
+                _ => {}
+            }
+        }
+        (SettingsChange { eviction: policy.map(Policy::base), ..change }, policy)
+    }
+
+    /// The reverse of [`SettingsChange::of`].
+    pub(crate) fn assignments(mut self, policy: Option<Policy>) -> Vec<Assignment> {
+        let assignment = |setting: &'static Setting| match setting.storage {
+            Storage::Field(field) => Some((setting, SettingValue::Number((*field(&mut self))?.into()))),
+            Storage::Policy => Some((setting, SettingValue::Policy(policy?))),
+            _ => None,
+        };
+        SETTINGS.iter().filter_map(assignment).collect()
+    }
+}
+
+const fn row(kind: SettingType, since: Level, storage: Storage) -> Setting {
+    Setting {
+        name: None,
+        redis_names: &[],
+        is_http_command: false,
+        seed: None,
+        help: "",
+        kind,
+        since,
+        range: 0..=u64::MAX as i128,
+        is_odd: false,
+        storage,
+    }
+}
+
+const fn parameter(redis_names: &'static [&'static str], since: Level, parameter: Parameter) -> Setting {
+    let range = *parameter.range().start() as i128..=*parameter.range().end() as i128;
+    Setting { redis_names, range, ..row(SettingType::Integer, since, Storage::Parameter(parameter)) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Goal: a new row cannot be out of reach, hide another one, or have a seed that no cluster would store.
+    #[test]
+    fn every_row_is_complete() {
+        for setting in SETTINGS {
+            assert_ne!(setting.label(), "");
+            assert_eq!(setting.name.is_some(), !setting.help.is_empty(), "{}", setting.label());
+            if setting.is_in_registry() {
+                assert!(setting.seed.is_none() && !setting.redis_names.is_empty(), "{}", setting.label());
+            }
+            for name in setting.redis_names {
+                assert_eq!(Setting::in_redis(name.as_bytes()).unwrap().label(), setting.label());
+            }
+        }
+    }
+
+    #[test]
+    fn each_row_has_its_own_field() {
+        let change = SettingsChange {
+            max_bytes: Some(1),
+            max_keys: Some(2),
+            eviction: Some(Policy::Random.base()),
+            max_value_bytes: Some(4),
+            voters: Some(5),
+        };
+        let assignments = change.assignments(Some(Policy::Random));
+        let text: Vec<_> =
+            assignments.iter().map(|(setting, value)| format!("{}={value}", setting.label())).collect();
+        assert_eq!(
+            text.join(" "),
+            "max_bytes=1 max_keys=2 eviction=allkeys-random max_value_bytes=4 voters=5"
+        );
+        assert_eq!(SettingsChange::of(&assignments), (change, Some(Policy::Random)));
+    }
+}

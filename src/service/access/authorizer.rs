@@ -1,0 +1,172 @@
+//! Checks permissions before an operation.
+//!
+//! The store judges reads and commands itself. The service covers two more cases:
+//!
+//! * Operations outside the store (members, snapshots, figures of the node) are judged here.
+//! * A transaction that would be refused is not proposed, or anybody could fill the log.
+//!
+//! A refusal counts only after a barrier: this node may not know yet of a user who was added elsewhere. A permission
+//! counts at once only where the store judges again.
+
+use tokio::time::Instant;
+
+use crate::commands::{Call, Failure, Refusal, check_restrictions, refusal};
+use crate::model::{Access, Notifications, Principal, Role, Scope, UserName};
+use crate::raft::{Consistency, Node, ReadError};
+use crate::service::config::Config;
+use crate::service::error::Error;
+
+const STALE: Error = Error::Unavailable(
+    "this node has had no contact with a leader for auth.max_stale_ms, so it cannot verify the session",
+);
+
+/// Checks rights by the accounts that this node has.
+pub(crate) struct Authorizer {
+    pub(in crate::service) node: Node,
+    pub(in crate::service) config: Config,
+}
+
+impl Authorizer {
+    /// The principal of a request without a login.
+    pub(crate) fn nobody(&self) -> Principal {
+        if self.config.accounts.required { Principal::STRANGER } else { Principal::Anonymous }
+    }
+
+    /// Whether `principal` is an admin. For operations outside the store.
+    ///
+    /// # Errors
+    /// [`Error::Unauthenticated`], [`Error::Forbidden`]; and [`Error::NoLeader`], because only a leader can confirm
+    /// that the session is still valid. The node's own machine needs no leader.
+    pub(crate) async fn administers(&self, principal: &Principal) -> Result<(), Error> {
+        if *principal == Principal::Node {
+            return Ok(());
+        }
+        let leader = match self.node.has_heard_leader(self.config.accounts.max_stale) {
+            true => self.node.barrier(Consistency::Linearizable, self.config.deadline()).await.err(),
+            false => Some(ReadError::NoLeader),
+        };
+        let (judged, is_empty) = self.node.known_accounts(|accounts, now| {
+            (accounts.rights(principal, now).as_role(Role::Admin), accounts.is_empty())
+        });
+        judged?;
+        leader.filter(|_| !is_empty).map_or(Ok(()), |error| Err(error.into()))
+    }
+
+    /// Whether this node knows `principal`. For its figures and the state of the cluster, needed most without a leader.
+    pub(crate) fn knows(&self, principal: &Principal) -> Result<(), Error> {
+        if *principal == Principal::Anonymous && !self.node.has_users() {
+            return Ok(());
+        }
+        self.node.known_accounts(|accounts, now| accounts.rights(principal, now).as_role(Role::Reader))?;
+        Ok(())
+    }
+
+    /// Whether a client may send a body. This needs no look at the accounts: [`Accounts::identify`] has just found the
+    /// credentials, and the operation checks them again.
+    pub(crate) fn admits(&self, principal: &Principal) -> Result<(), Error> {
+        let is_known = match principal {
+            Principal::Node | Principal::Credential(_) => true,
+            Principal::Anonymous => !self.node.has_users(),
+            Principal::Password { .. } => *principal != Principal::STRANGER,
+        };
+        if is_known { Ok(()) } else { Err(Error::Unauthenticated) }
+    }
+
+    /// As [`Authorizer::administers`], but at once, for operations of this node alone. A former admin can go on for
+    /// `auth.max_stale_ms` at most.
+    pub(crate) fn trusts(&self, principal: &Principal) -> Result<(), Error> {
+        self.node.known_accounts(|accounts, now| accounts.rights(principal, now).as_role(Role::Admin))?;
+        match !self.node.has_users() || self.node.has_heard_leader(self.config.accounts.max_stale) {
+            true => Ok(()),
+            false => Err(Error::NoLeader),
+        }
+    }
+
+    /// The name of the user behind `principal`, if this node knows it.
+    pub(crate) fn name_of(&self, principal: &Principal) -> Option<String> {
+        self.node.known_accounts(|accounts, now| {
+            accounts.rights(principal, now).user().map(|user| user.name.to_string())
+        })
+    }
+
+    /// Whether this node knows a user of this name.
+    pub(crate) fn has_user(&self, name: &str) -> bool {
+        let name = UserName::new(name);
+        name.is_ok_and(|name| self.node.known_accounts(|accounts, _| accounts.find_user(&name).is_some()))
+    }
+
+    /// Rejects a stale read if this node may have missed the end of a login.
+    pub(crate) fn check_staleness(&self, consistency: Consistency) -> Result<(), Error> {
+        let is_unverified = consistency == Consistency::Stale
+            && self.node.has_users()
+            && !self.node.has_heard_leader(self.config.accounts.max_stale);
+        if is_unverified { Err(STALE) } else { Ok(()) }
+    }
+
+    /// The reason for which `principal` may not run a command, as far as this node knows.
+    pub(crate) fn command_refusal<'a>(
+        &self,
+        principal: &Principal,
+        call: &'a Call<'_>,
+    ) -> Option<Refusal<'a>> {
+        let permit = self.node.known_accounts(|accounts, now| accounts.rights(principal, now).permit());
+        refusal(permit.rights(), call)
+    }
+
+    /// Checks commands against the ACL rules that this node knows for `principal`.
+    pub(crate) fn check_restrictions(
+        &self,
+        principal: &Principal,
+        calls: &[Call<'_>],
+    ) -> Result<(), Failure> {
+        if *principal == Principal::Anonymous {
+            return Ok(());
+        }
+        let restricted = self.node.known_accounts(|accounts, now| {
+            let rights = accounts.rights(principal, now);
+            rights.restrictions().map(|_| rights.permit())
+        });
+        let Some(permit) = restricted else { return Ok(()) };
+        calls.iter().try_for_each(|call| check_restrictions(permit.rights(), call))
+    }
+
+    /// Checks the right of a blocked client to its keys, by the accounts that this node has.
+    pub(crate) fn may_wait<'k>(
+        &self,
+        principal: &Principal,
+        access: Access,
+        mut keys: impl Iterator<Item = &'k [u8]>,
+    ) -> Result<(), Error> {
+        if *principal == Principal::Anonymous && !self.node.has_users() {
+            return Ok(());
+        }
+        self.node.known_accounts(|accounts, now| {
+            let rights = accounts.rights(principal, now);
+            Ok(keys.try_for_each(|key| rights.on_key(access, key))?)
+        })
+    }
+
+    /// Whether `principal` may write a key, or for `None` has a role that writes. This only selects the controls of
+    /// a page: the store checks each write.
+    pub(crate) fn may_write(&self, principal: &Principal, key: Option<&[u8]>) -> bool {
+        self.node.known_accounts(|accounts, now| {
+            let rights = accounts.rights(principal, now);
+            key.map_or_else(|| rights.as_role(Role::Editor), |key| rights.on_key(Access::Write, key)).is_ok()
+        })
+    }
+
+    /// Waits until this node can serve a read of that consistency, if `principal` may read.
+    pub(crate) async fn settle(&self, principal: &Principal, consistency: Consistency) -> Result<(), Error> {
+        self.node.barrier(consistency, Instant::now() + self.config.request_timeout).await?;
+        self.knows(principal)
+    }
+
+    /// Checks the right to subscribe. Patterns and notifications need none, because each message is checked.
+    pub(crate) fn may_subscribe(&self, principal: &Principal, scope: Scope, name: &[u8]) -> bool {
+        scope == Scope::Pattern
+            || Notifications::is_channel(name)
+            || self.node.known_accounts(|accounts, now| {
+                accounts.rights(principal, now).on_key(Access::Read, name).is_ok()
+            })
+    }
+}

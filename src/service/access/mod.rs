@@ -1,0 +1,7 @@
+//! Checks the rights of callers, and records what they do. Nothing here writes to the log.
+
+mod audit;
+mod authorizer;
+
+pub(crate) use audit::AuditTrail;
+pub(crate) use authorizer::Authorizer;

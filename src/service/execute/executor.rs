@@ -1,0 +1,176 @@
+//! [`Executor`]: reads and writes the keys of this shard.
+
+use std::sync::Arc;
+
+use super::edit_locks::EditLocks;
+use super::read_limit;
+use crate::model::limits::MAX_VALUE_BYTES;
+use crate::model::{
+    Answer, Command, Database, Denial, Key, Level, Listing, Outcome, Principal, Query, Timestamp, Transaction,
+};
+use crate::raft::{Consistency, KeyScan, Node, Read, Reply, View};
+use crate::service::access::{AuditTrail, Authorizer};
+use crate::service::context::Context;
+use crate::service::error::Error;
+use crate::service::failover::Failover;
+use crate::service::levels::Levels;
+use crate::service::shards::Shards;
+use crate::service::stats::Counters;
+
+/// Runs requests whose keys belong to this shard. Others fail as misrouted, without an effect.
+pub(crate) struct Executor {
+    pub(in crate::service) node: Node,
+    pub(in crate::service) access: Arc<Authorizer>,
+    pub(in crate::service) audit: Arc<AuditTrail>,
+    pub(in crate::service) failover: Arc<Failover>,
+    pub(in crate::service) levels: Arc<Levels>,
+    pub(in crate::service) shards: Arc<Shards>,
+    pub(in crate::service) counters: Arc<Counters>,
+    pub(in crate::service) edits: EditLocks,
+}
+
+impl Executor {
+    /// Reads keys of this shard.
+    pub(crate) async fn read_here(
+        &self,
+        context: &Context<'_>,
+        query: &Query,
+        consistency: Consistency,
+    ) -> Result<Read, Error> {
+        self.access.check_staleness(consistency)?;
+        if self.node.level() < Level::TYPES {
+            self.levels.require_database(last_database(query)).await?;
+        }
+        let read = self.node.peek_keys(context.principal, query, consistency, context.deadline).await?;
+        match denied(&read.answer) {
+            Some(denial) => Err(denial.into()),
+            None => Ok(read),
+        }
+    }
+
+    /// Writes keys of this shard.
+    pub(crate) async fn write_here(
+        &self,
+        context: &Context<'_>,
+        transaction: Arc<Transaction>,
+        reads: Vec<(usize, Query)>,
+    ) -> Result<Reply, Error> {
+        if self.node.level() < Level::TYPES && transaction.has_other_database() {
+            Box::pin(self.levels.require_types("a database other than 0")).await?;
+        }
+        let needs_look = transaction.principal != Principal::Anonymous || self.node.has_users();
+        if needs_look && self.refusal(&transaction, &reads).is_some() {
+            self.node.barrier(Consistency::Linearizable, context.deadline).await?;
+            self.refusal(&transaction, &reads).map_or(Ok(()), |denial| Err(Error::from(denial)))?;
+        }
+        context.reserve(self.limit_write(&transaction, &reads)?).await?;
+        let has_commands = !transaction.commands.is_empty();
+        let options = &context.write_options();
+        let reply = if transaction.commands.iter().any(|command| matches!(command, Command::Clear)) {
+            let principal = transaction.principal;
+            let has_cleared = |reply: &Reply| {
+                reply.outcomes.iter().any(|outcome| matches!(outcome, Outcome::Cleared { .. }))
+            };
+            // Boxed, so that the future of every other write stays small.
+            Box::pin(self.audit.audited_clear(
+                &context.acting_as(&principal),
+                self.node.transact_shared(transaction, reads, options),
+                has_cleared,
+            ))
+            .await?
+        } else {
+            self.node.transact_shared(transaction, reads, options).await?
+        };
+        check_reply(reply, has_commands)
+    }
+
+    fn refusal(&self, transaction: &Transaction, reads: &[(usize, Query)]) -> Option<Denial> {
+        self.node.known_accounts(|accounts, now| accounts.refusal(transaction, reads, now))
+    }
+
+    /// A view with these keys.
+    pub(crate) async fn view<I: Iterator<Item = Key>>(
+        &self,
+        context: &Context<'_>,
+        keys: impl Fn() -> I,
+        consistency: Consistency,
+    ) -> Result<View<'static>, Error> {
+        self.access.check_staleness(consistency)?;
+        self.node
+            .view(context.principal, keys, consistency, context.deadline)
+            .await?
+            .map_err(|_| read_limit::exceeded())
+    }
+
+    /// A page of the keys of this shard.
+    pub(crate) async fn list_here(
+        &self,
+        context: &Context<'_>,
+        scan: &KeyScan,
+        consistency: Consistency,
+    ) -> Result<(Listing, Timestamp), Error> {
+        loop {
+            self.access.check_staleness(consistency)?;
+            let (page, now) = self.node.list(context.principal, scan, consistency, context.deadline).await?;
+            let page = page?;
+            let bytes = page.bytes() + size_of_val(page.items.as_slice());
+            if context.try_reserve(bytes) {
+                return Ok((page, now));
+            }
+            drop(page);
+            read_limit::wait_to_repeat(context, bytes).await?;
+        }
+    }
+
+    /// A page of this shard, if that has the hash slots with this digest.
+    pub(crate) async fn list_covering(
+        &self,
+        context: &Context<'_>,
+        scan: &KeyScan,
+        digest: u64,
+        consistency: Consistency,
+    ) -> Result<(Listing, Timestamp), Error> {
+        let covers = || {
+            self.node.inspect(|store| store.shard().is_some_and(|shard| shard.covers(digest))) == Some(true)
+        };
+        let has_covered = covers();
+        let page = self.list_here(context, scan, consistency).await?;
+        if has_covered && covers() { Ok(page) } else { Err(Error::Misrouted) }
+    }
+}
+
+/// Turns the denials in the reply to a transaction into errors.
+pub(crate) fn check_reply(reply: Reply, has_commands: bool) -> Result<Reply, Error> {
+    if reply.outcomes.first() == Some(&Outcome::Denied(Denial::Misrouted)) {
+        return Err(Error::Misrouted);
+    }
+    match reply.answers.iter().find_map(denied) {
+        // The permissions changed on the way. Commands before the denied read may have run.
+        Some(_) if has_commands => Err(Error::UnknownOutcome),
+        Some(denial) => Err(denial.into()),
+        None => Ok(reply),
+    }
+}
+
+/// The highest database that a query reads.
+fn last_database(query: &Query) -> Database {
+    match query {
+        Query::Get(key) | Query::Describe(key) => key.database(),
+        Query::Scan { .. } => Database::DEFAULT,
+        Query::Many(queries) => queries.iter().map(last_database).max().unwrap_or_default(),
+    }
+}
+
+/// The denial in an answer, if there is one.
+fn denied(answer: &Answer) -> Option<Denial> {
+    match answer {
+        Answer::Denied(denial) => Some(*denial),
+        Answer::Many(answers) => answers.iter().find_map(denied),
+        Answer::Value(_) | Answer::Item(_) | Answer::Page(_) | Answer::Collection(_) => None,
+    }
+}
+
+/// The longest value that a front-end must read.
+pub(crate) fn max_value_bytes(node: &Node) -> u64 {
+    node.max_value_bytes().min(MAX_VALUE_BYTES)
+}

@@ -1,0 +1,12 @@
+//! The entry for front-ends and for other shards. It exists before the service does, so that listeners can respond early.
+
+mod bodies;
+mod phase;
+mod shards;
+mod startup;
+mod stats;
+mod tasks;
+
+pub(crate) use bodies::{Bodies, Chunk, TooSlow};
+pub use phase::{Gate, ReadExpiry};
+pub(crate) use stats::{ClusterStats, StatsScope};

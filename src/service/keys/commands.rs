@@ -1,0 +1,139 @@
+//! Redis commands: those of a connection, and single ones for the other front-ends.
+
+use bytes::Bytes;
+
+use super::strings::Keys;
+use crate::commands::{Call, Crossing, Protocol, Replies, Requests, Terms, Token, Tokens};
+use crate::model::Database;
+use crate::raft::Consistency;
+use crate::service::context::{Context, Requester};
+use crate::service::error::Error;
+use crate::service::execute::{Executed, Job, call, check};
+
+impl Keys {
+    /// Runs one data command that does not block, and returns its reply in RESP3. `consistency` applies if it only reads.
+    ///
+    /// # Errors
+    /// An error reply becomes the error of its code, or [`Error::Unconfirmed`] if the command has written before.
+    pub(crate) async fn command(
+        &self,
+        caller: &Requester,
+        database: Database,
+        words: &[&[u8]],
+        consistency: Consistency,
+    ) -> Result<Bytes, Error> {
+        self.run(caller, database, &Requests::of(words), consistency).await
+    }
+
+    /// As [`Keys::command`], but the reply is in RESP2, and may be an error reply.
+    pub(crate) async fn command_reply(
+        &self,
+        caller: &Requester,
+        database: Database,
+        requests: &Requests,
+        consistency: Consistency,
+    ) -> Result<Bytes, Error> {
+        Ok(self.replies(caller, database, requests, consistency, Protocol::Two).await?.bytes)
+    }
+
+    /// Removes every key of a database. Returns how many there were.
+    pub(crate) async fn clear_database(&self, caller: &Requester, database: Database) -> Result<u64, Error> {
+        if database == Database::DEFAULT {
+            return self.clear(caller).await;
+        }
+        if self.node.is_sharded() {
+            let context = &Context::new(caller, self.config.request_timeout);
+            return Box::pin(self.router.clear_shards(context, database)).await;
+        }
+        let requests = Requests { ends: vec![1, 2], ..Requests::of(&[b"dbsize", b"flushdb"]) };
+        let replies = self.run(caller, database, &requests, Consistency::Linearizable).await?;
+        match Tokens(&replies).next() {
+            Some(Token::Integer(keys)) => Ok(keys as u64),
+            _ => Err(Error::unexpected("the reply to a clear")),
+        }
+    }
+
+    /// Runs the requests as one transaction, and returns their replies. Fails with the first error reply.
+    async fn run(
+        &self,
+        caller: &Requester,
+        database: Database,
+        requests: &Requests,
+        consistency: Consistency,
+    ) -> Result<Bytes, Error> {
+        let replies = self.replies(caller, database, requests, consistency, Protocol::Three).await?;
+        check(&replies)?;
+        Ok(replies.bytes)
+    }
+
+    async fn replies(
+        &self,
+        caller: &Requester,
+        database: Database,
+        requests: &Requests,
+        consistency: Consistency,
+        protocol: Protocol,
+    ) -> Result<Replies, Error> {
+        self.access.admits(&caller.principal)?;
+        let calls = requests.iter().map(|request| call(request.in_database(database)));
+        let calls = calls.collect::<Result<Vec<_>, _>>()?;
+        self.levels.require_database(database).await?;
+        let terms = Terms {
+            principal: caller.principal,
+            protocol,
+            is_atomic: calls.len() > 1,
+            is_touching: true,
+            ..Terms::default()
+        };
+        let operation = calls.last().map_or("", |call| call.spec.name);
+        Ok(self.execute(caller, operation, &calls, terms, consistency).await?.into_replies())
+    }
+
+    /// Runs commands on keys, which all come from one buffer. Replies to at least one command of a pipeline; the caller
+    /// sends the rest again. `terms.reply_bytes` is the expected size of the replies, or 0. The commands have the rights of
+    /// `terms.principal`.
+    ///
+    /// # Errors
+    /// After every error but [`Error::UnknownOutcome`], nothing was changed.
+    pub(crate) async fn execute(
+        &self,
+        caller: &Requester,
+        operation: &'static str,
+        calls: &[Call<'_>],
+        terms: Terms,
+        consistency: Consistency,
+    ) -> Result<Executed, Error> {
+        let mut timed = self.time(operation, caller, calls.iter().flat_map(Call::keys).next());
+        timed.context.principal = &terms.principal;
+        let context = &timed.context;
+        let job = Job { terms: &terms, consistency, context };
+        let is_misrouted = |replies: &Replies| replies.ends.is_empty() && replies.misrouted.is_some();
+        let local = if self.router.owns_all(calls, &terms) {
+            Some(self.executor.execute_here(calls, job).await)
+        } else {
+            None
+        };
+        let result = match local
+            .filter(|local| !matches!(local, Ok(Executed::Evaluated(replies)) if is_misrouted(replies)))
+        {
+            Some(result) => result,
+            None => Box::pin(self.router.route(context)?.execute(calls, job)).await.map(Executed::Evaluated),
+        };
+        self.count_crossings(calls, &terms, result.as_ref().map_or(1, Executed::len));
+        if let Ok(Executed::Evaluated(replies)) = &result {
+            self.counters.evaluated(&replies.counts);
+            replies.crossings.iter().for_each(|crossing| self.shards.cross_slot.add(crossing.clone()));
+        }
+        result
+    }
+
+    /// Counts the first `done` commands, or the transaction, if a second shard would reject them by their declared keys.
+    fn count_crossings(&self, calls: &[Call<'_>], terms: &Terms, done: usize) {
+        let units = calls.chunks(if terms.is_atomic { calls.len().max(1) } else { 1 }).take(done.max(1));
+        for unit in units.filter(|unit| terms.is_atomic || unit[0].spec.joins_keys()) {
+            if let Some(crossing) = Crossing::of(&self.shards.rules(), unit, terms) {
+                self.shards.cross_slot.add(crossing);
+            }
+        }
+    }
+}

@@ -1,0 +1,189 @@
+//! The node's own state and stats. None of this asks another node.
+
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use super::parts::Kv;
+use crate::history::{Durations, Sample, Slow, SlowDetails};
+use crate::model::{Database, Found, Level, Policy, Principal, Timestamp};
+use crate::raft::{Base, Saves};
+use crate::service::caller::Caller;
+use crate::service::error::Error;
+use crate::service::execute::max_value_bytes;
+use crate::service::stats::{Log, NO_HISTORY, Operations, Series, Stats, StatsHistory};
+use crate::telemetry;
+
+impl Kv {
+    /// The level in force, and the highest that this node understands.
+    pub fn level(&self, principal: &Principal) -> Result<(Level, Level), Error> {
+        self.access.knows(principal)?;
+        let status = self.node.status();
+        Ok((status.level, status.max_level))
+    }
+
+    /// The level that commands must keep to.
+    pub fn level_in_force(&self) -> Level {
+        self.node.level()
+    }
+
+    /// The eviction policy, as this node has it.
+    pub(crate) fn eviction_policy(&self) -> Policy {
+        self.node.eviction_policy()
+    }
+
+    /// The log index of the last swap of a database that this node has applied, or 0.
+    pub(crate) fn last_swap(&self, database: Database) -> u64 {
+        self.node.last_swap(database)
+    }
+
+    /// The progress and the results of this node's snapshots.
+    pub(crate) fn saves(&self) -> Saves {
+        self.node.saves()
+    }
+
+    /// The oldest state that can be rebuilt from this node's files.
+    pub(crate) fn oldest_state(&self) -> Option<Base> {
+        self.node.oldest_state()
+    }
+
+    /// The stored scripts and their bytes, as this node has them.
+    pub(crate) fn scripts(&self) -> (usize, usize) {
+        let registry = self.node.registry();
+        (registry.script_count(), registry.script_bytes())
+    }
+
+    /// The numbers of libraries and of functions, as this node has them.
+    pub(crate) fn libraries(&self) -> (usize, usize) {
+        let registry = self.node.registry();
+        (registry.libraries().iter().len(), registry.libraries().function_count())
+    }
+
+    /// Each database that has keys on this node, with their number and the number of those with a deadline.
+    pub(crate) fn databases(&self, principal: &Principal) -> Result<Vec<(Database, u64, u64)>, Error> {
+        self.access.knows(principal)?;
+        Ok(self.node.databases())
+    }
+
+    /// Whether this node knows that the cluster has collections and databases.
+    pub(crate) fn has_types(&self) -> bool {
+        self.node.level() >= Level::TYPES
+    }
+
+    /// How often this node read a value in the last second: an estimate from a sample.
+    pub fn uses(&self, found: &Found) -> u64 {
+        self.node.uses(found)
+    }
+
+    /// Changes this node's log level until it stops. Returns the old level.
+    pub async fn set_log_level(&self, caller: &Caller, level: &str) -> Result<String, Error> {
+        self.access.administers(&caller.principal).await?;
+        let before = telemetry::set_level(level).map_err(Error::InvalidArgument)?;
+        self.audit.note(&caller.into(), "log-level", level);
+        tracing::info!(level, before, "the log level was changed");
+        Ok(before)
+    }
+
+    /// The node's own figures.
+    pub fn stats(&self, principal: &Principal) -> Result<Stats, Error> {
+        self.access.knows(principal)?;
+        Ok(self.known_stats())
+    }
+
+    fn known_stats(&self) -> Stats {
+        let node = self.node.status();
+        Stats {
+            log: Log::of(&node),
+            node,
+            store: self.node.store_status(),
+            operations: self.keys.counters.snapshot(),
+            uptime: self.started.elapsed(),
+        }
+    }
+
+    /// The most accounted bytes after any entry since the start, or since [`Kv::reset_peak_bytes`].
+    pub(crate) fn peak_bytes(&self) -> u64 {
+        self.node.peak_bytes()
+    }
+
+    pub(crate) fn reset_peak_bytes(&self) {
+        self.node.reset_peak_bytes();
+    }
+
+    /// An estimate of the mean time to live in a database, of this node's keys that have one.
+    pub(crate) fn mean_ttl_ms(&self, database: Database) -> u64 {
+        self.node.mean_ttl_ms(database)
+    }
+
+    /// A random number that tells this process from all others.
+    pub(crate) fn boot_id(&self) -> u64 {
+        self.node.boot_id()
+    }
+
+    /// How often each operation was asked for.
+    pub(crate) fn operations(&self) -> Operations {
+        self.keys.counters.snapshot()
+    }
+
+    /// The node's history, if it keeps one.
+    pub(crate) fn past(&self) -> Option<&StatsHistory> {
+        self.past.as_deref()
+    }
+
+    /// The current figures. `requests` are the durations of answered requests.
+    pub(crate) fn measure(&self, requests: Durations) -> Result<Sample, Error> {
+        Ok(self.past.as_deref().ok_or(NO_HISTORY)?.measure(&self.known_stats(), requests))
+    }
+
+    /// The node's figures from `since` on (default: an hour ago), a point each `step_s` seconds.
+    pub async fn history(
+        &self,
+        principal: &Principal,
+        since: Option<Timestamp>,
+        step_s: Option<u64>,
+    ) -> Result<Series, Error> {
+        self.access.knows(principal)?;
+        self.past.as_deref().ok_or(NO_HISTORY)?.series(since, step_s).await
+    }
+
+    /// The latest slow requests, newest first.
+    pub async fn slow(&self, principal: &Principal, most: usize) -> Result<Vec<Slow>, Error> {
+        Ok(self.detailed_slow(principal, most).await?.into_iter().map(|(slow, _)| slow).collect())
+    }
+
+    /// As [`Kv::slow`]. Admins also get the key and the client of each request.
+    pub(crate) async fn detailed_slow(
+        &self,
+        principal: &Principal,
+        most: usize,
+    ) -> Result<Vec<(Slow, Option<SlowDetails>)>, Error> {
+        self.access.knows(principal)?;
+        let is_admin = self.access.trusts(principal).is_ok();
+        let slow = self.past.as_deref().ok_or(NO_HISTORY)?.slow(most).await?;
+        Ok(slow.into_iter().map(|(slow, details)| (slow, is_admin.then_some(details))).collect())
+    }
+
+    /// Requests this long or longer are slow; zero: none.
+    pub fn slow_limit(&self) -> Duration {
+        self.past.as_deref().map_or(Duration::ZERO, StatsHistory::slow_limit)
+    }
+
+    /// Whether the node has its role and its state is close to the committed one.
+    pub fn is_ready(&self) -> bool {
+        self.node.status().ready && !self.accounts.logins.awaits_admin.load(Ordering::Relaxed)
+    }
+
+    /// Whether the node's disk is full, so that it stores no more writes.
+    pub fn is_out_of_disk(&self) -> bool {
+        self.node.status().is_out_of_disk
+    }
+
+    /// The longest value that a front-end must read. It may refuse longer ones.
+    pub fn max_value_bytes(&self) -> u64 {
+        max_value_bytes(&self.node)
+    }
+
+    /// Whether there has ever been a second shard or a placement rule.
+    pub(crate) fn is_sharded(&self) -> bool {
+        self.node.is_sharded()
+    }
+}

@@ -1,0 +1,82 @@
+//! [`Watches`], and the positions from which a client can watch after a scan.
+
+use std::sync::Arc;
+
+use futures_util::future::try_join_all;
+use tokio::time::Instant;
+
+use crate::model::{Bookmark, Listing, Position, Shard};
+use crate::raft::message::StatusRequest;
+use crate::raft::{Consistency, Node};
+use crate::service::access::Authorizer;
+use crate::service::config::Config;
+use crate::service::context::{Context, Requester};
+use crate::service::error::Error;
+use crate::service::keys::Keys;
+use crate::service::levels::Levels;
+use crate::service::request::{KeyPage, ListKeys};
+use crate::service::routing::Router;
+use crate::service::shards::Shards;
+use crate::service::watchers::Watchers;
+
+/// The state that the watches of a node share.
+pub(crate) struct Watches {
+    pub(in crate::service) node: Node,
+    pub(in crate::service) config: Config,
+    pub(in crate::service) access: Arc<Authorizer>,
+    pub(in crate::service) levels: Arc<Levels>,
+    pub(in crate::service) shards: Arc<Shards>,
+    pub(in crate::service) router: Arc<Router>,
+    pub(in crate::service) keys: Arc<Keys>,
+    pub(in crate::service) watchers: Arc<Watchers>,
+}
+
+impl Watches {
+    /// A position from which a watch misses no change that later reads on this node do not see.
+    pub(crate) fn position(&self) -> Bookmark {
+        self.known_bookmark().unwrap_or_else(|| self.node.feed_end().into())
+    }
+
+    /// A page of keys, with a position for a watch. A filter by type may leave the page short or empty.
+    pub(crate) async fn scan_with_position(
+        &self,
+        caller: &Requester,
+        ListKeys { scan, kind, consistency }: ListKeys,
+    ) -> Result<KeyPage, Error> {
+        // Without the barrier, a follower's watch would repeat writes that were acknowledged before the scan.
+        let deadline = Context::new(caller, self.config.request_timeout).deadline;
+        if scan.cursor == 0 {
+            self.access.admits(&caller.principal)?;
+            self.node.barrier(consistency, deadline).await?;
+        }
+        let position = match scan.cursor == 0 && self.node.is_sharded() {
+            true => Box::pin(self.fresh_bookmark(consistency, deadline)).await?,
+            false => self.position(),
+        };
+        let caller = &Requester { deadline: Some(deadline), ..caller.clone() };
+        let (Listing { mut items, cursor, .. }, now) = self.keys.list(caller, &scan, consistency).await?;
+        items.retain(|(_, found)| kind.is_none_or(|kind| kind == *found));
+        Ok(KeyPage { items, cursor, now, position })
+    }
+
+    /// Positions that the shards had a moment ago. `None` without shards, and before all have been probed.
+    fn known_bookmark(&self) -> Option<Bookmark> {
+        let map = self.shards.known()?;
+        let position = |shard: &Shard| match self.shards.is_own(shard) {
+            true => Some(self.node.feed_end()),
+            false => Some(Position::before(shard.cluster, self.shards.last_status(shard)?.feed_end)),
+        };
+        Bookmark::new(map.catalog.layout, &map.owners().map(position).collect::<Option<Vec<_>>>()?)
+    }
+
+    /// The present positions of all shards.
+    async fn fresh_bookmark(&self, consistency: Consistency, deadline: Instant) -> Result<Bookmark, Error> {
+        let map = self.shards.map()?;
+        let request = StatusRequest { is_confirmed: consistency != Consistency::Stale, is_detailed: false };
+        let positions = map.owners().map(|shard| async move {
+            let status = self.shards.status(shard, request, deadline).await?;
+            Ok::<_, Error>(Position::before(shard.cluster, status.feed_end))
+        });
+        Bookmark::new(map.catalog.layout, &try_join_all(positions).await?).ok_or(Error::Internal)
+    }
+}
