@@ -8,8 +8,10 @@
 
 pub mod app;
 pub mod auth;
+mod bench;
 mod certificate;
 pub mod cli;
+mod client;
 pub mod clock;
 mod commands;
 pub mod config;
@@ -18,6 +20,7 @@ pub mod docs;
 mod grpc;
 pub mod history;
 pub mod http;
+mod import;
 pub mod kubernetes;
 pub mod model;
 pub mod net;

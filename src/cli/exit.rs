@@ -4,6 +4,7 @@ use std::process::ExitCode;
 
 use serde_json::{Value, json};
 
+use crate::client::InvalidTls;
 use crate::{app, raft};
 
 /// The exit status of a command. The table is in `cli/mod.rs`.
@@ -91,7 +92,8 @@ impl From<Exit> for ExitCode {
 }
 
 /// Why a command failed.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("{message}")]
 pub(crate) struct Failure {
     pub(crate) exit: Exit,
     pub(crate) message: String,
@@ -122,6 +124,12 @@ impl Failure {
     pub(crate) fn document(self) -> Value {
         self.problem
             .map_or_else(|| json!({ "detail": self.message, "exit": self.exit as u8 }), |problem| *problem)
+    }
+}
+
+impl From<InvalidTls> for Failure {
+    fn from(error: InvalidTls) -> Failure {
+        Failure::of(Exit::Usage, &error)
     }
 }
 

@@ -36,12 +36,9 @@ mod commands;
 mod exit;
 mod import;
 mod key;
-mod load;
-mod pinned;
 mod run;
 mod terminal;
 mod time;
-mod tls;
 
 pub use exit::Exit;
 pub use run::run;

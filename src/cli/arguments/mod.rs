@@ -11,4 +11,5 @@ pub(super) mod import;
 pub(super) mod root;
 pub(super) mod server;
 pub(super) mod shard;
+mod units;
 pub(super) mod watch;

@@ -16,9 +16,10 @@ pub(crate) use super::home::Settings;
 use super::import::{self, Import};
 pub(crate) use super::server::Server;
 use super::shard::Shard;
+use super::units::{Lengths, Time};
 use super::watch::Watch;
+use crate::bench::Mix;
 use crate::cli::key;
-use crate::cli::load::{Lengths, Mix, Time};
 use crate::cli::time::{self, TimeToLive};
 use crate::model::{Kind, Ttl as Lifetime};
 use crate::raft::Lifetimes;
@@ -161,6 +162,17 @@ pub(crate) enum Consistency {
     Lease,
     /// Read the node's local state, which may lag
     Stale,
+}
+
+impl Consistency {
+    /// The name in the HTTP API.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Consistency::Linearizable => "linearizable",
+            Consistency::Lease => "lease",
+            Consistency::Stale => "stale",
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]

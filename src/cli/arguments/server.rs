@@ -6,7 +6,7 @@ use clap::{Args, ValueHint};
 use ureq::http::Uri;
 
 use crate::cli::exit::{Exit, Failure};
-use crate::cli::tls::Tls;
+use crate::client::TlsFiles;
 use crate::text::{redact, shell_quoted, shell_word, trim};
 
 const DEFAULT_URL: &str = "http://127.0.0.1:8080";
@@ -28,6 +28,26 @@ pub(crate) struct Server {
     /// Connect through the admin socket in this data directory instead of --url; needs no login
     #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
     pub(crate) data_dir: Option<PathBuf>,
+}
+
+/// Certificates of a client, for URLs that begin with `https://` or `rediss://`.
+#[derive(Args, Clone, Debug, Default)]
+pub(crate) struct Tls {
+    /// CA certificates (PEM) to verify the server (default: the system's CAs)
+    #[arg(long, env = "KVORUM_CA", value_name = "FILE", value_hint = ValueHint::FilePath)]
+    ca: Option<PathBuf>,
+    /// Client certificate (PEM) for mutual TLS
+    #[arg(long, env = "KVORUM_CERT", value_name = "FILE", value_hint = ValueHint::FilePath, requires = "tls_key")]
+    cert: Option<PathBuf>,
+    /// Private key (PEM) of the client certificate
+    #[arg(id = "tls_key", long = "key", env = "KVORUM_KEY", value_name = "FILE", value_hint = ValueHint::FilePath, requires = "cert")]
+    key: Option<PathBuf>,
+}
+
+impl Tls {
+    pub(crate) fn files(&self) -> TlsFiles {
+        TlsFiles { ca: self.ca.clone(), cert: self.cert.clone(), key: self.key.clone(), prefix: "--" }
+    }
 }
 
 impl Server {
@@ -60,8 +80,9 @@ impl Server {
         };
         file(("data-dir", &self.data_dir)).unwrap_or_else(|| {
             let url = (self.url != DEFAULT_URL).then(|| format!(" --url {}", shell_quoted(&self.name())));
-            let files = [("token-file", &self.token_file)].into_iter().chain(self.tls.options());
-            url.into_iter().chain(files.filter_map(file)).collect()
+            let Tls { ca, cert, key } = &self.tls;
+            let files = [("token-file", &self.token_file), ("ca", ca), ("cert", cert), ("key", key)];
+            url.into_iter().chain(files.into_iter().filter_map(file)).collect()
         })
     }
 

@@ -6,8 +6,8 @@ use clap::{Args, Subcommand, ValueEnum};
 
 use super::database;
 use super::server::Server;
+use super::units::Time;
 use crate::cli::key;
-use crate::cli::load::Time;
 use crate::config::Size;
 
 #[derive(Debug, Subcommand)]

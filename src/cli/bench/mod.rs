@@ -1,31 +1,8 @@
-//! `bench`: a load generator that speaks HTTP or RESP, the protocol of Redis.
-//!
-//! ```text
-//!   schedule --ticket--> worker --request--> http --bytes--> link ==> server
-//!                          |   <--answer--- answer <-bytes--
-//!                          +--ending, latency--> tally --> report
-//! ```
-//!
-//! A run has up to three phases: filling (each key is written once), warm-up (not counted) and the run
-//! itself. Request `n` is the same in each run with the same seed, whichever connection sends it: see
-//! `workload`. With a rate, latencies are measured from the moment at which a request was due: see
-//! `schedule`. Only `http` and `answer` know HTTP, and only `redis` knows the protocol of Redis.
-//!
-//! There is no pipelining over HTTP (servers and proxies differ in it) and no retry.
+//! `bench`: checks the arguments for the load generator, and prints its progress and results.
 
-mod answer;
-mod http;
-mod link;
+mod command;
 mod plan;
 mod progress;
-mod redis;
 mod report;
-mod run;
-mod schedule;
-mod tally;
-mod target;
-mod worker;
-mod workload;
-mod zipf;
 
-pub(super) use run::run;
+pub(super) use command::run;

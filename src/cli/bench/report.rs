@@ -4,8 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Map, Value, json};
 
-use super::tally::{Latencies, Tally};
-use crate::cli::load::Operation;
+use crate::bench::{Latencies, Operation, Tally};
 use crate::cli::terminal::figures::grouped;
 
 /// The results of a run.
@@ -154,8 +153,8 @@ fn bytes(count: f64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tally::Ending;
     use super::*;
+    use crate::bench::Ending;
 
     /// Goal: the text has all results in a form that people can read.
     #[test]

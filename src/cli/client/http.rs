@@ -2,7 +2,6 @@
 
 use std::ffi::OsStr;
 use std::io::{self, Read};
-use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 use std::time::Duration;
 
@@ -14,7 +13,7 @@ use super::exchange::{Answer, Call};
 use super::{local, tokens};
 use crate::cli::arguments::root::{Consistency, Server};
 use crate::cli::exit::{Exit, Failure};
-use crate::cli::tls::Tls;
+use crate::client::{TlsFiles, encoded};
 use crate::text::redact;
 
 /// Longest time to connect.
@@ -116,7 +115,7 @@ pub(super) fn send(server: &Server, call: &Call<'_>) -> Result<(String, Response
     for (url, base) in &servers {
         let shows_cookie = call.headers.iter().any(|(name, _)| *name == "Cookie");
         let token = if shows_cookie { None } else { tokens::token(server, base)? };
-        match send_to(url, base, (&server.tls, token), call) {
+        match send_to(url, base, &server.tls.files(), token, call) {
             Ok(response) if is_unavailable(&response) => refused = refused.or(Some((url.clone(), response))),
             Ok(response) => return Ok((url.clone(), response)),
             Err(failure) if failure.exit == Exit::Unreachable => unreachable = unreachable.or(Some(failure)),
@@ -156,7 +155,8 @@ fn is_unavailable(response: &Response<Body>) -> bool {
 fn send_to(
     url: &str,
     base: &str,
-    (tls, token): (&Tls, Option<String>),
+    tls: &TlsFiles,
+    token: Option<String>,
     call: &Call<'_>,
 ) -> Result<Response<Body>, Failure> {
     let mut config = ureq::Agent::config_builder()
@@ -215,30 +215,15 @@ pub(crate) fn path(key: &OsStr, below: &str) -> String {
     format!("/v1/kv/{}{below}", encoded(key))
 }
 
-/// Bytes, percent-encoded.
-pub(crate) fn encoded(bytes: &OsStr) -> String {
-    let mut text = String::new();
-    for &byte in bytes.as_bytes() {
-        match byte {
-            b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_' | b'~' => text.push(char::from(byte)),
-            byte => text += &format!("%{byte:02X}"),
-        }
-    }
-    text
-}
-
 /// The query that asks for a consistency.
 pub(crate) fn consistency(consistency: Option<Consistency>) -> Vec<(&'static str, String)> {
-    let name = consistency.map(|consistency| match consistency {
-        Consistency::Linearizable => "linearizable",
-        Consistency::Lease => "lease",
-        Consistency::Stale => "stale",
-    });
-    name.map(|name| ("consistency", name.to_owned())).into_iter().collect()
+    Vec::from_iter(consistency.map(|consistency| ("consistency", consistency.name().to_owned())))
 }
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::ffi::OsStrExt;
+
     use super::*;
 
     #[test]

@@ -9,11 +9,12 @@ use crate::certificate::date;
 use crate::cli::arguments::accounts::{Audit, Grants, Login, PasswordSource, Role, Token, User};
 use crate::cli::arguments::server::Server;
 use crate::cli::client::exchange::{Answer, Call, LOGIN_ADVICE};
-use crate::cli::client::http::{call, encoded};
+use crate::cli::client::http::call;
 use crate::cli::client::tokens;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::output::{self, Table};
 use crate::cli::terminal::password::{self, Entered};
+use crate::client::encoded;
 use crate::disk::{self, Disk, Real};
 use crate::model::Timestamp;
 

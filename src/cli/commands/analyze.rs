@@ -8,13 +8,14 @@ use tokio::task::spawn_blocking;
 
 use crate::cli::arguments::analyze::Analyze;
 use crate::cli::client::exchange::Call;
-use crate::cli::client::http::{call, encoded};
+use crate::cli::client::http::call;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::key;
 use crate::cli::terminal::figures::{Unit, grouped, shown};
 use crate::cli::terminal::interrupt::Interrupt;
 use crate::cli::terminal::output::{self, Table};
 use crate::cli::terminal::progress::Progress;
+use crate::client::encoded;
 use crate::http::AnalysisBody;
 use crate::service::{Analysis, MAX_PREFIXES, Usage};
 

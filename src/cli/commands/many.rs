@@ -4,12 +4,13 @@ use serde_json::{Value, json};
 
 use crate::cli::arguments::root::{Batch, Clear, Keys};
 use crate::cli::client::exchange::Call;
-use crate::cli::client::http::{call, consistency, encoded};
+use crate::cli::client::http::{call, consistency};
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::key;
 use crate::cli::terminal::input;
 use crate::cli::terminal::output::{self, Table};
 use crate::cli::terminal::steps::Steps;
+use crate::client::encoded;
 
 /// Keys of a page.
 const PAGE: u64 = 1_000;

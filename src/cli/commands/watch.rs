@@ -10,10 +10,10 @@ use crate::cli::arguments::server::Server;
 use crate::cli::arguments::watch::Watch;
 use crate::cli::client::events::{Ended, Event, Events};
 use crate::cli::client::exchange::Call;
-use crate::cli::client::http::encoded;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::key;
 use crate::cli::terminal::output;
+use crate::client::encoded;
 
 /// A server that misses three progress marks counts as lost.
 const READ_TIMEOUT: Duration = Duration::from_secs(15);

@@ -1,36 +1,6 @@
-//! `import`: copies a Redis or Valkey server, its files, or a backup. `file` and `follow` feed `load`; `copy` uses
-//! ordinary commands, and compares the result:
-//!
-//! ```text
-//! copy      SCAN the source -> read both sides -> write a temporary key in the target -> rename it
-//! compare   SCAN the source -> read both sides;   SCAN the target for keys that the source lacks
-//! ```
-//!
-//! Invariants:
-//! * The source gets only commands that read or replicate.
-//! * A key appears under its name with its whole value and its deadline, or not at all.
-//! * An equal key is skipped, so a second run continues the first.
-//!
-//! `copy` reads no snapshot: it lists the keys that change while it runs.
+//! `import`: turns the arguments into the options of an import, and prints its progress and its report.
 
-mod aof;
-mod commands;
-mod connect;
-mod copy;
-mod file;
-mod follow;
-mod input;
-mod layout;
-mod libraries;
-mod link;
-mod load;
-mod passes;
+mod command;
 mod report;
-mod run;
-mod sources;
-mod store;
-mod stream;
-mod value;
-mod write;
 
-pub(super) use run::run;
+pub(super) use command::run;

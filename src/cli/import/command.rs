@@ -1,0 +1,167 @@
+//! Runs an import, and maps its errors to exit statuses.
+
+use std::os::unix::ffi::OsStringExt;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use ureq::http::Uri;
+
+use super::report;
+use crate::cli::arguments::import::Import;
+use crate::cli::arguments::server::Server;
+use crate::cli::client::{http, tokens};
+use crate::cli::commands::files::of_snapshot;
+use crate::cli::exit::{Exit, Failure};
+use crate::cli::terminal::figures::grouped;
+use crate::cli::terminal::interrupt::Interrupt;
+use crate::cli::terminal::progress::Progress;
+use crate::cli::terminal::{input, output};
+use crate::client::{Address, REDIS_PORT, TlsFiles};
+use crate::import::{self, Error, Meter, NAME_THE_PORT, Notice, Options, Report, Servers, Target, Unit};
+use crate::text;
+
+const INVALID_URL: &str = "expected redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE] or rediss://...; \
+     percent-encode special characters of the password";
+
+pub(in crate::cli) fn run(arguments: &Import) -> Result<Exit, Failure> {
+    let report = if arguments.source.contains("://") {
+        let address = source_address(arguments)?;
+        let servers = Servers::connect(options(arguments, address.database), address)?;
+        if arguments.follow { follow(servers)? } else { servers.copy()? }
+    } else if arguments.follow {
+        return Err(Failure::new(Exit::Usage, import::CANNOT_FOLLOW));
+    } else {
+        import::from_file(&options(arguments, None))?
+    };
+    report::print(&report, arguments.server.json)
+}
+
+/// Reads the password file too. It may be standard input, which can be read only once.
+fn source_address(arguments: &Import) -> Result<Address, Failure> {
+    if arguments.only.is_some() {
+        return Err(Failure::new(Exit::Usage, "--only needs a file: use --match"));
+    }
+    let address = Address::parse(text::trim(&arguments.source));
+    let mut address = address.ok_or_else(|| Failure::new(Exit::Usage, format!("SOURCE: {INVALID_URL}")))?;
+    if let Some(file) = &arguments.source_password_file {
+        address.password = Some(input::parse(file, text::password)?);
+    }
+    Ok(Address { database: arguments.database.map(u32::from).or(address.database), ..address })
+}
+
+fn options(arguments: &Import, source_database: Option<u32>) -> Options {
+    let Import { source, source_ca, source_cert, source_key, server, pattern, only, .. } = arguments.clone();
+    Options {
+        source,
+        source_tls: TlsFiles { ca: source_ca, cert: source_cert, key: source_key, prefix: "--source-" },
+        target_tls: server.tls.files(),
+        find_target: Arc::new(move || {
+            find_target(&server, source_database).map_err(|failure| match failure.exit {
+                Exit::Unreachable => Error::Unreachable(failure.message),
+                _ => Error::Lookup(Box::new(failure)),
+            })
+        }),
+        overwrite: arguments.overwrite,
+        pattern,
+        only: only.map(OsStringExt::into_vec),
+        database: arguments.database,
+        shard: arguments.shard,
+        progress,
+        notify,
+    }
+}
+
+/// The nodes of `--url`. A token takes precedence over the password of a URL.
+fn find_target(server: &Server, source_database: Option<u32>) -> Result<Target, Failure> {
+    if server.data_dir.is_some() {
+        return Err(Failure::new(Exit::Usage, format!("import cannot use --data-dir: {NAME_THE_PORT}")));
+    }
+    if !["redis://", "rediss://"].iter().any(|scheme| text::trim(&server.url).starts_with(scheme)) {
+        let cluster =
+            http::document(server, "GET", "/v1/cluster", None)?["cluster"].as_str().map(str::to_owned);
+        let nodes = server.bases()?.iter().map(|(_, base)| beside(server, base)).collect::<Result<_, _>>()?;
+        return Ok(Target::Guessed { nodes, cluster });
+    }
+    let mut nodes = server.parse_urls(|url| match Address::parse(url).ok_or(INVALID_URL)? {
+        Address { database: Some(own @ 1..), .. } if source_database != Some(own) => {
+            Err("omit the database: keys keep the database that they have")
+        }
+        address => Ok(address),
+    })?;
+    if let Some(token) = tokens::token(server, &server.url)? {
+        nodes.iter_mut().for_each(|node| node.password = Some(token.clone()));
+    }
+    Ok(Target::Known(nodes))
+}
+
+/// The default port for Redis clients on the host of an HTTP API.
+fn beside(server: &Server, base: &str) -> Result<Address, Failure> {
+    let uri: Uri = base.parse().unwrap_or_default();
+    Ok(Address {
+        host: uri.host().unwrap_or_default().trim_matches(['[', ']']).to_owned(),
+        port: REDIS_PORT,
+        is_encrypted: uri.scheme_str() == Some("https"),
+        password: tokens::token(server, base)?,
+        ..Address::default()
+    })
+}
+
+/// The first signal ends the replication and starts the comparison. The second ends the process.
+fn follow(servers: Servers) -> Result<Report, Failure> {
+    let fatal = |error: std::io::Error| Failure::of(Exit::Fatal, &error);
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(fatal)?;
+    runtime.block_on(async {
+        let mut interrupt = Interrupt::listen().map_err(fatal)?;
+        let (sender, mut result) = tokio::sync::oneshot::channel();
+        let is_ending = Arc::new(AtomicBool::new(false));
+        let flag = Arc::clone(&is_ending);
+        let follow = move || _ = sender.send(servers.follow(&flag));
+        std::thread::Builder::new().name("follow".into()).spawn(follow).map_err(fatal)?;
+        loop {
+            tokio::select! {
+                result = &mut result => return Ok(result.expect("the import does not panic")?),
+                () = interrupt.recv() => if is_ending.swap(true, Ordering::Relaxed) {
+                    return Err(Failure::new(Exit::Interrupted, "interrupted before the comparison has ended"));
+                },
+            }
+        }
+    })
+}
+
+fn progress(step: &'static str, unit: Unit) -> Meter {
+    let mut bar = match unit {
+        Unit::Keys => Progress::of_keys(step),
+        Unit::Bytes => Progress::new(step),
+        Unit::BytesWithoutTotal => Progress::without_end(step),
+    };
+    Box::new(move |done, total| bar.at(done, total))
+}
+
+fn notify(notice: &Notice) {
+    match notice {
+        Notice::Loading => output::notice("loading a snapshot of the source"),
+        Notice::LagBytes(bytes) => output::notice(&format!("lag: {} bytes", grouped(*bytes))),
+        Notice::Retrying(reason) => output::notice(&format!("{reason}; retrying")),
+        Notice::Warning(warning) => output::notice(warning),
+        Notice::Comparing => output::notice("comparing both sides"),
+    }
+}
+
+impl From<Error> for Failure {
+    fn from(error: Error) -> Failure {
+        let message = error.to_string();
+        let exit = match error {
+            Error::Invalid(_) | Error::Tls(_) => Exit::Usage,
+            Error::Rejected(_) | Error::Unavailable(_) => Exit::Refused,
+            Error::Unreachable(_) | Error::Disconnected(_) => Exit::Unreachable,
+            Error::UnknownOutcome(_) => Exit::UnknownOutcome,
+            Error::Corrupt(_) => Exit::Damaged,
+            Error::Io(_) => Exit::Io,
+            Error::GuessedPort(error) => Failure::from(*error).exit,
+            Error::Backup(error) => return Failure::of(of_snapshot(&error), &error),
+            // This keeps the problem document of the server, for `--json`.
+            Error::Lookup(error) => return *error.downcast().expect("`options` boxes only a `Failure`"),
+        };
+        Failure::new(exit, message)
+    }
+}

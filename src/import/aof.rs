@@ -1,0 +1,218 @@
+//! Replays append-only files in a store of the importer's own, and yields its keys.
+//!
+//! A later command may extend a deadline that has passed by now. So the commands cannot run in the target, where time
+//! moves.
+
+use std::collections::BTreeMap;
+use std::io::{BufRead, ErrorKind};
+use std::path::{Path, PathBuf};
+
+use super::error::Error;
+use super::input::{Opened, damaged, failed, open, wrong};
+use super::options::Progress;
+use super::server::value::{Words, is, selected};
+use super::server::write;
+use crate::client::read_command;
+use crate::commands::offline::{self, Offline};
+use crate::disk::{Disk, Real};
+use crate::model::Database;
+use crate::rdb::{self, Head, Item, Visit, payload};
+
+const MANIFEST: &str = ".manifest";
+const MAX_MANIFEST_BYTES: u64 = 64 << 20;
+
+#[derive(Default)]
+struct Replay {
+    store: Offline,
+    libraries: BTreeMap<Vec<u8>, Vec<u8>>,
+    /// The first error for each key, by its database and name.
+    failures: BTreeMap<(u64, Vec<u8>), String>,
+}
+
+/// The files of an append-only directory or of its manifest, in order. `None` for any other path.
+pub(super) fn manifest(path: &Path) -> Result<Option<Vec<PathBuf>>, Error> {
+    let manifest = match Real.read_dir(path) {
+        Ok(names) => match &names.iter().filter(|name| name.ends_with(MANIFEST)).collect::<Vec<_>>()[..] {
+            [name] => path.join(name),
+            _ => {
+                return Err(wrong(
+                    path,
+                    Error::Invalid,
+                    "the directory needs exactly one file named *.manifest",
+                ));
+            }
+        },
+        Err(_) if path.to_string_lossy().ends_with(MANIFEST) => path.to_owned(),
+        Err(_) => return Ok(None),
+    };
+    let name = manifest.display();
+    let bytes = Real.read_to_end(&manifest, MAX_MANIFEST_BYTES).map_err(|error| match error.kind() {
+        ErrorKind::FileTooLarge => Error::Rejected(format!("{name} exceeds {MAX_MANIFEST_BYTES} bytes")),
+        _ => Error::Io(format!("cannot read {name}: {error}")),
+    })?;
+    let text = String::from_utf8_lossy(&bytes);
+    let mut files = Vec::new();
+    for line in text.lines().map(|line| line.trim_start_matches('\u{FEFF}').trim()) {
+        let entry = || {
+            let (name, rest) = line.strip_prefix("file ")?.rsplit_once(" seq ")?;
+            Some((
+                rest.split_once(" type ")?.1.chars().next()?,
+                manifest.with_file_name(name.trim_matches('"')),
+            ))
+        };
+        match entry() {
+            Some(('b', base)) => files.insert(0, base),
+            Some(('i', increment)) => files.push(increment),
+            None if !line.is_empty() && !line.starts_with('#') => {
+                return Err(wrong(&manifest, Error::Corrupt, &format!("invalid line {line:?}")));
+            }
+            _ => {}
+        }
+    }
+    if files.is_empty() { Err(wrong(&manifest, Error::Corrupt, "it lists no file")) } else { Ok(Some(files)) }
+}
+
+/// `first` is the first file, if it is open already.
+pub(super) fn read(
+    paths: &[PathBuf],
+    mut first: Option<Opened>,
+    progress: Progress,
+    warnings: &mut Vec<String>,
+    visit: &mut Visit<'_>,
+) -> Result<(), Error> {
+    let mut replay = Replay::default();
+    for path in paths {
+        let (start, mut input) = first.take().map_or_else(|| open(path, progress, "replay"), Ok)?;
+        let mut offset = 0;
+        if rdb::is_rdb(&start) {
+            offset = rdb::read(&mut input, &mut |item| {
+                replay.load(item);
+                Ok(())
+            })
+            .map_err(|error| damaged(path, &error))?;
+        }
+        if let Some(offset) = replay.run_all(path, &mut input, offset)? {
+            let reason = format!("the data is truncated in the command or transaction at offset {offset}");
+            // Redis loads such a file too: a crash leaves it, and that write was never acknowledged.
+            if Some(path) != paths.last() {
+                return Err(wrong(path, Error::Corrupt, &reason));
+            }
+            warnings.push(wrong(path, Error::Corrupt, &format!("{reason}, which is ignored")).to_string());
+        }
+    }
+    replay.visit(visit).map_err(|error| Error::Corrupt(error.to_string()))
+}
+
+impl Replay {
+    fn load(&mut self, item: Item<'_>) {
+        let is_last = !matches!(item, Item::Piece(..));
+        let (head, words) = match item {
+            Item::String(head, string) => (head, vec![b"SET".to_vec(), head.key.clone(), string.to_vec()]),
+            Item::Piece(head, piece) | Item::Last(head, piece) => {
+                let words = [b"RESTORE", &head.key[..], b"0", &payload::encode_piece(&piece), b"APPEND"];
+                (head, words.map(<[u8]>::to_vec).to_vec())
+            }
+            Item::Skipped(head, reason) => {
+                self.failures.insert((head.database, head.key.clone()), reason);
+                return;
+            }
+            Item::Library(source) => return self.add_library(source.to_vec()),
+            Item::Aux(..) => return,
+        };
+        self.run(head.database, &words);
+        if let Some(deadline) = head.deadline.filter(|_| is_last) {
+            self.run(
+                head.database,
+                &[b"PEXPIREAT".to_vec(), head.key.clone(), deadline.0.to_string().into_bytes()],
+            );
+        }
+    }
+
+    /// Returns the offset of an incomplete end.
+    fn run_all(
+        &mut self,
+        path: &Path,
+        input: &mut dyn BufRead,
+        mut offset: u64,
+    ) -> Result<Option<u64>, Error> {
+        let (mut database, mut whole, mut queued) = (0, offset, Vec::<Words>::new());
+        while !input.fill_buf().map_err(|error| failed(path, &error))?.is_empty() {
+            let (words, length) = match read_command(input) {
+                Ok(read) => read,
+                Err(error) if error.kind() == ErrorKind::UnexpectedEof => return Ok(Some(whole)),
+                Err(error) => {
+                    return Err(wrong(path, Error::Corrupt, &format!("{error} at offset {offset}")));
+                }
+            };
+            offset += length;
+            let is_end = is(&words, "exec");
+            queued.push(words);
+            if is_end || !is(&queued[0], "multi") {
+                for words in queued.drain(..) {
+                    database = selected(&words).unwrap_or(database);
+                    self.run(database, &words);
+                }
+                whole = offset;
+            }
+        }
+        Ok((whole < offset).then_some(whole))
+    }
+
+    fn run(&mut self, database: u64, words: &[Vec<u8>]) {
+        if words.is_empty() || ["multi", "exec", "select", "script"].iter().any(|name| is(words, name)) {
+            return;
+        }
+        let result = match Database::new(database) {
+            _ if is(words, "function") => self.change_libraries(&words[1..]),
+            Ok(database) => self.store.run(database, words),
+            Err(_) => Err(write::no_database()),
+        };
+        if let Err(reason) = result {
+            let key = offline::keys(words).ok().and_then(|keys| keys.into_iter().next());
+            let key = key.or_else(|| words.get(1).cloned()).unwrap_or_default();
+            self.failures.entry((database, key)).or_insert(format!("{}: {reason}", words[0].escape_ascii()));
+        }
+    }
+
+    fn change_libraries(&mut self, words: &[Vec<u8>]) -> Result<(), String> {
+        let (argument, last) =
+            (words.get(1).cloned().unwrap_or_default(), &words[words.len().saturating_sub(1)..]);
+        if is(words, "flush") || is(words, "restore") && is(last, "flush") {
+            self.libraries.clear();
+        }
+        if is(words, "load") {
+            self.add_library(last.concat());
+        } else if is(words, "delete") {
+            self.libraries.remove(&argument);
+        } else if is(words, "restore") {
+            let sources = payload::decode_libraries(&argument).map_err(|_| "invalid payload")?;
+            sources.into_iter().for_each(|source| self.add_library(source));
+        }
+        Ok(())
+    }
+
+    fn add_library(&mut self, source: Vec<u8>) {
+        self.libraries.insert(offline::library_name(&source), source);
+    }
+
+    fn visit(&self, visit: &mut Visit<'_>) -> Result<(), rdb::Error> {
+        self.libraries.values().try_for_each(|source| visit(Item::Library(source)))?;
+        for ((database, key), reason) in &self.failures {
+            visit(Item::Skipped(
+                &Head { database: *database, key: key.clone(), deadline: None },
+                reason.clone(),
+            ))?;
+        }
+        for (key, entry) in self.store.entries() {
+            let place = (u64::from(key.database().number()), key.as_bytes().to_vec());
+            if !self.failures.contains_key(&place) {
+                rdb::visit_entry(
+                    &Head { database: place.0, key: place.1, deadline: entry.deadline },
+                    &entry,
+                    visit,
+                )?;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,297 @@
+//! The two passes over the keys of a database: the copy, and the comparison.
+
+use std::collections::HashMap;
+
+use super::error::{Error, KeyError};
+use super::options::Options;
+use super::report::Report;
+use super::server::layout::{Layout, MARK};
+use super::server::link::Reply;
+use super::server::store::{PART_BYTES, Store, now_ms, part_elements};
+use super::server::value::{Entry, Kind, Words, hash};
+use super::server::write::CONFLICT;
+use super::server::{stream, write};
+use crate::client::{Cmd, ErrorKind, Value, cmd};
+use crate::model::Database;
+
+/// Deadlines this close to the present, or to a deadline that is computed from a TTL, count as the same time.
+const CLOCK_TOLERANCE_MS: u64 = 2_000;
+
+const CHANGED: &str = "changed during the import; stop the writers, and run it again with --overwrite";
+const DELETED: &str = "deleted from the source during the import, but still in the target";
+
+/// The last step for a key.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum State {
+    Visited,
+    Compared,
+    Listed,
+}
+
+/// A key of the source, and its entries on both sides.
+struct Pair {
+    key: Vec<u8>,
+    source: Entry,
+    target: Option<Entry>,
+}
+
+/// A running import.
+pub(super) struct Passes {
+    pub(super) source: Store,
+    pub(super) target: Store,
+    pub(super) report: Report,
+    pub(super) overwrite: bool,
+    pub(super) pattern: Option<String>,
+    layout: Layout,
+    database: Database,
+    /// The start of the labels of temporary keys. It names the source, so that imports of several shards can run together.
+    prefix: String,
+    /// The start time and a counter make the names of temporary keys unique.
+    started_ms: u64,
+    copies: u64,
+    /// By a 128-bit hash of database and key, so that memory does not grow with the length of keys.
+    states: HashMap<[u64; 2], State>,
+}
+
+impl Passes {
+    pub(super) fn new(source: Store, target: Store, layout: Layout, options: &Options) -> Passes {
+        Passes {
+            prefix: format!("{:016x}:", hash(&source.link.address)),
+            source,
+            target,
+            report: Report::default(),
+            overwrite: options.overwrite,
+            pattern: options.pattern.clone(),
+            layout,
+            database: Database::DEFAULT,
+            started_ms: now_ms(),
+            copies: 0,
+            states: HashMap::new(),
+        }
+    }
+
+    /// Selects a database on both sides.
+    pub(super) fn select(&mut self, database: Database) -> Result<(), KeyError> {
+        self.target.select(database.number().into())?;
+        self.source.select(database.number().into()).map_err(KeyError::into_fatal)?;
+        self.database = database;
+        Ok(())
+    }
+
+    /// Ends a run. Further passes begin anew.
+    pub(super) fn take_report(&mut self) -> Report {
+        self.states.clear();
+        std::mem::take(&mut self.report)
+    }
+
+    /// Deletes the temporary keys of this run and of interrupted ones.
+    pub(super) fn remove_temporary_keys(&mut self) -> Result<(), Error> {
+        self.target.remove_matching(&format!("*{MARK}{}*", self.prefix))
+    }
+
+    /// Copies a page of keys: the small ones in one pipeline, the large ones one by one.
+    pub(super) fn copy(&mut self, mut keys: Words) -> Result<(), Error> {
+        keys.retain(|key| self.advance(key, State::Visited));
+        let mut commands = Vec::new();
+        let mut small = Vec::new();
+        for pair in self.pairs(keys)? {
+            match self.plan(&pair) {
+                Ok(own) if own.is_empty() => {}
+                Ok(own) => {
+                    small.push((pair.key, own.len()));
+                    commands.extend(own);
+                }
+                Err(error) => self.list_or_stop(&pair.key, error)?,
+            }
+        }
+        let mut replies = self.target.link.pipeline(&commands)?.into_iter();
+        for (key, length) in small {
+            self.settle(&key, replies.by_ref().take(length).collect());
+        }
+        Ok(())
+    }
+
+    /// Returns the commands that write a small key. Handles any other key at once.
+    fn plan(&mut self, pair: &Pair) -> Result<Vec<Cmd>, KeyError> {
+        let Pair { key, source, target } = pair;
+        if self.is_equal(pair)? {
+            self.report.skipped += 1;
+            return Ok(Vec::new());
+        }
+        if target.is_some() && !self.overwrite {
+            return Err(CONFLICT.to_owned().into());
+        }
+        self.copies += 1;
+        let copy = self.layout.beside(
+            self.database,
+            key,
+            &format!("{}{}:{}", self.prefix, self.started_ms, self.copies),
+        );
+        let publication = write::publication(&copy, key, source.deadline_ms, self.overwrite);
+        let last = match (&source.words, source.kind) {
+            (Some(value), Kind::String) => {
+                return Ok(vec![write::set(key, source.deadline_ms, value, self.overwrite)]);
+            }
+            // A single command adds all elements. If it fails, the rename finds no key.
+            (Some(words), kind) => {
+                return Ok([write::additions(&copy, kind, words, usize::MAX), publication].concat());
+            }
+            (None, Kind::String) => self.read_long_string(key, source)?,
+            (None, _) => {
+                if let Err(error) = self.copy_in_parts(key, source, &copy) {
+                    self.target.link.call(cmd("UNLINK").arg(&copy))?;
+                    return Err(error);
+                }
+                publication
+            }
+        };
+        let replies = self.target.link.pipeline(&last)?;
+        self.settle(key, replies);
+        Ok(Vec::new())
+    }
+
+    /// Returns the command that writes the string, or none if the key is gone.
+    fn read_long_string(&mut self, key: &[u8], entry: &Entry) -> Result<Vec<Cmd>, KeyError> {
+        write::check_size(entry.length)?;
+        let mut commands = Vec::new();
+        self.source.parts(key, entry, |value, _| {
+            commands.extend(
+                (!value.is_empty()).then(|| write::set(key, entry.deadline_ms, &value, self.overwrite)),
+            );
+            Ok(write::check_sizes(&value)?)
+        })?;
+        Ok(commands)
+    }
+
+    /// Fills `copy`, and checks it: the parts of a value that changes meanwhile may not fit together.
+    fn copy_in_parts(&mut self, key: &[u8], entry: &Entry, copy: &[u8]) -> Result<(), KeyError> {
+        let target = &mut self.target.link;
+        if entry.kind == Kind::Stream {
+            stream::copy(&mut self.source.link, key, part_elements(entry), target, copy)?;
+        } else {
+            self.source.parts(key, entry, |words, deadlines| {
+                write::check_sizes(&words)?;
+                let commands = write::additions(copy, entry.kind, &words, PART_BYTES);
+                commands.iter().try_for_each(|command| target.call(command).map(drop))?;
+                let expire = |(field, deadline): (&Vec<u8>, Option<u64>)| {
+                    Some(cmd("HPEXPIREAT").arg(copy).arg(deadline?).arg("FIELDS").arg(1).arg(field).take())
+                };
+                write::send(target, words.iter().step_by(2).zip(deadlines).filter_map(expire))
+            })?;
+        }
+        let is_same = self.has_same_value((key, entry), (copy, entry))?;
+        if is_same { Ok(()) } else { Err(CHANGED.to_owned().into()) }
+    }
+
+    /// Counts or lists a key, by the replies to the commands that write it.
+    fn settle(&mut self, key: &[u8], replies: Vec<Reply>) {
+        match replies.into_iter().try_fold(None, |_, reply| reply.map(Some)) {
+            Ok(None) => {}
+            Ok(Some(Value::Nil | Value::Int(0))) => self.list(key, CONFLICT),
+            Ok(Some(_)) => self.report.copied += 1,
+            // The deadline has passed before the rename.
+            Err(reason) if reason.kind == ErrorKind::NoSuchKey => {}
+            Err(reason) => self.list(key, &reason.text),
+        }
+    }
+
+    /// Compares a page of the keys of the source.
+    pub(super) fn compare(&mut self, mut keys: Words) -> Result<(), Error> {
+        keys.retain(|key| matches!(self.state(key), None | Some(State::Visited)));
+        for pair in self.pairs(keys)? {
+            if !self.advance(&pair.key, State::Compared) {
+                continue;
+            }
+            match self.is_equal(&pair) {
+                Ok(true) => self.report.verified += 1,
+                Ok(false) | Err(KeyError::Omit(_)) if expires_now(&pair.source) => {}
+                Ok(false) => self.list(&pair.key, CHANGED),
+                Err(error) => self.list_or_stop(&pair.key, error)?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Counts the keys that only the target has, and lists those that the source had during the copy.
+    pub(super) fn find_surplus(&mut self) -> Result<(), Error> {
+        let mut cursor = Some("0".to_owned());
+        while let Some(mut keys) = self.target.scan(&mut cursor, self.pattern.as_deref().unwrap_or("*"))? {
+            self.report.only_in_target += keys.iter().filter(|key| self.state(key).is_none()).count() as u64;
+            keys.retain(|key| self.state(key) == Some(State::Visited));
+            for (key, found) in keys.iter().zip(self.target.look(&keys)?) {
+                if found.is_ok_and(|entry| entry.is_some_and(|entry| !expires_now(&entry))) {
+                    self.list(key, DELETED);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads keys on both sides. Lists those that cannot be read, and drops those that the source no longer has.
+    fn pairs(&mut self, mut keys: Words) -> Result<Vec<Pair>, Error> {
+        keys.retain(|key| write::check_key(key).map_err(|reason| self.list(key, &reason)).is_ok());
+        let sides = self.source.look(&keys)?.into_iter().zip(self.target.look(&keys)?);
+        let mut pairs = Vec::new();
+        for (key, sides) in keys.into_iter().zip(sides) {
+            match sides {
+                (Ok(None), _) => {}
+                (Err(reason), _) | (_, Err(reason)) => self.list(&key, &reason.text),
+                (Ok(Some(source)), Ok(target)) => pairs.push(Pair { key, source, target }),
+            }
+        }
+        Ok(pairs)
+    }
+
+    fn is_equal(&mut self, Pair { key, source, target }: &Pair) -> Result<bool, KeyError> {
+        let Some(target) = target else { return Ok(false) };
+        let tolerance_ms = if self.source.has_deadlines { 0 } else { CLOCK_TOLERANCE_MS };
+        let has_same_deadline = match (source.deadline_ms, target.deadline_ms) {
+            (Some(one), Some(other)) => one.abs_diff(other) <= tolerance_ms,
+            (one, other) => one == other,
+        };
+        // The length of a hash may include expired fields.
+        Ok(has_same_deadline
+            && source.kind == target.kind
+            && (source.length == target.length || source.kind == Kind::Hash)
+            && self.has_same_value((key, source), (key, target))?)
+    }
+
+    /// Ignores the fields of a hash that one side may expire before the other is read.
+    fn has_same_value(&mut self, source: (&[u8], &Entry), target: (&[u8], &Entry)) -> Result<bool, KeyError> {
+        let horizon_ms = now_ms() + CLOCK_TOLERANCE_MS;
+        Ok(self.source.fingerprint(source, horizon_ms)? == self.target.fingerprint(target, horizon_ms)?)
+    }
+
+    fn list_or_stop(&mut self, key: &[u8], error: KeyError) -> Result<(), Error> {
+        self.list(key, &error.into_reason()?);
+        Ok(())
+    }
+
+    fn list(&mut self, key: &[u8], reason: &str) {
+        if self.advance(key, State::Listed) {
+            self.report.omit_key(self.database.number().into(), key, reason);
+        }
+    }
+
+    /// Returns false if the key has this state already, or is listed: SCAN may return a key twice.
+    fn advance(&mut self, key: &[u8], state: State) -> bool {
+        let is_new = self.state(key).is_none_or(|present| present != state && present != State::Listed);
+        if is_new {
+            self.states.insert(self.id(key), state);
+        }
+        is_new
+    }
+
+    fn state(&self, key: &[u8]) -> Option<State> {
+        self.states.get(&self.id(key)).copied()
+    }
+
+    fn id(&self, key: &[u8]) -> [u64; 2] {
+        [0_u8, 1].map(|half| hash((half, self.database.number(), key)))
+    }
+}
+
+/// Whether one side may have expired the key before the other.
+fn expires_now(entry: &Entry) -> bool {
+    entry.deadline_ms.is_some_and(|deadline_ms| deadline_ms <= now_ms() + CLOCK_TOLERANCE_MS)
+}

@@ -1,0 +1,79 @@
+//! Checks both sides of an import from a server, and copies or follows the source.
+
+use std::sync::atomic::AtomicBool;
+
+use super::copy::Copy;
+use super::error::{CANNOT_FOLLOW, Error};
+use super::follow;
+use super::options::Options;
+use super::report::Report;
+use super::server::store::{Info, Store};
+use super::server::{connect, sources};
+use crate::client::Address;
+
+const MAY_EVICT: &str = "the target evicts keys when it is full, and the source does not: for queues and locks, run \
+     `kvorum cluster settings --eviction noeviction`";
+
+const SLOTS_MOVED: &str = "slots of the Redis Cluster have moved during the import: run it again";
+
+/// A source and a target that are fit for an import.
+pub(crate) struct Servers {
+    options: Options,
+    address: Address,
+    source: Store,
+    target: Store,
+    is_cluster: bool,
+    warning: Option<String>,
+}
+
+impl Servers {
+    pub(crate) fn connect(options: Options, address: Address) -> Result<Servers, Error> {
+        let mut source = connect::source(&options, &address)?;
+        let mut target = connect::target(&options, Some(&address))?;
+        let theirs = source.info("default")?;
+        let ours = target.info("default")?;
+        sources::check(&theirs, &ours)?;
+        let is_cluster = sources::is_cluster_node(&theirs);
+        let warning = (evicts(&ours) && !evicts(&theirs)).then(|| MAY_EVICT.to_owned());
+        Ok(Servers { options, address, source, target, is_cluster, warning })
+    }
+
+    /// Copies the keys once, and compares both sides.
+    pub(crate) fn copy(self) -> Result<Report, Error> {
+        let Servers { options, address, mut source, target, is_cluster, warning } = self;
+        let mut report = if is_cluster && !options.shard {
+            let primaries = sources::primaries(&mut source)?;
+            let open = |(primary, _): &(String, String)| sources::open_primary(&options, &address, primary);
+            let mut all = primaries.iter().map(open).collect::<Result<Vec<_>, _>>()?;
+            all.extend(all.is_empty().then_some(source));
+            let mut report = copy_and_compare(Copy::new(&options, all, target, address.database)?)?;
+            if sources::primaries(&mut connect::source(&options, &address)?)? != primaries {
+                report.omit(SLOTS_MOVED.to_owned());
+            }
+            report
+        } else {
+            copy_and_compare(Copy::new(&options, vec![source], target, address.database)?)?
+        };
+        report.warnings.extend(warning);
+        Ok(report)
+    }
+
+    /// Replicates the source until `is_ending` is set, and compares both sides.
+    pub(crate) fn follow(self, is_ending: &AtomicBool) -> Result<Report, Error> {
+        if self.is_cluster {
+            return Err(Error::Invalid(CANNOT_FOLLOW.to_owned()));
+        }
+        let mut report = follow::run(self.options, self.address, is_ending)?;
+        report.warnings.extend(self.warning);
+        Ok(report)
+    }
+}
+
+fn copy_and_compare(mut copy: Copy) -> Result<Report, Error> {
+    copy.copy()?;
+    copy.compare()
+}
+
+fn evicts(info: &Info) -> bool {
+    info.text("maxmemory_policy") != "noeviction" && info.number("maxmemory") > 0
+}

@@ -1,0 +1,83 @@
+//! Names for the import's own keys. With several shards, each must be in the hash slot of the key that it serves.
+
+use bytes::Bytes;
+
+use super::store::Store;
+use crate::import::error::Error;
+use crate::model::{Database, HashSlot, KeyScope, Placement, Rule, Rules};
+
+/// A part of the name of each such key.
+pub(crate) const MARK: &str = "kvorum-import:";
+
+/// The placement of keys in the target.
+#[derive(Debug, Default)]
+pub(crate) struct Layout {
+    rules: Rules,
+    /// For each hash slot, a number whose digits hash to it. Empty with one shard.
+    tags: Vec<u32>,
+}
+
+impl Layout {
+    pub(crate) fn read(target: &mut Store) -> Result<Layout, Error> {
+        let info = target.info("placement")?;
+        if info.number("placement_split") == 0 {
+            return Ok(Layout::default());
+        }
+        let rules = (0..).map_while(|number| rule(info.text(&format!("placement_rule{number}"))));
+        let mut tags = vec![0; HashSlot::all().count()];
+        let mut missing = tags.len();
+        for tag in 1.. {
+            let known = &mut tags[HashSlot::of(format!("{tag}").as_bytes()).index()];
+            if *known == 0 {
+                (*known, missing) = (tag, missing - 1);
+            }
+            if missing == 0 {
+                break;
+            }
+        }
+        Ok(Layout { rules: Rules::new(rules.collect()), tags })
+    }
+
+    pub(crate) fn is_split(&self) -> bool {
+        !self.tags.is_empty()
+    }
+
+    /// An atomic request may use all keys of one slot. With one shard, that is every key.
+    pub(crate) fn slot(&self, database: Database, key: &[u8]) -> HashSlot {
+        if self.is_split() { self.rules.slot(database, key) } else { HashSlot::TOGETHER }
+    }
+
+    /// A name with `label` that the same rule places in the slot of `key`.
+    pub(crate) fn beside(&self, database: Database, key: &[u8], label: &str) -> Vec<u8> {
+        let own = KeyScope { database: Some(database), prefix: Bytes::copy_from_slice(key) };
+        let rule = self.rules.list().iter().find(|rule| rule.scope.covers(&own));
+        self.name(rule.map_or(&[][..], |rule| &rule.scope.prefix), label, self.slot(database, key))
+    }
+
+    /// A database and a name with `label` in a slot. They depend on nothing but the layout.
+    pub(crate) fn in_slot(&self, slot: HashSlot, label: &str) -> (Database, Vec<u8>) {
+        let prefixes =
+            [&[][..]].into_iter().chain(self.rules.list().iter().map(|rule| &rule.scope.prefix[..]));
+        let mut places = prefixes.flat_map(|prefix| {
+            Database::all().map(move |database| (database, self.name(prefix, label, slot)))
+        });
+        let found = places.find(|(database, name)| self.slot(*database, name) == slot);
+        found.expect("the slot is that of a key, so the scope of some rule has it")
+    }
+
+    fn name(&self, prefix: &[u8], label: &str, slot: HashSlot) -> Vec<u8> {
+        let tag = self.tags.get(slot.index()).map(|tag| format!("{{{tag}}}")).unwrap_or_default();
+        [prefix, MARK.as_bytes(), label.as_bytes(), tag.as_bytes()].concat()
+    }
+}
+
+/// Reads `placement=NAME,database=NUMBER,prefix=HEX`. The number is empty for all databases.
+fn rule(line: &str) -> Option<Rule> {
+    let (name, rest) = line.strip_prefix("placement=")?.split_once(",database=")?;
+    let (database, hex) = rest.split_once(",prefix=")?;
+    let prefix = (0..hex.len()).step_by(2).map(|at| u8::from_str_radix(hex.get(at..at + 2)?, 16).ok());
+    Some(Rule {
+        scope: KeyScope { database: Database::parse(database).ok(), prefix: prefix.collect::<Option<_>>()? },
+        placement: Placement::ALL.into_iter().find(|placement| placement.name() == name)?,
+    })
+}
