@@ -11,7 +11,7 @@ use crate::cli::time;
 /// take a wrong `--url` for one.
 const WRONG_PATH: [&str; 3] = ["there is no such path", "this listener knows", "this socket is for"];
 
-pub(crate) const LOGIN_ADVICE: &str = " (use `kvorum login`, or add --data-dir DIR on the node's machine)";
+const LOGIN_ADVICE: &str = " (use `kvorum login`, or add --data-dir DIR on the node's machine)";
 
 /// A request to a server.
 #[derive(Default)]
@@ -52,6 +52,11 @@ impl Answer {
 
     /// The answer if it is a success; else a failure with the text of the problem document.
     pub(crate) fn success(self) -> Result<Answer, Failure> {
+        self.success_or_advise(LOGIN_ADVICE)
+    }
+
+    /// As [`Answer::success`], with other advice for a missing login.
+    pub(crate) fn success_or_advise(self, login_advice: &str) -> Result<Answer, Failure> {
         if (200..300).contains(&self.status) {
             return Ok(self);
         }
@@ -60,22 +65,28 @@ impl Answer {
             let text = "not a Kvorum response: check the URL";
             return Err(Failure::new(Exit::Refused, format!("status {}, {text}", self.status)));
         }
-        let text = |field: &str| problem[field].as_str().map(str::to_owned);
-        let code = text("code").unwrap_or_else(|| format!("status {}", self.status));
-        let detail = text("detail").unwrap_or_else(|| "the server rejected the request".to_owned());
-        let exit = match (code.as_str(), problem["applied"].as_str()) {
-            ("not-found", _) if !WRONG_PATH.iter().any(|start| detail.starts_with(start)) => Exit::Negative,
-            ("precondition-failed", _) => Exit::Precondition,
-            ("compacted", _) => Exit::Compacted,
-            (_, Some("unknown")) => Exit::UnknownOutcome,
-            _ => Exit::Refused,
-        };
-        let version = problem["version"].as_u64().map(|version| format!(" (current version: {version})"));
-        let login = detail.starts_with("log in first").then(|| LOGIN_ADVICE.to_owned());
-        let more = version.or(login).or_else(|| gone(&problem["gone"])).unwrap_or_default();
-        let message = format!("{detail}{more} [{code}]");
-        Err(Failure { exit, message, problem: Some(Box::new(problem)) })
+        Err(rejection(self.status, problem, login_advice))
     }
+}
+
+/// The failure for a problem document. A wrong path and a missing login have no code of their own, so only their detail
+/// identifies them.
+fn rejection(status: u16, problem: Value, login_advice: &str) -> Failure {
+    let text = |field: &str| problem[field].as_str().map(str::to_owned);
+    let code = text("code").unwrap_or_else(|| format!("status {status}"));
+    let detail = text("detail").unwrap_or_else(|| "the server rejected the request".to_owned());
+    let exit = match (code.as_str(), problem["applied"].as_str()) {
+        ("not-found", _) if !WRONG_PATH.iter().any(|start| detail.starts_with(start)) => Exit::Negative,
+        ("precondition-failed", _) => Exit::Precondition,
+        ("compacted", _) => Exit::Compacted,
+        (_, Some("unknown")) => Exit::UnknownOutcome,
+        _ => Exit::Refused,
+    };
+    let version = problem["version"].as_u64().map(|version| format!(" (current version: {version})"));
+    let login = detail.starts_with("log in first").then(|| login_advice.to_owned());
+    let more = version.or(login).or_else(|| gone(&problem["gone"])).unwrap_or_default();
+    let message = format!("{detail}{more} [{code}]");
+    Failure { exit, message, problem: Some(Box::new(problem)) }
 }
 
 /// Why and when a key was removed, from the problem document.

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::certificate::date;
 use crate::cli::arguments::accounts::{Audit, Grants, Login, PasswordSource, Role, Token, User};
 use crate::cli::arguments::server::Server;
-use crate::cli::client::exchange::{Answer, Call, LOGIN_ADVICE};
+use crate::cli::client::exchange::{Answer, Call};
 use crate::cli::client::http::call;
 use crate::cli::client::tokens;
 use crate::cli::exit::{Exit, Failure};
@@ -61,22 +61,21 @@ pub(crate) fn token(command: &Token) -> Result<Exit, Failure> {
     let (Token::List { owner, .. } | Token::Create { owner, .. } | Token::Rm { owner, .. }) = command;
     let server = &owner.server;
     let Some(name) = &owner.login else {
-        return manage_tokens(command, server, None).map_err(|mut failure| {
-            // The admin socket has no user, and so no tokens of its own.
-            if server.data_dir.is_some() {
-                failure.message =
-                    failure.message.replace(LOGIN_ADVICE, " (with --data-dir, add --user NAME)");
-            }
-            failure
-        });
+        return manage_tokens(command, server, None);
     };
     let password = owner.password.known("Password: ")?;
     within_session(server, (name, &password), |server, cookie| manage_tokens(command, server, cookie))
 }
 
 fn manage_tokens(command: &Token, server: &Server, cookie: Option<&str>) -> Result<Exit, Failure> {
-    let send =
-        |method, path: &str, body: Option<&Value>| request(server, method, path, body, cookie)?.success();
+    let send = |method, path: &str, body: Option<&Value>| {
+        let answer = request(server, method, path, body, cookie)?;
+        match (&server.data_dir, cookie) {
+            // The admin socket has no user, and so no tokens of its own.
+            (Some(_), None) => answer.success_or_advise(" (with --data-dir, add --user NAME)"),
+            _ => answer.success(),
+        }
+    };
     match command {
         Token::List { user, .. } => {
             list_tokens(server, &send("GET", &with_user("/v1/auth/tokens", user.as_deref()), None)?.json()?)
