@@ -105,7 +105,7 @@ fn every_file_says_what_it_is_for() {
 
 #[test]
 fn config_keys_stand_in_the_documents() {
-    check(papers::check_keys);
+    check(|project| papers::check_keys(project, kvorum::config::KEYS));
 }
 
 #[test]

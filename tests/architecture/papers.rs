@@ -1,74 +1,51 @@
 //! The pages in `src/docs` name the facts that users rely on: every config key with its default, every exit
 //! code, every metric.
 //!
-//! Config keys are the literals of the shape `section.key` in `src/config/keys.rs`, each followed by two more: default and
-//! meaning. `configuration.md` has exactly one row for each, with these words, between the lines
+//! `configuration.md` has exactly one row for each config key, with its default and its meaning, between the lines
 //! `<!-- config keys: begin -->` and `<!-- config keys: end -->`. The exit codes in `command_line.md` are the rows at the
 //! head of `src/cli/mod.rs`. Metric names are the literals that start with `kvorum_`. They stand in `metrics.md`, and in
 //! the code only in `src/telemetry/metrics`.
 
-use std::collections::BTreeMap;
+use kvorum::config::Key;
 
 use crate::project::{Project, Violation};
-use crate::syntax::Source;
-use crate::tokens::Kind;
 
 const CONFIGURATION: &str = "src/docs/configuration.md";
 const COMMAND_LINE: &str = "src/docs/command_line.md";
 const METRICS: &str = "src/docs/metrics.md";
 const METRICS_SOURCES: &str = "src/telemetry/metrics/";
-const KEYS: &str = "src/config/keys.rs";
 const KEY_TABLE: &str = "config keys";
 const EXIT_CODES: &str = "src/cli/mod.rs";
 const EXIT_CODE_TABLE: &str = "exit codes";
 
 /// The page on configuration has one row for every config key of the code, and no other.
-pub(crate) fn check_keys(project: &Project) -> Vec<Violation> {
-    if !project.sources.keys().any(|file| file.starts_with("src/config/")) {
-        return Vec::new();
-    }
-    let Some(source) = project.sources.get(KEYS) else {
-        return vec![Violation::new(KEYS, 1, "the table of config keys is missing")];
-    };
+pub(crate) fn check_keys(project: &Project, keys: &[Key]) -> Vec<Violation> {
     let (table, first_line) = marked_table(project, CONFIGURATION, KEY_TABLE);
-    let coded: BTreeMap<String, usize> = rows(source).collect();
+    let coded: Vec<String> = keys.iter().map(row).collect();
     let mut violations = Vec::new();
-    if coded.is_empty() {
+    for row in coded.iter().filter(|row| !table.lines().any(|line| line == *row)) {
         violations.push(Violation::new(
-            KEYS,
-            1,
-            "holds no key of the shape `section.key` with default and meaning",
-        ));
-    }
-    for (row, line) in coded.iter().filter(|(row, _)| !table.lines().any(|line| line == row.as_str())) {
-        violations.push(Violation::new(
-            KEYS,
-            *line,
-            format!("the table of {CONFIGURATION} lacks the row\n    {row}"),
+            CONFIGURATION,
+            first_line,
+            format!("the table lacks the row\n    {row}"),
         ));
     }
     for (at, row) in table.lines().enumerate().filter(|(_, row)| row.starts_with("| `")) {
-        if !coded.contains_key(row) {
+        if !coded.iter().any(|known| known == row) {
             violations.push(Violation::new(
                 CONFIGURATION,
                 first_line + at,
-                format!("{KEYS} has no key for\n    {row}"),
+                format!("there is no key for\n    {row}"),
             ));
         }
     }
     violations
 }
 
-/// The rows that the table must have, with the lines of their keys. A key made by `seed(..)` says that it is one.
-fn rows(source: &Source) -> impl Iterator<Item = (String, usize)> {
-    let text = |at: usize| source.tokens.get(at).filter(|t| t.kind == Kind::Text).map(|t| t.text.as_str());
-    source.texts().filter(|(at, t)| is_key(&t.text) && !source.is_test(*at)).filter_map(move |(at, key)| {
-        let (default, meaning) = (text(at + 2)?, text(at + 4)?);
-        let seeds = at > 1 && source.tokens[at - 2].is("seed");
-        let note = if seeds { "; applies only to a new cluster" } else { "" };
-        let default = if default.is_empty() { "none".to_owned() } else { format!("`{default}`") };
-        Some((format!("| `{}` | {default} | {meaning}{note} |", key.text), key.line))
-    })
+fn row(key: &Key) -> String {
+    let note = if key.seeds { "; applies only to a new cluster" } else { "" };
+    let default = if key.default.is_empty() { "none".to_owned() } else { format!("`{}`", key.default) };
+    format!("| `{}` | {default} | {}{note} |", key.name, key.doc)
 }
 
 /// Every metric name stands in the page on metrics and in the folder for metrics. (`kvorum_cluster` is a label.)
@@ -130,15 +107,6 @@ fn marked_table<'a>(project: &'a Project, page: &str, name: &str) -> (&'a str, u
     (rest.split_once(&end).map_or("", |(table, _)| table), before.lines().count() + 1)
 }
 
-/// `section.key` in lower case.
-fn is_key(text: &str) -> bool {
-    let word = |part: &str| {
-        part.starts_with(|c: char| c.is_ascii_lowercase())
-            && part.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_')
-    };
-    text.split_once('.').is_some_and(|(section, key)| word(section) && word(key))
-}
-
 /// The names of cookies, which look like metrics.
 const COOKIES: [&str; 2] = ["kvorum_session", "kvorum_theme"];
 
@@ -154,54 +122,44 @@ fn is_metric(text: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn keys(code: &str, table: &str) -> Vec<String> {
+    fn keys(table: &str) -> Vec<String> {
         let page = format!(
             "# Kvorum\n`not.counted`\n<!-- config keys: begin -->\n{table}\n<!-- config keys: end -->\n`nor.this`"
         );
-        let files = [(KEYS, code), ("src/config/mod.rs", ""), (CONFIGURATION, page.as_str())];
-        check_keys(&Project::planted(&files)).iter().map(ToString::to_string).collect()
+        let key =
+            |name, default, doc, seeds| Key { name, default, doc, seeds, secret: false, takes_empty: false };
+        let keys =
+            [key("http.listen", "1:80", "Address", false), key("store.max_keys", "0", "Most keys", true)];
+        check_keys(&Project::planted(&[(CONFIGURATION, page.as_str())]), &keys)
+            .iter()
+            .map(ToString::to_string)
+            .collect()
     }
 
-    const CODE: &str = "const KEYS: &[Key] = &[key(\"http.listen\", \"1:80\", \"Address\"),\n\
-                        seed(\"store.max_keys\", \"0\", \"Most keys\")]; const X: &str = \"No.key\";\n\
-                        #[cfg(test)] mod tests { const Y: &str = (\"a.b\", \"c\", \"d\"); }";
     const LISTEN: &str = "| `http.listen` | `1:80` | Address |";
     const MAX_KEYS: &str = "| `store.max_keys` | `0` | Most keys; applies only to a new cluster |";
 
     #[test]
     fn keys_of_code_and_page_are_the_same() {
         let head = "| key | default | meaning |\n|---|---|---|";
-        assert_eq!(keys(CODE, &format!("{head}\n{LISTEN}\n{MAX_KEYS}")), Vec::<String>::new());
-        let expected = [format!(
-            "src/config/keys.rs:2: the table of src/docs/configuration.md lacks the row\n    {MAX_KEYS}"
-        )];
-        assert_eq!(keys(CODE, LISTEN), expected);
+        assert_eq!(keys(&format!("{head}\n{LISTEN}\n{MAX_KEYS}")), Vec::<String>::new());
+        let expected = [format!("src/docs/configuration.md:3: the table lacks the row\n    {MAX_KEYS}")];
+        assert_eq!(keys(LISTEN), expected);
         let old = "| `store.old` | `0` | Gone |";
-        let expected = [format!("src/docs/configuration.md:5: src/config/keys.rs has no key for\n    {old}")];
-        assert_eq!(keys(CODE, &format!("{LISTEN}\n{old}\n{MAX_KEYS}")), expected);
+        let expected = [format!("src/docs/configuration.md:5: there is no key for\n    {old}")];
+        assert_eq!(keys(&format!("{LISTEN}\n{old}\n{MAX_KEYS}")), expected);
     }
 
     #[test]
     fn another_default_or_meaning_is_found() {
         for (from, to) in [("1:80", "1:81"), ("Address", "Port")] {
             let table = format!("{}\n{MAX_KEYS}", LISTEN.replace(from, to));
-            assert_eq!(keys(CODE, &table).len(), 2, "{to}");
+            assert_eq!(keys(&table).len(), 2, "{to}");
         }
         assert_eq!(
-            keys(CODE, &format!("{LISTEN}\n{}", MAX_KEYS.replace("; applies only to a new cluster", "")))
-                .len(),
+            keys(&format!("{LISTEN}\n{}", MAX_KEYS.replace("; applies only to a new cluster", ""))).len(),
             2
         );
-    }
-
-    #[test]
-    fn a_missing_table_is_found() {
-        let expected =
-            ["src/config/keys.rs:1: holds no key of the shape `section.key` with default and meaning"];
-        assert_eq!(keys("const A: &str = \"a.b\";", ""), expected);
-        let project = Project::planted(&[("src/config/load.rs", "")]);
-        assert_eq!(check_keys(&project)[0].what, "the table of config keys is missing");
-        assert!(check_keys(&Project::planted(&[("src/lib.rs", "")])).is_empty());
     }
 
     #[test]

@@ -3,12 +3,11 @@
 use std::sync::Arc;
 
 use super::edit_locks::EditLocks;
-use super::read_limit;
 use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{
-    Answer, Command, Database, Denial, Key, Level, Listing, Outcome, Principal, Query, Timestamp, Transaction,
+    Answer, Command, Database, Denial, Level, Listing, Outcome, Principal, Query, Timestamp, Transaction,
 };
-use crate::raft::{Consistency, KeyScan, Node, Read, Reply, View};
+use crate::raft::{Consistency, KeyScan, Node, Read, Reply};
 use crate::service::access::{AuditTrail, Authorizer};
 use crate::service::context::Context;
 use crate::service::error::Error;
@@ -86,40 +85,6 @@ impl Executor {
 
     fn refusal(&self, transaction: &Transaction, reads: &[(usize, Query)]) -> Option<Denial> {
         self.node.known_accounts(|accounts, now| accounts.refusal(transaction, reads, now))
-    }
-
-    /// A view with these keys.
-    pub(crate) async fn view<I: Iterator<Item = Key>>(
-        &self,
-        context: &Context<'_>,
-        keys: impl Fn() -> I,
-        consistency: Consistency,
-    ) -> Result<View<'static>, Error> {
-        self.access.check_staleness(consistency)?;
-        self.node
-            .view(context.principal, keys, consistency, context.deadline)
-            .await?
-            .map_err(|_| read_limit::exceeded())
-    }
-
-    /// A page of the keys of this shard.
-    pub(crate) async fn list_here(
-        &self,
-        context: &Context<'_>,
-        scan: &KeyScan,
-        consistency: Consistency,
-    ) -> Result<(Listing, Timestamp), Error> {
-        loop {
-            self.access.check_staleness(consistency)?;
-            let (page, now) = self.node.list(context.principal, scan, consistency, context.deadline).await?;
-            let page = page?;
-            let bytes = page.bytes() + size_of_val(page.items.as_slice());
-            if context.try_reserve(bytes) {
-                return Ok((page, now));
-            }
-            drop(page);
-            read_limit::wait_to_repeat(context, bytes).await?;
-        }
     }
 
     /// A page of this shard, if that has the hash slots with this digest.

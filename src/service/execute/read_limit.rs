@@ -8,8 +8,8 @@ use std::future::Future;
 
 use super::executor::Executor;
 use crate::model::limits::MAX_READ_BYTES;
-use crate::model::{Answer, Command, Item, Key, Principal, Query, Transaction};
-use crate::raft::Read;
+use crate::model::{Answer, Command, Item, Key, Listing, Principal, Query, Timestamp, Transaction};
+use crate::raft::{Consistency, KeyScan, Read, View};
 use crate::service::context::Context;
 use crate::service::error::Error;
 
@@ -22,6 +22,37 @@ pub(crate) fn exceeded() -> Error {
 }
 
 impl Executor {
+    /// A view with these keys.
+    pub(crate) async fn view<I: Iterator<Item = Key>>(
+        &self,
+        context: &Context<'_>,
+        keys: impl Fn() -> I,
+        consistency: Consistency,
+    ) -> Result<View<'static>, Error> {
+        self.access.check_staleness(consistency)?;
+        self.node.view(context.principal, keys, consistency, context.deadline).await?.map_err(|_| exceeded())
+    }
+
+    /// A page of the keys of this shard.
+    pub(crate) async fn list_here(
+        &self,
+        context: &Context<'_>,
+        scan: &KeyScan,
+        consistency: Consistency,
+    ) -> Result<(Listing, Timestamp), Error> {
+        loop {
+            self.access.check_staleness(consistency)?;
+            let (page, now) = self.node.list(context.principal, scan, consistency, context.deadline).await?;
+            let page = page?;
+            let bytes = page.bytes() + size_of_val(page.items.as_slice());
+            if context.try_reserve(bytes) {
+                return Ok((page, now));
+            }
+            drop(page);
+            wait_to_repeat(context, bytes).await?;
+        }
+    }
+
     /// Reads with `peek`. An answer that does not fit the budget is dropped, and read again once there is memory for it.
     pub(crate) async fn read_within_budget<F: Future<Output = Result<Read, Error>>>(
         &self,

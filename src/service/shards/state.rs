@@ -13,6 +13,7 @@ use crate::raft::Consistency;
 use crate::raft::message::{CrossingMessage, ShardCall, StatusReply, StatusRequest, Work};
 use crate::service::context::Context;
 use crate::service::error::Error;
+use crate::service::outage::Outage;
 
 /// How often a count checks that an earlier recount or purge has ended.
 const CHECK_INTERVAL: Duration = Duration::from_millis(20);
@@ -73,7 +74,7 @@ impl Shards {
                     store.tallies().map(|tally| (tally.bytes, tally.keys)).unzip();
             }
         });
-        read.map(|()| status).ok_or(Error::Unavailable("the node is not serving reads"))
+        read.map(|()| status).ok_or_else(|| Outage::NoReads.into())
     }
 
     pub(crate) async fn change(
