@@ -6,6 +6,8 @@
 //! head of `src/cli/mod.rs`. Metric names are the literals that start with `kvorum_`. They stand in `metrics.md`, and in
 //! the code only in `src/telemetry/metrics`.
 
+use std::collections::BTreeMap;
+
 use kvorum::config::Key;
 
 use crate::project::{Project, Violation};
