@@ -149,7 +149,7 @@ async fn run((loaded, reread): (Loaded, Reread), config: Config, raft: Handle) -
     tasks.spawn("hang-ups", follow_hang_ups(HangUps::listen()?, loaded, reread, tasks.stopped()));
     let (redis, cluster_port) = listen(&config, &extras, &gate, &tasks).await?;
     let disk: Arc<dyn Disk> = Arc::new(Real);
-    let mut opening = open(&config, extras.raft, &raft, &disk);
+    let mut opening = open(&config, extras.raft.clone(), &raft, &disk);
     let node = tokio::select! {
         node = &mut opening => node.map_err(|panic| Error::Broken(panic.to_string()))??,
         signal = signals.next() => {

@@ -40,6 +40,7 @@ impl Extras {
                 .map_err(|reason| invalid("proxy_protocol.from", reason))?,
             raft: raft::Extras {
                 policy: raw.store.policy,
+                registry: raw.store.registry.clone(),
                 undo_window: Duration::from_secs(raw.snapshot.undo_window_s),
             },
         })

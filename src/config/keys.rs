@@ -229,6 +229,11 @@ const BEFORE_STORE: &[Key] = &[
 ];
 
 const AFTER_STORE: &[Key] = &[
+    seed(
+        "store.eviction_rules",
+        "",
+        "Comma-separated eviction rules, such as `last collections, never database=0, normal database=0 prefix=cache:`",
+    ),
     key(
         "cluster.seeds",
         "",

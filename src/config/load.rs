@@ -231,6 +231,8 @@ fn setting_of(variable: &str) -> Option<(&str, &str)> {
     // Versions without these settings reject their regular names and ignore these, so they survive a rollback.
     match variable {
         "KVORUM_RESP_ADVERTISE" => return Some(("resp", "advertise")),
+        "KVORUM_EVICTION_RULES" => return Some(("store", "eviction_rules")),
+        "KVORUM_REDELIVER_POPS" => return Some(("store", "redeliver_pops")),
         "KVORUM_PROXY_PROTOCOL_FROM" => return Some(("proxy_protocol", "from")),
         _ => {}
     }

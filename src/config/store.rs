@@ -6,14 +6,18 @@ use serde::de::{DeserializeSeed, Error, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 
 use super::size::Size;
-use super::strict::whole;
-use crate::model::{Policy, SETTINGS, Setting, SettingType, SettingValue, Settings, SettingsChange};
+use super::strict::{list, whole};
+use crate::model::{
+    EvictionRules, Notifications, Policy, RegistryChange, SETTINGS, Setting, SettingType, SettingValue,
+    Settings, SettingsChange,
+};
 
 /// The checked settings of a new cluster.
 #[derive(Debug)]
 pub(super) struct Store {
     pub(super) settings: Settings,
     pub(super) policy: Policy,
+    pub(super) registry: Vec<RegistryChange>,
 }
 
 impl<'de> Deserialize<'de> for Store {
@@ -33,7 +37,12 @@ impl<'de> Visitor<'de> for StoreVisitor {
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Store, A::Error> {
         let mut assignments = Vec::new();
+        let mut rules = EvictionRules::default();
         while let Some(name) = map.next_key::<String>()? {
+            if name == "eviction_rules" {
+                rules = map.next_value::<Rules>()?.0;
+                continue;
+            }
             let key = format!("store.{name}");
             let setting = SETTINGS.iter().find(|setting| setting.seed.is_some_and(|seed| seed.key == key));
             let setting = setting.ok_or_else(|| Error::unknown_field(&name, &[]))?;
@@ -41,7 +50,22 @@ impl<'de> Visitor<'de> for StoreVisitor {
         }
         let (change, policy) = SettingsChange::of(&assignments);
         let settings = change.applied_to(Settings::default());
-        Ok(Store { settings, policy: policy.unwrap_or(settings.eviction.into()) })
+        // A switch is off in a new cluster anyway.
+        assignments.retain(|(_, value)| *value != SettingValue::Switch(false));
+        let mut registry: Vec<_> =
+            assignments.iter().filter_map(|(setting, value)| setting.registry_change(*value)).collect();
+        if rules != EvictionRules::default() {
+            registry.push(RegistryChange::EvictionRules { base: 0, rules: Box::new(rules) });
+        }
+        Ok(Store { registry, settings, policy: policy.unwrap_or(settings.eviction.into()) })
+    }
+}
+
+struct Rules(EvictionRules);
+
+impl<'de> Deserialize<'de> for Rules {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Rules, D::Error> {
+        EvictionRules::parse(&list(deserializer)?).map(Rules).map_err(Error::custom)
     }
 }
 
@@ -57,8 +81,15 @@ impl<'de> DeserializeSeed<'de> for ValueOf {
             SettingType::Policy => SettingValue::Policy(
                 Policy::parse(&String::deserialize(deserializer)?).map_err(Error::custom)?,
             ),
-            SettingType::Events | SettingType::Switch => {
-                return Err(Error::custom("only CONFIG SET changes this"));
+            SettingType::Switch => match String::deserialize(deserializer)?.to_lowercase().as_str() {
+                // The words of CONFIG SET work too.
+                "true" | "yes" => SettingValue::Switch(true),
+                "false" | "no" => SettingValue::Switch(false),
+                _ => return Err(Error::custom("expected true or false")),
+            },
+            SettingType::Events => {
+                let events = Notifications::parse(String::deserialize(deserializer)?.as_bytes());
+                SettingValue::Events(events.ok_or_else(|| Error::custom("unknown class of events"))?)
             }
         };
         self.0.check(value).map_err(Error::custom)?;

@@ -32,12 +32,23 @@ impl Recency {
 
     const USES_SHIFT: u32 = 61;
 
-    pub(crate) fn new(position: u64, uses: u64) -> Recency {
-        Recency(position | uses.min(Recency::MAX_USES) << Recency::USES_SHIFT)
+    /// From level 6 on, the two bits below the uses are the code of the eviction class.
+    const CLASS_SHIFT: u32 = 59;
+
+    pub(crate) fn new(position: u64, uses: u64, class_code: u8) -> Recency {
+        Recency(
+            position
+                | u64::from(class_code) << Recency::CLASS_SHIFT
+                | uses.min(Recency::MAX_USES) << Recency::USES_SHIFT,
+        )
     }
 
     pub(crate) fn position(self) -> u64 {
-        self.0 & ((1 << Recency::USES_SHIFT) - 1)
+        self.0 & ((1 << Recency::CLASS_SHIFT) - 1)
+    }
+
+    pub(crate) fn class_code(self) -> u8 {
+        (self.0 >> Recency::CLASS_SHIFT) as u8 & 3
     }
 
     pub(crate) fn uses(self) -> u64 {
@@ -60,8 +71,10 @@ impl Level {
     pub const TYPES: Level = Level(4);
     /// Adds the tags by which a node settles its writes after a failover, and the redelivery of pops.
     pub(crate) const TAGS: Level = Level(5);
+    /// Adds eviction rules.
+    pub(crate) const CLASSES: Level = Level(6);
     /// This binary's highest level.
-    pub const LATEST: Level = Level::TAGS;
+    pub const LATEST: Level = Level::CLASSES;
 
     /// The error text for a `subject` that needs this level in a cluster that is below it.
     pub(crate) fn requirement(self, subject: &str) -> String {

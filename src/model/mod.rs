@@ -9,6 +9,7 @@
 //! ```
 
 mod account;
+mod classes;
 pub(crate) mod code;
 pub mod codec;
 mod command;
@@ -29,6 +30,7 @@ mod policy;
 mod pops;
 mod query;
 mod registry;
+mod scope;
 mod setting_table;
 mod settings;
 mod shard;
@@ -42,6 +44,7 @@ pub use account::{
     User, UserId, UserName,
 };
 pub(crate) use account::{AllKeys, Channels, Restrictions};
+pub(crate) use classes::{Class, EvictionRules, RuleTarget};
 pub use codec::AccountRecord;
 pub use command::{Check, Command, Condition, Expiry, Mode, Transaction, TransactionTooLarge};
 pub(crate) use database::{Database, InvalidDatabase, Kind, Swap};
@@ -61,14 +64,15 @@ pub(crate) use pops::{HeldPop, PopId, Receipts};
 pub use query::{Answer, Found, Item, Page, Query};
 pub(crate) use query::{Demand, Listing};
 pub(crate) use registry::{RegistryChange, sha1_hex};
+pub(crate) use scope::KeyScope;
 pub(crate) use setting_table::{
     Assignment, MAX_VOTERS, SETTINGS, Setting, SettingType, SettingValue, Storage,
 };
 pub use settings::{Eviction, Settings, SettingsChange, UnknownEviction};
 pub use shard::ShardChange;
 pub(crate) use shard::{
-    AccountsCopy, Address, Attempt, Catalog, HashSlot, Import, Imported, KeyScope, Move, Operation, Phase,
-    Placement, Rule, Rules, Shard, ShardId, ShardState, SlotRange, SlotSet, Transfer,
+    AccountsCopy, Address, Attempt, Catalog, HashSlot, Import, Imported, Move, Operation, Phase, Placement,
+    Rule, Rules, Shard, ShardId, ShardState, SlotRange, SlotSet, Transfer,
 };
 pub(crate) use stream::{Consumer, Delivery, Group, Section, StreamHeader, StreamId};
 pub(crate) use tag::{FOREIGN_SENDER, Fence, Tag, TagRange, Tags};

@@ -52,9 +52,10 @@ impl Policy {
         }
     }
 
-    /// The policy of this name. The error lists all names.
+    /// The policy of this name, here or in Redis. The error lists all names.
     pub(crate) fn parse(name: &str) -> Result<Policy, String> {
-        let found = Policy::ALL.into_iter().find(|policy| policy.name() == name);
+        let found =
+            Policy::ALL.into_iter().find(|policy| policy.name() == name || policy.redis_name() == name);
         found.ok_or_else(|| format!("unknown eviction policy {name:?}: expected one of {}", Policy::names()))
     }
 

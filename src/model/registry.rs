@@ -14,6 +14,8 @@
 //! 9, change     Libraries        from level 5 on, as `model::library` encodes it
 //! 16, code, i64 Parameter        from level 5 on; without the number if it has no value
 //! 20, policy    Eviction         as `model::policy` numbers it
+//! 21, u64, rules  EvictionRules  from level 6 on, as `model::classes` encodes them
+//! 22, u64, u32  EvictionProgress only in snapshots; without the slot once all keys have their class
 //! ```
 
 use std::fmt::{self, Write};
@@ -22,6 +24,7 @@ use bytes::Bytes;
 use sha1::{Digest, Sha1};
 
 use super::pops::{decode_key, encode_key};
+use super::{EvictionRules, Slot};
 use super::{HeldPop, Key, LibraryChange, Notifications, Parameter, Policy, Receipts};
 
 /// `Debug` prints the length of a script only: it may hold values.
@@ -41,6 +44,16 @@ pub(crate) enum RegistryChange {
     Redelivery(bool),
     /// Refines the eviction policy of the settings.
     Eviction(Policy),
+    /// Replaces the rules whose hash is `base`, and starts to give all keys their new class.
+    EvictionRules {
+        base: u64,
+        rules: Box<EvictionRules>,
+    },
+    /// The number of evicted `last` keys, and the next slot to get its class.
+    EvictionProgress {
+        last_evictions: u64,
+        next: Option<Slot>,
+    },
     /// Keeps elements that the next mutation removes.
     HoldPop(Box<HeldPop>),
     /// Drops the held pops of a key that a command has deleted.
@@ -60,6 +73,13 @@ impl RegistryChange {
             RegistryChange::Parameter(parameter, value) => coded(16, |out| parameter.encode(*value, out)),
             RegistryChange::Redelivery(is_on) => vec![5, u8::from(*is_on)],
             RegistryChange::Eviction(policy) => vec![20, *policy as u8],
+            RegistryChange::EvictionRules { base, rules } => {
+                [&[21][..], &base.to_le_bytes(), &rules.encode()].concat()
+            }
+            RegistryChange::EvictionProgress { last_evictions, next } => coded(22, |out| {
+                out.extend(last_evictions.to_le_bytes());
+                out.extend(next.iter().flat_map(|next| next.0.to_le_bytes()));
+            }),
             RegistryChange::HoldPop(pop) => coded(6, |out| pop.encode(out)),
             RegistryChange::ForgetPops(key) => coded(7, |out| encode_key(key, out)),
             RegistryChange::SettlePops(receipts) => coded(8, |out| receipts.encode(out)),
@@ -80,6 +100,22 @@ impl RegistryChange {
             }
             [5, flag @ (0 | 1)] => Some(RegistryChange::Redelivery(*flag == 1)),
             [20, code] => Policy::ALL.get(usize::from(*code)).copied().map(RegistryChange::Eviction),
+            [21, rest @ ..] => {
+                let (base, rules) = rest.split_first_chunk()?;
+                Some(RegistryChange::EvictionRules {
+                    base: u64::from_le_bytes(*base),
+                    rules: Box::new(EvictionRules::decode(rules)?),
+                })
+            }
+            [22, rest @ ..] => {
+                let (count, slot) = rest.split_first_chunk()?;
+                let next = if slot.is_empty() {
+                    None
+                } else {
+                    Some(Slot(u32::from_le_bytes(slot.try_into().ok()?)))
+                };
+                Some(RegistryChange::EvictionProgress { last_evictions: u64::from_le_bytes(*count), next })
+            }
             [6, pop @ ..] => Some(RegistryChange::HoldPop(Box::new(HeldPop::decode(pop)?))),
             [7, key @ ..] => {
                 let mut rest = key;
@@ -95,7 +131,8 @@ impl RegistryChange {
         16 + match self {
             RegistryChange::AddScript { source, .. } => source.len(),
             RegistryChange::Libraries(change) => change.size(),
-            RegistryChange::Eviction(_) => 0,
+            RegistryChange::Eviction(_) | RegistryChange::EvictionProgress { .. } => 0,
+            RegistryChange::EvictionRules { rules, .. } => rules.encode().len(),
             RegistryChange::HoldPop(pop) => pop.size(),
             RegistryChange::ForgetPops(key) => key.as_bytes().len(),
             RegistryChange::SettlePops(receipts) => receipts.size(),
@@ -125,6 +162,10 @@ impl fmt::Debug for RegistryChange {
             RegistryChange::Parameter(parameter, value) => write!(f, "Parameter({parameter:?}, {value:?})"),
             RegistryChange::Redelivery(is_on) => write!(f, "Redelivery({is_on})"),
             RegistryChange::Eviction(policy) => write!(f, "Eviction({})", policy.name()),
+            RegistryChange::EvictionRules { rules, .. } => {
+                write!(f, "EvictionRules({} rules)", rules.list().count())
+            }
+            RegistryChange::EvictionProgress { next, .. } => write!(f, "EvictionProgress({next:?})"),
             RegistryChange::HoldPop(pop) => pop.fmt(f),
             RegistryChange::ForgetPops(key) => write!(f, "ForgetPops({key:?})"),
             RegistryChange::SettlePops(receipts) => receipts.fmt(f),

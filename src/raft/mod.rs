@@ -68,7 +68,8 @@ pub(crate) use status::Saves;
 pub use status::{Compaction, Figures, LeaderFigures, Status, StoreStatus, Taken};
 
 pub(crate) use crate::store::{
-    AccountTotals, Assembler, Collection, Events, Fault, KeyScan, Permit, Stored, Stream, Value, View, parts,
+    AccountTotals, Assembler, ClassStats, Collection, Events, Fault, KeyScan, Permit, Stored, Stream, Value,
+    View, parts,
 };
 /// The accounts in the store, and the rights of a principal.
 pub use crate::store::{Accounts, Rights};

@@ -12,7 +12,7 @@ use tokio::task::{block_in_place, yield_now};
 use super::{Config, PeerConfig, SnapshotConfig};
 use crate::clock::Clock;
 use crate::disk::Disk;
-use crate::model::{Level, Policy, Settings};
+use crate::model::{Level, Policy, RegistryChange, Settings};
 use crate::wal;
 
 /// Apply pauses after this many commands.
@@ -73,10 +73,12 @@ impl Options {
 }
 
 /// The options that [`Options`] has no field for.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Extras {
     /// The eviction policy of a new cluster.
     pub(crate) policy: Policy,
+    /// Its further settings and its eviction rules, if it starts at level 6.
+    pub(crate) registry: Vec<RegistryChange>,
     /// How far back earlier states can be rebuilt.
     pub(crate) undo_window: Duration,
 }

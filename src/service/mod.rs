@@ -58,6 +58,7 @@ pub use backup::Backup;
 pub(crate) use blocking::{OpenPop, Waiter};
 pub(crate) use caller::Forwarded;
 pub use caller::{Caller, Origin, SessionChange};
+pub(crate) use cluster::EvictionView;
 pub use cluster::{ClusterView, MAX_VOTERS, MemberState, Quorum};
 pub use config::Config;
 pub(crate) use context::Requester;
@@ -91,7 +92,7 @@ pub use crate::commands::{ScriptConfig, integer};
 pub(crate) use crate::history::SlowDetails;
 pub use crate::history::{Audit, FIGURES, Kind, Sample, Slow};
 pub use crate::model::code::Code;
-pub(crate) use crate::raft::{Base, Collection, KeyScan, Liveness, Stream};
+pub(crate) use crate::raft::{Base, ClassStats, Collection, KeyScan, Liveness, Stream};
 pub use crate::raft::{
     Cluster, Compaction, Consistency, Gone, MemberStatus, Read, Reply, Status, StoreStatus, Taken,
     entry_bytes,

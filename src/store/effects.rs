@@ -1,7 +1,8 @@
 //! The effects of log entries.
 
 use crate::model::{
-    Answer, Database, FailedCheck, Kind, Notifications, Outcome, Reason, Signal, Swap, Timestamp, Version,
+    Answer, Class, Database, FailedCheck, Kind, Notifications, Outcome, Reason, Signal, Swap, Timestamp,
+    Version,
 };
 use crate::store::Side;
 use crate::store::events::EventBuffer;
@@ -54,6 +55,8 @@ struct Entry {
     key_end: usize,
     version: Version,
     reason: Reason,
+    /// Only that of an evicted key is known.
+    class: Class,
     position: u64,
 }
 
@@ -184,6 +187,11 @@ impl Effects {
         self.removals.iter().skip(count).map(|entry| entry.database)
     }
 
+    /// The class of each of [`Effects::removals_after`], if it is an eviction.
+    pub(crate) fn classes_after(&self, count: usize) -> impl Iterator<Item = Class> {
+        self.removals.iter().skip(count).map(|entry| entry.class)
+    }
+
     /// The databases that have exchanged their keys with others.
     pub(crate) fn swapped(&self) -> &[Database] {
         &self.swapped
@@ -228,7 +236,21 @@ impl Effects {
         }
         self.arena.extend_from_slice(key);
         let key_end = self.arena.len();
-        self.removals.push(Entry { database, key_end, version, reason, position: self.position });
+        self.removals.push(Entry {
+            database,
+            key_end,
+            version,
+            reason,
+            class: Class::Normal,
+            position: self.position,
+        });
+    }
+
+    /// Notes that the latest removal has evicted a `last` key.
+    pub(super) fn mark_last_class(&mut self) {
+        if let Some(entry) = self.removals.last_mut() {
+            entry.class = Class::Last;
+        }
     }
 
     /// Adds the notification of an event, if the setting has its class.

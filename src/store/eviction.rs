@@ -5,6 +5,9 @@
 //! (deadline, slot), `lfu` the entry with the highest `age / (1 + weight × uses)`, `volatile-lfu` the same among those
 //! with a deadline. The random policies draw a rank from the hash of the store's counters, so all replicas draw the same.
 //!
+//! The policy chooses among the normal keys, and at times the `last` ones: see [`Class`]. Each class has lists, a heap and
+//! ranks of its own, so no search passes a protected key.
+//!
 //! The keys of the running transaction or round are never victims. From level 4 on, a pipeline protects only the key of
 //! its running command. The keys of a transfer between shards are never victims either. If a draw hits one of these keys,
 //! the least recently used entry goes instead. Further draws could take long when most keys are protected.
@@ -19,7 +22,7 @@ use super::hash::words;
 use super::level::{LIMIT_STEPS, WEIGHT_UNIT};
 use super::limits::Need;
 use super::state::Store;
-use crate::model::{Eviction, Key, Policy, Reason, Touch};
+use crate::model::{Class, Eviction, Key, Policy, Reason, Touch};
 use crate::store::keyspace::{Keyspace, Place, cost_of};
 
 impl Store {
@@ -53,8 +56,10 @@ impl Store {
         is_over
             && match self.settings.eviction {
                 Eviction::NoEviction => false,
-                Eviction::Lru | Eviction::Lfu => self.databases.unpinned().0.keys > 0,
-                Eviction::VolatileLru | Eviction::VolatileTtl => self.databases.unpinned().1.keys > 0,
+                Eviction::Lru | Eviction::Lfu => self.databases.unpinned(Class::Last).all.keys > 0,
+                Eviction::VolatileLru | Eviction::VolatileTtl => {
+                    self.databases.unpinned(Class::Last).volatile.keys > 0
+                }
             }
     }
 
@@ -91,7 +96,7 @@ impl Store {
         if !self.guard.is_armed() {
             self.guard.arm(&mut self.databases, protected, self.now);
         }
-        if !need.is_within(self.guard.open(policy)) {
+        if !need.is_within(self.guard.open(policy, Class::Last)) {
             return false;
         }
         let left = self.free_up(need, policy, usize::MAX, effects);
@@ -115,7 +120,7 @@ impl Store {
             // Expired entries go first: they are absent already, so nobody loses anything.
             let (victim, reason) = match self.first_expired() {
                 Some(expired) => (expired, Reason::Expired),
-                None => match self.victim(policy) {
+                None => match self.victim(policy, self.highest_victim_class(need, policy)) {
                     Some(victim) => (victim, Reason::Evicted),
                     None => break,
                 },
@@ -139,47 +144,73 @@ impl Store {
         need
     }
 
-    fn victim(&mut self, policy: Policy) -> Option<Place> {
+    /// `Last` if those keys exceed their half of a limit that is reached, or if no normal key can go.
+    fn highest_victim_class(&self, need: Need, policy: Policy) -> Class {
+        let last = self.databases.of_class(Class::Last);
+        if last.keys == 0 {
+            return Class::Normal;
+        }
+        let never = self.databases.of_class(Class::Never);
+        let limits = self.targets(&self.settings);
+        let is_over_half = need.bytes > 0 && last.bytes > limits.max_bytes.saturating_sub(never.bytes) / 2
+            || need.keys > 0 && last.keys > limits.max_keys.saturating_sub(never.keys) / 2;
+        if is_over_half || self.guard.open(policy.base(), Class::Normal).keys == 0 {
+            Class::Last
+        } else {
+            Class::Normal
+        }
+    }
+
+    /// The next victim among the class `highest` and the lower ones.
+    fn victim(&mut self, policy: Policy, highest: Class) -> Option<Place> {
         match policy {
             Policy::NoEviction => None,
-            Policy::Lru | Policy::VolatileLru | Policy::Lfu | Policy::VolatileLfu => self.stalest(policy),
-            Policy::VolatileTtl => self.first_to_expire(),
+            Policy::Lru | Policy::VolatileLru | Policy::Lfu | Policy::VolatileLfu => {
+                self.stalest(policy, highest)
+            }
+            Policy::VolatileTtl => self.first_to_expire(highest),
             Policy::Random | Policy::VolatileRandom => {
-                self.draw(policy == Policy::VolatileRandom).or_else(|| self.stalest(policy))
+                self.draw(policy == Policy::VolatileRandom, highest).or_else(|| self.stalest(policy, highest))
             }
         }
     }
 
     /// A random entry, unless that must stay.
-    fn draw(&mut self, is_volatile_only: bool) -> Option<Place> {
-        let count = |keyspace: &Keyspace| {
-            if is_volatile_only { keyspace.volatile_totals.keys } else { keyspace.totals.keys }
+    fn draw(&mut self, is_volatile_only: bool, highest: Class) -> Option<Place> {
+        let groups = || {
+            self.databases.iter().flat_map(|keyspace| highest.and_lower().map(move |class| (keyspace, class)))
         };
-        let total = self.databases.iter().map(count).sum();
+        let count = |keyspace: &Keyspace, class| keyspace.of_class(class).get(is_volatile_only).keys;
+        let total = groups().map(|(keyspace, class)| count(keyspace, class)).sum();
         let mut rank = words([self.recency, self.counters().evictions, total]).checked_rem(total)?;
-        let keyspace = self
-            .databases
-            .iter()
-            .find(|keyspace| rank.checked_sub(count(keyspace)).map(|rest| rank = rest).is_none())?;
-        let address = keyspace.slots.get(keyspace.ranks.select(is_volatile_only, rank)?)?;
+        let (keyspace, class) = groups().find(|(keyspace, class)| {
+            rank.checked_sub(count(keyspace, *class)).map(|rest| rank = rest).is_none()
+        })?;
+        let address = keyspace.slots.get(keyspace.ranks[class as usize].select(is_volatile_only, rank)?)?;
         let place = Place { database: keyspace.database, address };
         let must_stay =
             self.guard.protects(place.database, &self.databases.at(place)) || self.is_pinned(place);
         (!must_stay).then_some(place)
     }
 
-    fn stalest(&mut self, policy: Policy) -> Option<Place> {
+    fn stalest(&mut self, policy: Policy, highest: Class) -> Option<Place> {
         let weight = if policy.counts_uses() { self.weight } else { 0 };
         loop {
-            let tails = self.databases.iter().flat_map(|keyspace| {
-                let cursors = keyspace.lists.cursors(policy.base() == Eviction::VolatileLru);
-                cursors.map(|address| Place { database: keyspace.database, address })
-            });
-            let place = tails.max_by_key(|place| {
-                let record = self.databases.at(*place);
-                let age = self.recency - record.position();
-                (age.saturating_mul(WEIGHT_UNIT) / (WEIGHT_UNIT + weight * record.uses()), age)
-            })?;
+            let mut stalest = None;
+            for keyspace in self.databases.iter() {
+                for class in highest.and_lower() {
+                    for address in keyspace.lists.cursors(class, policy.base() == Eviction::VolatileLru) {
+                        let record = keyspace.records.at(address);
+                        let age = self.recency - record.position();
+                        let rank =
+                            (age.saturating_mul(WEIGHT_UNIT) / (WEIGHT_UNIT + weight * record.uses()), age);
+                        if stalest.is_none_or(|(highest_rank, _)| rank >= highest_rank) {
+                            stalest = Some((rank, Place { database: keyspace.database, address }));
+                        }
+                    }
+                }
+            }
+            let (_, place) = stalest?;
             let keyspace = &mut self.databases[place.database];
             let record = keyspace.records.at(place.address);
             if !self.guard.protects(place.database, &record) {
@@ -189,12 +220,10 @@ impl Store {
         }
     }
 
-    fn first_to_expire(&mut self) -> Option<Place> {
+    fn first_to_expire(&mut self, highest: Class) -> Option<Place> {
         loop {
-            let place = self
-                .databases
-                .in_slot(self.databases.first_deadline()?.1)
-                .expect("a deadline belongs to an entry");
+            let (_, slot) = self.databases.first_of(|keyspace| keyspace.deadlines.first_up_to(highest))?;
+            let place = self.databases.in_slot(slot).expect("a deadline belongs to an entry");
             if self.is_pinned(place) {
                 self.park(place);
                 continue;

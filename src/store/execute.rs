@@ -13,6 +13,7 @@ use super::level::cost;
 use super::limits::{Limits, Need};
 use super::pops::deleted_key;
 use super::state::Store;
+use super::transaction::is_use;
 use super::verdict::Verdict;
 use super::write::Target;
 use crate::model::{
@@ -168,7 +169,14 @@ impl Store {
         let record = target.found.map(|place| self.databases.at(place));
         let decision = decide(command, record.map(Current::from), self.now, self.settings.max_value_bytes);
         match decision.expect("the command is about a key") {
-            Decision::Leave(outcome) => outcome,
+            Decision::Leave(outcome) => {
+                if let Some(place) =
+                    target.found.filter(|_| self.level >= Level::CLASSES && is_use(command, outcome))
+                {
+                    self.refresh(place, effects);
+                }
+                outcome
+            }
             Decision::Write(value, deadline) => {
                 let old_cost = record.map(|record| cost_of(&record));
                 let new_cost = cost(key.as_bytes().len(), value.as_bytes().len());

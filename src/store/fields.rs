@@ -60,7 +60,7 @@ impl Store {
 
     /// The hash with the earliest deadline of a field, if that is past. Pinned entries do not count.
     pub(super) fn first_with_expired_field(&mut self) -> Option<Place> {
-        self.first_due(|databases| databases.first_of(|keyspace| &keyspace.fields.firsts))
+        self.first_due(|databases| databases.first_of(|keyspace| keyspace.fields.firsts.first()))
     }
 
     /// The time at which a hash loses its last field, if that is past at `now` but not yet in the store.
@@ -71,7 +71,7 @@ impl Store {
 
     /// The latest [`Store::passed_end`] of the keys of a query. Reads the time only if any hash can end.
     pub(crate) fn passed_end_in(&self, query: &Query, now: impl FnOnce() -> Timestamp) -> Option<Timestamp> {
-        let (first, _) = self.databases.first_of(|keyspace| &keyspace.fields.ends)?;
+        let (first, _) = self.databases.first_of(|keyspace| keyspace.fields.ends.first())?;
         let now = Some(now()).filter(|now| first <= *now)?;
         let mut last = None;
         query.all_keys(&mut |key| {

@@ -20,6 +20,9 @@ pub(super) const LIMIT_STEPS: usize = 1_024;
 /// Slots that one purge of keys of other shards visits.
 pub(super) const PURGE_SLOTS: u32 = 8_192;
 
+/// Slots that one log entry reclassifies after a change of the eviction rules. From level 6 on.
+pub(super) const RECLASSIFY_SLOTS: u32 = 4_096;
+
 /// Under `lfu`, the weight of a use counts in these parts of 1.
 pub(super) const WEIGHT_UNIT: u64 = 256;
 

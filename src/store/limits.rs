@@ -26,7 +26,7 @@ impl Limits {
         }
     }
 
-    /// The limits for commands that drain a `noeviction` store. Taking a job adds data before finishing it frees more.
+    /// The limits for commands that drain a store that cannot evict. Taking a job adds data before finishing it frees more.
     pub(super) fn with_reserve(self) -> Limits {
         let raise = |limit: u64| limit.saturating_add(limit.div_ceil(RESERVE_DIVISOR));
         Limits { max_bytes: raise(self.max_bytes), max_keys: raise(self.max_keys).min(MAX_KEYS) }

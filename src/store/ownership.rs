@@ -96,7 +96,7 @@ impl Store {
             databases
                 .first_deadline()
                 .into_iter()
-                .chain(databases.first_of(|keyspace| &keyspace.fields.ends))
+                .chain(databases.first_of(|keyspace| keyspace.fields.ends.first()))
                 .min()
         })
     }

@@ -14,7 +14,9 @@ use super::hash::{value_hash, words};
 use super::libraries::Libraries;
 use super::pops::Pops;
 use crate::model::codec::encode_shard_state;
-use crate::model::{Notifications, Parameter, Policy, RegistryChange, ShardState, sha1_hex};
+use crate::model::{
+    EvictionRules, Notifications, Parameter, Policy, RegistryChange, ShardState, Slot, sha1_hex,
+};
 
 /// Limits of the pinned scripts.
 pub(crate) const MAX_PINNED_SCRIPTS: usize = 20_000;
@@ -41,8 +43,38 @@ pub(crate) struct Registry {
     pops: Arc<Pops>,
     /// The eviction policy, if the settings have only its base.
     pub(super) policy: Option<Policy>,
+    pub(super) classes: Classes,
     /// The state as a shard, and its hash.
     shard: Option<(Arc<ShardState>, u64)>,
+}
+
+/// The eviction rules, and how far they have taken effect.
+#[derive(Clone, Default)]
+pub(super) struct Classes {
+    pub(super) rules: EvictionRules,
+    /// The hash of the rules; 0 if the cluster has never had any.
+    hash: u64,
+    /// The next slot to reclassify.
+    pub(super) next: Option<Slot>,
+    pub(super) last_evictions: u64,
+}
+
+impl Classes {
+    /// `None` for the state of a cluster without rules, which is in no hash and no snapshot.
+    fn used(&self) -> Option<&Classes> {
+        (self.hash != 0 || self.next.is_some() || self.last_evictions > 0).then_some(self)
+    }
+
+    fn state_hash(&self) -> u64 {
+        words([self.hash, self.next.map_or(u64::MAX, |next| next.0.into()), self.last_evictions])
+    }
+
+    fn changes(&self) -> [RegistryChange; 2] {
+        [
+            RegistryChange::EvictionRules { base: 0, rules: Box::new(self.rules.clone()) },
+            RegistryChange::EvictionProgress { last_evictions: self.last_evictions, next: self.next },
+        ]
+    }
 }
 
 #[derive(Clone)]
@@ -129,13 +161,23 @@ impl Registry {
         Parameter::ALL.into_iter().filter_map(|parameter| Some((parameter, self.parameter(parameter)?)))
     }
 
+    pub(crate) fn eviction_rules(&self) -> &EvictionRules {
+        &self.classes.rules
+    }
+
+    /// The base for the next change of the eviction rules.
+    pub(crate) fn eviction_hash(&self) -> u64 {
+        self.classes.hash
+    }
+
     pub(crate) fn pops(&self) -> &Pops {
         &self.pops
     }
 
     /// The changes that make the parts that each shard has for itself.
     pub(crate) fn own_changes(&self) -> impl Iterator<Item = RegistryChange> {
-        self.policy.map(RegistryChange::Eviction).into_iter().chain(self.pops.changes())
+        let classes = self.classes.used().into_iter().flat_map(Classes::changes);
+        self.policy.map(RegistryChange::Eviction).into_iter().chain(classes).chain(self.pops.changes())
     }
 
     pub(super) fn pops_mut(&mut self) -> &mut Pops {
@@ -160,6 +202,7 @@ impl Registry {
             .into_iter()
             .chain(self.parameters().map(|(parameter, value)| words([16, parameter as u64, value as u64])))
             .chain(self.policy.map(|policy| words([policy as u64])))
+            .chain(self.classes.used().map(Classes::state_hash))
             .fold(self.hash.wrapping_add(self.libraries.hash()), u64::wrapping_add)
     }
 
@@ -175,6 +218,16 @@ impl Registry {
             RegistryChange::Parameter(parameter, value) => self.parameters[*parameter as usize] = *value,
             RegistryChange::Redelivery(is_on) => self.redelivers = *is_on,
             RegistryChange::Eviction(policy) => self.policy = Some(*policy),
+            RegistryChange::EvictionRules { rules, .. } => {
+                self.classes.hash =
+                    if **rules == EvictionRules::default() { 0 } else { value_hash(&rules.encode()) };
+                self.classes.rules = EvictionRules::clone(rules);
+                self.classes.next = Some(Slot(0));
+            }
+            RegistryChange::EvictionProgress { last_evictions, next } => {
+                self.classes.last_evictions = *last_evictions;
+                self.classes.next = *next;
+            }
             RegistryChange::HoldPop(pop) => self.pops_mut().hold(pop),
             RegistryChange::ForgetPops(key) => self.pops_mut().forget(key),
             // It changes keys, so the store applies it.

@@ -19,7 +19,8 @@ use super::swap::swapped_keys;
 use super::view::{Fault, Source, Space, Stored, Value, View};
 use super::write::Target;
 use crate::model::{
-    Database, Edit, Eviction, Key, Kind, Mutation, Patch, Principal, RegistryChange, Round, Timestamp, Touch,
+    Class, Database, Edit, Eviction, Key, Kind, Mutation, Patch, Principal, RegistryChange, Round, Timestamp,
+    Touch,
 };
 use crate::store::collection::Collection;
 use crate::store::keyspace::{Keyspace, Payload, Record, Totals, cost_of};
@@ -45,15 +46,14 @@ impl Store {
 
     /// The view of a round at `now`. The store must not change until the round is proposed.
     pub(crate) fn round_view<'a>(&self, now: Timestamp, source: Source<'a>) -> View<'a> {
-        let limits = match self.settings.eviction {
-            Eviction::NoEviction => self.targets(&self.settings),
-            _ => self.limits(&self.settings),
-        };
-        let mut space = Space { limits: Some(limits), ..self.space() };
+        let has_reserve =
+            self.settings.eviction == Eviction::NoEviction || self.databases.of_class(Class::Never).keys > 0;
+        let limits = if has_reserve { self.targets(&self.settings) } else { self.limits(&self.settings) };
+        let mut space = Space { limits: Some(limits), has_reserve, ..self.space() };
         for keyspace in self.databases.iter() {
             space.evictable[keyspace.database.index()] = match self.settings.eviction {
-                Eviction::Lru | Eviction::Lfu => keyspace.unpinned().0,
-                Eviction::VolatileLru | Eviction::VolatileTtl => keyspace.unpinned().1,
+                Eviction::Lru | Eviction::Lfu => keyspace.unpinned(Class::Last).all,
+                Eviction::VolatileLru | Eviction::VolatileTtl => keyspace.unpinned(Class::Last).volatile,
                 Eviction::NoEviction if keyspace.tallies.pinned.keys > 0 => Totals::default(),
                 Eviction::NoEviction => some_expired(keyspace, now.max(self.now)),
             };
@@ -76,6 +76,7 @@ impl Store {
             hidden_keys,
             evictable: Default::default(),
             eviction: self.settings.eviction,
+            has_reserve: false,
             limits: None,
             newly_held: 0,
         }
@@ -119,6 +120,8 @@ impl Store {
             self.guard.disarm(&mut self.databases);
         }
         self.approach_limits(keys, effects);
+        // Last, because the leader has admitted the round by the classes before it.
+        self.reclassify(effects);
         true
     }
 

@@ -36,6 +36,11 @@ impl Store {
             self.refine_policy(Some(*policy));
             return Outcome::Configured;
         }
+        if let Operation::Registry(change) = operation
+            && (self.shard().is_none() && self.level >= Level::CLASSES)
+        {
+            return self.change_registry(change);
+        }
         let Some(mut state) = self.shard().map(|state| ShardState::clone(state)) else {
             return Outcome::Aborted;
         };
@@ -60,15 +65,7 @@ impl Store {
                 state.copies += 1;
                 Outcome::Configured
             }
-            Operation::Registry(RegistryChange::Libraries(change))
-                if change.base != self.registry.libraries().hash() =>
-            {
-                Outcome::Aborted
-            }
-            Operation::Registry(change) => {
-                Arc::make_mut(&mut self.registry).apply(change);
-                Outcome::Configured
-            }
+            Operation::Registry(change) => self.change_registry(change),
             Operation::Purge(from) => return self.purge(*from, effects),
             Operation::Recount => done_if(self.recount(&mut state)),
             Operation::Chunk { attempt, number, imports } => {
@@ -84,6 +81,21 @@ impl Store {
         };
         self.set_shard(state);
         outcome
+    }
+
+    /// A change that names its base applies only to that.
+    fn change_registry(&mut self, change: &RegistryChange) -> Outcome {
+        let applies = match change {
+            RegistryChange::Libraries(change) => change.base == self.registry.libraries().hash(),
+            RegistryChange::EvictionRules { base, .. } => {
+                *base == self.registry.eviction_hash() && self.level >= Level::CLASSES
+            }
+            _ => true,
+        };
+        if applies {
+            Arc::make_mut(&mut self.registry).apply(change);
+        }
+        done_if(applies)
     }
 
     fn join(&mut self, id: ShardId, cluster: u128, catalog: &Arc<Catalog>) -> bool {
@@ -226,10 +238,11 @@ impl Store {
             return Err(Outcome::Aborted);
         }
         found.into_iter().for_each(|old| self.discard(old, effects));
-        (self.revision, self.recency) = (self.revision.max(version.0), self.recency + 1);
+        self.revision = self.revision.max(version.0);
         let deadline =
             ttl_ms.map(|ttl_ms| Timestamp(self.now.0.saturating_add(ttl_ms).clamp(1, MAX_DEADLINE_MS)));
-        let stamp = Stamp { version: version.0, recency: self.recency, deadline };
+        let recency = self.next_recency(None, self.class_for(key, payload.kind(), deadline));
+        let stamp = Stamp { version: version.0, recency, deadline };
         self.databases.open(database).insert(hash, key.as_bytes(), payload, stamp);
         Ok(())
     }
@@ -261,6 +274,17 @@ impl Store {
             false => Database::new(database.index() + 1).ok().map(|next| next.slot(Slot(0))),
         };
         (places.collect(), next)
+    }
+
+    /// As [`Store::places`], but the next slot is the same on all replicas too, so the state may hold it.
+    pub(super) fn taken_places(&self, from: Slot, count: u32) -> (Vec<Place>, Option<Slot>) {
+        let Some((database, start)) = Database::locate(from) else { return (Vec::new(), None) };
+        let end = start.0 + count;
+        let next = self.databases.iter().skip(database.index()).find_map(|keyspace| {
+            let first = if keyspace.database == database { end } else { 0 };
+            (first < keyspace.taken_end()).then(|| keyspace.database.slot(Slot(first)))
+        });
+        (self.places(from, count).0, next)
     }
 
     /// Copies the keys of `slots` out of some slots from `from` on. Returns the slot at which to go on.

@@ -12,7 +12,7 @@ use super::level::{CREDENTIAL_STEPS, DEFAULT_WEIGHT, MAX_WEIGHT, SWEEP_STEPS};
 use super::limits::Limits;
 use super::registry::Registry;
 use crate::model::{
-    Database, Key, Kind, Level, Notifications, Reason, Recency, Settings, Slot, Timestamp, Touch, Version,
+    Class, Database, Key, Kind, Level, Notifications, Reason, Settings, Slot, Timestamp, Touch, Version,
 };
 use crate::store::collection::Collection;
 use crate::store::keyspace::{Databases, Keyspace, Place, WINDOW};
@@ -121,6 +121,7 @@ impl Store {
         self.begin_entry(at, touches);
         self.maintain(touches, effects);
         self.approach_limits(std::iter::empty(), effects);
+        self.reclassify(effects);
     }
 
     /// Takes the time and the weight of a log entry.
@@ -215,7 +216,8 @@ impl Store {
 
     /// The earliest deadline of an entry, a field, a session or a token.
     pub fn next_deadline(&self) -> Option<Timestamp> {
-        let firsts = [self.databases.first_deadline(), self.databases.first_of(|all| &all.fields.firsts)];
+        let firsts =
+            [self.databases.first_deadline(), self.databases.first_of(|all| all.fields.firsts.first())];
         firsts.into_iter().flatten().map(|(deadline, _)| deadline).chain(self.accounts.next_end()).min()
     }
 
@@ -327,33 +329,6 @@ impl Store {
         self.databases[database].defragment();
     }
 
-    /// A touch names an entry by slot and version, so it skips an entry that was written or replaced since the read.
-    fn touch(&mut self, touch: Touch, effects: &mut Effects) {
-        let Some(place) = self.databases.in_slot(touch.slot) else { return };
-        let record = self.databases.at(place);
-        if record.version() == touch.version.0 && !record.is_expired(self.now) {
-            self.refresh(place, effects);
-        }
-    }
-
-    /// Makes an entry the most recent one.
-    pub(super) fn refresh(&mut self, place: Place, effects: &mut Effects) {
-        if let Some(cut) = &mut self.cut
-            && !cut.displace_recency(place.database, &self.databases.at(place))
-        {
-            self.abandon_cut(effects);
-        }
-        let recency = self.next_recency(Some(place));
-        self.databases[place.database].touch(place.address, recency);
-    }
-
-    /// The recency of a new entry, or of one that is used again.
-    pub(super) fn next_recency(&mut self, used: Option<Place>) -> u64 {
-        self.recency += 1;
-        let used = used.filter(|_| self.policy().counts_uses());
-        Recency::new(self.recency, used.map_or(0, |place| self.databases.at(place).uses() + 1)).0
-    }
-
     fn remove_expired(&mut self, effects: &mut Effects) {
         for _ in 0..SWEEP_STEPS {
             let Some(place) = self.first_expired() else { break };
@@ -417,6 +392,10 @@ impl Store {
             }
             Reason::Evicted => {
                 self.evictions += 1;
+                if record.class() == Class::Last {
+                    Arc::make_mut(&mut self.registry).classes.last_evictions += 1;
+                    effects.mark_last_class();
+                }
                 effects.notify(setting, (Notifications::EVICTED, "evicted"), key);
             }
             Reason::Deleted | Reason::Cleared => {}

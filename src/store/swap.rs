@@ -9,13 +9,14 @@ use super::state::Store;
 use crate::model::{Database, Key, Mutation, Swap, Version};
 
 impl Store {
-    /// The leader has checked that the placement rules count the keys of both databases alike, and that no move has any.
+    /// The leader has checked that all rules treat the keys of both databases alike, and that no move has any.
     pub(super) fn swap(&mut self, swap: Swap, effects: &mut Effects) {
         self.databases.swap(swap);
         self.cut.iter_mut().for_each(|cut| cut.swap(swap));
         if !self.pops().is_empty() {
             self.pops_mut().swap(swap);
         }
+        self.restart_reclassifying();
         self.revision += 1;
         effects.push_swap(swap, Version(self.revision));
     }

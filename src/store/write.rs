@@ -2,7 +2,7 @@
 
 use super::effects::Effects;
 use super::state::Store;
-use crate::model::{Key, Notifications, Reason, Timestamp, Version};
+use crate::model::{Class, Key, Notifications, Reason, Timestamp, Version};
 use crate::store::collection::Collection;
 use crate::store::keyspace::{Payload, Place, Stamp};
 
@@ -34,7 +34,8 @@ impl Store {
         deadline: Option<Timestamp>,
         effects: &mut Effects,
     ) -> Version {
-        let (database, stamp) = (key.database(), self.next_stamp(found, deadline));
+        let database = key.database();
+        let stamp = self.next_stamp(found, self.class_for(key, value.kind(), deadline), deadline);
         let address = match found {
             None => {
                 let setting = self.registry.notifications();
@@ -66,7 +67,8 @@ impl Store {
     ) -> Version {
         let place = target.found.expect("only a present key keeps its value");
         self.displace(place, effects);
-        let stamp = self.next_stamp(Some(place), deadline);
+        let class = self.class_for(target.key, self.databases.at(place).kind(), deadline);
+        let stamp = self.next_stamp(Some(place), class, deadline);
         let address = self.databases[place.database].restamp(place.address, target.hash, stamp, edit);
         effects.push_put(place.database, &self.databases.at(Place { address, ..place }));
         Version(stamp.version)
@@ -81,8 +83,8 @@ impl Store {
     }
 
     /// Every change takes a revision and a recency of its own.
-    fn next_stamp(&mut self, found: Option<Place>, deadline: Option<Timestamp>) -> Stamp {
+    fn next_stamp(&mut self, found: Option<Place>, class: Class, deadline: Option<Timestamp>) -> Stamp {
         self.revision += 1;
-        Stamp { version: self.revision, recency: self.next_recency(found), deadline }
+        Stamp { version: self.revision, recency: self.next_recency(found, class), deadline }
     }
 }

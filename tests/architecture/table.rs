@@ -83,7 +83,7 @@ pub(crate) const FLOORS: &[Layer] = &[
     ),
     (
         "store",
-        "level hash libraries pops registry accounts globals collection keyspace ghosts limits transaction view copy events effects state write \
+        "level hash libraries pops registry accounts globals collection keyspace ghosts limits transaction view copy events effects state recency write \
          read ownership eviction shard placement verdict execute prebuilt swap round fields redelivery",
     ),
 ];

@@ -1,6 +1,8 @@
 //! Arguments of `cluster` and `lifecycle`.
 
-use clap::builder::{PossibleValuesParser, StringValueParser, TypedValueParser};
+use clap::builder::{
+    BoolishValueParser, PossibleValue, PossibleValuesParser, StringValueParser, TypedValueParser,
+};
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches, Subcommand, value_parser};
 use serde_json::{Map, Value};
 
@@ -110,11 +112,18 @@ impl Args for SettingFlags {
                 SettingType::Integer => {
                     flag.value_name("N").value_parser(value_parser!(u64).map(Value::from))
                 }
-                SettingType::Policy => flag
-                    .value_name("POLICY")
+                SettingType::Policy => flag.value_name("POLICY").hide_possible_values(true).value_parser(
+                    PossibleValuesParser::new(
+                        Policy::ALL
+                            .map(|policy| PossibleValue::new(policy.name()).alias(policy.redis_name())),
+                    )
+                    .map(Value::from),
+                ),
+                SettingType::Switch => flag
+                    .value_name("yes|no")
                     .hide_possible_values(true)
-                    .value_parser(PossibleValuesParser::new(Policy::ALL.map(Policy::name)).map(Value::from)),
-                SettingType::Events | SettingType::Switch => {
+                    .value_parser(BoolishValueParser::new().map(Value::from)),
+                SettingType::Events => {
                     flag.value_name("VALUE").value_parser(StringValueParser::new().map(Value::from))
                 }
             }

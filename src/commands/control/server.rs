@@ -5,7 +5,7 @@ use crate::commands::leader::Leader;
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Control, Family, Spread, row};
 use crate::model::code::Code;
-use crate::model::{Level, Parameter, RegistryChange, Role, Setting, SettingValue, Storage, Timestamp};
+use crate::model::{Level, Parameter, RegistryChange, Role, Setting, Storage, Timestamp};
 use crate::store::{Fault, View};
 
 #[rustfmt::skip]
@@ -97,16 +97,10 @@ fn set_in_registry(
     let (change, since) = match (setting.storage, parse_setting(setting, request.word(3))) {
         // The policy itself is not in the registry: see `Parameter::LruChosen`.
         (Storage::Policy, _) => (RegistryChange::Parameter(Parameter::LruChosen, Some(1)), Level::TAGS),
-        (Storage::Parameter(parameter), Ok(_)) => {
-            (RegistryChange::Parameter(parameter, request.integer(3).ok()), setting.since)
-        }
-        (Storage::Notifications, Ok(SettingValue::Events(events))) => {
-            (RegistryChange::Notifications(events), setting.since)
-        }
-        (Storage::Redelivery, Ok(SettingValue::Switch(is_on))) => {
-            (RegistryChange::Redelivery(is_on), setting.since)
-        }
-        _ => return Err(Failure::SYNTAX),
+        (_, value) => (
+            value.ok().and_then(|value| setting.registry_change(value)).ok_or(Failure::SYNTAX)?,
+            setting.since,
+        ),
     };
     if view.level() < since {
         return Err(Failure::with_code(

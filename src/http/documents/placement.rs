@@ -77,7 +77,7 @@ impl PlacementBody {
 }
 
 impl From<Rule> for RuleBody {
-    fn from(Rule { scope, placement }: Rule) -> RuleBody {
+    fn from(Rule { scope, mode: placement }: Rule) -> RuleBody {
         let (prefix, prefix_base64) = text_or_base64(&scope.prefix);
         RuleBody {
             mode: placement.name().to_owned(),

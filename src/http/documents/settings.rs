@@ -25,6 +25,7 @@ impl SettingsBody {
     pub(crate) fn new(values: Vec<Assignment>) -> SettingsBody {
         let encode = |value| match value {
             SettingValue::Number(number) => json!(number),
+            SettingValue::Switch(is_on) => json!(is_on),
             SettingValue::Unset => Value::Null,
             text => json!(text.to_string()),
         };
@@ -107,6 +108,8 @@ impl ParseFromJSON for SettingsChangeBody {
             let field = fields.remove(name);
             let value = if is_number(setting) {
                 Option::<u64>::parse_from_json(field).map_err(ParseError::propagate)?.map(Value::from)
+            } else if setting.kind == SettingType::Switch {
+                Option::<bool>::parse_from_json(field).map_err(ParseError::propagate)?.map(Value::from)
             } else {
                 Option::<String>::parse_from_json(field).map_err(ParseError::propagate)?.map(Value::from)
             };
@@ -124,7 +127,11 @@ fn is_number(setting: &Setting) -> bool {
 }
 
 fn property(setting: &Setting) -> MetaSchemaRef {
-    let schema = if is_number(setting) { u64::schema_ref() } else { String::schema_ref() };
+    let schema = match setting.kind {
+        SettingType::Size | SettingType::Integer => u64::schema_ref(),
+        SettingType::Switch => bool::schema_ref(),
+        SettingType::Policy | SettingType::Events => String::schema_ref(),
+    };
     schema.merge(MetaSchema { description: Some(setting.help), ..MetaSchema::ANY })
 }
 
@@ -136,6 +143,7 @@ fn decode(setting: &Setting, value: &Value) -> Result<SettingValue, String> {
         None if setting.kind == SettingType::Policy => Policy::parse(text)
             .map(SettingValue::Policy)
             .map_err(|_| format!("{} must be one of {}", setting.label(), Policy::names())),
+        None if value.is_boolean() => Ok(SettingValue::Switch(*value == true)),
         None => parse_setting(setting, text.as_bytes()),
     }
 }

@@ -203,7 +203,13 @@ fn constrain(field: &mut Value, setting: &Setting) {
             field["minimum"] = json!(setting.range.start());
             field["maximum"] = json!(i128::from(MAX_DEADLINE_MS).min(*setting.range.end()));
         }
-        SettingType::Policy => field["enum"] = json!(Policy::ALL.map(Policy::name)),
+        SettingType::Policy => {
+            let aliases = Policy::ALL
+                .into_iter()
+                .filter(|policy| policy.redis_name() != policy.name())
+                .map(Policy::redis_name);
+            field["enum"] = Policy::ALL.into_iter().map(Policy::name).chain(aliases).collect();
+        }
         SettingType::Events | SettingType::Switch => {}
     }
     if setting.is_odd {

@@ -78,6 +78,6 @@ fn rule(line: &str) -> Option<Rule> {
     let prefix = (0..hex.len()).step_by(2).map(|at| u8::from_str_radix(hex.get(at..at + 2)?, 16).ok());
     Some(Rule {
         scope: KeyScope { database: Database::parse(database).ok(), prefix: prefix.collect::<Option<_>>()? },
-        placement: Placement::ALL.into_iter().find(|placement| placement.name() == name)?,
+        mode: Placement::ALL.into_iter().find(|placement| placement.name() == name)?,
     })
 }

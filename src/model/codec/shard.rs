@@ -34,12 +34,13 @@ use bytes::Bytes;
 use super::accounts::{AccountRecord, decode_account, encode_account};
 use super::decode::{DecodeError, Reader, unknown};
 use super::encode::Writer;
+use crate::model::KeyScope;
 use crate::model::database::{Database, Kind};
 use crate::model::ids::{Level, Slot, Version};
 use crate::model::registry::RegistryChange;
 use crate::model::shard::{
-    AccountsCopy, Address, Attempt, Catalog, HashSlot, Import, Imported, KeyScope, Move, Operation, Phase,
-    Placement, Rule, Rules, Shard, ShardId, ShardState, SlotRange, SlotSet, Transfer,
+    AccountsCopy, Address, Attempt, Catalog, HashSlot, Import, Imported, Move, Operation, Phase, Placement,
+    Rule, Rules, Shard, ShardId, ShardState, SlotRange, SlotSet, Transfer,
 };
 
 /// The number of parts of each change, by its code from 1 on.
@@ -176,7 +177,7 @@ impl Writer {
     }
 
     fn rules(&mut self, rules: &Rules) {
-        self.list(rules.list(), |out, Rule { scope, placement }| {
+        self.list(rules.list(), |out, Rule { scope, mode: placement }| {
             out.array(3);
             out.optional(scope.database.map(|database| database.number().into()));
             out.binary(&scope.prefix);
@@ -376,10 +377,7 @@ impl Reader<'_> {
             let database = database.map_err(|_| input.malformed("a database"))?;
             // A copy, because the rule outlives the entry.
             let scope = KeyScope { database, prefix: Bytes::copy_from_slice(&input.binary("a prefix")?) };
-            Ok(Rule {
-                scope,
-                placement: Placement::ALL[input.bounded(Placement::ALL.len() as u64 - 1)? as usize],
-            })
+            Ok(Rule { scope, mode: Placement::ALL[input.bounded(Placement::ALL.len() as u64 - 1)? as usize] })
         })?;
         let rules = Rules::new(list.clone());
         if rules.list() == list { Ok(rules) } else { Err(self.malformed("rules in their order")) }

@@ -51,7 +51,7 @@ pub(crate) enum Operation {
     Learn(Arc<Catalog>),
     Accounts(AccountsCopy),
     /// Copies a script or a setting to a new shard, or the libraries of shard 0 to any other.
-    /// Any cluster takes the refinement of its eviction policy this way.
+    /// Any cluster takes the refinement of its eviction policy this way, and from level 6 on its eviction rules and seeds.
     Registry(RegistryChange),
     /// Starts to stage the hash slots of the running move.
     Begin(Attempt),

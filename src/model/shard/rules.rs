@@ -1,12 +1,8 @@
 //! Placement rules: which keys stay together on shard 0, and which are spread by their hash slots.
 
-use std::cmp::Reverse;
-use std::sync::Arc;
-
-use bytes::Bytes;
-
 use super::slots::HashSlot;
 use crate::model::database::Database;
+use crate::model::scope::{KeyScope, ScopedRule, ScopedRules};
 
 /// Where keys live, and which atomic requests they allow. The numbers are part of the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,22 +15,10 @@ pub(crate) enum Placement {
     Split = 2,
 }
 
-/// The keys with a prefix, in one database or in all.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct KeyScope {
-    pub(crate) database: Option<Database>,
-    pub(crate) prefix: Bytes,
-}
+pub(crate) type Rule = ScopedRule<Placement>;
 
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Rule {
-    pub(crate) scope: KeyScope,
-    pub(crate) placement: Placement,
-}
-
-/// All rules, the most specific first: a longer prefix wins, and then a database. Other keys are spread.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Rules(Arc<[Rule]>);
+/// The placement rules. Other keys are spread.
+pub(crate) type Rules = ScopedRules<Placement>;
 
 impl Placement {
     pub(crate) const ALL: [Placement; 3] = [Placement::Spread, Placement::Together, Placement::Split];
@@ -48,55 +32,9 @@ impl Placement {
     }
 }
 
-impl KeyScope {
-    /// The narrowest scope with the keys of `scope` and this one. A prefix ends at its first colon.
-    pub(crate) fn widen(scope: Option<KeyScope>, database: Database, key: &[u8]) -> KeyScope {
-        match scope {
-            None => {
-                let length = key.iter().position(|byte| *byte == b':').map_or(0, |at| at + 1);
-                KeyScope { database: Some(database), prefix: Bytes::copy_from_slice(&key[..length]) }
-            }
-            Some(KeyScope { database: known, prefix }) => KeyScope {
-                database: known.filter(|known| *known == database),
-                prefix: if key.starts_with(&prefix) { prefix } else { Bytes::new() },
-            },
-        }
-    }
-
-    /// Whether it has all keys of `other`.
-    pub(crate) fn covers(&self, other: &KeyScope) -> bool {
-        self.database.is_none_or(|own| other.database == Some(own)) && other.prefix.starts_with(&self.prefix)
-    }
-
-    fn has_database(&self, database: Database) -> bool {
-        self.database.is_none_or(|own| own == database)
-    }
-}
-
 impl Rules {
-    /// The scopes must differ.
-    pub(crate) fn new(mut rules: Vec<Rule>) -> Rules {
-        rules.sort_by_key(|Rule { scope, .. }| {
-            (Reverse(scope.prefix.len()), scope.database.is_none(), scope.clone())
-        });
-        Rules(rules.into())
-    }
-
-    pub(crate) fn list(&self) -> &[Rule] {
-        &self.0
-    }
-
-    /// These rules with another one for `scope`, or without one.
-    pub(crate) fn with(&self, scope: &KeyScope, placement: Option<Placement>) -> Rules {
-        let others = self.0.iter().filter(|rule| rule.scope != *scope).cloned();
-        Rules::new(
-            others.chain(placement.map(|placement| Rule { scope: scope.clone(), placement })).collect(),
-        )
-    }
-
     pub(crate) fn placement(&self, database: Database, key: &[u8]) -> Placement {
-        let rule = self.in_database(database).find(|rule| key.starts_with(&rule.scope.prefix));
-        rule.map_or(Placement::Spread, |rule| rule.placement)
+        self.find(database, key).unwrap_or(Placement::Spread)
     }
 
     /// The hash slot of a key, or [`HashSlot::TOGETHER`].
@@ -109,7 +47,7 @@ impl Rules {
     }
 
     pub(crate) fn keeps_any_together(&self) -> bool {
-        self.0.iter().any(|rule| rule.placement == Placement::Together)
+        self.list().iter().any(|rule| rule.mode == Placement::Together)
     }
 
     /// Whether `is_wanted` holds for the placement of every key with a prefix.
@@ -140,12 +78,8 @@ impl Rules {
 
     /// Whether a key has the same slot in both databases.
     pub(crate) fn place_alike(&self, first: Database, second: Database) -> bool {
-        let mut prefixes = self.0.iter().map(|rule| &rule.scope.prefix);
+        let mut prefixes = self.list().iter().map(|rule| &rule.scope.prefix);
         prefixes.all(|key| self.is_together(first, key) == self.is_together(second, key))
-    }
-
-    fn in_database(&self, database: Database) -> impl Iterator<Item = &Rule> {
-        self.0.iter().filter(move |rule| rule.scope.has_database(database))
     }
 }
 

@@ -28,7 +28,7 @@ use std::hash::{BuildHasher, RandomState};
 
 use parking_lot::Mutex;
 
-use crate::model::{Database, Key, Reason, Timestamp};
+use crate::model::{Class, Database, Key, Reason, Timestamp};
 use crate::store::{Effects, Garbage};
 
 /// Sets of records. A power of two.
@@ -83,10 +83,14 @@ pub struct Noted {
     cleared: u64,
 }
 
+/// It has the fields of [`Gone`] itself, so that the class fits into their padding.
 #[derive(Clone, Copy)]
 struct Record {
     hash: u64,
-    gone: Gone,
+    reason: Reason,
+    index: u64,
+    at: Timestamp,
+    class: Class,
 }
 
 impl Default for Removals {
@@ -114,12 +118,14 @@ impl Removals {
             self.note_cleared(garbage, index, at);
         }
         let mut table = self.table.lock();
-        let databases = effects.databases_after(noted.removals);
+        let databases = effects.databases_after(noted.removals).zip(effects.classes_after(noted.removals));
         noted.removals += removals.len();
         (noted.garbage, noted.cleared) = (effects.garbage.len(), effects.changes.cleared);
-        for (removal, database) in removals.zip(databases).filter(|(removal, _)| !removal.key.is_empty()) {
+        for (removal, (database, class)) in
+            removals.zip(databases).filter(|(removal, _)| !removal.key.is_empty())
+        {
             let gone = Gone { reason: removal.reason, index: removal.position, at };
-            table.put(self.hash(database, removal.key), gone);
+            table.put(self.hash(database, removal.key), gone, class);
         }
     }
 
@@ -132,7 +138,7 @@ impl Removals {
         for hashes in hashes.chunks(HASHES_PER_LOCK) {
             let mut table = self.table.lock();
             let gone = Gone { reason: Reason::Cleared, index, at };
-            hashes.iter().for_each(|hash| table.put(*hash, gone));
+            hashes.iter().for_each(|hash| table.put(*hash, gone, Class::Normal));
             table.note_flushed(index, hashes.len() as u64);
         }
     }
@@ -143,10 +149,19 @@ impl Removals {
 
     /// The last removal of a key, if the table remembers it.
     pub fn find(&self, key: &Key) -> Option<Gone> {
+        self.record(key).map(|Record { reason, index, at, .. }| Gone { reason, index, at })
+    }
+
+    /// The class that a key had, if its last removal is an eviction.
+    pub(crate) fn evicted_class(&self, key: &Key) -> Option<Class> {
+        self.record(key).filter(|record| record.reason == Reason::Evicted).map(|record| record.class)
+    }
+
+    fn record(&self, key: &Key) -> Option<Record> {
         let hash = self.hash(key.database(), key.as_bytes());
         let table = self.table.lock();
         let records = table.sets.get(set_of(hash))?;
-        let gone = records.iter().flatten().find(|record| record.hash == hash)?.gone;
+        let gone = *records.iter().flatten().find(|record| record.hash == hash)?;
         (gone.index >= table.certain_from() && gone.index > table.swaps[key.database().index()])
             .then_some(gone)
     }
@@ -184,7 +199,7 @@ impl Table {
     }
 
     /// Notes a removal. A late note, from another thread than apply, must not hide a newer removal.
-    fn put(&mut self, hash: u64, gone: Gone) {
+    fn put(&mut self, hash: u64, gone: Gone, class: Class) {
         if self.sets.is_empty() {
             // Most nodes remove nothing for a long time. So the memory is allocated at the first removal.
             self.sets.resize(SETS, [None; WAYS]);
@@ -192,14 +207,14 @@ impl Table {
         let Some(set) = self.sets.get_mut(set_of(hash)) else { return };
         let of_key = set.iter().position(|record| record.is_some_and(|record| record.hash == hash));
         let is_older = |a: &Option<Record>, b: &Option<Record>| {
-            a.map(|record| record.gone.index).cmp(&b.map(|record| record.gone.index))
+            a.map(|record| record.index).cmp(&b.map(|record| record.index))
         };
         let oldest = || set.iter().enumerate().min_by(|(_, a), (_, b)| is_older(a, b)).map(|(at, _)| at);
         let Some(at) = of_key.or_else(oldest) else { return };
         if let Some(place) = set.get_mut(at)
-            && place.is_none_or(|record| record.gone.index <= gone.index)
+            && place.is_none_or(|record| record.index <= gone.index)
         {
-            *place = Some(Record { hash, gone });
+            *place = Some(Record { hash, reason: gone.reason, index: gone.index, at: gone.at, class });
         }
     }
 }
@@ -224,7 +239,7 @@ mod tests {
 
     fn push(removals: &Removals, n: u64, gone: Gone) {
         let hash = removals.hash(Database::DEFAULT, key(n).as_bytes());
-        removals.table.lock().put(hash, gone);
+        removals.table.lock().put(hash, gone, Class::Normal);
     }
 
     /// Goal: the table returns the latest reason of each key, and never that of another key.

@@ -24,7 +24,7 @@ use super::host::Host;
 use super::leadership::Leadership;
 use crate::clock::Stopwatch;
 use crate::commands::Batch;
-use crate::model::{Level, Policy};
+use crate::model::Level;
 use crate::raft::apply::{LruSample, Raft, Replica, Snapshots};
 use crate::raft::cluster::{Members, MembersConfig};
 use crate::raft::datadir::TimeNote;
@@ -33,7 +33,7 @@ use crate::raft::log::{GroupLog, HardState};
 use crate::raft::propose::{Batcher, Forwarder, Write};
 use crate::raft::read::{Contact, LeaderTracker, MAX_LEADER_LEASE, ReadBarrier, ReadLease};
 use crate::raft::time::ClusterTime;
-use crate::raft::{Options, SnapshotConfig};
+use crate::raft::{Extras, Options, SnapshotConfig};
 
 /// One raft group on this node.
 pub(super) struct Group {
@@ -78,14 +78,14 @@ impl Group {
         options: &Options,
         host: &Arc<Host>,
         core: Core,
-        policy: Policy,
+        extras: Extras,
         (advertise, first_level, is_alone): (&str, Level, bool),
     ) -> Group {
         let election = Duration::from_millis(options.raft.election_max_ms);
         let touches = Arc::new(LruSample::default());
         let batcher = Arc::new(Batcher::new(Arc::clone(&touches), host.wal.clone()));
         let leadership =
-            Leadership::new(&core, host, Arc::clone(&batcher), (options.seed, policy, first_level));
+            Leadership::new(&core, host, Arc::clone(&batcher), options.seed, extras, first_level);
         let Core { raft, log, purged, hard_state, replica, snapshots, time, roster } = core;
         let node = host.identity.node;
         let leader =

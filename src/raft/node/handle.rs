@@ -10,6 +10,7 @@ use tokio::time::{Instant, timeout_at};
 use super::backup::Backup;
 use super::group::Group;
 use super::host::Host;
+use crate::model::Class;
 use crate::model::{Answer, Found, Key, Outcome, Principal, Query, Settings, Timestamp, Touch, Transaction};
 use crate::raft::apply::Gone;
 use crate::raft::cluster::TRANSFER_TIMEOUT;
@@ -355,6 +356,11 @@ impl Node {
     /// Why an absent key was last removed, if this node remembers.
     pub fn gone(&self, key: &Key) -> Option<Gone> {
         self.group.replica.removals.find(key)
+    }
+
+    /// The class that a key had, if this node remembers its eviction.
+    pub(crate) fn evicted_class(&self, key: &Key) -> Option<Class> {
+        self.group.replica.removals.evicted_class(key)
     }
 
     /// Takes a snapshot now and purges the log up to it.

@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep};
 
 use super::core::Core;
 use super::host::Host;
-use crate::model::{Command, Level, Policy, Principal, Settings, Transaction};
+use crate::model::{Command, Level, Operation, Policy, Principal, Settings, Transaction};
 use crate::raft::apply::{Raft, Replica};
 use crate::raft::cluster::full_disks;
 use crate::raft::log::HardState;
@@ -25,7 +25,7 @@ use crate::raft::outbound::Roster;
 use crate::raft::proposal::WriteOptions;
 use crate::raft::propose::Batcher;
 use crate::raft::time::ClusterTime;
-use crate::raft::{Failure, WriteError};
+use crate::raft::{Extras, Failure, WriteError};
 
 /// How long one attempt to write the settings of a new cluster may take.
 const SEED_TIMEOUT: Duration = Duration::from_secs(5);
@@ -45,7 +45,7 @@ pub(super) struct Leadership {
     /// The first settings of a new cluster.
     seed: Settings,
     /// Replaces the eviction policy of `seed`.
-    policy: Policy,
+    extras: Extras,
     /// The first level of a new cluster.
     first_level: Level,
     /// Why the last attempt to write the first settings failed; `None` if it did not.
@@ -58,7 +58,9 @@ impl Leadership {
         core: &Core,
         host: &Host,
         batcher: Arc<Batcher>,
-        (seed, policy, first_level): (Settings, Policy, Level),
+        seed: Settings,
+        extras: Extras,
+        first_level: Level,
     ) -> Leadership {
         Leadership {
             raft: core.raft.clone(),
@@ -69,7 +71,7 @@ impl Leadership {
             hard_state: Arc::clone(&core.hard_state),
             roster: core.roster.clone(),
             seed,
-            policy,
+            extras,
             first_level,
             unseeded: watch::Sender::new(None),
         }
@@ -133,6 +135,14 @@ impl Leadership {
             tracing::info!(term, at_ms = self.time.now().0, "this node leads");
         }
         self.batcher.seed(term);
+        if self.first_level < Level::CLASSES
+            && !self.extras.registry.is_empty()
+            && !self.replica.store.read().is_initialized()
+        {
+            tracing::warn!(
+                "the cluster starts below feature level 6, so store.eviction_rules and store.redeliver_pops are ignored"
+            );
+        }
         while !self.replica.store.read().is_initialized() {
             let transaction = self.seed_transaction();
             let deadline = Instant::now() + SEED_TIMEOUT;
@@ -156,17 +166,23 @@ impl Leadership {
 
     /// The next step toward the first settings and the first level.
     fn seed_transaction(&self) -> Transaction {
-        let known = [self.policy, self.policy.base().into()]
+        let known = [self.extras.policy, self.extras.policy.base().into()]
             .into_iter()
             .find(|policy| policy.since() <= self.first_level);
         let policy = known.unwrap_or(Policy::Lru);
         let raise = Command::Raise(self.first_level);
         let mut transaction = Transaction { principal: Principal::Node, ..Transaction::single(raise) };
-        // An entry has the level of the store before it, and a lower level has no encoding for a refinement.
-        if policy.refinement().is_none() || self.replica.level() >= policy.since() {
+        let registry = self.extras.registry.iter().filter(|_| self.first_level >= Level::CLASSES);
+        let changes: Vec<Command> = policy
+            .refinement()
+            .into_iter()
+            .chain(registry.map(|change| Operation::Registry(change.clone()).into()))
+            .collect();
+        // An entry has the level of the store before it, and a lower level has no encoding for these changes.
+        if changes.is_empty() || self.replica.level() >= self.first_level {
             let settings = Settings { eviction: policy.base(), ..self.seed };
             transaction.commands.insert(0, Command::Initialize { hash_seed: random_id(), settings });
-            transaction.commands.extend(policy.refinement());
+            transaction.commands.extend(changes);
         }
         transaction
     }

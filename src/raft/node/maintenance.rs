@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::group::Group;
 use crate::clock::ticks;
-use crate::model::Touch;
+use crate::model::{Class, Touch};
 use crate::raft::apply::SAMPLE_SIZE;
 use crate::raft::cluster::Notices;
 use crate::raft::peer::message::{Notes, PeerRequest};
@@ -30,6 +30,33 @@ const LARGE_OFFSET_MS: i64 = 1_000;
 
 /// How long a node stays ready without a leader. A short election does not take it out of service.
 const READY_WITHOUT_LEADER: Duration = Duration::from_secs(10);
+
+/// The leader warns of evicted `last` keys at most this often.
+const EVICTION_LOG_INTERVAL: Duration = Duration::from_secs(60);
+
+/// The evictions of `last` keys that have been logged, or were up to another leader.
+#[derive(Default)]
+struct LastEvictions {
+    count: Option<u64>,
+    logged_at: Option<Instant>,
+}
+
+impl LastEvictions {
+    fn log(&mut self, count: u64, is_leader: bool) {
+        let keys = count.saturating_sub(self.count.filter(|_| is_leader).unwrap_or(count));
+        if keys > 0 {
+            if self.logged_at.is_some_and(|at| at.elapsed() < EVICTION_LOG_INTERVAL) {
+                return;
+            }
+            tracing::warn!(
+                keys,
+                "keys of the eviction class `last` were evicted: raise the store's limit, or give them a `never` rule"
+            );
+            self.logged_at = Some(Instant::now());
+        }
+        self.count = Some(count);
+    }
+}
 
 impl Group {
     /// Proposes an empty entry when keys have expired and no write would remove them. An idle store without
@@ -55,9 +82,11 @@ impl Group {
             return false;
         }
         let store = self.replica.read();
-        // The store approaches a lowered limit in steps, one with each entry. Without writes these entries
-        // are empty.
-        store.has_more_to_evict() || store.next_deadline().is_some_and(|due| due <= self.time.now())
+        // The store approaches a lowered limit and new eviction rules in steps, one with each entry. Without writes
+        // these entries are empty.
+        store.has_more_to_evict()
+            || store.is_reclassifying()
+            || store.next_deadline().is_some_and(|due| due <= self.time.now())
     }
 
     /// Runs the work that is due once a second.
@@ -66,6 +95,7 @@ impl Group {
         let mut offset_is_large = false;
         let mut logged = None;
         let mut notices = Notices::default();
+        let mut last_evictions = LastEvictions::default();
         while self.host.next_tick(&mut ticks).await {
             self.host.reload_secrets(&mut logged).await;
             self.time.steer(self.leadership.node, &self.leadership.voters());
@@ -77,6 +107,11 @@ impl Group {
                 self.members.auto_raise().await;
             }
             notices.log_changes(&self.members);
+            if let Some(count) =
+                self.replica.readable().map(|store| store.class_stats()[Class::Last as usize].evictions)
+            {
+                last_evictions.log(count, self.batcher.term().is_some());
+            }
             let offset_ms = self.time.offset_ms();
             let was_large = std::mem::replace(&mut offset_is_large, offset_ms.abs() > LARGE_OFFSET_MS);
             if offset_is_large && !was_large {

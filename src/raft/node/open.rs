@@ -42,7 +42,11 @@ impl Node {
         options: Options,
         transport: Option<Arc<dyn Transport>>,
     ) -> Result<Node, OpenError> {
-        let extras = Extras { policy: options.seed.eviction.into(), undo_window: Duration::ZERO };
+        let extras = Extras {
+            policy: options.seed.eviction.into(),
+            registry: Vec::new(),
+            undo_window: Duration::ZERO,
+        };
         Node::open_with(options, transport, extras).await
     }
 

@@ -47,13 +47,8 @@ impl Group {
                 return Err(error);
             }
         };
-        let group = Arc::new(Group::new(
-            options,
-            host,
-            core,
-            extras.policy,
-            (&peers.advertise, first_level, is_alone),
-        ));
+        let group =
+            Arc::new(Group::new(options, host, core, extras, (&peers.advertise, first_level, is_alone)));
         peers.dispatcher.open(group.member_handles());
         group.spawn_tasks();
         let heartbeat = Duration::from_millis(options.raft.heartbeat_ms);

@@ -361,6 +361,8 @@ impl Rewrite {
                 pop.deadline = pop.deadline.map(|deadline| source.moved(deadline));
                 source.state.as_ref().is_none_or(|state| state.owns(pop.key.database(), pop.key.as_bytes()))
             }
+            // The new cluster classifies all keys again: they may have other slots, or come from a shard with older rules.
+            RegistryChange::EvictionProgress { .. } => false,
             _ => place == 0,
         };
         stays.then_some(change)

@@ -38,7 +38,7 @@ async fn parameters(session: &Session) -> Result<Vec<(&'static str, String)>, Fa
 /// The value that is in force for the clients of this listener.
 fn shown(session: &Session, kv: &Kv, setting: &Setting, value: SettingValue) -> String {
     match (setting.storage, value) {
-        (Storage::Policy, _) => reported_policy(kv).to_owned(),
+        (Storage::Policy, _) => reported_policy(kv, session.database).to_owned(),
         (Storage::Parameter(Parameter::IdleSeconds), SettingValue::Unset) => {
             session.shared.idle_timeout.unwrap_or_default().as_millis().div_ceil(1_000).to_string()
         }

@@ -8,7 +8,7 @@ use super::cluster::topology::{Other, member_id, others, replicas};
 use super::version::REDIS;
 use crate::clock::{Clock, SystemClock};
 use crate::commands::{Failure, Output, Request, all};
-use crate::model::{NodeId, Principal, Rule};
+use crate::model::{Database, NodeId, Principal, Rule};
 use crate::resp::session::{Session, Shared, Totals};
 use crate::service::{ClusterView, Kv, PubSubStats, Stats, quantile};
 
@@ -46,6 +46,7 @@ struct Report<'a> {
     shared: &'a Shared,
     port: u16,
     is_on_cluster_port: bool,
+    database: Database,
     /// `None` while the node starts.
     service: Option<(&'a Kv, Stats)>,
     /// The leader's view of the members, and the replicas among them. A script cannot wait for it.
@@ -75,6 +76,7 @@ pub(super) async fn info(
         shared: &session.shared,
         port: session.listener_address().port(),
         is_on_cluster_port: session.is_on_cluster_port(),
+        database: session.database,
         service: kv.zip(stats),
         cluster: view.as_ref().map(|view| (view, replicas(session, view))),
     };
@@ -99,8 +101,14 @@ fn as_replica(session: &Session, master: NodeId, view: &ClusterView) -> String {
 pub(crate) fn info_for_script(shared: &Shared, request: &Request<'_>) -> Option<String> {
     let kv = shared.gate.kv().ok()?;
     let service = Some((kv, kv.stats(&Principal::Node).ok()?));
-    let report =
-        Report { shared, port: shared.address.port(), is_on_cluster_port: false, service, cluster: None };
+    let report = Report {
+        shared,
+        port: shared.address.port(),
+        is_on_cluster_port: false,
+        database: request.database,
+        service,
+        cluster: None,
+    };
     Some(report.text(&sections(request)))
 }
 
@@ -116,7 +124,7 @@ fn sections(request: &Request<'_>) -> Vec<&'static str> {
 /// The placement rules. `kvorum import` reads them, to keep its own keys in the right hash slots.
 fn placement(kv: &Kv, lines: &mut Lines) {
     lines.add("placement_split", u8::from(kv.shards.is_split()));
-    for (number, Rule { scope, placement }) in kv.shards.rules().list().iter().enumerate() {
+    for (number, Rule { scope, mode: placement }) in kv.shards.rules().list().iter().enumerate() {
         let database = scope.database.map(|database| database.to_string()).unwrap_or_default();
         let (name, prefix) = (placement.name(), &scope.prefix);
         lines.add(
@@ -164,7 +172,7 @@ impl Report<'_> {
         match name {
             "server" => server(self.port, kv, stats, lines),
             "clients" => clients(shared, kv, lines),
-            "memory" => memory(shared, kv, stats, lines),
+            "memory" => memory(shared, kv, self.database, stats, lines),
             "persistence" => persistence(kv, stats, totals(), lines),
             "stats" => counters(shared, kv, totals(), lines),
             "replication" => replication(stats, self.cluster.as_ref().map(|(_, all)| all.as_slice()), lines),
@@ -217,11 +225,15 @@ fn human(bytes: u64) -> String {
 }
 
 /// The policy that clients see. Libraries refuse to work or warn unless it is `noeviction`, the default of Redis.
-pub(super) fn reported_policy(kv: &Kv) -> &'static str {
-    if kv.settings.has_idle_default_policy() { "noeviction" } else { kv.eviction_policy().redis_name() }
+pub(super) fn reported_policy(kv: &Kv, database: Database) -> &'static str {
+    if kv.eviction.known_rules().never_evicts(database) || kv.settings.has_idle_default_policy() {
+        "noeviction"
+    } else {
+        kv.eviction_policy().redis_name()
+    }
 }
 
-fn memory(shared: &Shared, kv: &Kv, stats: &Stats, lines: &mut Lines) {
+fn memory(shared: &Shared, kv: &Kv, database: Database, stats: &Stats, lines: &mut Lines) {
     let store = &stats.store;
     let resident = (shared.usage)().resident_bytes;
     let peak = kv.peak_bytes().max(store.bytes);
@@ -237,7 +249,7 @@ fn memory(shared: &Shared, kv: &Kv, stats: &Stats, lines: &mut Lines) {
     let of_peak = if peak == 0 { 1.0 } else { store.bytes as f64 / peak as f64 };
     lines.add("used_memory_peak_perc", format!("{:.2}%", 100.0 * of_peak));
     lines.add("used_memory_dataset", store.bytes);
-    lines.add("maxmemory_policy", reported_policy(kv));
+    lines.add("maxmemory_policy", reported_policy(kv, database));
     let (scripts, script_bytes) = kv.scripts();
     // As in Redis, the memory in use includes that of an empty server.
     let needed = shared.startup_bytes + store.bytes + script_bytes as u64;

@@ -1,6 +1,7 @@
 //! The cluster as operators see and change it: members, settings and shards.
 
 mod condition;
+mod eviction;
 mod members;
 mod parameters;
 mod probes;
@@ -8,6 +9,7 @@ mod settings;
 mod shards;
 
 pub use condition::{MemberState, Quorum};
+pub(crate) use eviction::{EvictionAdmin, EvictionView};
 pub(crate) use members::Members;
 pub use members::{ClusterView, MAX_VOTERS};
 pub(crate) use probes::Probes;

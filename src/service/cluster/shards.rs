@@ -72,9 +72,7 @@ impl Resharding {
         placement: Option<Placement>,
         is_dry_run: bool,
     ) -> Result<Vec<Rule>, Error> {
-        let database = scope.database.map_or("all".to_owned(), |database| database.to_string());
-        let mode = placement.map_or("none", Placement::name);
-        let about = format!("{mode}: database {database}, prefix \"{}\"", scope.prefix.escape_ascii());
+        let about = format!("{}: {scope}", placement.map_or("none", Placement::name));
         let place = self.moves.place(scope, placement, is_dry_run);
         self.change_shards(caller, "shard-place", &about, is_dry_run, place).await
     }

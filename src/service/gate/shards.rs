@@ -226,6 +226,9 @@ impl Kv {
             ShardCall::CopyLibraries(()) => {
                 ShardReply::Flag(self.shards.copy_libraries(context.deadline).await.map(|()| true)?)
             }
+            ShardCall::Eviction(()) => {
+                ShardReply::Eviction(self.shards.eviction(None, context.deadline).await?)
+            }
             ShardCall::Stats(request) => ShardReply::Stats(self.shard_stats(request, None).await),
             ShardCall::Misplaced(catalog) => {
                 let catalog = decode_catalog(&catalog).map_err(|_| MALFORMED)?;

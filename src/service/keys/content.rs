@@ -10,7 +10,8 @@ use crate::model::code::Code;
 use crate::model::codec::{decode_import, encode_import};
 use crate::model::limits::MAX_READ_BYTES;
 use crate::model::{
-    Access, Database, HashSlot, Import, Imported, Key, Principal, Query, Reason, Rules, Timestamp, Version,
+    Access, Class, Database, HashSlot, Import, Imported, Key, Principal, Query, Reason, Rules, Timestamp,
+    Version,
 };
 use crate::raft::message::{GoneReply, KeyMessage, RecordsReply, ShardCall, Work};
 use crate::raft::{Collection, Consistency, Gone, Value};
@@ -117,7 +118,7 @@ impl Keys {
             return Error::unexpected("a question that finds nothing");
         };
         let decode = |reply| {
-            let GoneReply { reason, index, at_ms, ago_ms } = reply_of!(reply, Gone)?;
+            let GoneReply { reason, index, at_ms, ago_ms, .. } = reply_of!(reply, Gone)?;
             let reason = REASONS.into_iter().find(|known| known.name() == reason);
             Ok(reason.map(|reason| Removal { gone: Gone { reason, index, at: Timestamp(at_ms) }, ago_ms }))
         };
@@ -126,9 +127,24 @@ impl Keys {
         Error::NotFound(self.router.on_owner(context, || vec![key], here, call, decode).await.ok().flatten())
     }
 
+    /// The class that an evicted key had. Call it only after [`Error::NotFound`] has shown that the caller may read the key.
+    pub(crate) async fn evicted_class(&self, caller: &Requester, key: &Key) -> Option<Class> {
+        let context = &Context::new(caller, self.config.request_timeout);
+        let here = || ready(Ok(self.node.evicted_class(key)));
+        let call = || ShardCall::Gone(KeyMessage::encode(key));
+        let decode = |reply| Ok(Class::named(&reply_of!(reply, Gone)?.class));
+        self.router.on_owner(context, || vec![key], here, call, decode).await.ok().flatten()
+    }
+
     pub(crate) fn answer_gone(&self, key: &Key) -> GoneReply {
         self.removal(key, Timestamp(0)).map_or_else(GoneReply::default, |Removal { gone, ago_ms }| {
-            GoneReply { reason: gone.reason.name().to_owned(), index: gone.index, at_ms: gone.at.0, ago_ms }
+            GoneReply {
+                reason: gone.reason.name().to_owned(),
+                index: gone.index,
+                at_ms: gone.at.0,
+                ago_ms,
+                class: self.node.evicted_class(key).map_or("", Class::name).to_owned(),
+            }
         })
     }
 

@@ -4,20 +4,20 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use super::parts::Kv;
-use crate::model::{Policy, Timestamp};
+use crate::model::{Class, Policy, Timestamp};
 use crate::raft::{Figures, LeaderFigures, Status, StoreStatus};
 use crate::service::logins::Logins;
 use crate::telemetry::metrics::{
-    BACKUP_LAST_SUCCESS, BLOCKED_CLIENTS, CERTIFICATE_EXPIRY, CLOCK_OFFSET, CROSS_SLOT_REQUESTS, DISK_FREE,
-    DISK_SIZE, EVICTION_POLICY, EVICTIONS, EXPIRATIONS, FORWARDED, HISTORY_DROPPED, HITS, KEYS, LEVEL,
-    LOGINS, MISSES, NODE, PUSHES, RAFT_APPLIED_INDEX, RAFT_BARRIER_ROUNDS, RAFT_COMMIT_INDEX, RAFT_ELECTIONS,
-    RAFT_HAS_LEADER, RAFT_IS_LEADER, RAFT_LEADER_CHANGES, RAFT_MISMATCHES, RAFT_PEER_LAG,
-    RAFT_PROPOSALS_PENDING, RAFT_REFUSED_PEERS, RAFT_TERM, RAFT_VOTERS, RAFT_VOTERS_REACHABLE, READY,
-    SCRIPTS, SCRIPTS_STOPPED, SHARD_DETACHED, SHARD_ID, SHARD_MOVE_FAILED, SHARD_MOVE_REMAINING,
-    SHARD_MOVES_PENDING, SHARD_REQUESTS, SHARD_SERVED_DURATION, SHARD_SLOTS, SHARD_UP, SHARDS,
-    SLOW_SUBSCRIBERS, SNAPSHOT_DURATION, STORE_BYTES, STORE_LIMIT_BYTES, STORE_LIMIT_KEYS, SUBSCRIBERS,
-    Sheet, TRACKING_CLIENTS, WAL_APPENDED, WAL_BATCH_ENTRIES, WAL_BYTES, WAL_FSYNC_DURATION, WAL_POISONED,
-    WAL_SEGMENTS, WAL_TORN_ENDS, WAL_TRUNCATIONS, WATCH_BUFFER, WATCHERS,
+    BACKUP_LAST_SUCCESS, BLOCKED_CLIENTS, CERTIFICATE_EXPIRY, CLASS_BYTES, CLASS_EVICTIONS, CLASS_KEYS,
+    CLOCK_OFFSET, CROSS_SLOT_REQUESTS, DISK_FREE, DISK_SIZE, EVICTION_POLICY, EVICTIONS, EXPIRATIONS,
+    FORWARDED, HISTORY_DROPPED, HITS, KEYS, LEVEL, LOGINS, MISSES, NODE, PUSHES, RAFT_APPLIED_INDEX,
+    RAFT_BARRIER_ROUNDS, RAFT_COMMIT_INDEX, RAFT_ELECTIONS, RAFT_HAS_LEADER, RAFT_IS_LEADER,
+    RAFT_LEADER_CHANGES, RAFT_MISMATCHES, RAFT_PEER_LAG, RAFT_PROPOSALS_PENDING, RAFT_REFUSED_PEERS,
+    RAFT_TERM, RAFT_VOTERS, RAFT_VOTERS_REACHABLE, READY, SCRIPTS, SCRIPTS_STOPPED, SHARD_DETACHED, SHARD_ID,
+    SHARD_MOVE_FAILED, SHARD_MOVE_REMAINING, SHARD_MOVES_PENDING, SHARD_REQUESTS, SHARD_SERVED_DURATION,
+    SHARD_SLOTS, SHARD_UP, SHARDS, SLOW_SUBSCRIBERS, SNAPSHOT_DURATION, STORE_BYTES, STORE_LIMIT_BYTES,
+    STORE_LIMIT_KEYS, SUBSCRIBERS, Sheet, TRACKING_CLIENTS, WAL_APPENDED, WAL_BATCH_ENTRIES, WAL_BYTES,
+    WAL_FSYNC_DURATION, WAL_POISONED, WAL_SEGMENTS, WAL_TORN_ENDS, WAL_TRUNCATIONS, WATCH_BUFFER, WATCHERS,
 };
 
 /// Microseconds and milliseconds in a second.
@@ -37,6 +37,7 @@ impl Kv {
         self.write_logins(sheet);
         self.write_redis_clients(sheet);
         self.write_shards(sheet);
+        self.write_classes(sheet);
         sheet.count(&WATCHERS, &[], self.watches.watchers.count());
         sheet.count(&WATCH_BUFFER, &[], self.node.feed_bytes());
         write_store(sheet, &self.node.store_status(), self.eviction_policy(), &status);
@@ -80,6 +81,15 @@ impl Kv {
         sheet.count(&SHARD_MOVE_FAILED, &[], view.failure.is_some().into());
         sheet.count(&SHARD_REQUESTS, &[], sent);
         sheet.add_histogram(&SHARD_SERVED_DURATION, &[], &self.shards.served.distribution(), MICROS);
+    }
+
+    fn write_classes(&self, sheet: &mut Sheet) {
+        let stats = self.node.inspect(|store| store.is_initialized().then(|| store.class_stats())).flatten();
+        for (class, stats) in Class::ALL.into_iter().zip(stats.into_iter().flatten()) {
+            sheet.count(&CLASS_KEYS, &[class.name()], stats.keys);
+            sheet.count(&CLASS_BYTES, &[class.name()], stats.bytes);
+            sheet.count(&CLASS_EVICTIONS, &[class.name()], stats.evictions);
+        }
     }
 
     fn write_logins(&self, sheet: &mut Sheet) {

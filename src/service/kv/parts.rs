@@ -10,7 +10,7 @@ use crate::service::access::{AuditTrail, Authorizer};
 use crate::service::accounts::Accounts;
 use crate::service::backup::Backups;
 use crate::service::blocking::{BlockedClients, Patrol};
-use crate::service::cluster::{ClusterSettings, Members, Probes, Resharding};
+use crate::service::cluster::{ClusterSettings, EvictionAdmin, Members, Probes, Resharding};
 use crate::service::config::Config;
 use crate::service::execute::Executor;
 use crate::service::failover::Failover;
@@ -33,6 +33,7 @@ pub struct Kv {
     pub(crate) subscriptions: Arc<Subscriptions>,
     pub(crate) members: Members,
     pub(crate) settings: ClusterSettings,
+    pub(crate) eviction: EvictionAdmin,
     pub(crate) resharding: Resharding,
     pub(crate) backups: Backups,
     pub(crate) access: Arc<Authorizer>,
@@ -90,6 +91,7 @@ impl Kv {
                 audit: keys.audit.clone(),
                 keys: keys.clone(),
             },
+            eviction: eviction(&keys),
             resharding: Resharding {
                 node: node.clone(),
                 access: keys.access.clone(),
@@ -188,5 +190,15 @@ fn watches(keys: &Arc<Keys>, watchers: Arc<Watchers>) -> Watches {
         router: keys.router.clone(),
         keys: keys.clone(),
         watchers,
+    }
+}
+
+fn eviction(keys: &Keys) -> EvictionAdmin {
+    EvictionAdmin {
+        node: keys.node.clone(),
+        config: keys.config,
+        access: keys.access.clone(),
+        audit: keys.audit.clone(),
+        shards: keys.shards.clone(),
     }
 }

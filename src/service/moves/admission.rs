@@ -7,7 +7,9 @@ use futures_util::future::join_all;
 use tokio::time::{Instant, sleep};
 
 use super::catalog::{DETAILS, Moves, addresses, check_rules_at_rest, conflict, state_of};
-use crate::model::{Catalog, Level, Operation, Outcome, Phase, Rule, Shard, ShardId, ShardState, SlotSet};
+use crate::model::{
+    Catalog, Level, Operation, Outcome, Phase, RegistryChange, Rule, Shard, ShardId, ShardState, SlotSet,
+};
 use crate::raft::message::StatusReply;
 use crate::raft::{CallError, Rejection};
 use crate::service::error::Error;
@@ -177,6 +179,12 @@ impl Moves {
                 self.change_shard(shard, Operation::Registry(change)).await?;
             }
             self.copy_libraries_to(shard).await?;
+            if self.node.level() >= Level::CLASSES {
+                // The new shard may have seeds of its own.
+                let redelivery = RegistryChange::Redelivery(self.node.registry().redelivers());
+                self.change_shard(shard, Operation::Registry(redelivery)).await?;
+                self.shards.copy_eviction_rules(Some(shard), self.patience()).await?;
+            }
         }
         let is_meant = |listed: &Shard| listed.cluster == shard.cluster && listed.phase == Phase::Joining;
         self.amend(|catalog| {
@@ -246,6 +254,9 @@ impl Moves {
             self.shards.copy_accounts_to(listed, self.patience()).await?;
             if status.level >= u32::from(Level::TAGS.0) {
                 self.copy_libraries_to(listed).await?;
+            }
+            if status.level >= u32::from(Level::CLASSES.0) && self.node.level() >= Level::CLASSES {
+                self.shards.copy_eviction_rules(Some(listed), self.patience()).await?;
             }
         }
         self.spread(&catalog, &catalog).await;

@@ -16,7 +16,6 @@ use futures_util::future::{join_all, try_join_all};
 use tokio::time::{Instant, sleep};
 
 use super::catalog::{Moves, check_rules_at_rest, conflict, state_of};
-use crate::model::limits::{MAX_RULE_PREFIX_BYTES, MAX_RULES};
 use crate::model::{Catalog, KeyScope, Level, Operation, Outcome, Phase, Placement, Rule, Rules, Shard};
 use crate::raft::message::StatusRequest;
 use crate::service::error::Error;
@@ -37,19 +36,13 @@ impl Moves {
         placement: Option<Placement>,
         is_dry_run: bool,
     ) -> Result<Vec<Rule>, Error> {
-        if scope.prefix.len() > MAX_RULE_PREFIX_BYTES {
-            return Err(Error::InvalidArgument(format!(
-                "the prefix of a rule may have at most {MAX_RULE_PREFIX_BYTES} bytes"
-            )));
-        }
+        scope.check().map_err(Error::InvalidArgument)?;
         let current = self.current_catalog().await?;
         let rules = current.rules.with(&scope, placement);
         if rules == current.rules {
             return Ok(rules.list().to_vec());
         }
-        if rules.list().len() > MAX_RULES {
-            return conflict(format!("the maximum of {MAX_RULES} placement rules is reached"));
-        }
+        rules.check_count("placement").or_else(conflict)?;
         let propose = |catalog: &mut Catalog| {
             check_rules_at_rest(catalog)?;
             if !catalog.moves.is_empty() || catalog.shards.iter().any(|shard| shard.phase != Phase::Active) {
@@ -177,7 +170,7 @@ impl Moves {
         let mut needed: Vec<Rule> = Vec::new();
         for scope in scopes {
             if !needed.iter().any(|rule| rule.scope.covers(&scope)) {
-                needed.push(Rule { scope, placement: Placement::Together });
+                needed.push(Rule { scope, mode: Placement::Together });
             }
         }
         needed.retain(|rule| !rules.list().contains(rule));

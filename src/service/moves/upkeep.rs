@@ -61,6 +61,7 @@ impl Moves {
             if self.node.level() >= Level::TAGS {
                 self.shards.refresh_libraries(self.patience()).await?;
             }
+            self.shards.refresh_eviction_rules(self.patience()).await?;
         } else if is_leader {
             self.announce_readmission(&map.stored).await;
             if map.stored.proposal.is_some() {

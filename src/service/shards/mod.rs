@@ -6,6 +6,7 @@ mod accounts;
 mod calls;
 mod cross_slot;
 mod directory;
+mod eviction;
 mod layout;
 mod libraries;
 mod map;

@@ -8,7 +8,7 @@ use super::invalid::Invalid;
 use super::parts::Assembler;
 use crate::model::codec::AccountRecord;
 use crate::model::limits::{MAX_DEADLINE_MS, MAX_KEY_BYTES, MAX_VALUE_BYTES};
-use crate::model::{Database, Level, RegistryChange, ShardState, Slot};
+use crate::model::{Class, Database, Level, RegistryChange, ShardState, Slot};
 use crate::store::Globals;
 use crate::store::accounts::Accounts;
 use crate::store::keyspace::{Address, Databases, Keyspace, Payload, Stamp, WINDOW};
@@ -93,7 +93,9 @@ impl Loader {
         if !slots.take(slot, address) {
             return Err(Invalid::Slot);
         }
-        record.deadline.into_iter().for_each(|deadline| deadlines.push(slot, deadline));
+        if let Some(deadline) = record.deadline {
+            deadlines.push(Class::of(record.recency), slot, deadline);
+        }
         self.pending.push((index.hash(record.key), address));
         let hashes = self.databases[database].hashes(address);
         self.databases[database].account(address, hashes);
@@ -148,6 +150,8 @@ pub(super) fn validate(globals: &Globals, record: &RecordRef<'_>) -> Result<(Dat
         && record.value.len() as u64 <= MAX_VALUE_BYTES
         && (1..=globals.revision).contains(&record.version.0)
         && (1..=globals.recency).contains(&record.recency.position())
+        && Class::from_code(record.recency.class_code())
+            .is_some_and(|class| class == Class::Normal || globals.level >= Level::CLASSES)
         && record.deadline.is_none_or(|deadline| (1..=MAX_DEADLINE_MS).contains(&deadline.0));
     let exists =
         |(database, _): &(Database, Slot)| *database == Database::DEFAULT || globals.level >= Level::TYPES;

@@ -4,10 +4,9 @@ use std::ops::{Index, IndexMut};
 use std::sync::Arc;
 
 use super::cells::Address;
-use super::deadlines::Deadlines;
-use super::entries::{Keyspace, Totals};
+use super::entries::{Keyspace, Pool, Totals};
 use super::record::Record;
-use crate::model::{Database, Key, Level, ShardState, Slot, Swap, Timestamp};
+use crate::model::{Class, Database, Key, Level, ShardState, Slot, Swap, Timestamp};
 use crate::store::hash::Sum;
 
 /// Where a record lies.
@@ -33,12 +32,12 @@ impl Databases {
     /// Counts the hidden and the pinned keys by this state from now on.
     pub(crate) fn follow(&mut self, shard: Option<&Arc<ShardState>>) {
         self.shard = shard.cloned();
-        self.keyspaces.iter_mut().for_each(|keyspace| keyspace.tallies.follow(shard));
+        self.keyspaces.iter_mut().for_each(|keyspace| keyspace.follow(shard));
     }
 
     fn empty(&self, database: Database) -> Keyspace {
         let mut keyspace = Keyspace::new(database, self.seed, 0);
-        keyspace.tallies.follow(self.shard.as_ref());
+        keyspace.follow(self.shard.as_ref());
         keyspace
     }
 
@@ -115,23 +114,27 @@ impl Databases {
         self.iter().map(|keyspace| keyspace.volatile_totals).sum()
     }
 
-    /// The entries that are not pinned: all of them, and those with a deadline.
-    pub(crate) fn unpinned(&self) -> (Totals, Totals) {
-        (
-            self.iter().map(|keyspace| keyspace.unpinned().0).sum(),
-            self.iter().map(|keyspace| keyspace.unpinned().1).sum(),
-        )
+    /// The entries of a class and the lower ones that are not pinned.
+    pub(crate) fn unpinned(&self, class: Class) -> Pool {
+        self.iter().map(|keyspace| keyspace.unpinned(class)).sum()
+    }
+
+    pub(crate) fn of_class(&self, class: Class) -> Totals {
+        self.iter().map(|keyspace| keyspace.of_class(class).all).sum()
     }
 
     /// The earliest deadline, and its store-wide slot.
     pub(crate) fn first_deadline(&self) -> Option<(Timestamp, Slot)> {
-        self.first_of(|keyspace| &keyspace.deadlines)
+        self.first_of(|keyspace| keyspace.deadlines.first())
     }
 
     /// The earliest time in one order of deadlines, and its store-wide slot.
-    pub(crate) fn first_of(&self, order: impl Fn(&Keyspace) -> &Deadlines) -> Option<(Timestamp, Slot)> {
+    pub(crate) fn first_of(
+        &self,
+        order: impl Fn(&Keyspace) -> Option<(Timestamp, Slot)>,
+    ) -> Option<(Timestamp, Slot)> {
         let first = |keyspace: &Keyspace| {
-            order(keyspace).first().map(|(deadline, slot)| (deadline, keyspace.database.slot(slot)))
+            order(keyspace).map(|(deadline, slot)| (deadline, keyspace.database.slot(slot)))
         };
         self.iter().filter_map(first).min()
     }

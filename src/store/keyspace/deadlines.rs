@@ -1,13 +1,15 @@
-//! The order of deadlines: an indexed heap with four children a node.
+//! The order of deadlines: an indexed heap with four children a node, for each eviction class.
 //!
 //! Ordered by (deadline, slot): the order of expiry and of `volatile-ttl`. Insert, change and remove are
 //! O(log n), the first is O(1). 16 bytes a deadline: 12 in the heap and 4 for the place of each slot in it.
 //! Algorithm: d-ary heap, Johnson 1975; four children of 12 bytes lie in one cache line or two.
 
 use super::paged::Paged;
-use crate::model::{Slot, Timestamp};
+use crate::model::{Class, Slot, Timestamp};
 
 const ARITY: usize = 4;
+/// A position has the class in the bits from this one on. Slots stay below 2^27.
+const CLASS_SHIFT: u32 = 28;
 const NOWHERE: u32 = u32::MAX;
 
 /// Maximum deadlines that an estimate of the mean reads.
@@ -45,94 +47,131 @@ impl Default for Position {
     }
 }
 
-/// The deadlines of a keyspace.
+/// The deadlines of a keyspace. The heaps share one table of positions, so a class costs no memory for each slot.
 pub(crate) struct Deadlines {
-    heap: Paged<Item, 4_096>,
+    heaps: [Paged<Item, 4_096>; Class::ALL.len()],
     positions: Paged<Position, 4_096>,
+}
+
+/// The heap of one class, while it changes.
+struct Heap<'a> {
+    heap: &'a mut Paged<Item, 4_096>,
+    positions: &'a mut Paged<Position, 4_096>,
+    class_bits: u32,
 }
 
 impl Deadlines {
     pub(super) fn new() -> Deadlines {
-        Deadlines { heap: Paged::new(), positions: Paged::new() }
+        Deadlines { heaps: [const { Paged::new() }; Class::ALL.len()], positions: Paged::new() }
     }
 
     /// The earliest deadline and its slot.
     pub(crate) fn first(&self) -> Option<(Timestamp, Slot)> {
-        let item = (self.heap.len() > 0).then(|| *self.heap.get(0))?;
-        Some((item.deadline(), Slot(item.slot)))
+        self.first_up_to(Class::Never)
+    }
+
+    /// The same among a class and the lower ones.
+    pub(crate) fn first_up_to(&self, class: Class) -> Option<(Timestamp, Slot)> {
+        let firsts =
+            self.heaps[..=class as usize].iter().filter(|heap| heap.len() > 0).map(|heap| heap.get(0));
+        firsts.map(|item| (item.deadline(), Slot(item.slot))).min()
     }
 
     /// Some slots whose deadline is at or before `now`, at most `maximum`.
     pub(crate) fn due(&self, now: Timestamp, maximum: usize) -> Vec<Slot> {
-        let (mut due, mut next) = (Vec::new(), vec![0]);
-        while let Some(at) = next.pop().filter(|_| due.len() < maximum) {
-            if at < self.heap.len() && self.heap.get(at).deadline() <= now {
-                due.push(Slot(self.heap.get(at).slot));
-                next.extend(at * ARITY + 1..=at * ARITY + ARITY);
+        let mut due = Vec::new();
+        for heap in self.heaps.iter().filter(|heap| heap.len() > 0) {
+            let mut next = vec![0];
+            while let Some(at) = next.pop().filter(|_| due.len() < maximum) {
+                if at < heap.len() && heap.get(at).deadline() <= now {
+                    due.push(Slot(heap.get(at).slot));
+                    next.extend(at * ARITY + 1..=at * ARITY + ARITY);
+                }
             }
         }
         due
     }
 
-    /// The mean milliseconds from `now` to the deadlines, estimated from evenly spaced places of the heap.
+    /// The mean milliseconds from `now` to the deadlines, estimated from evenly spaced places of the heaps.
     pub(crate) fn mean_ttl_ms(&self, now: Timestamp) -> u64 {
-        let places = (0..self.heap.len()).step_by(self.heap.len().div_ceil(TTL_SAMPLES).max(1));
-        let count = places.len().max(1) as u128;
-        (places.map(|at| u128::from(self.heap.get(at).deadline().millis_since(now))).sum::<u128>() / count)
-            as u64
+        let step = self.heaps.iter().map(Paged::len).sum::<usize>().div_ceil(TTL_SAMPLES).max(1);
+        let samples = self.heaps.iter().flat_map(|heap| (0..heap.len()).step_by(step).map(|at| heap.get(at)));
+        let count = samples.clone().count().max(1) as u128;
+        (samples.map(|item| u128::from(item.deadline().millis_since(now))).sum::<u128>() / count) as u64
     }
 
-    /// Gives `slot` this deadline, or none.
+    /// Gives `slot` this deadline, or none, in an order without classes.
     pub(crate) fn set(&mut self, slot: Slot, deadline: Option<Timestamp>) {
-        match (self.position(slot), deadline) {
-            (None, None) => {}
-            (None, Some(deadline)) => {
-                self.push(slot, deadline);
-                self.rise(self.heap.len() - 1);
+        self.set_in(Class::Normal, slot, deadline);
+    }
+
+    /// Gives `slot` this class and this deadline, or none.
+    pub(crate) fn set_in(&mut self, class: Class, slot: Slot, deadline: Option<Timestamp>) {
+        match (self.glance(slot).map(split), deadline) {
+            (Some((old, at)), Some(deadline)) if old == class as usize => {
+                *self.heaps[old].get_mut(at) = Item::new(deadline, slot);
+                return self.heap(old).settle(at);
             }
-            (Some(at), Some(deadline)) => {
-                *self.heap.get_mut(at) = Item::new(deadline, slot);
-                self.settle(at);
-            }
-            (Some(at), None) => self.remove(at),
+            (Some((old, at)), _) => self.heap(old).remove(at),
+            (None, _) => {}
+        }
+        if let Some(deadline) = deadline {
+            let at = self.push(class, slot, deadline);
+            self.heap(class as usize).rise(at);
         }
     }
 
     /// Whether `slot` is in the order.
     pub(crate) fn contains(&self, slot: Slot) -> bool {
-        self.position(slot).is_some()
+        self.glance(slot).is_some()
     }
 
-    /// The place of `slot` in the heap, to prefetch it.
+    /// The position of `slot`. Reading it also prefetches it.
     pub(super) fn glance(&self, slot: Slot) -> Option<u32> {
-        self.position(slot).map(|at| at as u32)
+        let slot = slot.0 as usize;
+        (slot < self.positions.len())
+            .then(|| self.positions.get(slot).0)
+            .filter(|position| *position != NOWHERE)
     }
 
-    /// Reads a deadline in the heap and its parent, to prefetch them.
-    pub(super) fn glance_at(&self, at: u32) -> u32 {
-        let above = (at as usize).saturating_sub(1) / ARITY;
-        self.heap.get(at as usize).slot ^ self.heap.get(above).slot
+    /// Reads a deadline in a heap and its parent, to prefetch them.
+    pub(super) fn glance_at(&self, position: u32) -> u32 {
+        let (class, at) = split(position);
+        self.heaps[class].get(at).slot ^ self.heaps[class].get(at.saturating_sub(1) / ARITY).slot
     }
 
-    /// Adds a deadline without keeping the order; [`Deadlines::restore_order`] must follow.
-    pub(crate) fn push(&mut self, slot: Slot, deadline: Timestamp) {
+    /// Adds a deadline without keeping the order, and returns its index. [`Deadlines::restore_order`] must follow.
+    pub(crate) fn push(&mut self, class: Class, slot: Slot, deadline: Timestamp) -> usize {
         self.positions.grow_to(slot.0 as usize + 1);
-        *self.positions.get_mut(slot.0 as usize) = Position(self.heap.len() as u32);
-        self.heap.push(Item::new(deadline, slot));
+        let at = self.heaps[class as usize].len();
+        self.heaps[class as usize].grow_to(at + 1);
+        self.heap(class as usize).put(at, Item::new(deadline, slot));
+        at
     }
 
     /// Orders all pushed deadlines (Floyd 1964), O(n).
     pub(crate) fn restore_order(&mut self) {
-        let parents = self.heap.len().saturating_sub(1).div_ceil(ARITY);
-        (0..parents).rev().for_each(|at| self.sink(at));
+        for class in 0..self.heaps.len() {
+            let parents = self.heaps[class].len().saturating_sub(1).div_ceil(ARITY);
+            (0..parents).rev().for_each(|at| self.heap(class).sink(at));
+        }
     }
 
-    fn position(&self, slot: Slot) -> Option<usize> {
-        let slot = slot.0 as usize;
-        let position = (slot < self.positions.len()).then(|| self.positions.get(slot).0)?;
-        (position != NOWHERE).then_some(position as usize)
+    fn heap(&mut self, class: usize) -> Heap<'_> {
+        Heap {
+            heap: &mut self.heaps[class],
+            positions: &mut self.positions,
+            class_bits: (class as u32) << CLASS_SHIFT,
+        }
     }
+}
 
+/// The class and the index in a position.
+fn split(position: u32) -> (usize, usize) {
+    ((position >> CLASS_SHIFT) as usize, (position % (1 << CLASS_SHIFT)) as usize)
+}
+
+impl Heap<'_> {
     fn remove(&mut self, at: usize) {
         let slot = self.heap.get(at).slot;
         *self.positions.get_mut(slot as usize) = Position(NOWHERE);
@@ -144,7 +183,7 @@ impl Deadlines {
     }
 
     fn put(&mut self, at: usize, item: Item) {
-        *self.positions.get_mut(item.slot as usize) = Position(at as u32);
+        *self.positions.get_mut(item.slot as usize) = Position(self.class_bits | at as u32);
         *self.heap.get_mut(at) = item;
     }
 
@@ -204,7 +243,7 @@ mod tests {
             }
             set[slot as usize] = deadline;
             model.extend(deadline.map(|deadline| (deadline, Slot(slot))));
-            deadlines.set(Slot(slot), deadline);
+            deadlines.set_in(Class::ALL[(random >> 33) as usize % 3], Slot(slot), deadline);
             assert_eq!(deadlines.first(), model.first().copied());
         }
     }
@@ -212,7 +251,9 @@ mod tests {
     #[test]
     fn a_bulk_load_is_ordered() {
         let mut deadlines = Deadlines::new();
-        (0..1_000).for_each(|n| deadlines.push(Slot(n), Timestamp(u64::from(n * 7_919 % 1_009))));
+        (0..1_000).for_each(|n| {
+            _ = deadlines.push(Class::ALL[n as usize % 3], Slot(n), Timestamp(u64::from(n * 7_919 % 1_009)))
+        });
         deadlines.restore_order();
         let mut seen = Vec::new();
         while let Some((deadline, slot)) = deadlines.first() {

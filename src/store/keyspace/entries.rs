@@ -3,7 +3,10 @@
 //! Each method here changes records, slots, index, lists, deadlines, totals and sums together; nothing
 //! outside changes any of them alone.
 
+use std::sync::Arc;
+
 use super::cells::Address;
+use super::classes::Protected;
 use super::deadlines::Deadlines;
 use super::fields::FieldDeadlines;
 use super::index::Index;
@@ -13,7 +16,7 @@ use super::ranks::Ranks;
 use super::record::{Record, Records, Stamp};
 use super::slots::Slots;
 use super::tallies::{SlotTally, Tallies};
-use crate::model::{Database, HashSlot, Rules, Slot};
+use crate::model::{Class, Database, HashSlot, Recency, Rules, ShardState, Slot};
 use crate::store::collection::Collection;
 use crate::store::hash::{Sum, content_hash, key_hash, order_hash};
 use crate::store::level::cost;
@@ -46,6 +49,45 @@ impl std::iter::Sum for Totals {
     }
 }
 
+/// The totals of some entries, and of those among them with a deadline.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Pool {
+    pub(crate) all: Totals,
+    pub(crate) volatile: Totals,
+}
+
+impl Pool {
+    pub(crate) fn get(self, is_volatile_only: bool) -> Totals {
+        if is_volatile_only { self.volatile } else { self.all }
+    }
+
+    fn less(self, other: Pool) -> Pool {
+        let less = |one: Totals, other: Totals| Totals {
+            bytes: one.bytes - other.bytes,
+            keys: one.keys - other.keys,
+        };
+        Pool { all: less(self.all, other.all), volatile: less(self.volatile, other.volatile) }
+    }
+}
+
+impl From<&SlotTally> for Pool {
+    fn from(tally: &SlotTally) -> Pool {
+        Pool {
+            all: Totals { bytes: tally.bytes, keys: tally.keys.into() },
+            volatile: Totals { bytes: tally.volatile_bytes, keys: tally.volatile_keys.into() },
+        }
+    }
+}
+
+impl std::iter::Sum for Pool {
+    fn sum<I: Iterator<Item = Pool>>(pools: I) -> Pool {
+        pools.fold(Pool::default(), |sum, one| Pool {
+            all: [sum.all, one.all].into_iter().sum(),
+            volatile: [sum.volatile, one.volatile].into_iter().sum(),
+        })
+    }
+}
+
 /// Entries with their order and totals.
 pub(crate) struct Keyspace {
     pub(crate) database: Database,
@@ -55,12 +97,13 @@ pub(crate) struct Keyspace {
     pub(crate) deadlines: Deadlines,
     pub(crate) fields: FieldDeadlines,
     pub(crate) lists: Lists,
-    pub(crate) ranks: Ranks,
+    pub(crate) ranks: [Ranks; Class::ALL.len()],
     pub(crate) totals: Totals,
     pub(crate) volatile_totals: Totals,
     pub(crate) contents: Sum,
     pub(crate) order: Sum,
     pub(crate) tallies: Tallies,
+    protected: Protected,
     /// The next slot of the running pass of defragmentation, and the position in its collection.
     pub(super) pass: Option<(Slot, usize)>,
 }
@@ -101,12 +144,13 @@ impl Keyspace {
             deadlines: Deadlines::new(),
             fields: FieldDeadlines::new(),
             lists: Lists::default(),
-            ranks: Ranks::new(),
+            ranks: Class::ALL.map(|_| Ranks::new()),
             totals: Totals::default(),
             volatile_totals: Totals::default(),
             contents: Sum::default(),
             order: Sum::default(),
             tallies: Tallies::default(),
+            protected: Protected::default(),
             pass: None,
         }
     }
@@ -129,27 +173,49 @@ impl Keyspace {
             let (_, tally) = content_of(hashes, &record);
             self.tallies.add(hashes.slot, tally.negated());
             self.tallies.add(slot, tally);
+            self.protected.add(record.class(), hashes.slot, tally.negated());
+            self.protected.add(record.class(), slot, tally);
         }
     }
 
-    /// The entries that are not pinned: all of them, and those with a deadline.
-    pub(crate) fn unpinned(&self) -> (Totals, Totals) {
-        let less = |totals: Totals, bytes: u64, keys: u32| Totals {
-            bytes: totals.bytes - bytes,
-            keys: totals.keys - u64::from(keys),
-        };
-        let pinned = self.tallies.pinned;
-        (
-            less(self.totals, pinned.bytes, pinned.keys),
-            less(self.volatile_totals, pinned.volatile_bytes, pinned.volatile_keys),
-        )
+    /// The entries of a class.
+    pub(crate) fn of_class(&self, class: Class) -> Pool {
+        match self.protected.get(class) {
+            Some(tally) => tally.into(),
+            None => self.protected.above(class).fold(self.pool(), |rest, (total, _)| rest.less(total.into())),
+        }
+    }
+
+    /// The entries of a class and the lower ones that are not pinned.
+    pub(crate) fn unpinned(&self, class: Class) -> Pool {
+        let all = self.pool().less((&self.tallies.pinned).into());
+        self.protected
+            .above(class)
+            .fold(all, |rest, (total, pinned)| rest.less(Pool::from(total).less(pinned.into())))
+    }
+
+    fn pool(&self) -> Pool {
+        Pool { all: self.totals, volatile: self.volatile_totals }
+    }
+
+    /// One past the highest taken slot. Unlike the end of the table of slots, it is the same on all replicas.
+    pub(crate) fn taken_end(&self) -> u32 {
+        let last =
+            |class| self.ranks[class as usize].select(false, self.of_class(class).all.keys.checked_sub(1)?);
+        Class::ALL.into_iter().filter_map(last).max().map_or(0, |slot| slot.0 + 1)
+    }
+
+    /// Counts the hidden and the pinned keys by this state from now on.
+    pub(super) fn follow(&mut self, shard: Option<&Arc<ShardState>>) {
+        self.tallies.follow(shard);
+        self.protected.follow(shard);
     }
 
     /// Puts an entry back into the order of deadlines, unless a command has rewritten or removed it.
     pub(crate) fn reschedule(&mut self, slot: Slot) {
         let Some(record) = self.slots.get(slot).map(|address| self.records.at(address)) else { return };
         if !self.deadlines.contains(slot) {
-            self.deadlines.set(slot, record.deadline());
+            self.deadlines.set_in(record.class(), slot, record.deadline());
         }
         self.fields.set(slot, record.expiring_hash());
     }
@@ -167,7 +233,7 @@ impl Keyspace {
         self.slots.set(slot, address);
         let records = &self.records;
         self.index.insert(hash, address, |moved| records.at(moved).key());
-        self.deadlines.set(slot, stamp.deadline);
+        self.deadlines.set_in(class_of(stamp), slot, stamp.deadline);
         self.attach(address, self.hashes(address));
         address
     }
@@ -182,7 +248,7 @@ impl Keyspace {
         stamp: Stamp,
     ) -> (Address, Option<Shared>) {
         let hashes = self.hashes(at);
-        self.detach(at, hashes);
+        self.detach(at, hashes, Some(class_of(stamp)));
         let (now_at, given_up) = self.records.rewrite(at, key, value, stamp);
         self.relocate(at, now_at, hash, stamp);
         self.attach(now_at, hashes);
@@ -198,7 +264,7 @@ impl Keyspace {
         edit: impl FnOnce(&mut Collection),
     ) -> Address {
         let hashes = self.hashes(at);
-        self.detach(at, hashes);
+        self.detach(at, hashes, Some(class_of(stamp)));
         self.records.edit_large(at, edit);
         let now_at = self.records.restamp(at, stamp);
         self.relocate(at, now_at, hash, stamp);
@@ -206,7 +272,7 @@ impl Keyspace {
         now_at
     }
 
-    /// Makes an entry the most recent one.
+    /// Makes an entry the most recent one of its class.
     pub(crate) fn touch(&mut self, at: Address, recency: u64) {
         let record = self.records.at(at);
         self.order.add(order_hash(self.database, record.slot(), record.recency()).negated());
@@ -218,13 +284,12 @@ impl Keyspace {
 
     /// Takes an entry out. Returns its shared value, if it had one.
     pub(crate) fn remove(&mut self, at: Address, hash: u64) -> Option<Shared> {
-        self.detach(at, self.hashes(at));
+        self.detach(at, self.hashes(at), None);
         let records = &self.records;
         self.index.remove(hash, at, |moved| records.at(moved).key());
         let slot = self.records.at(at).slot();
         self.unschedule(slot);
         self.slots.release(slot);
-        self.ranks.remove(slot);
         self.records.remove(at)
     }
 
@@ -235,7 +300,7 @@ impl Keyspace {
             self.index.replace(hash, old, new);
             self.slots.set(slot, new);
         }
-        self.deadlines.set(slot, stamp.deadline);
+        self.deadlines.set_in(class_of(stamp), slot, stamp.deadline);
     }
 
     /// Adds an entry to sums, totals and its list.
@@ -256,7 +321,8 @@ impl Keyspace {
         self.contents.add(content);
         self.tallies.add(hashes.slot, tally);
         self.order.add(order_hash(self.database, record.slot(), record.recency()));
-        self.ranks.put(record.slot(), record.has_deadline());
+        self.protected.add(record.class(), hashes.slot, tally);
+        self.ranks[record.class() as usize].put(record.slot(), record.has_deadline());
         self.totals.add(cost);
         self.fields.set(record.slot(), record.expiring_hash());
         if record.has_deadline() {
@@ -264,17 +330,25 @@ impl Keyspace {
         }
     }
 
-    /// Takes an entry out of sums, totals and its list.
-    fn detach(&mut self, at: Address, hashes: KeyHashes) {
+    /// Takes an entry out of sums, totals and its list. `next` is its next class, if it stays.
+    fn detach(&mut self, at: Address, hashes: KeyHashes, next: Option<Class>) {
         let record = self.records.at(at);
         let (content, tally @ SlotTally { bytes: cost, .. }) = content_of(hashes, &record);
         self.contents.add(content.negated());
         self.tallies.add(hashes.slot, tally.negated());
         self.order.add(order_hash(self.database, record.slot(), record.recency()).negated());
+        self.protected.add(record.class(), hashes.slot, tally.negated());
+        if next != Some(record.class()) {
+            self.ranks[record.class() as usize].remove(record.slot());
+        }
         self.totals.subtract(cost);
         if record.has_deadline() {
             self.volatile_totals.subtract(cost);
         }
         self.lists.of(&record).unlink(&mut self.records, at);
     }
+}
+
+fn class_of(stamp: Stamp) -> Class {
+    Class::of(Recency(stamp.recency))
 }

@@ -4,34 +4,37 @@
 //! head (most recent) <-> ... <-> cursor <-> ... <-> tail (least recent)
 //! ```
 //!
-//! Each number of uses has one list for the entries with a deadline, and one for those without; recency merges them. The
-//! cursor is the position of a transaction's search for victims. The transaction protects all entries behind it, so the
+//! Each class and number of uses has one list for the entries with a deadline, and one for those without; recency merges
+//! them. The cursor is the position of a transaction's search for victims. The transaction protects all entries behind it, so the
 //! search never visits an entry twice.
 
 use std::iter::successors;
 
 use super::cells::Address;
 use super::record::{Record, Records};
-use crate::model::Recency;
+use crate::model::{Class, Recency};
 
 /// All lists of a keyspace.
 #[derive(Default)]
-pub(crate) struct Lists([[List; Recency::MAX_USES as usize + 1]; 2]);
+pub(crate) struct Lists([[[List; Recency::MAX_USES as usize + 1]; 2]; Class::ALL.len()]);
 
 impl Lists {
     /// The list of an entry.
     pub(crate) fn of(&mut self, record: &Record<'_>) -> &mut List {
-        &mut self.0[usize::from(record.has_deadline())][record.uses() as usize]
+        &mut self.0[record.class() as usize][usize::from(record.has_deadline())][record.uses() as usize]
     }
 
     /// Begins a search for victims.
-    pub(crate) fn rewind(&mut self) {
-        self.0.as_flattened_mut().iter_mut().for_each(|list| list.cursor = list.tail);
+    pub(crate) fn rewind(&mut self, class: Class) {
+        self.0[class as usize].as_flattened_mut().iter_mut().for_each(|list| list.cursor = list.tail);
     }
 
     /// The entries at which the search stands: in the lists of those with a deadline, or in all.
-    pub(crate) fn cursors(&self, is_volatile_only: bool) -> impl Iterator<Item = Address> {
-        self.0[usize::from(is_volatile_only)..].as_flattened().iter().filter_map(|list| list.cursor.some())
+    pub(crate) fn cursors(&self, class: Class, is_volatile_only: bool) -> impl Iterator<Item = Address> {
+        self.0[class as usize][usize::from(is_volatile_only)..]
+            .as_flattened()
+            .iter()
+            .filter_map(|list| list.cursor.some())
     }
 
     /// The `most` recent entries with a deadline, or without one. The least recent of them comes first.
@@ -42,7 +45,7 @@ impl Lists {
         most: usize,
     ) -> Vec<Record<'a>> {
         let record = |address: Address| address.some().map(|address| records.at(address));
-        let lists = self.0[usize::from(has_deadline)].iter();
+        let lists = self.0.iter().flat_map(|class| &class[usize::from(has_deadline)]);
         let mut recent: Vec<_> = lists
             .flat_map(|list| successors(record(list.head), |last| record(last.next())).take(most))
             .collect();

@@ -9,6 +9,7 @@
 //! [`Keyspace`] alone changes these structures, and changes them together.
 
 mod cells;
+mod classes;
 mod databases;
 mod deadlines;
 mod defragment;
@@ -27,7 +28,7 @@ mod tallies;
 
 pub(crate) use cells::Address;
 pub(crate) use databases::{Databases, Place};
-pub(crate) use entries::{Keyspace, Totals, cost_of};
+pub(crate) use entries::{Keyspace, Pool, Totals, cost_of};
 pub(crate) use payload::{Payload, Shared};
 pub(crate) use prefetch::WINDOW;
 pub(crate) use record::{Record, Stamp};

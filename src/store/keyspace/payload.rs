@@ -52,3 +52,12 @@ impl Shared {
         }
     }
 }
+
+impl Payload<'_> {
+    pub(crate) fn kind(&self) -> Kind {
+        match self {
+            Payload::Bytes(kind, _) => *kind,
+            Payload::Large(collection) => collection.kind(),
+        }
+    }
+}

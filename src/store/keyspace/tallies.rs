@@ -47,7 +47,7 @@ impl SlotTally {
         }
     }
 
-    fn add(&mut self, other: SlotTally) {
+    pub(super) fn add(&mut self, other: SlotTally) {
         self.keys = self.keys.wrapping_add(other.keys);
         self.volatile_keys = self.volatile_keys.wrapping_add(other.volatile_keys);
         self.bytes = self.bytes.wrapping_add(other.bytes);

@@ -183,6 +183,11 @@ fn parse(value: &[u8]) -> Option<i64> {
     (Decimal::new(number).as_bytes() == value).then_some(number)
 }
 
+/// Whether a command that has changed nothing counts as a use of its key. SET NX finds a key as GET does, in deduplication.
+pub(crate) fn is_use(command: &Command, outcome: Outcome) -> bool {
+    matches!((command, outcome), (Command::Set { .. }, Outcome::Unmet { .. }))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

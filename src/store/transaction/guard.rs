@@ -1,8 +1,8 @@
 //! Protects the keys of a running transaction from eviction.
 
 use super::key_set::KeySet;
-use crate::model::{Database, Eviction, Key, Slot, Timestamp};
-use crate::store::keyspace::{Databases, Record, Totals, cost_of};
+use crate::model::{Class, Database, Eviction, Key, Slot, Timestamp};
+use crate::store::keyspace::{Databases, Pool, Record, Totals, cost_of};
 
 /// Protects the keys of the running transaction from eviction, and knows how much of the rest could go. The
 /// transaction's first need of room arms it, and its end disarms it.
@@ -10,9 +10,8 @@ use crate::store::keyspace::{Databases, Record, Totals, cost_of};
 pub(crate) struct Guard {
     is_armed: bool,
     keys: KeySet,
-    /// Totals of unprotected entries, and of those with a deadline.
-    open: Totals,
-    open_volatile: Totals,
+    /// For each class, the unprotected entries of it and the lower ones.
+    open: [Pool; Class::ALL.len()],
     /// Protected entries taken out of the order of deadlines while the search passes them.
     aside: Vec<(Database, Slot)>,
     /// Entries looked at as victims so far, for the tests of bounded work.
@@ -29,11 +28,13 @@ impl Guard {
         self.considered
     }
 
-    /// Entries that may go under `policy`, expired ones too.
-    pub(crate) fn open(&self, policy: Eviction) -> Totals {
+    /// Entries of a class and the lower ones that may go under `policy`, expired ones too.
+    pub(crate) fn open(&self, policy: Eviction, class: Class) -> Totals {
         match policy {
-            Eviction::Lru | Eviction::Lfu => self.open,
-            Eviction::VolatileLru | Eviction::VolatileTtl | Eviction::NoEviction => self.open_volatile,
+            Eviction::Lru | Eviction::Lfu => self.open[class as usize].all,
+            Eviction::VolatileLru | Eviction::VolatileTtl => self.open[class as usize].volatile,
+            // Only expired entries go, and those of any class.
+            Eviction::NoEviction => self.open[Class::Never as usize].volatile,
         }
     }
 
@@ -51,15 +52,17 @@ impl Guard {
     ) {
         self.keys.collect(keys, databases[Database::DEFAULT].index.hasher());
         self.is_armed = true;
-        (self.open, self.open_volatile) = databases.unpinned();
-        databases.iter_mut().for_each(|keyspace| keyspace.lists.rewind());
+        self.open = Class::ALL.map(|class| databases.unpinned(class));
+        for keyspace in databases.iter_mut() {
+            keyspace.lists.rewind(Class::Normal);
+            if keyspace.of_class(Class::Last).all.keys > 0 {
+                keyspace.lists.rewind(Class::Last);
+            }
+        }
         // An expired entry is absent to its own transaction too, so it may go.
         let records = self.keys.keys().iter().filter_map(|key| databases.record(key));
         for record in records.filter(|record| !record.is_expired(now)) {
-            self.open.subtract(cost_of(&record));
-            if record.has_deadline() {
-                self.open_volatile.subtract(cost_of(&record));
-            }
+            subtract(&mut self.open, &record);
         }
     }
 
@@ -76,22 +79,28 @@ impl Guard {
     /// Notes that an unprotected entry is gone.
     pub(crate) fn release(&mut self, record: &Record<'_>) {
         if self.is_armed {
-            self.open.subtract(cost_of(record));
-            if record.has_deadline() {
-                self.open_volatile.subtract(cost_of(record));
-            }
+            subtract(&mut self.open, record);
         }
     }
 
     /// Notes that the keyspace is empty now.
     pub(crate) fn forget(&mut self) {
-        self.open = Totals::default();
-        self.open_volatile = Totals::default();
+        self.open = Default::default();
     }
 
     /// Whether an entry is protected.
     pub(crate) fn protects(&mut self, database: Database, record: &Record<'_>) -> bool {
         self.considered += 1;
         self.keys.find(database, record.key()).is_some()
+    }
+}
+
+fn subtract(open: &mut [Pool], record: &Record<'_>) {
+    let cost = cost_of(record);
+    for pool in &mut open[record.class() as usize..] {
+        pool.all.subtract(cost);
+        if record.has_deadline() {
+            pool.volatile.subtract(cost);
+        }
     }
 }

@@ -7,6 +7,6 @@ mod draft;
 mod guard;
 mod key_set;
 
-pub(crate) use decide::{Current, Decision, decide, holds};
+pub(crate) use decide::{Current, Decision, decide, holds, is_use};
 pub(crate) use draft::{Draft, Origin, Present, Stage, Staged};
 pub(crate) use guard::Guard;

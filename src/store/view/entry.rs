@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use crate::model::{Denial, HashSlot, Key, Kind, Slot, Timestamp, Touch, Version};
+use crate::model::{Class, Denial, HashSlot, Key, Kind, Slot, Timestamp, Touch, Version};
 use crate::store::collection::Collection;
 use crate::store::keyspace::Record;
 use crate::store::level::cost;
@@ -60,6 +60,7 @@ pub(crate) struct Stored {
     pub(crate) entry: Entry,
     pub(crate) version: Version,
     pub(crate) slot: Slot,
+    pub(crate) class: Class,
 }
 
 impl Entry {
@@ -120,6 +121,7 @@ impl Stored {
             entry: Entry { value, deadline: record.deadline() },
             version: Version(record.version()),
             slot,
+            class: record.class(),
         }
     }
 }

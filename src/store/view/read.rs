@@ -172,10 +172,17 @@ impl View<'_> {
 
     /// Counts an open key as used, and as a hit or a miss.
     pub(super) fn note_use(&mut self, key: &Key) {
+        let now = self.now;
+        let is_hit = self.touch(key).entry(now).is_some();
+        self.lookups.count(is_hit);
+    }
+
+    /// Counts an open key as used.
+    pub(super) fn touch(&mut self, key: &Key) -> &mut Opened {
         let opened = opened(&mut self.keys, key);
         if self.is_touching && !std::mem::replace(&mut opened.is_used, true) {
             self.touches.extend(opened.stored.as_ref().map(Stored::touch));
         }
-        self.lookups.count(opened.entry(self.now).is_some());
+        opened
     }
 }

@@ -1,10 +1,9 @@
 //! Predicts whether the store can make room for the changes of a view.
 
-use crate::model::{Database, Eviction, Key, Timestamp};
+use super::entry::Stored;
+use crate::model::{Class, Database, Eviction, Key, Timestamp};
 use crate::store::keyspace::Totals;
 use crate::store::limits::{Limits, Need};
-
-use super::entry::Entry;
 
 /// The totals of the store with the changes so far.
 #[derive(Clone)]
@@ -15,6 +14,8 @@ pub(crate) struct Space {
     /// The entries that apply may remove: those that the policy allows and the view has not written.
     pub(crate) evictable: [Totals; Database::COUNT],
     pub(crate) eviction: Eviction,
+    /// Whether the store can fill up with keys that no policy evicts, so that only draining frees space.
+    pub(crate) has_reserve: bool,
     /// `None` if the store itself judges the space.
     pub(crate) limits: Option<Limits>,
     /// The cost of the pops that `limits` does not allow for yet. It counts from the next unit on, so a pop always fits.
@@ -32,16 +33,19 @@ impl Space {
     }
 
     /// Notes the first write to a stored entry, which protects it from eviction.
-    pub(super) fn protect(&mut self, key: &Key, stored: &Entry, now: Timestamp) {
+    pub(super) fn protect(&mut self, key: &Key, stored: &Stored, now: Timestamp) {
+        let Stored { entry, class, .. } = stored;
         let was_evictable = match self.eviction {
-            Eviction::Lru | Eviction::Lfu => true,
-            Eviction::VolatileLru | Eviction::VolatileTtl => stored.deadline.is_some(),
-            Eviction::NoEviction => stored.is_expired(now),
+            Eviction::Lru | Eviction::Lfu => *class != Class::Never,
+            Eviction::VolatileLru | Eviction::VolatileTtl => {
+                *class != Class::Never && entry.deadline.is_some()
+            }
+            Eviction::NoEviction => entry.is_expired(now),
         };
         if was_evictable {
             // Under `noeviction` only some of the expired entries are counted.
             let evictable = &mut self.evictable[key.database().index()];
-            evictable.bytes = evictable.bytes.saturating_sub(stored.cost(key));
+            evictable.bytes = evictable.bytes.saturating_sub(entry.cost(key));
             evictable.keys = evictable.keys.saturating_sub(1);
         }
     }
@@ -75,14 +79,14 @@ impl Space {
 
     /// Whether the store has space for a unit. `before` is [`Space::kept`] at the start of the unit.
     ///
-    /// Under `noeviction` each unit is measured against its own start, and not against the start of the round.
+    /// With a reserve, each unit is measured against its own start, and not against the start of the round.
     /// Otherwise producers would take the space that workers free in the same round, until the reserve is gone.
     pub(super) fn fits(&self, before: Totals, drains: bool) -> bool {
         let Some(limits) = self.limits else { return true };
-        let limits = match self.eviction {
-            Eviction::NoEviction if drains => limits.with_reserve().at_least(before),
-            Eviction::NoEviction => limits.at_least(before),
-            _ => limits,
+        let limits = match self.has_reserve {
+            true if drains => limits.with_reserve().at_least(before),
+            true => limits.at_least(before),
+            false => limits,
         };
         !Need::over(self.kept(), limits).is_some()
     }

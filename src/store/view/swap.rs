@@ -8,13 +8,16 @@ use crate::model::{Access, Database, Key, Mutation, Placement, Swap};
 const RENAME_BYTES: u64 = 64;
 
 impl View<'_> {
-    /// Exchanges the keys of two databases. Returns why the placement rules do not allow that, if so.
+    /// Exchanges the keys of two databases. Returns why the rules do not allow that, if so.
     pub(crate) fn swap(&mut self, swap: Swap) -> Result<Option<&'static str>, Fault> {
         let allowed = self.permit.rights().on_all_keys(Access::Write);
         allowed.map_err(|denial| self.fail(Fault::Denied(denial)))?;
         let Swap(first, second) = swap;
         if first == second {
             return Ok(None);
+        }
+        if self.registry.as_ref().is_some_and(|registry| !registry.eviction_rules().agree_on(first, second)) {
+            return Ok(Some("the eviction rules differ for the two databases"));
         }
         if let Some(shard) = &self.shard {
             let rules = &shard.catalog.rules;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::entry::{Entry, Fault, Value};
 use super::state::{Mark, Reach, View};
-use crate::model::{Check, Command, Condition, Database, Expiry, Key, Mutation, Version};
+use crate::model::{Check, Command, Condition, Database, Eviction, Expiry, Key, Mutation, Version};
 
 impl View<'_> {
     /// Begins a command of a pipeline, or a transaction.
@@ -30,7 +30,10 @@ impl View<'_> {
         let Some(before) = self.mark.store_bytes else { return Ok(()) };
         let bytes = self.space.bytes();
         let has_memory = bytes <= before || bytes.saturating_sub(self.stored_space.bytes()) <= free_bytes;
-        let fits = has_memory && self.space.fits(self.mark.kept, drains);
+        // A write takes its key out of the evictable ones, which must not stop a pop in a store that is above its limit.
+        let shrinks =
+            drains && bytes < before && self.space.has_reserve && self.space.eviction != Eviction::NoEviction;
+        let fits = has_memory && (shrinks || self.space.fits(self.mark.kept, drains));
         if fits { Ok(()) } else { Err(self.unless_deferred(Fault::OutOfMemory)) }
     }
 

@@ -10,7 +10,7 @@ use crate::model::{
     Timestamp, Version,
 };
 use crate::store::pops::deleted_key;
-use crate::store::transaction::{Current, Decision, decide};
+use crate::store::transaction::{Current, Decision, decide, is_use};
 
 impl View<'_> {
     /// Runs a command on keys as the store would. The outcome has no versions.
@@ -36,6 +36,9 @@ impl View<'_> {
             Decision::Vanish(deadline) => Outcome::Written { version, created, deadline: Some(deadline) },
             Decision::Delete => Outcome::Deleted,
         };
+        if is_use(&command, outcome) {
+            self.touch(key);
+        }
         if let Some(key) = deleted_key(&command, outcome) {
             self.forget_pops(key);
         }
@@ -233,7 +236,7 @@ impl View<'_> {
         match written {
             Some(written) => written.is_spliced = false,
             None if !std::mem::replace(is_protected, true) => {
-                stored.iter().for_each(|stored| self.space.protect(key, &stored.entry, self.now));
+                stored.iter().for_each(|stored| self.space.protect(key, stored, self.now));
             }
             None => {}
         }
@@ -249,7 +252,9 @@ impl View<'_> {
             None => {
                 let stored = opened.stored.as_ref().map(|stored| &stored.entry);
                 if !std::mem::replace(&mut opened.is_protected, true) {
-                    stored.iter().for_each(|stored| self.space.protect(key, stored, self.now));
+                    if let Some(stored) = &opened.stored {
+                        self.space.protect(key, stored, self.now);
+                    }
                 }
                 (stored.map(|stored| stored.cost(key)), opened.entry(self.now).cloned())
             }

@@ -86,6 +86,12 @@ metrics! {
         "Keys expired since the cluster was created.";
     EVICTION_POLICY: Gauge "kvorum_eviction_policy_info" ["policy"] Cluster
         "Always 1, with the eviction policy as a label.";
+    CLASS_KEYS: Gauge "kvorum_class_keys" ["class"] Cluster
+        "Keys of each eviction class.";
+    CLASS_BYTES: Gauge "kvorum_class_bytes" ["class"] Cluster
+        "Accounted bytes of each eviction class.";
+    CLASS_EVICTIONS: Counter "kvorum_class_evictions_total" ["class"] Cluster
+        "Keys of each eviction class evicted since the cluster was created.";
     LEVEL: Gauge "kvorum_level" [] Cluster
         "Feature level: the version of the formats and rules that all members use.";
     WAL_BYTES: Gauge "kvorum_wal_bytes" [] Node

@@ -12,7 +12,7 @@ pub(super) struct RuleRow {
 }
 
 impl RuleRow {
-    pub(super) fn new(Rule { scope, placement }: &Rule) -> RuleRow {
+    pub(super) fn new(Rule { scope, mode: placement }: &Rule) -> RuleRow {
         RuleRow {
             prefix: (!scope.prefix.is_empty()).then(|| line(&scope.prefix)),
             database: scope.database.map(|database| database.number()),

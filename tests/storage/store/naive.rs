@@ -205,6 +205,12 @@ impl Naive {
                     return Outcome::ValueTooLarge;
                 }
                 if !holds(*condition, old.as_ref()) {
+                    if let Some(entry) = self.entries.get_mut(&key).filter(|_| self.level >= 6) {
+                        self.recency += 1;
+                        entry.recency = self.recency;
+                        entry.uses =
+                            if self.settings.eviction == Eviction::Lfu { 7.min(entry.uses + 1) } else { 0 };
+                    }
                     return unmet;
                 }
                 let deadline = self.deadline(*expiry, old.as_ref());

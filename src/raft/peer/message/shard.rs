@@ -36,7 +36,7 @@ pub(crate) struct ShardRequest {
     pub(crate) tag: Option<WriteTag>,
     #[prost(
         oneof = "ShardCall",
-        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 30, 31, 35, 36, 40, 41"
+        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 30, 31, 35, 36, 37, 40, 41"
     )]
     pub(crate) call: Option<ShardCall>,
 }
@@ -109,6 +109,9 @@ pub(crate) enum ShardCall {
     /// Makes a shard copy the libraries now. From level 5 on.
     #[prost(message, tag = "36")]
     CopyLibraries(()),
+    /// Asks for the eviction rules and the totals of their classes, after a read barrier. From level 6 on.
+    #[prost(message, tag = "37")]
+    Eviction(()),
     /// Makes the responder take a snapshot and hold it open.
     #[prost(message, tag = "40")]
     TakeBackup(()),
@@ -132,7 +135,7 @@ pub(crate) struct ShardResponse {
     pub(crate) term: u64,
     #[prost(uint64, tag = "5")]
     pub(crate) applied_index: u64,
-    #[prost(oneof = "ShardReply", tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 30, 31, 40, 41")]
+    #[prost(oneof = "ShardReply", tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 30, 31, 37, 40, 41")]
     pub(crate) reply: Option<ShardReply>,
 }
 
@@ -148,6 +151,8 @@ pub(crate) enum ShardReply {
     Replies(ExecuteReply),
     #[prost(message, tag = "14")]
     List(ListReply),
+    #[prost(message, tag = "37")]
+    Eviction(EvictionReply),
     /// Imports, ids of streams as text, or a change of the libraries.
     #[prost(message, tag = "15")]
     Records(RecordsReply),
@@ -236,6 +241,22 @@ pub(crate) struct StatusReply {
     /// The hash of its libraries; 0 below level 5.
     #[prost(fixed64, tag = "25")]
     pub(crate) libraries: u64,
+    /// The hash of its eviction rules; 0 if it has never had any.
+    #[prost(fixed64, tag = "26")]
+    pub(crate) eviction_rules: u64,
+}
+
+#[derive(Clone, PartialEq, Message)]
+pub(crate) struct EvictionReply {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub(crate) rules: Bytes,
+    #[prost(fixed64, tag = "2")]
+    pub(crate) hash: u64,
+    #[prost(bool, tag = "3")]
+    pub(crate) is_reclassifying: bool,
+    /// The keys, the bytes and the evictions of each class in turn.
+    #[prost(uint64, repeated, tag = "4")]
+    pub(crate) stats: Vec<u64>,
 }
 
 /// The libraries that the sender has.
@@ -264,6 +285,9 @@ pub(crate) struct GoneReply {
     pub(crate) at_ms: u64,
     #[prost(uint64, tag = "4")]
     pub(crate) ago_ms: u64,
+    /// The eviction class of an evicted key. Empty otherwise, and from a version without classes.
+    #[prost(string, tag = "5")]
+    pub(crate) class: String,
 }
 
 /// Waits until a key has elements for a blocked client. The reply is whether one has.

@@ -36,7 +36,11 @@ impl Numbering {
     ) {
         let age = self.recencies[place].saturating_sub(record.recency.position());
         let age = age.saturating_mul(self.recencies.len() as u64).saturating_add(place as u64);
-        record.recency = Recency::new(self.recency.saturating_sub(age), record.recency.uses());
+        record.recency = Recency::new(
+            self.recency.saturating_sub(age),
+            record.recency.uses(),
+            record.recency.class_code(),
+        );
         let old = record.slot;
         record.slot = match self.collection {
             Some((of, was, is)) if kind == Kind::Parts && (of, was) == (place, old) => is,

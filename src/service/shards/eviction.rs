@@ -1,0 +1,95 @@
+//! Eviction rules change in the log of shard 0, and every other shard copies them into its own.
+//!
+//! Each change names the hash of the rules that it replaces, so any node may make it, and may repeat it. `None` stands for
+//! this node's cluster, which need not be a shard.
+
+use tokio::time::Instant;
+
+use super::directory::Shards;
+use super::wire::{MALFORMED, reply_of};
+use crate::model::{EvictionRules, Level, Operation, Outcome, RegistryChange, Shard, ShardId};
+use crate::raft::Consistency;
+use crate::raft::message::{EvictionReply, ShardCall, StatusReply};
+use crate::service::context::Context;
+use crate::service::error::Error;
+use crate::service::outage::Outage;
+
+impl Shards {
+    /// The rules of a shard and the totals of its classes, after a read barrier.
+    pub(crate) async fn eviction(
+        &self,
+        shard: Option<&Shard>,
+        deadline: Instant,
+    ) -> Result<EvictionReply, Error> {
+        if let Some(other) = shard.filter(|shard| !self.is_own(shard)) {
+            return reply_of!(
+                self.call(&Context::of_node(deadline), other, ShardCall::Eviction(())).await?,
+                Eviction
+            );
+        }
+        self.node.barrier(Consistency::Linearizable, deadline).await?;
+        let reply = self.node.inspect(|store| EvictionReply {
+            rules: store.registry().eviction_rules().encode().into(),
+            hash: store.registry().eviction_hash(),
+            is_reclassifying: store.is_reclassifying(),
+            stats: store
+                .class_stats()
+                .iter()
+                .flat_map(|class| [class.keys, class.bytes, class.evictions])
+                .collect(),
+        });
+        reply.ok_or_else(|| Outage::NoReads.into())
+    }
+
+    /// Replaces the rules of a shard if their hash is still `base`. Returns whether it was.
+    pub(crate) async fn replace_eviction_rules(
+        &self,
+        shard: Option<&Shard>,
+        base: u64,
+        rules: EvictionRules,
+        deadline: Instant,
+    ) -> Result<bool, Error> {
+        let operation = Operation::Registry(RegistryChange::EvictionRules { base, rules: Box::new(rules) });
+        let outcome = match shard {
+            Some(shard) => self.change(shard, operation, deadline).await?,
+            None => self.change_here(operation, deadline).await?,
+        };
+        Ok(outcome == Outcome::Configured)
+    }
+
+    /// Gives a shard rules that shard 0 had after the call. Returns whether all its keys have their class already.
+    pub(crate) async fn copy_eviction_rules(
+        &self,
+        shard: Option<&Shard>,
+        deadline: Instant,
+    ) -> Result<bool, Error> {
+        while Instant::now() < deadline {
+            // This state is read before that of shard 0, so the change never leads to an older one.
+            let present = self.eviction(shard, deadline).await?;
+            if !self.node.is_sharded() {
+                return Ok(!present.is_reclassifying);
+            }
+            let wanted = self.eviction(Some(self.map()?.shard(ShardId::FIRST)?), deadline).await?;
+            if present.hash == wanted.hash {
+                return Ok(!present.is_reclassifying);
+            }
+            let rules = EvictionRules::decode(&wanted.rules).ok_or(MALFORMED)?;
+            if self.replace_eviction_rules(shard, present.hash, rules, deadline).await? {
+                return Ok(false);
+            }
+        }
+        Err(Error::Overloaded)
+    }
+
+    /// Copies the rules if the last status of shard 0 shows other ones.
+    pub(crate) async fn refresh_eviction_rules(&self, deadline: Instant) -> Result<(), Error> {
+        let status = self.last_status(self.map()?.shard(ShardId::FIRST)?);
+        let differs = |status: StatusReply| {
+            !status.is_detached && status.eviction_rules != self.node.registry().eviction_hash()
+        };
+        if self.node.level() >= Level::CLASSES && status.is_some_and(differs) {
+            self.copy_eviction_rules(None, deadline).await?;
+        }
+        Ok(())
+    }
+}
