@@ -16,7 +16,7 @@ use crate::model::{
 type Shown = (Kind, Vec<(Vec<u8>, Vec<u8>)>, Option<Timestamp>);
 
 #[derive(Clone, Debug)]
-enum Step {
+pub(super) enum Step {
     Plain(Command),
     Splice(Key, usize),
     /// Adds this many elements, numbered from the first number on.
@@ -33,11 +33,11 @@ enum Step {
 
 const DATABASES: [u8; 3] = [0, 1, 15];
 
-fn key(database: u8, name: &str) -> Key {
+pub(super) fn key(database: u8, name: &str) -> Key {
     Key::new(name.to_owned()).unwrap().in_database(Database::new(database).unwrap())
 }
 
-fn all_keys() -> Vec<Key> {
+pub(super) fn all_keys() -> Vec<Key> {
     DATABASES.into_iter().flat_map(|database| ["a", "b", "c"].map(|name| key(database, name))).collect()
 }
 
@@ -144,7 +144,7 @@ fn show(view: &mut View<'_>) -> BTreeMap<Key, Shown> {
     all_keys().into_iter().filter_map(shown).collect()
 }
 
-fn contents(store: &Store) -> BTreeMap<Key, Shown> {
+pub(super) fn contents(store: &Store) -> BTreeMap<Key, Shown> {
     show(&mut store.view(&Principal::Node, store.now(), all_keys().into_iter()).unwrap())
 }
 
@@ -152,7 +152,7 @@ fn new_store(settings: Settings) -> Store {
     store_at(Level::TAGS, (settings, settings.eviction.into()))
 }
 
-fn store_at(level: Level, (settings, policy): (Settings, Policy)) -> Store {
+pub(super) fn store_at(level: Level, (settings, policy): (Settings, Policy)) -> Store {
     let mut store = Store::new();
     let mut commands = vec![Command::Initialize { hash_seed: 7, settings }, Command::Raise(level)];
     commands.extend(policy.refinement());
@@ -166,7 +166,7 @@ fn store_at(level: Level, (settings, policy): (Settings, Policy)) -> Store {
 }
 
 /// Evaluates each list of steps as a unit. Returns the round, and the state that the view showed.
-fn evaluate(store: &Store, at: Timestamp, units: &[Vec<Step>]) -> (Round, BTreeMap<Key, Shown>) {
+pub(super) fn evaluate(store: &Store, at: Timestamp, units: &[Vec<Step>]) -> (Round, BTreeMap<Key, Shown>) {
     let source = |key: &Key| store.fetch(key);
     let mut view = store.round_view(at, &source);
     view.act_as(Rights::All.permit());
@@ -184,14 +184,14 @@ fn evaluate(store: &Store, at: Timestamp, units: &[Vec<Step>]) -> (Round, BTreeM
 }
 
 /// Runs steps that must fit.
-fn write(store: &mut Store, steps: &[Step]) -> Effects {
+pub(super) fn write(store: &mut Store, steps: &[Step]) -> Effects {
     let (round, _) = evaluate(store, store.now(), &[steps.to_vec()]);
     let mut effects = Effects::new();
     assert!(store.apply_round((store.now(), &[]), &round, Prebuilt::default(), &mut effects));
     effects
 }
 
-fn load(loader: &mut Loader, record: RecordRef<'_>, collection: Option<Collection>) {
+pub(super) fn load(loader: &mut Loader, record: RecordRef<'_>, collection: Option<Collection>) {
     match collection {
         None => loader.push(record).unwrap(),
         Some(collection) => {
@@ -201,19 +201,19 @@ fn load(loader: &mut Loader, record: RecordRef<'_>, collection: Option<Collectio
     }
 }
 
-fn settings() -> impl Strategy<Value = (Settings, Policy)> {
+pub(super) fn settings() -> impl Strategy<Value = (Settings, Policy)> {
     let limits = prop::sample::select(vec![(0, 0), (0, 3), (6_000, 0), (20_000, 5)]);
     (limits, prop::sample::select(&Policy::ALL[..])).prop_map(|((max_bytes, max_keys), policy)| {
         (Settings { max_bytes, max_keys, eviction: policy.base(), ..Settings::default() }, policy)
     })
 }
 
-fn rounds() -> impl Strategy<Value = Vec<Vec<Vec<Step>>>> {
+pub(super) fn rounds() -> impl Strategy<Value = Vec<Vec<Vec<Step>>>> {
     use prop::collection::vec;
     vec(vec(vec(step(), 1..3), 1..4), 4..16)
 }
 
-fn config() -> ProptestConfig {
+pub(super) fn config() -> ProptestConfig {
     ProptestConfig { cases: 48, rng_seed: prop::test_runner::RngSeed::Fixed(4), ..ProptestConfig::default() }
 }
 

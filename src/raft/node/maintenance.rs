@@ -35,7 +35,6 @@ const READY_WITHOUT_LEADER: Duration = Duration::from_secs(10);
 const EVICTION_LOG_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The evictions of `last` keys that have been logged, or were up to another leader.
-#[derive(Default)]
 struct LastEvictions {
     count: Option<u64>,
     logged_at: Option<Instant>,
@@ -95,7 +94,9 @@ impl Group {
         let mut offset_is_large = false;
         let mut logged = None;
         let mut notices = Notices::default();
-        let mut last_evictions = LastEvictions::default();
+        let count =
+            || self.replica.readable().map(|store| store.class_stats()[Class::Last as usize].evictions);
+        let mut last_evictions = LastEvictions { count: count(), logged_at: None };
         while self.host.next_tick(&mut ticks).await {
             self.host.reload_secrets(&mut logged).await;
             self.time.steer(self.leadership.node, &self.leadership.voters());
@@ -107,9 +108,7 @@ impl Group {
                 self.members.auto_raise().await;
             }
             notices.log_changes(&self.members);
-            if let Some(count) =
-                self.replica.readable().map(|store| store.class_stats()[Class::Last as usize].evictions)
-            {
+            if let Some(count) = count() {
                 last_evictions.log(count, self.batcher.term().is_some());
             }
             let offset_ms = self.time.offset_ms();

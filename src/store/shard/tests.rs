@@ -1,6 +1,7 @@
 //! The rules of a move, between two stores.
 
 use super::*;
+use crate::model::EvictionRules;
 use crate::model::HashSlot;
 use crate::model::codec::{decode, decode_shard_state, encode, encode_shard_state};
 use crate::model::{
@@ -400,4 +401,51 @@ fn a_recount_survives_a_snapshot_and_holds_moves_back() {
         assert_eq!((together(store), run(store, Operation::Freeze(attempt))), (keys - 1, DONE));
         assert!(store.export(&(0..8_192), Slot(0)).0.is_empty() && set(store, "q{b}1", None).is_success());
     }
+}
+
+/// Goal: a key gets its class in its new shard. Pinned keys of any class are no victims, so a `last` key goes if all
+/// normal ones are pinned.
+#[test]
+fn classes_hold_during_a_move() {
+    for policy in Policy::ALL.into_iter().filter(|policy| *policy != Policy::NoEviction) {
+        let (mut source, mut target) = pair();
+        let rules = Box::new(
+            EvictionRules::parse("never prefix={a}job, last prefix={a}lock, last prefix={b}").unwrap(),
+        );
+        for store in [&mut source, &mut target] {
+            run(store, Command::Raise(Level::CLASSES));
+            assert_eq!(
+                run(
+                    store,
+                    Operation::Registry(RegistryChange::EvictionRules { base: 0, rules: rules.clone() })
+                ),
+                DONE
+            );
+        }
+        for name in ["{a}job", "{a}lock", "{a}1", "{a}2", "{a}3", "{b}1"] {
+            set(&mut source, name, Some(9_000));
+        }
+        run(&mut target, chunk(&source, FIRST, 0));
+        assert_eq!(run(&mut source, Operation::Freeze(FIRST)), DONE);
+        limit(&mut source, 6, policy);
+        assert!(set(&mut source, "{b}2", Some(9_000)).is_success());
+        assert_eq!(read(&source, "{b}1"), Answer::Item(None));
+        assert_eq!(run(&mut target, commit(&source, FIRST)), DONE);
+        assert_eq!(target.class_stats().map(|class| class.keys), [3, 1, 1]);
+    }
+}
+
+/// Goal: a loaded replica, whose table of slots is shorter, takes the same steps to recount its keys.
+#[test]
+fn a_recount_is_the_same_on_a_loaded_replica() {
+    let (mut store, _) = pair();
+    run(&mut store, Command::Raise(Level::CLASSES));
+    (0..=PURGE_SLOTS).for_each(|n| _ = set(&mut store, &n.to_string(), None));
+    run(&mut store, Command::Delete { key: key(&PURGE_SLOTS.to_string()), condition: Condition::Always });
+    let rules = catalog().rules.with(&Default::default(), Some(crate::model::Placement::Together));
+    run(&mut store, Operation::Learn(Arc::new(Catalog { epoch: 4, rules, ..Catalog::clone(&catalog()) })));
+    let globals = store.begin_cut(usize::MAX).unwrap();
+    let mut loaded = load(&mut store, globals);
+    assert_eq!([&mut store, &mut loaded].map(|store| run(store, Operation::Recount)), [DONE; 2]);
+    assert_eq!(store.state_hash(), loaded.state_hash());
 }

@@ -5,6 +5,7 @@ mod console;
 mod dashboard;
 mod errors;
 mod events;
+mod eviction;
 mod failures;
 mod functions;
 mod limits;
