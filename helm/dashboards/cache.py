@@ -8,6 +8,16 @@ MISSES = "sum(rate(kvorum_misses_total{cluster}[$rate]))"
 FILLED = "max(kvorum_store_bytes{cluster} / (kvorum_store_limit_bytes{cluster} > 0))"
 
 
+def by_class(unit):
+    """The `bytes` or `keys` of each class, and the most that `last` keys can take and stay protected."""
+    limit = f"max(kvorum_store_limit_{unit}{{cluster}} > 0)"
+    never = f'max(kvorum_class_{unit}{{cluster, class="never"}})'
+    return {
+        "{{class}}": f"max by (class) (kvorum_class_{unit}{{cluster}})",
+        "last is protected up to": f"clamp_min({limit} - {never}, 0) / 2",
+    }
+
+
 def dashboard():
     state = [
         tile("Keys", "Keys in the store. Expired keys count until they are removed.", "max(kvorum_keys{cluster})", "short"),
@@ -106,6 +116,22 @@ def dashboard():
             width=12,
         ),
     ]
+    classes = [
+        graph(
+            "Memory by class",
+            "Accounted bytes of each eviction class. Keys of the class last are protected up to half of the room that"
+            " the class never leaves.",
+            by_class("bytes"),
+            "bytes",
+        ),
+        graph("Keys by class", "Keys of each eviction class. A key limit has the same half.", by_class("keys"), "short"),
+        graph(
+            "Evicted by class",
+            "Keys evicted per second. An eviction in the class last may lose jobs or a lock.",
+            {"{{class}}": 'max by (class) (rate(kvorum_class_evictions_total{cluster, class!="never"}[$rate]))'},
+            "ops",
+        ),
+    ]
     commands = [
         graph(
             "Commands",
@@ -164,6 +190,7 @@ def dashboard():
         ("Reads", reads),
         ("Memory", memory),
         ("Expiry and eviction", removals),
+        ("Eviction classes", classes),
         ("Commands", commands),
         ("Scripts, blocked clients and subscribers", queues),
     ]

@@ -54,6 +54,27 @@ groups:
           min by (namespace, kvorum_cluster, shard) (
             (kvorum_raft_voters_reachable - floor(kvorum_raft_voters / 2) - 1) and kvorum_raft_is_leader == 1)
 
+      # The share of `last` keys in the room that `never` keys leave, by bytes or by keys, whichever is higher. Above a
+      # half they compete with `normal` keys. The label `limit` keeps `or` from dropping the second share.
+      - record: kvorum_cluster:kvorum_class_last:ratio
+        expr: >-
+          clamp_max(max by (namespace, kvorum_cluster, shard) (
+            kvorum_class_bytes{class="last"} / ignoring (class)
+            clamp_min((kvorum_store_limit_bytes > 0) - ignoring (class) kvorum_class_bytes{class="never"}, 1)
+            or label_replace(
+              kvorum_class_keys{class="last"} / ignoring (class)
+              clamp_min((kvorum_store_limit_keys > 0) - ignoring (class) kvorum_class_keys{class="never"}, 1),
+              "limit", "keys", "", "")), 1)
+
+      # The share of `never` keys in the limit, likewise.
+      - record: kvorum_cluster:kvorum_class_never:ratio
+        expr: >-
+          max by (namespace, kvorum_cluster, shard) (
+            kvorum_class_bytes{class="never"} / ignoring (class) (kvorum_store_limit_bytes > 0)
+            or label_replace(
+              kvorum_class_keys{class="never"} / ignoring (class) (kvorum_store_limit_keys > 0),
+              "limit", "keys", "", ""))
+
   - name: kvorum-cluster
     rules:
       - alert: KvorumNoLeader
@@ -229,6 +250,43 @@ groups:
           summary: The store of cluster {{ $labels.kvorum_cluster }} is nearly full
           description: '{{ $value | humanizePercentage }} of the limit is in use. A full store rejects writes.'
           runbook: src/docs/runbooks.md#kvorummemorynearlyfull
+
+      - alert: KvorumLastKeysAtRisk
+        expr: >-
+          kvorum_cluster:kvorum_class_last:ratio > 0.4
+          unless on (kvorum_cluster) kvorum_eviction_policy_info{policy="noeviction"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Cluster {{ $labels.kvorum_cluster }} may soon evict keys of the class last
+          description: They take {{ $value | humanizePercentage }} of the room, and lose their protection above 50%.
+          runbook: src/docs/runbooks.md#kvorumlastkeysatrisk
+
+      # A node that replays its log counts old evictions again, and `increase` would report them. So this compares with
+      # the highest count until 15 minutes ago, or with the first count of a younger cluster.
+      - alert: KvorumLastKeysEvicted
+        expr: >-
+          max by (namespace, kvorum_cluster, shard) (kvorum_class_evictions_total{class="last"})
+          - on (namespace, kvorum_cluster) group_left () (
+            max by (namespace, kvorum_cluster) (max_over_time(kvorum_class_evictions_total{class="last"}[1h] offset 15m))
+            or max by (namespace, kvorum_cluster) (min_over_time(kvorum_class_evictions_total{class="last"}[15m]))) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: Cluster {{ $labels.kvorum_cluster }} evicted keys of the class last
+          description: '{{ $value | humanize }} in 15 minutes. Jobs or locks may be lost.'
+          runbook: src/docs/runbooks.md#kvorumlastkeysevicted
+
+      # Under `noeviction` the classes make no difference, and KvorumMemoryNearlyFull applies.
+      - alert: KvorumNeverKeysNearLimit
+        expr: >-
+          kvorum_cluster:kvorum_class_never:ratio > 0.8
+          unless on (kvorum_cluster) kvorum_eviction_policy_info{policy="noeviction"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Keys of the class never nearly fill cluster {{ $labels.kvorum_cluster }}
+          description: They take {{ $value | humanizePercentage }} of the limit. At the limit, the store rejects writes.
+          runbook: src/docs/runbooks.md#kvorumneverkeysnearlimit
 
       - alert: KvorumClockOffset
         expr: max by (namespace, kvorum_cluster, shard, node) (abs(kvorum_clock_offset_seconds)) > 1
