@@ -92,9 +92,20 @@ x-settings: &settings
   KVORUM_PEER__LISTEN: 0.0.0.0:7000
   KVORUM_CLUSTER__SEEDS: kvorum-1:7000,kvorum-2:7000,kvorum-3:7000
   KVORUM_CLUSTER__SECRET_FILE: /secrets/cluster
-  # This seeds a new cluster and has no effect on an existing one. A full store evicts any key, even a lock or a queue,
-  # until you run `kvorum cluster settings --eviction noeviction`.
+  # The next three seed a new cluster and have no effect on an existing one. An older image ignores these spellings of
+  # `store.eviction_rules` and `store.redeliver_pops`, so a rollback works.
   KVORUM_STORE__MAX_BYTES: 512MiB
+  # A full store evicts queues and locks last: see src/docs/memory.md#queues-and-locks. An empty value sets no rules.
+  KVORUM_EVICTION_RULES: >-
+    ${KVORUM_EVICTION_RULES-last collections,
+    last prefix=bull:,
+    last prefix=rq:,
+    normal prefix=rq:results:,
+    last prefix=celery-taskset-meta-,
+    last prefix=unacked_mutex,
+    last prefix=lock:}
+  # With `yes`, a blocking pop whose reply is lost returns to its queue.
+  KVORUM_REDELIVER_POPS: ${KVORUM_REDELIVER_POPS:-}
 
 # Shared by the nodes of the second shard. They lack the name `kvorum`, because clients must not reach a shard before it
 # is added. Prometheus finds them by the name `shard1`.
@@ -109,6 +120,9 @@ x-shard-settings: &shard-settings
   <<: *settings
   # The shard copies the accounts of the first one. Until then it has no user, so no client can write to it.
   KVORUM_AUTH__ADMIN_PASSWORD_FILE: ""
+  # It copies these two as well.
+  KVORUM_EVICTION_RULES: ""
+  KVORUM_REDELIVER_POPS: ""
   KVORUM_HTTP__ALLOWED_HOSTS: shard1,shard1-1,shard1-2,shard1-3
   KVORUM_CLUSTER__SEEDS: shard1-1:7000,shard1-2:7000,shard1-3:7000
   # The host cannot reach this port without docker/cluster-ports.yaml. Redis cluster clients then use the plain ports.

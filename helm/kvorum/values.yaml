@@ -63,10 +63,29 @@ store:
   # Maximum number of keys in each shard; 0: no limit
   # @schema {"minimum": 0}
   maxKeys: 0
-  # Eviction policy at the limit. All but `noeviction` can evict locks and queues
+  # Eviction policy at the limit. `allkeys-lru` and `allkeys-lfu` mean `lru` and `lfu`
   # @schema {"enum": ["lru", "volatile-lru", "volatile-ttl", "noeviction", "lfu",
-  # @schema "volatile-lfu", "volatile-random", "allkeys-random"]}
+  # @schema "volatile-lfu", "volatile-random", "allkeys-random", "allkeys-lru", "allkeys-lfu"]}
   eviction: lru
+  # Eviction rules of a new cluster: `never`, `last` or `normal`, then `database=N`, `prefix=P`, both in this order, or
+  # `collections`. An upgrade changes no rule: use `kvorum evict rule`
+  # @schema {"maxItems": 1024, "items": {"type": "string", "pattern":
+  # @schema "^((never|last|normal) (collections|database=(1[0-5]|\\d)|(database=(1[0-5]|\\d) )?prefix=[^,\\s]{1,256}))?$"}}
+  evictionRules:
+    # The queues of Sidekiq, Celery and most others
+    - last collections
+    # BullMQ's job counters and locks
+    - "last prefix=bull:"
+    # RQ's jobs, workers and locks, without its results
+    - "last prefix=rq:"
+    - "normal prefix=rq:results:"
+    # Celery's unfinished chords, and its lock
+    - last prefix=celery-taskset-meta-
+    - last prefix=unacked_mutex
+    - "last prefix=lock:"
+  # Redeliver a blocking pop whose reply is lost; a job can then run twice. null: keep the cluster's setting
+  # @schema {"type": ["boolean", "null"]}
+  redeliverPops: null
   # Maximum value size, at most `8MiB`
   # @schema {"type": ["string", "integer"]}
   maxValueBytes: 8MiB
@@ -365,7 +384,7 @@ extraObjects: []
 overrides: {}
 
 settingsJob:
-  # Run a job that applies `store.*` to the running cluster after each install and upgrade
+  # Run a job that applies `store.*`, except `store.evictionRules`, to the running cluster after each install and upgrade
   enabled: true
 
 maintenance:

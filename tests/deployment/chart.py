@@ -173,8 +173,8 @@ def check_configuration(objects):
     page = (ROOT / "src/docs/configuration.md").read_text().split("<!-- config keys: begin -->")[1]
     known = set(re.findall(r"^\| `(\w+\.\w+)` \|", page, re.MULTILINE))
     for (kind, name), thing in objects.items():
-        for text in (thing.get("data") or {}).values() if kind == "ConfigMap" and "kvorum.toml" in thing.get("data", {}) else []:
-            for section, keys in tomllib.loads(text).items():
+        if kind == "ConfigMap" and "kvorum.toml" in thing.get("data", {}):
+            for section, keys in tomllib.loads(thing["data"]["kvorum.toml"]).items():
                 for key in keys:
                     if f"{section}.{key}" not in known:
                         yield f"{name}: there is no setting {section}.{key}"

@@ -115,7 +115,7 @@ and the process itself.
 
 {{/* Refuses settings in `config` that the chart sets too: the chart would silently override them. */}}
 {{- define "kvorum.checkConfig" -}}
-{{- $taken := merge (include "kvorum.settings" . | fromYaml) (include "kvorum.firstSettings" . | fromYaml) (dict "cluster" (dict "role" "") "peer" (dict "advertise" "") "resp" (dict "cluster_listen" "")) -}}
+{{- $taken := merge (include "kvorum.settings" . | fromYaml) (include "kvorum.firstSettings" . | fromYaml) (dict "cluster" (dict "role" "") "peer" (dict "advertise" "") "resp" (dict "cluster_listen" "") "store" (dict "eviction_rules" "" "redeliver_pops" "")) -}}
 {{- range $section, $keys := .Values.config -}}
 {{- range $key, $_ := $keys -}}
 {{- if hasKey (get $taken $section | default dict) $key -}}

@@ -91,10 +91,20 @@ lifecycle:
   maintenance: {{ quote . }}
 {{- end }}
 store:
-  eviction: {{ .Values.store.eviction }}
+  eviction: {{ include "kvorum.eviction" . }}
   max_bytes: {{ include "kvorum.bytes" .Values.store.maxBytes }}
   max_keys: {{ .Values.store.maxKeys | int64 }}
   max_value_bytes: {{ include "kvorum.bytes" .Values.store.maxValueBytes }}
+{{- end -}}
+
+{{/* The eviction policy, by the name that an older image accepts too. */}}
+{{- define "kvorum.eviction" -}}
+{{- get (dict "allkeys-lru" "lru" "allkeys-lfu" "lfu") .Values.store.eviction | default .Values.store.eviction -}}
+{{- end -}}
+
+{{/* `yes`, `no`, or nothing if the value is unset. */}}
+{{- define "kvorum.redeliverPops" -}}
+{{- if kindIs "bool" .Values.store.redeliverPops }}{{ ternary "yes" "no" .Values.store.redeliverPops }}{{ end -}}
 {{- end -}}
 
 {{- define "kvorum.seeds" -}}

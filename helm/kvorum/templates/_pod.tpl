@@ -89,6 +89,14 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - {name: KVORUM_CONFIG, value: /etc/kvorum/kvorum.toml}
             - {name: KVORUM_PEER__ADVERTISE, value: "$(POD_NAME).{{ include "kvorum.peerDomain" $root }}:7000"}
+            {{- /*
+            An older image ignores these variables, but would reject their settings in the file. They only seed a new cluster,
+            so they come from the ConfigMap, where a change restarts no node.
+            */}}
+            - name: KVORUM_EVICTION_RULES
+              valueFrom: {configMapKeyRef: {name: {{ include "kvorum.shardName" $root }}, key: eviction-rules, optional: true}}
+            - name: KVORUM_REDELIVER_POPS
+              valueFrom: {configMapKeyRef: {name: {{ include "kvorum.shardName" $root }}, key: redeliver-pops, optional: true}}
             {{- with $root.Values.resp.advertise }}
             - {name: KVORUM_RESP__ADVERTISE, value: {{ quote . }}}
             {{- end }}

@@ -7,4 +7,9 @@ metadata:
   name: {{ include "kvorum.shardName" . }}
 data:
   kvorum.toml: {{ include "kvorum.toml" . | trim | printf "%s\n" | toJson }}
+  {{- /* A further shard copies these from shard 0. */}}
+  {{- if not .Shard }}
+  eviction-rules: {{ .Values.store.evictionRules | default list | compact | join "," | toJson }}
+  redeliver-pops: {{ include "kvorum.redeliverPops" . | toJson }}
+  {{- end }}
 {{- end }}

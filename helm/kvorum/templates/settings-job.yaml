@@ -13,12 +13,16 @@ and a finished job expires.
 {{- $pod := include "kvorum.jobPod" (list . "settings") | fromYaml }}
 {{- $offline := not (include "kvorum.hasCluster" .) }}
 {{- $args := list "cluster" "settings" (print "--max-bytes=" (include "kvorum.bytes" .Values.store.maxBytes)) }}
-{{- $args = concat $args (list (print "--max-keys=" (int64 .Values.store.maxKeys)) (print "--eviction=" .Values.store.eviction)) }}
+{{- $args = concat $args (list (print "--max-keys=" (int64 .Values.store.maxKeys)) (print "--eviction=" (include "kvorum.eviction" .))) }}
 {{- $args = append $args (print "--max-value-bytes=" (include "kvorum.bytes" .Values.store.maxValueBytes)) }}
 {{- $steps := list }}
 {{- range $id := include "kvorum.shards" . | int | until }}
 {{- $name := eq $id 0 | ternary "settings" (print "settings-" $id) }}
 {{- $steps = append $steps (dict "name" $name "url" (include "kvorum.inShard" (list $ $id "kvorum.shardUrl")) "args" $args) }}
+{{- end }}
+{{- /* This setting covers all shards. An older image has this command, but no flag of `cluster settings` for it. */}}
+{{- with include "kvorum.redeliverPops" . }}
+{{- $steps = append $steps (dict "name" "redeliver-pops" "url" (first $steps).url "args" (list "command" "config" "set" "redeliver-pops" .)) }}
 {{- end }}
 apiVersion: batch/v1
 kind: Job

@@ -8,7 +8,7 @@ image: {digest: "sha256:0123456789abcdef0123456789abcdef0123456789abcdef01234567
 imagePullSecrets: [{name: pull-too}]
 commonLabels: {team: storage}
 commonAnnotations: {example.com/owner: storage}
-store: {maxBytes: 1GiB, maxKeys: 1000000, eviction: volatile-ttl, maxValueBytes: 1MiB}
+store: {maxBytes: 1GiB, maxKeys: 1000000, eviction: volatile-ttl, maxValueBytes: 1MiB, redeliverPops: true}
 config:
   wal: {segment_bytes: 128MiB, interval_ms: 1000000}
   log: {format: json, level: "info,kvorum::raft=debug"}

@@ -41,3 +41,8 @@
 - {values: {resharding: {rate: 1KiB}}, says: "resharding.rate: set at least 64KiB"}
 - {values: {resharding: {rate: fast}}, says: "fast is not a valid size"}
 - {values: {config: {resp: {cluster_listen: "0.0.0.0:1"}}}, says: "config.resp.cluster_listen: the chart sets this itself"}
+- {values: {store: {evictionRules: [last]}}, says: "/store/evictionRules/0"}
+- {values: {store: {evictionRules: [never database=16]}}, says: "/store/evictionRules/0"}
+- {values: {store: {evictionRules: ["last prefix=a,b"]}}, says: "/store/evictionRules/0"}
+- {values: {store: {redeliverPops: maybe}}, says: "/store/redeliverPops"}
+- {values: {config: {store: {eviction_rules: last collections}}}, says: "config.store.eviction_rules: the chart sets"}

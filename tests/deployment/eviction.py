@@ -1,0 +1,95 @@
+"""Checks how the chart and Compose pass on eviction rules, the policy and `redeliver-pops`.
+
+python eviction.py chart|compose
+"""
+
+import json
+import os
+import subprocess
+import sys
+import tomllib
+
+import yaml
+
+from chart import CHART, ROOT, SOUND, containers_of, pods_of, render
+
+RULES, REDELIVER = "KVORUM_EVICTION_RULES", "KVORUM_REDELIVER_POPS"
+DEFAULTS = yaml.safe_load((CHART / "values.yaml").read_text())["store"]["evictionRules"]
+
+
+def release(*flags, **store):
+    return render({**SOUND, "shards": 2, "store": store}, *flags)
+
+
+def variable(objects, name, nodes="kvorum"):
+    """The value that a node gets. A pod must also start after a rollback has removed the key."""
+    variables = objects["StatefulSet", nodes]["spec"]["template"]["spec"]["containers"][0]["env"]
+    (source,) = (one["valueFrom"]["configMapKeyRef"] for one in variables if one["name"] == name)
+    assert source["optional"]
+    return objects["ConfigMap", source["name"]]["data"].get(source["key"], "")
+
+
+def commands(objects):
+    return sorted(" ".join(one.get("args", [])) for _, pod in pods_of(objects) for one in containers_of(pod))
+
+
+def store_section(objects):
+    return tomllib.loads(objects["ConfigMap", "kvorum"]["data"]["kvorum.toml"])["store"]
+
+
+def check_rules():
+    """Goal: the rules seed shard 0, and can be replaced or left out. No job applies them."""
+    plain = release()
+    assert variable(plain, RULES).split(",") == DEFAULTS
+    assert variable(plain, RULES, "kvorum-shard-1") == ""
+    own = ["never database=0", 'normal database=15 prefix={"$(a)":']
+    assert variable(release(evictionRules=own), RULES).split(",") == own
+    for none in (release(evictionRules=[]), release(evictionRules=None), release("--set", "store.evictionRules={}")):
+        assert variable(none, RULES) == ""
+    assert commands(release("--is-upgrade", evictionRules=own)) == commands(release("--is-upgrade", evictionRules=[]))
+
+
+def check_redelivery():
+    """Goal: an upgrade applies the value once, and only if it is set."""
+    for value, word in ((None, ""), (True, "yes"), (False, "no")):
+        objects = release("--is-upgrade", redeliverPops=value)
+        assert variable(objects, REDELIVER) == word
+        assert variable(objects, REDELIVER, "kvorum-shard-1") == ""
+        found = [command for command in commands(objects) if "redeliver" in command]
+        assert found == ([f"command config set redeliver-pops {word}"] if word else [])
+
+
+def check_running_nodes():
+    """Goal: the values restart no node, and give an older image no name that it rejects."""
+    for policy in ("lru", "lfu"):
+        objects = release(eviction=f"allkeys-{policy}", evictionRules=["never database=0"], redeliverPops=True)
+        assert objects["StatefulSet", "kvorum"] == release()["StatefulSet", "kvorum"]
+        assert set(store_section(objects)) == {"eviction", "max_bytes", "max_keys", "max_value_bytes"}
+        assert store_section(objects)["eviction"] == policy
+        assert sum(f"--eviction={policy} " in command for command in commands(objects)) == 2
+    assert store_section(release(eviction="allkeys-random"))["eviction"] == "allkeys-random"
+
+
+def composed(variables, service="kvorum-1"):
+    """The environment of a service, when the shell has these variables."""
+    shell = {name: value for name, value in os.environ.items() if name not in (RULES, REDELIVER)}
+    command = ["docker", "compose", "--profile", "*", "config", "--format", "json"]
+    config = json.loads(subprocess.check_output(command, cwd=ROOT, env=shell | variables))
+    return config["services"][service]["environment"]
+
+
+def check_compose():
+    """Goal: Compose has the defaults of the chart, and the shell can replace them, also with none."""
+    plain = composed({})
+    assert (plain[RULES].split(", "), plain[REDELIVER]) == (DEFAULTS, "")
+    further = composed({REDELIVER: "yes"}, "shard1-1")
+    assert further[RULES] == further[REDELIVER] == ""
+    for variables in ({RULES: ""}, {RULES: "never database=0", REDELIVER: "yes"}):
+        assert composed(variables) == plain | variables
+
+
+CHECKS = {"chart": [check_rules, check_redelivery, check_running_nodes], "compose": [check_compose]}
+
+if __name__ == "__main__":
+    for check in CHECKS[sys.argv[1]]:
+        check()
