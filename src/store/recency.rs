@@ -32,7 +32,9 @@ impl Store {
                 Class::Last => last,
                 Class::Never => 0,
             };
-            ClassStats { keys, bytes, evictions }
+            // No policy evicts a held pop.
+            let held = if class == Class::Never { self.pops().bytes() } else { 0 };
+            ClassStats { keys, bytes: bytes + held, evictions }
         })
     }
 

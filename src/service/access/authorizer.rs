@@ -61,7 +61,7 @@ impl Authorizer {
         Ok(())
     }
 
-    /// Whether a client may send a body. This needs no look at the accounts: [`Accounts::identify`] has just found the
+    /// Whether a client may send a body. This needs no look at the accounts: `Accounts::identify` has just found the
     /// credentials, and the operation checks them again.
     pub(crate) fn admits(&self, principal: &Principal) -> Result<(), Error> {
         let is_known = match principal {

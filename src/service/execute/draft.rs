@@ -1,6 +1,6 @@
 //! The keys of a task: it reads and changes them before the node proposes anything.
 //!
-//! A draft is a view of one state of the store, for strings. [`Keys::edit`](crate::service::Keys::edit) proposes its changes with
+//! A draft is a view of one state of the store, for strings. [`Kv::edit`](crate::service::Kv::edit) proposes its changes with
 //! the versions that the keys had, so the task is atomic whatever others write meanwhile.
 //!
 //! A task need not list its keys. The draft notes unknown keys, and the task runs again once they are read. A denied

@@ -82,16 +82,16 @@ metrics! {
         "Maximum number of keys; 0 means no limit.";
     EVICTIONS: Counter "kvorum_evictions_total" [] Cluster
         "Keys evicted since the cluster was created.";
-    EXPIRATIONS: Counter "kvorum_expirations_total" [] Cluster
-        "Keys expired since the cluster was created.";
-    EVICTION_POLICY: Gauge "kvorum_eviction_policy_info" ["policy"] Cluster
-        "Always 1, with the eviction policy as a label.";
     CLASS_KEYS: Gauge "kvorum_class_keys" ["class"] Cluster
         "Keys of each eviction class.";
     CLASS_BYTES: Gauge "kvorum_class_bytes" ["class"] Cluster
         "Accounted bytes of each eviction class.";
     CLASS_EVICTIONS: Counter "kvorum_class_evictions_total" ["class"] Cluster
-        "Keys of each eviction class evicted since the cluster was created.";
+        "Keys evicted from each eviction class.";
+    EXPIRATIONS: Counter "kvorum_expirations_total" [] Cluster
+        "Keys expired since the cluster was created.";
+    EVICTION_POLICY: Gauge "kvorum_eviction_policy_info" ["policy"] Cluster
+        "Always 1, with the eviction policy as a label.";
     LEVEL: Gauge "kvorum_level" [] Cluster
         "Feature level: the version of the formats and rules that all members use.";
     WAL_BYTES: Gauge "kvorum_wal_bytes" [] Node
