@@ -8,7 +8,7 @@ use clap::{CommandFactory, FromArgMatches};
 
 use super::arguments::root::{Arguments, Command};
 use super::commands::{
-    accounts, analyze, backup, cluster, command, export, files, generate, keys, lifecycle, many, node,
+    accounts, analyze, backup, cluster, command, evict, export, files, generate, keys, lifecycle, many, node,
     secret, serve, settings, shard, watch,
 };
 use super::exit::{Exit, Failure};
@@ -87,6 +87,7 @@ fn dispatch(arguments: Arguments) -> Result<Exit, Failure> {
         Some(Command::Stats(server)) => node::stats(&server),
         Some(Command::Cluster(command)) => cluster::run(&command),
         Some(Command::Shard(command)) => shard::run(&command),
+        Some(Command::Evict(command)) => evict::run(&command),
         Some(Command::Lifecycle(command)) => lifecycle::pre_stop(&command),
         Some(Command::Compact(server)) => node::compact(&server),
         Some(Command::Bench(options)) => bench::run(&options),

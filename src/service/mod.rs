@@ -52,7 +52,7 @@ pub use accounts::{
 };
 pub(crate) use analysis::{
     Analysis, Analyze, DEFAULT_DELIMITER, LargeKey, MAX_DELIMITER_CHARS, MAX_PREFIXES, MAX_STEP_KEYS,
-    TTL_RANGES, Usage,
+    TTL_RANGES, Usage, protect_command,
 };
 pub use backup::Backup;
 pub(crate) use blocking::{OpenPop, Waiter};

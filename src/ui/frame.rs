@@ -74,6 +74,10 @@ impl Frame {
         Frame { base: visit.base.clone(), theme, here: visit.here.clone(), health, user, is_open, section }
     }
 
+    pub(super) fn is_admin(&self) -> bool {
+        self.user.as_ref().is_some_and(|user| user.permissions.role() == Role::Admin)
+    }
+
     pub(super) fn destinations(&self) -> Vec<Destination> {
         let all = [
             ("Keys", "/keys", Section::Keys),
@@ -86,8 +90,7 @@ impl Frame {
             ("Users", "/users", Section::Users),
             ("Audit", "/audit", Section::Audit),
         ];
-        let is_admin = self.user.as_ref().is_some_and(|user| user.permissions.role() == Role::Admin);
-        let count = match (&self.health, is_admin) {
+        let count = match (&self.health, self.is_admin()) {
             (None, _) => 0,
             // The last two are for admins.
             (Some(_), false) => all.len() - 2,

@@ -53,6 +53,7 @@ const FORMS: &[&str] = &[
     "/account/revoke",
     "/account/revoke-others",
     "/account/token",
+    "/analysis/rule",
     "/cluster/add",
     "/cluster/promote",
     "/cluster/remove",
@@ -130,6 +131,7 @@ impl Pages {
             "/users/remove" => accounts::confirm(context, visit).await,
             // The browser has reloaded the response to a form.
             _ if path.starts_with("/account") => Ok(see_other("/account")),
+            _ if path.starts_with("/analysis") => Ok(see_other("/analysis")),
             _ if path.starts_with("/users") => Ok(see_other("/users")),
             _ if path.starts_with("/cluster") => Ok(see_other("/cluster")),
             _ => Ok(see_other("/keys")),
@@ -143,6 +145,7 @@ impl Pages {
             "/account/revoke" => accounts::revoke(context, visit).await,
             "/account/revoke-others" => accounts::revoke_others(context, visit).await,
             "/account/token" => accounts::create_token(context, visit).await,
+            "/analysis/rule" => analysis::set_rule(context, visit).await,
             "/cluster/add" => cluster::add(context, visit).await,
             "/cluster/promote" => cluster::promote(context, visit).await,
             "/cluster/remove" => cluster::remove(context, visit).await,

@@ -5,6 +5,7 @@ pub(super) mod analyze;
 pub(super) mod backup;
 pub(super) mod cluster;
 pub(super) mod database;
+pub(super) mod evict;
 pub(super) mod generate;
 pub(super) mod home;
 pub(super) mod import;

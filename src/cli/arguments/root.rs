@@ -10,6 +10,7 @@ use super::analyze::Analyze;
 use super::backup::Backup;
 use super::cluster::{Cluster, Lifecycle};
 use super::database::{DataCommand, Database};
+use super::evict::Evict;
 use super::generate::{Completions, Generate, Man};
 use super::home::Home;
 pub(crate) use super::home::Settings;
@@ -112,6 +113,9 @@ pub(crate) enum Command {
     /// Add, remove and rebalance shards, and set placement rules
     #[command(subcommand)]
     Shard(Shard),
+    /// Set and list the rules that protect keys from eviction
+    #[command(subcommand)]
+    Evict(Evict),
     /// Run lifecycle hooks for orchestrators
     #[command(subcommand)]
     Lifecycle(Lifecycle),

@@ -46,12 +46,8 @@ pub(crate) enum Shard {
 pub(crate) struct Placement {
     /// Placement of the keys
     pub(crate) mode: Mode,
-    /// Cover only this database, from 0 to 15 (default: all databases)
-    #[arg(long, value_name = "N", value_parser = database::parse)]
-    pub(crate) database: Option<u8>,
-    /// Cover only the keys with this prefix; write a binary prefix as base64:DATA (default: all keys)
-    #[arg(long, value_name = "PREFIX", value_parser = key::parser())]
-    pub(crate) prefix: Option<OsString>,
+    #[command(flatten)]
+    pub(crate) scope: Scope,
     /// Retry for this long while a node is unreachable or has no leader, as in 30s or 10m
     #[arg(long, env = "KVORUM_WAIT", value_name = "TIME")]
     pub(crate) wait: Option<Time>,
@@ -60,6 +56,17 @@ pub(crate) struct Placement {
     pub(crate) dry_run: bool,
     #[command(flatten)]
     pub(crate) server: Server,
+}
+
+/// The keys of a placement or eviction rule.
+#[derive(Args, Debug)]
+pub(crate) struct Scope {
+    /// Cover only this database, from 0 to 15 (default: all databases)
+    #[arg(long, value_name = "N", value_parser = database::parse)]
+    pub(crate) database: Option<u8>,
+    /// Cover only the keys with this prefix; write a binary prefix as base64:DATA (default: all keys)
+    #[arg(long, value_name = "PREFIX", value_parser = key::parser())]
+    pub(crate) prefix: Option<OsString>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]

@@ -1,6 +1,7 @@
 //! `analyze`: asks for the steps of a memory analysis, and prints their sum.
 
 use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt;
 
 use serde_json::json;
 use tokio::runtime::Builder;
@@ -17,7 +18,9 @@ use crate::cli::terminal::output::{self, Table};
 use crate::cli::terminal::progress::Progress;
 use crate::client::encoded;
 use crate::http::AnalysisBody;
-use crate::service::{Analysis, MAX_PREFIXES, Usage};
+use crate::model::{Class, Database};
+use crate::service::{Analysis, MAX_PREFIXES, Usage, protect_command};
+use crate::text::shell_quoted;
 
 /// Analyzes a database. After Ctrl-C it prints the keys that it has read so far.
 pub(crate) fn analyze(options: &Analyze) -> Result<Exit, Failure> {
@@ -34,10 +37,16 @@ pub(crate) fn analyze(options: &Analyze) -> Result<Exit, Failure> {
     // A request may still be waiting for its response.
     runtime.shutdown_background();
     ended?;
+    let database =
+        Database::new(options.database.number).map_err(|error| Failure::of(Exit::Usage, &error))?;
+    let prefix = options.prefix.as_deref().unwrap_or_default().as_bytes();
     if options.server.json {
-        output::line(&AnalysisBody::write(&analysis).to_string())?;
+        output::line(&AnalysisBody::new(&analysis, database, prefix).write().to_string())?;
     } else if output::is_terminal() {
         print_tables(&analysis, options)?;
+        if analysis.by_class().any(|(class, _)| class != Class::Never) {
+            print_advice(database, prefix, options)?;
+        }
     } else {
         print_rows(&analysis, options)?;
     }
@@ -91,10 +100,11 @@ fn print_tables(analysis: &Analysis, options: &Analyze) -> Result<Exit, Failure>
     let (top, rest) = analysis.top_prefixes(options.top.into());
     let name = |prefix: &[u8]| if prefix.is_empty() { "(no prefix)".to_owned() } else { key::bytes(prefix) };
     let prefixes = top.into_iter().map(|(prefix, usage)| (name(prefix), usage));
-    let groups: [(_, Vec<_>); 3] = [
+    let groups: [(_, Vec<_>); 4] = [
         ("PREFIX", prefixes.chain(rest.map(|rest| ("(other prefixes)".to_owned(), rest))).collect()),
         ("TYPE", analysis.by_kind().map(|(kind, usage)| (kind.name().to_owned(), usage)).collect()),
         ("TTL", analysis.by_ttl().map(|(range, usage)| (range.title.to_owned(), usage)).collect()),
+        ("CLASS", analysis.by_class().map(|(class, usage)| (class.name().to_owned(), usage)).collect()),
     ];
     for (title, rows) in groups {
         let row = |(name, usage): (String, Usage)| {
@@ -106,10 +116,28 @@ fn print_tables(analysis: &Analysis, options: &Analyze) -> Result<Exit, Failure>
     }
     let largest = analysis.largest.iter().map(|large| {
         let ttl = large.ttl_ms.map_or_else(|| "-".to_owned(), output::time);
-        [key::bytes(&large.key), large.kind.name().to_owned(), size(large.bytes), share(large.bytes), ttl]
+        [
+            key::bytes(&large.key),
+            large.kind.name().to_owned(),
+            size(large.bytes),
+            share(large.bytes),
+            ttl,
+            large.class.name().to_owned(),
+        ]
     });
     output::line("")?;
-    Table::new(["LARGEST KEYS", "TYPE", "MEMORY", "SHARE", "TTL"]).rows(&largest.collect::<Vec<_>>())
+    Table::new(["LARGEST KEYS", "TYPE", "MEMORY", "SHARE", "TTL", "CLASS"]).rows(&largest.collect::<Vec<_>>())
+}
+
+/// Prints the command that protects the analyzed prefix.
+fn print_advice(database: Database, prefix: &[u8], options: &Analyze) -> Result<Exit, Failure> {
+    let prefix = if prefix.is_empty() { b"PREFIX" } else { prefix };
+    let command = protect_command(database, prefix, |prefix| Some(shell_quoted(&key::bytes(prefix))));
+    output::line(&format!(
+        "\nTo protect keys from eviction, run:\n  {}{}",
+        command.unwrap_or_default(),
+        options.server.options()
+    ))
 }
 
 /// Prints one table of plain numbers, for programs.
@@ -127,5 +155,9 @@ fn print_rows(analysis: &Analysis, options: &Analyze) -> Result<Exit, Failure> {
     rows.extend(
         largest.map(|large| row("key", &key::bytes(&large.key), Usage { keys: 1, bytes: large.bytes })),
     );
+    // Scripts that predate eviction rules get no unknown group unless a rule is in use.
+    if analysis.by_class().any(|(class, _)| class != Class::Normal) {
+        rows.extend(analysis.by_class().map(|(class, usage)| row("class", class.name(), usage)));
+    }
     Table::new(["GROUP", "NAME", "KEYS", "BYTES"]).rows(&rows)
 }

@@ -6,6 +6,7 @@ use std::os::unix::ffi::OsStrExt;
 use serde_json::json;
 
 use super::command::explain_type;
+use super::evict::offer_rule;
 use crate::cli::arguments::root::{self, Del, Get, Incr, Set};
 use crate::cli::client::exchange::Call;
 use crate::cli::client::http::{call, consistency, path};
@@ -33,6 +34,7 @@ pub(crate) fn get(get: &Get) -> Result<Exit, Failure> {
     )?
     .success()
     .map_err(|failure| explain_type(failure, &get.server, get.database, &get.key))
+    .map_err(|failure| offer_rule(failure, &get.server))
     .map_err(|failure| offer_undo(failure, get))?;
     if get.server.json { output::line(&answer.json()?.to_string()) } else { output::value(&answer.body) }
 }
@@ -131,7 +133,8 @@ pub(crate) fn ttl(ttl: &root::Ttl) -> Result<Exit, Failure> {
     };
     let (path, query) = (path(&ttl.key, "/ttl"), ttl.database.select(consistency(ttl.consistency)));
     let request = Call { method, path, query, headers, body: &body, ..Call::default() };
-    let countdown = call(&ttl.server, &request)?.success()?.json()?;
+    let countdown =
+        call(&ttl.server, &request)?.success().map_err(|failure| offer_rule(failure, &ttl.server))?.json()?;
     if ttl.server.json {
         return output::line(&countdown.to_string());
     }

@@ -6,6 +6,7 @@ pub(super) mod backup;
 pub(super) mod certificates;
 pub(super) mod cluster;
 pub(super) mod command;
+pub(super) mod evict;
 pub(super) mod export;
 pub(super) mod files;
 pub(super) mod generate;

@@ -154,9 +154,18 @@ pub(super) fn post(
     body: &Value,
     timeout: Duration,
 ) -> Result<Value, Failure> {
+    retry_blocking(server, timeout, || document(server, "POST", path, Some(body)))
+}
+
+/// Repeats a request for `timeout` while its failures are transient.
+pub(super) fn retry_blocking(
+    server: &Server,
+    timeout: Duration,
+    attempt: impl Fn() -> Result<Value, Failure>,
+) -> Result<Value, Failure> {
     let runtime =
         Builder::new_current_thread().enable_time().build().map_err(|error| Failure::of(Exit::Io, &error))?;
-    runtime.block_on(retry(server, timeout, async || request(server, "POST", path, Some(body.clone())).await))
+    runtime.block_on(retry(server, timeout, async || attempt()))
 }
 
 async fn retry(

@@ -8,6 +8,7 @@ use super::backups::Backups;
 use super::cluster::Cluster;
 use super::context::ApiContext;
 use super::deadlines::Deadlines;
+use super::eviction::Eviction;
 use super::keys::Keys;
 use super::many::Many;
 use super::node::Node;
@@ -19,7 +20,7 @@ use crate::service::{Consistency, Gate};
 
 /// Every operation of one node.
 pub(crate) type Api =
-    (Keys, Deadlines, Many, Watches, Cluster, Shards, Accounts, Users, Node, Backups, Probes);
+    (Keys, Deadlines, Many, Watches, Cluster, Shards, Eviction, Accounts, Users, Node, Backups, Probes);
 
 /// The operations on the service behind `gate`.
 pub(crate) fn api(gate: Arc<Gate>, default_consistency: Consistency, body_timeout: Duration) -> Api {
@@ -32,6 +33,7 @@ pub(crate) fn api(gate: Arc<Gate>, default_consistency: Consistency, body_timeou
         Watches(context()),
         Cluster(context()),
         Shards(context()),
+        Eviction(context()),
         Accounts(context()),
         Users(context()),
         Node(context()),

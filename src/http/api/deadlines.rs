@@ -5,6 +5,7 @@ use std::sync::Arc;
 use poem_openapi::OpenApi;
 
 use super::context::{ApiContext, Group};
+use super::eviction::explain;
 use super::operations::{DeleteKeyTtl, Failure, GetKeyTtl, PutKeyTtl};
 use crate::http::codec::{
     Coding, Conditional, Document, Encoded, EntityTag, IfAbsent, IfMatch, Known, Param, SMALL_BYTES, Tagged,
@@ -68,8 +69,12 @@ impl Deadlines {
         coding: Coding,
     ) -> Result<Conditional<CountdownBody>, Failure<GetKeyTtl>> {
         let consistency = self.0.consistency(consistency.0);
-        let describe = Describe { key: key.0.in_database(database.0), consistency };
-        let countdown = self.0.kv()?.keys.ttl(&caller, describe).await?;
+        let kv = self.0.kv()?;
+        let key = key.0.in_database(database.0);
+        let countdown = match kv.keys.ttl(&caller, Describe { key: key.clone(), consistency }).await {
+            Ok(countdown) => countdown,
+            Err(error) => return Err(explain(kv, &caller, &key, error).await.into()),
+        };
         if if_match.0.excludes(countdown.version) {
             return Err(Error::PreconditionFailed { version: countdown.version }.into());
         }

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use poem_openapi::{Object, OpenApi};
 
 use super::context::{ApiContext, Group};
+use super::eviction::explain;
 use super::operations::{DeleteKey, Failure, GetKey, HeadKey, IncrKey, PutKey};
 use crate::http::codec::{
     Bodies, Coding, Encoded, EntityTag, Form, IfAbsent, IfMatch, Incoming, Known, OptionalDocument, Param,
@@ -22,13 +23,16 @@ pub(crate) async fn read(
     key: Key,
     consistency: Consistency,
     form: Form,
-) -> Result<Found, Error> {
+) -> Result<Found, Refusal> {
     let envelope = match form {
         Form::Raw => None,
         Form::Enveloped(coding) => Some((key.clone(), coding)),
     };
-    let entry = gate.kv()?.keys.get(caller, Get { key, consistency }).await?;
-    Ok(Found { entry, envelope })
+    let kv = gate.kv()?;
+    match kv.keys.get(caller, Get { key: key.clone(), consistency }).await {
+        Ok(entry) => Ok(Found { entry, envelope }),
+        Err(error) => Err(explain(kv, caller, &key, error).await),
+    }
 }
 
 /// Writes the body of a request to a key, in place of the value in `put`. Serves both routed requests and plain ones,

@@ -70,7 +70,7 @@ impl Many {
 
     /// Analyze memory
     ///
-    /// Returns the keys and accounted bytes of a database by prefix, type and TTL, and its largest keys. It covers
+    /// Returns the keys and accounted bytes of a database by prefix, type, TTL and eviction class, and its largest keys. It covers
     /// all shards, and only the keys that the caller may read. It counts as no use of a key.
     ///
     /// One request is one step of about 250 ms. If `cursor` is not null, pass it to get the next step, and add up the
@@ -108,7 +108,8 @@ impl Many {
             consistency: self.0.consistency(consistency.0),
         };
         kv.admits(&caller.principal)?;
-        Ok(Encoded(coding, AnalysisBody::from(&kv.keys.analyze(&caller, &request).await?)))
+        let analysis = kv.keys.analyze(&caller, &request).await?;
+        Ok(Encoded(coding, AnalysisBody::new(&analysis, request.database, &request.prefix)))
     }
 
     /// Delete all keys

@@ -6,6 +6,7 @@ mod backups;
 mod cluster;
 mod context;
 mod deadlines;
+mod eviction;
 mod keys;
 mod many;
 mod node;

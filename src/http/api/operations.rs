@@ -133,6 +133,13 @@ operations! {
     PlaceKeys, "placeKeys", true,
         [InvalidArgument, Unauthenticated, BodyTooLarge, UnsupportedMediaType, RequestTimeout, NotAcceptable, Conflict,
          OutOfDisk, NoLeader, Overloaded, Unavailable, UnknownOutcome];
+    /// Lists the eviction rules.
+    GetEviction, "getEviction", false,
+        [InvalidArgument, Unauthenticated, NotAcceptable, Conflict, NoLeader, Overloaded, Unavailable];
+    /// Sets or removes an eviction rule.
+    PutEvictionRule, "putEvictionRule", true,
+        [InvalidArgument, Unauthenticated, BodyTooLarge, UnsupportedMediaType, RequestTimeout, NotAcceptable, Conflict,
+         OutOfDisk, NoLeader, Overloaded, Unavailable, UnknownOutcome];
     /// Plans a rebalance.
     Rebalance, "rebalance", true,
         [InvalidArgument, Unauthenticated, BodyTooLarge, UnsupportedMediaType, RequestTimeout, NotAcceptable, Conflict,

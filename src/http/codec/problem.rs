@@ -5,7 +5,7 @@ use poem::http::{HeaderName, HeaderValue, StatusCode, header};
 use poem_openapi::Object;
 use poem_openapi::types::ToJSON;
 
-use crate::model::InvalidDatabase;
+use crate::model::{Class, InvalidDatabase};
 use crate::service::{Applied, Code, Error, Removal, failure};
 
 /// Media type of every error.
@@ -23,6 +23,9 @@ pub(crate) enum Refusal {
     /// The service refuses.
     #[error(transparent)]
     Service(#[from] Error),
+    /// The key of a read was evicted.
+    #[error("{}", Error::NotFound(Some(*.removal)))]
+    Evicted { removal: Removal, class: Option<Class>, protect: Option<String> },
     /// No operation has this path. Released CLIs match the first words of the text (`WRONG_PATH`): keep them.
     #[error("{0}")]
     NoSuchPath(&'static str),
@@ -87,7 +90,7 @@ pub(crate) struct Problem {
 
 /// Reason and time of a key's removal.
 #[derive(Debug, Object)]
-#[oai(rename = "Gone")]
+#[oai(rename = "Gone", skip_serializing_if_is_none)]
 pub(super) struct GoneBody {
     /// `deleted`, `expired`, `evicted` or `cleared`.
     reason: String,
@@ -97,11 +100,22 @@ pub(super) struct GoneBody {
     ago_ms: u64,
     /// Index of the log entry that removed the key. `kvorum backup --before-index` rebuilds the store before it.
     index: u64,
+    /// Set for `evicted`, if known: the eviction class that the key had, `normal` or `last`.
+    class: Option<String>,
+    /// Set for `evicted`: a shell command that protects the key from eviction.
+    protect: Option<String>,
 }
 
 impl From<Removal> for GoneBody {
     fn from(Removal { gone, ago_ms }: Removal) -> GoneBody {
-        GoneBody { reason: gone.reason.name().to_owned(), at: gone.at.0, ago_ms, index: gone.index }
+        GoneBody {
+            reason: gone.reason.name().to_owned(),
+            at: gone.at.0,
+            ago_ms,
+            index: gone.index,
+            class: None,
+            protect: None,
+        }
     }
 }
 
@@ -129,7 +143,7 @@ impl Refusal {
     pub(crate) fn code(&self) -> Code {
         match self {
             Refusal::Service(error) => error.code(),
-            Refusal::NoSuchPath(_) => Code::NotFound,
+            Refusal::Evicted { .. } | Refusal::NoSuchPath(_) => Code::NotFound,
             Refusal::MethodNotAllowed { .. } => Code::MethodNotAllowed,
             Refusal::NotAcceptable(_) => Code::NotAcceptable,
             Refusal::UnsupportedMediaType(_) => Code::UnsupportedMediaType,
@@ -145,6 +159,7 @@ impl Refusal {
     pub(crate) fn failure(&self) -> Option<Code> {
         match self {
             Refusal::Service(error) => failure(error),
+            Refusal::Evicted { .. } => None,
             other => Some(other.code()),
         }
     }
@@ -170,6 +185,12 @@ impl Refusal {
         let mut problem = problem(code, self.to_string(), write.then_some(applied));
         let gone = match self {
             Refusal::Service(error) => problem.particulars(error),
+            Refusal::Evicted { removal, class, protect } => {
+                let header = problem.particulars(&Error::NotFound(Some(*removal)));
+                let class = class.map(|class| class.name().to_owned());
+                problem.gone = Some(GoneBody { class, protect: protect.clone(), ..GoneBody::from(*removal) });
+                header
+            }
             _ => None,
         };
         let mut response = Response::builder()

@@ -6,9 +6,10 @@ use poem_openapi::registry::{MetaParamIn, MetaSchema};
 use poem_openapi::types::{Base64, ParseFromJSON, ToJSON};
 use serde_json::Value;
 
+use super::eviction::protect;
 use super::keys::text_or_base64;
 use crate::http::codec::{Parameter, Refusal, query};
-use crate::model::Kind;
+use crate::model::{Class, Database, Kind};
 use crate::service::{Analysis, DEFAULT_DELIMITER, LargeKey, MAX_DELIMITER_CHARS, TTL_RANGES, Usage};
 
 /// Memory usage of the keys of one step. Bytes are accounted bytes, as in `max_bytes` and `MEMORY USAGE`.
@@ -27,6 +28,12 @@ pub(crate) struct AnalysisBody {
     types: Vec<TypeBody>,
     /// Usage of each range of TTLs that has keys.
     ttls: Vec<TtlBody>,
+    /// Usage of each eviction class that has keys.
+    #[oai(default)]
+    classes: Vec<ClassBody>,
+    /// Shell command that protects the keys with the requested prefix from eviction. Omitted without a prefix.
+    #[oai(skip_serializing_if_is_none)]
+    protect: Option<String>,
     /// The 20 largest keys, largest first.
     largest: Vec<KeyBody>,
     /// The `cursor` parameter for the next step, or null after the last step.
@@ -76,6 +83,18 @@ struct TtlBody {
     bytes: u64,
 }
 
+/// Keys of an eviction class.
+#[derive(Object)]
+#[oai(rename = "ClassUsage")]
+struct ClassBody {
+    /// `normal`, `last` or `never`.
+    class: String,
+    /// Number of keys.
+    keys: u64,
+    /// Their bytes.
+    bytes: u64,
+}
+
 /// One of the largest keys.
 #[derive(Object)]
 #[oai(rename = "LargeKey")]
@@ -94,10 +113,13 @@ struct KeyBody {
     /// Remaining TTL in milliseconds. Omitted if the key has no TTL.
     #[oai(skip_serializing_if_is_none)]
     ttl_ms: Option<u64>,
+    /// Its eviction class. Versions without eviction rules omit it.
+    class: Option<String>,
 }
 
-impl From<&Analysis> for AnalysisBody {
-    fn from(analysis: &Analysis) -> AnalysisBody {
+impl AnalysisBody {
+    /// The document of an analysis of the keys with `prefix`.
+    pub(crate) fn new(analysis: &Analysis, database: Database, prefix: &[u8]) -> AnalysisBody {
         let prefixes = analysis.prefixes.largest().into_iter().map(|(prefix, Usage { keys, bytes })| {
             let (prefix, prefix_base64) = text_or_base64(prefix);
             PrefixBody { prefix, prefix_base64, keys, bytes }
@@ -112,6 +134,11 @@ impl From<&Analysis> for AnalysisBody {
             keys,
             bytes,
         });
+        let classes = analysis.by_class().map(|(class, Usage { keys, bytes })| ClassBody {
+            class: class.name().to_owned(),
+            keys,
+            bytes,
+        });
         let largest = analysis.largest.iter().map(|large| {
             let (key, key_base64) = text_or_base64(&large.key);
             KeyBody {
@@ -120,6 +147,7 @@ impl From<&Analysis> for AnalysisBody {
                 kind: large.kind.name().to_owned(),
                 bytes: large.bytes,
                 ttl_ms: large.ttl_ms,
+                class: Some(large.class.name().to_owned()),
             }
         });
         AnalysisBody {
@@ -129,17 +157,16 @@ impl From<&Analysis> for AnalysisBody {
             prefixes_exact: analysis.prefixes.is_exact(),
             types: types.collect(),
             ttls: ttls.collect(),
+            classes: classes.collect(),
+            protect: protect(database, prefix),
             largest: largest.collect(),
             cursor: analysis.cursor.map(|cursor| cursor.to_string()),
             progress_percent: analysis.progress_percent,
         }
     }
-}
 
-impl AnalysisBody {
-    /// The document of an analysis.
-    pub(crate) fn write(analysis: &Analysis) -> Value {
-        AnalysisBody::from(analysis).to_json().unwrap_or_default()
+    pub(crate) fn write(&self) -> Value {
+        self.to_json().unwrap_or_default()
     }
 
     /// The analysis in a document; `None` if it is invalid.
@@ -164,9 +191,13 @@ impl AnalysisBody {
         for TtlBody { ttl, keys, bytes } in body.ttls {
             analysis.ttls[TTL_RANGES.iter().position(|range| range.name == ttl)?] = Usage { keys, bytes };
         }
-        for KeyBody { key, key_base64, kind, bytes, ttl_ms } in body.largest {
+        for ClassBody { class, keys, bytes } in body.classes {
+            analysis.classes[Class::named(&class)? as usize] = Usage { keys, bytes };
+        }
+        for KeyBody { key, key_base64, kind, bytes, ttl_ms, class } in body.largest {
             let (key, kind) = (decode(key, key_base64)?, Kind::named(kind.as_bytes())?);
-            analysis.largest.push(LargeKey { key, kind, bytes, ttl_ms });
+            let class = class.as_deref().map_or(Some(Class::Normal), Class::named)?;
+            analysis.largest.push(LargeKey { key, kind, bytes, ttl_ms, class });
         }
         Some(analysis)
     }

@@ -9,6 +9,7 @@ mod command_result;
 mod credentials;
 mod deadline;
 mod events;
+mod eviction;
 mod history;
 mod keys;
 mod pages;
@@ -30,6 +31,7 @@ pub(crate) use credentials::{
 };
 pub(crate) use deadline::{DeadlineBody, ttl};
 pub(crate) use events::{After, Events, LastEventId, WatchedKey};
+pub(crate) use eviction::{EvictionBody, EvictionChangeBody, protect};
 pub(crate) use history::{HistoryBody, Since, SlowBody, Step};
 pub(crate) use keys::{Cleared, CountdownBody, Found, GetResult, Removed, Stored, SumBody};
 pub(crate) use pages::{ConfirmAll, Cursor, Limit, PageBody, Prefix};

@@ -59,21 +59,29 @@ pub(crate) struct PlacementBody {
 impl PlacementBody {
     /// The keys of the rule, and their placement. `None` removes the rule.
     pub(crate) fn change(self) -> Result<(KeyScope, Option<Placement>), Refusal> {
-        let prefix = match (self.prefix, self.prefix_base64) {
-            (None, None) => Vec::new(),
-            (Some(Text(text)), None) => text.into_bytes(),
-            (None, Some(Base64(bytes))) => bytes,
-            _ => return Err(Refusal::invalid("at most one of prefix and prefix_base64 is allowed")),
-        };
         let placement = match self.mode {
             Mode::Together => Some(Placement::Together),
             Mode::Split => Some(Placement::Split),
             Mode::Spread => Some(Placement::Spread),
             Mode::None => None,
         };
-        let database = self.database.map(Database::new).transpose()?;
-        Ok((KeyScope { database, prefix: prefix.into() }, placement))
+        Ok((scope(self.database, self.prefix, self.prefix_base64)?, placement))
     }
+}
+
+/// The keys that the fields of a placement or eviction rule name.
+pub(super) fn scope(
+    database: Option<u64>,
+    prefix: Option<Text>,
+    prefix_base64: Option<Base64<Vec<u8>>>,
+) -> Result<KeyScope, Refusal> {
+    let prefix = match (prefix, prefix_base64) {
+        (None, None) => Vec::new(),
+        (Some(Text(text)), None) => text.into_bytes(),
+        (None, Some(Base64(bytes))) => bytes,
+        _ => return Err(Refusal::invalid("at most one of prefix and prefix_base64 is allowed")),
+    };
+    Ok(KeyScope { database: database.map(Database::new).transpose()?, prefix: prefix.into() })
 }
 
 impl From<Rule> for RuleBody {

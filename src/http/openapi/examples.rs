@@ -25,7 +25,7 @@ pub(super) fn prefill(operation: &mut Value) {
 }
 
 /// An example of each schema that is sent as a whole.
-pub(super) fn examples() -> [(&'static str, Value); 36] {
+pub(super) fn examples() -> [(&'static str, Value); 38] {
     [
         ("Entry", json!({ "key": "greeting", "value": "hello", "version": 7, "ttl_ms": 59_874 })),
         ("Written", json!({ "key": "greeting", "version": 7, "created": true })),
@@ -47,6 +47,8 @@ pub(super) fn examples() -> [(&'static str, Value); 36] {
         ("Admission", admission()),
         ("PlacementChange", json!({ "mode": "together", "prefix": "bull:", "dry_run": true })),
         ("PlacementRules", json!({ "rules": rules() })),
+        ("EvictionChange", json!({ "class": "last", "prefix": "example:" })),
+        ("EvictionState", eviction()),
         ("Rebalance", json!({ "rate_bytes": 20_971_520, "dry_run": true })),
         ("ShardRemoval", json!({ "shard": 1, "dry_run": true })),
         ("Plan", json!({ "moves": [planned_move(0)] })),
@@ -176,6 +178,18 @@ fn stats() -> Value {
     })
 }
 
+fn eviction() -> Value {
+    json!({
+        "rules": [{ "class": "never", "database": 0, "prefix": "lock:" }, { "class": "last", "collections": true }],
+        "classes": {
+            "normal": { "keys": 90_000, "bytes": 98_000_000, "evictions": 4_711 },
+            "last": { "keys": 12, "bytes": 2_400_000, "evictions": 0 },
+            "never": { "keys": 3, "bytes": 270, "evictions": 0 },
+        },
+        "changing": false,
+    })
+}
+
 fn analysis() -> Value {
     json!({
         "keys": 3,
@@ -184,10 +198,11 @@ fn analysis() -> Value {
         "prefixes_exact": true,
         "types": [{ "type": "string", "keys": 1, "bytes": 77 }, { "type": "hash", "keys": 2, "bytes": 1_423 }],
         "ttls": [{ "ttl": "minute", "keys": 1, "bytes": 77 }, { "ttl": "none", "keys": 2, "bytes": 1_423 }],
+        "classes": [{ "class": "normal", "keys": 1, "bytes": 77 }, { "class": "last", "keys": 2, "bytes": 1_423 }],
         "largest": [
-            { "key": "user:1", "type": "hash", "bytes": 1_200 },
-            { "key": "user:2", "type": "hash", "bytes": 223 },
-            { "key": "greeting", "type": "string", "bytes": 77, "ttl_ms": 59_874 },
+            { "key": "user:1", "type": "hash", "bytes": 1_200, "class": "last" },
+            { "key": "user:2", "type": "hash", "bytes": 223, "class": "last" },
+            { "key": "greeting", "type": "string", "bytes": 77, "ttl_ms": 59_874, "class": "normal" },
         ],
         "cursor": "10000",
         "progress_percent": 40,

@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::http::codec::{OCTETS, TEXT};
 
 /// Names that stand before all others of their object, in this order. The others follow by the alphabet.
-const FIRST: [&str; 36] = [
+const FIRST: [&str; 38] = [
     "openapi",
     "info",
     "servers",
@@ -30,6 +30,8 @@ const FIRST: [&str; 36] = [
     "/v1/cluster/level",
     "/v1/cluster/stop",
     "/v1/cluster/leave",
+    "/v1/eviction",
+    "/v1/eviction/rules",
     "/v1/shards",
     "/v1/shards/place",
     "/v1/shards/rebalance",

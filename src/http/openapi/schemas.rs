@@ -44,11 +44,12 @@ const NULLABLE: [(&str, &str); 32] = [
 ];
 
 /// Objects in requests that allow no other fields.
-const CLOSED: [&str; 19] = [
+const CLOSED: [&str; 20] = [
     "Addition",
     "Batch",
     "Command",
     "Deadline",
+    "EvictionChange",
     "Grant",
     "LogLevel",
     "Login",
@@ -82,7 +83,8 @@ const AT_MOST_ONE_OF: (&str, [&str; 3]) = ("Step_SetStep", ["ttl_ms", "expires_a
 const WHOLE: [(&str, &str); 2] = [("Addition", "by"), ("Step_IncrStep", "by")];
 
 /// Fields of requests that take the whole numbers from 0 to a maximum.
-const UNSIGNED: [(&str, &str, u64); 4] = [
+const UNSIGNED: [(&str, &str, u64); 5] = [
+    ("EvictionChange", "database", Database::COUNT as u64 - 1),
     ("PlacementChange", "database", Database::COUNT as u64 - 1),
     ("Rebalance", "rate_bytes", u64::MAX),
     ("ShardRemoval", "rate_bytes", u64::MAX),
@@ -104,8 +106,14 @@ pub(super) fn complete(schemas: &mut Value) {
     let (schema, [a, b, c]) = AT_MOST_ONE_OF;
     let two = [[a, b], [a, c], [b, c]].map(|pair| json!({ "required": pair }));
     require(&mut schemas[schema], json!({ "not": { "anyOf": two } }));
-    require(&mut schemas["PlacementChange"], json!({ "not": { "required": ["prefix", "prefix_base64"] } }));
-    schemas["PlacementChange"]["properties"]["prefix"]["maxLength"] = json!(MAX_RULE_PREFIX_BYTES);
+    for schema in ["EvictionChange", "PlacementChange"] {
+        require(&mut schemas[schema], json!({ "not": { "required": ["prefix", "prefix_base64"] } }));
+        schemas[schema]["properties"]["prefix"]["maxLength"] = json!(MAX_RULE_PREFIX_BYTES);
+    }
+    let scoped =
+        ["database", "prefix", "prefix_base64"].map(|field| json!({ "required": ["collections", field] }));
+    let both = json!({ "properties": { "collections": { "enum": [true] } }, "anyOf": scoped });
+    require(&mut schemas["EvictionChange"], json!({ "not": both }));
     for (schema, field) in WHOLE {
         schemas[schema]["properties"][field]["minimum"] = json!(i64::MIN);
         schemas[schema]["properties"][field]["maximum"] = json!(i64::MAX);

@@ -56,6 +56,11 @@ const ELSEWHERE_OF: &[(&str, Code, &str)] = &[
     ("createToken", Code::Conflict, "likewise, or as many tokens as there can be"),
     ("rebalance", Code::Conflict, "it takes a running move: tests/cluster/shard_commands.rs"),
     ("addShard", Code::OutOfDisk, "it takes a second shard; the catalog is written as putSettings writes"),
+    (
+        "getEviction",
+        Code::Conflict,
+        "it takes a second shard below level 6; putEvictionRule makes the same check",
+    ),
     ("placeKeys", Code::OutOfDisk, "as addShard"),
     ("rebalance", Code::OutOfDisk, "as addShard"),
     ("removeShard", Code::OutOfDisk, "as addShard"),
@@ -118,6 +123,8 @@ impl Asked {
             "getShards" => (Method::GET, "/v1/shards", None),
             "addShard" => (Method::POST, "/v1/shards", Some(r#"{"address":"127.0.0.1:1"}"#)),
             "placeKeys" => (Method::POST, "/v1/shards/place", Some(r#"{"mode":"together"}"#)),
+            "getEviction" => (Method::GET, "/v1/eviction", None),
+            "putEvictionRule" => (Method::PUT, "/v1/eviction/rules", Some(r#"{"class":"last"}"#)),
             "rebalance" => (Method::POST, "/v1/shards/rebalance", Some("{}")),
             "removeShard" => (Method::POST, "/v1/shards/remove", Some(r#"{"shard":1}"#)),
             "cancelMoves" => (Method::DELETE, "/v1/shards/moves", None),
@@ -341,7 +348,7 @@ impl Stage {
                 let path = format!("{}{}database=1", asked.path, joined(&asked));
                 (&self.older, asked.path(path))
             }
-            Code::Conflict if id == "placeKeys" => (&self.older, asked),
+            Code::Conflict if matches!(id, "placeKeys" | "putEvictionRule") => (&self.older, asked),
             Code::OutOfMemory => (&self.full, asked),
             Code::OutOfDisk => (&self.no_disk, asked),
             Code::Unavailable => (&self.starting, asked),

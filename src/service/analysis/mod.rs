@@ -1,4 +1,4 @@
-//! Memory analysis: the keys and accounted bytes of a database by prefix, type and TTL, and its largest keys.
+//! Memory analysis: the keys and accounted bytes of a database by prefix, type, TTL and class, and its largest keys.
 //!
 //! ```text
 //! cursor --> step: pages of a scan --> Analysis, cursor --> step --> ...
@@ -15,5 +15,5 @@ mod report;
 mod step;
 
 pub(crate) use prefixes::{MAX_PREFIXES, Usage};
-pub(crate) use report::{Analysis, LargeKey, TTL_RANGES};
+pub(crate) use report::{Analysis, LargeKey, TTL_RANGES, protect_command};
 pub(crate) use step::{Analyze, DEFAULT_DELIMITER, MAX_DELIMITER_CHARS, MAX_STEP_KEYS};

@@ -3,7 +3,8 @@
 use std::cmp::Reverse;
 
 use super::prefixes::{Prefixes, Usage};
-use crate::model::Kind;
+use crate::model::limits::MAX_RULE_PREFIX_BYTES;
+use crate::model::{Class, Database, Kind};
 
 /// The number of largest keys in an analysis.
 const LARGEST_KEYS: usize = 20;
@@ -29,11 +30,12 @@ pub(crate) const TTL_RANGES: [TtlRange; 6] = [
 
 /// One of the largest keys.
 #[derive(Clone)]
-pub(crate) struct LargeKey {
-    pub(crate) key: Vec<u8>,
+pub(crate) struct LargeKey<Name = Vec<u8>> {
+    pub(crate) key: Name,
     pub(crate) kind: Kind,
     pub(crate) bytes: u64,
     pub(crate) ttl_ms: Option<u64>,
+    pub(crate) class: Class,
 }
 
 /// The usage of the keys that some consecutive steps have read.
@@ -45,6 +47,8 @@ pub(crate) struct Analysis {
     pub(crate) kinds: [Usage; Kind::ALL.len()],
     /// One for each of [`TTL_RANGES`].
     pub(crate) ttls: [Usage; TTL_RANGES.len()],
+    /// One for each of [`Class::ALL`].
+    pub(crate) classes: [Usage; Class::ALL.len()],
     /// The largest first. Keys of equal size are in the order of their names.
     pub(crate) largest: Vec<LargeKey>,
     /// The next step; `None` at the end.
@@ -61,7 +65,8 @@ impl Analysis {
         self.prefixes.is_trimmed |= !next.prefixes.is_exact();
         self.kinds.iter_mut().zip(next.kinds).for_each(|(usage, more)| usage.add(more));
         self.ttls.iter_mut().zip(next.ttls).for_each(|(usage, more)| usage.add(more));
-        next.largest.iter().for_each(|large| self.rank(&large.key, large.kind, large.bytes, large.ttl_ms));
+        self.classes.iter_mut().zip(next.classes).for_each(|(usage, more)| usage.add(more));
+        next.largest.iter().for_each(|large| self.rank(large));
         (self.cursor, self.progress_percent) = (next.cursor, next.progress_percent);
     }
 
@@ -86,19 +91,28 @@ impl Analysis {
         TTL_RANGES.into_iter().zip(self.ttls).filter(|(_, usage)| usage.keys > 0)
     }
 
+    /// The eviction classes that have keys.
+    pub(crate) fn by_class(&self) -> impl Iterator<Item = (Class, Usage)> {
+        Class::ALL.into_iter().zip(self.classes).filter(|(_, usage)| usage.keys > 0)
+    }
+
     /// Counts a key.
-    pub(super) fn add(&mut self, prefix: &[u8], key: &[u8], kind: Kind, bytes: u64, ttl_ms: Option<u64>) {
+    pub(super) fn add(&mut self, prefix: &[u8], candidate: &LargeKey<&[u8]>) {
+        let LargeKey { kind, bytes, ttl_ms, class, .. } = *candidate;
         let usage = Usage { keys: 1, bytes };
         let holds = |range: &TtlRange| range.below_ms.zip(ttl_ms).is_some_and(|(below, ttl)| ttl < below);
         self.total.add(usage);
         self.prefixes.add(prefix, usage);
         self.kinds[kind as usize].add(usage);
         self.ttls[TTL_RANGES.iter().position(holds).unwrap_or(TTL_RANGES.len() - 1)].add(usage);
-        self.rank(key, kind, bytes, ttl_ms);
+        self.classes[class as usize].add(usage);
+        self.rank(candidate);
     }
 
     /// Keeps a key if it is among the largest.
-    fn rank(&mut self, key: &[u8], kind: Kind, bytes: u64, ttl_ms: Option<u64>) {
+    fn rank(&mut self, candidate: &LargeKey<impl AsRef<[u8]>>) {
+        let LargeKey { kind, bytes, ttl_ms, class, .. } = *candidate;
+        let key = candidate.key.as_ref();
         let is_before =
             |other: &LargeKey| (Reverse(other.bytes), other.key.as_slice()) < (Reverse(bytes), key);
         if self.largest.get(LARGEST_KEYS - 1).is_some_and(is_before) {
@@ -107,7 +121,23 @@ impl Analysis {
         // A key that was deleted and created again may come twice.
         self.largest.retain(|other| other.key != key);
         let place = self.largest.partition_point(is_before);
-        self.largest.insert(place, LargeKey { key: key.to_vec(), kind, bytes, ttl_ms });
+        self.largest.insert(place, LargeKey { key: key.to_vec(), kind, bytes, ttl_ms, class });
         self.largest.truncate(LARGEST_KEYS);
     }
+}
+
+/// The shell command that protects a key, or the keys with a prefix, from eviction. `quote` makes a shell word.
+///
+/// The rule names the database and as much of a key as it can, so no other rule for that key is more specific.
+pub(crate) fn protect_command(
+    database: Database,
+    prefix: &[u8],
+    quote: impl Fn(&[u8]) -> Option<String>,
+) -> Option<String> {
+    if prefix.is_empty() {
+        return None;
+    }
+    let word = quote(&prefix[..prefix.len().min(MAX_RULE_PREFIX_BYTES)])?;
+    // After a space, a prefix that starts with a dash would be an option.
+    Some(format!("kvorum evict rule --database {database} --prefix={word} never"))
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::time::Instant;
 
-use super::report::Analysis;
+use super::report::{Analysis, LargeKey};
 use crate::model::Database;
 use crate::model::limits::MAX_SCAN_ITEMS;
 use crate::raft::{Consistency, KeyScan, entry_bytes};
@@ -69,13 +69,16 @@ impl Keys {
         let Analyze { database, cursor, mut consistency, .. } = *request;
         let mut scan = KeyScan { database, cursor, limit: 0, prefix: request.prefix.clone(), values: false };
         let (mut analysis, until) = (Analysis::default(), Instant::now() + STEP_TIME);
+        let rules = self.node.registry().eviction_rules().clone();
         loop {
             scan.limit = MAX_SCAN_ITEMS.min(request.limit - analysis.total.keys as usize);
             let (page, now) = self.list(caller, &scan, consistency).await?;
             for (item, kind) in &page.items {
                 let key = item.key.as_bytes();
                 let bytes = entry_bytes(key.len(), item.size as usize);
-                analysis.add(request.prefix_of(key), key, *kind, bytes, remaining(item.deadline, now));
+                let ttl_ms = remaining(item.deadline, now);
+                let class = rules.class(database, key, *kind, item.deadline.is_some());
+                analysis.add(request.prefix_of(key), &LargeKey { key, kind: *kind, bytes, ttl_ms, class });
             }
             (analysis.cursor, analysis.progress_percent) = (page.cursor, page.progress_percent());
             let has_room = (analysis.total.keys as usize) < request.limit && Instant::now() < until;

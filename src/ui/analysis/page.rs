@@ -3,6 +3,7 @@
 use askama::Template;
 use poem::Response;
 
+use super::eviction::{self, Eviction};
 use super::report::Report;
 use super::selection::Selection;
 use crate::service::{Analysis, Consistency, Error, MAX_STEP_KEYS};
@@ -41,6 +42,8 @@ struct AnalysisPage {
     report: Result<Report, Notice>,
     /// `None` if the analysis is complete.
     rest: Option<Rest>,
+    /// `None` if this node cannot verify the login.
+    eviction: Option<Eviction>,
 }
 
 /// The ways to complete an analysis.
@@ -54,6 +57,17 @@ struct Rest {
 
 /// Shows the first step of an analysis, or with `all` in the address every step.
 pub(in crate::ui) async fn show(context: &Context, visit: &Visit) -> Result<Response, Error> {
+    render(context, visit, None).await
+}
+
+/// Sets or removes an eviction rule, and shows the page with the result.
+pub(in crate::ui) async fn set_rule(context: &Context, visit: &Visit) -> Result<Response, Error> {
+    let notice =
+        eviction::change(context.kv()?, visit).await.unwrap_or_else(|error| Notice::of_write(&error));
+    render(context, visit, Some(notice)).await
+}
+
+async fn render(context: &Context, visit: &Visit, notice: Option<Notice>) -> Result<Response, Error> {
     let (kv, selection) = (context.kv()?, Selection::of(&visit.query)?);
     kv.admits(&visit.principal)?;
     let (mut analysis, wants_all) = (Analysis::default(), visit.query.bytes("all").is_some());
@@ -77,7 +91,7 @@ pub(in crate::ui) async fn show(context: &Context, visit: &Visit) -> Result<Resp
         databases.iter_mut().for_each(|choice| choice.title = format!("db {}", choice.database));
     }
     Ok(page_with(
-        Notice::error(report.as_ref().err()),
+        Notice::error(notice.as_ref().or(report.as_ref().err())),
         &AnalysisPage {
             frame: Frame::new(context, visit, Section::Memory).await,
             databases,
@@ -85,6 +99,7 @@ pub(in crate::ui) async fn show(context: &Context, visit: &Visit) -> Result<Resp
             path: path(&selection),
             keys: link_in(selection.database, "/keys", &[("prefix", &selection.prefix)]),
             is_stale: context.consistency() == Consistency::Stale,
+            eviction: Eviction::read(context, visit, &selection, notice).await,
             selection,
             report,
             rest,

@@ -3,6 +3,7 @@
 use askama::Template;
 
 use super::selection::Selection;
+use crate::model::Class;
 use crate::service::{Analysis, MAX_PREFIXES, Usage};
 use crate::ui::fields::key_link;
 use crate::ui::words::{beginning, count, line, number, size, span};
@@ -40,7 +41,7 @@ struct Bar {
     name: String,
     /// The address of a prefix or key. Other names are not the user's text.
     href: Option<String>,
-    /// The number of keys, or the type and TTL of a key.
+    /// The number of keys, or the type, TTL and class of a key.
     detail: String,
     bytes: u64,
     size: String,
@@ -105,12 +106,13 @@ fn charts(analysis: &Analysis, selection: &Selection) -> Vec<Chart> {
     let mut kinds: Vec<_> = analysis.by_kind().map(|(kind, usage)| bar(kind.name(), None, usage)).collect();
     kinds.sort_by_key(|bar| std::cmp::Reverse(bar.bytes));
     let ttls = analysis.by_ttl().map(|(range, usage)| bar(range.title, None, usage));
+    let classes = analysis.by_class().map(|(class, usage)| bar(class.name(), None, usage));
     let largest = analysis.largest.iter().map(|large| {
         let (href, kind) = (key_link(selection.database, &large.key), large.kind.name());
+        let class = (large.class != Class::Normal).then(|| format!("class {}", large.class.name()));
+        let details = [Some(kind.to_owned()), large.ttl_ms.map(span), class];
         Bar {
-            detail: large
-                .ttl_ms
-                .map_or_else(|| kind.to_owned(), |ttl_ms| format!("{kind} · {}", span(ttl_ms))),
+            detail: details.into_iter().flatten().collect::<Vec<_>>().join(" · "),
             ..bar(&line(&large.key), Some(href), Usage { keys: 1, bytes: large.bytes })
         }
     });
@@ -119,6 +121,7 @@ fn charts(analysis: &Analysis, selection: &Selection) -> Vec<Chart> {
         Chart { hint: inexact, ..chart("prefixes", "By prefix", ["Prefix", "Keys"], prefixes.collect()) },
         chart("types", "By type", ["Type", "Keys"], kinds),
         chart("ttls", "By time to live", ["Remaining TTL", "Keys"], ttls.collect()),
+        chart("classes", "By eviction class", ["Class", "Keys"], classes.collect()),
         chart("largest", "Largest keys", ["Key", "Type · TTL"], largest.collect()),
     ]
 }

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::ops::Range;
 
 use crate::model::{Database, Key, Kind};
+use crate::service::protect_command;
 use crate::text::undo_commands;
 use crate::ui::context::{Context, Redis};
 use crate::ui::fields::{link, segment};
@@ -103,11 +104,21 @@ pub(super) fn commands(
 
 /// The commands that restore a key which the log entry `index` has removed.
 pub(super) fn restoring(key: &Key, index: u64) -> Vec<ShellCommand> {
-    // The command line would decode such a key.
-    let word = quoted(key.as_bytes()).filter(|_| !key.as_bytes().starts_with(b"base64:"));
+    let word = key_word(key.as_bytes());
     let texts = word.into_iter().flat_map(|word| undo_commands(index, key.database().number(), &word));
     let titles = ["On a node that held the key, rebuild the earlier store", "Import the key from it"];
     texts.zip(titles).map(|(text, title)| ShellCommand { title, text }).collect()
+}
+
+/// The command that protects a key or a prefix from eviction.
+pub(in crate::ui) fn protecting(database: Database, prefix: &[u8]) -> Option<String> {
+    protect_command(database, prefix, key_word)
+}
+
+/// A key as an argument of `kvorum`.
+fn key_word(key: &[u8]) -> Option<String> {
+    // The command line would decode such a key.
+    quoted(key).filter(|_| !key.starts_with(b"base64:"))
 }
 
 /// `redis-cli` with the options that lead to the node; `None` if it does not listen where the browser is.

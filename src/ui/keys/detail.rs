@@ -1,11 +1,11 @@
 //! The panel beside the list: a key, the reason why it is gone, or the form for a new key.
 
 use super::collection::{Address, Panel, Window};
-use super::commands::{Server, ShellCommand, restoring};
+use super::commands::{Server, ShellCommand, protecting, restoring};
 use super::draft::Draft;
 use super::editor::Editor;
 use super::place::Place;
-use crate::model::{Key, Reason};
+use crate::model::{Class, Key, Reason};
 use crate::service::{Consistency, Content, Describe, Entry, Error, Removal};
 use crate::ui::context::Context;
 use crate::ui::visit::Visit;
@@ -32,6 +32,10 @@ pub(super) struct Cause {
     pub(super) why: &'static str,
     pub(super) at: Moment,
     pub(super) index: String,
+    /// The class of an evicted key.
+    pub(super) class: Option<Class>,
+    /// The command that protects an evicted key.
+    pub(super) protect: Option<String>,
 }
 
 /// The data that restores a deleted key.
@@ -74,7 +78,14 @@ impl Detail {
             }
             Err(Error::NotFound(removal)) => {
                 let editor = Editor::of_absent(context, visit, place, key);
-                let (name, cause) = (line(key.as_bytes()), removal.map(Cause::of).map(Box::new));
+                let name = line(key.as_bytes());
+                let mut cause = removal.map(Cause::of).map(Box::new);
+                if let Some(cause) = &mut cause
+                    && removal.is_some_and(|removal| removal.gone.reason == Reason::Evicted)
+                {
+                    cause.class = context.kv()?.keys.evicted_class(&visit.caller, key).await;
+                    cause.protect = protecting(key.database(), key.as_bytes());
+                }
                 // An expired key would expire again at once.
                 let gone = removal.map(|removal| removal.gone).filter(|gone| gone.reason != Reason::Expired);
                 let commands = gone.map(|gone| restoring(key, gone.index)).unwrap_or_default();
@@ -124,6 +135,13 @@ impl Cause {
             Reason::Cleared => ("was cleared", "A client deleted all keys."),
         };
         let now = crate::model::Timestamp(gone.at.0.saturating_add(ago_ms));
-        Cause { verb, why, at: Moment::new(gone.at, now), index: number(gone.index) }
+        Cause {
+            verb,
+            why,
+            at: Moment::new(gone.at, now),
+            index: number(gone.index),
+            class: None,
+            protect: None,
+        }
     }
 }

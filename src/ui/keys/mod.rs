@@ -25,6 +25,7 @@ mod save;
 mod show;
 
 pub(super) use clear::{clear, count};
+pub(super) use commands::protecting;
 pub(super) use elements::{
     delete_collection, expire, find_element, remove_element, save_element, view_element,
 };

@@ -110,3 +110,31 @@ fn only_admins_see_the_keys_and_clients_of_slow_requests() {
         }
     }
 }
+
+/// Goal: every user sees the eviction rules, and only admins change them.
+#[test]
+fn only_admins_change_eviction_rules() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let node = Node::start(directory.path());
+    let admin = first_admin(&node, "ada");
+    let editor = admin.add(&node, "bob", "editor", &json!([]));
+    let rule = json!({ "class": "never", "prefix": "queue:" });
+    assert_eq!(admin.ask(&node, "PUT", "/v1/eviction/rules", &rule).status, 200);
+    for (holder, status) in [(&editor, 403), (&Holder::nobody(), 401)] {
+        assert_eq!(
+            holder.ask(&node, "PUT", "/v1/eviction/rules", &json!({ "class": "last" })).status,
+            status
+        );
+        assert_eq!(
+            holder.send_with(&node, "POST", "/analysis/rule", &[PAGE, FORM], b"class=last").status,
+            status
+        );
+    }
+    assert_eq!(node.get("/v1/eviction").status, 401);
+    assert_eq!(editor.send(&node, "GET", "/v1/eviction").json()["rules"], json!([rule]));
+    for (holder, is_admin) in [(&admin, true), (&editor, false)] {
+        let page = String::from_utf8(holder.send(&node, "GET", "/analysis").body).expect("text");
+        assert!(page.contains("queue:"), "{page}");
+        assert_eq!(["Add rule", "Remove rule"].map(|control| page.contains(control)), [is_admin; 2]);
+    }
+}

@@ -5,6 +5,7 @@ mod backup;
 mod bench;
 mod commands;
 mod databases;
+mod evict;
 mod import;
 mod local_administration;
 mod maintenance;

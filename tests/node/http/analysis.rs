@@ -56,7 +56,7 @@ fn bytes_are_the_accounted_bytes() {
             (&json!(7), &Value::Null, &json!(100))
         );
         assert_eq!(all["bytes"], node.owner_stats()["store"]["bytes"]);
-        for list in ["prefixes", "types", "ttls", "largest"] {
+        for list in ["prefixes", "types", "ttls", "classes", "largest"] {
             let bytes =
                 all[list].as_array().expect("a list").iter().filter_map(|entry| entry["bytes"].as_u64());
             assert_eq!(all["bytes"], bytes.sum::<u64>(), "{list}");

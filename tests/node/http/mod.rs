@@ -6,6 +6,7 @@ mod command;
 mod console;
 mod databases;
 mod element_pages;
+mod eviction;
 mod http2;
 mod limits;
 mod live_view;
