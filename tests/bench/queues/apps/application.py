@@ -4,7 +4,9 @@ import itertools
 import os
 import time
 
-SENTINELS = [(host, int(port)) for host, port in (word.split(":") for word in os.environ["SENTINELS"].split())]
+# An application gets either one URL or the addresses of sentinels.
+URL = os.getenv("STORE_URL")
+SENTINELS = [(host, int(port)) for host, port in (word.split(":") for word in os.getenv("SENTINELS", "").split())]
 
 
 def record(event, number, detail=""):
@@ -14,7 +16,7 @@ def record(event, number, detail=""):
 
 def produce(add):
     """Adds jobs as a web application does: an error fails one request, and nothing repeats it."""
-    for number in itertools.count():
+    for number in range(int(os.environ["BACKLOG"])) if "BACKLOG" in os.environ else itertools.count():
         try:
             add(number)
         except Exception as error:

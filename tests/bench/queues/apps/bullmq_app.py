@@ -6,12 +6,12 @@ import sys
 import bullmq
 import redis.asyncio
 
-from application import SENTINELS, produce, record
+from application import SENTINELS, URL, produce, record
 
 
 def connection():
     """The Python package has no option for Sentinel, and takes a client of redis-py instead."""
-    return redis.asyncio.Sentinel(SENTINELS).master_for("mymaster", decode_responses=True)
+    return URL or redis.asyncio.Sentinel(SENTINELS).master_for("mymaster", decode_responses=True)
 
 
 async def run_job(job, _token):

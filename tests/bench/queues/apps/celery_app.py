@@ -2,11 +2,11 @@
 
 import celery
 
-from application import SENTINELS, produce, record
+from application import SENTINELS, URL, produce, record
 
 app = celery.Celery(
-    broker=";".join(f"sentinel://{host}:{port}" for host, port in SENTINELS),
-    broker_transport_options={"master_name": "mymaster"},
+    broker=URL or ";".join(f"sentinel://{host}:{port}" for host, port in SENTINELS),
+    broker_transport_options={} if URL else {"master_name": "mymaster"},
 )
 
 

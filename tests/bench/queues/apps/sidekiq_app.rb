@@ -5,11 +5,11 @@ require "sidekiq"
 # Sidekiq 6.4 would log a warning of redis-rb 4.8 for each job.
 Redis.silence_deprecations = true
 
-sentinels = ENV.fetch("SENTINELS").split.map do |address|
+sentinels = ENV.fetch("SENTINELS", "").split.map do |address|
   host, port = address.split(":")
   { host: host, port: Integer(port) }
 end
-Sidekiq.redis = { url: "redis://mymaster", sentinels: sentinels }
+Sidekiq.redis = ENV.key?("STORE_URL") ? { url: ENV["STORE_URL"] } : { url: "redis://mymaster", sentinels: sentinels }
 
 def record(event, number, detail = "")
   now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
@@ -25,7 +25,7 @@ class BenchJob
 end
 
 unless Sidekiq.server?
-  (0..).each do |number|
+  (0...ENV["BACKLOG"]&.to_i).each do |number|
     begin
       BenchJob.perform_async(number)
     rescue StandardError => error
