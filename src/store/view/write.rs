@@ -251,10 +251,10 @@ impl View<'_> {
             Some(Written { entry, .. }) => (entry.as_ref().map(|entry| entry.cost(key)), entry),
             None => {
                 let stored = opened.stored.as_ref().map(|stored| &stored.entry);
-                if !std::mem::replace(&mut opened.is_protected, true) {
-                    if let Some(stored) = &opened.stored {
-                        self.space.protect(key, stored, self.now);
-                    }
+                if !std::mem::replace(&mut opened.is_protected, true)
+                    && let Some(stored) = &opened.stored
+                {
+                    self.space.protect(key, stored, self.now);
                 }
                 (stored.map(|stored| stored.cost(key)), opened.entry(self.now).cloned())
             }
