@@ -4,8 +4,9 @@
 
 use std::sync::Arc;
 
+use super::record::Record;
 use super::tallies::{SlotTally, Tallies};
-use crate::model::{Class, HashSlot, ShardState};
+use crate::model::{Class, HashSlot, Recency, ShardState};
 
 /// The keys of the classes `last` and `never`.
 #[derive(Default)]
@@ -41,5 +42,11 @@ impl Protected {
 
     pub(super) fn follow(&mut self, shard: Option<&Arc<ShardState>>) {
         self.0.iter_mut().for_each(|one| one.tallies.follow(shard));
+    }
+}
+
+impl Record<'_> {
+    pub(crate) fn class(&self) -> Class {
+        Class::of(Recency(self.recency()))
     }
 }

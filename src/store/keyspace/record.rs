@@ -20,7 +20,7 @@ use super::cells::{Address, Cells, MAX_CELL, class_of};
 use super::heap::Heap;
 use super::paged::Paged;
 use super::payload::{Payload, Shared};
-use crate::model::{Class, Kind, Recency, Slot, Timestamp};
+use crate::model::{Kind, Recency, Slot, Timestamp};
 use crate::store::collection::{Collection, Packed};
 use crate::store::hash::{collection_hash, value_hash};
 
@@ -114,10 +114,6 @@ impl<'a> Record<'a> {
 
     pub(crate) fn uses(&self) -> u64 {
         Recency(self.recency()).uses()
-    }
-
-    pub(crate) fn class(&self) -> Class {
-        Class::of(Recency(self.recency()))
     }
 
     pub(crate) fn has_deadline(&self) -> bool {
