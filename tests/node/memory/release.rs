@@ -1,15 +1,31 @@
 //! An idle node returns the memory of deleted values to the system.
 
-use super::probe::{MIB, start, status};
-use crate::harness::eventually;
+use std::time::{Duration, Instant};
 
-/// Buffers of the log, spare pages and caches of the allocator, beyond those of a new node: about 40 MiB.
-const OVERHEAD_BYTES: usize = 48 * MIB;
+use super::probe::{MIB, start, status};
+use crate::harness::{Node, eventually};
+
+/// Buffers of the log, spare pages and caches of the allocator, beyond those of a new node: about 25 MiB.
+const OVERHEAD_BYTES: usize = 36 * MIB;
+
+/// A node is ready while openraft still fills 26 MB of tables, so an early reading may lack any part of them.
+fn settled_memory(node: &Node) -> usize {
+    let mut last = 0;
+    let mut grown_at = Instant::now();
+    eventually("the memory stops growing", || {
+        let resident = status(node, "RssAnon");
+        if resident > last + MIB {
+            last = resident;
+            grown_at = Instant::now();
+        }
+        (grown_at.elapsed() > Duration::from_secs(2)).then_some(resident)
+    })
+}
 
 /// Writes 100 MB of values, and deletes nine in ten.
 fn memory_follows_deletes(length: usize) {
     let (_directory, node, mut link) = start();
-    let before = status(&node, "RssAnon");
+    let before = settled_memory(&node);
     let value = "v".repeat(length);
     let keys: Vec<_> = (0..100_000_000 / length).map(|n| n.to_string()).collect();
     for keys in keys.chunks(400_000 / length) {
