@@ -75,6 +75,7 @@ impl<const IS_CHANGE: bool> Type for SettingsDocument<IS_CHANGE> {
             "Replicated cluster settings."
         };
         registry.create_schema::<Self, _>(Self::name().into_owned(), |_| MetaSchema {
+            title: Some(Self::name().into_owned()),
             description: Some(description),
             required: Setting::named().filter(|_| !IS_CHANGE).map(|(name, _)| name).collect(),
             properties: Setting::named().map(|(name, setting)| (name, property(setting))).collect(),
