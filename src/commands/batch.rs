@@ -12,6 +12,7 @@ use super::table::{Lookup, find};
 use crate::model::code::Code;
 use crate::model::{
     Access, Command, Database, HashSlot, Key, KeyScope, Mutation, PopId, Principal, Receipts, Version,
+    Victims,
 };
 
 /// An upper bound for the encoding of a word, or of a watched key, without its bytes.
@@ -40,6 +41,7 @@ pub(crate) struct Terms {
     pub(crate) reply_bytes: usize,
     /// The accounted bytes that the commands may add before a node runs out of memory.
     pub(crate) free_bytes: u64,
+    pub(crate) victims: Victims,
     /// The [origin](crate::model::Signal::Origin) of its writes.
     pub(crate) origin: u64,
     /// If not 0, the commands concern all keys of a shard, whose hash slots must have this digest.
@@ -172,6 +174,7 @@ impl Terms {
             && self.digest == 0
             && self.watched.is_empty()
             && !self.reports_reads
+            && self.victims == Victims::Any
     }
 
     /// Whether a [plan](super::Plan) can meet them. It names no origin, and checks watched keys only as a transaction.
@@ -179,6 +182,7 @@ impl Terms {
         self.origin == 0
             && self.digest == 0
             && self.receipts.is_none()
+            && self.victims == Victims::Any
             && (self.is_atomic || self.watched.is_empty())
     }
 

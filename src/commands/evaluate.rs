@@ -280,6 +280,7 @@ impl Evaluation<'_, '_> {
             self.view.end_origin();
         }
         self.view.check_space(self.terms.free_bytes, drains)?;
+        self.view.check_victims(self.terms.victims)?;
         if self.output.is_overfull() {
             return Err(Setback::Memory(self.output.wanted_bytes() - start));
         }

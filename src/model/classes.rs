@@ -28,6 +28,18 @@ pub(crate) enum Class {
     Never = 2,
 }
 
+/// The keys that a write may evict. If that is not enough, it fails. The numbers are part of peer messages.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Victims {
+    #[default]
+    Any = 0,
+    /// Only those of the normal class.
+    Normal = 1,
+    None = 2,
+    /// None, and the write leaves a tenth of each limit free.
+    Spare = 3,
+}
+
 /// The keys of a rule.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum RuleTarget {
@@ -72,6 +84,20 @@ impl Class {
     /// This class and those that are evicted sooner.
     pub(crate) fn and_lower(self) -> impl Iterator<Item = Class> + Clone {
         Class::ALL.into_iter().take(self as usize + 1)
+    }
+}
+
+impl Victims {
+    pub(crate) const ALL: [Victims; 4] = [Victims::Any, Victims::Normal, Victims::None, Victims::Spare];
+
+    /// The argument of CLIENT EVICTION.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Victims::Any => "ANY",
+            Victims::Normal => "NORMAL",
+            Victims::None => "NONE",
+            Victims::Spare => "SPARE",
+        }
     }
 }
 

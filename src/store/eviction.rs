@@ -151,9 +151,7 @@ impl Store {
             return Class::Normal;
         }
         let never = self.databases.of_class(Class::Never);
-        let limits = self.targets(&self.settings);
-        let is_over_half = need.bytes > 0 && last.bytes > limits.max_bytes.saturating_sub(never.bytes) / 2
-            || need.keys > 0 && last.keys > limits.max_keys.saturating_sub(never.keys) / 2;
+        let is_over_half = need.exposes(last, never, self.targets(&self.settings));
         if is_over_half || self.guard.open(policy.base(), Class::Normal).keys == 0 {
             Class::Last
         } else {

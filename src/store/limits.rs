@@ -32,6 +32,12 @@ impl Limits {
         Limits { max_bytes: raise(self.max_bytes), max_keys: raise(self.max_keys).min(MAX_KEYS) }
     }
 
+    /// Nine tenths of each limit.
+    pub(super) fn with_headroom(self) -> Limits {
+        let lower = |limit: u64| limit - limit / 10;
+        Limits { max_bytes: lower(self.max_bytes), max_keys: lower(self.max_keys) }
+    }
+
     /// Leaves `bytes` to other uses.
     pub(super) fn less(self, bytes: u64) -> Limits {
         Limits { max_bytes: self.max_bytes.saturating_sub(bytes), ..self }
@@ -61,6 +67,12 @@ impl Need {
 
     pub(super) fn is_some(self) -> bool {
         self.bytes > 0 || self.keys > 0
+    }
+
+    /// Whether the keys of the class `last` exceed their half of a limit that is reached.
+    pub(super) fn exposes(self, last: Totals, never: Totals, limits: Limits) -> bool {
+        self.bytes > 0 && last.bytes > limits.max_bytes.saturating_sub(never.bytes) / 2
+            || self.keys > 0 && last.keys > limits.max_keys.saturating_sub(never.keys) / 2
     }
 
     pub(super) fn is_within(self, available: Totals) -> bool {

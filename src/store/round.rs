@@ -12,11 +12,11 @@ use std::sync::Arc;
 use super::effects::Effects;
 use super::hash::words;
 use super::level::SWEEP_STEPS;
-use super::limits::Need;
+use super::limits::{Limits, Need};
 use super::prebuilt::{Prebuilt, Step, steps};
 use super::state::Store;
 use super::swap::swapped_keys;
-use super::view::{Fault, Source, Space, Stored, Value, View};
+use super::view::{Fault, Source, Space, Stored, Value, View, excess};
 use super::write::Target;
 use crate::model::{
     Class, Database, Edit, Eviction, Key, Kind, Mutation, Patch, Principal, RegistryChange, Round, Timestamp,
@@ -46,10 +46,16 @@ impl Store {
 
     /// The view of a round at `now`. The store must not change until the round is proposed.
     pub(crate) fn round_view<'a>(&self, now: Timestamp, source: Source<'a>) -> View<'a> {
-        let has_reserve =
-            self.settings.eviction == Eviction::NoEviction || self.databases.of_class(Class::Never).keys > 0;
-        let limits = if has_reserve { self.targets(&self.settings) } else { self.limits(&self.settings) };
-        let mut space = Space { limits: Some(limits), has_reserve, ..self.space() };
+        let [last, never] = [Class::Last, Class::Never].map(|class| self.databases.of_class(class));
+        let has_reserve = self.settings.eviction == Eviction::NoEviction || never.keys > 0;
+        let targets = self.targets(&self.settings);
+        let limits = if has_reserve { targets } else { self.limits(&self.settings) };
+        let mut space = Space { limits: Some(limits), has_reserve, targets, last, never, ..self.space() };
+        if last.keys > 0 && self.settings.eviction != Eviction::NoEviction {
+            let is_volatile_only = !matches!(self.settings.eviction, Eviction::Lru | Eviction::Lfu);
+            let up_to = |class| self.databases.unpinned(class).get(is_volatile_only);
+            space.evictable_last = excess(up_to(Class::Last), up_to(Class::Normal));
+        }
         for keyspace in self.databases.iter() {
             space.evictable[keyspace.database.index()] = match self.settings.eviction {
                 Eviction::Lru | Eviction::Lfu => keyspace.unpinned(Class::Last).all,
@@ -79,6 +85,10 @@ impl Store {
             has_reserve: false,
             limits: None,
             newly_held: 0,
+            targets: Limits::targets(&self.settings),
+            last: Totals::default(),
+            never: Totals::default(),
+            evictable_last: Totals::default(),
         }
     }
 

@@ -16,6 +16,8 @@ pub(crate) const COMMANDS: Family = Family::new("connection", &[
         .summary("Declares capabilities of the client").control(Control::ClientCapa),
     row("client|consistency", -2, "[LINEARIZABLE | LEASE | STALE]", "7.2.0", "noscript loading stale connection")
         .summary("Sets or returns the consistency of this connection's reads").control(Control::ClientConsistency),
+    row("client|eviction", 3, "<ANY | NORMAL | NONE | SPARE>", "7.2.0", "noscript stale connection")
+        .summary("Limits the keys that this connection's writes may evict").control(Control::ClientEviction),
     row("client|getredir", 2, "", "6.0.0", "noscript loading stale connection")
         .summary("Returns the ID of the connection that receives the invalidations").control(Control::ClientGetredir),
     row("client|getname", 2, "", "2.6.9", "noscript loading stale connection")

@@ -23,6 +23,7 @@ pub(crate) enum Control {
     ClientCaching,
     ClientCapa,
     ClientConsistency,
+    ClientEviction,
     ClientGetname,
     ClientGetredir,
     ClientId,

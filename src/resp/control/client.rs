@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::connection::{checked, ok};
 use crate::commands::{Failure, Output, Request};
+use crate::model::Victims;
 use crate::resp::session::{Replies, Session, Unblock};
 use crate::service::{Consistencies, Consistency};
 
@@ -84,6 +85,21 @@ pub(super) fn consistency(
     let (_, mode) = chosen.ok_or(Failure::of("ERR consistency must be LINEARIZABLE, LEASE or STALE"))?;
     session.set_readonly(mode == Consistency::Stale);
     session.consistency = mode;
+    ok(output)
+}
+
+pub(super) async fn eviction(
+    session: &mut Session,
+    request: &Request<'_>,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    let victims =
+        Victims::ALL.into_iter().find(|victims| request.is(2, victims.name())).ok_or(Failure::SYNTAX)?;
+    if victims != Victims::Any {
+        // The leader of an earlier version would ignore the limit.
+        Box::pin(session.shared.gate.kv()?.eviction.check_levels("CLIENT EVICTION")).await?;
+    }
+    session.victims = victims;
     ok(output)
 }
 

@@ -23,6 +23,7 @@ pub(crate) async fn run(
         Control::Hello => return login::hello(session, &request, output).await,
         Control::Subscribe(scope) => return pubsub::subscribe(session, scope, &request, output).await,
         Control::Unsubscribe(scope) => return pubsub::unsubscribe(session, scope, &request, output).await,
+        Control::ClientEviction => return client::eviction(session, &request, output).await,
         Control::ClientTracking => return tracking::switch(session, &request, output).await,
         Control::Keys | Control::Scan | Control::ConfigGet => check_search(&request)?,
         _ => {}

@@ -59,6 +59,7 @@ pub(super) fn terms(session: &Session, protocol: Protocol) -> Terms {
         is_touching,
         reply_bytes,
         origin: session.origin_of_writes(),
+        victims: session.victims,
         ..Terms::default()
     }
 }

@@ -322,6 +322,7 @@ impl Lane {
             | Control::ClientGetredir
             | Control::ClientInfo
             | Control::ClientConsistency
+            | Control::ClientEviction
             | Control::ClientNoTouch
             | Control::ClientReply
             | Control::ClientSetinfo

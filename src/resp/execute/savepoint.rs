@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use bytes::Bytes;
 
 use crate::commands::{Call, Control, Output, Protocol, Requests};
-use crate::model::{Database, Principal, Scope};
+use crate::model::{Database, Principal, Scope, Victims};
 use crate::resp::control;
 use crate::resp::session::{Labels, Replies, Session, Tracking};
 use crate::service::Consistency;
@@ -21,6 +21,7 @@ pub(super) struct Savepoint {
     is_readonly: bool,
     consistency: Consistency,
     no_touch: bool,
+    victims: Victims,
     /// The options and the prefixes, once a command may change them.
     tracking: Option<(Option<Tracking>, Vec<Bytes>)>,
     /// The names of each scope, once a command may change them.
@@ -39,6 +40,7 @@ impl Savepoint {
             replies: session.replies,
             is_readonly: session.client.is_readonly.load(Relaxed),
             consistency: session.consistency,
+            victims: session.victims,
             no_touch: session.client.no_touch.load(Relaxed),
             tracking: None,
             subscriptions: None,
@@ -77,6 +79,7 @@ impl Savepoint {
         *session.client.labels.lock() = self.labels;
         session.set_readonly(self.is_readonly);
         session.consistency = self.consistency;
+        session.victims = self.victims;
         session.client.no_touch.store(self.no_touch, Relaxed);
         session.is_closing |= self.has_gap;
         if let Some((tracking, prefixes)) = self.tracking {

@@ -18,7 +18,7 @@ use super::replies::Replies;
 use super::sentinel::Sentinel;
 use super::slow_log::SlowLog;
 use crate::commands::{Call, Lookup, Output, Protocol, Request, Requests, Span, Spec};
-use crate::model::{Database, Key, Principal, Version};
+use crate::model::{Database, Key, Principal, Version, Victims};
 use crate::net::{Neighbours, Stopping, Watch};
 use crate::service::{Connected, Consistency, Gate, Kv, Liveness, OpenPop, Origin, Requester};
 
@@ -152,6 +152,7 @@ pub(crate) struct Session {
     /// Consistency of its reads.
     pub(crate) consistency: Consistency,
     pub(crate) database: Database,
+    pub(crate) victims: Victims,
     /// The memory that its next replies are expected to need.
     pub(crate) reply_bytes: usize,
     /// Ends a blocking command.
@@ -196,6 +197,7 @@ impl Session {
             consistency: shared.consistency,
             shared,
             database: Database::DEFAULT,
+            victims: Victims::Any,
             reply_bytes: 0,
             stopping: Stopping::default(),
             open_pop: None,
@@ -306,6 +308,7 @@ impl Session {
         self.client.no_touch.store(false, Relaxed);
         self.client.no_evict.store(false, Relaxed);
         self.login = None;
+        self.victims = Victims::Any;
         self.select(Database::DEFAULT);
         let mut labels = self.client.labels.lock();
         labels.name.clear();

@@ -48,7 +48,7 @@ impl EvictionAdmin {
     pub(crate) async fn view(&self, principal: &Principal) -> Result<EvictionView, Error> {
         self.access.knows(principal)?;
         if self.shards.is_split() {
-            self.check_levels().await?;
+            self.check_levels("an eviction rule").await?;
         }
         let shards = self.all_shards()?;
         let replies = try_join_all(
@@ -79,7 +79,7 @@ impl EvictionAdmin {
         class: Option<Class>,
     ) -> Result<EvictionView, Error> {
         let change = Box::pin(async {
-            self.check_levels().await?;
+            self.check_levels("an eviction rule").await?;
             self.store_rule(target, class).await?;
             self.wait_for_shards().await.map_err(|error| Error::Unconfirmed(format!("the rule is stored, but may not hold for all keys yet; repeat the request to wait for that: {error}")))
         });
@@ -121,15 +121,16 @@ impl EvictionAdmin {
         self.view(&Principal::Node).await
     }
 
-    async fn check_levels(&self) -> Result<(), Error> {
+    /// Fails unless all shards have the feature level of eviction classes.
+    pub(crate) async fn check_levels(&self, feature: &str) -> Result<(), Error> {
         for shard in self.all_shards()? {
             let deadline = self.config.deadline();
             let (status, subject) = match &shard {
                 Some(shard) => (
                     self.shards.status(shard, CONFIRMED, deadline).await?,
-                    format!("for eviction rules, shard {}", shard.id),
+                    format!("for {feature}, shard {}", shard.id),
                 ),
-                None => (self.shards.status_here(CONFIRMED, deadline).await?, "an eviction rule".to_owned()),
+                None => (self.shards.status_here(CONFIRMED, deadline).await?, feature.to_owned()),
             };
             if status.level < u32::from(Level::CLASSES.0) {
                 return Err(Error::Conflict(Level::CLASSES.requirement(&subject).into()));

@@ -31,4 +31,5 @@ mod write;
 pub(crate) use edit::HEAVY_ELEMENTS;
 pub(crate) use entry::{Entry, Fault, Stored, Value};
 pub(crate) use space::Space;
+pub(super) use space::excess;
 pub(crate) use state::{Lookups, Reach, Source, View};

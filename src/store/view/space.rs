@@ -1,7 +1,7 @@
 //! Predicts whether the store can make room for the changes of a view.
 
 use super::entry::Stored;
-use crate::model::{Class, Database, Eviction, Key, Timestamp};
+use crate::model::{Class, Database, Eviction, Key, Timestamp, Victims};
 use crate::store::keyspace::Totals;
 use crate::store::limits::{Limits, Need};
 
@@ -20,12 +20,24 @@ pub(crate) struct Space {
     pub(crate) limits: Option<Limits>,
     /// The cost of the pops that `limits` does not allow for yet. It counts from the next unit on, so a pop always fits.
     pub(crate) newly_held: u64,
+    /// The limits of the settings. `limits` are higher while the store shrinks to these.
+    pub(crate) targets: Limits,
+    /// The stored keys of these two classes.
+    pub(crate) last: Totals,
+    pub(crate) never: Totals,
+    /// The stored keys of the class `last` that count as evictable.
+    pub(crate) evictable_last: Totals,
 }
 
 impl Space {
     pub(super) fn begin_unit(&mut self) {
         let held = std::mem::take(&mut self.newly_held);
         self.limits = self.limits.map(|limits| limits.less(held));
+        self.targets = self.targets.less(held);
+    }
+
+    pub(super) fn all(&self) -> Totals {
+        self.totals.into_iter().sum()
     }
 
     pub(super) fn bytes(&self) -> u64 {
@@ -69,12 +81,23 @@ impl Space {
 
     /// The totals that remain if apply removes every entry that it may.
     pub(super) fn kept(&self) -> Totals {
-        let all: Totals = self.totals.into_iter().sum();
-        let evictable: Totals = self.evictable.into_iter().sum();
-        Totals {
-            bytes: all.bytes.saturating_sub(evictable.bytes),
-            keys: all.keys.saturating_sub(evictable.keys),
+        excess(self.all(), self.evictable.into_iter().sum())
+    }
+
+    /// Whether apply removes only `victims` for a unit that began with the totals `before`. `stored` is the space at the
+    /// start of the round.
+    pub(super) fn evicts_only(&self, victims: Victims, before: Totals, stored: &Space) -> bool {
+        let targets = self.targets.less(self.newly_held);
+        let limits = if victims == Victims::Spare { targets.with_headroom() } else { targets };
+        if !Need::over(self.all(), limits.at_least(before)).is_some() {
+            return true;
         }
+        let unmet = Need::over([self.kept(), self.evictable_last].into_iter().sum(), targets);
+        // The classes of new keys are unknown here, so all growth counts as `last`.
+        let last = [self.last, excess(self.all(), stored.all())].into_iter().sum();
+        victims == Victims::Normal
+            && !unmet.is_some()
+            && (self.last.keys == 0 || !Need::over(self.all(), targets).exposes(last, self.never, targets))
     }
 
     /// Whether the store has space for a unit. `before` is [`Space::kept`] at the start of the unit.
@@ -90,4 +113,9 @@ impl Space {
         };
         !Need::over(self.kept(), limits).is_some()
     }
+}
+
+/// By how much `totals` exceed `other`.
+pub(in crate::store) fn excess(totals: Totals, other: Totals) -> Totals {
+    Totals { bytes: totals.bytes.saturating_sub(other.bytes), keys: totals.keys.saturating_sub(other.keys) }
 }

@@ -56,8 +56,8 @@ pub(super) struct Mark {
     pub(super) mutations: usize,
     pub(super) log_bytes: usize,
     pub(super) spent_bytes: u64,
-    /// The accounted bytes, noted at the unit's first write.
-    pub(super) store_bytes: Option<u64>,
+    /// The totals of the store, noted at the unit's first write.
+    pub(super) totals: Option<Totals>,
     /// The totals that no eviction can lower, noted at the same time.
     pub(super) kept: Totals,
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::entry::{Entry, Fault, Value};
 use super::state::{Mark, Reach, View};
-use crate::model::{Check, Command, Condition, Database, Eviction, Expiry, Key, Mutation, Version};
+use crate::model::{Check, Command, Condition, Database, Eviction, Expiry, Key, Mutation, Version, Victims};
 
 impl View<'_> {
     /// Begins a command of a pipeline, or a transaction.
@@ -27,7 +27,7 @@ impl View<'_> {
     /// Checks that the finished unit fits into the store, and that the view adds at most `free_bytes` to it. A unit
     /// that adds nothing needs no memory. One that `drains` the store may use the reserve above its limits.
     pub(crate) fn check_space(&self, free_bytes: u64, drains: bool) -> Result<(), Fault> {
-        let Some(before) = self.mark.store_bytes else { return Ok(()) };
+        let Some(before) = self.mark.totals.map(|totals| totals.bytes) else { return Ok(()) };
         let bytes = self.space.bytes();
         let has_memory = bytes <= before || bytes.saturating_sub(self.stored_space.bytes()) <= free_bytes;
         // A write takes its key out of the evictable ones, which must not stop a pop in a store that is above its limit.
@@ -37,9 +37,22 @@ impl View<'_> {
         if fits { Ok(()) } else { Err(self.unless_deferred(Fault::OutOfMemory)) }
     }
 
+    /// Checks that the store evicts only `victims` for the finished unit.
+    pub(crate) fn check_victims(&self, victims: Victims) -> Result<(), Fault> {
+        match self.mark.totals {
+            Some(before)
+                if victims != Victims::Any
+                    && !self.space.evicts_only(victims, before, &self.stored_space) =>
+            {
+                Err(Fault::OutOfMemory)
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Undoes the unit. This replays the earlier ones, so that no write has to keep the state before it.
     pub(crate) fn roll_back(&mut self) {
-        if self.mark.store_bytes.is_none() {
+        if self.mark.totals.is_none() {
             return;
         }
         let mut mutations = std::mem::take(&mut self.mutations);
@@ -52,7 +65,7 @@ impl View<'_> {
         self.registry.clone_from(&self.stored_registry);
         mutations.into_iter().for_each(|mutation| self.mutate(mutation));
         assert_eq!(self.log_bytes, self.mark.log_bytes, "a replay gives the same mutations");
-        self.mark.store_bytes = None;
+        self.mark.totals = None;
     }
 
     pub(crate) fn mutations(&self) -> &[Mutation] {

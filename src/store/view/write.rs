@@ -131,8 +131,8 @@ impl View<'_> {
 
     /// Notes the totals before the first write of a unit.
     pub(super) fn note_write(&mut self) {
-        if self.mark.store_bytes.is_none() {
-            self.mark.store_bytes = Some(self.space.bytes());
+        if self.mark.totals.is_none() {
+            self.mark.totals = Some(self.space.all());
             self.mark.kept = self.space.kept();
         }
     }

@@ -42,10 +42,10 @@ pub(super) fn obstacle(spec: &Spec) -> Option<&'static str> {
         }
         Some(Auth | Hello) => Some("commands run as the user who is logged in to the dashboard"),
         Some(
-            ClientCaching | ClientCapa | ClientConsistency | ClientGetname | ClientGetredir | ClientId
-            | ClientInfo | ClientNoEvict | ClientNoTouch | ClientReply | ClientSetinfo | ClientSetname
-            | ClientTracking | ClientTrackinginfo | Ok | Quit | Readonly | Readwrite | Replconf | Reset
-            | Sync | Wait | Waitaof,
+            ClientCaching | ClientCapa | ClientConsistency | ClientEviction | ClientGetname | ClientGetredir
+            | ClientId | ClientInfo | ClientNoEvict | ClientNoTouch | ClientReply | ClientSetinfo
+            | ClientSetname | ClientTracking | ClientTrackinginfo | Ok | Quit | Readonly | Readwrite
+            | Replconf | Reset | Sync | Wait | Waitaof,
         ) => Some("it concerns a Redis connection, and the console has none"),
         _ => None,
     }

@@ -9,7 +9,7 @@ use crate::commands::{
 };
 use crate::model::code::Code;
 use crate::model::{
-    Check, Condition, Database, HashSlot, KeyScope, Mode, PopId, Receipts, Timestamp, Transaction,
+    Check, Condition, Database, HashSlot, KeyScope, Mode, PopId, Receipts, Timestamp, Transaction, Victims,
 };
 
 /// Stands for [`HashSlot::TOGETHER`], whose own number stands for all hash slots.
@@ -52,6 +52,9 @@ pub(crate) struct BatchMessage {
     /// An older leader ignores it.
     #[prost(bool, tag = "30")]
     reports_reads: bool,
+    /// From level 6 on.
+    #[prost(uint32, tag = "31")]
+    victims: u32,
 }
 
 /// A [`Turn`].
@@ -109,6 +112,7 @@ impl BatchMessage {
             pop_id,
             receipts,
             reports_reads: terms.reports_reads,
+            victims: terms.victims as u32,
         };
         (transaction, message)
     }
@@ -136,6 +140,7 @@ impl BatchMessage {
             origin: self.origin,
             takes_tail: false,
             reports_reads: self.reports_reads,
+            victims: *Victims::ALL.get(self.victims as usize)?,
             digest: self.digest,
             turn: self.turn.map(TurnMessage::decode),
             pop_id: if self.pop_id.is_empty() { None } else { Some(PopId::decode(&mut &self.pop_id[..])?) },
