@@ -18,7 +18,7 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   # KVORUM_STORE__MAX_BYTES gives the store half of this.
-  mem_limit: 1g
+  mem_limit: &node-memory 1g
   # Longer than `shutdown.deadline_ms`.
   stop_grace_period: 30s
   restart: unless-stopped
@@ -53,6 +53,20 @@ x-once: &once
   mem_limit: 64m
   healthcheck:
     disable: true
+
+# `docker compose run --rm undo OPTIONS` brings deleted keys back: see src/docs/undo.md. It reads the volume of a running
+# node and writes through its admin socket. KVORUM_UNDO_NODE selects node 2 or 3 instead of node 1.
+x-undo: &undo
+  <<: *once
+  profiles: [undo]
+  # Not even `--profile '*' up` starts it.
+  deploy: {replicas: 0}
+  entrypoint: [/usr/local/bin/kvorum, undo]
+  init: true
+  # It rebuilds the earlier store in memory.
+  mem_limit: *node-memory
+  environment:
+    KVORUM_UNDO_COMMAND: &undo-command docker compose run --rm undo{shard}
 
 # Shared by the services beside the nodes. The nodes depend on none of them.
 x-beside: &beside
@@ -92,6 +106,11 @@ x-settings: &settings
   KVORUM_PEER__LISTEN: 0.0.0.0:7000
   KVORUM_CLUSTER__SEEDS: kvorum-1:7000,kvorum-2:7000,kvorum-3:7000
   KVORUM_CLUSTER__SECRET_FILE: /secrets/cluster
+  # Undo reaches back an hour, if that fits into 2 GiB of disk. The dashboard shows the command. An older image ignores
+  # these spellings, so a rollback works.
+  KVORUM_UNDO_WINDOW_S: ${KVORUM_UNDO_WINDOW_S:-3600}
+  KVORUM_UNDO_MAX_BYTES: ${KVORUM_UNDO_MAX_BYTES:-2GiB}
+  KVORUM_UNDO_COMMAND: *undo-command
   # The next three seed a new cluster and have no effect on an existing one. An older image ignores these spellings of
   # `store.eviction_rules` and `store.redeliver_pops`, so a rollback works.
   KVORUM_STORE__MAX_BYTES: 512MiB
@@ -280,6 +299,15 @@ services:
     healthcheck:
       test: [CMD, /usr/local/bin/kvorum, --version]
       interval: 5s
+
+  undo:
+    <<: *undo
+    volumes: ["data-${KVORUM_UNDO_NODE:-1}:/data:ro"]
+
+  # The same for shard 1.
+  undo-1:
+    <<: *undo
+    volumes: ["shard1-data-${KVORUM_UNDO_NODE:-1}:/data:ro"]
 
   # Creates the load generator's token, limited to keys that start with `load:`. It uses the first node's admin socket,
   # which needs no login.

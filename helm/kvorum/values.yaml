@@ -447,6 +447,16 @@ telemetry:
   # Also export metrics to the endpoint
   metrics: false
 
+undo:
+  # How far back `kvorum undo` reaches, in seconds. `config.snapshot.undo_window_s` disables this value and `undo.maxBytes`
+  # @schema {"minimum": 0}
+  windowSeconds: 3600
+  # Maximum disk space for the window on each node. It also takes at most a quarter of the volume
+  # @schema {"type": ["string", "integer"]}
+  maxBytes: 2GiB
+  # Resources of the pod that runs an undo; empty: the limits of `resources`, and small requests
+  resources: {}
+
 backup:
   # Take scheduled backups
   enabled: false

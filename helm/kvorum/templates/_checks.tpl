@@ -107,7 +107,7 @@ and the process itself.
 
 {{/* Refuses an override without a matching object, because it would have no effect. */}}
 {{- define "kvorum.checkOverrides" -}}
-{{- $names := list "account" "adminSecret" "alerts" "autoscaler" "backendTLSPolicy" "backup" "backupClaim" "bindingSecret" "clientCertificate" "clusterSecret" "configMap" "drainJob" "headlessService" "httpRoute" "ingress" "leaderService" "monitor" "networkPolicy" "peerCertificate" "placementJob" "podDisruptionBudget" "readReplicas" "readService" "restore" "restoreClaim" "role" "roleBinding" "rollbackGuard" "service" "settingsJob" "shardCheckJob" "shardCount" "shardMarker" "shardsJob" "shardsNetworkPolicy" "statefulSet" "test" -}}
+{{- $names := list "account" "adminSecret" "alerts" "autoscaler" "backendTLSPolicy" "backup" "backupClaim" "bindingSecret" "clientCertificate" "clusterSecret" "configMap" "drainJob" "headlessService" "httpRoute" "ingress" "leaderService" "monitor" "networkPolicy" "peerCertificate" "placementJob" "podDisruptionBudget" "readReplicas" "readService" "restore" "restoreClaim" "role" "roleBinding" "rollbackGuard" "service" "settingsJob" "shardCheckJob" "shardCount" "shardMarker" "shardsJob" "shardsNetworkPolicy" "statefulSet" "test" "undo" -}}
 {{- range $name, $_ := .Values.overrides -}}
 {{- if not (has $name $names) }}{{ fail (printf "overrides.%s: unknown object; set one of %s" $name (join ", " $names)) }}{{ end -}}
 {{- end -}}

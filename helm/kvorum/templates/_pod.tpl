@@ -97,6 +97,8 @@ spec:
               valueFrom: {configMapKeyRef: {name: {{ include "kvorum.shardName" $root }}, key: eviction-rules, optional: true}}
             - name: KVORUM_REDELIVER_POPS
               valueFrom: {configMapKeyRef: {name: {{ include "kvorum.shardName" $root }}, key: redeliver-pops, optional: true}}
+            {{- include "kvorum.undoCommandVariable" $root | nindent 12 }}
+            {{- include "kvorum.undoWindow" $root | nindent 12 }}
             {{- with $root.Values.resp.advertise }}
             - {name: KVORUM_RESP__ADVERTISE, value: {{ quote . }}}
             {{- end }}

@@ -1,7 +1,7 @@
 {{- /* Each further shard repeats the objects of shard 0 under its own name. */}}
 {{- range $id := include "kvorum.shards" . | int | until | rest }}
 {{- $root := set (omit $ "Shard") "Shard" $id }}
-{{- range list "configMap" "headlessService" "statefulSet" "podDisruptionBudget" "shardMarker" "restoreClaim" "restore" }}
+{{- range list "configMap" "headlessService" "statefulSet" "podDisruptionBudget" "shardMarker" "restoreClaim" "restore" "undo" }}
 {{ include "kvorum.object" (list $root .) }}
 {{- end }}
 {{- end }}
