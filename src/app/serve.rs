@@ -26,6 +26,7 @@ use crate::raft::{ADMIN_SOCKET, Failure, Node, OpenError, Options};
 use crate::service::{Gate, Kv, StatsHistory};
 use crate::shutdown::{HangUps, Signals, Tasks};
 use crate::telemetry::otlp::{Exporter, Identity};
+use crate::text::UndoCommand;
 use crate::{resp, ui};
 
 /// Time that a shutdown keeps for closing the log.
@@ -147,7 +148,7 @@ async fn run((loaded, reread): (Loaded, Reread), config: Config, raft: Handle) -
     let tasks = Tasks::new();
     let extras = loaded.extras();
     tasks.spawn("hang-ups", follow_hang_ups(HangUps::listen()?, loaded, reread, tasks.stopped()));
-    let (redis, cluster_port) = listen(&config, &extras, &gate, &tasks).await?;
+    let Listening { redis_address, cluster_port, loopback } = listen(&config, &extras, &gate, &tasks).await?;
     let disk: Arc<dyn Disk> = Arc::new(Real);
     let mut opening = open(&config, extras.raft.clone(), &raft, &disk);
     let node = tokio::select! {
@@ -160,7 +161,7 @@ async fn run((loaded, reread): (Loaded, Reread), config: Config, raft: Handle) -
         }
     };
     report(&config, extras.raft.policy, &node, disk.as_ref());
-    node.announce_redis_address(redis);
+    node.announce_redis_address(redis_address);
     let history = History::start(Arc::clone(&disk), Arc::new(SystemClock), config.data_dir.join("history"))?;
     let past = StatsHistory::new(history.clone(), Arc::new(SystemClock), config.history.slow);
     node.configure_scripts(config.scripts);
@@ -188,7 +189,7 @@ async fn run((loaded, reread): (Loaded, Reread), config: Config, raft: Handle) -
     if let Some(duties) = duties(&config, &gate, &disk) {
         tasks.spawn("kubernetes", duties.run(tasks.stopped()));
     }
-    let socket = administer(&config, &gate, &tasks);
+    let socket = administer(&config, loopback, &gate, &tasks);
     tracing::info!(data_dir = %config.data_dir.display(), "serving");
     let ended = tokio::select! {
         signal = signals.next() => Ok(signal),
@@ -263,14 +264,21 @@ async fn sample(gate: Arc<Gate>, every: Duration, stopped: impl Future<Output = 
     }
 }
 
-/// Binds the listeners; they answer from now on. Returns the address for Redis clients and the cluster port, which opens
-/// later, if the node serves such clients.
+/// The parts of the Redis front-end that the node needs once it has opened.
+struct Listening {
+    /// These two are `None` without a port for Redis clients.
+    redis_address: Option<String>,
+    cluster_port: Option<resp::ClusterPort>,
+    loopback: Arc<resp::Loopback>,
+}
+
+/// Binds the listeners; they answer from now on.
 async fn listen(
     config: &Config,
     extras: &Extras,
     gate: &Arc<Gate>,
     tasks: &Tasks,
-) -> Result<(Option<String>, Option<resp::ClusterPort>), Error> {
+) -> Result<Listening, Error> {
     tasks.spawn("proxies", extras.proxies.clone().resolve(tasks.stopped()));
     let address = config.http.listen;
     let mut http = config.http.clone();
@@ -287,19 +295,21 @@ async fn listen(
     // The pages offer commands for Redis clients only if this node has the port.
     let (redis, cluster_port) = listen_to_redis_clients(config, extras, gate, tasks).await?.unzip();
     let bound = redis.as_ref().map(|redis| redis.address.to_string());
-    let commands = node_commands(gate, cluster_port.as_ref());
-    let server = server.with_pages(ui::Pages::with_console(Arc::clone(gate), redis, Some(commands)));
+    let loopback = Arc::new(resp::Loopback::new(Arc::clone(gate), cluster_port.as_ref(), || usage(&Real)));
+    let commands = node_commands(Arc::clone(&loopback));
+    let undo = UndoCommand::new(&config.data_dir);
+    let server = server.with_pages(ui::Pages::with_console(Arc::clone(gate), redis, Some(commands), undo));
     let http::Config { default_consistency, body_timeout, max_connections, .. } = config.http;
     let grpc = grpc::Config { default_consistency, body_timeout, max_connections };
     let server = server.with_grpc(Grpc::endpoint(gate, &grpc)).behind(extras.proxies.clone());
     let (gate, stopped, patience) = (Arc::clone(gate), tasks.stopped(), config.shutdown.deadline);
     tasks.spawn("http", server.serve(gate, stopped, patience));
-    Ok((bound.map(|bound| config.resp.advertise.clone().unwrap_or(bound)), cluster_port))
+    let redis_address = bound.map(|bound| config.resp.advertise.clone().unwrap_or(bound));
+    Ok(Listening { redis_address, cluster_port, loopback })
 }
 
 /// Lets the dashboard's console run the commands that the Redis front-end answers by itself, and scripts call INFO.
-fn node_commands(gate: &Arc<Gate>, port: Option<&resp::ClusterPort>) -> ui::NodeCommands {
-    let loopback = Arc::new(resp::Loopback::new(Arc::clone(gate), port, || usage(&Real)));
+fn node_commands(loopback: Arc<resp::Loopback>) -> ui::NodeCommands {
     loopback.serve_scripts();
     Box::new(move |caller, database, requests| {
         let loopback = Arc::clone(&loopback);
@@ -368,7 +378,12 @@ async fn listen_to_probes(
 
 /// Opens the socket for administration from the same machine. The process must own the data directory by then. Without
 /// the socket the node still serves: not every file system knows sockets.
-fn administer(config: &Config, gate: &Arc<Gate>, tasks: &Tasks) -> Option<SocketName> {
+fn administer(
+    config: &Config,
+    loopback: Arc<resp::Loopback>,
+    gate: &Arc<Gate>,
+    tasks: &Tasks,
+) -> Option<SocketName> {
     let (listener, name) = match listen_at(&config.data_dir, ADMIN_SOCKET) {
         Ok(listening) => listening,
         Err(error) => {
@@ -379,7 +394,7 @@ fn administer(config: &Config, gate: &Arc<Gate>, tasks: &Tasks) -> Option<Socket
     };
     let (local, stopped, patience) =
         (AdminSocket::new(Arc::clone(gate)), tasks.stopped(), config.shutdown.deadline);
-    tasks.spawn("local", local.serve(listener, config.http.clone(), stopped, patience));
+    tasks.spawn("local", local.serve_with(Some(loopback), listener, config.http.clone(), stopped, patience));
     Some(name)
 }
 

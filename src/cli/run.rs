@@ -9,7 +9,7 @@ use clap::{CommandFactory, FromArgMatches};
 use super::arguments::root::{Arguments, Command};
 use super::commands::{
     accounts, analyze, backup, cluster, command, evict, export, files, generate, keys, lifecycle, many, node,
-    secret, serve, settings, shard, watch,
+    secret, serve, settings, shard, undo, watch,
 };
 use super::exit::{Exit, Failure};
 use super::terminal::output;
@@ -92,6 +92,7 @@ fn dispatch(arguments: Arguments) -> Result<Exit, Failure> {
         Some(Command::Compact(server)) => node::compact(&server),
         Some(Command::Bench(options)) => bench::run(&options),
         Some(Command::Backup(backup)) => backup::backup(&backup),
+        Some(Command::Undo(arguments)) => undo::undo(&arguments),
         Some(Command::Import(arguments)) => import::run(&arguments),
         Some(Command::Export(arguments)) => export::export(&arguments),
         Some(Command::Restore(restore)) => backup::restore(&restore),

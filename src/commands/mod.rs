@@ -56,6 +56,7 @@ pub(crate) use control::search::ScanOptions;
 pub(crate) use control::server::write_time;
 pub(crate) use control::settings::parse_setting;
 pub(crate) use data::cardinality;
+pub(crate) use data::{Conflict, Offer, Verdict};
 pub(crate) use describe::{check_search, describer};
 pub(crate) use evaluate::{Pace, evaluate};
 pub use leader::ScriptConfig;

@@ -41,7 +41,10 @@ impl Extras {
             raft: raft::Extras {
                 policy: raw.store.policy,
                 registry: raw.store.registry.clone(),
-                undo_window: Duration::from_secs(raw.snapshot.undo_window_s),
+                undo_window: raft::UndoWindow {
+                    span: Duration::from_secs(raw.snapshot.undo_window_s),
+                    max_bytes: raw.snapshot.undo_max_bytes.0,
+                },
             },
         })
     }

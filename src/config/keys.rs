@@ -318,7 +318,12 @@ const AFTER_STORE: &[Key] = &[
     key(
         "snapshot.undo_window_s",
         "0",
-        "Keep snapshots and WAL so that `backup --at` reaches back this long, within 1/4 of the disk; with 0 it reaches the older of two snapshots",
+        "Keep snapshots and WAL so that `kvorum undo` reaches back this long, within 1/4 of the disk; with 0 it reaches the older of two snapshots",
+    ),
+    key(
+        "snapshot.undo_max_bytes",
+        "0",
+        "Maximum size of the snapshots and WAL of that window; 0 means no further limit",
     ),
     key("raft.heartbeat_ms", "50", "Leader heartbeat interval"),
     key("raft.election_min_ms", "250", "Minimum election timeout"),

@@ -223,7 +223,10 @@ fn from_environment(variables: &[(OsString, OsString)]) -> Result<Vec<Found>, Er
         }
         found.push((name, Value::from(value), origin));
     }
-    found.sort_by(|a, b| a.0.cmp(&b.0));
+    // The regular name of a setting comes last, so it overrides the other spelling.
+    found.sort_by_cached_key(|(name, _, origin)| {
+        (name.clone(), matches!(origin, Origin::Environment(variable) if variable.contains("__")))
+    });
     Ok(found)
 }
 
@@ -233,6 +236,8 @@ fn setting_of(variable: &str) -> Option<(&str, &str)> {
         "KVORUM_RESP_ADVERTISE" => return Some(("resp", "advertise")),
         "KVORUM_EVICTION_RULES" => return Some(("store", "eviction_rules")),
         "KVORUM_REDELIVER_POPS" => return Some(("store", "redeliver_pops")),
+        "KVORUM_UNDO_WINDOW_S" => return Some(("snapshot", "undo_window_s")),
+        "KVORUM_UNDO_MAX_BYTES" => return Some(("snapshot", "undo_max_bytes")),
         "KVORUM_PROXY_PROTOCOL_FROM" => return Some(("proxy_protocol", "from")),
         _ => {}
     }

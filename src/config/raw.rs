@@ -165,6 +165,7 @@ pub(super) struct Snapshot {
     pub(super) side_buffer_bytes: Size,
     #[serde(deserialize_with = "whole")]
     pub(super) undo_window_s: u64,
+    pub(super) undo_max_bytes: Size,
 }
 
 #[derive(Debug, Deserialize)]

@@ -104,6 +104,9 @@ pub mod testing {}
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("tls.md"))]
 pub mod tls {}
 
+#[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("undo.md"))]
+pub mod undo {}
+
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("upgrade.md"))]
 pub mod upgrade {}
 

@@ -25,6 +25,7 @@ mod passes;
 mod report;
 mod run;
 mod server;
+pub(crate) mod undo;
 
 pub(crate) use error::{CANNOT_FOLLOW, Error, NAME_THE_PORT};
 pub(crate) use file::from_file;

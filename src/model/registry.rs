@@ -16,15 +16,16 @@
 //! 20, policy    Eviction         as `model::policy` numbers it
 //! 21, u64, rules  EvictionRules  from level 6 on, as `model::classes` encodes them
 //! 22, u64, u32  EvictionProgress only in snapshots; without the slot once all keys have their class
+//! 23, record .. Undone           from level 6 on; each is a database, and three u64: key hash, time, digest
 //! ```
 
 use std::fmt::{self, Write};
 
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 use sha1::{Digest, Sha1};
 
 use super::pops::{decode_key, encode_key};
-use super::{EvictionRules, Slot};
+use super::{Database, EvictionRules, Slot, Timestamp};
 use super::{HeldPop, Key, LibraryChange, Notifications, Parameter, Policy, Receipts};
 
 /// `Debug` prints the length of a script only: it may hold values.
@@ -59,6 +60,35 @@ pub(crate) enum RegistryChange {
     /// Drops the held pops of a key that a command has deleted.
     ForgetPops(Key),
     SettlePops(Box<Receipts>),
+    Undone(Box<[UndoRecord]>),
+}
+
+/// A key that `kvorum undo` has brought back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct UndoRecord {
+    pub(crate) database: Database,
+    pub(crate) key_hash: u64,
+    pub(crate) at: Timestamp,
+    /// The digest of the old entry.
+    pub(crate) digest: u64,
+}
+
+impl UndoRecord {
+    const BYTES: usize = 25;
+
+    fn encode(&self, out: &mut Vec<u8>) {
+        out.push(self.database.number());
+        out.extend([self.key_hash, self.at.0, self.digest].map(u64::to_le_bytes).as_flattened());
+    }
+
+    fn decode(mut bytes: &[u8]) -> Option<UndoRecord> {
+        Some(UndoRecord {
+            database: Database::new(bytes.try_get_u8().ok()?).ok()?,
+            key_hash: bytes.try_get_u64_le().ok()?,
+            at: Timestamp(bytes.try_get_u64_le().ok()?),
+            digest: bytes.try_get_u64_le().ok()?,
+        })
+    }
 }
 
 impl RegistryChange {
@@ -83,6 +113,9 @@ impl RegistryChange {
             RegistryChange::HoldPop(pop) => coded(6, |out| pop.encode(out)),
             RegistryChange::ForgetPops(key) => coded(7, |out| encode_key(key, out)),
             RegistryChange::SettlePops(receipts) => coded(8, |out| receipts.encode(out)),
+            RegistryChange::Undone(records) => {
+                coded(23, |out| records.iter().for_each(|one| one.encode(out)))
+            }
         }
     }
 
@@ -116,6 +149,11 @@ impl RegistryChange {
                 };
                 Some(RegistryChange::EvictionProgress { last_evictions: u64::from_le_bytes(*count), next })
             }
+            [23, records @ ..] => records
+                .chunks(UndoRecord::BYTES)
+                .map(UndoRecord::decode)
+                .collect::<Option<_>>()
+                .map(RegistryChange::Undone),
             [6, pop @ ..] => Some(RegistryChange::HoldPop(Box::new(HeldPop::decode(pop)?))),
             [7, key @ ..] => {
                 let mut rest = key;
@@ -136,6 +174,7 @@ impl RegistryChange {
             RegistryChange::HoldPop(pop) => pop.size(),
             RegistryChange::ForgetPops(key) => key.as_bytes().len(),
             RegistryChange::SettlePops(receipts) => receipts.size(),
+            RegistryChange::Undone(records) => records.len() * UndoRecord::BYTES,
             RegistryChange::FlushScripts
             | RegistryChange::Notifications(_)
             | RegistryChange::Parameter(..)
@@ -169,6 +208,7 @@ impl fmt::Debug for RegistryChange {
             RegistryChange::HoldPop(pop) => pop.fmt(f),
             RegistryChange::ForgetPops(key) => write!(f, "ForgetPops({key:?})"),
             RegistryChange::SettlePops(receipts) => receipts.fmt(f),
+            RegistryChange::Undone(records) => write!(f, "Undone({} keys)", records.len()),
         }
     }
 }
@@ -185,7 +225,7 @@ pub(crate) fn sha1_hex(source: &[u8]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{Database, Elements, Kind, PopId, Score, Timestamp};
+    use crate::model::{Elements, Kind, PopId, Score};
 
     /// Goal: the encodings of redelivery never change, their sizes are never underestimated, and damage causes no panic.
     #[test]

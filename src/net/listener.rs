@@ -8,6 +8,7 @@ use std::task::{Context, Poll};
 
 use futures_util::future::{BoxFuture, FutureExt, TryFutureExt};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::net::{RecvFlags, recv};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{UnixListener, UnixStream};
 
@@ -60,6 +61,12 @@ pub trait Stream: AsyncRead + AsyncWrite + Unpin + Send + Sync + 'static {
         None
     }
 
+    /// The next byte, which stays in the stream. `None` if there is none, or if only a read can tell.
+    #[doc(hidden)]
+    fn peek_byte(&self) -> Option<u8> {
+        None
+    }
+
     /// Waits until there may be something to read, without a buffer.
     fn poll_readable(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>>;
 }
@@ -84,6 +91,12 @@ impl Stream for UnixStream {
 
     fn has_hung_up(&self) -> Option<bool> {
         has_hung_up(self)
+    }
+
+    fn peek_byte(&self) -> Option<u8> {
+        let mut byte = [0];
+        let (length, _) = recv(self, &mut byte, RecvFlags::PEEK).ok()?;
+        (length > 0).then_some(byte[0])
     }
 
     fn poll_readable(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {

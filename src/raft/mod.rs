@@ -52,12 +52,14 @@ pub use apply::{Gone, Noted, Removals};
 pub use cluster::{Cluster, MemberStatus};
 pub use config::{Config, PeerConfig, SnapshotConfig, TlsFiles};
 pub use datadir::{ADMIN_SOCKET, Restored, check_files, recover, restore};
-pub(crate) use datadir::{Created, Moment, PastError, check_identity, rebuild, recover_shard, restore_shard};
+pub(crate) use datadir::{
+    Created, Moment, Past, PastError, Rebuilt, check_identity, recover_shard, restore_shard,
+};
 pub use error::{AdminError, ClusterError, Failure, OpenError, ReadError, Retired, WriteError};
 pub use member::check_address;
 pub use node::{Backup, Consistency, Node, Read};
 pub use options::{Cooperative, Lifetimes, Options, Pause, Restore, YieldPolicy};
-pub(crate) use options::{Extras, run_long};
+pub(crate) use options::{Extras, UndoWindow, run_long};
 pub(crate) use peer::message;
 pub(crate) use peer::message::{StatsReply, StatsRequest, StatsSample};
 pub use peer::transport::{Connection, Incoming, Transport};

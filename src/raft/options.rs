@@ -80,7 +80,14 @@ pub(crate) struct Extras {
     /// Its further settings and its eviction rules, if it starts at level 6.
     pub(crate) registry: Vec<RegistryChange>,
     /// How far back earlier states can be rebuilt.
-    pub(crate) undo_window: Duration,
+    pub(crate) undo_window: UndoWindow,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct UndoWindow {
+    pub(crate) span: Duration,
+    /// The limit for its snapshots and log; 0 is none.
+    pub(crate) max_bytes: u64,
 }
 
 /// When the keys of a backup expire.

@@ -79,7 +79,7 @@ pub(super) fn content_hash(key_hash: u64, value_hash: u64, version: u64, deadlin
 }
 
 /// The value's part of [`content_hash`].
-pub(super) fn value_hash(value: &[u8]) -> u64 {
+pub(crate) fn value_hash(value: &[u8]) -> u64 {
     xxh3_64(value)
 }
 

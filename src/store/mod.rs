@@ -55,6 +55,7 @@ mod swap;
 #[cfg(test)]
 mod tests;
 mod transaction;
+mod undone;
 mod verdict;
 mod view;
 mod write;
@@ -68,6 +69,7 @@ pub use effects::{Changes, Effects, Garbage, Removal};
 pub(crate) use events::Events;
 pub use globals::Globals;
 pub use hash::StateHash;
+pub(crate) use hash::value_hash;
 pub(crate) use level::MAX_KEYS;
 pub use level::cost;
 pub(crate) use libraries::Libraries;

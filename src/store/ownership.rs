@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::copy::RecordRef;
 use super::keyspace::{Databases, Place, SlotTally};
 use super::state::Store;
 use crate::model::{Command, Database, HashSlot, Query, ShardState, Slot, SlotRange, Timestamp, Transaction};
@@ -57,6 +58,16 @@ impl Store {
     /// An estimate of the mean time to live in a database, of the keys that have one.
     pub(crate) fn mean_ttl_ms(&self, database: Database, now: Timestamp) -> u64 {
         self.databases.get(database).map_or(0, |keyspace| keyspace.deadlines.mean_ttl_ms(now))
+    }
+
+    /// The entries that this shard owns. Some may have expired.
+    pub(crate) fn owned(&self) -> impl Iterator<Item = (Database, RecordRef<'_>)> {
+        let all = self.databases.iter().flat_map(move |keyspace| {
+            let database = keyspace.database;
+            (0..keyspace.slots.end())
+                .filter_map(move |slot| Some((database, self.entry(database.slot(Slot(slot)))?)))
+        });
+        all.filter(|(database, record)| self.owns(*database, record.key))
     }
 
     pub(super) fn owns(&self, database: Database, key: &[u8]) -> bool {

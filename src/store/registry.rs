@@ -13,6 +13,7 @@ use bytes::Bytes;
 use super::hash::{value_hash, words};
 use super::libraries::Libraries;
 use super::pops::Pops;
+use super::undone::Undone;
 use crate::model::codec::encode_shard_state;
 use crate::model::{
     EvictionRules, Notifications, Parameter, Policy, RegistryChange, ShardState, Slot, sha1_hex,
@@ -41,6 +42,7 @@ pub(crate) struct Registry {
     redelivers: bool,
     parameters: [Option<i64>; Parameter::ALL.len()],
     pops: Arc<Pops>,
+    pub(crate) undone: Arc<Undone>,
     /// The eviction policy, if the settings have only its base.
     pub(super) policy: Option<Policy>,
     pub(super) classes: Classes,
@@ -177,7 +179,12 @@ impl Registry {
     /// The changes that make the parts that each shard has for itself.
     pub(crate) fn own_changes(&self) -> impl Iterator<Item = RegistryChange> {
         let classes = self.classes.used().into_iter().flat_map(Classes::changes);
-        self.policy.map(RegistryChange::Eviction).into_iter().chain(classes).chain(self.pops.changes())
+        self.policy
+            .map(RegistryChange::Eviction)
+            .into_iter()
+            .chain(classes)
+            .chain(self.pops.changes())
+            .chain(self.undone.changes())
     }
 
     pub(super) fn pops_mut(&mut self) -> &mut Pops {
@@ -198,7 +205,7 @@ impl Registry {
         let setting = Some(self.notifications).filter(|setting| *setting != Notifications::default());
         let setting = setting.map_or(0, |setting| value_hash(setting.to_string().as_bytes()));
         let shard = self.shard.as_ref().map_or(0, |(_, hash)| *hash);
-        [setting, shard, u64::from(self.redelivers), self.pops.hash()]
+        [setting, shard, u64::from(self.redelivers), self.pops.hash(), self.undone.hash()]
             .into_iter()
             .chain(self.parameters().map(|(parameter, value)| words([16, parameter as u64, value as u64])))
             .chain(self.policy.map(|policy| words([policy as u64])))
@@ -230,6 +237,9 @@ impl Registry {
             }
             RegistryChange::HoldPop(pop) => self.pops_mut().hold(pop),
             RegistryChange::ForgetPops(key) => self.pops_mut().forget(key),
+            RegistryChange::Undone(records) => {
+                records.iter().for_each(|record| Arc::make_mut(&mut self.undone).insert(record))
+            }
             // It changes keys, so the store applies it.
             RegistryChange::SettlePops(_) => {}
         }

@@ -144,6 +144,9 @@ impl Store {
         self.remove_expired(effects);
         self.remove_expired_fields(effects);
         self.accounts.sweep(self.now, CREDENTIAL_STEPS);
+        if self.registry.undone.has_expired(self.now) {
+            Arc::make_mut(&mut self.registry).undone = Arc::default();
+        }
     }
 
     /// Cluster time of the last entry.
@@ -342,9 +345,9 @@ impl Store {
         self.targets(settings).at_least(self.databases.totals())
     }
 
-    /// The part of the limits of `settings` that the held pops leave to the keys.
+    /// The part of the limits of `settings` that held pops and undo records leave to the keys.
     pub(super) fn targets(&self, settings: &Settings) -> Limits {
-        Limits::targets(settings).less(self.pops().bytes())
+        Limits::targets(settings).less(self.pops().bytes() + self.registry.undone.bytes())
     }
 
     /// Gives the cut an entry that is about to change.
@@ -427,6 +430,9 @@ impl Store {
     pub(super) fn clear(&mut self, database: Database, effects: &mut Effects) -> u64 {
         self.abort_staging();
         self.forget_pops_in(database);
+        if let Some(rest) = self.registry.undone.without(database) {
+            Arc::make_mut(&mut self.registry).undone = Arc::new(rest);
+        }
         self.revision += 1;
         effects.push_removal((database, &[]), Kind::String, Version(self.revision), Reason::Cleared);
         let Some(old) = self.databases.take(database) else { return 0 };

@@ -1,6 +1,6 @@
 //! Users' text in messages.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// Hides the credentials of a URL, or of a message that contains one.
 ///
@@ -26,13 +26,44 @@ pub(crate) fn shell_quoted(text: &str) -> String {
     quoted(text, "/._-:")
 }
 
-/// The commands that bring back a key which the log entry `index` has removed. `key` is a word of a shell.
-pub(crate) fn undo_commands(index: u64, database: u8, key: &str) -> [String; 2] {
-    let file = format!("before-{index}.snap");
-    [
-        format!("kvorum backup {file} --before-index {index} --data-dir \"${{KVORUM_DATA__DIR:-data}}\""),
-        format!("kvorum import {file} --database {database} --only={key}"),
-    ]
+/// The start of a command line that runs `kvorum undo`.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct UndoCommand {
+    /// The command of the deployment. `{shard}` stands for `-N`, and for nothing in shard 0.
+    template: Option<String>,
+    data_dir: Option<PathBuf>,
+}
+
+impl UndoCommand {
+    pub(crate) fn new(data_dir: &Path) -> UndoCommand {
+        let template = std::env::var("KVORUM_UNDO_COMMAND").ok().map(|text| text.trim().to_owned());
+        UndoCommand {
+            template: template.filter(|text| !text.is_empty()),
+            data_dir: std::path::absolute(data_dir).ok(),
+        }
+    }
+
+    /// Whether the user has to run it on a node of the shard.
+    pub(crate) fn is_local(&self) -> bool {
+        self.template.is_none()
+    }
+
+    pub(crate) fn for_shard(&self, shard: u8) -> String {
+        match (&self.template, &self.data_dir) {
+            (Some(template), _) if shard == 0 => template.replace("{shard}", ""),
+            (Some(template), _) => template.replace("{shard}", &format!("-{shard}")),
+            (None, Some(data_dir)) => format!("kvorum undo --data-dir {}", shell_word(data_dir)),
+            (None, None) => "kvorum undo".to_owned(),
+        }
+    }
+
+    /// Brings back a key that the log entry `index` has removed. Like any write, it may evict. `key` is a word of a shell.
+    pub(crate) fn for_key(&self, shard: u8, index: u64, database: u8, key: &str) -> String {
+        format!(
+            "{} --before-index {index} --database {database} --only={key} --evict --yes",
+            self.for_shard(shard)
+        )
+    }
 }
 
 /// Quotes text unless it has only letters, digits and the characters of `plain`.

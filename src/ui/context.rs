@@ -12,6 +12,7 @@ use super::visit::Visit;
 use crate::commands::Requests;
 use crate::model::{Database, Principal};
 use crate::service::{Consistency, Error, Gate, Kv, Requester};
+use crate::text::UndoCommand;
 
 /// The node's listener for Redis clients.
 #[derive(Clone, Copy, Debug)]
@@ -33,6 +34,7 @@ pub(super) struct Context {
     pub(super) redis: Option<Redis>,
     /// Without it, the console runs only commands on keys.
     pub(super) node_commands: Option<NodeCommands>,
+    pub(super) undo: UndoCommand,
     /// Places for open pages that get events.
     pub(super) listeners: Arc<Slots>,
 }

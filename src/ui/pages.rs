@@ -13,6 +13,7 @@ use super::health::Pulse;
 use super::visit::{THEME_COOKIE, Theme, Visit};
 use super::{accounts, analysis, assets, cluster, console, events, keys, live, slow, stats};
 use crate::service::{Error, Gate};
+use crate::text::UndoCommand;
 
 /// Seconds for which a browser remembers a theme: a year.
 const REMEMBERED_S: u32 = 365 * 24 * 3_600;
@@ -85,7 +86,7 @@ const FORM: &str = "application/x-www-form-urlencoded";
 impl Pages {
     /// The pages of the node behind `gate`. `redis` is its listener for Redis clients, if it has one.
     pub fn endpoint(gate: Arc<Gate>, redis: Option<Redis>) -> BoxEndpoint<'static> {
-        Pages::with_console(gate, redis, None)
+        Pages::with_console(gate, redis, None, UndoCommand::default())
     }
 
     /// As [`Pages::endpoint`], with a console that also runs commands on the node.
@@ -93,10 +94,18 @@ impl Pages {
         gate: Arc<Gate>,
         redis: Option<Redis>,
         node_commands: Option<NodeCommands>,
+        undo: UndoCommand,
     ) -> BoxEndpoint<'static> {
         let listeners = Arc::default();
         Pages {
-            context: Arc::new(Context { gate, pulse: Pulse::default(), redis, node_commands, listeners }),
+            context: Arc::new(Context {
+                gate,
+                pulse: Pulse::default(),
+                redis,
+                node_commands,
+                undo,
+                listeners,
+            }),
         }
         .boxed()
     }

@@ -83,7 +83,7 @@ pub(crate) const FLOORS: &[Layer] = &[
     ),
     (
         "store",
-        "level hash libraries pops registry accounts globals collection keyspace ghosts limits transaction view copy events effects state recency write \
+        "level hash libraries pops undone registry accounts globals collection keyspace ghosts limits transaction view copy events effects state recency write \
          read ownership eviction shard placement verdict execute prebuilt swap round fields redelivery",
     ),
 ];
@@ -103,7 +103,7 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "argon2", places: &["auth/"] },
     Home { name: "askama", places: &["ui/"] },
     Home { name: "axum", places: &[] },
-    Home { name: "base64", places: &["auth/", "cli/", "http/", "telemetry/"] },
+    Home { name: "base64", places: &["auth/", "cli/", "http/", "telemetry/", "ui/"] },
     Home { name: "bytes", places: ANYWHERE },
     Home { name: "chrono", places: &["cli/", "ui/"] },
     Home { name: "clap", places: &["cli/"] },

@@ -12,5 +12,6 @@ pub(super) mod import;
 pub(super) mod root;
 pub(super) mod server;
 pub(super) mod shard;
+pub(super) mod undo;
 mod units;
 pub(super) mod watch;

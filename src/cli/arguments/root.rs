@@ -125,6 +125,9 @@ pub(crate) enum Command {
     Bench(Bench),
     /// Save a backup to a file and verify it
     Backup(Backup),
+    /// Bring flushed, deleted or overwritten keys back into the running cluster
+    #[command(after_help = super::undo::EXAMPLES)]
+    Undo(super::undo::Undo),
     /// Copy the keys of a Redis or Valkey server, of its files, or of a backup
     #[command(after_help = import::EXAMPLES)]
     Import(Import),

@@ -14,7 +14,7 @@ use crate::cli::exit::{Exit, Failure};
 use crate::cli::key;
 use crate::cli::terminal::{input, output};
 use crate::model::Ttl;
-use crate::text::{shell_quoted, undo_commands};
+use crate::text::{UndoCommand, shell_quoted};
 
 /// From this size on the server is asked before the value is sent.
 const ASK_FIRST_BYTES: usize = 1 << 20;
@@ -39,14 +39,14 @@ pub(crate) fn get(get: &Get) -> Result<Exit, Failure> {
     if get.server.json { output::line(&answer.json()?.to_string()) } else { output::value(&answer.body) }
 }
 
-/// On a terminal, adds the commands that restore a removed key. An expired key would expire again at once.
+/// On a terminal, adds the command that restores a removed key. An expired key would expire again at once.
 fn offer_undo(mut failure: Failure, get: &Get) -> Failure {
     let gone =
         failure.problem.as_ref().map(|problem| &problem["gone"]).filter(|gone| gone["reason"] != "expired");
     if let Some(index) = gone.and_then(|gone| gone["index"].as_u64()).filter(|_| output::is_terminal()) {
         let word = shell_quoted(&key::bytes(get.key.as_bytes()));
-        let [backup, import] = undo_commands(index, get.database.number, &word);
-        failure.message += &format!("\nTo restore it, run on a node that held it:\n  {backup}\n  {import}");
+        let command = UndoCommand::default().for_key(0, index, get.database.number, &word);
+        failure.message += &format!("\nTo restore it, run on a node that held it:\n  {command}");
     }
     failure
 }

@@ -22,4 +22,5 @@ pub(super) mod secret;
 pub(super) mod serve;
 pub(super) mod settings;
 pub(super) mod shard;
+pub(super) mod undo;
 pub(super) mod watch;

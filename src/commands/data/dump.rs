@@ -6,7 +6,7 @@ use crate::commands::spec::{Family, row};
 use crate::model::limits::{MAX_DEADLINE_MS, MAX_RESULT_BYTES};
 use crate::model::{Edit, Elements, Expiry, Key, Kind, Level, Timestamp};
 use crate::rdb::payload::{self, Invalid};
-use crate::store::{Collection, Fault, Stream, Value, View};
+use crate::store::{Collection, Entry, Fault, Stream, Value, View};
 
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("generic", &[
@@ -43,34 +43,63 @@ fn restore(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> R
         u64::try_from(request.integer(2)?).map_err(|_| Failure::of("ERR Invalid TTL value, must be >= 0"))?;
     let start = if options.is_absolute { 0 } else { now.0 };
     let deadline = (ttl > 0).then(|| Timestamp((start + ttl).min(MAX_DEADLINE_MS)));
-    let decoded = payload::decode_within(request.word(3), &mut |bytes| view.reserve(bytes).is_ok());
+    let mut value = decode(request.word(3), view)?;
+    if deadline.is_some_and(|deadline| deadline <= now) {
+        view.delete(&key)?;
+    } else {
+        complete_stream(&mut value, options.appends.then_some(&key), view)?;
+        put(view, &key, Entry { value, deadline }, options.appends)?;
+    }
+    output.simple("OK");
+    Ok(())
+}
+
+pub(super) fn decode(payload: &[u8], view: &mut View<'_>) -> Result<Value, Failure> {
+    let decoded = payload::decode_within(payload, &mut |bytes| view.reserve(bytes).is_ok());
     view.check()?;
     let value = decoded.map_err(|invalid| match invalid {
         Invalid::Checksum => Failure::of("ERR DUMP payload version or checksum are wrong"),
         Invalid::TooLarge => Fault::TooLarge(MAX_RESULT_BYTES).into(),
         Invalid::Type | Invalid::Format => Failure::of("ERR Bad data format"),
     })?;
-    match live(value, now) {
-        _ if deadline.is_some_and(|deadline| deadline <= now) => _ = view.delete(&key)?,
-        Value::String(string) => view.put(&key, string, deadline.map_or(Expiry::Never, Expiry::At))?,
-        Value::Collection(mut collection) => {
-            if collection.kind() == Kind::Stream && !collection.is_empty() {
-                if collection.iter().any(|(_, value)| value.len() as u64 > view.max_value_bytes()) {
-                    return Err(Failure::TOO_LONG);
-                }
-                let base = if options.appends {
-                    view.collection(&key, Kind::Stream)?.clone()
-                } else {
-                    Collection::new(Kind::Stream)
-                };
-                collection.append(check_piece(&Stream::new(base), &collection)?);
-            }
-            write(view, &key, &collection, options.appends)?;
-            deadline.map_or(Ok(()), |deadline| view.expire(&key, Expiry::At(deadline)))?;
+    Ok(live(value, view.now()))
+}
+
+/// Checks a stream, or a piece of the stream at `base`, and adds the elements that it lacks.
+pub(super) fn complete_stream(
+    value: &mut Value,
+    base: Option<&Key>,
+    view: &mut View<'_>,
+) -> Result<(), Failure> {
+    if let Value::Collection(collection) = value
+        && collection.kind() == Kind::Stream
+        && !collection.is_empty()
+    {
+        if collection.iter().any(|(_, value)| value.len() as u64 > view.max_value_bytes()) {
+            return Err(Failure::TOO_LONG);
+        }
+        let base = match base {
+            Some(key) => view.collection(key, Kind::Stream)?.clone(),
+            None => Collection::new(Kind::Stream),
+        };
+        collection.append(check_piece(&Stream::new(base), collection)?);
+    }
+    Ok(())
+}
+
+pub(super) fn put(
+    view: &mut View<'_>,
+    key: &Key,
+    Entry { value, deadline }: Entry,
+    appends: bool,
+) -> Result<(), Fault> {
+    match value {
+        Value::String(string) => view.put(key, string, deadline.map_or(Expiry::Never, Expiry::At)),
+        Value::Collection(collection) => {
+            write(view, key, &collection, appends)?;
+            deadline.map_or(Ok(()), |deadline| view.expire(key, Expiry::At(deadline)))
         }
     }
-    output.simple("OK");
-    Ok(())
 }
 
 fn options(request: &Request<'_>) -> Result<Options, Failure> {

@@ -2,6 +2,7 @@
 
 use super::{
     bits, database, dump, expiry, generic, geo, hash, list, object, set, sort, sorted_set, stream, string,
+    undo,
 };
 use crate::commands::spec::Family;
 
@@ -38,6 +39,7 @@ pub(in crate::commands) const FAMILIES: &[Family] = &[
     sort::COMMANDS,
     generic::COMMANDS,
     dump::COMMANDS,
+    undo::COMMANDS,
     expiry::COMMANDS,
     object::COMMANDS,
     object::SERVER_COMMANDS,

@@ -16,6 +16,8 @@ mod sort;
 mod sorted_set;
 mod stream;
 mod string;
+mod undo;
 
 pub(crate) use bits::hyperloglog::cardinality;
 pub(super) use families::FAMILIES;
+pub(crate) use undo::{Conflict, Offer, Verdict};

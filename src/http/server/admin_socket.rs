@@ -2,8 +2,10 @@
 //! controls the node anyway, and needs no port, no URL and no credentials.
 //!
 //! The socket serves the whole API with an admin's rights. Its owner can read the data files and add an admin in any case.
+//! A connection that starts with `*` speaks RESP instead.
 
-use std::future::Future;
+use std::future::{Future, poll_fn};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,7 +15,7 @@ use tokio::net::UnixListener;
 
 use super::listener::{Config, Http};
 use super::router::Router;
-use crate::net;
+use crate::net::{self, Protocol, Stopping, Stream, Watch};
 use crate::service::Gate;
 
 /// Connections of this listener.
@@ -38,10 +40,51 @@ impl AdminSocket {
         stop: impl Future<Output = ()>,
         patience: Duration,
     ) {
+        self.serve_with(None::<Http<Router>>, listener, config, stop, patience).await;
+    }
+
+    /// As [`AdminSocket::serve`], with a protocol for Redis clients.
+    pub(crate) async fn serve_with(
+        self,
+        redis: Option<impl Protocol>,
+        listener: UnixListener,
+        config: Config,
+        stop: impl Future<Output = ()>,
+        patience: Duration,
+    ) {
         let address = LocalAddr(listener.local_addr().map_or_else(|_| Addr::default(), Addr::from));
         let router = Router::of_socket(self.gate, config.default_consistency, config.body_timeout);
         let config = Config { max_connections: CONNECTIONS, ..config };
         let http = Http { endpoint: Arc::new(router), local: address, traffic: None };
-        net::serve(listener, config.limits(), http, Arc::default(), stop, patience).await;
+        net::serve(listener, config.limits(), Both { http, redis }, Arc::default(), stop, patience).await;
+    }
+}
+
+/// Chooses the protocol of a connection by its first byte.
+struct Both<H, R> {
+    http: H,
+    redis: Option<R>,
+}
+
+impl<H: Protocol, R: Protocol> Protocol for Both<H, R> {
+    async fn converse<S: Stream>(
+        &self,
+        mut stream: S,
+        remote: Option<SocketAddr>,
+        watch: Arc<Watch>,
+        stopping: Stopping,
+    ) {
+        tokio::select! {
+            biased;
+            _ = poll_fn(|context| stream.poll_readable(context)) => {}
+            () = watch.ended() => return,
+            () = stopping.begun() => return,
+        }
+        match &self.redis {
+            Some(redis) if stream.peek_byte() == Some(b'*') => {
+                redis.converse(stream, remote, watch, stopping).await
+            }
+            _ => self.http.converse(stream, remote, watch, stopping).await,
+        }
     }
 }

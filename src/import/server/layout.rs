@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use super::store::Store;
+use super::store::{Info, Store};
 use crate::import::error::Error;
 use crate::model::{Database, HashSlot, KeyScope, Placement, Rule, Rules};
 
@@ -19,9 +19,13 @@ pub(crate) struct Layout {
 
 impl Layout {
     pub(crate) fn read(target: &mut Store) -> Result<Layout, Error> {
-        let info = target.info("placement")?;
+        Ok(Layout::new(&target.info("placement")?))
+    }
+
+    /// Takes the section `placement`.
+    pub(crate) fn new(info: &Info) -> Layout {
         if info.number("placement_split") == 0 {
-            return Ok(Layout::default());
+            return Layout::default();
         }
         let rules = (0..).map_while(|number| rule(info.text(&format!("placement_rule{number}"))));
         let mut tags = vec![0; HashSlot::all().count()];
@@ -35,7 +39,7 @@ impl Layout {
                 break;
             }
         }
-        Ok(Layout { rules: Rules::new(rules.collect()), tags })
+        Layout { rules: Rules::new(rules.collect()), tags }
     }
 
     pub(crate) fn is_split(&self) -> bool {

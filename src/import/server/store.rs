@@ -36,6 +36,11 @@ pub(crate) type Found = Result<Option<Entry>, Reason>;
 pub(crate) struct Info(BTreeMap<String, String>);
 
 impl Info {
+    pub(crate) fn parse(text: &str) -> Info {
+        let fields = text.lines().filter_map(|line| line.split_once(':'));
+        Info(fields.map(|(name, value)| (name.to_owned(), value.to_owned())).collect())
+    }
+
     /// Empty if the field is missing.
     pub(crate) fn text(&self, name: &str) -> &str {
         self.0.get(name).map_or("", String::as_str)
@@ -116,9 +121,7 @@ impl Store {
     }
 
     pub(crate) fn info(&mut self, section: &str) -> Result<Info, Error> {
-        let text = text(self.link.require(cmd("INFO").arg(section))?);
-        let fields = text.lines().filter_map(|line| line.split_once(':'));
-        Ok(Info(fields.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()))
+        Ok(Info::parse(&text(self.link.require(cmd("INFO").arg(section))?)))
     }
 
     /// The next page of keys that match. `cursor` starts as `Some("0")`, and is `None` after the last page.

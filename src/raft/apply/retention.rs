@@ -8,6 +8,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 
 use crate::model::Timestamp;
+use crate::raft::UndoWindow;
 use crate::raft::log::GroupLog;
 use crate::raft::snapshot::{Error, Folder};
 
@@ -35,7 +36,7 @@ pub(crate) struct Base {
 pub(crate) struct Retention {
     folder: Folder,
     log: GroupLog,
-    window: Duration,
+    window: UndoWindow,
     /// The snapshots on disk, oldest first.
     snapshots: Mutex<Vec<Base>>,
     /// Held while files are removed.
@@ -43,7 +44,7 @@ pub(crate) struct Retention {
 }
 
 impl Retention {
-    pub(crate) fn new(folder: Folder, log: GroupLog, window: Duration) -> Retention {
+    pub(crate) fn new(folder: Folder, log: GroupLog, window: UndoWindow) -> Retention {
         let snapshots = Mutex::new(list(&folder).unwrap_or_default());
         Retention { folder, log, window, snapshots, removing: Mutex::default() }
     }
@@ -61,10 +62,11 @@ impl Retention {
     pub(super) fn trim(&self, free_memory_bytes: u64) -> Result<Option<u64>, Error> {
         let _removing = self.removing.lock();
         self.refresh()?;
-        let disk_bytes = Some(self.log.disk_bytes() / SHARE).filter(|bytes| *bytes > 0).unwrap_or(u64::MAX);
+        let limits = [self.log.disk_bytes() / SHARE, self.window.max_bytes];
+        let disk_bytes = limits.into_iter().filter(|bytes| *bytes > 0).min().unwrap_or(u64::MAX);
         let max_entries = (free_memory_bytes / SHARE).min(MAX_INDEX_BYTES) / ENTRY_BYTES;
         let last = self.log.state().last.map_or(0, |id| id.index);
-        let spared = choose(&self.bases(), self.window, |index, snapshot_bytes| {
+        let spared = choose(&self.bases(), self.window.span, |index, snapshot_bytes| {
             let log_bytes = disk_bytes.checked_sub(snapshot_bytes);
             last.saturating_sub(index) <= max_entries
                 && log_bytes.is_some_and(|bytes| self.log.index_behind(bytes) <= Some(index))

@@ -1,18 +1,25 @@
 //! Rebuilds the store as it was at an earlier moment. It only reads the data directory, so a node may be running there.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread::park_timeout;
 use std::time::Duration;
 
+use bytes::Bytes;
+use openraft::EntryPayload;
+
 use super::identity::{Directory, GROUP};
-use super::replay::{LOG_READ_BYTES, Replay};
+use super::replay::{LOG_READ_BYTES, Replay, Staged};
 use crate::clock::Stopwatch;
 use crate::disk::Disk;
-use crate::model::Timestamp;
+use crate::model::codec::{self, DecodeError};
+use crate::model::{Command, Database, Mutation, Timestamp};
 use crate::raft::OpenError;
 use crate::raft::snapshot::{Folder, Found};
-use crate::wal::{Frozen, Identity};
+use crate::raft::types::from_record;
+use crate::store::Store;
+use crate::wal::{Entry, Frozen, Identity};
 
 /// The memory for one read of the log, and for the keys that it adds.
 const STEP_MEMORY_BYTES: u64 = 4 * LOG_READ_BYTES as u64;
@@ -41,76 +48,193 @@ pub(crate) enum PastError {
     TooLate(u64),
     #[error("there is not enough free memory for a second store")]
     NoMemory,
+    #[error("the data directory {} does not exist", .0.display())]
+    NoDirectory(PathBuf),
     #[error(transparent)]
     Open(#[from] OpenError),
 }
 
-/// The snapshot of an earlier state.
+/// The files of a node, as they were when they were opened.
+pub(crate) struct Past {
+    disk: Arc<dyn Disk>,
+    directory: Directory,
+    identity: Identity,
+    log: Frozen,
+    folder: Folder,
+}
+
+/// An earlier state.
 pub(crate) struct Rebuilt {
-    pub(crate) path: PathBuf,
+    replay: Replay,
     /// The time of the last entry, if no entry after the moment follows. The cluster was then idle, or this node lacks writes.
     pub(crate) log_end: Option<Timestamp>,
 }
 
-/// Writes a snapshot of the store at `moment` into the directory `scratch`. `spare_bytes` tells how
-/// much more memory the process may take.
-pub(crate) fn rebuild(
-    disk: &Arc<dyn Disk>,
-    (data_dir, scratch): (&Path, &Path),
-    moment: Moment,
-    spare_bytes: &dyn Fn() -> u64,
-    progress: &mut dyn FnMut(u64, u64),
-) -> Result<Rebuilt, PastError> {
-    let directory = Directory::new(Arc::clone(disk), data_dir);
-    let identity = directory.has_node()?.then(|| directory.known()).transpose()?.flatten();
-    let identity = identity.ok_or_else(|| directory.foreign("it contains no node"))?;
-    let log = open_log(disk.as_ref(), &directory.wal(), &identity, moment)?;
-    let state = log.state(GROUP.0);
-    let folder = Folder::for_reading(Arc::clone(disk), &directory.snapshots());
-    let start = choose_start(&folder, state.purged.map(|id| id.index), moment)?;
-    let reserve = |bytes: u64| if spare_bytes() > bytes { Ok(()) } else { Err(PastError::NoMemory) };
-    if let Some(found) = &start {
-        // Resident memory exceeds the accounted bytes.
-        let bytes = folder.send(&found.path).map_err(OpenError::from)?.globals().bytes;
-        reserve(bytes + bytes / 4)?;
+/// An entry of the log that clears databases.
+pub(crate) struct Flush {
+    pub(crate) index: u64,
+    pub(crate) at: Timestamp,
+    pub(crate) databases: BTreeSet<Database>,
+}
+
+impl Rebuilt {
+    pub(crate) fn store(&self) -> &Store {
+        &self.replay.store
     }
-    let loaded =
-        start.map(|found| folder.load(&found, identity.cluster)).transpose().map_err(OpenError::from)?;
-    let mut replay = Replay::new(loaded)?;
-    let (first, end) = (replay.next_index(), state.last.map_or(0, |id| id.index + 1));
-    let wanted = match moment {
-        Moment::At(time) => {
-            replay.until = Some(time);
-            end
-        }
-        Moment::BeforeIndex(index) => index,
-    };
-    let mut has_later_entry = false;
-    while replay.next_index() < wanted && !has_later_entry {
-        reserve(STEP_MEMORY_BYTES)?;
-        // Each entry of a sole voter is committed. Another node's last entries may yet be replaced.
-        let is_alone = replay.membership.voter_ids().eq([identity.node]);
-        let committed = state.committed.map_or(0, |id| id.index + 1);
-        let next = replay.next_index();
-        let known = if next < committed { committed } else { next + u64::from(is_alone || next == 0) };
-        let records = log.read(GROUP.0, next..known.min(wanted), LOG_READ_BYTES).map_err(OpenError::from)?;
-        if records.is_empty() && replay.until.is_none() {
-            return Err(PastError::TooLate(next.saturating_sub(1)));
-        }
-        if records.is_empty() {
-            break;
-        }
-        has_later_entry = !replay.push(records, &directory.wal())?;
-        progress(replay.next_index() - first, wanted - first);
+
+    /// The index of the first entry that it lacks.
+    pub(crate) fn next_index(&self) -> u64 {
+        self.replay.next_index()
     }
-    let scratch = Folder::open(Arc::clone(disk), scratch).map_err(OpenError::from)?;
-    let log_end = (replay.until.is_some() && !has_later_entry).then(|| replay.now());
-    Ok(Rebuilt { path: replay.save(&directory, identity.cluster, &scratch)?, log_end })
+}
+
+impl Past {
+    /// Waits for a while until the log's commit position covers `moment`.
+    pub(crate) fn open(
+        disk: Arc<dyn Disk>,
+        data_dir: &Path,
+        moment: Option<Moment>,
+    ) -> Result<Past, PastError> {
+        if !disk.exists(data_dir).map_err(|error| OpenError::io(data_dir, error))? {
+            return Err(PastError::NoDirectory(data_dir.to_owned()));
+        }
+        let directory = Directory::new(Arc::clone(&disk), data_dir);
+        let identity = directory.has_node()?.then(|| directory.known()).transpose()?.flatten();
+        let identity = identity.ok_or_else(|| directory.foreign("it contains no node"))?;
+        let log = open_log(disk.as_ref(), &directory.wal(), &identity, moment)?;
+        let folder = Folder::for_reading(Arc::clone(&disk), &directory.snapshots());
+        Ok(Past { disk, directory, identity, log, folder })
+    }
+
+    /// The flushes from the entry `first` on. It does not check that they have taken effect.
+    pub(crate) fn flushes(&self, first: u64) -> Result<Vec<Flush>, PastError> {
+        let state = self.log.state(GROUP.0);
+        let mut next = first.max(state.purged.map_or(0, |id| id.index + 1));
+        let end = state.last.map_or(0, |id| id.index + 1);
+        let mut staged = Staged::default();
+        let mut flushes = Vec::new();
+        loop {
+            let records =
+                self.log.read(GROUP.0, next.min(end)..end, LOG_READ_BYTES).map_err(OpenError::from)?;
+            let Some(last) = records.last() else { return Ok(flushes) };
+            next = last.id.index + 1;
+            for record in records {
+                let index = record.id.index;
+                if let Some(bytes) = self.proposal(record)? {
+                    flushes.extend(find_flush(index, &bytes, &mut staged).map_err(too_new)?);
+                }
+            }
+        }
+    }
+
+    /// Adds the writes that share the next entry with a flush, or with a delete of `key`, and precede it.
+    pub(crate) fn advance_to_removal(
+        &self,
+        rebuilt: &mut Rebuilt,
+        key: Option<&[u8]>,
+    ) -> Result<(), PastError> {
+        let index = rebuilt.next_index();
+        for record in self.log.read(GROUP.0, index..index + 1, LOG_READ_BYTES).map_err(OpenError::from)? {
+            if let Some(bytes) = self.proposal(record)? {
+                rebuilt.replay.apply_until_removal(&bytes, key).map_err(too_new)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn proposal(&self, record: Entry) -> Result<Option<Bytes>, OpenError> {
+        let entry = from_record(record).map_err(|error| OpenError::io(&self.directory.wal(), error))?;
+        Ok(if let EntryPayload::Normal(proposal) = entry.payload {
+            Some(proposal.bytes().clone())
+        } else {
+            None
+        })
+    }
+
+    /// Writes a snapshot of a rebuilt store into the directory `scratch`.
+    pub(crate) fn save(&self, rebuilt: Rebuilt, scratch: &Path) -> Result<PathBuf, PastError> {
+        let scratch = Folder::open(Arc::clone(&self.disk), scratch).map_err(OpenError::from)?;
+        Ok(rebuilt.replay.save(&self.directory, self.identity.cluster, &scratch)?)
+    }
+
+    /// The store at `moment`. `spare_bytes` tells how much more memory the process may take.
+    pub(crate) fn rebuild(
+        &self,
+        moment: Moment,
+        spare_bytes: &dyn Fn() -> u64,
+        progress: &mut dyn FnMut(u64, u64),
+    ) -> Result<Rebuilt, PastError> {
+        let Past { directory, identity, log, folder, .. } = self;
+        let state = log.state(GROUP.0);
+        let start = choose_start(folder, state.purged.map(|id| id.index), moment)?;
+        let reserve = |bytes: u64| if spare_bytes() > bytes { Ok(()) } else { Err(PastError::NoMemory) };
+        if let Some(found) = &start {
+            // Resident memory exceeds the accounted bytes.
+            let bytes = folder.send(&found.path).map_err(OpenError::from)?.globals().bytes;
+            reserve(bytes + bytes / 4)?;
+        }
+        let loaded =
+            start.map(|found| folder.load(&found, identity.cluster)).transpose().map_err(OpenError::from)?;
+        let mut replay = Replay::new(loaded)?;
+        let (first, end) = (replay.next_index(), state.last.map_or(0, |id| id.index + 1));
+        let wanted = match moment {
+            Moment::At(time) => {
+                replay.until = Some(time);
+                end
+            }
+            Moment::BeforeIndex(index) => index,
+        };
+        let mut has_later_entry = false;
+        while replay.next_index() < wanted && !has_later_entry {
+            reserve(STEP_MEMORY_BYTES)?;
+            // Each entry of a sole voter is committed. Another node's last entries may yet be replaced.
+            let is_alone = replay.membership.voter_ids().eq([identity.node]);
+            let committed = state.committed.map_or(0, |id| id.index + 1);
+            let next = replay.next_index();
+            let known = if next < committed { committed } else { next + u64::from(is_alone || next == 0) };
+            let records =
+                log.read(GROUP.0, next..known.min(wanted), LOG_READ_BYTES).map_err(OpenError::from)?;
+            if records.is_empty() && replay.until.is_none() {
+                return Err(PastError::TooLate(next.saturating_sub(1)));
+            }
+            if records.is_empty() {
+                break;
+            }
+            has_later_entry = !replay.push(records, &directory.wal())?;
+            progress(replay.next_index() - first, wanted - first);
+        }
+        let log_end = (replay.until.is_some() && !has_later_entry).then(|| replay.now());
+        Ok(Rebuilt { replay, log_end })
+    }
+}
+
+fn too_new(error: DecodeError) -> OpenError {
+    OpenError::LevelTooHigh(error.to_string())
+}
+
+fn find_flush(index: u64, bytes: &Bytes, staged: &mut Staged) -> Result<Option<Flush>, DecodeError> {
+    let Some(bytes) = staged.push(bytes)? else { return Ok(None) };
+    let (entry, round) = codec::decode_any(&bytes)?;
+    let is_plain =
+        entry.transactions.iter().any(|transaction| transaction.commands.contains(&Command::Clear));
+    let cleared = round.iter().flat_map(|round| &round.mutations).filter_map(|mutation| match mutation {
+        Mutation::Clear(database) => Some(*database),
+        Mutation::Command(Command::Clear) => Some(Database::DEFAULT),
+        _ => None,
+    });
+    let databases = BTreeSet::from_iter(cleared.chain(is_plain.then_some(Database::DEFAULT)));
+    Ok((!databases.is_empty()).then_some(Flush { index, at: entry.at, databases }))
 }
 
 /// Opens the log once its commit position covers the moment, or after [`COMMIT_TIMEOUT`].
-fn open_log(disk: &dyn Disk, dir: &Path, identity: &Identity, moment: Moment) -> Result<Frozen, OpenError> {
+fn open_log(
+    disk: &dyn Disk,
+    dir: &Path,
+    identity: &Identity,
+    moment: Option<Moment>,
+) -> Result<Frozen, OpenError> {
     let mut log = Frozen::open(disk, dir, identity)?;
+    let Some(moment) = moment else { return Ok(log) };
     let needed = match moment {
         Moment::At(_) => log.state(GROUP.0).last.map(|id| id.index),
         Moment::BeforeIndex(index) => index.checked_sub(1),

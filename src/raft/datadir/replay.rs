@@ -7,8 +7,8 @@ use openraft::EntryPayload;
 use parking_lot::RwLock;
 
 use super::identity::Directory;
-use crate::model::Timestamp;
 use crate::model::codec::{self, Assembly, DecodeError, Stage};
+use crate::model::{Command, LogEntry, Mutation, Round, Timestamp};
 use crate::raft::OpenError;
 use crate::raft::snapshot::{self, Folder, Loaded, Progress};
 use crate::raft::types::{StoredMembership, decode_membership, encode_membership, from_record, from_wal};
@@ -24,14 +24,33 @@ const SIDE_BUFFER_BYTES: usize = 1 << 20;
 /// A store, and its position in the log.
 #[derive(Default)]
 pub(super) struct Replay {
-    store: Store,
+    pub(super) store: Store,
     last: Option<wal::LogId>,
     pub(super) membership: StoredMembership,
     /// The replay ends before the first entry with a later time.
     pub(super) until: Option<Timestamp>,
     effects: Effects,
-    /// The parts that directly precede the next entry, and their entry if they are complete.
-    staged: (Assembly, Option<Bytes>),
+    staged: Staged,
+}
+
+/// The parts that directly precede the next entry, and their entry if they are complete.
+#[derive(Default)]
+pub(super) struct Staged(Assembly, Option<Bytes>);
+
+impl Staged {
+    /// Takes the next entry of the log. Returns the entry that applies there, if any.
+    pub(super) fn push(&mut self, bytes: &Bytes) -> Result<Option<Bytes>, DecodeError> {
+        let Staged(mut assembly, whole) = std::mem::take(self);
+        Ok(match codec::decode_stage(bytes)? {
+            None => Some(bytes.clone()),
+            Some(Stage::Commit) => whole,
+            Some(Stage::Part(part)) => {
+                let whole = assembly.push(&part);
+                *self = Staged(assembly, whole);
+                None
+            }
+        })
+    }
 }
 
 impl Replay {
@@ -88,32 +107,58 @@ impl Replay {
         Ok(snapshot::build(&RwLock::new(self.store), globals, meta, folder, &Progress::default())?.path)
     }
 
-    fn apply(&mut self, index: u64, bytes: &Bytes) -> Result<bool, DecodeError> {
-        let (mut assembly, whole) = std::mem::take(&mut self.staged);
-        let bytes = match (codec::decode_stage(bytes)?, &whole) {
-            (None, _) => bytes,
-            (Some(Stage::Commit), Some(whole)) => whole,
-            (Some(Stage::Commit), None) => return Ok(true),
-            (Some(Stage::Part(part)), _) => {
-                let whole = assembly.push(&part);
-                self.staged = (assembly, whole);
-                return Ok(true);
-            }
+    /// Applies the part of the next entry before its first flush, or its first delete of `key`. Without either, it applies nothing.
+    pub(super) fn apply_until_removal(
+        &mut self,
+        bytes: &Bytes,
+        key: Option<&[u8]>,
+    ) -> Result<(), DecodeError> {
+        let Some(bytes) = self.staged.push(bytes)? else { return Ok(()) };
+        let (mut entry, mut round) = codec::decode_any(&bytes)?;
+        let removes = |command: &Command| match command {
+            Command::Delete { key: deleted, .. } => key == Some(deleted.as_bytes()),
+            _ => *command == Command::Clear,
         };
-        let ((entry, round), store, effects) =
-            (codec::decode_any(bytes)?, &mut self.store, &mut self.effects);
+        let is_removal = |mutation: &Mutation| match mutation {
+            Mutation::Command(command) => removes(command),
+            _ => matches!(mutation, Mutation::Clear(_)),
+        };
+        if let Some(round) = &mut round
+            && let Some(at) = round.mutations.iter().position(is_removal)
+        {
+            round.mutations.truncate(at);
+            entry.transactions.clear();
+        } else if let Some(at) = entry.transactions.iter().position(|one| one.commands.iter().any(removes)) {
+            entry.transactions.truncate(at + 1);
+            let commands = &mut entry.transactions[at].commands;
+            commands.truncate(commands.iter().take_while(|command| !removes(command)).count());
+        } else {
+            return Ok(());
+        }
+        self.apply_entry(self.next_index(), &entry, round.as_ref());
+        Ok(())
+    }
+
+    fn apply(&mut self, index: u64, bytes: &Bytes) -> Result<bool, DecodeError> {
+        let Some(bytes) = self.staged.push(bytes)? else { return Ok(true) };
+        let (entry, round) = codec::decode_any(&bytes)?;
         if self.until.is_some_and(|until| entry.at > until) {
             return Ok(false);
         }
+        self.apply_entry(index, &entry, round.as_ref());
+        Ok(true)
+    }
+
+    fn apply_entry(&mut self, index: u64, entry: &LogEntry, round: Option<&Round>) {
+        let Replay { store, effects, .. } = self;
         effects.begin(index, false);
         match round {
             Some(round) => {
-                _ = store.apply_round((entry.at, &entry.touches), &round, Prebuilt::default(), effects)
+                _ = store.apply_round((entry.at, &entry.touches), round, Prebuilt::default(), effects)
             }
             None => store.open_entry(entry.at, &entry.touches, effects),
         }
         entry.transactions.iter().for_each(|transaction| store.transact(transaction, &[], effects));
         effects.clear();
-        Ok(true)
     }
 }

@@ -9,6 +9,7 @@ use tokio::time::Duration;
 use super::health::core_failure;
 use super::host::Host;
 use super::peer_setup::PeerSetup;
+use crate::raft::UndoWindow;
 use crate::raft::apply::{Raft, Replica, Retention, Snapshots, StateMachine};
 use crate::raft::datadir::{FIRST_NODE, Recovery, noted};
 use crate::raft::log::{GroupLog, HardState, LogStore};
@@ -40,7 +41,7 @@ impl Core {
         host: &Host,
         (log, folder, recovery): (GroupLog, Folder, Recovery),
         peers: &PeerSetup,
-        undo_window: Duration,
+        undo_window: UndoWindow,
     ) -> Result<Core, OpenError> {
         let cluster = host.identity.cluster;
         let Recovery { store, applied, current } = recovery;

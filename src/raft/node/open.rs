@@ -9,7 +9,7 @@
 
 use std::sync::Arc;
 
-use tokio::time::{Duration, Instant};
+use tokio::time::Instant;
 
 use super::group::Group;
 use super::handle::Node;
@@ -17,6 +17,7 @@ use super::host::Host;
 use super::peer_setup::PeerSetup;
 use super::start::FAILED_START_TIMEOUT;
 use crate::model::ShardId;
+use crate::raft::UndoWindow;
 use crate::raft::bootstrap::Formation;
 use crate::raft::datadir::{Beginning, Claimed, Recovered, claim, recover_node};
 use crate::raft::{Extras, OpenError, Options, Transport};
@@ -45,7 +46,7 @@ impl Node {
         let extras = Extras {
             policy: options.seed.eviction.into(),
             registry: Vec::new(),
-            undo_window: Duration::ZERO,
+            undo_window: UndoWindow::default(),
         };
         Node::open_with(options, transport, extras).await
     }

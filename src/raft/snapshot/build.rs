@@ -118,6 +118,7 @@ pub fn build(
             + scripts
             + registry.libraries().bytes() as u64
             + registry.pops().bytes()
+            + registry.undone.bytes()
             + meta.membership.len() as u64,
     )?;
     let temporary = folder.temporary()?;

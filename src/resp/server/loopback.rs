@@ -1,4 +1,5 @@
-//! [`Loopback`]: runs commands on the node, such as INFO and SCAN, for callers that have no Redis connection.
+//! [`Loopback`]: runs commands on the node, such as INFO and SCAN, for callers that have no Redis connection. It also
+//! serves the Redis connections of the admin socket.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
@@ -6,10 +7,11 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 
 use super::cluster_port::ClusterPort;
+use super::connection::Connection;
 use super::protocol::Resp;
 use crate::commands::{Call, Failure, Output, Request, Requests};
-use crate::model::Database;
-use crate::net::Watch;
+use crate::model::{Database, Principal};
+use crate::net::{Protocol, Stopping, Stream, Watch};
 use crate::resp::control;
 use crate::resp::session::{Session, Shared, Usage};
 use crate::service::{Gate, Requester};
@@ -68,6 +70,22 @@ impl Loopback {
         (labels.name, labels.user) = (NAME.to_owned(), user);
         drop(labels);
         session
+    }
+}
+
+impl Protocol for Arc<Loopback> {
+    async fn converse<S: Stream>(
+        &self,
+        stream: S,
+        _: Option<SocketAddr>,
+        watch: Arc<Watch>,
+        stopping: Stopping,
+    ) {
+        let shared = self.shared();
+        let mut session = Session::new(Arc::clone(shared), (None, shared.address), Arc::clone(&watch));
+        session.login = Some(Principal::Node);
+        // An error of a connection concerns only its client, who sees it.
+        let _ = Connection::new(stream, session, watch).run(stopping).await;
     }
 }
 

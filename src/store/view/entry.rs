@@ -4,6 +4,7 @@ use bytes::Bytes;
 
 use crate::model::{Class, Denial, HashSlot, Key, Kind, Slot, Timestamp, Touch, Version};
 use crate::store::collection::Collection;
+use crate::store::hash::{value_hash, words};
 use crate::store::keyspace::Record;
 use crate::store::level::cost;
 
@@ -95,6 +96,15 @@ impl Entry {
     /// Its share of `max_bytes` under this key.
     pub(crate) fn cost(&self, key: &Key) -> u64 {
         cost(key.as_bytes().len(), self.size())
+    }
+
+    /// A hash of the value and its deadlines.
+    pub(crate) fn digest(&self) -> u64 {
+        let value = match &self.value {
+            Value::String(string) => value_hash(string),
+            Value::Collection(collection) => words([collection.hash(), collection.deadlines_hash()]),
+        };
+        words([self.kind() as u64, value, self.deadline.map_or(0, |deadline| deadline.0)])
     }
 
     pub(super) fn is_expired(&self, now: Timestamp) -> bool {

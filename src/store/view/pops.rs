@@ -8,6 +8,7 @@ use super::state::View;
 use crate::model::limits::MAX_TRANSACTION_BYTES;
 use crate::model::{Edit, Elements, HeldPop, Key, Kind, Level, Mutation, Receipts, RegistryChange};
 use crate::store::pops::cost_of_pop;
+use crate::store::undone::RECORD_COST;
 
 impl View<'_> {
     /// Removes the elements at one end of a list or a sorted set. The store holds them if [`View::pop_id`] is set.
@@ -47,7 +48,7 @@ impl View<'_> {
         }
     }
 
-    /// Applies a change to the registry of the view. For those of pops, a copy of the registry would cost too much.
+    /// Applies a change to the registry of the view. For pops and undo records, a copy would cost too much.
     pub(super) fn apply_registry(&mut self, change: &RegistryChange) {
         match change {
             RegistryChange::HoldPop(pop) => {
@@ -55,6 +56,7 @@ impl View<'_> {
                 self.space.newly_held += cost_of_pop(pop);
             }
             RegistryChange::ForgetPops(_) => {}
+            RegistryChange::Undone(records) => self.space.newly_held += records.len() as u64 * RECORD_COST,
             RegistryChange::SettlePops(_) => self.has_pops = true,
             _ => self.registry.iter_mut().for_each(|registry| Arc::make_mut(registry).apply(change)),
         }

@@ -6,9 +6,10 @@ use bytes::Bytes;
 
 use super::entry::Fault;
 use super::state::View;
-use crate::model::{Access, Key, Message, Mutation, Notifications, RegistryChange, Signal};
+use crate::model::{Access, Key, Message, Mutation, Notifications, RegistryChange, Signal, UndoRecord};
 use crate::store::accounts::Rights;
 use crate::store::registry::Registry;
+use crate::store::undone::Undone;
 
 impl View<'_> {
     pub(in crate::store) fn share_registry(&mut self, registry: &Arc<Registry>) {
@@ -33,6 +34,25 @@ impl View<'_> {
     /// The caller checks rights and limits.
     pub(crate) fn change_registry(&mut self, change: RegistryChange) {
         self.mutate(Mutation::Registry(change));
+    }
+
+    /// The last time that an undo has brought the key back, in this round or before it.
+    pub(crate) fn undo_record(&self, key: &Key) -> Option<UndoRecord> {
+        let name = Undone::name(key);
+        let in_round = self.mutations.iter().rev().find_map(|mutation| match mutation {
+            Mutation::Registry(RegistryChange::Undone(records)) => {
+                records.iter().find(|record| (record.database, record.key_hash) == name).copied()
+            }
+            _ => None,
+        });
+        in_round.or_else(|| self.registry().undone.get(key))
+    }
+
+    pub(crate) fn record_undo(&mut self, key: &Key, digest: u64) {
+        let (database, key_hash) = Undone::name(key);
+        self.change_registry(RegistryChange::Undone(
+            [UndoRecord { database, key_hash, at: self.now, digest }].into(),
+        ));
     }
 
     /// Grants cover a channel as they cover the key of that name.

@@ -12,7 +12,7 @@ use crate::ui::context::Context;
 use crate::ui::frame::{Frame, Section, page_with};
 use crate::ui::notice::Notice;
 use crate::ui::visit::Visit;
-use crate::ui::words::number;
+use crate::ui::words::{ago, number};
 
 /// The cluster page.
 #[derive(Template)]
@@ -61,6 +61,14 @@ pub(super) async fn render(
             hash.map_or("–".to_owned(), |(index, hash)| format!("{hash} at index {}", number(*index))),
         ),
         ("Feature level", format!("{} of {}", node.level.0, node.max_level.0)),
+        (
+            "Undo reaches back to",
+            match kv.oldest_state() {
+                Some(oldest) if oldest.index == 0 => "the start of the cluster".to_owned(),
+                Some(oldest) => ago(context.gate.measure()?.at.millis_since(oldest.at)),
+                None => "–".to_owned(),
+            },
+        ),
     ];
     let known = SettingsForm::of(&kv.known_settings(&visit.principal)?, kv.eviction_policy());
     let (settings, seen) = typed.unwrap_or_else(|| (known.clone(), known));

@@ -4,9 +4,11 @@ use std::fmt::Write as _;
 use std::net::IpAddr;
 use std::ops::Range;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+
 use crate::model::{Database, Key, Kind};
 use crate::service::protect_command;
-use crate::text::undo_commands;
 use crate::ui::context::{Context, Redis};
 use crate::ui::fields::{link, segment};
 use crate::ui::visit::Visit;
@@ -102,12 +104,23 @@ pub(super) fn commands(
     commands
 }
 
-/// The commands that restore a key which the log entry `index` has removed.
-pub(super) fn restoring(key: &Key, index: u64) -> Vec<ShellCommand> {
-    let word = key_word(key.as_bytes());
-    let texts = word.into_iter().flat_map(|word| undo_commands(index, key.database().number(), &word));
-    let titles = ["On a node that held the key, rebuild the earlier store", "Import the key from it"];
-    texts.zip(titles).map(|(text, title)| ShellCommand { title, text }).collect()
+/// The command that restores a key which the log entry `index` has removed.
+pub(super) fn restoring(context: &Context, key: &Key, index: u64) -> Option<ShellCommand> {
+    let kv = context.kv().ok()?;
+    let shard =
+        if kv.shards.is_split() { kv.shards.map().ok()?.owner_of(key).id } else { kv.shards.shard_id() };
+    let is_own = shard == kv.shards.shard_id();
+    if is_own && kv.oldest_state().is_none_or(|oldest| oldest.index >= index) {
+        return None;
+    }
+    let title = match (context.undo.is_local(), is_own) {
+        (false, _) => "Run where you manage the deployment",
+        (true, true) => "Run on the machine of this node",
+        (true, false) => "Run on a node of the key's shard, with its data directory",
+    };
+    let word =
+        key_word(key.as_bytes()).unwrap_or_else(|| format!("base64:{}", STANDARD.encode(key.as_bytes())));
+    Some(ShellCommand { title, text: context.undo.for_key(shard.0, index, key.database().number(), &word) })
 }
 
 /// The command that protects a key or a prefix from eviction.

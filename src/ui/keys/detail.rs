@@ -1,7 +1,7 @@
 //! The panel beside the list: a key, the reason why it is gone, or the form for a new key.
 
 use super::collection::{Address, Panel, Window};
-use super::commands::{Server, ShellCommand, protecting, restoring};
+use super::commands::{ShellCommand, protecting, restoring};
 use super::draft::Draft;
 use super::editor::Editor;
 use super::place::Place;
@@ -18,9 +18,8 @@ pub(super) struct Gone {
     pub(super) cause: Option<Box<Cause>>,
     /// The value that this page has deleted, to restore it.
     pub(super) undo: Option<Undo>,
-    /// The commands that restore it from the log.
-    pub(super) commands: Vec<ShellCommand>,
-    pub(super) needs_token: bool,
+    /// The command that restores it from the log.
+    pub(super) command: Option<ShellCommand>,
     /// The form that stores the key anew.
     pub(super) editor: Editor,
 }
@@ -88,9 +87,8 @@ impl Detail {
                 }
                 // An expired key would expire again at once.
                 let gone = removal.map(|removal| removal.gone).filter(|gone| gone.reason != Reason::Expired);
-                let commands = gone.map(|gone| restoring(key, gone.index)).unwrap_or_default();
-                let needs_token = Server::new(context, visit).needs_token;
-                Ok(Detail::Gone(Gone { name, cause, undo: None, commands, needs_token, editor }))
+                let command = gone.and_then(|gone| restoring(context, key, gone.index));
+                Ok(Detail::Gone(Gone { name, cause, undo: None, command, editor }))
             }
             Err(error) => Err(error),
         }

@@ -5,6 +5,7 @@ mod copies;
 mod files;
 mod follow;
 mod limits;
+mod past;
 mod servers;
 mod sources;
 mod streams;

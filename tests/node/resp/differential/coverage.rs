@@ -12,8 +12,17 @@ use crate::harness::link::{Link, Words};
 
 /// Commands and options that cannot be compared: they show the internals of a server. The tests of the
 /// import exchange payloads with Redis.
-const EXEMPT: &[&str] =
-    &["DUMP", "RESTORE", "OBJECT FREQ", "OBJECT HELP", "PFDEBUG", "PFSELFTEST", "XGROUP HELP", "XINFO HELP"];
+const EXEMPT: &[&str] = &[
+    "DUMP",
+    "RESTORE",
+    "UNDO",
+    "OBJECT FREQ",
+    "OBJECT HELP",
+    "PFDEBUG",
+    "PFSELFTEST",
+    "XGROUP HELP",
+    "XINFO HELP",
+];
 
 /// `scripts` and `functions` compare these.
 const SCRIPTS: &[&str] = &[
