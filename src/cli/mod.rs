@@ -25,7 +25,7 @@
 //! | 78 | invalid configuration |
 //! | 79 | power loss in a durability mode that does not survive it |
 //! | 80 | node is no longer a cluster member |
-//! | 130 | immediate exit on a second signal, or a signal during an analysis or while waiting for moves |
+//! | 130 | immediate exit on a second signal, or a signal during an analysis, an import or a wait for moves |
 //!
 //! Invariants: results go to standard output, everything else to standard error; values are written byte for byte.
 

@@ -47,7 +47,7 @@ mod target;
 
 pub(crate) use access::{Refusal, allows, check_restrictions, is_rule_name, may_monitor, refusal};
 pub(crate) use batch::{Batch, Call, Counts, Crossing, Replies, Status, Terms};
-pub(crate) use control::absent::advice;
+pub(crate) use control::absent::{advice, is_absent};
 pub(crate) use control::connection::pong;
 pub(crate) use control::functions::reply_to_repeat;
 pub(crate) use control::generic::wait_timeout;
@@ -55,8 +55,7 @@ pub(crate) use control::pubsub::check_channel;
 pub(crate) use control::search::ScanOptions;
 pub(crate) use control::server::write_time;
 pub(crate) use control::settings::parse_setting;
-pub(crate) use data::cardinality;
-pub(crate) use data::{Conflict, Offer, Verdict};
+pub(crate) use data::{Conflict, Offer, Verdict, cardinality, hyperloglog_registers};
 pub(crate) use describe::{check_search, describer};
 pub(crate) use evaluate::{Pace, evaluate};
 pub use leader::ScriptConfig;

@@ -3,14 +3,26 @@
 use super::batch::Call;
 use super::dispatch::dispatch;
 use super::lua;
-use super::protocol::{Output, Protocol, Requests, error_code};
+use super::protocol::{Failure, Output, Protocol, Requests, error_code};
 use super::table::find;
 use crate::model::limits::MAX_VALUE_BYTES;
-use crate::model::{Command, Database, Key, Level, Principal, Round, Settings, Slot, Timestamp, Transaction};
+use crate::model::{
+    Command, Database, Expiry, Key, Level, Mutation, Principal, Round, Settings, Slot, Timestamp, Transaction,
+};
 use crate::store::{Effects, Entry, Prebuilt, Store};
 
 /// The time of the store. It precedes every real deadline.
 const NOW: Timestamp = Timestamp(1);
+
+/// The effect of a command on one of its keys.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Effect {
+    Reads,
+    Changes,
+    /// The result does not depend on the old value.
+    Replaces,
+    Deletes,
+}
 
 /// A store without limits in which no key expires.
 pub(crate) struct Offline {
@@ -32,24 +44,48 @@ impl Default for Offline {
 }
 
 impl Offline {
-    /// Runs a command that is no script. A failed one changes nothing.
-    pub(crate) fn run(&mut self, database: Database, words: &[Vec<u8>]) -> Result<(), String> {
-        let (store, mut output) = (&self.store, Output::new(Protocol::default()));
-        let source = |key: &Key| store.fetch(key);
-        let mut view = store.round_view(NOW, &source);
-        view.act_as(store.accounts().rights(&Principal::Node, NOW).permit());
-        view.begin();
-        with_call(words, |call| {
+    /// Runs a command that is no script. A failed one changes nothing. TTLs and stream IDs count from `present`.
+    pub(crate) fn run(
+        &mut self,
+        database: Database,
+        words: &[Vec<u8>],
+        present: Timestamp,
+    ) -> Result<(), String> {
+        let mutations = with_call(words, |call| {
             let call = Call { request: call.request.in_database(database), ..call };
-            dispatch(&call, &mut view, None, &mut output).map_err(|failure| failure.text().to_owned())
+            self.evaluate(&call, if reads_the_clock(&call) { present } else { NOW })
         })??;
-        if let Some(reply) = output.contiguous().filter(|reply| error_code(reply).is_some()) {
-            return Err(String::from_utf8_lossy(&reply[1..]).trim_end().to_owned());
-        }
-        let round = Round { base: store.base(), mutations: view.into_mutations() };
+        let round = Round { base: self.store.base(), mutations };
         self.store.apply_round((NOW, &[]), &round, Prebuilt::default(), &mut self.effects);
         self.effects.clear();
         Ok(())
+    }
+
+    fn evaluate(&self, call: &Call<'_>, now: Timestamp) -> Result<Vec<Mutation>, String> {
+        let (store, mut output) = (&self.store, Output::new(Protocol::default()));
+        let source = |key: &Key| {
+            let mut stored = store.fetch(key)?;
+            // A later command may extend a deadline that has passed.
+            stored.entry.deadline = stored.entry.deadline.map(|deadline| deadline.max(Timestamp(now.0 + 1)));
+            Some(stored)
+        };
+        let mut view = store.round_view(now, &source);
+        view.act_as(store.accounts().rights(&Principal::Node, now).permit());
+        view.begin();
+        dispatch(call, &mut view, None, &mut output).map_err(|failure| failure.text().to_owned())?;
+        view.check().map_err(|fault| Failure::from(fault).text().to_owned())?;
+        if let Some(reply) = output.contiguous().filter(|reply| error_code(reply).is_some()) {
+            return Err(String::from_utf8_lossy(&reply[1..]).trim_end().to_owned());
+        }
+        let mut mutations = view.into_mutations();
+        for mutation in &mut mutations {
+            if let Mutation::Command(Command::Set { expiry, .. } | Command::Expire { expiry, .. }) = mutation
+                && let Expiry::After(ttl) = *expiry
+            {
+                *expiry = Expiry::At(now.after(ttl));
+            }
+        }
+        Ok(mutations)
     }
 
     pub(crate) fn entries(&self) -> impl Iterator<Item = (Key, Entry)> {
@@ -63,9 +99,25 @@ impl Offline {
     }
 }
 
-/// The keys that a command declares.
-pub(crate) fn keys(words: &[Vec<u8>]) -> Result<Vec<Vec<u8>>, String> {
-    with_call(words, |call| call.accesses().map(|(_, key)| key.to_vec()).collect())
+/// The keys that a command declares, with its effect on each.
+pub(crate) fn effects(words: &[Vec<u8>]) -> Result<Vec<(Vec<u8>, Effect)>, String> {
+    with_call(words, |Call { spec, request }| {
+        let is_conditional = |at| {
+            ["NX", "XX", "KEEPTTL", "IFEQ", "IFNE", "IFDEQ", "IFDNE"].iter().any(|name| request.is(at, name))
+        };
+        let effect = |access: &str| match spec.name {
+            _ if access.starts_with("RO") => Effect::Reads,
+            _ if access == "OW update" => Effect::Replaces,
+            _ if access == "OW insert" => Effect::Changes,
+            "set" | "getset" if !(3..request.len()).any(is_conditional) => Effect::Replaces,
+            "del" | "unlink" | "getdel" | "rename" | "renamenx" | "move" => Effect::Deletes,
+            _ => Effect::Changes,
+        };
+        let keys = spec
+            .declared_keys()
+            .flat_map(|keys| keys.positions(&request).zip(std::iter::repeat(effect(keys.access))));
+        keys.map(|(at, effect)| (request.word(at).to_vec(), effect)).collect()
+    })
 }
 
 /// The name in the first line of a library; empty if there is none.
@@ -77,5 +129,30 @@ fn with_call<T>(words: &[Vec<u8>], run: impl FnOnce(Call<'_>) -> T) -> Result<T,
     let requests = Requests::of(&words.iter().map(Vec::as_slice).collect::<Vec<_>>());
     let request = requests.iter().next().ok_or("an empty command")?;
     let spec = find(&request).map_err(|failure| failure.text().to_owned())?;
+    if !spec.takes(request.len()) {
+        return Err(Failure::arity(spec.name).text().to_owned());
+    }
     Ok(run(Call { spec, request }))
+}
+
+/// Whether a command has a relative TTL or stores the time. Any other runs at [`NOW`], where no deadline has passed.
+fn reads_the_clock(Call { spec, request }: &Call<'_>) -> bool {
+    let has = |mut at: usize, names: &[&str]| {
+        while at < request.len() && !names.iter().any(|name| request.is(at, name)) {
+            let fields = if request.is(at, "FIELDS") { request.integer(at + 1).unwrap_or(0) } else { 0 };
+            let words =
+                fields.clamp(0, request.len() as i64) as usize * if spec.name == "hsetex" { 2 } else { 1 };
+            at += if words > 0 { 2 + words } else { 1 };
+        }
+        at < request.len()
+    };
+    let first_option = match spec.name {
+        "setex" | "psetex" | "expire" | "pexpire" | "hexpire" | "hpexpire" => return true,
+        "restore" => return request.word(2) != b"0" && !has(4, &["ABSTTL"]),
+        "set" => 3,
+        "getex" | "increx" | "hgetex" | "hsetex" => 2,
+        "msetex" => 2 + 2 * spec.declared_keys().flat_map(|keys| keys.positions(request)).count(),
+        _ => return spec.group == "stream",
+    };
+    has(first_option, &["EX", "PX"])
 }

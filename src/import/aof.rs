@@ -10,12 +10,14 @@ use std::path::{Path, PathBuf};
 use super::error::Error;
 use super::input::{Opened, damaged, failed, open, wrong};
 use super::options::Progress;
-use super::server::value::{Words, is, selected};
+use super::replay::{Failures, divide, translate};
+use super::server::store::now_ms;
+use super::server::value::{Words, is, is_any, selected};
 use super::server::write;
 use crate::client::read_command;
 use crate::commands::offline::{self, Offline};
 use crate::disk::{Disk, Real};
-use crate::model::Database;
+use crate::model::{Database, Timestamp};
 use crate::rdb::{self, Head, Item, Visit, payload};
 
 const MANIFEST: &str = ".manifest";
@@ -25,8 +27,9 @@ const MAX_MANIFEST_BYTES: u64 = 64 << 20;
 struct Replay {
     store: Offline,
     libraries: BTreeMap<Vec<u8>, Vec<u8>>,
-    /// The first error for each key, by its database and name.
-    failures: BTreeMap<(u64, Vec<u8>), String>,
+    failures: Failures,
+    /// The first error of each command that may affect any key, such as a script.
+    untracked: BTreeMap<Vec<u8>, String>,
 }
 
 /// The files of an append-only directory or of its manifest, in order. `None` for any other path.
@@ -113,13 +116,16 @@ impl Replay {
                 (head, words.map(<[u8]>::to_vec).to_vec())
             }
             Item::Skipped(head, reason) => {
-                self.failures.insert((head.database, head.key.clone()), reason);
+                self.failures.0.insert((head.database, head.key.clone()), reason);
                 return;
             }
             Item::Library(source) => return self.add_library(source.to_vec()),
             Item::Aux(..) => return,
         };
-        self.run(head.database, &words);
+        // A piece adds to its key, so it must not end the failure of an earlier piece.
+        if self.failures.0.is_empty() || !self.failures.0.contains_key(&(head.database, head.key.clone())) {
+            self.run(head.database, &words);
+        }
         if let Some(deadline) = head.deadline.filter(|_| is_last) {
             self.run(
                 head.database,
@@ -145,12 +151,23 @@ impl Replay {
                 }
             };
             offset += length;
-            let is_end = is(&words, "exec");
-            queued.push(words);
+            if is(&words, "select") && selected(&words).is_none() {
+                return Err(wrong(
+                    path,
+                    Error::Corrupt,
+                    &format!("an invalid SELECT ends at offset {offset}"),
+                ));
+            }
+            let is_end = is_any(&words, "exec discard");
+            if is(&words, "discard") {
+                queued.clear()
+            } else {
+                queued.push(words)
+            }
             if is_end || !is(&queued[0], "multi") {
                 for words in queued.drain(..) {
                     database = selected(&words).unwrap_or(database);
-                    self.run(database, &words);
+                    translate(words).into_iter().for_each(|words| self.run(database, &words));
                 }
                 whole = offset;
             }
@@ -159,19 +176,32 @@ impl Replay {
     }
 
     fn run(&mut self, database: u64, words: &[Vec<u8>]) {
-        if words.is_empty() || ["multi", "exec", "select", "script"].iter().any(|name| is(words, name)) {
-            return;
+        let error = self.execute(database, words).err();
+        if let Some(error) = &error {
+            // The command may be too long, or only one of its keys may be at fault.
+            let parts = divide(words.to_vec(), true);
+            if parts.len() > 1 {
+                return parts.iter().for_each(|part| self.run(database, part));
+            }
+            let has_keys = offline::effects(words).map_or(words.len() > 1, |keys| !keys.is_empty());
+            let is_harmless = is(words, "flushdb") && Database::new(database).is_err();
+            if !(has_keys || is_harmless) || is_any(words, "eval evalsha fcall") {
+                self.untracked.entry(words[0].to_ascii_uppercase()).or_insert_with(|| error.clone());
+            }
         }
-        let result = match Database::new(database) {
-            _ if is(words, "function") => self.change_libraries(&words[1..]),
-            Ok(database) => self.store.run(database, words),
-            Err(_) => Err(write::no_database()),
+        for (database, key) in self.failures.track(database, words, error.as_deref()) {
+            // This fails only for a key that the store cannot have.
+            _ = self.execute(database, &[b"DEL".to_vec(), key]);
+        }
+    }
+
+    fn execute(&mut self, database: u64, words: &[Vec<u8>]) -> Result<(), String> {
+        let database = match Database::new(database) {
+            _ if is(words, "function") => return self.change_libraries(&words[1..]),
+            _ if is_any(words, "flushall swapdb") => Database::DEFAULT,
+            database => database.map_err(|_| write::no_database())?,
         };
-        if let Err(reason) = result {
-            let key = offline::keys(words).ok().and_then(|keys| keys.into_iter().next());
-            let key = key.or_else(|| words.get(1).cloned()).unwrap_or_default();
-            self.failures.entry((database, key)).or_insert(format!("{}: {reason}", words[0].escape_ascii()));
-        }
+        self.store.run(database, words, Timestamp(now_ms()))
     }
 
     fn change_libraries(&mut self, words: &[Vec<u8>]) -> Result<(), String> {
@@ -197,7 +227,11 @@ impl Replay {
 
     fn visit(&self, visit: &mut Visit<'_>) -> Result<(), rdb::Error> {
         self.libraries.values().try_for_each(|source| visit(Item::Library(source)))?;
-        for ((database, key), reason) in &self.failures {
+        for (name, error) in &self.untracked {
+            let reason = format!("{} is skipped, so any key may be wrong: {error}", name.escape_ascii());
+            visit(Item::Skipped(&Head::default(), reason))?;
+        }
+        for ((database, key), reason) in &self.failures.0 {
             visit(Item::Skipped(
                 &Head { database: *database, key: key.clone(), deadline: None },
                 reason.clone(),
@@ -205,7 +239,7 @@ impl Replay {
         }
         for (key, entry) in self.store.entries() {
             let place = (u64::from(key.database().number()), key.as_bytes().to_vec());
-            if !self.failures.contains_key(&place) {
+            if !self.failures.0.contains_key(&place) {
                 rdb::visit_entry(
                     &Head { database: place.0, key: place.1, deadline: entry.deadline },
                     &entry,

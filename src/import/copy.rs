@@ -8,7 +8,7 @@ use super::passes::Passes;
 use super::report::{Omission, Report};
 use super::server::layout::Layout;
 use super::server::store::Store;
-use super::server::value::Words;
+use super::server::value::{Detail, Words};
 use super::server::{libraries, sources};
 use crate::model::Database;
 
@@ -42,6 +42,13 @@ impl Copy {
         })
     }
 
+    /// Prepares the comparison after a replication: the target must have the functions, and no keys of its own.
+    pub(super) fn expect_replica(&mut self) -> Result<(), Error> {
+        self.databases.extend(self.only_database.map_or(0..=Database::COUNT as u32 - 1, |only| only..=only));
+        self.passes.detail = Detail::Replicated;
+        copy_libraries(&mut self.passes)
+    }
+
     pub(super) fn copy(&mut self) -> Result<(), Error> {
         let evicted = self.passes.target.info("stats")?.number("evicted_keys");
         let progress = self.progress;
@@ -56,8 +63,8 @@ impl Copy {
         let progress = self.progress;
         self.each_source(|passes, databases| compare(passes, databases, progress))?;
         for number in &self.databases {
-            if select(&mut self.passes, *number)?.is_none() {
-                self.passes.find_surplus()?;
+            if let Ok(database) = Database::new(*number) {
+                self.passes.find_surplus(database)?;
             }
         }
         Ok(self.passes.take_report())

@@ -32,6 +32,9 @@ pub(crate) enum Error {
     Unavailable(String),
     #[error("{0}; {REPEAT}")]
     UnknownOutcome(String),
+    /// The end was requested while a server was failing.
+    #[error("{0}")]
+    Interrupted(String),
     #[error("{0}")]
     Corrupt(String),
     #[error("{0}")]
@@ -59,6 +62,9 @@ impl Error {
         match self {
             Error::Disconnected(text) | Error::Unavailable(text) | Error::UnknownOutcome(text) => Ok(text),
             error if error.is_unreachable() => Ok(error.to_string()),
+            Error::GuessedPort(error) => {
+                error.into_transient().map_err(|error| Error::GuessedPort(Box::new(error)))
+            }
             error => Err(error),
         }
     }
@@ -108,5 +114,20 @@ impl From<Error> for KeyError {
 impl From<String> for KeyError {
     fn from(text: String) -> KeyError {
         KeyError::Omit(text.into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Goal: a guessed port does not change whether an error is retried.
+    #[test]
+    fn a_guessed_port_keeps_an_error_transient() {
+        let retry = |error| Error::GuessedPort(Box::new(error)).into_transient();
+        assert_eq!(retry(Error::Unavailable("LOADING".to_owned())).unwrap(), "LOADING");
+        assert!(
+            retry(Error::Rejected("NOAUTH".to_owned())).unwrap_err().to_string().ends_with(NAME_THE_PORT)
+        );
     }
 }

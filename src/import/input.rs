@@ -29,7 +29,7 @@ pub(super) fn open(path: &Path, progress: Progress, step: &'static str) -> Resul
         };
         let (start, input) = peek(raw)?;
         if start.starts_with(&GZIP_MAGIC) {
-            peek(Box::new(MultiGzDecoder::new(input)))
+            peek(Box::new(Gzip(MultiGzDecoder::new(input))))
         } else {
             Ok((start, input))
         }
@@ -48,12 +48,27 @@ pub(super) fn damaged(path: &Path, error: &rdb::Error) -> Error {
 }
 
 pub(super) fn failed(path: &Path, error: &io::Error) -> Error {
-    wrong(path, Error::Io, &error.to_string())
+    let variant = if error.kind() == io::ErrorKind::InvalidData { Error::Corrupt } else { Error::Io };
+    wrong(path, variant, &error.to_string())
 }
 
 pub(super) fn wrong(path: &Path, variant: fn(String) -> Error, reason: &str) -> Error {
     let name = if path == Path::new("-") { Path::new("standard input") } else { path };
     variant(format!("{}: {reason}", name.display()))
+}
+
+/// Keeps truncated gzip data apart from the incomplete last command of an append-only file, which is harmless.
+struct Gzip(MultiGzDecoder<Box<dyn BufRead>>);
+
+impl Read for Gzip {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.0.read(buffer).map_err(|error| match error.kind() {
+            io::ErrorKind::UnexpectedEof => {
+                io::Error::new(io::ErrorKind::InvalidData, "the gzip data is truncated")
+            }
+            _ => error,
+        })
+    }
 }
 
 struct Sequential {

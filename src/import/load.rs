@@ -101,6 +101,10 @@ impl<'a> Loader<'a> {
 
     fn take(&mut self, item: Item<'_>) -> Result<(), Error> {
         match item {
+            // A failure that names no key may concern the chosen ones.
+            Item::Skipped(head, reason) if head.key.is_empty() && self.large.is_none() => {
+                self.report.omit_key(head.database, &[], &reason)
+            }
             Item::String(head, _) | Item::Piece(head, _) | Item::Last(head, _) | Item::Skipped(head, _)
                 if !self.is_wanted(head) => {}
             Item::String(head, string) => self.push(head, true, string.to_vec())?,
@@ -218,8 +222,9 @@ impl<'a> Loader<'a> {
         if large.failure.is_none() {
             let payload = payload::encode_piece(piece);
             written = self.admit(head, payload.len()).and_then(|database| {
-                // Imports of different files may run together.
-                let label = format!("{LABEL}:{:016x}", super::server::value::hash(&self.options.source));
+                // Imports of different files or keys may run together.
+                let label =
+                    format!("{LABEL}:{:016x}", super::server::value::hash((&self.options.source, &head.key)));
                 large.copy = self.layout.beside(database, &head.key, &label);
                 self.target.link.call(cmd("RESTORE").arg(&large.copy).arg(0).arg(payload).arg(mode)).map(drop)
             });

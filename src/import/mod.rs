@@ -1,4 +1,4 @@
-//! Copies a Redis or Valkey server, its files, or a backup. `file` and `follow` feed `load`; `copy` uses
+//! Copies a Redis or Valkey server, its files, or a backup. `reader` and `follow` feed `load`; `copy` uses
 //! ordinary commands, and compares the result:
 //!
 //! ```text
@@ -9,6 +9,7 @@
 //! Invariants:
 //! * The source gets only commands that read or replicate.
 //! * A key appears under its name with its whole value and its deadline, or not at all.
+//! * A full target rejects the writes instead of evicting, from feature level 6 on.
 //! * An equal key is skipped, so a second run continues the first.
 //!
 //! `copy` reads no snapshot: it lists the keys that change while it runs.
@@ -22,6 +23,8 @@ mod input;
 mod load;
 mod options;
 mod passes;
+mod reader;
+mod replay;
 mod report;
 mod run;
 mod server;
@@ -29,6 +32,7 @@ pub(crate) mod undo;
 
 pub(crate) use error::{CANNOT_FOLLOW, Error, NAME_THE_PORT};
 pub(crate) use file::from_file;
+pub(crate) use follow::{Ending, NOT_COMPARED, follow};
 pub(crate) use options::{Meter, Notice, Options, Target, Unit};
 pub(crate) use report::{Omission, Report};
 pub(crate) use run::Servers;

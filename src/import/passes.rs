@@ -5,10 +5,10 @@ use std::collections::HashMap;
 use super::error::{Error, KeyError};
 use super::options::Options;
 use super::report::Report;
-use super::server::layout::{Layout, MARK};
+use super::server::layout::{Layout, MARK, is_internal};
 use super::server::link::Reply;
 use super::server::store::{PART_BYTES, Store, now_ms, part_elements};
-use super::server::value::{Entry, Kind, Words, hash};
+use super::server::value::{Detail, Entry, Kind, Words, hash};
 use super::server::write::CONFLICT;
 use super::server::{stream, write};
 use crate::client::{Cmd, ErrorKind, Value, cmd};
@@ -19,6 +19,7 @@ const CLOCK_TOLERANCE_MS: u64 = 2_000;
 
 const CHANGED: &str = "changed during the import; stop the writers, and run it again with --overwrite";
 const DELETED: &str = "deleted from the source during the import, but still in the target";
+const SURPLUS: &str = "only the target has it: delete it there, and run the import again";
 
 /// The last step for a key.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -42,9 +43,10 @@ pub(super) struct Passes {
     pub(super) report: Report,
     pub(super) overwrite: bool,
     pub(super) pattern: Option<String>,
+    pub(super) detail: Detail,
     layout: Layout,
     database: Database,
-    /// The start of the labels of temporary keys. It names the source, so that imports of several shards can run together.
+    /// The start of the labels of temporary keys. It names the source and the pattern, so that imports can run together.
     prefix: String,
     /// The start time and a counter make the names of temporary keys unique.
     started_ms: u64,
@@ -56,12 +58,16 @@ pub(super) struct Passes {
 impl Passes {
     pub(super) fn new(source: Store, target: Store, layout: Layout, options: &Options) -> Passes {
         Passes {
-            prefix: format!("{:016x}:", hash(&source.link.address)),
+            prefix: format!(
+                "{:016x}:",
+                hash(source.link.address.clone() + options.pattern.as_deref().unwrap_or_default())
+            ),
             source,
             target,
             report: Report::default(),
             overwrite: options.overwrite,
             pattern: options.pattern.clone(),
+            detail: Detail::All,
             layout,
             database: Database::DEFAULT,
             started_ms: now_ms(),
@@ -212,15 +218,21 @@ impl Passes {
         Ok(())
     }
 
-    /// Counts the keys that only the target has, and lists those that the source had during the copy.
-    pub(super) fn find_surplus(&mut self) -> Result<(), Error> {
+    /// Counts the keys that only the target has. Lists those that the source had during the copy, or all of a replica.
+    pub(super) fn find_surplus(&mut self, database: Database) -> Result<(), Error> {
+        if let Err(error) = self.target.select(database.number().into()) {
+            return error.into_reason().map(drop);
+        }
+        self.database = database;
+        let is_replica = self.detail == Detail::Replicated;
         let mut cursor = Some("0".to_owned());
         while let Some(mut keys) = self.target.scan(&mut cursor, self.pattern.as_deref().unwrap_or("*"))? {
+            keys.retain(|key| !is_internal(key));
             self.report.only_in_target += keys.iter().filter(|key| self.state(key).is_none()).count() as u64;
-            keys.retain(|key| self.state(key) == Some(State::Visited));
+            keys.retain(|key| self.state(key).map_or(is_replica, |state| state == State::Visited));
             for (key, found) in keys.iter().zip(self.target.look(&keys)?) {
                 if found.is_ok_and(|entry| entry.is_some_and(|entry| !expires_now(&entry))) {
-                    self.list(key, DELETED);
+                    self.list(key, if is_replica { SURPLUS } else { DELETED });
                 }
             }
         }
@@ -249,17 +261,20 @@ impl Passes {
             (Some(one), Some(other)) => one.abs_diff(other) <= tolerance_ms,
             (one, other) => one == other,
         };
-        // The length of a hash may include expired fields.
+        // The length of a hash may include expired fields. A HyperLogLog is small, and has several encodings.
         Ok(has_same_deadline
             && source.kind == target.kind
-            && (source.length == target.length || source.kind == Kind::Hash)
+            && (source.length == target.length
+                || source.kind == Kind::Hash
+                || source.words.is_some() && target.words.is_some())
             && self.has_same_value((key, source), (key, target))?)
     }
 
     /// Ignores the fields of a hash that one side may expire before the other is read.
     fn has_same_value(&mut self, source: (&[u8], &Entry), target: (&[u8], &Entry)) -> Result<bool, KeyError> {
         let horizon_ms = now_ms() + CLOCK_TOLERANCE_MS;
-        Ok(self.source.fingerprint(source, horizon_ms)? == self.target.fingerprint(target, horizon_ms)?)
+        Ok(self.source.fingerprint(source, horizon_ms, self.detail)?
+            == self.target.fingerprint(target, horizon_ms, self.detail)?)
     }
 
     fn list_or_stop(&mut self, key: &[u8], error: KeyError) -> Result<(), Error> {

@@ -1,10 +1,7 @@
-//! Checks both sides of an import from a server, and copies or follows the source.
-
-use std::sync::atomic::AtomicBool;
+//! Checks both sides of an import from a server, and copies the source.
 
 use super::copy::Copy;
-use super::error::{CANNOT_FOLLOW, Error};
-use super::follow;
+use super::error::Error;
 use super::options::Options;
 use super::report::Report;
 use super::server::store::{Info, Store};
@@ -18,12 +15,12 @@ const SLOTS_MOVED: &str = "slots of the Redis Cluster have moved during the impo
 
 /// A source and a target that are fit for an import.
 pub(crate) struct Servers {
-    options: Options,
-    address: Address,
-    source: Store,
-    target: Store,
-    is_cluster: bool,
-    warning: Option<String>,
+    pub(super) options: Options,
+    pub(super) address: Address,
+    pub(super) source: Store,
+    pub(super) target: Store,
+    pub(super) is_cluster: bool,
+    pub(super) warning: Option<String>,
 }
 
 impl Servers {
@@ -55,16 +52,6 @@ impl Servers {
             copy_and_compare(Copy::new(&options, vec![source], target, address.database)?)?
         };
         report.warnings.extend(warning);
-        Ok(report)
-    }
-
-    /// Replicates the source until `is_ending` is set, and compares both sides.
-    pub(crate) fn follow(self, is_ending: &AtomicBool) -> Result<Report, Error> {
-        if self.is_cluster {
-            return Err(Error::Invalid(CANNOT_FOLLOW.to_owned()));
-        }
-        let mut report = follow::run(self.options, self.address, is_ending)?;
-        report.warnings.extend(self.warning);
         Ok(report)
     }
 }

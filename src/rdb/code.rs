@@ -35,10 +35,16 @@ pub(super) const STREAM_4: u8 = 26;
 /// Adds the pending entries that XNACK has released.
 pub(super) const STREAM_5: u8 = 27;
 pub(super) const ARRAY: u8 = 28;
+/// A payload has the names of its template. A file refers to an earlier record.
+pub(super) const HASH_TEMPLATE_LISTPACK: u8 = 29;
+pub(super) const HASH_TEMPLATE_LISTPACK_REFERENCE: u8 = 30;
+pub(super) const HASH_TEMPLATE: u8 = 31;
+pub(super) const HASH_TEMPLATE_REFERENCE: u8 = 32;
 
 /// Kvorum's own type, only in payloads: a kind, and two strings with the elements and the deadlines of a piece.
 pub(super) const PIECE: u8 = 200;
 
+pub(super) const TEMPLATE: u8 = 242;
 /// Valkey: a slot migration in progress. Redis: the metadata that modules attach to the next key.
 pub(super) const EXTENSION: u8 = 243;
 pub(super) const SLOT_INFO: u8 = 244;
@@ -59,7 +65,7 @@ pub(super) const VERSION_COMMON: u16 = 11;
 pub(super) const VERSION_REDIS: u16 = 12;
 pub(super) const VERSION_VALKEY: u16 = 80;
 
-/// The servers that a file is for. Their formats differ in the deadlines of hash fields.
+/// The servers that a file is for. Their formats differ in the deadlines of hash fields, and in listpacks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Dialect {
     /// Redis from 7.2 and every Valkey. With a deadline of a field, only Redis from 7.4 loads it.
@@ -68,4 +74,15 @@ pub(crate) enum Dialect {
     Redis,
     /// Valkey from 9.
     Valkey,
+    /// Redis from 8.8.
+    Redis88,
+    /// Valkey from 9.1.
+    Valkey91,
+}
+
+impl Dialect {
+    /// Whether some lengths in a listpack have a leading zero. Each server accepts only its own form.
+    pub(super) fn pads_lengths(self) -> bool {
+        !matches!(self, Dialect::Redis88 | Dialect::Valkey91)
+    }
 }

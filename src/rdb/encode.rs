@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crc::{Digest, Table};
 
 use super::code::*;
-use super::packed::Listpack;
+use super::packed::{Listpack, has_two_forms};
 use super::stream::COMMON_FIELDS;
 use crate::model::{Database, Kind, Pairs, Score, StreamId, Timestamp};
 use crate::store::{Collection, Entry, Stream, Value};
@@ -26,8 +26,8 @@ impl Writer {
     pub(crate) fn new(dialect: Dialect) -> Writer {
         let magic = match dialect {
             Dialect::Common => format!("REDIS{VERSION_COMMON:04}"),
-            Dialect::Redis => format!("REDIS{VERSION_REDIS:04}"),
-            Dialect::Valkey => format!("VALKEY{VERSION_VALKEY:03}"),
+            Dialect::Redis | Dialect::Redis88 => format!("REDIS{VERSION_REDIS:04}"),
+            Dialect::Valkey | Dialect::Valkey91 => format!("VALKEY{VERSION_VALKEY:03}"),
         };
         Writer { dialect, out: magic.into_bytes(), checksum: CHECKSUM.digest(), database: None }
     }
@@ -50,7 +50,17 @@ impl Writer {
         let code = type_of(&entry.value, self.dialect);
         out.push(code);
         put_string(out, key);
-        put_value(out, code, &entry.value);
+        put_value(out, code, &entry.value, self.dialect);
+    }
+
+    /// Whether this dialect writes the entry in a form that Redis 8.8 and Valkey 9.1 cannot read.
+    pub(crate) fn excludes_newer_servers(&self, entry: &Entry) -> bool {
+        let stream =
+            entry.collection().filter(|one| one.kind() == Kind::Stream && self.dialect.pads_lengths());
+        stream.cloned().map(Stream::new).is_some_and(|stream| {
+            let mut pairs = stream.entries(stream.all()).flat_map(|(_, fields)| fields);
+            pairs.any(|(name, value)| has_two_forms(name) || has_two_forms(value))
+        })
     }
 
     pub(crate) fn buffered_bytes(&self) -> usize {
@@ -79,16 +89,18 @@ pub(super) fn type_of(value: &Value, dialect: Dialect) -> u8 {
         (Kind::Set, _) => SET,
         (Kind::SortedSet, _) => ZSET,
         (Kind::Stream, _) => STREAM_3,
-        (_, Dialect::Valkey) if collection.has_deadlines() => HASH_VALKEY,
+        (_, Dialect::Valkey | Dialect::Valkey91) if collection.has_deadlines() => HASH_VALKEY,
         _ if collection.has_deadlines() => HASH_DEADLINES,
         _ => HASH,
     }
 }
 
-pub(super) fn put_value(out: &mut Vec<u8>, code: u8, value: &Value) {
+pub(super) fn put_value(out: &mut Vec<u8>, code: u8, value: &Value, dialect: Dialect) {
     match value {
         Value::String(string) => put_string(out, string),
-        Value::Collection(stream) if code == STREAM_3 => put_stream(out, &Stream::new(stream.clone())),
+        Value::Collection(stream) if code == STREAM_3 => {
+            put_stream(out, &Stream::new(stream.clone()), dialect)
+        }
         Value::Collection(collection) => put_elements(out, code, collection),
     }
 }
@@ -143,7 +155,7 @@ fn binary_id(id: StreamId) -> [u8; 16] {
     (u128::from(id.millis()) << 64 | u128::from(id.sequence())).to_be_bytes()
 }
 
-fn put_stream(out: &mut Vec<u8>, stream: &Stream) {
+fn put_stream(out: &mut Vec<u8>, stream: &Stream, dialect: Dialect) {
     let mut entries = stream.entries(stream.all()).peekable();
     let (mut nodes, mut count) = (Vec::new(), 0);
     while let Some(first) = entries.next() {
@@ -155,7 +167,7 @@ fn put_stream(out: &mut Vec<u8>, stream: &Stream) {
             node.push(next);
         }
         put_string(&mut nodes, &binary_id(first.0));
-        put_string(&mut nodes, &pack_node(&node));
+        put_string(&mut nodes, &pack_node(&node, dialect));
         count += 1;
     }
     put_length(out, count);
@@ -173,12 +185,12 @@ fn put_stream(out: &mut Vec<u8>, stream: &Stream) {
     }
 }
 
-fn pack_node(entries: &[(StreamId, Pairs<'_>)]) -> Vec<u8> {
+fn pack_node(entries: &[(StreamId, Pairs<'_>)], dialect: Dialect) -> Vec<u8> {
     fn names(fields: Pairs<'_>) -> impl Iterator<Item = &[u8]> {
         fields.map(|(name, _)| name)
     }
     let (first, common) = entries[0];
-    let mut pack = Listpack::default();
+    let mut pack = Listpack::new(dialect.pads_lengths());
     [entries.len(), 0, common.count()].into_iter().for_each(|number| pack.integer(number as i64));
     names(common).for_each(|name| pack.string(name));
     pack.integer(0);

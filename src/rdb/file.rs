@@ -6,9 +6,13 @@ use super::code::*;
 use super::input::Input;
 use super::item::{Error, Head, Item, Visit};
 use super::packed::parse;
+use super::template;
 use super::value::{self, skip_module_data};
 use crate::model::Timestamp;
 use crate::model::limits::MAX_DEADLINE_MS;
+
+/// The length of the mark that follows a snapshot of unknown size in a replication stream.
+pub(crate) const MARK_BYTES: usize = 40;
 
 /// Earlier versions end without a checksum.
 const FIRST_CHECKED_VERSION: u16 = 5;
@@ -37,6 +41,7 @@ pub(crate) fn read(source: &mut dyn Read, visit: &mut Visit<'_>) -> Result<u64, 
                 let (name, value) = (input.string()?, input.string()?);
                 visit(Item::Aux(&name, &value))?;
             }
+            TEMPLATE if version < VERSION_VALKEY => template::register(input)?,
             LIBRARY => visit(Item::Library(&input.string()?))?,
             code @ (IDLE | FREQUENCY | RESIZE | SLOT_INFO | MODULE_AUX | EXTENSION) => {
                 skip(input, code, version)?

@@ -1,14 +1,16 @@
 //! Reads lengths and strings, and keeps the offset and the checksum.
 
+use std::collections::BTreeMap;
 use std::io::{self, Read};
 
+use bytes::Bytes;
 use crc::{Digest, Table};
 
 use super::code::CHECKSUM;
 use super::item::Error;
 
 /// A longer string is skipped. The largest value fits with the framing of a listpack.
-const MAX_STRING_BYTES: u64 = 16 << 20;
+pub(super) const MAX_STRING_BYTES: u64 = 16 << 20;
 
 /// A string is read in steps of this size, so a false length allocates no more.
 const STEP_BYTES: usize = 64 << 10;
@@ -22,6 +24,8 @@ pub(super) struct Input<'a> {
     pub(super) oversized: Option<u64>,
     /// The bytes that may still be decompressed before the input [stops](Error::Stopped).
     pub(super) max_decompressed_bytes: u64,
+    /// The field names of each hash template, as a listpack.
+    pub(super) templates: BTreeMap<u64, Bytes>,
 }
 
 impl<'a> Input<'a> {
@@ -32,6 +36,7 @@ impl<'a> Input<'a> {
             checksum: CHECKSUM.digest(),
             oversized: None,
             max_decompressed_bytes: u64::MAX,
+            templates: BTreeMap::new(),
         }
     }
 

@@ -24,11 +24,12 @@ mod item;
 mod packed;
 pub(crate) mod payload;
 mod stream;
+mod template;
 #[cfg(test)]
 mod tests;
 mod value;
 
 pub(crate) use code::Dialect;
 pub(crate) use encode::Writer;
-pub(crate) use file::{is_rdb, read};
+pub(crate) use file::{MARK_BYTES, is_rdb, read};
 pub(crate) use item::{Error, Head, Item, Piece, Visit, visit_entry};

@@ -14,6 +14,9 @@ use super::item::Error;
 
 const END: u8 = 0xFF;
 
+/// The lengths of a word and its encoding that servers before Redis 8.8 and Valkey 9.1 write with a leading zero.
+const PADDED_LENGTHS: [usize; 3] = [(1 << 14) - 1, (1 << 21) - 1, (1 << 28) - 1];
+
 /// A string, or an integer as text.
 pub(super) type Word<'a> = Cow<'a, [u8]>;
 
@@ -108,7 +111,8 @@ fn listpack_word<'a>(rest: &mut &'a [u8]) -> Option<Word<'a>> {
         0xF1..=0xF4 => text(integer(rest, [2, 3, 4, 8][usize::from(first - 0xF1)])?),
         _ => return None,
     };
-    rest.split_off(..trailer_bytes(before - rest.len()))?;
+    let is_padded = rest.first() == Some(&0);
+    rest.split_off(..trailer_bytes(before - rest.len(), is_padded))?;
     Some(word)
 }
 
@@ -175,9 +179,14 @@ fn integer(rest: &mut &[u8], width: usize) -> Option<i64> {
     Some(i64::from_le_bytes(bytes) >> (64 - 8 * width))
 }
 
-/// The size of the length behind a word. The bounds are those of Redis, which are one below the powers of 128.
-fn trailer_bytes(length: usize) -> usize {
-    1 + [128, 16_383, 2_097_151, 268_435_455].iter().filter(|bound| length >= **bound).count()
+/// The size of the length behind a word, which has seven bits in each byte.
+fn trailer_bytes(length: usize, is_padded: bool) -> usize {
+    1 + length.ilog2() as usize / 7 + usize::from(is_padded && PADDED_LENGTHS.contains(&length))
+}
+
+/// Whether servers differ in how they pack this string. The encoding of a long string has five bytes.
+pub(super) fn has_two_forms(string: &[u8]) -> bool {
+    PADDED_LENGTHS.contains(&(string.len() + 5))
 }
 
 /// Builds a listpack.
@@ -185,9 +194,14 @@ fn trailer_bytes(length: usize) -> usize {
 pub(super) struct Listpack {
     body: Vec<u8>,
     count: usize,
+    pads_lengths: bool,
 }
 
 impl Listpack {
+    pub(super) fn new(pads_lengths: bool) -> Listpack {
+        Listpack { pads_lengths, ..Listpack::default() }
+    }
+
     pub(super) fn integer(&mut self, number: i64) {
         match u8::try_from(number) {
             Ok(small @ ..0x80) => self.push(&[small], &[]),
@@ -209,7 +223,7 @@ impl Listpack {
 
     fn push(&mut self, encoding: &[u8], data: &[u8]) {
         let length = encoding.len() + data.len();
-        let digits = trailer_bytes(length);
+        let digits = trailer_bytes(length, self.pads_lengths);
         self.body.extend_from_slice(encoding);
         self.body.extend_from_slice(data);
         let digit = |at: usize| (length >> (7 * at)) as u8 & 0x7F | u8::from(at + 1 < digits) << 7;

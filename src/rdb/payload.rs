@@ -27,7 +27,7 @@ pub(crate) enum Invalid {
 pub(crate) fn encode(value: &Value) -> Vec<u8> {
     let code = type_of(value, Dialect::Redis);
     let mut out = vec![code];
-    put_value(&mut out, code, value);
+    put_value(&mut out, code, value, Dialect::Redis);
     let version = match code {
         HASH_DEADLINES => VERSION_REDIS,
         STREAM_3 => VERSION_COMMON,
@@ -111,6 +111,15 @@ pub(crate) fn decode_libraries(payload: &[u8]) -> Result<Vec<Vec<u8>>, Invalid> 
         sources.push(source);
     }
     Ok(sources)
+}
+
+/// Redis 8.10 logs `HIMPORT SET` as a RESTORE whose checksum is 0.
+pub(crate) fn add_omitted_checksum(payload: &mut [u8]) {
+    if let Some((checked, checksum)) = payload.split_last_chunk_mut::<8>()
+        && *checksum == [0; 8]
+    {
+        *checksum = CHECKSUM.checksum(checked).to_le_bytes();
+    }
 }
 
 fn read_value(input: &mut Input<'_>, version: u16, visit: &mut Visit<'_>) -> Result<(), Error> {

@@ -115,7 +115,7 @@ proptest! {
     #[test]
     fn changed_payloads_are_safe(
         sample in 0..3_usize,
-        code in prop::option::of(0..30_u8),
+        code in prop::option::of(0..34_u8),
         changes in prop::collection::vec(any::<(prop::sample::Index, u8)>(), 0..4),
     ) {
         let mut body = payload::encode(&samples()[sample]);

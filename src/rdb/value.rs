@@ -4,7 +4,7 @@ use super::code::*;
 use super::input::Input;
 use super::item::{Error, Head, Item, Pieces, Visit};
 use super::packed::{self, Unpack, parse, unpack};
-use super::stream;
+use super::{stream, template};
 use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{Kind, Score};
 
@@ -20,6 +20,10 @@ pub(super) fn read(
     head: &Head,
     visit: &mut Visit<'_>,
 ) -> Result<(), Error> {
+    let has_template = matches!(
+        code,
+        HASH_TEMPLATE | HASH_TEMPLATE_REFERENCE | HASH_TEMPLATE_LISTPACK | HASH_TEMPLATE_LISTPACK_REFERENCE
+    );
     let kind = match code {
         STRING => {
             let string = input.string()?;
@@ -43,6 +47,7 @@ pub(super) fn read(
             Kind::Hash
         }
         HASH_VALKEY if version >= VERSION_VALKEY => Kind::Hash,
+        _ if has_template && version < VERSION_VALKEY => Kind::Hash,
         STREAM_1 | STREAM_2 | STREAM_3 | STREAM_4 | STREAM_5 => Kind::Stream,
         _ => {
             let key = head.key.get(..100).unwrap_or(&head.key).escape_ascii();
@@ -51,6 +56,7 @@ pub(super) fn read(
     };
     let mut pieces = Pieces::new(head, kind, visit);
     match code {
+        _ if has_template => template::read(input, code, &mut pieces)?,
         _ if kind == Kind::Stream => stream::read(input, code, &mut pieces)?,
         LIST_ZIPLIST | ZSET_ZIPLIST | HASH_ZIPLIST => container(input, packed::ziplist, kind, &mut pieces)?,
         SET_LISTPACK | ZSET_LISTPACK | HASH_LISTPACK => {

@@ -26,8 +26,8 @@ pub(crate) struct Import {
     /// directory, a backup, or - for standard input
     #[arg(value_name = "SOURCE")]
     pub(crate) source: String,
-    /// Replace keys that have another value or TTL in the target; with --follow, empty the target if an earlier run cannot
-    /// be continued
+    /// Replace keys that have another value or TTL in the target; with --follow, empty the followed databases and start
+    /// again whenever the stream cannot be continued, even if the source has lost its keys
     #[arg(long)]
     pub(crate) overwrite: bool,
     /// Attach as a replica and apply the writes of the source until Ctrl-C, then compare both sides
@@ -65,7 +65,7 @@ pub(crate) struct Import {
 pub(crate) struct Export {
     /// Output file, or - for standard output
     pub(crate) file: PathBuf,
-    /// The server that will load the file; needed only if hash fields have TTLs
+    /// The server that will load the file; the export tells you if it needs this
     #[arg(long = "for", value_enum, value_name = "SERVER")]
     pub(crate) reader: Option<Reader>,
     /// Convert this backup instead of fetching one
@@ -87,4 +87,10 @@ pub(crate) enum Reader {
     Redis,
     /// Valkey 9 or later
     Valkey,
+    /// Redis 8.8 or later
+    #[value(name = "redis-8.8")]
+    Redis88,
+    /// Valkey 9.1 or later
+    #[value(name = "valkey-9.1")]
+    Valkey91,
 }

@@ -9,6 +9,7 @@ use super::backup::{Arriving, check_free, download};
 use super::files::{failed, of_snapshot};
 use crate::cli::arguments::import::{Export, Reader};
 use crate::cli::exit::{Exit, Failure};
+use crate::cli::key;
 use crate::cli::terminal::figures::grouped;
 use crate::cli::terminal::output;
 use crate::cli::terminal::progress::Progress;
@@ -23,6 +24,9 @@ const PIECE_BYTES: usize = 256 << 10;
 
 const NAME_THE_READER: &str = "a hash has fields with a TTL, which Redis and Valkey store differently: add --for redis \
      (7.4 or later) or --for valkey (9 or later)";
+
+const NAME_THE_VERSION: &str = "has a length that newer servers encode differently, and they crash on this file: for \
+     Redis from 8.8 use --for redis-8.8, and for Valkey from 9.1 use --for valkey-9.1";
 
 pub(crate) fn export(export: &Export) -> Result<Exit, Failure> {
     let Export { file, reader, from, local, force, server } = export;
@@ -42,6 +46,8 @@ pub(crate) fn export(export: &Export) -> Result<Exit, Failure> {
     let dialect = reader.map_or(Dialect::Common, |reader| match reader {
         Reader::Redis => Dialect::Redis,
         Reader::Valkey => Dialect::Valkey,
+        Reader::Redis88 => Dialect::Redis88,
+        Reader::Valkey91 => Dialect::Valkey91,
     });
     if is_piped {
         let to_stdout = |error| failed(Path::new("standard output"), &error);
@@ -87,6 +93,12 @@ fn convert(
                 written = Err(Failure::new(Exit::Usage, NAME_THE_READER));
             }
             Content::Entry(database, key, entry) => {
+                if writer.excludes_newer_servers(&entry) {
+                    let name = key::bytes(key);
+                    output::notice(&format!(
+                        "warning: a field or value of the stream {name} {NAME_THE_VERSION}"
+                    ));
+                }
                 writer.entry(database, key, &entry);
                 keys += 1;
             }

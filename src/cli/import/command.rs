@@ -2,7 +2,7 @@
 
 use std::os::unix::ffi::OsStringExt;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use ureq::http::Uri;
 
@@ -17,17 +17,26 @@ use crate::cli::terminal::interrupt::Interrupt;
 use crate::cli::terminal::progress::Progress;
 use crate::cli::terminal::{input, output};
 use crate::client::{Address, REDIS_PORT, TlsFiles};
-use crate::import::{self, Error, Meter, NAME_THE_PORT, Notice, Options, Report, Servers, Target, Unit};
+use crate::import::{
+    self, Ending, Error, Meter, NAME_THE_PORT, Notice, Options, Report, Servers, Target, Unit,
+};
 use crate::text;
 
 const INVALID_URL: &str = "expected redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE] or rediss://...; \
      percent-encode special characters of the password";
 
+/// After a signal, an import ends without the comparison if it makes no progress toward it for this long.
+const STALL_TIMEOUT: Duration = Duration::from_secs(7);
+
 pub(in crate::cli) fn run(arguments: &Import) -> Result<Exit, Failure> {
     let report = if arguments.source.contains("://") {
         let address = source_address(arguments)?;
-        let servers = Servers::connect(options(arguments, address.database), address)?;
-        if arguments.follow { follow(servers)? } else { servers.copy()? }
+        let options = options(arguments, address.database);
+        if arguments.follow {
+            follow(options, address)?
+        } else {
+            Servers::connect(options, address)?.copy()?
+        }
     } else if arguments.follow {
         return Err(Failure::new(Exit::Usage, import::CANNOT_FOLLOW));
     } else {
@@ -107,24 +116,32 @@ fn beside(server: &Server, base: &str) -> Result<Address, Failure> {
 }
 
 /// The first signal ends the replication and starts the comparison. The second ends the process.
-fn follow(servers: Servers) -> Result<Report, Failure> {
+fn follow(options: Options, address: Address) -> Result<Report, Failure> {
     let fatal = |error: std::io::Error| Failure::of(Exit::Fatal, &error);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(fatal)?;
     runtime.block_on(async {
         let mut interrupt = Interrupt::listen().map_err(fatal)?;
         let (sender, mut result) = tokio::sync::oneshot::channel();
-        let is_ending = Arc::new(AtomicBool::new(false));
-        let flag = Arc::clone(&is_ending);
-        let follow = move || _ = sender.send(servers.follow(&flag));
+        let ending = Arc::new(Ending::default());
+        let shared = Arc::clone(&ending);
+        let follow = move || _ = sender.send(import::follow(&options, &address, &shared));
         std::thread::Builder::new().name("follow".into()).spawn(follow).map_err(fatal)?;
         loop {
             tokio::select! {
                 result = &mut result => return Ok(result.expect("the import does not panic")?),
-                () = interrupt.recv() => if is_ending.swap(true, Ordering::Relaxed) {
-                    return Err(Failure::new(Exit::Interrupted, "interrupted before the comparison has ended"));
+                () = interrupt.recv() => {
+                    if ending.is_requested() {
+                        break;
+                    }
+                    ending.take_progress();
+                    ending.request();
+                }
+                () = tokio::time::sleep(STALL_TIMEOUT), if ending.is_requested() => if !ending.take_progress() {
+                    break;
                 },
             }
         }
+        Err(Failure::new(Exit::Interrupted, import::NOT_COMPARED))
     })
 }
 
@@ -155,6 +172,7 @@ impl From<Error> for Failure {
             Error::Rejected(_) | Error::Unavailable(_) => Exit::Refused,
             Error::Unreachable(_) | Error::Disconnected(_) => Exit::Unreachable,
             Error::UnknownOutcome(_) => Exit::UnknownOutcome,
+            Error::Interrupted(_) => Exit::Interrupted,
             Error::Corrupt(_) => Exit::Damaged,
             Error::Io(_) => Exit::Io,
             Error::GuessedPort(error) => Failure::from(*error).exit,

@@ -37,6 +37,20 @@ const ABSENT: &[(&str, &str)] = &[
     ("sentinel|monitor sentinel|remove sentinel|set sentinel|reset sentinel|config", "Kvorum needs no Sentinel setup: set resp.sentinel_names"),
 ];
 
+/// Further commands and ACL categories of Redis and Valkey, for which there is no advice.
+const OTHERS: &str = "lolwut himport xcfgset xidmprecord xnack @array @json @search @timeseries @bloom @cuckoo @cms @topk \
+     @tdigest";
+
+/// Whether a name of an ACL rule, such as `debug` or `module|load`, stands for commands that Kvorum leaves out.
+pub(crate) fn is_absent(name: &str) -> bool {
+    let (command, subcommand) = name.split_once('|').unwrap_or((name, ""));
+    let has_advice = |subcommand| advice(command.as_bytes(), subcommand).is_some();
+    !name.contains(' ')
+        && (OTHERS.split(' ').any(|other| other == command)
+            || has_advice(None)
+            || has_advice(Some(subcommand.as_bytes())))
+}
+
 /// The advice for a command, or for its subcommand, that the table lacks.
 pub(crate) fn advice(command: &[u8], subcommand: Option<&[u8]>) -> Option<&'static str> {
     let is = |word: &[u8], name: &str| word.eq_ignore_ascii_case(name.as_bytes());

@@ -18,6 +18,6 @@ mod stream;
 mod string;
 mod undo;
 
-pub(crate) use bits::hyperloglog::cardinality;
+pub(crate) use bits::hyperloglog::{cardinality, hyperloglog_registers};
 pub(super) use families::FAMILIES;
 pub(crate) use undo::{Conflict, Offer, Verdict};

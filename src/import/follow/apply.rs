@@ -1,120 +1,278 @@
 //! Turns the commands of the source into scripts that apply each of them once.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
+use super::notices::Notices;
+use super::replica::Position;
+use super::scope::{Scope, select};
 use crate::client::{Cmd, ErrorKind, cmd};
 use crate::commands::offline;
 use crate::import::error::{Error, KeyError};
+use crate::import::replay::{Failures, divide};
 use crate::import::server::layout::Layout;
-use crate::import::server::link::text;
+use crate::import::server::link::{Reply, words};
 use crate::import::server::store::Store;
-use crate::import::server::value::{Words, is};
+use crate::import::server::value::{Words, number};
 use crate::import::server::write;
+use crate::model::limits::{MAX_STAGED_BYTES, MAX_TRANSACTION_BYTES};
 use crate::model::{Database, HashSlot, sha1_hex};
 
-/// The arguments are the last offset, and for each command its offset, database, length and words. Returns the first
-/// error of a command.
+/// The first key has the offset. The arguments are the last offset, the database of the keys, and for each command its
+/// offset, database, length and words. Further keys are lists of more commands, in which a repeated push is harmless.
+/// Returns the offset and the error of each command that has failed.
 pub(super) const SCRIPT: &str = "\
-local done = tonumber(redis.call('GET', KEYS[1]) or 0)
-if tonumber(ARGV[1]) <= done then return end
-redis.call('SET', KEYS[1], ARGV[1])
-local at, count, database, failure = 2, #ARGV
-while at <= count do
-  local last = at + 2 + ARGV[at + 2]
-  if tonumber(ARGV[at]) > done then
-    if ARGV[at + 1] ~= database then
-      database = ARGV[at + 1]
-      redis.call('SELECT', database)
-    end
-    local reply = redis.pcall(unpack(ARGV, at + 3, last))
-    if not failure and type(reply) == 'table' and reply.err then failure = ARGV[at + 3] .. ': ' .. reply.err end
-  end
-  at = last + 1
+local done, database, failures = tonumber(redis.call('GET', KEYS[1]) or 0), ARGV[2], {}
+if tonumber(ARGV[1]) <= done then return failures end
+for part = 2, #KEYS do
+  if redis.call('EXISTS', KEYS[part]) == 0 then return redis.error_reply('ERR a staged part is missing') end
 end
-return failure";
+redis.call('SET', KEYS[1], ARGV[1])
+local function use(wanted)
+  if wanted ~= database then
+    database = wanted
+    redis.call('SELECT', database)
+  end
+end
+local function run(words, at)
+  while words[at] do
+    local offset, last = tonumber(words[at]), at + 2 + words[at + 2]
+    if offset > done then
+      done = offset
+      use(words[at + 1])
+      local reply = redis.pcall(unpack(words, at + 3, last))
+      if type(reply) == 'table' and reply.err then
+        table.insert(failures, words[at])
+        table.insert(failures, reply.err)
+      end
+    end
+    at = last + 1
+  end
+end
+run(ARGV, 3)
+for part = 2, #KEYS do
+  use(ARGV[2])
+  run(redis.call('LRANGE', KEYS[part], 0, -1), 1)
+  use(ARGV[2])
+  redis.call('DEL', KEYS[part])
+  collectgarbage()
+end
+return failures";
 
-/// The label of the key that has the offset of a slot.
-const LABEL: &str = "offset";
-
-/// Lua passes at most 8,000 arguments, so a longer command is divided. The number is even, for pairs.
-const MAX_WORDS: usize = 4_000;
+static SHA: LazyLock<String> = LazyLock::new(|| sha1_hex(SCRIPT.as_bytes()));
 
 /// The maximum for a command that cannot be divided. A longer one would end its script, with the commands after it.
 const MAX_UNDIVIDED_WORDS: usize = 7_900;
 
-/// Commands that end with `FIELDS count`, and the fields or pairs.
-const WITH_FIELDS: [&str; 3] = ["hpexpireat", "hpersist", "hsetex"];
+/// The size of a request, unless it has a single command. Counting [`WORD_BYTES`] also bounds its arguments.
+const PART_BYTES: usize = 1 << 20;
+const WORD_BYTES: usize = 16;
 
-/// Commands with a key and any number of elements or pairs.
-const VARIADIC: [&str; 12] =
-    ["rpush", "lpush", "rpushx", "lpushx", "sadd", "srem", "hset", "hmset", "hdel", "zrem", "pfadd", "xdel"];
+/// A script that times out this often is too slow for the target.
+const MAX_TIMEOUTS: u32 = 2;
 
-const ZADD_OPTIONS: [&str; 5] = ["nx", "xx", "gt", "lt", "ch"];
+const IN_PARTS: &str = "a large transaction or command of the source was applied in parts";
+
+struct Command {
+    offset: u64,
+    database: u64,
+    words: Words,
+}
+
+/// The positions in a batch of the commands of one request.
+#[derive(Clone, Default)]
+struct Part {
+    commands: Vec<usize>,
+    bytes: usize,
+}
 
 /// The commands of some whole transactions.
 #[derive(Default)]
 pub(super) struct Batch {
-    /// The last offset and the further arguments of each script.
-    scripts: BTreeMap<HashSlot, (u64, Words)>,
+    commands: Vec<Command>,
+    /// The parts that have yet to run.
+    slots: BTreeMap<HashSlot, Vec<Part>>,
+    /// By the offset of the command.
+    errors: BTreeMap<u64, String>,
+    timeouts: u32,
     pub(super) bytes: usize,
 }
 
 impl Batch {
-    /// Adds a command that ends at `offset`, and returns its slots.
+    /// Adds a command that ends at `end`, and returns its slots.
     pub(super) fn push(
         &mut self,
         layout: &Layout,
-        offset: u64,
-        database: u64,
+        end: &Position,
         words: Words,
-    ) -> Result<BTreeSet<HashSlot>, KeyError> {
-        let database = Database::new(database).map_err(|_| write::no_database())?;
-        write::check_sizes(&words)?;
-        let mut all = BTreeSet::new();
-        for part in divide(words, layout.is_split()) {
-            if part.len() > MAX_UNDIVIDED_WORDS {
-                let name = part[0].escape_ascii();
-                return Err(
-                    format!("{name} is skipped: it has more than {MAX_UNDIVIDED_WORDS} arguments").into()
-                );
+    ) -> Result<BTreeSet<HashSlot>, Error> {
+        let (divided, mut all) = (divide(words, layout.is_split()), BTreeSet::new());
+        // A command has more bytes than divisions, so each of them gets an offset within it.
+        for (offset, words) in (end.offset + 1 - divided.len() as u64..).zip(divided) {
+            let bytes = size(&words) + WORD_BYTES * (words.len() + 3);
+            match admit(layout, end.database, &words) {
+                Ok(slot) => {
+                    let parts = self.slots.entry(slot).or_default();
+                    let mut part = parts.pop_if(|last| last.bytes + bytes <= PART_BYTES).unwrap_or_default();
+                    part.commands.push(self.commands.len());
+                    part.bytes += bytes;
+                    parts.push(part);
+                    all.insert(slot);
+                }
+                Err(error) => _ = self.errors.insert(offset, error.into_reason()?),
             }
-            let slot = slot_of(layout, database, &part)?;
-            let (last, arguments) = self.scripts.entry(slot).or_default();
-            *last = offset;
-            self.bytes += part.iter().map(|word| word.len() + 16).sum::<usize>();
-            let head = [offset, database.number().into(), part.len() as u64];
-            arguments.extend(head.map(|number| number.to_string().into_bytes()).into_iter().chain(part));
-            all.insert(slot);
+            self.bytes += bytes;
+            self.commands.push(Command { offset, database: end.database, words });
         }
         Ok(all)
     }
 
-    /// Runs the scripts, and returns the errors of commands. It may be repeated after a failure.
-    pub(super) fn run(&self, layout: &Layout, target: &mut Store) -> Result<Vec<String>, Error> {
-        let (sha, mut commands) = (sha1_hex(SCRIPT.as_bytes()), Vec::<Cmd>::new());
-        for (slot, (last, arguments)) in &self.scripts {
-            let (database, key) = layout.in_slot(*slot, LABEL);
-            let database = u32::from(database.number());
+    /// Runs one script for each slot. It may be repeated after a failure.
+    pub(super) fn run(
+        &mut self,
+        scope: &Scope,
+        target: &mut Store,
+        notices: &mut Notices<'_>,
+    ) -> Result<(), KeyError> {
+        let mut commands = Vec::new();
+        for (slot, parts) in &self.slots {
+            let [part] = &parts[..] else { continue };
+            let (database, key) = scope.offset_key(*slot);
             if std::mem::replace(&mut target.database, database) != database {
                 commands.push(cmd("SELECT").arg(database).take());
             }
-            commands.push(cmd("EVALSHA").arg(&sha).arg(1).arg(key).arg(last).arg(arguments).take());
+            commands.push(self.with_commands(self.script(database, &[key], part), part));
         }
-        let replies = target.link.pipeline(&commands)?.into_iter();
-        let replies = replies.collect::<Result<Vec<_>, _>>().map_err(|reason| match reason.kind {
-            // A new connection loads the script again.
-            ErrorKind::NoScript => Error::Unreachable(reason.text),
-            _ => Error::Rejected(reason.text),
-        })?;
-        Ok(replies.into_iter().map(text).filter(|error| !error.is_empty()).collect())
+        target.link.pipeline(&commands)?.into_iter().try_for_each(|reply| self.record(reply))?;
+        self.slots.retain(|_, parts| parts.len() > 1);
+        for (slot, parts) in self.slots.clone() {
+            let (database, key) = scope.offset_key(slot);
+            select(target, database)?;
+            self.run_parts(key, &parts, target, notices)?;
+            self.slots.remove(&slot);
+        }
+        Ok(())
     }
+
+    /// Reports the commands that have failed, and follows their keys.
+    pub(super) fn track(self, failures: &mut Failures, notices: &mut Notices<'_>) {
+        for Command { offset, database, words } in &self.commands {
+            let error = self.errors.get(offset);
+            let left = failures.track(*database, words, error.map(String::as_str));
+            if let Some(error) = error {
+                failures.0.extend(left.into_iter().map(|place| (place, error.clone())));
+                notices.warn(format!("{} is skipped: {error}", words[0].escape_ascii()));
+            }
+        }
+    }
+
+    /// Runs the parts in one script. If the limits of the target forbid that, runs one after the other.
+    fn run_parts(
+        &mut self,
+        key: Vec<u8>,
+        parts: &[Part],
+        target: &mut Store,
+        notices: &mut Notices<'_>,
+    ) -> Result<(), KeyError> {
+        let name = |part: &Part| {
+            let first = self.commands[part.commands[0]].offset;
+            [&key, format!(":{first}-{}", self.last_offset(part)).as_bytes()].concat()
+        };
+        let keys = Vec::from_iter([key.clone()].into_iter().chain(parts.iter().map(name)));
+        let staged = self.run_staged(&keys, parts, target, notices);
+        if !matches!(&staged, Err(KeyError::Stop(error)) if error.is_unreachable()) {
+            target.link.require(cmd("UNLINK").arg(&keys[1..]))?;
+        }
+        let Err(error) = staged else { return Ok(()) };
+        notices.warn(format!("{IN_PARTS}: {}", error.into_reason()?));
+        // A pipeline could apply a part after an earlier one has failed, whose commands would then count as done.
+        for part in parts {
+            let script = self.with_commands(self.script(target.database, &keys[..1], part), part);
+            self.record(target.link.pipeline(&[script])?.remove(0))?;
+            notices.ending.step();
+        }
+        Ok(())
+    }
+
+    fn run_staged(
+        &mut self,
+        keys: &[Vec<u8>],
+        parts: &[Part],
+        target: &mut Store,
+        notices: &Notices<'_>,
+    ) -> Result<(), KeyError> {
+        let commands = parts.iter().flat_map(|part| &part.commands);
+        if self.timeouts >= MAX_TIMEOUTS
+            || commands.map(|at| size(&self.commands[*at].words)).sum::<usize>() > MAX_STAGED_BYTES
+        {
+            return Err("the target cannot write it in one step".to_owned().into());
+        }
+        for (key, part) in keys[1..].iter().zip(parts) {
+            target.link.call(&self.with_commands(cmd("RPUSH").arg(key).take(), part))?;
+            notices.ending.step();
+        }
+        let script = self.script(target.database, keys, &parts[parts.len() - 1]);
+        let replies = target.link.pipeline(&[script]).inspect_err(|_| self.timeouts += 1);
+        notices.ending.step();
+        self.record(replies?.remove(0))
+    }
+
+    fn script(&self, database: u32, keys: &[Vec<u8>], last: &Part) -> Cmd {
+        cmd("EVALSHA").arg(&*SHA).arg(keys.len()).arg(keys).arg(self.last_offset(last)).arg(database).take()
+    }
+
+    fn with_commands(&self, mut request: Cmd, part: &Part) -> Cmd {
+        for Command { offset, database, words } in part.commands.iter().map(|at| &self.commands[*at]) {
+            request.arg(offset).arg(database).arg(words.len()).arg(words);
+        }
+        request
+    }
+
+    fn last_offset(&self, part: &Part) -> u64 {
+        part.commands.last().map_or(0, |at| self.commands[*at].offset)
+    }
+
+    /// Keeps the errors that a script returns.
+    fn record(&mut self, reply: Reply) -> Result<(), KeyError> {
+        let failures = words(reply.map_err(|reason| match reason.kind {
+            // A new connection loads the script again.
+            ErrorKind::NoScript => Error::Unreachable(reason.text).into(),
+            _ => KeyError::Omit(reason),
+        })?);
+        for [offset, error] in failures.as_chunks().0 {
+            let error = format!(
+                "the target replied {}",
+                String::from_utf8_lossy(error).replace(char::is_control, " ")
+            );
+            self.errors.extend(number(offset).map(|offset| (offset, error)));
+        }
+        Ok(())
+    }
+}
+
+pub(super) fn size(words: &[Vec<u8>]) -> usize {
+    words.iter().map(Vec::len).sum()
+}
+
+/// The slot of a command that a script can run.
+fn admit(layout: &Layout, database: u64, words: &Words) -> Result<HashSlot, KeyError> {
+    let database = Database::new(database).map_err(|_| write::no_database())?;
+    write::check_sizes(words)?;
+    if words.len() > MAX_UNDIVIDED_WORDS {
+        return Err(format!("it has more than {MAX_UNDIVIDED_WORDS} arguments").into());
+    }
+    if size(words) > MAX_TRANSACTION_BYTES {
+        return Err(format!("it has more than {MAX_TRANSACTION_BYTES} bytes").into());
+    }
+    slot_of(layout, database, words)
 }
 
 fn slot_of(layout: &Layout, database: Database, words: &Words) -> Result<HashSlot, KeyError> {
     if !layout.is_split() {
         return Ok(HashSlot::TOGETHER);
     }
-    let slots = BTreeSet::from_iter(offline::keys(words)?.iter().map(|key| layout.slot(database, key)));
+    let slots =
+        BTreeSet::from_iter(offline::effects(words)?.iter().map(|(key, _)| layout.slot(database, key)));
     if slots.len() > 1 {
         let message = format!(
             "the source has run {} on keys of several hash slots, which the shards of the target reject: keep those \
@@ -123,35 +281,5 @@ fn slot_of(layout: &Layout, database: Database, words: &Words) -> Result<HashSlo
         );
         return Err(Error::Rejected(message).into());
     }
-    Ok(slots.first().copied().ok_or_else(|| format!("{} has no key", words[0].escape_ascii()))?)
-}
-
-/// Commands with the same effect, none of which is too long or, with several shards, has independent keys.
-fn divide(words: Words, is_split: bool) -> Vec<Words> {
-    let has = |names: &[&str]| names.iter().any(|name| is(&words, name));
-    let (head, step) = if has(&["mset", "msetnx"]) {
-        (1, if is_split { 2 } else { MAX_WORDS })
-    } else if has(&["del", "unlink"]) {
-        (1, if is_split { 1 } else { MAX_WORDS })
-    } else if words.len() <= MAX_WORDS {
-        return vec![words];
-    } else if has(&WITH_FIELDS)
-        && let Some(at) = (2..8).find(|at| is(&words[*at..], "fields"))
-    {
-        let width = if has(&["hsetex"]) { 2 } else { 1 };
-        let counted = |part: &[Vec<u8>]| {
-            [&words[..=at], &[(part.len() / width).to_string().into_bytes()], part].concat()
-        };
-        return words[at + 2..].chunks(MAX_WORDS).map(counted).collect();
-    } else if has(&["zadd"]) {
-        let is_option = |at: &usize| ZADD_OPTIONS.iter().any(|name| is(&words[*at..], name));
-        (2 + (2..).take_while(is_option).count(), MAX_WORDS)
-    } else if has(&["xack"]) {
-        (3, MAX_WORDS)
-    } else if has(&VARIADIC) {
-        (2, MAX_WORDS)
-    } else {
-        return vec![words];
-    };
-    words[head..].chunks(step).map(|part| [&words[..head], part].concat()).collect()
+    Ok(slots.first().copied().ok_or_else(|| "it has no key".to_owned())?)
 }

@@ -19,9 +19,6 @@ const MAX_SILENT_POLLS: u32 = 600;
 
 const BUFFER_BYTES: usize = 512 << 10;
 
-/// The length of the mark that ends a snapshot of unknown size.
-const MARK_BYTES: usize = 40;
-
 const FORBIDDEN: &str = "allow PSYNC and REPLCONF for its user, or stop the writers and run `kvorum import` without \
      --follow";
 
@@ -72,6 +69,10 @@ impl Replica {
             }
             ["+CONTINUE", history] => history.clone_into(&mut replica.position.history),
             ["+CONTINUE"] => {}
+            ["-LOADING" | "-NOMASTERLINK" | "-MASTERDOWN" | "-BUSY", ..] => {
+                let reply = reply[1..].replace(char::is_control, " ");
+                return Err(Error::Unavailable(format!("the source replied {reply}")));
+            }
             _ => {
                 let reply = reply.trim_start_matches('-').replace(char::is_control, " ");
                 return Err(Error::Rejected(format!("the source rejects a replica ({reply}): {FORBIDDEN}")));
@@ -96,7 +97,7 @@ impl Replica {
             error => Error::Corrupt(format!("the snapshot of the source: {error}")),
         })?;
         if length.is_none() {
-            self.reader.read_exact(&mut [0; MARK_BYTES]).map_err(lost)?;
+            self.reader.read_exact(&mut [0; rdb::MARK_BYTES]).map_err(lost)?;
         }
         Ok(())
     }

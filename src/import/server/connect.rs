@@ -12,7 +12,10 @@ pub(crate) fn source(options: &Options, address: &Address) -> Result<Store, Erro
 
 /// Connects to the first node of the target that is reachable.
 pub(crate) fn target(options: &Options, source: Option<&Address>) -> Result<Store, Error> {
-    let open = |node: &Address| open("target", node, &options.target_tls);
+    let open = |node: &Address| {
+        let mut store = open("target", node, &options.target_tls)?;
+        store.forbid_evictions().map(|()| store)
+    };
     let (nodes, cluster) = match (options.find_target)()? {
         Target::Known(nodes) => return first_reachable(nodes.iter().map(open)),
         Target::Guessed { nodes, cluster } => (nodes, cluster),
@@ -55,6 +58,9 @@ fn first_reachable(attempts: impl Iterator<Item = Result<Store, Error>>) -> Resu
     let mut last = Error::Invalid("--url is empty".to_owned());
     for attempt in attempts {
         match attempt {
+            Err(error @ Error::Unavailable(_)) => last = error,
+            // A node that is starting is the better reason: the caller may wait for it.
+            Err(error) if error.is_unreachable() && matches!(last, Error::Unavailable(_)) => {}
             Err(error) if error.is_unreachable() => last = error,
             other => return other,
         }

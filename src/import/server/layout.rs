@@ -60,10 +60,20 @@ impl Layout {
 
     /// A database and a name with `label` in a slot. They depend on nothing but the layout.
     pub(crate) fn in_slot(&self, slot: HashSlot, label: &str) -> (Database, Vec<u8>) {
+        self.in_slot_of(&Database::EACH, slot, label)
+    }
+
+    /// As [`Layout::in_slot`], for the slot of a key in one of these databases.
+    pub(crate) fn in_slot_of(
+        &self,
+        databases: &[Database],
+        slot: HashSlot,
+        label: &str,
+    ) -> (Database, Vec<u8>) {
         let prefixes =
             [&[][..]].into_iter().chain(self.rules.list().iter().map(|rule| &rule.scope.prefix[..]));
         let mut places = prefixes.flat_map(|prefix| {
-            Database::all().map(move |database| (database, self.name(prefix, label, slot)))
+            databases.iter().map(move |database| (*database, self.name(prefix, label, slot)))
         });
         let found = places.find(|(database, name)| self.slot(*database, name) == slot);
         found.expect("the slot is that of a key, so the scope of some rule has it")
@@ -73,6 +83,11 @@ impl Layout {
         let tag = self.tags.get(slot.index()).map(|tag| format!("{{{tag}}}")).unwrap_or_default();
         [prefix, MARK.as_bytes(), label.as_bytes(), tag.as_bytes()].concat()
     }
+}
+
+/// Whether a key belongs to an import.
+pub(crate) fn is_internal(key: &[u8]) -> bool {
+    key.windows(MARK.len()).any(|part| part == MARK.as_bytes())
 }
 
 /// Reads `placement=NAME,database=NUMBER,prefix=HEX`. The number is empty for all databases.

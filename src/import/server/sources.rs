@@ -38,7 +38,7 @@ pub(crate) fn check(source: &Info, target: &Info) -> Result<(), Error> {
 
 pub(crate) fn check_link(source: &Info) -> Result<(), Error> {
     match source.text("master_link_status") {
-        "down" => Err(Error::Rejected(STALE_REPLICA.to_owned())),
+        "down" => Err(Error::Unavailable(STALE_REPLICA.to_owned())),
         _ => Ok(()),
     }
 }

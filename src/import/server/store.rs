@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::link::{Link, Reply, count, items, text, tuple, words};
 use super::stream;
-use super::value::{Entry, Fingerprint, Kind, Words};
+use super::value::{Detail, Entry, Fingerprint, Kind, Words};
 use crate::client::{Cmd, ErrorKind, Value, cmd};
 use crate::clock::{Clock, SystemClock};
 use crate::import::error::{Error, KeyError, Reason};
@@ -67,6 +67,8 @@ pub(crate) struct Store {
     /// Whether it has PEXPIRETIME, as Redis has from 7.0. Otherwise deadlines are computed from TTLs.
     pub(crate) has_deadlines: bool,
     has_field_ttls: bool,
+    /// Whether the writes of this connection may evict keys.
+    may_evict: bool,
     /// The selected database.
     pub(crate) database: u32,
 }
@@ -81,7 +83,7 @@ impl Store {
         };
         let has_deadlines = has("PEXPIRETIME")?;
         let has_field_ttls = has("HPEXPIRETIME")?;
-        Ok(Store { link, has_deadlines, has_field_ttls, database: 0 })
+        Ok(Store { link, has_deadlines, has_field_ttls, may_evict: true, database: 0 })
     }
 
     pub(crate) fn select(&mut self, database: u32) -> Result<(), KeyError> {
@@ -92,9 +94,15 @@ impl Store {
         Ok(())
     }
 
-    /// Fails if the target has evicted more keys than these.
+    /// Makes a full target reject the writes of this connection. Below feature level 6 it cannot.
+    pub(crate) fn forbid_evictions(&mut self) -> Result<(), Error> {
+        self.may_evict = self.link.pipeline(&[cmd("CLIENT").arg("EVICTION").arg("NONE").take()])?[0].is_err();
+        Ok(())
+    }
+
+    /// Fails if this connection may evict, and the target has evicted more keys than these.
     pub(crate) fn check_evictions(&mut self, evicted: u64) -> Result<(), Error> {
-        match self.info("stats")?.number("evicted_keys") > evicted {
+        match self.may_evict && self.info("stats")?.number("evicted_keys") > evicted {
             true => Err(Error::Rejected(EVICTED.to_owned())),
             false => Ok(()),
         }
@@ -111,8 +119,17 @@ impl Store {
 
     /// Deletes keys of the selected database of the target.
     pub(crate) fn remove_matching(&mut self, pattern: &str) -> Result<(), Error> {
+        self.remove_where(pattern, |_| true)
+    }
+
+    pub(crate) fn remove_where(
+        &mut self,
+        pattern: &str,
+        is_chosen: impl Fn(&[u8]) -> bool,
+    ) -> Result<(), Error> {
         let mut cursor = Some("0".to_owned());
-        while let Some(keys) = self.scan(&mut cursor, pattern)? {
+        while let Some(mut keys) = self.scan(&mut cursor, pattern)? {
+            keys.retain(|key| is_chosen(key));
             if !keys.is_empty() {
                 self.link.require(cmd("UNLINK").arg(keys))?;
             }
@@ -240,12 +257,13 @@ impl Store {
         &mut self,
         (key, entry): (&[u8], &Entry),
         horizon_ms: u64,
+        detail: Detail,
     ) -> Result<Fingerprint, KeyError> {
         let mut fingerprint = Fingerprint::default();
         match (&entry.words, entry.kind) {
             (Some(words), kind) => fingerprint.add_words(kind, words),
             (None, Kind::Stream) => {
-                stream::fingerprint(&mut self.link, key, part_elements(entry), &mut fingerprint)?
+                stream::fingerprint(&mut self.link, key, part_elements(entry), detail, &mut fingerprint)?
             }
             (None, kind) => self.parts(key, entry, |words, deadlines| {
                 for (at, element) in words.chunks(kind.width()).enumerate() {

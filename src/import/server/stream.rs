@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use super::link::{Link, bytes, count, field, items, text, tuple, words};
-use super::value::{Fingerprint, Words};
+use super::value::{Detail, Fingerprint, Words};
 use super::write::{check_sizes, send};
 use crate::client::{Cmd, Value, cmd};
 use crate::import::error::KeyError;
@@ -54,7 +54,8 @@ struct Group {
 struct Pending {
     id: Id,
     consumer: Vec<u8>,
-    idle_ms: u64,
+    /// `None` for an entry that XNACK has released.
+    idle_ms: Option<u64>,
     deliveries: u64,
 }
 
@@ -63,17 +64,20 @@ pub(crate) fn fingerprint(
     link: &mut Link,
     key: &[u8],
     step: u64,
+    detail: Detail,
     into: &mut Fingerprint,
 ) -> Result<(), KeyError> {
     let head = head(link, key)?;
     into.add(head.last);
     for group in &head.groups {
         into.add(("group", &group.name, group.delivered));
-        for consumer in &group.consumers {
+        // The consumer with the empty name holds the released entries, which have none in Redis.
+        for consumer in group.consumers.iter().filter(|name| detail == Detail::All && !name.is_empty()) {
             into.add(("consumer", &group.name, consumer));
         }
         for pending in &group.pending {
-            into.add(("pending", &group.name, pending.id, &pending.consumer, pending.deliveries));
+            let deliveries = (detail == Detail::All).then_some(pending.deliveries);
+            into.add(("pending", &group.name, pending.id, &pending.consumer, deliveries));
         }
     }
     let range =
@@ -154,7 +158,8 @@ fn create_group(target: &mut Link, key: &[u8], group: &Group) -> Result<(), KeyE
     let claim = |pending: &Pending| {
         let mut claim = cmd("XCLAIM");
         claim.arg(key).arg(name).arg(&pending.consumer).arg(0).arg(pending.id.to_string());
-        claim.arg("IDLE").arg(pending.idle_ms).arg("RETRYCOUNT").arg(pending.deliveries);
+        claim.arg(if pending.idle_ms.is_some() { "IDLE" } else { "TIME" }).arg(pending.idle_ms.unwrap_or(0));
+        claim.arg("RETRYCOUNT").arg(pending.deliveries);
         claim.arg("FORCE").arg("JUSTID").take()
     };
     let consumers = group.consumers.iter().map(consumer);
@@ -183,7 +188,7 @@ fn group(link: &mut Link, key: &[u8], info: &[Value]) -> Result<Group, KeyError>
         pending.extend(page.into_iter().map(|(id, [_, consumer, idle, deliveries])| Pending {
             id,
             consumer: bytes(consumer),
-            idle_ms: count(&idle).unwrap_or(0),
+            idle_ms: count(&idle),
             deliveries: count(&deliveries).unwrap_or(0),
         }));
         Ok(())

@@ -2,6 +2,8 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
+use crate::commands::hyperloglog_registers;
+
 /// A string, or the elements of a collection as Redis lists them. A field or member precedes its value or score.
 pub(crate) type Words = Vec<Vec<u8>>;
 
@@ -51,6 +53,14 @@ pub(crate) struct Entry {
     pub(crate) words: Option<Words>,
 }
 
+/// The parts of a value that a comparison covers.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Detail {
+    All,
+    /// Redis does not send a replica every new consumer, nor every repeated delivery.
+    Replicated,
+}
+
 /// A hash for each element of a value. It takes 8 bytes an element, whatever their size.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Fingerprint(Vec<u64>);
@@ -66,6 +76,10 @@ impl Fingerprint {
             match (kind, element) {
                 (Kind::List, _) => self.add((self.0.len(), element)),
                 (Kind::SortedSet, [member, score]) => self.add((member, score_bits(score))),
+                // The encoding and the cached count of a HyperLogLog depend on the server.
+                (Kind::String, [string]) if let Some(registers) = hyperloglog_registers(string) => {
+                    self.add(registers)
+                }
                 _ => self.add(element),
             }
         }
@@ -84,9 +98,19 @@ pub(crate) fn is(words: &[Vec<u8>], name: &str) -> bool {
     words.first().is_some_and(|word| word.eq_ignore_ascii_case(name.as_bytes()))
 }
 
+/// Whether the first word is one of these names, which are separated by spaces.
+pub(crate) fn is_any(words: &[Vec<u8>], names: &str) -> bool {
+    let mut names = names.as_bytes().split(|byte| *byte == b' ');
+    words.first().is_some_and(|word| names.any(|name| word.eq_ignore_ascii_case(name)))
+}
+
+pub(crate) fn number(word: &[u8]) -> Option<u64> {
+    str::from_utf8(word).ok()?.parse().ok()
+}
+
 /// The number of the database, if the command is SELECT.
 pub(crate) fn selected(words: &[Vec<u8>]) -> Option<u64> {
-    str::from_utf8(words.get(1).filter(|_| is(words, "select"))?).ok()?.parse().ok()
+    number(words.get(1).filter(|_| is(words, "select"))?)
 }
 
 pub(crate) fn hash(value: impl Hash) -> u64 {

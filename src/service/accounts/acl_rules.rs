@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 
-use crate::commands::{Flags, Spec, all, allows, is_rule_name};
+use crate::commands::{Flags, Spec, all, allows, is_absent, is_rule_name};
 use crate::model::{Access, AllKeys, Channels, Grant, Permissions, Restrictions, Role};
 
 const NOT_A_PREFIX: &str = "Only a prefix followed by one * is supported, such as app:*";
@@ -114,7 +114,8 @@ impl AclUser {
         if name == "@all" {
             self.commands.clear();
         } else if !is_rule_name(name) {
-            return Err("Unknown command or category name in ACL");
+            let holds_already = rule.starts_with('-') && is_absent(name);
+            return if holds_already { Ok(()) } else { Err("Unknown command or category name in ACL") };
         }
         self.commands.retain(|earlier| earlier.get(1..) != Some(name));
         self.commands.push(rule.to_owned());

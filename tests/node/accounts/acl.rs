@@ -41,6 +41,8 @@ fn rules_hold_on_every_path() {
         let mut admin = root(address);
         admin.check(&[
             ("ACL SETUSER app on >app-password ~app:* &* +@all -@dangerous -del -hdel", "OK"),
+            ("ACL SETUSER app -debug -module|load -json.set -lolwut -@search", "OK"),
+            ("ACL SETUSER app -flushal", BAD_RULE),
             ("ACL SETUSER look on >look-password +@read ~*", "OK"),
         ]);
         let mut app = user(address, "app");

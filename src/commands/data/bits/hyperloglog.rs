@@ -30,9 +30,13 @@ fn sketch(string: Option<&Bytes>) -> Result<Sketch<'_>, Failure> {
 
 /// The reply of PFCOUNT for a string. `None` if it is no HyperLogLog.
 pub(crate) fn cardinality(string: &[u8]) -> Option<u64> {
-    let mut registers = [0; REGISTERS];
-    Sketch::parse(string).ok()?.merge_into(&mut registers).ok()?;
-    estimate::count(&registers).try_into().ok()
+    estimate::count(&hyperloglog_registers(string)?).try_into().ok()
+}
+
+/// The contents of a HyperLogLog, whatever its encoding. `None` for any other string.
+pub(crate) fn hyperloglog_registers(string: &[u8]) -> Option<[u8; REGISTERS]> {
+    let (sketch, mut registers) = (Sketch::parse(string).ok()?, [0; REGISTERS]);
+    sketch.merge_into(&mut registers).ok().map(|()| registers)
 }
 
 fn pfadd(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {

@@ -34,6 +34,8 @@ struct Claim<'a> {
     is_forced: bool,
     /// Whether the reply has only ids. Such a claim counts as no delivery.
     has_only_ids: bool,
+    /// Set by the internal option RELEASE, with which `kvorum import` replays XNACK: the change of the deliveries.
+    release: Option<i64>,
     claimed: Vec<StreamId>,
     dropped: Vec<StreamId>,
 }
@@ -48,6 +50,7 @@ impl<'a> Claim<'a> {
             deliveries: None,
             is_forced: false,
             has_only_ids: false,
+            release: None,
             claimed: Vec::new(),
             dropped: Vec::new(),
         })
@@ -73,6 +76,8 @@ impl<'a> Claim<'a> {
                 self.delivered_at = past(number(&mut args, "TIME")?);
             } else if args.option("RETRYCOUNT", 1) {
                 self.deliveries = Some(number(&mut args, "RETRYCOUNT")?).filter(|count| *count >= 0);
+            } else if args.option("RELEASE", 1) {
+                self.release = Some(number(&mut args, "RELEASE")?);
             } else if args.option("LASTID", 1) {
                 last_id = syntax::id(args.word()?)?;
             } else {
@@ -86,16 +91,18 @@ impl<'a> Claim<'a> {
     fn attempt(&mut self, draft: &mut Draft<'_, '_>, id: StreamId) -> Result<(), Failure> {
         let group = self.member.group;
         reply::visit(draft.view, group.len())?;
-        if draft.stream.entry(id).is_none() {
+        let stays_pending = self.release.is_some() && draft.delivery(group, id).is_some();
+        if draft.stream.entry(id).is_none() && !stays_pending {
             self.dropped.extend(draft.release(group, id)?.then_some(id));
             return Ok(());
         }
         let earlier = match draft.delivery(group, id) {
             Some((last, _)) if draft.view.now().millis_since(last.at) >= self.min_idle_ms => last.count,
-            None if self.is_forced => 1,
+            None if self.is_forced => i64::from(self.release.is_none()),
             _ => return Ok(()),
         };
-        let count = self.deliveries.unwrap_or(earlier.saturating_add(i64::from(!self.has_only_ids)));
+        let added = self.release.unwrap_or(i64::from(!self.has_only_ids));
+        let count = self.deliveries.unwrap_or(earlier.saturating_add(added).max(0));
         self.claimed.push(id);
         draft.assign(self.member, id, Delivery { at: self.delivered_at, count })
     }

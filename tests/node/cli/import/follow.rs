@@ -1,11 +1,9 @@
 //! `import --follow` beside a writer.
 
-use std::process::{Child, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use rustix::process::{Pid, Signal, kill_process};
-
 use super::contents::{REDIS_8, Real, VALKEY_9, assert_same, fill, node, succeed};
+use super::follower::{Follower, position};
 use crate::harness::cluster::leader_of;
 use crate::harness::link::Link;
 use crate::harness::replies::words;
@@ -14,37 +12,6 @@ use crate::harness::{eventually, shards};
 const OPTIONS: [&str; 2] = ["--repl-backlog-size", "100mb"];
 
 const SCRIPT: &str = "redis.call('incr', '{t}a') redis.call('rpush', '{t}b', 'x')";
-
-/// Kills the import when a test fails.
-struct Follower(Child);
-
-impl Follower {
-    fn start(real: &Real, urls: &str) -> Follower {
-        let mut command =
-            real.workspace.command(&format!("import redis://{} --follow --json --url {urls}", real.address));
-        Follower(command.stdout(Stdio::piped()).stderr(Stdio::inherit()).spawn().unwrap())
-    }
-
-    /// Ends the import. The stream alone must have made both sides equal.
-    fn end(self) {
-        self.end_with_warnings("");
-    }
-
-    fn end_with_warnings(mut self, list: &str) {
-        kill_process(Pid::from_child(&self.0), Signal::INT).unwrap();
-        let report = std::io::read_to_string(self.0.stdout.take().unwrap()).unwrap();
-        assert!(
-            self.0.wait().unwrap().success() && report.contains(&format!(r#""warnings":[{list}]"#)),
-            "{report}"
-        );
-    }
-}
-
-impl Drop for Follower {
-    fn drop(&mut self) {
-        let _ = (self.0.kill(), self.0.wait());
-    }
-}
 
 /// Runs `faults` while a client writes. It ends the writer even if `faults` panics.
 fn beside_a_writer<T>(real: &Real, faults: impl FnOnce() -> T) -> T {
@@ -69,10 +36,6 @@ fn beside_a_writer<T>(real: &Real, faults: impl FnOnce() -> T) -> T {
 
 fn link_to(real: &Real) -> Link {
     Link::to_address(real.address)
-}
-
-fn position(target: &mut Link) -> String {
-    target.calls(&["SELECT 15", "GET kvorum-import:position", "SELECT 0"]).remove(1)
 }
 
 /// Waits until the target has the writes that the source has now, and some more.
@@ -156,8 +119,7 @@ fn one_database_is_followed() {
     let mut ours = Link::to_node(&mut node);
     let writes = ["SELECT 0", "INCR other", "SELECT 2", "INCR counter"];
     succeed(&mut real.link, &writes);
-    let follower = Follower::start(&real, &format!("redis://{} --database 2", node.redis_address()));
-    eventually("the snapshot is loaded", || position(&mut ours).contains(' ').then_some(()));
+    let follower = Follower::attached(&real, &mut node, "--database 2");
     succeed(&mut real.link, &writes);
     follower.end();
     ours.check(&[("DBSIZE", "0"), ("SELECT 2", "OK"), ("GET counter", "2")]);
@@ -174,5 +136,7 @@ fn an_overlong_command_stops_no_other() {
     let wide = format!("XADD wide * {}", words(5_000, |n| format!("{n} v")));
     succeed(&mut real.link, &["MULTI", &wide, "INCR after", "DEL wide", "EXEC"]);
     eventually("the next command applies", || (ours.call("GET after") == "1").then_some(()));
-    follower.end_with_warnings(r#""XADD is skipped: it has more than 7900 arguments""#);
+    assert!(
+        follower.interrupt(0).contains(r#""warnings":["XADD is skipped: it has more than 7900 arguments"]"#)
+    );
 }

@@ -67,12 +67,23 @@ fn a_shard_is_copied() {
     assert_eq!(counts(&servers.import("--shard --json", 0)), [2, 0, 2]);
 }
 
-/// Goal: a full target ends the import with advice, whether it evicts or rejects writes.
+/// Goal: a full target ends the import with advice and keeps its keys, whatever its policy.
 #[test]
 fn a_full_target_ends_the_import() {
-    let Some(mut servers) = Servers::start(&[], &[("store.max_bytes", "1MiB")]) else { return };
+    let Some(mut servers) =
+        Servers::start(&["--repl-diskless-sync-delay", "0"], &[("store.max_bytes", "1MiB")])
+    else {
+        return;
+    };
     servers.source.call(&format!("MSET {}", words(600, |n| format!("{n} {n:03000}"))));
-    assert!(servers.import("", 5).contains("has evicted keys: raise its limit"));
+    servers.source.call("SAVE");
+    servers.target.calls(&["SELECT 1", "SET live 1"]);
+    let source = format!("redis://{}", servers.source_address);
+    for arguments in [&format!("{source}/0 --follow"), "dump.rdb", &source] {
+        assert!(servers.run(arguments, 5).contains("raise its limit"));
+    }
+    assert_eq!(servers.target.info("stats", "evicted_keys"), 0);
+    servers.target.check(&[("GET live", "1"), ("SELECT 0", "OK")]);
     let configure = |options: &str| {
         servers.workspace.run(&format!("cluster settings {options} --url {}", servers.node.url()), 0);
     };

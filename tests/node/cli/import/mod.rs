@@ -1,10 +1,14 @@
 //! `import`, from a real redis-server.
 
+mod boundaries;
+mod commands;
 mod contents;
 mod copies;
 mod files;
 mod follow;
+mod follower;
 mod limits;
+mod outages;
 mod past;
 mod servers;
 mod sources;

@@ -2,6 +2,7 @@
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::sync::Mutex;
 
 use serde_json::Value;
 
@@ -62,25 +63,42 @@ impl Servers {
     /// The address of a proxy to the source. Before it first passes on the word `trigger`, it calls `act` with a link to
     /// the source. If that returns false, it closes the connection instead.
     pub(super) fn proxy(&self, trigger: &str, act: impl FnOnce(Link) -> bool + Send + 'static) -> SocketAddr {
+        Servers::proxy_to(self.source_address, trigger, act)
+    }
+
+    /// As [`Servers::proxy`], for any source.
+    pub(super) fn proxy_to(
+        source: SocketAddr,
+        trigger: &str,
+        act: impl FnOnce(Link) -> bool + Send + 'static,
+    ) -> SocketAddr {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let (address, source) = (listener.local_addr().unwrap(), self.source_address);
+        let address = listener.local_addr().unwrap();
         let trigger = format!("\r\n{trigger}\r\n");
-        let mut act = Some(act);
-        std::thread::spawn(move || {
-            for mut near in listener.incoming().map_while(Result::ok) {
-                let mut far = TcpStream::connect(source).unwrap();
-                let (mut from, mut to) = (far.try_clone().unwrap(), near.try_clone().unwrap());
-                std::thread::spawn(move || std::io::copy(&mut from, &mut to));
-                let mut piece = vec![0; 1 << 16];
-                while let Ok(length @ 1..) = near.read(&mut piece) {
-                    let due = act.take_if(|_| String::from_utf8_lossy(&piece[..length]).contains(&trigger));
-                    if due.is_some_and(|act| !act(Link::to_address(source))) {
-                        break;
-                    }
-                    far.write_all(&piece[..length]).unwrap();
+        let act = Mutex::new(Some(act));
+        let relay = move |mut near: TcpStream| {
+            let mut far = TcpStream::connect(source).unwrap();
+            let (mut from, mut to) = (far.try_clone().unwrap(), near.try_clone().unwrap());
+            std::thread::spawn(move || std::io::copy(&mut from, &mut to));
+            let mut piece = vec![0; 1 << 16];
+            while let Ok(length @ 1..) = near.read(&mut piece) {
+                let due = act
+                    .lock()
+                    .unwrap()
+                    .take_if(|_| String::from_utf8_lossy(&piece[..length]).contains(&trigger));
+                if due.is_some_and(|act| !act(Link::to_address(source))) {
+                    break;
                 }
-                let _ = (near.shutdown(Shutdown::Both), far.shutdown(Shutdown::Both));
+                far.write_all(&piece[..length]).unwrap();
             }
+            let _ = (near.shutdown(Shutdown::Both), far.shutdown(Shutdown::Both));
+        };
+        std::thread::spawn(move || {
+            std::thread::scope(|scope| {
+                for near in listener.incoming().map_while(Result::ok) {
+                    scope.spawn(|| relay(near));
+                }
+            });
         });
         address
     }

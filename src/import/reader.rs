@@ -1,0 +1,126 @@
+//! Reads the keys of a file: an RDB file, an append-only file or directory, or a backup. It knows no target.
+
+use std::io::{BufRead, Read};
+use std::path::{Path, PathBuf};
+
+use super::aof;
+use super::error::Error;
+use super::input::{Opened, damaged, failed, open, wrong};
+use super::options::{Meter, Progress, Unit};
+use crate::disk::Real;
+use crate::raft::snapshot::{self, Content};
+use crate::rdb::{self, Head, Item, Visit};
+
+/// The start of snapshots and of archives.
+const BACKUP_MAGIC: &[u8] = b"\x89KV";
+
+const PIPED_BACKUP: &str = "a backup must be an uncompressed file: save it first";
+
+const PIPED_COMMANDS: &str = "commands follow the snapshot, so this is an append-only file: save it, and import the \
+     file with --overwrite";
+
+const UNKNOWN: &str = "it is no RDB file, append-only file or backup";
+
+pub(crate) struct Reader<'a> {
+    path: &'a Path,
+    progress: Progress,
+    files: Files,
+}
+
+enum Files {
+    One(Opened),
+    Manifest(Vec<PathBuf>),
+}
+
+impl<'a> Reader<'a> {
+    /// The path `-` is standard input.
+    pub(crate) fn open(path: &'a Path, progress: Progress) -> Result<Reader<'a>, Error> {
+        let files = if path != "-"
+            && let Some(paths) = aof::manifest(path)?
+        {
+            Files::Manifest(paths)
+        } else {
+            Files::One(open(path, progress, "check")?)
+        };
+        Ok(Reader { path, progress, files })
+    }
+
+    /// Yields all keys and libraries, also keys that have expired.
+    pub(crate) fn read(self, warnings: &mut Vec<String>, visit: &mut Visit<'_>) -> Result<(), Error> {
+        let Reader { path, progress, files } = self;
+        let (start, mut input) = match files {
+            Files::Manifest(paths) => return aof::read(&paths, None, progress, warnings, visit),
+            Files::One(opened) => opened,
+        };
+        let is_piped = path == "-";
+        if start.starts_with(BACKUP_MAGIC) {
+            return match is_piped {
+                true => Err(wrong(path, Error::Invalid, PIPED_BACKUP)),
+                false => read_backup(path, progress("load", Unit::Bytes), visit),
+            };
+        }
+        if is_command(&start) {
+            return aof::read(&[path.to_owned()], Some((start, input)), progress, warnings, visit);
+        }
+        if !rdb::is_rdb(&start) {
+            return Err(wrong(path, Error::Corrupt, UNKNOWN));
+        }
+        // A file is checked first, so that a damaged one writes nothing.
+        let read =
+            if is_piped { rdb::read(&mut input, visit) } else { rdb::read(&mut input, &mut |_| Ok(())) };
+        let length = read.map_err(|error| damaged(path, &error))?;
+        match (is_piped, has_commands(path, input, length)?) {
+            (true, true) => Err(wrong(path, Error::Invalid, PIPED_COMMANDS)),
+            (true, false) => Ok(()),
+            (false, true) => aof::read(&[path.to_owned()], None, progress, warnings, visit),
+            (false, false) => rdb::read(&mut open(path, progress, "load")?.1, visit)
+                .map(drop)
+                .map_err(|error| damaged(path, &error)),
+        }
+    }
+}
+
+/// A command, or an annotation such as a timestamp.
+fn is_command(start: &[u8]) -> bool {
+    matches!(start, [b'*' | b'#', ..])
+}
+
+/// Whether commands follow a snapshot that ends at `offset`. Otherwise only the mark of `redis-cli --rdb` and padding may.
+fn has_commands(path: &Path, mut input: Box<dyn BufRead>, offset: u64) -> Result<bool, Error> {
+    let mut start = Vec::new();
+    input
+        .by_ref()
+        .take(rdb::MARK_BYTES as u64)
+        .read_to_end(&mut start)
+        .map_err(|error| failed(path, &error))?;
+    if is_command(&start) {
+        return Ok(true);
+    }
+    if start.len() == rdb::MARK_BYTES && start.iter().all(u8::is_ascii_hexdigit) {
+        start.clear();
+    }
+    for byte in start.as_slice().chain(input).bytes() {
+        if !b"\0\r\n".contains(&byte.map_err(|error| failed(path, &error))?) {
+            let reason = format!(
+                "more data follows the end of the RDB file at offset {offset}: import each file by itself"
+            );
+            return Err(wrong(path, Error::Corrupt, &reason));
+        }
+    }
+    Ok(false)
+}
+
+fn read_backup(path: &Path, mut meter: Meter, visit: &mut Visit<'_>) -> Result<(), Error> {
+    let read = snapshot::read_contents(&Real, path, &mut meter, &mut |content| {
+        let visited = match content {
+            Content::Library(source) => visit(Item::Library(source)),
+            Content::Entry(database, key, entry) => {
+                let head =
+                    Head { database: database.number().into(), key: key.to_vec(), deadline: entry.deadline };
+                rdb::visit_entry(&head, &entry, visit)
+            }
+        };
+        visited.is_ok()
+    });
+    read.map_err(Error::Backup)
+}
