@@ -1,12 +1,12 @@
 //! Checks both sides of an import from a server, and copies the source.
 
 use super::copy::Copy;
-use super::error::Error;
+use super::error::{Error, KeyError};
 use super::options::Options;
 use super::report::Report;
 use super::server::store::{Info, Store};
 use super::server::{connect, sources};
-use crate::client::Address;
+use crate::client::{Address, cmd};
 
 const MAY_EVICT: &str = "the target evicts keys when it is full, and the source does not: for queues and locks, run \
      `kvorum cluster settings --eviction noeviction`";
@@ -26,11 +26,15 @@ pub(crate) struct Servers {
 impl Servers {
     pub(crate) fn connect(options: Options, address: Address) -> Result<Servers, Error> {
         let mut source = connect::source(&options, &address)?;
-        let mut target = connect::target(&options, Some(&address))?;
         let theirs = source.info("default")?;
+        let mut target = connect::target(&options, Some(&address))?;
         let ours = target.info("default")?;
         sources::check(&theirs, &ours)?;
         let is_cluster = sources::is_cluster_node(&theirs);
+        if is_cluster && theirs.text("role") == "slave" && options.shard {
+            source.link.require(&cmd("READONLY"))?;
+        }
+        source.select(address.database.unwrap_or(0)).map_err(KeyError::into_fatal)?;
         let warning = (evicts(&ours) && !evicts(&theirs)).then(|| MAY_EVICT.to_owned());
         Ok(Servers { options, address, source, target, is_cluster, warning })
     }

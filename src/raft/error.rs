@@ -138,7 +138,7 @@ pub enum OpenError {
     #[error("the data directory {0} is in use by another process")]
     Locked(PathBuf),
     /// A file is damaged.
-    #[error("{file} is corrupt at byte {offset}: {what}")]
+    #[error("{file} {}", snapshot::damage(*offset, what))]
     Damaged {
         /// The file.
         file: PathBuf,

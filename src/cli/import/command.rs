@@ -22,7 +22,7 @@ use crate::import::{
 };
 use crate::text;
 
-const INVALID_URL: &str = "expected redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE] or rediss://...; \
+const INVALID_URL: &str = "expected redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE] or rediss://..., without options after a ?; \
      percent-encode special characters of the password";
 
 /// After a signal, an import ends without the comparison if it makes no progress toward it for this long.
@@ -85,7 +85,10 @@ fn find_target(server: &Server, source_database: Option<u32>) -> Result<Target, 
     if server.data_dir.is_some() {
         return Err(Failure::new(Exit::Usage, format!("import cannot use --data-dir: {NAME_THE_PORT}")));
     }
-    if !["redis://", "rediss://"].iter().any(|scheme| text::trim(&server.url).starts_with(scheme)) {
+    if !["redis://", "rediss://", "valkey://", "valkeys://"]
+        .iter()
+        .any(|scheme| text::trim(&server.url).starts_with(scheme))
+    {
         let cluster =
             http::document(server, "GET", "/v1/cluster", None)?["cluster"].as_str().map(str::to_owned);
         let nodes = server.bases()?.iter().map(|(_, base)| beside(server, base)).collect::<Result<_, _>>()?;

@@ -74,6 +74,8 @@ const MAX_TIMEOUTS: u32 = 2;
 const IN_PARTS: &str = "a large transaction or command of the source was applied in parts";
 
 struct Command {
+    /// Commands of one transaction have the same number.
+    unit: u64,
     offset: u64,
     database: u64,
     words: Words,
@@ -95,10 +97,16 @@ pub(super) struct Batch {
     /// By the offset of the command.
     errors: BTreeMap<u64, String>,
     timeouts: u32,
+    units: u64,
     pub(super) bytes: usize,
 }
 
 impl Batch {
+    /// Starts a transaction, or a command outside of any.
+    pub(super) fn begin_unit(&mut self) {
+        self.units += 1;
+    }
+
     /// Adds a command that ends at `end`, and returns its slots.
     pub(super) fn push(
         &mut self,
@@ -122,7 +130,7 @@ impl Batch {
                 Err(error) => _ = self.errors.insert(offset, error.into_reason()?),
             }
             self.bytes += bytes;
-            self.commands.push(Command { offset, database: end.database, words });
+            self.commands.push(Command { unit: self.units, offset, database: end.database, words });
         }
         Ok(all)
     }
@@ -134,21 +142,30 @@ impl Batch {
         target: &mut Store,
         notices: &mut Notices<'_>,
     ) -> Result<(), KeyError> {
-        let mut commands = Vec::new();
+        let (mut commands, mut sent) = (Vec::new(), Vec::new());
         for (slot, parts) in &self.slots {
             let [part] = &parts[..] else { continue };
             let (database, key) = scope.offset_key(*slot);
             if std::mem::replace(&mut target.database, database) != database {
                 commands.push(cmd("SELECT").arg(database).take());
+                sent.push(None);
             }
-            commands.push(self.with_commands(self.script(database, &[key], part), part));
+            commands.push(self.inline_script(database, &key, &part.commands));
+            sent.push(Some(*slot));
         }
-        target.link.pipeline(&commands)?.into_iter().try_for_each(|reply| self.record(reply))?;
-        self.slots.retain(|_, parts| parts.len() > 1);
+        for (slot, reply) in sent.into_iter().zip(target.link.pipeline(&commands)?) {
+            match (slot, self.record(reply)) {
+                (Some(slot), Ok(())) => _ = self.slots.remove(&slot),
+                (Some(_), Err(KeyError::Omit(_))) => {}
+                (_, result) => result?,
+            }
+        }
         for (slot, parts) in self.slots.clone() {
             let (database, key) = scope.offset_key(slot);
             select(target, database)?;
-            self.run_parts(key, &parts, target, notices)?;
+            if parts.len() == 1 || !self.run_whole(&key, &parts, target, notices)? {
+                self.run_in_steps(&key, &parts, target, notices)?;
+            }
             self.slots.remove(&slot);
         }
         Ok(())
@@ -156,7 +173,7 @@ impl Batch {
 
     /// Reports the commands that have failed, and follows their keys.
     pub(super) fn track(self, failures: &mut Failures, notices: &mut Notices<'_>) {
-        for Command { offset, database, words } in &self.commands {
+        for Command { offset, database, words, .. } in &self.commands {
             let error = self.errors.get(offset);
             let left = failures.track(*database, words, error.map(String::as_str));
             if let Some(error) = error {
@@ -166,30 +183,55 @@ impl Batch {
         }
     }
 
-    /// Runs the parts in one script. If the limits of the target forbid that, runs one after the other.
-    fn run_parts(
+    /// Runs the parts in one script. Returns false if the limits of the target forbid that.
+    fn run_whole(
         &mut self,
-        key: Vec<u8>,
+        key: &[u8],
         parts: &[Part],
         target: &mut Store,
         notices: &mut Notices<'_>,
-    ) -> Result<(), KeyError> {
+    ) -> Result<bool, Error> {
         let name = |part: &Part| {
             let first = self.commands[part.commands[0]].offset;
-            [&key, format!(":{first}-{}", self.last_offset(part)).as_bytes()].concat()
+            [key, format!(":{first}-{}", self.last_offset(&part.commands)).as_bytes()].concat()
         };
-        let keys = Vec::from_iter([key.clone()].into_iter().chain(parts.iter().map(name)));
+        let keys = Vec::from_iter([key.to_vec()].into_iter().chain(parts.iter().map(name)));
         let staged = self.run_staged(&keys, parts, target, notices);
         if !matches!(&staged, Err(KeyError::Stop(error)) if error.is_unreachable()) {
             target.link.require(cmd("UNLINK").arg(&keys[1..]))?;
         }
-        let Err(error) = staged else { return Ok(()) };
+        let Err(error) = staged else { return Ok(true) };
         notices.warn(format!("{IN_PARTS}: {}", error.into_reason()?));
-        // A pipeline could apply a part after an earlier one has failed, whose commands would then count as done.
-        for part in parts {
-            let script = self.with_commands(self.script(target.database, &keys[..1], part), part);
-            self.record(target.link.pipeline(&[script])?.remove(0))?;
-            notices.ending.step();
+        Ok(false)
+    }
+
+    /// Runs scripts that shrink until the target accepts them. They end between transactions where they can.
+    ///
+    /// A pipeline could apply a script after an earlier one has failed, whose commands would then count as done.
+    fn run_in_steps(
+        &mut self,
+        key: &[u8],
+        parts: &[Part],
+        target: &mut Store,
+        notices: &mut Notices<'_>,
+    ) -> Result<(), KeyError> {
+        let mut step = usize::MAX;
+        for mut rest in parts.iter().map(|part| &part.commands[..]) {
+            while !rest.is_empty() {
+                let unit = |at: usize| rest.get(at).map(|command| self.commands[*command].unit);
+                let boundary = (1..=step.min(rest.len())).rfind(|at| unit(*at) != unit(at - 1));
+                if boundary.is_none() && parts.len() == 1 {
+                    notices.warn(IN_PARTS.to_owned());
+                }
+                let (now, later) = rest.split_at(boundary.unwrap_or(step));
+                let script = self.inline_script(target.database, key, now);
+                match self.record(target.link.pipeline(&[script])?.remove(0)) {
+                    Ok(()) => rest = later,
+                    Err(KeyError::Omit(_)) if now.len() > 1 => step = now.len() / 2,
+                    Err(error) => return Err(error),
+                }
+                notices.ending.step();
+            }
         }
         Ok(())
     }
@@ -208,28 +250,32 @@ impl Batch {
             return Err("the target cannot write it in one step".to_owned().into());
         }
         for (key, part) in keys[1..].iter().zip(parts) {
-            target.link.call(&self.with_commands(cmd("RPUSH").arg(key).take(), part))?;
+            target.link.call(&self.with_commands(cmd("RPUSH").arg(key).take(), &part.commands))?;
             notices.ending.step();
         }
-        let script = self.script(target.database, keys, &parts[parts.len() - 1]);
+        let script = self.script(target.database, keys, &parts[parts.len() - 1].commands);
         let replies = target.link.pipeline(&[script]).inspect_err(|_| self.timeouts += 1);
         notices.ending.step();
         self.record(replies?.remove(0))
     }
 
-    fn script(&self, database: u32, keys: &[Vec<u8>], last: &Part) -> Cmd {
+    fn inline_script(&self, database: u32, key: &[u8], commands: &[usize]) -> Cmd {
+        self.with_commands(self.script(database, &[key.to_vec()], commands), commands)
+    }
+
+    fn script(&self, database: u32, keys: &[Vec<u8>], last: &[usize]) -> Cmd {
         cmd("EVALSHA").arg(&*SHA).arg(keys.len()).arg(keys).arg(self.last_offset(last)).arg(database).take()
     }
 
-    fn with_commands(&self, mut request: Cmd, part: &Part) -> Cmd {
-        for Command { offset, database, words } in part.commands.iter().map(|at| &self.commands[*at]) {
+    fn with_commands(&self, mut request: Cmd, commands: &[usize]) -> Cmd {
+        for Command { offset, database, words, .. } in commands.iter().map(|at| &self.commands[*at]) {
             request.arg(offset).arg(database).arg(words.len()).arg(words);
         }
         request
     }
 
-    fn last_offset(&self, part: &Part) -> u64 {
-        part.commands.last().map_or(0, |at| self.commands[*at].offset)
+    fn last_offset(&self, commands: &[usize]) -> u64 {
+        commands.last().map_or(0, |at| self.commands[*at].offset)
     }
 
     /// Keeps the errors that a script returns.

@@ -233,6 +233,9 @@ impl<'a> Session<'a> {
             let (start, words) = (replica.position.offset, replica.command()?);
             let end = &replica.position;
             self.notices.ending.step();
+            if transaction.is_none() {
+                batch.begin_unit();
+            }
             if is(&words, "multi") {
                 transaction = Some(Transaction::default());
             } else if is(&words, "exec") && transaction.take().is_some_and(|whole| whole.slots.len() > 1) {
@@ -268,7 +271,7 @@ impl<'a> Session<'a> {
         if let Some(reason) =
             self.on_target(|scope, target, notices| rejection(batch.run(scope, target, notices)))?
         {
-            return self.start_again(&format!("{reason}, so the stream cannot continue"));
+            return self.start_again(&format!("{reason}; remove the cause, and run the import again"));
         }
         batch.track(&mut self.failures, &mut self.notices);
         self.store(&Stage::At(end))

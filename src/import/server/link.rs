@@ -55,6 +55,9 @@ impl Link {
         greeted.map_err(|error| {
             let hint = match is_encrypted {
                 true => "it may need a client certificate",
+                false if role == "target" => {
+                    "give the port of resp.listen, not the HTTP port; if the port uses TLS, write rediss://"
+                }
                 false => "if the port uses TLS, write rediss://",
             };
             let message =

@@ -5,6 +5,10 @@ use std::{fmt, io};
 
 use crate::model::Level;
 
+/// Describes a file that is no snapshot, but is not damaged either.
+pub(super) const RDB_FILE: &str =
+    "a file of Redis or Valkey: start a node without it, and run `kvorum import`";
+
 /// The reason why a snapshot was not written, read or loaded.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
@@ -20,7 +24,7 @@ pub enum Error {
         source: io::Error,
     },
     /// The file is damaged. Use an older one.
-    #[error("{} is corrupt at byte {offset}: {what}", file.display())]
+    #[error("{} {}", file.display(), damage(*offset, what))]
     Corrupt {
         /// The damaged file.
         file: PathBuf,
@@ -66,6 +70,11 @@ pub enum Error {
         /// Its level.
         found: Level,
     },
+}
+
+/// The end of a message that starts with the name of the file.
+pub(crate) fn damage(offset: u64, what: &str) -> String {
+    if what == RDB_FILE { format!("is {what}") } else { format!("is corrupt at byte {offset}: {what}") }
 }
 
 impl Error {

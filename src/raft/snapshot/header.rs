@@ -39,7 +39,7 @@ use std::path::Path;
 
 use bytes::Bytes;
 
-use super::error::Error;
+use super::error::{Error, RDB_FILE};
 use super::wire::Cursor;
 use crate::model::{Eviction, Level, Settings, Timestamp};
 use crate::store::{AccountTotals, Globals, StateHash};
@@ -170,7 +170,8 @@ impl Prefix {
     pub(super) fn decode(bytes: &[u8; PREFIX_BYTES], file: &Path) -> Result<Prefix, Error> {
         let corrupt = |what: &str| Error::corrupt(file, 0, what);
         if !bytes.starts_with(&MAGIC) {
-            return Err(corrupt("it is not a snapshot file"));
+            let is_rdb = bytes.starts_with(b"REDIS") || bytes.starts_with(b"VALKEY");
+            return Err(corrupt(if is_rdb { RDB_FILE } else { "it is not a snapshot file" }));
         }
         let (fields, checksum) = bytes.split_at(PREFIX_BYTES - CHECKSUM_BYTES);
         if crc32c::crc32c(fields).to_le_bytes() != checksum {

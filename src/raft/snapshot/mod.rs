@@ -64,6 +64,7 @@ pub(crate) use arriving::Arriving;
 pub use build::{Built, Progress, build};
 pub(crate) use contents::{Content, read_contents, stream_contents};
 pub use error::Error;
+pub(crate) use error::damage;
 pub use folder::{Folder, Found};
 pub use header::Meta;
 pub use load::Loaded;

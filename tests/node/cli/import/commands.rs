@@ -172,6 +172,9 @@ fn large_transactions_arrive() {
     // The word of 9 MiB cannot be staged.
     let long = format!("SET {{parts}}long {}", "x".repeat(9 << 20));
     succeed(&mut real.link, &["MULTI", "INCR parts", &long, "INCR parts", "DEL {parts}long", "EXEC"]);
+    synchronize(&mut real.link, &mut ours);
+    // The scripts must shrink until they run within this limit.
+    succeed(&mut ours, &["CONFIG SET lua-time-limit 100"]);
     real.link.eval(script, "1 many 45000 1");
     synchronize(&mut real.link, &mut ours);
     let output = follower.interrupt(0);

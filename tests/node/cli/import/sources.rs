@@ -68,3 +68,38 @@ fn unfit_sources_are_explained() {
         real.import(&format!("rediss://{}", silent.local_addr().unwrap()), &mut node, 4).contains("no TLS")
     );
 }
+
+/// Goal: a replica of a Redis Cluster serves as the source of its shard.
+#[test]
+fn a_replica_of_a_cluster_is_copied() {
+    let buses = [(); 2].map(|()| free_port().port().to_string());
+    let start = |bus: &String| Real::start(REDIS_7, &["--cluster-enabled", "yes", "--cluster-port", bus]);
+    let [Some(mut primary), Some(mut replica)] = buses.each_ref().map(start) else { return };
+    let meet = format!("CLUSTER MEET 127.0.0.1 {} {}", replica.address.port(), buses[1]);
+    succeed(&mut primary.link, &["CLUSTER ADDSLOTSRANGE 0 16383", &meet]);
+    let replicate = format!("CLUSTER REPLICATE {}", primary.link.call("CLUSTER MYID"));
+    eventually("the nodes have met", || (replica.link.call(&replicate) == "OK").then_some(()));
+    eventually("the cluster serves", || (primary.link.call("SET a 1") == "OK").then_some(()));
+    eventually("the replica has the key", || {
+        (replica.link.calls(&["READONLY", "GET a"])[1] == "1").then_some(())
+    });
+    let (mut node, _directory) = node();
+    replica.import(&format!("redis://{} --shard", replica.address), &mut node, 0);
+    Link::to_node(&mut node).check(&[("GET a", "1")]);
+}
+
+/// Goal: the URLs and files of an old setup work, or get a message that names the cause.
+#[test]
+fn wrong_urls_and_files_are_explained() {
+    let Some(mut real) = Real::start(VALKEY_9, &[]) else { return };
+    let (mut node, _directory) = node();
+    let source = format!("valkey://{}", real.address);
+    assert!(real.import(&format!("{source}/99"), &mut node, 5).contains("out of range"));
+    assert!(real.import(&format!("{source}/0?socket_timeout=5"), &mut node, 2).contains("without options"));
+    let http = node.url().replace("http", "redis");
+    assert!(real.workspace.run(&format!("import {source} --url {http}"), 4).contains("HTTP port"));
+    real.workspace.run(&format!("import {source} --url valkey://{}", node.redis_address()), 0);
+    real.link.call("SAVE");
+    let start = real.workspace.run("config check --set cluster.restore_from=dump.rdb", 78);
+    assert!(start.contains("kvorum import") && !start.contains("corrupt"), "{start}");
+}
