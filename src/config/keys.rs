@@ -421,6 +421,11 @@ const AFTER_STORE: &[Key] = &[
 
 /// The setting whose name is most like `name`, if one is like it at all.
 pub(super) fn nearest(name: &str) -> Option<&'static str> {
+    let in_redis =
+        SETTINGS.iter().find(|setting| setting.redis_names.contains(&name.replace('_', "-").as_str()));
+    if let Some(seed) = in_redis.and_then(|setting| setting.seed.as_ref()) {
+        return Some(seed.key);
+    }
     let likeness = |key: &Key| {
         let whole = strsim::jaro_winkler(key.name, name);
         // A key without its section, or in the wrong one, is a common slip.
@@ -445,6 +450,8 @@ mod tests {
             ("max_bytes", Some("store.max_bytes")),
             ("wal.durabilty", Some("wal.durability")),
             ("store.heartbeat_ms", Some("raft.heartbeat_ms")),
+            ("maxmemory", Some("store.max_bytes")),
+            ("maxmemory_policy", Some("store.eviction")),
             ("xyzzy.q", None),
         ];
         for (name, meant) in cases {
