@@ -57,6 +57,14 @@ impl Crossing {
         Some(Crossing::of_keys(keys(calls, terms), is_pop || is_divisible(calls, terms)))
     }
 
+    /// The crossing of a transaction with a command on a whole database. It serves plans, which have no view to trace it.
+    pub(crate) fn of_database(rules: &Rules, calls: &[Call<'_>], terms: &Terms) -> Option<Crossing> {
+        let wide = calls.iter().find(|call| call.spec.spread == Spread::Keyspace)?;
+        let crossing = Crossing::of_keys(keys(calls, terms).chain([(wide.request.database, &[][..])]), false);
+        (Target::of(rules, calls, terms) != Target::CrossSlot && !crossing.is_allowed_by(rules))
+            .then_some(crossing)
+    }
+
     pub(crate) fn of_keys<'k>(
         keys: impl Iterator<Item = (Database, &'k [u8])>,
         is_divisible: bool,

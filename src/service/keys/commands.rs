@@ -123,6 +123,11 @@ impl Keys {
         if let Ok(Executed::Evaluated(replies)) = &result {
             self.counters.evaluated(&replies.counts);
             replies.crossings.iter().for_each(|crossing| self.shards.cross_slot.add(crossing.clone()));
+        } else if terms.is_atomic
+            && result.is_ok()
+            && let Some(crossing) = Crossing::of_database(&self.shards.rules(), calls, &terms)
+        {
+            self.shards.cross_slot.add(crossing);
         }
         result
     }

@@ -187,3 +187,13 @@ fn glide_finds_one_master() {
         (masters(&[0, 1], "GlidePy") == [true; 2]).then_some(())
     });
 }
+
+/// Goal: a transaction with a command on a whole database counts once as a request that a second shard would reject.
+#[test]
+fn a_flush_in_a_transaction_crosses_slots() {
+    let directory = tempfile::tempdir().unwrap();
+    let mut node = crate::harness::Node::start_with(directory.path(), &[("resp.listen", "127.0.0.1:0")]);
+    let mut link = Link::to_node(&mut node);
+    link.calls(&["FLUSHDB", "MULTI", "FLUSHDB", "EXEC", "MULTI", "MSET a 1 b 2", "FLUSHDB", "EXEC"]);
+    assert_eq!(node.metric("kvorum_cross_slot_requests_total"), 2.0);
+}
