@@ -66,4 +66,7 @@ async fn old_requests_undo_no_later_write() {
     assert_eq!(delete("warm").0.await.unwrap().status(), 404);
     eventually("the others have gone", || (stays.info("clients", "connected_clients") == 1).then_some(()));
     elsewhere.check(&[("MGET plain transaction unaccepted http1 http2", "[new new new new new]")]);
+    // A reset stream that starts only races with its cancellation, so its key alone would not show that.
+    let deletes = follower.get("/v1/stats").json()["ops"]["delete"].as_u64().unwrap();
+    assert!(deletes <= 4, "{deletes} deletes have started");
 }
