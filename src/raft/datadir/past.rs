@@ -143,7 +143,7 @@ impl Past {
     }
 
     fn proposal(&self, record: Entry) -> Result<Option<Bytes>, OpenError> {
-        let entry = from_record(record).map_err(|error| OpenError::io(&self.directory.wal(), error))?;
+        let entry = from_record(record).map_err(|error| OpenError::io(self.directory.wal(), error))?;
         Ok(if let EntryPayload::Normal(proposal) = entry.payload {
             Some(proposal.bytes().clone())
         } else {
