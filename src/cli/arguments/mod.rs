@@ -9,6 +9,7 @@ pub(super) mod evict;
 pub(super) mod generate;
 pub(super) mod home;
 pub(super) mod import;
+pub(super) mod keys;
 pub(super) mod root;
 pub(super) mod server;
 pub(super) mod shard;

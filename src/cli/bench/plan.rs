@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use crate::auth::Hidden;
 use crate::bench::{self, Common, End, MAX_CONNECTIONS, Plan, Target, Workload};
-use crate::cli::arguments::root::{Bench, Consistency, Protocol};
+use crate::cli::arguments::keys::Consistency;
+use crate::cli::arguments::root::{Bench, Protocol};
 use crate::cli::client::tokens;
 use crate::cli::exit::{Exit, Failure};
 

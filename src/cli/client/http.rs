@@ -11,7 +11,8 @@ use ureq::{Body, BodyReader};
 
 use super::exchange::{Answer, Call};
 use super::{local, tokens};
-use crate::cli::arguments::root::{Consistency, Server};
+use crate::cli::arguments::keys::Consistency;
+use crate::cli::arguments::root::Server;
 use crate::cli::exit::{Exit, Failure};
 use crate::client::{TlsFiles, encoded};
 use crate::text::redact;

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::command::explain_type;
 use super::evict::offer_rule;
-use crate::cli::arguments::root::{self, Del, Get, Incr, Set};
+use crate::cli::arguments::keys::{self, Del, Get, Incr, Set};
 use crate::cli::client::exchange::Call;
 use crate::cli::client::http::{call, consistency, path};
 use crate::cli::exit::{Exit, Failure};
@@ -123,7 +123,7 @@ pub(crate) fn incr(incr: &Incr) -> Result<Exit, Failure> {
 }
 
 /// Prints how long a key has left, or changes it.
-pub(crate) fn ttl(ttl: &root::Ttl) -> Result<Exit, Failure> {
+pub(crate) fn ttl(ttl: &keys::Ttl) -> Result<Exit, Failure> {
     let set_ms = ttl.set.or(ttl.set_ms).map(Ttl::millis);
     let body = set_ms.map(|ttl_ms| json!({ "ttl_ms": ttl_ms }).to_string().into_bytes()).unwrap_or_default();
     let (method, headers) = match (set_ms, ttl.persist) {

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::cli::arguments::root::{Batch, Clear, Keys};
+use crate::cli::arguments::keys::{Batch, Clear, Keys};
 use crate::cli::client::exchange::Call;
 use crate::cli::client::http::{call, consistency};
 use crate::cli::exit::{Exit, Failure};
