@@ -10,18 +10,20 @@ use std::sync::Arc;
 
 use rustix::fs::{Access, access};
 
-use crate::auth::{Hidden, Password};
+use super::first_admin::FirstAdmin;
 use crate::clock::SystemClock;
-use crate::config::Config;
+use crate::config::{Config, Loaded, read_users};
 use crate::disk::{Disk, Real};
 use crate::net::ServerTls;
-use crate::{raft, resp, text};
+use crate::{raft, resp};
 
 /// The key of a setting, and the reason why it is rejected.
 type Rejection = (&'static str, String);
 
 /// Checks the files, the data directory and the listen addresses of a configuration.
-pub(crate) fn check(config: &Config) -> Result<(), Rejection> {
+pub(crate) fn check(loaded: &Loaded) -> Result<(), Rejection> {
+    let config = &loaded.config;
+    let extras = loaded.extras();
     config.export.log_warnings();
     let disk: Arc<dyn Disk> = Arc::new(Real);
     raft::check_files(&disk, &config.peer, config.restore_from.as_ref())?;
@@ -40,8 +42,13 @@ pub(crate) fn check(config: &Config) -> Result<(), Rejection> {
         let load = |files| ServerTls::load(files, &[], Arc::clone(&disk), Arc::new(SystemClock));
         files.cloned().map(load).transpose().map_err(|reason| (key, reason))?;
     }
-    if let Some(admin) = &config.first_admin {
-        admin_password(&admin.password_file).map_err(|reason| ("auth.admin_password_file", reason))?;
+    if let Some(admin) = FirstAdmin::configured(config, &extras) {
+        admin.password().map_err(|reason| (admin.source(), reason))?;
+    }
+    if let Some(directory) = &extras.users_dir {
+        let read = read_users(&Real, directory)
+            .and_then(|users| users.into_values().try_for_each(|user| user.map(drop)));
+        read.map_err(|reason| ("auth.users_dir", reason))?;
     }
     check_data_dir(&disk, &config.data_dir).map_err(|reason| ("data.dir", reason))?;
     check_listeners(config)
@@ -59,15 +66,6 @@ fn check_data_dir(disk: &Arc<dyn Disk>, data_dir: &Path) -> Result<(), String> {
         }
     }
     raft::check_identity(disk, data_dir).map_err(|error| error.to_string())
-}
-
-/// Reads and validates the password of the first admin.
-pub(super) fn admin_password(path: &Path) -> Result<Hidden<String>, String> {
-    let invalid = |reason: &dyn std::fmt::Display| format!("{}: {reason}", path.display());
-    let bytes = text::read(&Real, path).map_err(|error| invalid(&error))?;
-    let password = text::password(&bytes).map_err(|reason| invalid(&reason))?;
-    Password::new(Hidden(password.clone())).map_err(|error| invalid(&error))?;
-    Ok(Hidden(password))
 }
 
 /// Rejects two listeners on one port.

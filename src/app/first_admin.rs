@@ -1,46 +1,73 @@
-//! Creates the admin that a cluster without users begins with, as soon as its password file is usable.
+//! Creates the admin that a cluster without users begins with, as soon as its password is usable.
 
-use std::pin::pin;
-use std::sync::Arc;
+use std::path::PathBuf;
 use std::time::Duration;
 
-use super::check::admin_password;
-use crate::config::FirstAdmin;
-use crate::service::{Gate, Kv};
+use crate::auth::{Hidden, Password};
+use crate::config::{Config, Extras};
+use crate::disk::Real;
+use crate::service::Kv;
+use crate::text;
+
+/// It is no setting, so that `config show` never prints it.
+const VARIABLE: &str = "KVORUM_ADMIN_PASSWORD";
 
 /// Interval between two reads of a file that is missing or invalid.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Tries until the cluster has a user. Returns when `stopped` ends.
-pub(super) async fn create(gate: Arc<Gate>, admin: FirstAdmin, stopped: impl Future<Output = ()>) {
-    let mut stopped = pin!(stopped);
-    if let Ok(kv) = gate.kv() {
-        tokio::select! {
-            () = retry(kv, &admin) => {}
-            () = &mut stopped => return,
-        }
-    }
-    stopped.await;
+#[derive(Clone)]
+pub(super) struct FirstAdmin {
+    name: String,
+    /// Without a file, the password is in [`VARIABLE`].
+    file: Option<PathBuf>,
 }
 
-async fn retry(kv: &Kv, admin: &FirstAdmin) {
-    let mut logged = None;
-    while let Err(error) = attempt(kv, admin).await {
-        if kv.accounts.end_admin_wait() {
-            return;
+impl FirstAdmin {
+    pub(super) fn configured(config: &Config, extras: &Extras) -> Option<FirstAdmin> {
+        let file = config.first_admin.as_ref().map(|admin| admin.password_file.clone());
+        (file.is_some() || !variable().is_empty())
+            .then(|| FirstAdmin { name: extras.admin_name.clone(), file })
+    }
+
+    pub(super) fn source(&self) -> &'static str {
+        if self.file.is_some() { "auth.admin_password_file" } else { VARIABLE }
+    }
+
+    /// Reads and validates the password.
+    pub(super) fn password(&self) -> Result<Hidden<String>, String> {
+        let checked = |text: String| {
+            Password::new(Hidden(text.clone())).map(|_| Hidden(text)).map_err(|error| error.to_string())
+        };
+        let Some(file) = &self.file else { return checked(variable()) };
+        let bytes = text::read(&Real, file).map_err(|error| error.to_string());
+        bytes
+            .and_then(|bytes| checked(text::password(&bytes)?))
+            .map_err(|reason| format!("{}: {reason}", file.display()))
+    }
+
+    /// Tries until the cluster has a user.
+    pub(super) async fn create(&self, kv: &Kv) {
+        let mut logged = None;
+        while let Err(error) = self.attempt(kv).await {
+            if kv.accounts.end_admin_wait() {
+                return;
+            }
+            if logged.as_ref() != Some(&error) {
+                tracing::error!(error, "cannot create the first admin from {}", self.source());
+                logged = Some(error);
+            }
+            tokio::time::sleep(RETRY_INTERVAL).await;
         }
-        if logged.as_ref() != Some(&error) {
-            tracing::error!(error, "cannot create the first admin from auth.admin_password_file");
-            logged = Some(error);
-        }
-        tokio::time::sleep(RETRY_INTERVAL).await;
+    }
+
+    async fn attempt(&self, kv: &Kv) -> Result<(), String> {
+        let admin = self.clone();
+        let read = tokio::task::spawn_blocking(move || admin.password());
+        let password = read.await.map_err(|panic| panic.to_string())??;
+        kv.accounts.begin_with_admin(&self.name, password).await.map_err(|error| error.to_string())
     }
 }
 
-async fn attempt(kv: &Kv, admin: &FirstAdmin) -> Result<(), String> {
-    let file = admin.password_file.clone();
-    let read = tokio::task::spawn_blocking(move || admin_password(&file));
-    let password = read.await.map_err(|panic| panic.to_string())??;
-    let created = kv.accounts.begin_with_admin(&admin.name, password).await;
-    created.map_err(|error| format!("{}: {error}", admin.password_file.display()))
+fn variable() -> String {
+    text::trim(&std::env::var_os(VARIABLE).unwrap_or_default().to_string_lossy()).to_owned()
 }

@@ -15,11 +15,19 @@
 //! if the deadline passes.
 
 mod check;
+mod error;
 mod first_admin;
+mod listeners;
 mod memory;
+mod open;
+mod provision;
 mod reload;
 mod serve;
+mod setup;
+mod warnings;
 
 pub(crate) use check::check;
+pub use error::Error;
 pub use reload::Reread;
-pub use serve::{Error, maintain, serve};
+pub(crate) use serve::serve_as;
+pub use serve::{maintain, serve};

@@ -6,6 +6,7 @@
 use argon2::password_hash::phc;
 use argon2::{Argon2, PasswordHasher, PasswordVerifier};
 use sha2::{Digest, Sha256};
+use subtle::ConstantTimeEq;
 use unicode_normalization::{UnicodeNormalization, is_nfd};
 
 use super::hidden::Hidden;
@@ -21,6 +22,12 @@ const MAX_BYTES: usize = 1_024;
 /// A hash whose password nobody knows. Comparing with it takes as long as with any other.
 const NOBODYS: &str =
     "$argon2id$v=19$m=19456,t=2,p=1$9Ux0m5JPaIPPWpHgUyDGkg$uFb5pBbhV2dxcmZ6e6WHrpDWqWGqPc0P9Z0iFYnBBkI";
+
+/// Precedes the Argon2 hash of a password's SHA-256, which is all that Redis knows of a password. Needs feature level 6.
+const OF_DIGEST: &str = "$sha256";
+
+/// Precedes a bare SHA-256, which is never stored.
+const IN_MEMORY: &str = "$memory$";
 
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
@@ -50,6 +57,30 @@ impl Password {
         if text.0.len() > MAX_BYTES { Err(PasswordError::TooLong) } else { Ok(Password(text)) }
     }
 
+    /// A password of any length.
+    pub(crate) fn unchecked(text: Hidden<String>) -> Password {
+        Password(text)
+    }
+
+    /// A fast hash, for a password that the process has in its configuration anyway.
+    pub(crate) fn hash_in_memory(&self) -> PasswordHash {
+        PasswordHash::new(format!("{IN_MEMORY}{}", self.digest())).expect("a digest is short")
+    }
+
+    /// As [`Password::hash`], if this is the hexadecimal SHA-256 of the password.
+    pub(crate) fn hash_as_digest(&self) -> PasswordHash {
+        PasswordHash::new(format!("{OF_DIGEST}{}", self.hash().as_str())).expect("a hash of Argon2 is short")
+    }
+
+    /// Whether [`Password::hash_as_digest`] has made `kept` of this text.
+    pub(crate) fn is_digest_in(&self, kept: &PasswordHash) -> bool {
+        kept.as_str().strip_prefix(OF_DIGEST).is_some_and(|hash| self.is(PasswordHash::new(hash).as_ref()))
+    }
+
+    fn digest(&self) -> String {
+        format!("{:x}", Sha256::digest(self.as_bytes()))
+    }
+
     /// The bytes, to recognise it by a keyed hash.
     pub fn as_bytes(&self) -> &[u8] {
         self.0.0.as_bytes()
@@ -68,6 +99,12 @@ impl Password {
     /// Whether the password matches `kept`. Takes as long without a hash, so that nobody learns who has an account.
     pub fn is(&self, kept: Option<&PasswordHash>) -> bool {
         let text = kept.map_or(NOBODYS, PasswordHash::as_str);
+        if let Some(digest) = text.strip_prefix(IN_MEMORY) {
+            return self.digest().as_bytes().ct_eq(digest.as_bytes()).into();
+        }
+        if let Some(kept) = kept.filter(|_| text.starts_with(OF_DIGEST)) {
+            return Password(self.digest().into()).is_digest_in(kept);
+        }
         let Ok(hash) = phc::PasswordHash::new(text) else { return false };
         let matches = |text: &String| Argon2::default().verify_password(text.as_bytes(), &hash).is_ok();
         self.encodings().iter().any(matches) && kept.is_some()

@@ -146,7 +146,16 @@ impl From<app::Error> for Failure {
             app::Error::Interrupted => Exit::Interrupted,
             app::Error::Deadline => Exit::Deadline,
         };
-        Failure::of(exit, &error)
+        let mut failure = Failure::of(exit, &error);
+        if let app::Error::Open(raft::OpenError::Io { source, .. }) = &error
+            && source.kind() == std::io::ErrorKind::PermissionDenied
+        {
+            let user = rustix::process::geteuid().as_raw();
+            failure.message += &format!(
+                "; this process runs as user {user}: give it the directory with `chown -R {user} DIR`"
+            );
+        }
+        failure
     }
 }
 

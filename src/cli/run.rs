@@ -9,18 +9,24 @@ use clap::{CommandFactory, FromArgMatches};
 use super::arguments::root::{Arguments, Command};
 use super::commands::{
     accounts, analyze, backup, cluster, command, evict, export, files, generate, keys, lifecycle, many, node,
-    secret, serve, settings, shard, undo, watch,
+    redis_server, secret, serve, settings, shard, undo, watch,
 };
 use super::exit::{Exit, Failure};
 use super::terminal::output;
 use super::{bench, import};
+use crate::config::is_redis_argument;
 use crate::disk::Real;
 use crate::text::{trim, trim_path};
 
 /// Runs the command line of this process, and returns its exit status.
 #[expect(clippy::print_stderr, reason = "this is where the program says why it failed")]
 pub fn run() -> Exit {
-    let matches = with_clean_variables(Arguments::command()).get_matches();
+    let line = redis_server::command_line();
+    if line.get(1).and_then(|first| first.to_str()).is_some_and(is_redis_argument) {
+        output::notice("the flags and the configuration file of Redis follow `kvorum redis-server`");
+        return Exit::Usage;
+    }
+    let matches = with_clean_variables(Arguments::command()).get_matches_from(line);
     let json = wants_json(&matches);
     let arguments = Arguments::from_arg_matches(&matches);
     let arguments = arguments.unwrap_or_else(|error| error.exit());
@@ -68,6 +74,7 @@ fn dispatch(arguments: Arguments) -> Result<Exit, Failure> {
     match arguments.command {
         None => serve::serve(&arguments.settings),
         Some(Command::Serve(settings)) => serve::serve(&settings),
+        Some(Command::RedisServer { arguments }) => redis_server::run(&arguments),
         Some(Command::Get(get)) => keys::get(&get),
         Some(Command::Set(set)) => keys::set(&set),
         Some(Command::Del(del)) => keys::del(&del),

@@ -1,13 +1,17 @@
 //! Runs commands outside a node, for the import.
 
+use tokio::time::Instant;
+
 use super::batch::Call;
 use super::dispatch::dispatch;
+use super::leader::{Leader, ScriptConfig};
 use super::lua;
 use super::protocol::{Failure, Output, Protocol, Requests, error_code};
 use super::table::find;
 use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{
-    Command, Database, Expiry, Key, Level, Mutation, Principal, Round, Settings, Slot, Timestamp, Transaction,
+    Command, Database, Expiry, Key, Level, Mutation, Operation, Principal, RegistryChange, Round, Settings,
+    Slot, Timestamp, Transaction,
 };
 use crate::store::{Effects, Entry, Prebuilt, Store};
 
@@ -53,15 +57,54 @@ impl Offline {
     ) -> Result<(), String> {
         let mutations = with_call(words, |call| {
             let call = Call { request: call.request.in_database(database), ..call };
-            self.evaluate(&call, if reads_the_clock(&call) { present } else { NOW })
+            self.evaluate(&call, None, if reads_the_clock(&call) { present } else { NOW })
         })??;
-        let round = Round { base: self.store.base(), mutations };
-        self.store.apply_round((NOW, &[]), &round, Prebuilt::default(), &mut self.effects);
-        self.effects.clear();
+        self.apply(mutations);
         Ok(())
     }
 
-    fn evaluate(&self, call: &Call<'_>, now: Timestamp) -> Result<Vec<Mutation>, String> {
+    pub(crate) fn add_library(&mut self, source: &[u8]) -> Result<(), String> {
+        let scripts = ScriptConfig::default();
+        let leader = Leader {
+            list: &|_| Default::default(),
+            copies: &|| 0,
+            census: &Default::default(),
+            tap: &Default::default(),
+            turns: &Default::default(),
+            watchdog: &Default::default(),
+            scripts,
+            info: None,
+            called: &Default::default(),
+            deadline: Instant::now() + scripts.max_time,
+        };
+        let words = [b"FUNCTION".to_vec(), b"LOAD".to_vec(), source.to_vec()];
+        self.apply(with_call(&words, |call| self.evaluate(&call, Some(&leader), NOW))??);
+        Ok(())
+    }
+
+    pub(crate) fn register(&mut self, changes: &[RegistryChange]) {
+        for change in changes {
+            let command = Operation::Registry(change.clone()).into();
+            self.store.transact(&Transaction::single(command), &[], &mut self.effects);
+        }
+    }
+
+    pub(crate) fn into_store(self) -> Store {
+        self.store
+    }
+
+    fn apply(&mut self, mutations: Vec<Mutation>) {
+        let round = Round { base: self.store.base(), mutations };
+        self.store.apply_round((NOW, &[]), &round, Prebuilt::default(), &mut self.effects);
+        self.effects.clear();
+    }
+
+    fn evaluate(
+        &self,
+        call: &Call<'_>,
+        leader: Option<&Leader<'_>>,
+        now: Timestamp,
+    ) -> Result<Vec<Mutation>, String> {
         let (store, mut output) = (&self.store, Output::new(Protocol::default()));
         let source = |key: &Key| {
             let mut stored = store.fetch(key)?;
@@ -72,7 +115,7 @@ impl Offline {
         let mut view = store.round_view(now, &source);
         view.act_as(store.accounts().rights(&Principal::Node, now).permit());
         view.begin();
-        dispatch(call, &mut view, None, &mut output).map_err(|failure| failure.text().to_owned())?;
+        dispatch(call, &mut view, leader, &mut output).map_err(|failure| failure.text().to_owned())?;
         view.check().map_err(|fault| Failure::from(fault).text().to_owned())?;
         if let Some(reply) = output.contiguous().filter(|reply| error_code(reply).is_some()) {
             return Err(String::from_utf8_lossy(&reply[1..]).trim_end().to_owned());

@@ -3,6 +3,7 @@
 //! That type and the types of its fields are public and released, so they cannot grow. A new setting gets its row in
 //! `keys.rs` and its field in `raw.rs` like any other, and then a field here, in a crate-private type of its layer.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use super::raw::Raw;
@@ -16,6 +17,10 @@ pub(crate) struct Extras {
     pub(crate) resp: resp::Extras,
     pub(crate) proxies: ProxyProtocol,
     pub(crate) raft: raft::Extras,
+    pub(crate) unix_socket: Option<PathBuf>,
+    pub(crate) unix_socket_mode: u16,
+    pub(crate) admin_name: String,
+    pub(crate) users_dir: Option<PathBuf>,
 }
 
 impl Extras {
@@ -24,8 +29,19 @@ impl Extras {
         let has_balancer = raw.kubernetes.leave
             || !raw.kubernetes.leader_label.is_empty()
             || !raw.proxy_protocol.from.is_empty();
+        let path = |text: &String| (!text.is_empty()).then(|| PathBuf::from(text));
+        let mode = match raw.resp.unix_socket_mode.as_str() {
+            "" | "0" => Some(0o600),
+            digits => u16::from_str_radix(digits, 8).ok().filter(|mode| *mode <= 0o777),
+        };
         Ok(Extras {
+            unix_socket: path(&raw.resp.unix_socket),
+            unix_socket_mode: mode
+                .ok_or_else(|| invalid("resp.unix_socket_mode", "expected octal digits, such as 660"))?,
+            admin_name: raw.auth.admin_name.clone(),
+            users_dir: path(&raw.auth.users_dir),
             resp: resp::Extras {
+                is_protected: false,
                 close_on_unknown_outcome: raw.resp.close_on_unknown_outcome,
                 glide_replicas: raw.resp.glide_replicas && !has_balancer,
                 has_shared_master: match raw.resp.sentinel_master.as_str() {

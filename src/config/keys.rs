@@ -121,6 +121,12 @@ const BEFORE_STORE: &[Key] = &[
         "auto",
         "Listen address for Redis clients; port 0 picks a free port; `auto` uses `127.0.0.1:6379` if it is free; empty disables the listener",
     ),
+    key("resp.unix_socket", "", "Path of a Unix socket for Redis clients"),
+    key(
+        "resp.unix_socket_mode",
+        "",
+        "Octal permissions of `resp.unix_socket`, such as `660`; empty admits only the owner",
+    ),
     key(
         "resp.advertise",
         "",
@@ -393,6 +399,11 @@ const AFTER_STORE: &[Key] = &[
         "auth.admin_password_file",
         "",
         "Password file of the initial admin; if empty, no admin is created (see `kvorum user add`)",
+    ),
+    key(
+        "auth.users_dir",
+        "",
+        "Directory that declares users, with the ACL rules in `NAME.acl` and the password in `NAME.password`",
     ),
     key("auth.session_s", "43200", "Maximum session lifetime"),
     key("auth.idle_s", "7200", "Session idle timeout"),

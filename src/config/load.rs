@@ -65,12 +65,16 @@ impl Loaded {
 }
 
 /// The name, the value and the source of a setting.
-type Found = (String, Value, Origin);
+pub(super) type Found = (String, Value, Origin);
 
 /// Puts the sources together and checks the result.
 pub fn load(sources: &Sources, disk: &dyn Disk) -> Result<Loaded, Error> {
+    load_over(Vec::new(), sources, disk)
+}
+
+/// As [`load`], with settings that every source overrides.
+pub(super) fn load_over(mut found: Vec<Found>, sources: &Sources, disk: &dyn Disk) -> Result<Loaded, Error> {
     let environment = trimmed(&sources.environment, disk);
-    let mut found = Vec::new();
     if let Some(path) = &sources.file {
         found.extend(from_file(path, disk)?);
     }
@@ -189,7 +193,10 @@ fn from_file(path: &Path, disk: &dyn Disk) -> Result<Vec<Found>, Error> {
     let table = File::from_str(&text, FileFormat::Toml).collect().map_err(|error| match error {
         ConfigError::FileParse { cause, .. } => {
             let reason = without_excerpt(&cause.to_string());
-            malformed(format!("{reason}{}", look_alike(&reason, &text).unwrap_or_default()))
+            let is_of_redis = path.extension().is_some_and(|extension| extension == "conf");
+            let hint = look_alike(&reason, &text)
+                .or(is_of_redis.then_some("; for a redis.conf, run `kvorum redis-server FILE`"));
+            malformed(format!("{reason}{}", hint.unwrap_or_default()))
         }
         other => malformed(other.to_string()),
     })?;
@@ -233,6 +240,7 @@ fn from_environment(variables: &[(OsString, OsString)]) -> Result<Vec<Found>, Er
 fn setting_of(variable: &str) -> Option<(&str, &str)> {
     // Versions without these settings reject their regular names and ignore these, so they survive a rollback.
     match variable {
+        "KVORUM_USERS_DIR" => return Some(("auth", "users_dir")),
         "KVORUM_RESP_ADVERTISE" => return Some(("resp", "advertise")),
         "KVORUM_EVICTION_RULES" => return Some(("store", "eviction_rules")),
         "KVORUM_REDELIVER_POPS" => return Some(("store", "redeliver_pops")),

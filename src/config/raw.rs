@@ -63,6 +63,8 @@ pub(super) struct Http {
 pub(super) struct Resp {
     pub(super) listen: String,
     pub(super) advertise: String,
+    pub(super) unix_socket: String,
+    pub(super) unix_socket_mode: String,
     pub(super) cluster_listen: String,
     pub(super) cluster_advertise: String,
     #[serde(deserialize_with = "switch")]
@@ -256,6 +258,7 @@ pub(super) struct Auth {
     pub(super) registered_role: String,
     pub(super) admin_name: String,
     pub(super) admin_password_file: String,
+    pub(super) users_dir: String,
     #[serde(deserialize_with = "whole")]
     pub(super) session_s: u64,
     #[serde(deserialize_with = "whole")]

@@ -21,6 +21,7 @@
 mod ballast;
 mod contract;
 mod faulty;
+mod process;
 mod real;
 mod replace;
 mod socket;
@@ -28,6 +29,8 @@ mod socket;
 pub use ballast::Ballast;
 pub use contract::{Disk, File, Lock, LockError, SECTOR, Space, is_full, is_lack_of_files};
 pub use faulty::{Fault, Faulty, Operation};
+pub(crate) use process::{PidFile, append_to};
 pub use real::Real;
 pub use replace::{TEMPORARY, publish, replace};
+pub(crate) use socket::listen_on;
 pub use socket::{SocketName, connect_at, listen_at};

@@ -18,7 +18,7 @@ use tokio::net::{UnixListener, UnixSocket};
 const MAX_PATH_BYTES: usize = if cfg!(target_os = "linux") { 107 } else { 103 };
 
 /// Most connections that wait to be accepted.
-const BACKLOG: u32 = 64;
+const BACKLOG: u32 = 4_096;
 
 /// The name of a socket on which this process listens. Dropping this removes the name.
 #[derive(Debug)]
@@ -37,6 +37,20 @@ impl Drop for SocketName {
 /// # Errors
 /// The file system has no sockets, or a file with this name exists.
 pub fn listen_at(directory: &Path, name: &str) -> io::Result<(UnixListener, SocketName)> {
+    bind(directory, name, Mode::RUSR | Mode::WUSR)
+}
+
+/// Listens on a socket that no lock guards, so it fails if another process listens there.
+pub(crate) fn listen_on(path: &Path, mode: u16) -> io::Result<(UnixListener, SocketName)> {
+    let parts = path.parent().zip(path.file_name().and_then(|name| name.to_str()));
+    let (directory, name) = parts.ok_or(io::ErrorKind::InvalidFilename)?;
+    if connect_at(directory, name).is_ok() {
+        return Err(io::ErrorKind::AddrInUse.into());
+    }
+    bind(directory, name, Mode::from_raw_mode(mode as _))
+}
+
+fn bind(directory: &Path, name: &str, mode: Mode) -> io::Result<(UnixListener, SocketName)> {
     let path = directory.join(name);
     if fs::symlink_metadata(&path).is_ok_and(|found| found.file_type().is_socket()) {
         fs::remove_file(&path)?;
@@ -46,7 +60,7 @@ pub fn listen_at(directory: &Path, name: &str) -> io::Result<(UnixListener, Sock
     socket.bind(&short.path)?;
     let name = SocketName(path);
     // Restrict the mode before the socket listens, so that no other user can connect.
-    chmod(&short.path, Mode::RUSR | Mode::WUSR)?;
+    chmod(&short.path, mode)?;
     Ok((socket.listen(BACKLOG)?, name))
 }
 

@@ -106,15 +106,26 @@ pub(super) fn read(
     replay.visit(visit).map_err(|error| Error::Corrupt(error.to_string()))
 }
 
+/// The commands that write a key, or a piece of one, to an [`Offline`] store.
+pub(super) fn commands(item: &Item<'_>) -> Vec<Words> {
+    let (head, write) = match item {
+        Item::String(head, string) => (head, vec![b"SET".to_vec(), head.key.clone(), string.to_vec()]),
+        Item::Piece(head, piece) | Item::Last(head, piece) if !piece.elements.is_empty() => {
+            let words = [b"RESTORE", &head.key[..], b"0", &payload::encode_piece(piece), b"APPEND"];
+            (head, words.map(<[u8]>::to_vec).to_vec())
+        }
+        _ => return Vec::new(),
+    };
+    let deadline = head.deadline.filter(|_| !matches!(item, Item::Piece(..)));
+    let expire =
+        deadline.map(|at| vec![b"PEXPIREAT".to_vec(), head.key.clone(), at.0.to_string().into_bytes()]);
+    [write].into_iter().chain(expire).collect()
+}
+
 impl Replay {
     fn load(&mut self, item: Item<'_>) {
-        let is_last = !matches!(item, Item::Piece(..));
-        let (head, words) = match item {
-            Item::String(head, string) => (head, vec![b"SET".to_vec(), head.key.clone(), string.to_vec()]),
-            Item::Piece(head, piece) | Item::Last(head, piece) => {
-                let words = [b"RESTORE", &head.key[..], b"0", &payload::encode_piece(&piece), b"APPEND"];
-                (head, words.map(<[u8]>::to_vec).to_vec())
-            }
+        let head = match item {
+            Item::String(head, _) | Item::Piece(head, _) | Item::Last(head, _) => head,
             Item::Skipped(head, reason) => {
                 self.failures.0.insert((head.database, head.key.clone()), reason);
                 return;
@@ -124,13 +135,7 @@ impl Replay {
         };
         // A piece adds to its key, so it must not end the failure of an earlier piece.
         if self.failures.0.is_empty() || !self.failures.0.contains_key(&(head.database, head.key.clone())) {
-            self.run(head.database, &words);
-        }
-        if let Some(deadline) = head.deadline.filter(|_| is_last) {
-            self.run(
-                head.database,
-                &[b"PEXPIREAT".to_vec(), head.key.clone(), deadline.0.to_string().into_bytes()],
-            );
+            commands(&item).iter().for_each(|words| self.run(head.database, words));
         }
     }
 

@@ -9,7 +9,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, Either};
-use rustix::net::sockopt::set_tcp_keepidle;
+use rustix::net::sockopt::{set_ipv6_v6only, set_tcp_keepidle};
 use tokio::io::{AsyncBufRead, AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::time::timeout;
@@ -41,7 +41,19 @@ pub struct Port {
 impl Port {
     /// Binds a port. With `tls`, it speaks nothing else. Fails if the address is in use or not this machine's.
     pub fn bind(address: SocketAddr, tls: Option<Arc<ServerTls>>) -> io::Result<Port> {
+        Port::bind_with(address, tls, false)
+    }
+
+    /// With `is_one_family`, an IPv6 address takes no IPv4 clients.
+    pub(crate) fn bind_with(
+        address: SocketAddr,
+        tls: Option<Arc<ServerTls>>,
+        is_one_family: bool,
+    ) -> io::Result<Port> {
         let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
+        if is_one_family && address.is_ipv6() {
+            set_ipv6_v6only(&socket, true)?;
+        }
         // Old connections of a killed node must not prevent a start.
         socket.set_reuseaddr(true)?;
         // Accepted connections inherit these two options.

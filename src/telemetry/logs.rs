@@ -1,6 +1,7 @@
 //! Logs, as text or as JSON, with one line for each event.
 
 use std::io;
+use std::path::PathBuf;
 use std::str::FromStr;
 use std::sync::OnceLock;
 
@@ -11,6 +12,7 @@ use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Layer, Registry, reload};
 
 use super::trace;
+use crate::disk::append_to;
 
 /// Settings of the logs.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -92,9 +94,21 @@ struct Started {
 
 /// Starts to write the logs of this process to standard error. A second call changes nothing.
 pub fn start(config: &Config) -> Result<(), String> {
+    start_in(config, None)
+}
+
+/// As [`start`], with a file in place of standard error. It is opened for each line, so it can be rotated.
+pub(crate) fn start_in(config: &Config, file: Option<PathBuf>) -> Result<(), String> {
+    if let Some(file) = &file {
+        append_to(file).map_err(|error| format!("cannot open the log file {}: {error}", file.display()))?;
+    }
     let (filter, handle) = reload::Layer::new(config.filter()?);
-    let logs = tracing_subscriber::fmt::layer().with_writer(io::stderr);
-    let colours = io::IsTerminal::is_terminal(&io::stderr()) && std::env::var_os("NO_COLOR").is_none();
+    let colours = file.is_none()
+        && io::IsTerminal::is_terminal(&io::stderr())
+        && std::env::var_os("NO_COLOR").is_none();
+    let writer =
+        move || file.as_ref().and_then(|file| append_to(file).ok()).unwrap_or_else(|| Box::new(io::stderr()));
+    let logs = tracing_subscriber::fmt::layer().with_writer(writer);
     let logs = match config.format {
         Format::Text => logs.with_ansi(colours).boxed(),
         Format::Json => logs.json().flatten_event(true).boxed(),

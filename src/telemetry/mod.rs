@@ -15,5 +15,6 @@ pub mod metrics;
 pub mod otlp;
 pub mod trace;
 
+pub(crate) use logs::start_in;
 pub use logs::{Config, Format, set_level, start};
 pub use losses::{Signal, dropped};

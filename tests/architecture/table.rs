@@ -12,19 +12,19 @@ pub(crate) const LAYERS: &[Layer] = &[
     ),
     (
         "cli",
-        "import bench client app config http kubernetes net service raft rdb store wal history certificate clock model text disk auth telemetry shutdown",
+        "import bench client app config http resp kubernetes net service raft rdb store wal history certificate clock model text disk auth telemetry shutdown",
+    ),
+    (
+        "app",
+        "import config http resp ui grpc kubernetes net service raft store wal history certificate clock model text disk auth telemetry shutdown",
     ),
     // Tools that talk to servers. They take options and return reports: only `cli` prints.
     ("import", "client raft commands rdb store clock model disk"),
     ("bench", "client raft clock text disk auth"),
     ("client", "certificate disk"),
     (
-        "app",
-        "config http resp ui grpc kubernetes net service raft store wal history certificate clock model text disk auth telemetry shutdown",
-    ),
-    (
         "config",
-        "http resp ui grpc kubernetes net service raft store wal history model text disk auth telemetry shutdown",
+        "http resp ui grpc kubernetes net service raft commands store wal history model text disk auth telemetry shutdown",
     ),
     // Front-ends translate between a protocol and the service, and do not know each other.
     ("http", "net service commands clock model text auth telemetry shutdown"),

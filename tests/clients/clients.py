@@ -22,7 +22,7 @@ import redis.asyncio
 import redis.backoff
 import redis.retry
 
-from programs import bullmq_jobs, rq_jobs, script_lock, sentinel_client
+from programs import bullmq_jobs, pytest_redis, rq_jobs, script_lock, sentinel_client
 
 
 def every_node(ports):
@@ -287,6 +287,7 @@ CHECKS = [
     sentinel_client,
     rq_jobs,
     bullmq_jobs,
+    pytest_redis,
     glide,
     django,
     flask,

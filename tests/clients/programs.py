@@ -1,9 +1,12 @@
-"""Locks, job queues and Sentinel clients. Producers and workers use different nodes. `clients.py` runs these checks."""
+"""Locks, job queues, Sentinel and fixtures. Producers and workers use different nodes. `clients.py` runs these."""
 
 import asyncio
 import concurrent.futures
+import os
+import pathlib
 import subprocess
 import sys
+import tempfile
 
 import bullmq
 import redis
@@ -96,3 +99,25 @@ def sentinel_client(ports):
         sentinels[0].master_for("mymaster").rpush("found", protocol)
         assert sentinels[1].master_for("mymaster").blpop("found", 30)[1] == b"%d" % protocol
         assert sentinels[2].slave_for("mymaster").ping()
+
+
+FIXTURE_TESTS = """
+import pytest
+
+@pytest.mark.parametrize("again", range(2))
+def test_starts_empty(redisdb, again):
+    assert redisdb.info()["server_name"] == "kvorum"
+    assert redisdb.incr("n") == 1
+"""
+
+
+def pytest_redis(_ports):
+    """pytest-redis starts the program as its redis-server, with and without a password."""
+    for options in ([], ["--redis-password", "pw"]):
+        with tempfile.TemporaryDirectory() as directory:
+            server = pathlib.Path(directory, "redis-server")
+            server.symlink_to(os.path.abspath(os.environ["KVORUM_BIN"]))
+            server.with_name("test_fixture.py").write_text(FIXTURE_TESTS)
+            command = [sys.executable, "-m", "pytest", f"--redis-exec={server}", "--basetemp=t", *options]
+            done = subprocess.run(command, cwd=directory, capture_output=True, text=True, timeout=PATIENCE_S)
+            assert done.returncode == 0, done.stdout + done.stderr

@@ -12,6 +12,7 @@ mod config;
 mod disk;
 mod http;
 mod memory;
+mod redis_server;
 mod resp;
 mod telemetry;
 mod watch;

@@ -17,7 +17,7 @@ Examples:
   kvorum import dump.rdb
   kvorum import before.snap --match 'user:*'
 
---url is the target: redis://HOST:PORT or rediss://HOST:PORT. An HTTP URL stands for port 6379 of its host.
+--url is the target: redis://HOST:PORT or rediss://HOST:PORT. With an HTTP URL, the node names the port.
 Exits with 1 if it lists keys that it could not copy.";
 
 #[derive(Args, Clone, Debug)]

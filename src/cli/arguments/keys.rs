@@ -174,4 +174,3 @@ pub(crate) struct Ttl {
     #[command(flatten)]
     pub(crate) server: Server,
 }
-

@@ -1,6 +1,5 @@
 //! The arguments of the command line.
 
-use std::ffi::OsString;
 use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
@@ -10,12 +9,12 @@ use super::analyze::Analyze;
 use super::backup::Backup;
 use super::cluster::{Cluster, Lifecycle};
 use super::database::DataCommand;
-use super::keys::{Batch, Clear, Consistency, Del, Get, Incr, Keys, Set, Ttl};
 use super::evict::Evict;
 use super::generate::{Completions, Generate, Man};
 use super::home::Home;
 pub(crate) use super::home::Settings;
 use super::import::{self, Import};
+use super::keys::{Batch, Clear, Consistency, Del, Get, Incr, Keys, Set, Ttl};
 pub(crate) use super::server::Server;
 use super::shard::Shard;
 use super::units::{Lengths, Time};
@@ -66,6 +65,13 @@ pub(crate) enum Colour {
 pub(crate) enum Command {
     /// Run a node (default)
     Serve(Settings),
+    /// Run a node with the configuration file and the flags of Redis
+    #[command(alias = "valkey-server")]
+    RedisServer {
+        /// A redis.conf, and directives as flags, as in --port 6380 --requirepass PASSWORD
+        #[arg(allow_hyphen_values = true, trailing_var_arg = true, value_name = "ARGUMENT")]
+        arguments: Vec<String>,
+    },
     /// Get the value of a string key
     Get(Get),
     /// Set the value of a key

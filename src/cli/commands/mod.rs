@@ -17,6 +17,7 @@ mod moves;
 pub(super) mod node;
 mod past;
 mod placement;
+pub(super) mod redis_server;
 pub(super) mod rotation;
 pub(super) mod secret;
 pub(super) mod serve;

@@ -25,13 +25,17 @@ fn run(
 ) -> Result<Exit, Failure> {
     let loaded = loaded(settings)?;
     telemetry::start(&loaded.config.telemetry).map_err(|reason| Failure::new(Exit::Configuration, reason))?;
-    // From here on errors go to the log, in its own format.
-    Ok(match work(loaded) {
+    Ok(logged(work(loaded), ends))
+}
+
+/// Once the log has started, an error goes there, in its format.
+pub(super) fn logged(result: Result<(), app::Error>, ends: &str) -> Exit {
+    match result {
         Ok(()) => Exit::Done,
         Err(error) => {
             let Failure { exit, message, .. } = Failure::from(error);
             tracing::error!(status = exit as u8, reason = message, "{ends}");
             exit
         }
-    })
+    }
 }

@@ -14,7 +14,7 @@ use crate::text::redact;
 pub(crate) fn run(config: &Config) -> Result<Exit, Failure> {
     match &config.action {
         ConfigAction::Check(settings) => {
-            let config = loaded(settings)?.config;
+            let config = loaded(settings)?;
             output::show_warnings();
             let checked = app::check(&config);
             checked.map_err(|(key, what)| Failure::new(Exit::Configuration, format!("`{key}`: {what}")))?;

@@ -89,9 +89,17 @@ fn find_target(server: &Server, source_database: Option<u32>) -> Result<Target, 
         .iter()
         .any(|scheme| text::trim(&server.url).starts_with(scheme))
     {
-        let cluster =
-            http::document(server, "GET", "/v1/cluster", None)?["cluster"].as_str().map(str::to_owned);
-        let nodes = server.bases()?.iter().map(|(_, base)| beside(server, base)).collect::<Result<_, _>>()?;
+        let status = http::document(server, "GET", "/v1/cluster", None)?;
+        let cluster = status["cluster"].as_str().map(str::to_owned);
+        let announced =
+            status["redis_address"].as_str().and_then(|address| address.rsplit(':').next()?.parse().ok());
+        // Older nodes announce no port, and a published port is closed inside the network of the containers.
+        let mut nodes = Vec::new();
+        for port in announced.filter(|port| *port != REDIS_PORT).into_iter().chain([REDIS_PORT]) {
+            for (_, base) in server.bases()? {
+                nodes.push(beside(server, &base, port)?);
+            }
+        }
         return Ok(Target::Guessed { nodes, cluster });
     }
     let mut nodes = server.parse_urls(|url| match Address::parse(url).ok_or(INVALID_URL)? {
@@ -106,12 +114,12 @@ fn find_target(server: &Server, source_database: Option<u32>) -> Result<Target, 
     Ok(Target::Known(nodes))
 }
 
-/// The default port for Redis clients on the host of an HTTP API.
-fn beside(server: &Server, base: &str) -> Result<Address, Failure> {
+/// A port for Redis clients on the host of an HTTP API.
+fn beside(server: &Server, base: &str, port: u16) -> Result<Address, Failure> {
     let uri: Uri = base.parse().unwrap_or_default();
     Ok(Address {
         host: uri.host().unwrap_or_default().trim_matches(['[', ']']).to_owned(),
-        port: REDIS_PORT,
+        port,
         is_encrypted: uri.scheme_str() == Some("https"),
         password: tokens::token(server, base)?,
         ..Address::default()

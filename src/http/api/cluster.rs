@@ -36,10 +36,9 @@ impl Cluster {
         coding: Coding,
     ) -> Result<Encoded<ClusterBody>, Failure<GetCluster>> {
         let kv = self.0.kv()?;
-        Ok(Encoded(
-            coding,
-            ClusterBody::new(kv.members.cluster(&caller.principal).await?, kv.resharding.several_shards()),
-        ))
+        let view = kv.members.cluster(&caller.principal).await?;
+        let redis_address = kv.members.redis_address(view.node.node).filter(|address| !address.is_empty());
+        Ok(Encoded(coding, ClusterBody::new(view, kv.resharding.several_shards(), redis_address)))
     }
 
     /// Add a member

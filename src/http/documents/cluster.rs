@@ -47,6 +47,9 @@ pub(crate) struct ClusterBody {
     state_hash_mismatches: u64,
     /// Cluster members.
     members: Vec<Member>,
+    /// Host and port that the responding node announces to Redis clients. Absent if it has no such port.
+    #[oai(skip_serializing_if_is_none)]
+    redis_address: Option<String>,
     /// Present if there are several shards. The other fields describe the shard of the responding node.
     #[oai(skip_serializing_if_is_none)]
     shards: Option<ShardTotals>,
@@ -93,7 +96,11 @@ struct Member {
 }
 
 impl ClusterBody {
-    pub(crate) fn new(view: ClusterView, shards: Option<ShardsView>) -> ClusterBody {
+    pub(crate) fn new(
+        view: ClusterView,
+        shards: Option<ShardsView>,
+        redis_address: Option<String>,
+    ) -> ClusterBody {
         let ClusterView { node, cluster } = view;
         let leader = node.leader.map(|leader| leader.0);
         let last = cluster.last_log_index;
@@ -113,6 +120,7 @@ impl ClusterBody {
             state_hash: cluster.checkpoint.map(|(index, hash)| StateHash { index, hash: hash.to_string() }),
             state_hash_mismatches: cluster.mismatches,
             members: cluster.members.into_iter().map(|member| shown(member, leader, last)).collect(),
+            redis_address,
             shards: shards.map(ShardTotals::from),
         }
     }

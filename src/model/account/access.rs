@@ -159,9 +159,18 @@ impl Permissions {
 
     /// Whether these allow `access` to a key.
     pub fn allow(&self, access: Access, key: &[u8]) -> bool {
+        let covers = |(at, grant): (usize, &Grant)| {
+            grant.access >= access
+                && key.starts_with(&grant.prefix)
+                && (key.len() == grant.prefix.len() || !self.is_exact(at))
+        };
         self.allow_in_general(access)
-            && (self.grants.is_empty()
-                || self.grants.iter().any(|grant| grant.access >= access && key.starts_with(&grant.prefix)))
+            && (self.grants.is_empty() || self.grants.iter().enumerate().any(covers))
+    }
+
+    /// Whether the grant at this position is for one key.
+    pub(crate) fn is_exact(&self, grant: usize) -> bool {
+        self.restrictions().is_some_and(|own| own.exact & (1 << grant) != 0)
     }
 
     /// Whether these allow `access` to every key.

@@ -30,6 +30,8 @@ pub(crate) struct Restrictions {
     pub(crate) channels: Channels,
     /// Rules such as `+@all -@dangerous +info`. The last one that matches a command decides.
     pub(crate) commands: String,
+    /// Bit `n` limits grant `n` to the key that equals its prefix. Needs feature level 6.
+    pub(crate) exact: u64,
 }
 
 impl Channels {

@@ -6,6 +6,8 @@ use super::access::Permissions;
 use crate::model::Timestamp;
 use crate::model::limits::{MAX_NAME_BYTES, MAX_PASSWORD_HASH_BYTES};
 
+const CONFIGURED: &str = "configured";
+
 /// The id of a user. A cluster never reuses it, not for a credential either.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct UserId(pub u64);
@@ -64,6 +66,15 @@ impl PasswordHash {
     /// The hash that removes a password. Needs feature level 5.
     pub(crate) fn removal() -> PasswordHash {
         PasswordHash(Box::default())
+    }
+
+    /// Stands for the password in the configuration of each node. No password matches it.
+    pub(crate) fn configured() -> PasswordHash {
+        PasswordHash(CONFIGURED.into())
+    }
+
+    pub(crate) fn is_configured(&self) -> bool {
+        self.as_str() == CONFIGURED
     }
 
     /// The PHC string.

@@ -180,11 +180,14 @@ impl Writer {
             self.binary(&grant.prefix);
         }
         if let Some(restrictions) = permissions.restrictions() {
-            self.array(4);
+            self.array(4 + usize::from(restrictions.exact != 0));
             self.uint(u64::from(restrictions.is_off));
             self.uint(restrictions.all_keys as u64);
             self.uint(restrictions.channels as u64);
             self.binary(restrictions.commands.as_bytes());
+            if restrictions.exact != 0 {
+                self.uint(restrictions.exact);
+            }
         }
     }
 }
@@ -362,12 +365,13 @@ impl Reader<'_> {
     }
 
     fn restrictions(&mut self) -> Result<Restrictions, DecodeError> {
-        self.array_of(4, "restrictions")?;
+        let parts @ (4 | 5) = self.array("restrictions")? else { return Err(self.malformed("restrictions")) };
         Ok(Restrictions {
             is_off: self.one_of([false, true], "state of a user")?,
             all_keys: self.one_of(AllKeys::ALL, "access to all keys")?,
             channels: self.one_of(Channels::ALL, "access to channels")?,
             commands: self.text("command rules")?,
+            exact: if parts == 5 { self.uint("exact keys")? } else { 0 },
         })
     }
 

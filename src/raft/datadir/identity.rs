@@ -10,6 +10,7 @@
 //! data/retired.json    {format, reason, is_done, cluster, node}
 //!                      exists once the node has asked to leave, or is no longer a member
 //! data/running.json    {format, boot_id, durability}          exists from the start to a clean shutdown
+//! data/standalone.json {format}                              the node starts by itself after a power cut
 //! data/time.json       {format, cluster, at_ms, sum}          lower bound of cluster time (`time_note`)
 //! data/snapshots/
 //! data/again.json      as join.json, for a node that waits to rejoin its cluster as a new member

@@ -15,6 +15,8 @@ mod replacement;
 mod replay;
 mod restore;
 mod retirement;
+mod seed;
+mod standalone;
 mod time_note;
 
 pub use identity::ADMIN_SOCKET;
@@ -26,4 +28,5 @@ pub use recovery::check_files;
 pub(crate) use recovery::{Claimed, Recovered, Recovery, check_identity, claim, recover_node};
 pub(crate) use restore::{Beginning, Created, restore_shard};
 pub use restore::{Restored, restore};
+pub(crate) use seed::Seed;
 pub(crate) use time_note::{TimeNote, noted};

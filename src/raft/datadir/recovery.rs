@@ -58,6 +58,13 @@ pub(crate) fn claim(options: &Options) -> Result<Claimed, OpenError> {
     let known = if again { None } else { directory.known()? };
     if let Err(error) = directory.check_last_stop(&options.wal) {
         return match (known, &error) {
+            (Some(_), OpenError::UncleanBoot(interval_ms, _)) if directory.is_standalone()? => {
+                tracing::warn!(
+                    interval_ms,
+                    "the machine has restarted: the writes of the last sync interval may be lost"
+                );
+                Ok(Claimed { directory, lock, known, unclean: None })
+            }
             (Some(identity), OpenError::UncleanBoot(..)) => {
                 let unclean = Some(UncleanNode { identity, error });
                 Ok(Claimed { directory, lock, known: None, unclean })
@@ -112,6 +119,7 @@ pub(crate) fn recover_node(
     if is_sole_voter(&recovery.applied, identity.node)
         && config.durability == wal::Durability::Always
         && log.last < snapshot
+        && !directory.is_standalone()?
     {
         return Err(directory.foreign("the log ends before the newest snapshot: a part of it is missing"));
     }
@@ -130,6 +138,9 @@ pub(crate) fn recover_node(
     }
     directory.finish_restore()?;
     directory.mark_running(&config)?;
+    if options.peer.listen.is_some() {
+        directory.end_standalone()?;
+    }
     let log = GroupLog::new(&wal, GROUP);
     Ok(Recovered { directory, lock, wal, log, folder, recovery })
 }

@@ -62,6 +62,11 @@ impl Replay {
         Ok(Replay { store, last: Some(meta.last_log), membership, ..Replay::default() })
     }
 
+    /// A store that no log has built, as the result of a first entry.
+    pub(super) fn of_store(store: Store) -> Replay {
+        Replay { store, last: Some(wal::LogId { term: 1, leader: 0, index: 1 }), ..Replay::default() }
+    }
+
     /// The time of the last entry.
     pub(super) fn now(&self) -> Timestamp {
         self.store.now()

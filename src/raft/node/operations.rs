@@ -37,6 +37,11 @@ impl Node {
         self.group.members.redis_address(node.0)
     }
 
+    /// Lets the only member start by itself after a power cut. Call this only for a node without a peer listener.
+    pub(crate) fn mark_standalone(&self) -> Result<(), OpenError> {
+        if self.peer_addresses().len() == 1 { self.host.directory.mark_standalone() } else { Ok(()) }
+    }
+
     /// Sets the handler of other members' probes. Only the first call counts.
     pub(crate) fn set_probe_handler(&self, handler: ProbeHandler) {
         let _ = self.group.members.probe_handler.set(handler);

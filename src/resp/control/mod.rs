@@ -25,3 +25,4 @@ pub(crate) use operator::monitor::{is_monitored, show};
 pub(crate) use persistence::NO_REPLICAS;
 pub(crate) use pubsub::{is_local_pubsub, local_pubsub};
 pub(crate) use run::run;
+pub(crate) use version::REDIS as REDIS_VERSION;

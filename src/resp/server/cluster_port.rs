@@ -36,7 +36,7 @@ impl ClusterPort {
         };
         let Some(port) = port else { return stop.await };
         let dismissal = self.shared.gate.dismissal();
-        let resp = Resp { shared: self.shared, is_cluster_port: true };
+        let resp = Resp { shared: self.shared, is_cluster_port: true, has_other_listeners: true };
         net::serve(port, self.config.limits(), resp, dismissal, stop, patience).await;
     }
 

@@ -55,6 +55,8 @@ pub(crate) struct Extras {
     pub(crate) glide_replicas: bool,
     /// Whether SENTINEL names the leader as the master, and not this node.
     pub(crate) has_shared_master: bool,
+    /// Whether clients of other machines are rejected while they would need no login.
+    pub(crate) is_protected: bool,
 }
 
 impl Default for Config {

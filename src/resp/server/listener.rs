@@ -2,9 +2,13 @@
 
 use std::future::Future;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
+
+use futures_util::FutureExt;
+use futures_util::future::{OptionFuture, join_all};
+use tokio::net::UnixListener;
 
 use super::cluster_port::ClusterPort;
 use super::config::{Config, Extras};
@@ -16,7 +20,8 @@ use crate::service::Gate;
 
 /// A bound listener.
 pub struct Server {
-    port: Port,
+    ports: Vec<Port>,
+    socket: Option<UnixListener>,
     tls: Option<Arc<ServerTls>>,
     config: Config,
     extras: Extras,
@@ -33,15 +38,27 @@ impl Server {
         tls: Option<Arc<ServerTls>>,
         usage: ReadUsage,
     ) -> io::Result<Server> {
-        Ok(Server {
-            port: Port::bind(address, tls.clone())?,
+        Ok(Server::on(vec![Port::bind(address, tls.clone())?], None, config, tls, usage))
+    }
+
+    /// One server behind all these listeners. `tls` is for the cluster port.
+    pub(crate) fn on(
+        ports: Vec<Port>,
+        socket: Option<UnixListener>,
+        config: Config,
+        tls: Option<Arc<ServerTls>>,
+        usage: ReadUsage,
+    ) -> Server {
+        Server {
+            ports,
+            socket,
             tls,
             config,
             extras: Extras::default(),
             usage,
             neighbours: Neighbours::default(),
             proxies: ProxyProtocol::default(),
-        })
+        }
     }
 
     /// Sets the clients that are never sent to an advertised loopback address.
@@ -60,7 +77,7 @@ impl Server {
 
     /// The address with the real port, also if the configuration has port 0.
     pub fn address(&self) -> SocketAddr {
-        self.port.address()
+        self.ports.first().map_or((Ipv4Addr::LOCALHOST, 0).into(), Port::address)
     }
 
     /// Serves clients until `stop` ends. Then accepts no more, and finishes running requests for at most `patience`.
@@ -75,15 +92,24 @@ impl Server {
         stop: impl Future<Output = ()>,
         patience: Duration,
     ) -> (impl Future<Output = ()>, ClusterPort) {
-        let Server { port, tls, config, extras, usage, neighbours, proxies } = self;
-        let port = port.behind(proxies.clone());
+        let address = self.address();
+        let Server { ports, socket, tls, config, extras, usage, neighbours, proxies } = self;
+        let ports: Vec<_> = ports.into_iter().map(|port| port.behind(proxies.clone())).collect();
         let dismissal = gate.dismissal();
-        let resp = Resp::new(gate, port.address(), &config, extras, neighbours, usage);
+        let mut resp = Resp::new(gate, address, &config, extras, neighbours, usage);
+        resp.has_other_listeners = ports.len() + usize::from(socket.is_some()) > 1;
         let (limits, shared) = (config.limits(), Arc::clone(&resp.shared));
         let watched = Arc::clone(&shared);
+        let stop = stop.shared();
+        let ports = join_all(ports.into_iter().map(|port| {
+            net::serve(port, limits, resp.clone(), Arc::clone(&dismissal), stop.clone(), patience)
+        }));
+        let socket = OptionFuture::from(
+            socket.map(|socket| net::serve(socket, limits, resp, dismissal, stop, patience)),
+        );
         let serve = async move {
             tokio::select! {
-                () = net::serve(port, limits, resp, dismissal, stop, patience) => {}
+                _ = async { tokio::join!(ports, socket) } => {}
                 () = failover::watch(&watched) => {}
             }
         };

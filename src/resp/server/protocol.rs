@@ -19,10 +19,16 @@ use crate::service::Gate;
 /// How long a rejected client has to take its error.
 const REJECTION_TIMEOUT: Duration = Duration::from_secs(1);
 
+const PROTECTED: &[u8] =
+    b"-DENIED Running in protected mode: without a password, only clients on the loopback \
+    interface are accepted. Start the server with --requirepass PASSWORD, or with --protected-mode no\r\n";
+
 /// The protocol on any connection.
+#[derive(Clone)]
 pub(super) struct Resp {
     pub(super) shared: Arc<Shared>,
     pub(super) is_cluster_port: bool,
+    pub(super) has_other_listeners: bool,
 }
 
 impl Resp {
@@ -57,6 +63,7 @@ impl Resp {
             closes_on_unknown_outcome: extras.close_on_unknown_outcome,
             has_glide_replicas: extras.glide_replicas,
             has_shared_master: extras.has_shared_master,
+            is_protected: extras.is_protected,
             master_address,
             consistency: config.default_consistency,
             max_connections: config.max_connections,
@@ -67,12 +74,18 @@ impl Resp {
             startup_bytes,
             usage,
         });
-        Resp { shared, is_cluster_port: false }
+        Resp { shared, is_cluster_port: false, has_other_listeners: false }
     }
 
-    /// Whether both ports together are at the limit. Each listener counts only its own connections.
+    fn is_denied(&self, remote: Option<SocketAddr>) -> bool {
+        self.shared.is_protected
+            && remote.is_some_and(|remote| !remote.ip().to_canonical().is_loopback())
+            && !self.shared.gate.kv().is_ok_and(|kv| kv.door().must_log_in)
+    }
+
+    /// Whether all listeners together are at the limit. Each listener counts only its own connections.
     fn is_full(&self) -> bool {
-        self.shared.cluster_address.get().is_some()
+        (self.has_other_listeners || self.shared.cluster_address.get().is_some())
             && self.shared.clients.len() >= self.shared.max_connections
     }
 }
@@ -85,10 +98,11 @@ impl Protocol for Resp {
         watch: Arc<Watch>,
         stopping: Stopping,
     ) {
-        if self.is_full() {
+        let is_denied = self.is_denied(remote);
+        if is_denied || self.is_full() {
             self.turned_away();
             let reject = async {
-                stream.write_all(FULL).await?;
+                stream.write_all(if is_denied { PROTECTED } else { FULL }).await?;
                 stream.shutdown().await
             };
             return drop(timeout(REJECTION_TIMEOUT, reject).await);

@@ -46,6 +46,7 @@ pub(crate) struct Shared {
     pub(crate) has_glide_replicas: bool,
     /// Whether SENTINEL names the leader as the master, and not this node.
     pub(crate) has_shared_master: bool,
+    pub(crate) is_protected: bool,
     /// Finds the host and the port of that master for a client.
     pub(crate) master_address: fn(&Session) -> Option<(String, u16)>,
     /// Consistency of reads, unless a client sends READONLY.
@@ -236,7 +237,8 @@ impl Session {
 
     /// The principal of its commands.
     pub(crate) fn principal(&self) -> Principal {
-        self.login.unwrap_or_else(|| self.shared.gate.kv().map_or(Principal::STRANGER, Kv::nobody))
+        self.login
+            .unwrap_or_else(|| self.shared.gate.kv().map_or(Principal::STRANGER, |kv| kv.access.nobody()))
     }
 
     /// Runs its further commands as `principal`.

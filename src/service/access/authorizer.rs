@@ -8,10 +8,12 @@
 //! A refusal counts only after a barrier: this node may not know yet of a user who was added elsewhere. A permission
 //! counts at once only where the store judges again.
 
+use std::sync::OnceLock;
+
 use tokio::time::Instant;
 
 use crate::commands::{Call, Failure, Refusal, check_restrictions, refusal};
-use crate::model::{Access, Notifications, Principal, Role, Scope, UserName};
+use crate::model::{Access, Notifications, PasswordHash, Principal, Role, Scope, UserName};
 use crate::raft::{Consistency, Node, ReadError};
 use crate::service::config::Config;
 use crate::service::error::Error;
@@ -24,12 +26,53 @@ const STALE: Error = Error::Unavailable(
 pub(crate) struct Authorizer {
     pub(in crate::service) node: Node,
     pub(in crate::service) config: Config,
+    /// Set only in a node that runs as `redis-server`.
+    pub(in crate::service) default_user: OnceLock<DefaultUser>,
+}
+
+/// The user whose password is in the configuration.
+pub(in crate::service) struct DefaultUser {
+    pub(in crate::service) name: UserName,
+    pub(in crate::service) password: Option<PasswordHash>,
+}
+
+impl DefaultUser {
+    pub(in crate::service) fn new(password: Option<PasswordHash>) -> DefaultUser {
+        DefaultUser { name: UserName::new("default").expect("the name is valid"), password }
+    }
 }
 
 impl Authorizer {
     /// The principal of a request without a login.
     pub(crate) fn nobody(&self) -> Principal {
-        if self.config.accounts.required { Principal::STRANGER } else { Principal::Anonymous }
+        if self.config.accounts.required {
+            Principal::STRANGER
+        } else {
+            self.open_default_user().unwrap_or(Principal::Anonymous)
+        }
+    }
+
+    /// The stored user `default`, if it needs no password on this node.
+    pub(crate) fn open_default_user(&self) -> Option<Principal> {
+        let default =
+            self.default_user.get().filter(|default| default.password.is_none() && self.node.has_users())?;
+        self.node.known_accounts(|accounts, _| {
+            let user = accounts.find_user(&default.name).filter(|user| !user.permissions.is_off())?;
+            user.password
+                .as_ref()?
+                .is_configured()
+                .then_some(Principal::Password { user: user.id, epoch: user.epoch })
+        })
+    }
+
+    /// As [`Authorizer::nobody`], for the protocols that cannot obey ACL rules.
+    pub(crate) fn nobody_without_rules(&self) -> Principal {
+        let principal = self.nobody();
+        let has_rules = self.default_user.get().is_some()
+            && self
+                .node
+                .known_accounts(|accounts, now| accounts.rights(&principal, now).restrictions().is_some());
+        if has_rules { Principal::STRANGER } else { principal }
     }
 
     /// Whether `principal` is an admin. For operations outside the store.

@@ -5,3 +5,4 @@ mod authorizer;
 
 pub(crate) use audit::AuditTrail;
 pub(crate) use authorizer::Authorizer;
+pub(super) use authorizer::DefaultUser;

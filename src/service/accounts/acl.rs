@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use futures_util::future::try_join_all;
 
+use super::acl_passwords::{NO_SUCH_PASSWORD, PasswordRules};
 use super::acl_rules::AclUser;
 use super::login::{Accounts, LAST_ADMIN, new_password, user_name};
-use crate::auth::Password;
 use crate::commands::{Call, Refusal, refusal};
 use crate::model::{
-    AccountChange, Level, PasswordHash, Permissions, Principal, Role, User, UserId, UserName,
+    AccountChange, Level, PasswordHash, Permissions, Principal, Role, ShardId, User, UserId, UserName,
 };
 use crate::raft::message::StatusRequest;
 use crate::raft::{Consistency, Rights};
@@ -23,19 +23,16 @@ const MAX_WORDS: usize = 1_024;
 /// Most bytes of a rule in an error.
 const SHOWN_BYTES: usize = 128;
 
-const NO_SUCH_PASSWORD: &str = "The password you are trying to remove from the user does not exist";
-
 /// A change with its action and subject in the audit trail.
 type Step = (AccountChange, &'static str, String);
 
-/// The password rules of one command.
-#[derive(Default)]
-struct PasswordRules<'a> {
-    is_reset: bool,
-    is_nopass: bool,
-    added: Option<&'a str>,
-    /// It has to match the stored password.
-    removed: Option<&'a str>,
+/// The rules for one user.
+#[derive(Clone, Copy)]
+struct Edit<'a> {
+    name: &'a UserName,
+    rules: &'a [&'a [u8]],
+    /// Whether they come from the configuration, so that all members apply them at once.
+    is_declared: bool,
 }
 
 impl Accounts {
@@ -48,16 +45,46 @@ impl Accounts {
     ) -> Result<Option<Principal>, Error> {
         check_count(rules.len(), "rules")?;
         let name = user_name(name)?;
+        let edit = Edit { name: &name, rules, is_declared: false };
         let (mut known, mut admins) = self.find_as_admin(caller, &name).await?;
-        let mut result = self.apply_rules(caller, &name, known.as_deref(), admins, rules).await;
+        let mut caller = caller.clone();
+        // In Redis, the default user stays beside a new one.
+        if admins == 0 && self.access.default_user.get().is_some() && name.as_str() != "default" {
+            read_rules(None, rules)?;
+            self.store_default_user().await?;
+            if caller.principal == Principal::Anonymous {
+                caller.principal = self.access.nobody();
+            }
+            admins = 1;
+        }
+        let caller = &caller;
+        let mut result = self.apply_rules(caller, edit, known.as_deref(), admins).await;
         // Cluster clients send the command to all nodes at once, and only one of them adds the user.
         if known.is_none() && admins > 0 && matches!(result, Err(Error::Conflict(_))) {
             (known, admins) = self.find_as_admin(caller, &name).await?;
             if known.is_some() {
-                result = self.apply_rules(caller, &name, known.as_deref(), admins, rules).await;
+                result = self.apply_rules(caller, edit, known.as_deref(), admins).await;
             }
         }
         result
+    }
+
+    /// Makes a user equal to a declaration. Writes nothing if it is, or if this node only copies the accounts of shard 0.
+    pub(crate) async fn declare_user(&self, name: &str, rules: &[Vec<u8>]) -> Result<(), Error> {
+        let caller = Principal::Node.into();
+        let name = user_name(name)?;
+        let (known, admins) = self.find_as_admin(&caller, &name).await?;
+        if self.node.shard().is_some_and(|shard| shard.id != ShardId::FIRST) {
+            return Ok(());
+        }
+        if admins == 0 {
+            return Err(invalid(
+                "there is no admin yet: set KVORUM_ADMIN_PASSWORD or auth.admin_password_file",
+            ));
+        }
+        let rules: Vec<_> = [&b"reset"[..]].into_iter().chain(rules.iter().map(Vec::as_slice)).collect();
+        let edit = Edit { name: &name, rules: &rules, is_declared: true };
+        self.apply_rules(&caller, edit, known.as_deref(), admins).await.map(drop)
     }
 
     /// Removes the users that exist, all or none. Returns their number.
@@ -112,19 +139,23 @@ impl Accounts {
     async fn apply_rules(
         &self,
         caller: &Requester,
-        name: &UserName,
+        edit: Edit<'_>,
         known: Option<&User>,
         admins: u64,
-        rules: &[&[u8]],
     ) -> Result<Option<Principal>, Error> {
+        let Edit { name, rules, .. } = edit;
         // Without users, every client is the default user of Redis.
         let is_implicit = admins == 0 && name.as_str() == "default";
         let before = known.map(|user| user.permissions.clone()).or(is_implicit.then_some(Permissions::ALL));
-        let (permissions, passwords) = read_rules(before, rules)?;
+        let (permissions, mut passwords) = read_rules(before, rules)?;
         if is_implicit && permissions == Permissions::ALL && passwords.is_open() {
             return Ok(None);
         }
-        let password = self.next_password(&passwords, known.and_then(|user| user.password.as_ref())).await?;
+        if passwords.is_nopass && name.as_str() == "default" && self.access.open_default_user().is_some() {
+            passwords = PasswordRules::default();
+        }
+        let password =
+            self.next_password(edit, &passwords, known.and_then(|user| user.password.as_ref())).await?;
         let removes_password = password == Some(PasswordHash::removal());
         if admins == 0 && (permissions != Permissions::ALL || password.is_none()) {
             return Err(invalid(
@@ -137,11 +168,16 @@ impl Accounts {
             return Err(Error::Conflict(LAST_ADMIN.into()));
         }
         let was_restricted = known.is_some_and(|user| user.permissions.restrictions().is_some());
-        if !was_restricted && (permissions.restrictions().is_some() || removes_password) {
-            self.require_restrictions().await?;
+        if permissions.restrictions().is_some_and(|own| own.exact != 0)
+            || passwords.added.is_some_and(|added| added.is_digest)
+        {
+            self.require_level(Level::CLASSES, "an ACL rule with an exact key or a password hash").await?;
+        } else if !was_restricted && (permissions.restrictions().is_some() || removes_password) {
+            self.require_level(Level::TAGS, "an ACL rule beyond a role, key prefixes and a new password")
+                .await?;
         }
         let has_new_password = password.is_some();
-        let steps = steps(caller, name, known, permissions, password);
+        let steps = steps(caller, edit, known, permissions, password);
         if steps.is_empty() {
             return Ok(None);
         }
@@ -158,6 +194,7 @@ impl Accounts {
     /// The hash to store in place of `stored`. `None` if the password stays, so that its logins stay too.
     async fn next_password(
         &self,
+        edit: Edit<'_>,
         rules: &PasswordRules<'_>,
         stored: Option<&PasswordHash>,
     ) -> Result<Option<PasswordHash>, Error> {
@@ -165,26 +202,26 @@ impl Accounts {
             return Err(rejected(b"nopass", "Every user needs a password or a token"));
         }
         if let Some(removed) = rules.removed
-            && !self.is_password(removed, stored).await?
+            && !removed.matches(stored, &self.logins).await?
         {
             return Err(rejected(b"<", NO_SUCH_PASSWORD));
         }
         match rules.added {
-            Some(added) if self.is_password(added, stored).await? => Ok(None),
-            Some(added) => Ok(Some(self.logins.passwords.hash(new_password(added.into())?).await?)),
+            Some(added) if added.matches(stored, &self.logins).await? => Ok(None),
+            Some(added) => {
+                if !edit.is_declared && self.access.default_user.get().is_none() {
+                    new_password(added.text.into())?;
+                }
+                added.hash(&self.logins).await.map(Some)
+            }
             None => Ok(stored
                 .filter(|_| rules.is_reset || rules.removed.is_some())
                 .map(|_| PasswordHash::removal())),
         }
     }
 
-    async fn is_password(&self, text: &str, stored: Option<&PasswordHash>) -> Result<bool, Error> {
-        let (Ok(password), Some(stored)) = (Password::shown(text.into()), stored) else { return Ok(false) };
-        self.logins.passwords.matches(password, stored.clone()).await
-    }
-
-    /// Fails unless every shard can store restrictions. Each has a copy of the accounts.
-    async fn require_restrictions(&self) -> Result<(), Error> {
+    /// Fails unless every shard has a feature level. Each has a copy of the accounts.
+    async fn require_level(&self, needed: Level, subject: &str) -> Result<(), Error> {
         let mut level = u32::from(self.node.level().0);
         if self.node.is_sharded() {
             let map = self.shards.map()?;
@@ -196,9 +233,8 @@ impl Accounts {
                 .map(|shard| self.shards.status(shard, request(), self.config.deadline()));
             level = try_join_all(statuses).await?.iter().map(|status| status.level).fold(level, u32::min);
         }
-        if level < u32::from(Level::TAGS.0) {
-            let subject = "an ACL rule beyond a role, key prefixes and a new password";
-            return Err(Error::Conflict(Level::TAGS.requirement(subject).into()));
+        if level < u32::from(needed.0) {
+            return Err(Error::Conflict(needed.requirement(subject).into()));
         }
         Ok(())
     }
@@ -223,47 +259,6 @@ impl Accounts {
     }
 }
 
-impl<'a> PasswordRules<'a> {
-    /// Applies a rule if it is about passwords alone, and returns whether it is.
-    fn apply(&mut self, rule: &'a [u8]) -> Result<bool, &'static str> {
-        let text = |bytes| str::from_utf8(bytes).map_err(|_| "A password must be UTF-8");
-        match rule {
-            [b'>', password @ ..] => {
-                let password = text(password)?;
-                self.is_nopass = false;
-                if self.added.replace(password).is_some_and(|other| other != password) {
-                    return Err("A user has one password: create tokens for further clients");
-                }
-            }
-            [b'<', password @ ..] => {
-                let password = text(password)?;
-                if self.added == Some(password) {
-                    return Err("The same password is added and removed");
-                }
-                if self.is_reset || self.removed.replace(password).is_some() {
-                    return Err(NO_SUCH_PASSWORD);
-                }
-            }
-            [b'#' | b'!', ..] => {
-                return Err("SHA-256 hashes are not supported: send the password with > or <");
-            }
-            _ => {
-                let is = |name: &str| rule.eq_ignore_ascii_case(name.as_bytes());
-                if is("reset") || is("resetpass") || is("nopass") {
-                    (self.is_reset, self.is_nopass, self.added) = (true, is("nopass"), None);
-                }
-                return Ok(is("resetpass") || is("nopass"));
-            }
-        }
-        Ok(true)
-    }
-
-    /// Whether a user who needs no password still needs none.
-    fn is_open(&self) -> bool {
-        self.added.is_none() && self.removed.is_none() && (self.is_nopass || !self.is_reset)
-    }
-}
-
 fn read_rules<'a>(
     before: Option<Permissions>,
     rules: &[&'a [u8]],
@@ -285,7 +280,7 @@ fn read_rules<'a>(
 /// The changes that give a user these permissions, and perhaps a new password.
 fn steps(
     caller: &Requester,
-    name: &UserName,
+    Edit { name, is_declared, .. }: Edit<'_>,
     known: Option<&User>,
     permissions: Permissions,
     password: Option<PasswordHash>,
@@ -304,7 +299,9 @@ fn steps(
         steps.push((AccountChange::Permit { user, permissions }, "user-change", about));
     }
     if let Some(password) = password {
-        let change = AccountChange::SetPassword { user, password, epoch: None, keep: caller.credential() };
+        // A second write of the same password would end the logins that have followed the first.
+        let epoch = is_declared.then_some(known.epoch);
+        let change = AccountChange::SetPassword { user, password, epoch, keep: caller.credential() };
         steps.push((change, "user-password", name.to_string()));
     }
     steps

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `+@all`, `+@all -@admin`, `+@all -@admin -@write` | the role `admin`, `editor`, `reader` |
 //! | `~*`; `~app:*`, `%R~app:*` | all keys; a grant to write, to read |
-//! | other command rules, `off`, no keys, channels other than `&*` | the lowest role that serves, with [`Restrictions`] |
+//! | other command rules, `off`, no keys, exact keys, channels other than `&*` | the lowest role that serves, with [`Restrictions`] |
 //!
 //! Invariant: the permissions never allow more than the rules. A rule for which that cannot hold is an error.
 
@@ -15,16 +15,23 @@ use bytes::Bytes;
 use crate::commands::{Flags, Spec, all, allows, is_absent, is_rule_name};
 use crate::model::{Access, AllKeys, Channels, Grant, Permissions, Restrictions, Role};
 
-const NOT_A_PREFIX: &str = "Only a prefix followed by one * is supported, such as app:*";
+const NOT_A_PREFIX: &str = "Only an exact name or a prefix followed by one * is supported, such as app:*";
+
+/// The keys or channels of a rule. The default is `*`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Pattern {
+    prefix: Bytes,
+    /// Whether no `*` follows.
+    is_exact: bool,
+}
 
 /// A user in the terms of Redis, without the password.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct AclUser {
     pub(crate) is_on: bool,
-    /// The empty prefix stands for `*`.
-    keys: Vec<Grant>,
-    /// Prefixes likewise. `None` until a rule names channels.
-    channels: Option<BTreeSet<Bytes>>,
+    keys: Vec<(Pattern, Access)>,
+    /// `None` until a rule names channels.
+    channels: Option<BTreeSet<Pattern>>,
     /// The first is `+@all` or `-@all`. No name occurs twice, so the table of commands bounds their number.
     commands: Vec<String>,
 }
@@ -40,18 +47,22 @@ impl From<&Permissions> for AclUser {
     fn from(permissions: &Permissions) -> AclUser {
         let (role, restrictions) = (permissions.role(), permissions.restrictions());
         let most = if role == Role::Reader && restrictions.is_none() { Access::Read } else { Access::Write };
-        let grant =
-            |prefix: &Bytes, access: Access| Grant { prefix: prefix.clone(), access: access.min(most) };
+        let rule = |(at, grant): (usize, &Grant)| {
+            (
+                Pattern { prefix: grant.prefix.clone(), is_exact: permissions.is_exact(at) },
+                grant.access.min(most),
+            )
+        };
         let keys = match (permissions.grants(), restrictions.map_or(AllKeys::Write, |own| own.all_keys)) {
             ([], AllKeys::None) => Vec::new(),
-            ([], AllKeys::Read) => vec![grant(&Bytes::new(), Access::Read)],
-            ([], AllKeys::Write) => vec![grant(&Bytes::new(), Access::Write)],
-            (grants, _) => grants.iter().map(|own| grant(&own.prefix, own.access)).collect(),
+            ([], AllKeys::Read) => vec![(Pattern::default(), Access::Read)],
+            ([], AllKeys::Write) => vec![(Pattern::default(), most)],
+            (grants, _) => grants.iter().enumerate().map(rule).collect(),
         };
         let channels = match restrictions.map_or(Channels::All, |own| own.channels) {
             Channels::None => BTreeSet::new(),
-            Channels::Granted => keys.iter().map(|own| own.prefix.clone()).collect(),
-            Channels::All => BTreeSet::from([Bytes::new()]),
+            Channels::Granted => keys.iter().map(|(pattern, _)| pattern.clone()).collect(),
+            Channels::All => BTreeSet::from([Pattern::default()]),
         };
         let commands = restrictions.map_or(rules_of(role), |own| &own.commands);
         let commands = commands.split(' ').map(str::to_owned).collect();
@@ -65,12 +76,12 @@ impl AclUser {
     }
 
     pub(crate) fn key_rules(&self) -> Vec<Vec<u8>> {
-        let sign = |grant: &Grant| if grant.access == Access::Write { "~" } else { "%R~" };
-        self.keys.iter().map(|grant| pattern(sign(grant), &grant.prefix)).collect()
+        let sign = |access| if access == Access::Write { "~" } else { "%R~" };
+        self.keys.iter().map(|(pattern, access)| pattern.rule(sign(*access))).collect()
     }
 
     pub(crate) fn channel_rules(&self) -> Vec<Vec<u8>> {
-        self.channels.iter().flatten().map(|prefix| pattern("&", prefix)).collect()
+        self.channels.iter().flatten().map(|pattern| pattern.rule("&")).collect()
     }
 
     /// Applies a rule that is not about passwords. The error is the reason to reject it.
@@ -89,13 +100,13 @@ impl AclUser {
             // Each of them names the only state that a user can have, or concerns the payload of RESTORE.
             (b"" | b"alldbs" | b"clearselectors" | b"sanitize-payload" | b"skip-sanitize-payload", _) => {}
             ([b'+' | b'-', ..], _) => return self.add_command(&String::from_utf8_lossy(&lower)),
-            (_, [b'&', pattern @ ..]) => return self.add_channels(prefix_of(pattern)?),
-            (_, [b'~', pattern @ ..]) => return self.add_keys(prefix_of(pattern)?, Access::Write),
+            (_, [b'&', pattern @ ..]) => return self.add_channels(Pattern::parse(pattern)?),
+            (_, [b'~', pattern @ ..]) => return self.add_keys(Pattern::parse(pattern)?, Access::Write),
             ([b'%', b'r', b'~', ..], [_, _, _, pattern @ ..]) => {
-                return self.add_keys(prefix_of(pattern)?, Access::Read);
+                return self.add_keys(Pattern::parse(pattern)?, Access::Read);
             }
             ([b'%', b'r', b'w', b'~', ..] | [b'%', b'w', b'r', b'~', ..], [_, _, _, _, pattern @ ..]) => {
-                return self.add_keys(prefix_of(pattern)?, Access::Write);
+                return self.add_keys(Pattern::parse(pattern)?, Access::Write);
             }
             ([b'%', b'w', b'~', ..], _) => {
                 return Err("Write access includes read access: use ~ in place of %W~");
@@ -122,8 +133,8 @@ impl AclUser {
         Ok(())
     }
 
-    fn add_keys(&mut self, prefix: Bytes, access: Access) -> Result<(), &'static str> {
-        if prefix.is_empty() && access == Access::Write {
+    fn add_keys(&mut self, pattern: Pattern, access: Access) -> Result<(), &'static str> {
+        if pattern.is_all() && access == Access::Write {
             self.keys.clear();
         } else if self.all_keys() == AllKeys::Write {
             return Err(
@@ -131,31 +142,31 @@ impl AclUser {
                  Try 'resetkeys' to start with an empty list of patterns",
             );
         }
-        match self.keys.iter_mut().find(|grant| grant.prefix == prefix) {
-            Some(grant) => grant.access = grant.access.max(access),
-            None => self.keys.push(Grant { prefix, access }),
+        match self.keys.iter_mut().find(|(known, _)| *known == pattern) {
+            Some((_, granted)) => *granted = access.max(*granted),
+            None => self.keys.push((pattern, access)),
         }
         Ok(())
     }
 
-    fn add_channels(&mut self, prefix: Bytes) -> Result<(), &'static str> {
+    fn add_channels(&mut self, pattern: Pattern) -> Result<(), &'static str> {
         let channels = self.channels.get_or_insert_default();
-        if prefix.is_empty() {
+        if pattern.is_all() {
             channels.clear();
-        } else if channels.contains(&Bytes::new()) {
+        } else if channels.contains(&Pattern::default()) {
             return Err(
                 "Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid and does not have any \
                  effect. Try 'resetchannels' to start with an empty list of channels",
             );
         }
-        channels.insert(prefix);
+        channels.insert(pattern);
         Ok(())
     }
 
     fn all_keys(&self) -> AllKeys {
         match self.keys.as_slice() {
-            [Grant { prefix, access: Access::Read }] if prefix.is_empty() => AllKeys::Read,
-            [Grant { prefix, access: Access::Write }] if prefix.is_empty() => AllKeys::Write,
+            [(pattern, Access::Read)] if pattern.is_all() => AllKeys::Read,
+            [(pattern, Access::Write)] if pattern.is_all() => AllKeys::Write,
             _ => AllKeys::None,
         }
     }
@@ -164,7 +175,10 @@ impl AclUser {
     pub(super) fn permissions(&self) -> Result<Permissions, String> {
         let (commands, all_keys) = (self.command_rules(), self.all_keys());
         let role = self.role(&commands)?;
-        let grants = if all_keys == AllKeys::None { self.keys.clone() } else { Vec::new() };
+        let grant =
+            |(pattern, access): &(Pattern, Access)| Grant { prefix: pattern.prefix.clone(), access: *access };
+        let grants =
+            if all_keys == AllKeys::None { self.keys.iter().map(grant).collect() } else { Vec::new() };
         let permissions = Permissions::new(role, grants).map_err(|error| error.to_string())?;
         let has_whole_role =
             all().iter().all(|spec| allows(&commands, spec) || !allows(rules_of(role), spec));
@@ -177,7 +191,9 @@ impl AclUser {
         // A later rule may add keys for these commands.
         let has_unused_writes =
             role == Role::Reader && all().iter().any(|spec| spec.writes() && allows(&commands, spec));
+        let exact = self.keys.iter().rfold(0, |bits, (pattern, _)| (bits << 1) | u64::from(pattern.is_exact));
         if self.is_on
+            && exact == 0
             && has_whole_role
             && !has_unused_writes
             && channels == Channels::All
@@ -186,7 +202,7 @@ impl AclUser {
             return Ok(permissions);
         }
         let is_off = !self.is_on;
-        Ok(permissions.restricted(Restrictions { is_off, all_keys, channels, commands }))
+        Ok(permissions.restricted(Restrictions { is_off, all_keys, channels, commands, exact }))
     }
 
     /// The lowest role that has the allowed commands on these keys.
@@ -201,15 +217,15 @@ impl AclUser {
         {
             return Err(format!("the '{}' command is for admins, who need all keys: add ~*", spec.name));
         }
-        let has_write_keys = self.keys.iter().any(|grant| grant.access == Access::Write);
+        let has_write_keys = self.keys.iter().any(|(_, access)| *access == Access::Write);
         Ok(if has_write_keys && specs().any(Spec::may_write) { Role::Editor } else { Role::Reader })
     }
 
-    fn channels_of(&self, prefixes: &BTreeSet<Bytes>) -> Result<Channels, &'static str> {
-        let of_keys: BTreeSet<_> = self.keys.iter().map(|grant| grant.prefix.clone()).collect();
+    fn channels_of(&self, prefixes: &BTreeSet<Pattern>) -> Result<Channels, &'static str> {
+        let of_keys: BTreeSet<_> = self.keys.iter().map(|(pattern, _)| pattern.clone()).collect();
         match prefixes.first() {
             None => Ok(Channels::None),
-            Some(first) if first.is_empty() => Ok(Channels::All),
+            Some(first) if first.is_all() => Ok(Channels::All),
             Some(_) if *prefixes == of_keys => Ok(Channels::Granted),
             Some(_) => Err(
                 "key prefixes also cover channels: use &*, resetchannels, or one & pattern for each key pattern",
@@ -226,30 +242,34 @@ fn rules_of(role: Role) -> &'static str {
     }
 }
 
-/// The rule that matches the names with this prefix.
-fn pattern(sign: &str, prefix: &[u8]) -> Vec<u8> {
-    let mut pattern = sign.as_bytes().to_vec();
-    for byte in prefix {
-        // These bytes have a meaning in a pattern, or end it.
-        if b"*?[]\\ ".contains(byte) {
-            pattern.push(b'\\');
-        }
-        pattern.push(*byte);
+impl Pattern {
+    fn is_all(&self) -> bool {
+        self.prefix.is_empty() && !self.is_exact
     }
-    pattern.push(b'*');
-    pattern
-}
 
-/// The prefix of a pattern that matches exactly the names with that prefix.
-fn prefix_of(mut pattern: &[u8]) -> Result<Bytes, &'static str> {
-    let mut prefix = Vec::new();
-    loop {
-        match pattern {
-            [b'*'] => return Ok(prefix.into()),
-            [] | [b'*' | b'?' | b'[', ..] => return Err(NOT_A_PREFIX),
-            [b'\\', byte, rest @ ..] | [byte, rest @ ..] => {
-                prefix.push(*byte);
-                pattern = rest;
+    fn rule(&self, sign: &str) -> Vec<u8> {
+        let mut pattern = sign.as_bytes().to_vec();
+        for byte in &self.prefix {
+            // These bytes have a meaning in a pattern, or end it.
+            if b"*?[]\\ ".contains(byte) {
+                pattern.push(b'\\');
+            }
+            pattern.push(*byte);
+        }
+        pattern.extend((!self.is_exact).then_some(b'*'));
+        pattern
+    }
+
+    fn parse(mut pattern: &[u8]) -> Result<Pattern, &'static str> {
+        let mut prefix = Vec::new();
+        loop {
+            match pattern {
+                [] | [b'*'] => return Ok(Pattern { prefix: prefix.into(), is_exact: pattern.is_empty() }),
+                [b'*' | b'?' | b'[', ..] => return Err(NOT_A_PREFIX),
+                [b'\\', byte, rest @ ..] | [byte, rest @ ..] => {
+                    prefix.push(*byte);
+                    pattern = rest;
+                }
             }
         }
     }

@@ -80,6 +80,9 @@ impl Accounts {
 
     /// Whether this node knows by now if the cluster has users.
     pub(crate) fn can_check_logins(&self) -> bool {
+        if self.logins.awaits_default_user.load(Relaxed) {
+            return false;
+        }
         // No admin comes while the feature level is too low, and the login reports that.
         let awaits_admin = self.logins.awaits_admin.load(Relaxed) && self.lockout().is_none();
         self.node.has_users() || self.node.contact().last_seen().is_some() && !awaits_admin

@@ -139,7 +139,7 @@ impl Accounts {
             return self.authenticate_token(origin, name, &presented).await;
         }
         let name = name.ok_or(Error::WrongPassword)?;
-        let password = Password::shown(password).map_err(|_| Error::WrongPassword)?;
+        let password = Password::unchecked(password);
         let user = self.check_password(origin, name, password).await?;
         Logins::count(&self.logins.succeeded);
         self.audit.note_once(user.name.as_str(), "login", "resp", origin);

@@ -62,9 +62,10 @@ impl Accounts {
         let has_users = self.node.has_users();
         let accounts = &self.config.accounts;
         Door {
-            must_log_in: accounts.required || has_users,
+            must_log_in: accounts.required || has_users && self.access.open_default_user().is_none(),
             // Where anybody may do everything, anybody may add the first user.
             may_register: !self.logins.awaits_admin.load(Ordering::Relaxed)
+                && !self.logins.awaits_default_user.load(Ordering::Relaxed)
                 && (accounts.open_registration || !accounts.required && !has_users),
             has_users,
         }
@@ -82,7 +83,11 @@ impl Accounts {
 
     /// As [`Accounts::checks_credentials`]. A token of another issuer, such as a proxy, costs no barrier.
     pub(crate) async fn checks_token(&self, token: &str) -> bool {
-        if Presented::has_prefix(token) { self.checks_credentials().await } else { self.door().must_log_in }
+        if Presented::has_prefix(token) {
+            self.checks_credentials().await || self.node.has_users()
+        } else {
+            self.door().must_log_in
+        }
     }
 
     /// Why nobody can log in although everybody has to, if that is so.
@@ -228,7 +233,7 @@ impl Accounts {
             return Err(Error::WrongPassword);
         }
         let kept =
-            user.as_ref().filter(|user| !user.permissions.is_off()).and_then(|user| user.password.clone());
+            user.as_ref().filter(|user| !user.permissions.is_off()).and_then(|user| self.password_of(user));
         let verdict = self.logins.verify(known_as, origin.address, password, kept).await?;
         if verdict == Verdict::Right {
             return user.ok_or(Error::WrongPassword);

@@ -15,8 +15,10 @@
 //! own audit trail.
 
 mod acl;
+mod acl_passwords;
 mod acl_rules;
 mod credentials;
+mod default_user;
 mod first_admin;
 mod identity;
 mod login;

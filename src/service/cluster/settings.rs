@@ -94,6 +94,16 @@ impl ClusterSettings {
         Ok(())
     }
 
+    /// Stores those settings of this node's configuration that differ from the cluster's.
+    pub(crate) async fn configure(&self, wanted: &[Assignment]) -> Result<(), Error> {
+        self.access.settle(&Principal::Node, Consistency::Linearizable).await?;
+        let differs = |(setting, value): &Assignment| match (setting.storage, value) {
+            (Storage::Parameter(parameter), SettingValue::Unset) => self.parameter(parameter).is_some(),
+            _ => self.value(setting) != *value,
+        };
+        self.change(&Principal::Node.into(), wanted.iter().copied().filter(differs).collect()).await
+    }
+
     async fn set_in_shard(&self, caller: &Requester, assignments: &[Assignment]) -> Result<(), Error> {
         let (change, policy) = SettingsChange::of(assignments);
         let refinement = policy.and_then(Policy::refinement);

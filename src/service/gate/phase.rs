@@ -36,6 +36,8 @@ pub struct Gate {
     pub(super) draining: CancellationToken,
     /// Whether the node is leaving its cluster.
     leaving: AtomicBool,
+    /// Whether users or settings of the configuration are still to be stored.
+    preparing: AtomicBool,
     dismissal: Arc<Notify>,
     memory: MemoryBudget,
     login_memory: MemoryBudget,
@@ -64,6 +66,7 @@ impl Gate {
             closed: reason,
             draining: CancellationToken::new(),
             leaving: AtomicBool::new(false),
+            preparing: AtomicBool::new(false),
             dismissal: Arc::default(),
             memory: MemoryBudget::default(),
             login_memory: MemoryBudget::of_logins(),
@@ -139,6 +142,11 @@ impl Gate {
         let _ = self.kv.set(kv);
     }
 
+    /// Keeps the node unready, or ends that.
+    pub(crate) fn set_preparing(&self, is_preparing: bool) {
+        self.preparing.store(is_preparing, Ordering::Relaxed);
+    }
+
     /// Turns readiness off; requests are still served.
     pub fn drain(&self) {
         self.draining.cancel();
@@ -206,7 +214,10 @@ impl Gate {
             }
             // Before the lockout: a node that is still joining does not know the feature level of its cluster.
             Ok(kv) if !kv.node.status().ready => Some(NOT_READY),
-            Ok(kv) => kv.accounts.lockout().map(Error::Unavailable).or((!kv.is_ready()).then_some(NOT_READY)),
+            Ok(kv) => {
+                let is_waiting = !kv.is_ready() || self.preparing.load(Ordering::Relaxed);
+                kv.accounts.lockout().map(Error::Unavailable).or(is_waiting.then_some(NOT_READY))
+            }
         }
     }
 }

@@ -125,7 +125,7 @@ impl Kv {
 
     /// The principal of a request without a login.
     pub fn nobody(&self) -> Principal {
-        self.access.nobody()
+        self.access.nobody_without_rules()
     }
 
     /// Whether `principal` is an admin. For operations outside the store.

@@ -117,7 +117,7 @@ impl Kv {
 
 /// The path of keys, from the bottom up. The other parts share pieces of it.
 fn keys(node: &Node, config: Config, past: Option<Arc<StatsHistory>>, quorum_timeout: Duration) -> Keys {
-    let access = Arc::new(Authorizer { node: node.clone(), config });
+    let access = Arc::new(Authorizer { node: node.clone(), config, default_user: Default::default() });
     let audit = Arc::new(AuditTrail { access: access.clone(), logins: Arc::default(), past: past.clone() });
     let failover = Arc::new(Failover { node: node.clone(), config, quorum_timeout });
     let levels = Arc::new(Levels { node: node.clone(), config });

@@ -36,13 +36,8 @@ impl Passwords {
         self.work(move || password.hash()).await
     }
 
-    /// Compares a password with a hash, without throttling. Not for logins.
-    pub(crate) async fn matches(&self, password: Password, stored: PasswordHash) -> Result<bool, Error> {
-        self.work(move || password.is(Some(&stored))).await
-    }
-
     /// Runs `work`, which hashes, when a thread is free. Once started, it completes even if the caller gives up.
-    pub(super) async fn work<T: Send + 'static>(
+    pub(in crate::service) async fn work<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Error> {

@@ -43,6 +43,8 @@ pub(crate) struct Logins {
     pub(crate) throttled: AtomicU64,
     /// The first admin is still to be made.
     pub(crate) awaits_admin: AtomicBool,
+    /// The same for the user of `requirepass`.
+    pub(crate) awaits_default_user: AtomicBool,
 }
 
 impl Logins {

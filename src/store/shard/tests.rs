@@ -340,6 +340,7 @@ fn changes_of_level_5_are_encoded_as_their_golden_file_says() {
         all_keys: AllKeys::Write,
         channels: Channels::None,
         commands: "+get".into(),
+        exact: 0,
     };
     let permissions = Permissions::new(Role::Editor, Vec::new()).unwrap().restricted(restrictions);
     commands.push(Command::Account(AccountChange::Permit { user: UserId(1), permissions }));

@@ -104,7 +104,7 @@ fn a_rejected_command_changes_nothing() {
     admin.check(&[("ACL SETUSER app on >app-password ~app:* &* +@all", "OK")]);
     let before = listed(&mut admin);
     assert_eq!(before, ["user app on ~app:* &* +@all -@admin", "user root on ~* &* +@all"]);
-    let rules = "~exact ~a*b* ~a?* ~[ab]* ~a\\* %W~a* %X~a* (~a*) +nosuch +@nosuch +select|0 db=1 nopass #abc !abc word";
+    let rules = "~a*b* ~a?* ~[ab]* %W~a* %X~a* (~a*) +nosuch +@nosuch +select|0 db=1 nopass #abc !abc word";
     for rule in rules.split(' ').chain([">secret-two", "<secret-wrong"]) {
         let reply = admin.call(&format!("ACL SETUSER app >secret-one ~more:* {rule}"));
         assert!(reply.starts_with(BAD_RULE) && !reply.contains("secret-"), "{rule}: {reply}");
@@ -269,5 +269,46 @@ fn denials_are_predicted_and_logged() {
         let passwords = app.calls(&["ACL GENPASS", "ACL GENPASS", "ACL GENPASS 5"]);
         assert_eq!(passwords.iter().map(String::len).collect::<Vec<_>>(), [64, 64, 2]);
         assert_ne!(passwords[0], passwords[1]);
+    }
+}
+
+/// The SHA-256 of `abc`.
+const DIGEST: &str = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad";
+
+/// Goal: a line of Redis's ACL LIST gives the same password and the same keys, also after a restart.
+#[test]
+fn hashes_and_exact_keys_hold() {
+    let (_directory, mut node) = alone(&[]);
+    let line = format!(
+        "ACL SETUSER app on sanitize-payload #{DIGEST} ~jobs ~app:* %R~flag resetchannels -@all +@read +@write"
+    );
+    root(node.redis_address()).check(&[(&line, "OK"), ("MSET flag 1 flags 2", "OK")]);
+    let directory = node.directory().to_owned();
+    node.kill();
+    let mut node = Node::start_with(&directory, &[("resp.listen", "127.0.0.1:0")]);
+    let mut app = Link::to_node(&mut node);
+    app.check(&[(&format!("AUTH app {DIGEST}"), "-WRONGPASS"), ("AUTH app abc", "OK")]);
+    let mut admin = user(node.redis_address(), "root");
+    admin.check(&[(&line, "OK")]);
+    assert_eq!(listed(&mut admin)[0], "user app on ~jobs ~app:* %R~flag resetchannels -@all +@read +@write");
+    app.check(&[("RPUSH jobs a", "1"), ("SET app:1 v", "OK"), ("GET flag", "1"), ("KEYS f*", "[flag]")]);
+    app.check(&[
+        ("RPUSH jobs2 a", NO_KEY),
+        ("SET jobs2 a", NO_KEY),
+        ("GET flags", NO_KEY),
+        ("DEL flag", NO_KEY),
+    ]);
+    admin.check(&[(&format!("ACL SETUSER app !{DIGEST}"), "OK")]);
+    app.check(&[("AUTH app abc", "-WRONGPASS")]);
+}
+
+/// Goal: the log gets no rule that a member of level 5 would misread.
+#[test]
+fn hashes_and_exact_keys_need_level_6() {
+    let (_directory, mut node) = alone(&[("cluster.max_level", "5")]);
+    let mut admin = root(node.redis_address());
+    admin.check(&[("ACL SETUSER app on +get", "OK")]);
+    for rule in ["~jobs".to_owned(), format!("#{DIGEST}")] {
+        assert!(admin.call(&format!("ACL SETUSER app {rule}")).contains("level 6"));
     }
 }

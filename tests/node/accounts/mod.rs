@@ -8,6 +8,7 @@ mod acl;
 mod attacks;
 mod backups;
 mod blocking;
+mod declared;
 mod everywhere;
 mod first_admin;
 mod grants;

@@ -86,7 +86,7 @@ async fn users(session: &Session) -> Result<Vec<(String, Permissions)>, Failure>
             break;
         }
     }
-    if !kv.door().must_log_in {
+    if users.is_empty() && !kv.door().must_log_in {
         return Ok(vec![(DEFAULT_USER.to_owned(), Permissions::ALL)]);
     }
     Ok(users.into_iter().map(|(name, permissions)| (name.to_string(), permissions)).collect())
@@ -104,7 +104,7 @@ pub(crate) async fn list(session: &Session, output: &mut Output) -> Result<(), F
     output.array(users.len());
     for (name, permissions) in users {
         let user = AclUser::from(&permissions);
-        let mut words = vec![format!("user {name} {}", flags(session, &user)?.join(" ")).into_bytes()];
+        let mut words = vec![format!("user {name} {}", flags(session, &name, &user)?.join(" ")).into_bytes()];
         words.extend(user.key_rules());
         let channels = user.channel_rules();
         if channels != [b"&*"] {
@@ -129,7 +129,7 @@ pub(crate) async fn get(
         return Ok(());
     };
     let user = AclUser::from(&permissions);
-    let flags = flags(session, &user)?;
+    let flags = flags(session, &wanted, &user)?;
     output.map(6);
     output.bulk(b"flags");
     output.set(flags.len());
@@ -147,8 +147,8 @@ pub(crate) async fn get(
     Ok(())
 }
 
-fn flags(session: &Session, user: &AclUser) -> Result<&'static [&'static str], Failure> {
-    Ok(match (session.shared.gate.kv()?.door().must_log_in, user.is_on) {
+fn flags(session: &Session, name: &str, user: &AclUser) -> Result<&'static [&'static str], Failure> {
+    Ok(match (session.shared.gate.kv()?.door().must_log_in || name != DEFAULT_USER, user.is_on) {
         (false, _) => &["on", "nopass"],
         (true, true) => &["on"],
         (true, false) => &["off"],

@@ -1,0 +1,149 @@
+//! [`Provision`]: stores the users and the cluster settings that the configuration declares.
+//!
+//! Every member does this, and writes only differences. It applies a declaration at its start and after a change of the
+//! files, so members whose files differ for a while do not keep undoing each other.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::sleep;
+
+use super::first_admin::FirstAdmin;
+use super::setup::Setup;
+use crate::config::read_users;
+use crate::disk::Real;
+use crate::model::Assignment;
+use crate::service::{Code, Error, Gate, Kv};
+
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
+
+/// A conflict that outlasts so many retries is no race with another member.
+const MAX_CONFLICTS: usize = 2;
+
+pub(super) struct Provision {
+    admin: Option<FirstAdmin>,
+    /// Present until the directives of `redis-server` are stored.
+    assignments: Option<Vec<Assignment>>,
+    users_dir: Option<PathBuf>,
+    applied: BTreeMap<String, Vec<Vec<u8>>>,
+    errors: BTreeSet<String>,
+    /// Whether an invalid declaration keeps the node unready. It must not take a running cluster down.
+    is_new: bool,
+}
+
+impl Provision {
+    /// Makes logins and readiness wait for the work. Call this before the gate opens.
+    pub(super) fn new(
+        Setup { config, extras, redis }: &Setup,
+        gate: &Gate,
+        kv: &Kv,
+        is_new: bool,
+    ) -> Provision {
+        let admin = FirstAdmin::configured(config, extras).filter(|_| !kv.door().has_users);
+        if admin.is_some() {
+            kv.await_admin();
+        }
+        if let Some(redis) = redis {
+            kv.accounts.configure_default_user(redis.password.clone());
+        }
+        gate.set_preparing(redis.is_some() || is_new && extras.users_dir.is_some());
+        let assignments = redis.as_ref().map(|redis| redis.assignments.clone());
+        Provision {
+            admin,
+            assignments,
+            users_dir: extras.users_dir.clone(),
+            applied: BTreeMap::new(),
+            errors: BTreeSet::new(),
+            is_new,
+        }
+    }
+
+    /// Stores all that is outstanding. Waits for a quorum.
+    pub(super) async fn apply(&mut self, gate: &Gate, kv: &Kv) {
+        if let Some(admin) = self.admin.take() {
+            admin.create(kv).await;
+        }
+        let mut errors = BTreeSet::new();
+        if let Some(assignments) = &self.assignments {
+            let user = settle(|| kv.accounts.prepare_default_user()).await;
+            kv.accounts.end_default_user_wait();
+            match user.and(settle(|| kv.settings.configure(assignments)).await) {
+                Ok(()) => self.assignments = None,
+                Err(error) => _ = errors.insert(error),
+            }
+        }
+        if let Some(directory) = self.users_dir.clone() {
+            errors.extend(
+                self.declare_users(kv, &directory)
+                    .await
+                    .into_iter()
+                    .map(|error| format!("auth.users_dir: {error}")),
+            );
+        }
+        for error in errors.difference(&self.errors) {
+            tracing::error!(error, "cannot store a user or a setting of the configuration");
+        }
+        if errors.is_empty() || !self.is_new {
+            gate.set_preparing(false);
+        }
+        self.errors = errors;
+    }
+
+    /// Follows the files, and repeats all that has failed. Returns when `stopped` ends.
+    pub(super) async fn run(mut self, gate: Arc<Gate>, stopped: impl Future<Output = ()>) {
+        let follow = async {
+            while let Ok(kv) = gate.kv() {
+                self.apply(&gate, kv).await;
+                if self.users_dir.is_none() && self.errors.is_empty() {
+                    break;
+                }
+                sleep(POLL_INTERVAL).await;
+            }
+            std::future::pending().await
+        };
+        tokio::select! {
+            () = follow => {}
+            () = stopped => {}
+        }
+    }
+
+    /// Returns the errors. An invalid user does not hold up the others.
+    async fn declare_users(&mut self, kv: &Kv, directory: &Path) -> Vec<String> {
+        let directory = directory.to_owned();
+        let read = tokio::task::spawn_blocking(move || read_users(&Real, &directory)).await;
+        let users = match read.unwrap_or_else(|panic| Err(panic.to_string())) {
+            Ok(users) => users,
+            Err(error) => return vec![error],
+        };
+        self.applied.retain(|name, _| users.contains_key(name));
+        let mut errors = Vec::new();
+        for (name, rules) in users {
+            match rules {
+                Ok(rules) if self.applied.get(&name) == Some(&rules) => {}
+                Ok(rules) => match settle(|| kv.accounts.declare_user(&name, &rules)).await {
+                    Ok(()) => _ = self.applied.insert(name, rules),
+                    Err(error) => errors.push(format!("{name}.acl: {error}")),
+                },
+                Err(error) => errors.push(error),
+            }
+        }
+        errors
+    }
+}
+
+/// Repeats an idempotent step through elections, and through races with other members.
+async fn settle<F: Future<Output = Result<(), Error>>>(step: impl Fn() -> F) -> Result<(), String> {
+    let mut conflicts = 0;
+    while let Err(error) = step().await {
+        match error.code() {
+            Code::NoLeader | Code::Unavailable | Code::Overloaded | Code::UnknownOutcome => {}
+            Code::Conflict if conflicts < MAX_CONFLICTS => conflicts += 1,
+            _ => return Err(error.to_string()),
+        }
+        sleep(RETRY_DELAY).await;
+    }
+    Ok(())
+}

@@ -1,0 +1,106 @@
+//! Log lines of a start about settings that may surprise.
+
+use std::path::Path;
+
+use super::setup::Setup;
+use crate::config::{RedisServer, memory_limit_bytes};
+use crate::disk::{Disk, Real};
+use crate::raft::Node;
+use crate::wal::Durability;
+
+/// Share of the memory limit that values may take; the rest is for keys' overhead, the log and requests.
+const MEMORY_SHARE_PERCENT: u64 = 75;
+
+pub(super) fn report(setup: &Setup, node: &Node) {
+    match &setup.redis {
+        Some(redis) => report_directives(setup, redis),
+        None => {
+            report_reach(setup);
+            report_old_files(setup, node);
+        }
+    }
+    report_limits(setup, node);
+}
+
+fn report_directives(Setup { config, .. }: &Setup, redis: &RedisServer) {
+    if !redis.ignored.is_empty() {
+        tracing::info!(directives = redis.ignored.join(", "), "these directives tune Redis and are ignored");
+    }
+    match config.wal.durability {
+        Durability::Always => tracing::info!("each write is synced to disk before its reply"),
+        Durability::Interval => tracing::info!(
+            interval_ms = config.wal.interval.as_millis() as u64,
+            "writes are synced to disk by interval, so a power cut can lose the last ones; `appendfsync always` syncs each"
+        ),
+    }
+    if !redis.is_protected && !config.service.accounts.required && config.resp.listen.is_some() {
+        tracing::warn!(
+            "protected mode is off and there is no password: every client that reaches the port has full access; set --requirepass"
+        );
+    }
+}
+
+fn report_reach(Setup { config, extras, .. }: &Setup) {
+    let is_in_container = || {
+        ["/.dockerenv", "/run/.containerenv"].map(Path::new).into_iter().any(exists)
+            || std::env::var_os("KUBERNETES_SERVICE_HOST").is_some()
+    };
+    // Any other address than `auto` is a choice.
+    if config.resp.may_be_taken && extras.unix_socket.is_none() && is_in_container() {
+        tracing::warn!(
+            "no Redis client outside this container can reach the node, because resp.listen is on loopback: set \
+             KVORUM_RESP__LISTEN=0.0.0.0:6379 (and KVORUM_HTTP__LISTEN=0.0.0.0:8080 for HTTP), with \
+             KVORUM_AUTH__ENABLED=true and KVORUM_ADMIN_PASSWORD, or with KVORUM_AUTH__ALLOW_ANONYMOUS=true"
+        );
+    }
+}
+
+fn report_old_files(Setup { config, .. }: &Setup, node: &Node) {
+    let mut files = ["appendonlydir", "appendonly.aof", "dump.rdb"]
+        .into_iter()
+        .flat_map(|name| [config.data_dir.join(name), name.into()]);
+    if node.store_status().keys == 0
+        && let Some(file) = files.find(|file| exists(file))
+    {
+        tracing::warn!(file = %file.display(), "the data of Redis in this file is not loaded: copy it with `kvorum import FILE`");
+    }
+}
+
+fn exists(path: &Path) -> bool {
+    Real.exists(path).unwrap_or(false)
+}
+
+/// Warns at the start about settings that have no effect or leave too little memory.
+fn report_limits(Setup { config, extras, redis }: &Setup, node: &Node) {
+    let store = node.store_status();
+    if !store.is_initialized {
+        // The node is joining a cluster, and has no settings yet.
+        return;
+    }
+    let (seed, is) =
+        (config.seed, (store.max_bytes, store.max_keys, node.eviction_policy(), store.max_value_bytes));
+    if redis.is_none() && is != (seed.max_bytes, seed.max_keys, extras.raft.policy, seed.max_value_bytes) {
+        tracing::warn!(
+            max_bytes = store.max_bytes,
+            max_keys = store.max_keys,
+            eviction = node.eviction_policy().name(),
+            max_value_bytes = store.max_value_bytes,
+            "store.* in the configuration differs from the cluster settings, which apply; store.* only seeds a new cluster"
+        );
+    }
+    let Some(limit) = memory_limit_bytes(&Real) else { return };
+    let most = limit / 100 * MEMORY_SHARE_PERCENT;
+    if store.max_bytes == 0 {
+        tracing::warn!(
+            limit_bytes = limit,
+            "memory is limited by a control group, and store.max_bytes is not set"
+        );
+    } else if store.max_bytes > most {
+        tracing::warn!(
+            limit_bytes = limit,
+            max_bytes = store.max_bytes,
+            advised_bytes = most,
+            "store.max_bytes leaves too little headroom below the control group's memory limit"
+        );
+    }
+}

@@ -1,0 +1,6 @@
+//! The program under the name `redis-server`.
+
+mod access;
+mod data;
+mod directives;
+mod server;
