@@ -100,4 +100,6 @@ def clusters() -> str:
     series = relabel(series, "namespace", "$1, ", "namespace", "(.+)")
     series = relabel(series, "shard", "shard $1, ", "shard", "(.+)")
     series = relabel(series, "id", "cluster $1", "kvorum_cluster", "(.{8}).*")
-    return f'label_join({series}, "text", "", "namespace", "shard", "id")'
+    # Grafana sorts by the text, so this word puts a cluster behind the one that has replaced it.
+    stopped = relabel(f"{series} unless on (kvorum_cluster) kvorum_uptime_seconds", "id", "stopped $1", "id", "(.+)")
+    return f'label_join({stopped} or on (kvorum_cluster) {series}, "text", "", "namespace", "shard", "id")'

@@ -95,9 +95,14 @@ store:
 config: {}
 
 clusterSecret:
-  # Secret whose key `secret` holds the cluster secrets, one per line. Empty: the chart generates one
+  # Secret that holds the cluster secrets, one per line. Empty: the chart generates one
   existingSecret: ""
-  # Generate the cluster secret; null: only without `existingSecret`
+  # Key in that Secret
+  existingSecretKey: secret
+  # The cluster secret itself, in place of a Secret; at least 16 characters
+  # @schema {"pattern": "^$|.{16}"}
+  value: ""
+  # Generate the cluster secret; null: only without `existingSecret` and `value`
   # @schema {"type": ["boolean", "null"]}
   generate: null
 
@@ -152,9 +157,20 @@ auth:
   # Name of the admin; applies only to a new cluster
   # @schema {"minLength": 1}
   adminName: admin
-  # Secret whose key `password` holds the admin's password, which the chart's jobs also use. Empty: the chart generates
-  # one
+  # Secret that holds the admin's password, which the chart's jobs also use. Empty: the chart generates one
   existingSecret: ""
+  # Key in that Secret
+  existingSecretKey: password
+  # The admin's password itself, in place of a Secret; at least 8 characters. It sets the password only in a new cluster
+  # @schema {"pattern": "^$|.{8}"}
+  password: ""
+  # Further users by name, such as `{default: {}}`. Each takes `existingSecret`, `existingSecretKey` and `password` as the
+  # admin does, and the `rules` of `ACL SETUSER`, by default `on ~* &* +@all -@admin`
+  # @schema {"propertyNames": {"pattern": "^[a-z0-9]+([._-][a-z0-9]+)*$"},
+  # @schema "additionalProperties": {"type": "object", "additionalProperties": false, "properties": {
+  # @schema   "rules": {"type": "string", "minLength": 1}, "password": {"type": "string", "pattern": "^$|.{8}"},
+  # @schema   "existingSecret": {"type": "string"}, "existingSecretKey": {"type": "string"}}}}
+  users: {}
   # `open`: anyone who reaches the nodes can register; `closed`: admins add users
   # @schema {"enum": ["open", "closed"]}
   registration: closed
@@ -222,7 +238,7 @@ persistence:
   enabled: true
   # Volume size. The WAL and snapshots take about three times the store size, and at least 1 GiB
   size: 8Gi
-  # Storage class; empty: the cluster's default
+  # Storage class; empty: `global.storageClass`, or the cluster's default
   storageClass: ""
   # @schema {"items": {"type": "string"}, "minItems": 1}
   # Access modes of the volumes
@@ -240,7 +256,7 @@ persistence:
     # @schema {"enum": ["Retain", "Delete"]}
     whenScaled: Retain
 
-# CPU and memory of a node. Memory must cover `store.maxBytes` plus about 450 MiB
+# CPU and memory of a node. Memory must cover `store.maxBytes` plus as much again, but at least 128 and at most 448 MiB
 resources:
   requests:
     cpu: 250m
@@ -471,7 +487,7 @@ backup:
   existingClaim: ""
   # Size of the backup volume that the chart creates
   size: 8Gi
-  # Storage class of the backup volume; empty: the cluster's default
+  # Storage class of the backup volume; empty: `global.storageClass`, or the cluster's default
   storageClass: ""
   # Access modes of the backup volume
   # @schema {"items": {"type": "string"}, "minItems": 1}

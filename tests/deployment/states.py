@@ -257,6 +257,7 @@ class Scenario:
         view.expect("the tiles that are not red", view.titles("red".__ne__), {"Last backup"})
         view.expect_nodes(first, [], None)
         view.expect("the default of the variable Cluster", view.clusters[0][1], first.id)
+        view.expect("its text", view.clusters[0][0], f"shop, shard 0, stopped cluster {first.id[:8]}")
 
 
 def main():

@@ -5,7 +5,7 @@
 {{- $text := toString . -}}
 {{- if kindIs "float64" . }}{{ $text = . | int64 | toString }}{{ end -}}
 {{- $number := regexFind "^[0-9.]+" $text -}}
-{{- $unit := trimPrefix $number $text | trim | trimSuffix "B" | lower -}}
+{{- $unit := trimPrefix $number $text | trim | lower | trimSuffix "b" -}}
 {{- $units := dict "" 1 "k" 1000 "m" 1000000 "g" 1000000000 "t" 1000000000000 "ki" 1024 "mi" 1048576 "gi" 1073741824 "ti" 1099511627776 -}}
 {{- if or (not $number) (not (hasKey $units $unit)) }}{{ fail (printf "%s is not a valid size: use a value such as 512MiB" $text) }}{{ end -}}
 {{- mulf (float64 $number) (get $units $unit) | int64 -}}
@@ -23,7 +23,10 @@
 {{- if and $values.clusterSecret.existingSecret (eq (toString $values.clusterSecret.generate) "true") -}}
 {{- fail "clusterSecret: set either existingSecret or generate, not both" -}}
 {{- end -}}
-{{- if and (not $values.clusterSecret.existingSecret) (eq (toString $values.clusterSecret.generate) "false") -}}
+{{- if and $values.clusterSecret.value (eq (toString $values.clusterSecret.generate) "true") -}}
+{{- fail "clusterSecret: set either value or generate, not both" -}}
+{{- end -}}
+{{- if and (not $values.clusterSecret.existingSecret) (not $values.clusterSecret.value) (eq (toString $values.clusterSecret.generate) "false") -}}
 {{- fail "clusterSecret.generate is false: set clusterSecret.existingSecret" -}}
 {{- end -}}
 {{- if and $values.tls.peer.enabled (not $values.tls.peer.existingSecret) (not $values.tls.issuerRef.name) -}}
@@ -34,6 +37,10 @@
 {{- end -}}
 {{- if not (or $values.auth.enabled $values.networkPolicy.enabled $values.auth.allowAnonymous) -}}
 {{- fail "any pod could read and write all keys: set auth.enabled=true or networkPolicy.enabled=true, or auth.allowAnonymous=true to allow it" -}}
+{{- end -}}
+{{- if and $values.auth.users (not $values.auth.enabled) }}{{ fail "auth.users: set auth.enabled=true" }}{{ end -}}
+{{- if hasKey ($values.auth.users | default dict) ($values.auth.adminName | default "" | lower) -}}
+{{- fail (printf "auth.users.%s is the admin: set another name, or another auth.adminName" (lower $values.auth.adminName)) -}}
 {{- end -}}
 {{- if and $values.serviceBinding.enabled (not $values.resp.enabled) -}}
 {{- fail "serviceBinding.enabled: set resp.enabled=true, because the binding holds the Redis address" -}}
@@ -51,7 +58,7 @@
 {{- if and $values.restore.enabled (not $values.persistence.enabled) -}}
 {{- fail "restore.enabled: set persistence.enabled=true, because the backup is restored into the first node's volume" -}}
 {{- end -}}
-{{- if and $values.restore.enabled $values.auth.enabled (not $values.auth.existingSecret) -}}
+{{- if and $values.restore.enabled $values.auth.enabled (not $values.auth.existingSecret) (not $values.auth.password) -}}
 {{- fail "restore.enabled: set auth.existingSecret to the Secret with the admin's password at the time of the backup, because a backup contains the users" -}}
 {{- end -}}
 {{- if and $values.ingress.enabled (not $values.ingress.hosts) }}{{ fail "ingress.enabled: set ingress.hosts" }}{{ end -}}
@@ -60,6 +67,7 @@
 {{- include "kvorum.checkOverrides" . -}}
 {{- include "kvorum.checkMemory" . -}}
 {{- include "kvorum.checkConfig" . -}}
+{{- include "kvorum.checkCredentials" . -}}
 {{- end -}}
 
 {{- define "kvorum.checkShards" -}}
@@ -90,7 +98,8 @@
 {{/*
 Every node holds all keys of its shard. With too little memory all nodes are killed at the same time, and again when they read their logs.
 Beside its keys, a node needs memory for the side buffer of a snapshot, recent log entries, buffers for the other members,
-and the process itself.
+and the process itself. With default buffers that is 448Mi. A smaller store may take half of the limit, as in a node without
+`store.max_bytes`.
 */}}
 {{- define "kvorum.checkMemory" -}}
 {{- $limit := dig "limits" "memory" "" (.Values.resources | default dict) -}}
@@ -98,7 +107,10 @@ and the process itself.
 {{- $sideBuffer := dig "snapshot" "side_buffer_bytes" "256MiB" .Values.config -}}
 {{- $cache := dig "wal" "cache_bytes" "16MiB" .Values.config -}}
 {{- $beside := add (include "kvorum.bytes" $sideBuffer | int64) (include "kvorum.bytes" $cache | int64) (mul 176 1048576) -}}
-{{- $needed := add (include "kvorum.bytes" .Values.store.maxBytes | int64) $beside -}}
+{{- $store := include "kvorum.bytes" .Values.store.maxBytes | int64 -}}
+{{- $aboveDefault := sub $beside (mul 448 1048576) | max 0 -}}
+{{- $beside = max $store (mul 128 1048576) | add $aboveDefault | min $beside -}}
+{{- $needed := add $store $beside -}}
 {{- if gt $needed (include "kvorum.bytes" $limit | int64) -}}
 {{- fail (printf "resources.limits.memory: set at least %dMi, which is store.maxBytes plus %dMi of overhead, or set a smaller store.maxBytes" (div (add $needed 1048575) 1048576) (div $beside 1048576)) -}}
 {{- end -}}
@@ -107,7 +119,7 @@ and the process itself.
 
 {{/* Refuses an override without a matching object, because it would have no effect. */}}
 {{- define "kvorum.checkOverrides" -}}
-{{- $names := list "account" "adminSecret" "alerts" "autoscaler" "backendTLSPolicy" "backup" "backupClaim" "bindingSecret" "clientCertificate" "clusterSecret" "configMap" "drainJob" "headlessService" "httpRoute" "ingress" "leaderService" "monitor" "networkPolicy" "peerCertificate" "placementJob" "podDisruptionBudget" "readReplicas" "readService" "restore" "restoreClaim" "role" "roleBinding" "rollbackGuard" "service" "settingsJob" "shardCheckJob" "shardCount" "shardMarker" "shardsJob" "shardsNetworkPolicy" "statefulSet" "test" "undo" -}}
+{{- $names := list "account" "adminSecret" "alerts" "autoscaler" "backendTLSPolicy" "backup" "backupClaim" "bindingSecret" "clientCertificate" "clusterSecret" "configMap" "credentialsSecret" "drainJob" "headlessService" "httpRoute" "ingress" "leaderService" "monitor" "networkPolicy" "peerCertificate" "placementJob" "podDisruptionBudget" "readReplicas" "readService" "restore" "restoreClaim" "role" "roleBinding" "rollbackGuard" "service" "settingsJob" "shardCheckJob" "shardCount" "shardMarker" "shardsJob" "shardsNetworkPolicy" "statefulSet" "test" "undo" "userSecret" "users" -}}
 {{- range $name, $_ := .Values.overrides -}}
 {{- if not (has $name $names) }}{{ fail (printf "overrides.%s: unknown object; set one of %s" $name (join ", " $names)) }}{{ end -}}
 {{- end -}}

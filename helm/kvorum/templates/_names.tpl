@@ -72,16 +72,17 @@ app.kubernetes.io/component: {{ . }}
 {{- $global := .Values.global | default dict -}}
 {{- $secrets := list -}}
 {{- range concat ($global.imagePullSecrets | default list) .Values.imagePullSecrets | compact -}}
-{{- $secrets = append $secrets (kindIs "string" . | ternary (dict "name" .) .) -}}
+{{- $secret := kindIs "string" . | ternary (dict "name" .) . -}}
+{{- $secrets = append $secrets (dict "name" (tpl ($secret.name | default "") $)) -}}
 {{- end -}}
 {{- $secrets | uniq | toJson -}}
 {{- end -}}
 
 {{- define "kvorum.serviceAccount" -}}
 {{- if .Values.serviceAccount.create -}}
-{{ .Values.serviceAccount.name | default (include "kvorum.fullname" .) }}
+{{ tpl (.Values.serviceAccount.name | default "") . | default (include "kvorum.fullname" .) }}
 {{- else -}}
-{{ .Values.serviceAccount.name | default "default" }}
+{{ tpl (.Values.serviceAccount.name | default "") . | default "default" }}
 {{- end -}}
 {{- end -}}
 

@@ -43,6 +43,7 @@ securityContext: {{ toJson . }}
 {{- $serving = dict "kvorum-pool" "voters" -}}
 {{- end -}}
 {{- $hasAdmin := and $root.Values.auth.enabled (not $root.Shard) -}}
+{{- $hasUsers := and $hasAdmin $root.Values.auth.users -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -99,6 +100,9 @@ spec:
               valueFrom: {configMapKeyRef: {name: {{ include "kvorum.shardName" $root }}, key: redeliver-pops, optional: true}}
             {{- include "kvorum.undoCommandVariable" $root | nindent 12 }}
             {{- include "kvorum.undoWindow" $root | nindent 12 }}
+            {{- if $hasUsers }}
+            - {name: KVORUM_USERS_DIR, value: /secrets/users}
+            {{- end }}
             {{- with $root.Values.resp.advertise }}
             - {name: KVORUM_RESP__ADVERTISE, value: {{ quote . }}}
             {{- end }}
@@ -138,6 +142,9 @@ spec:
             {{- if $hasAdmin }}
             - {name: admin-password, mountPath: /secrets/admin, readOnly: true}
             {{- end }}
+            {{- if $hasUsers }}
+            - {name: users, mountPath: /secrets/users, readOnly: true}
+            {{- end }}
             {{- if $root.Values.tls.peer.enabled }}
             - {name: peer-certificate, mountPath: /secrets/peer, readOnly: true}
             {{- if $root.Values.tls.peer.authoritiesSecret }}
@@ -156,14 +163,17 @@ spec:
       # Whole volumes, never parts of them (subPath): only so does a node see that a secret or a certificate was exchanged.
       volumes:
         - {name: config, configMap: {name: {{ include "kvorum.shardName" $root }}}}
-        - {name: cluster-secret, secret: {secretName: {{ include "kvorum.clusterSecretName" $root }}, defaultMode: 288}}
+        - {name: cluster-secret, secret: {{ include "kvorum.credentialVolume" (list $root "cluster" "secret") }}}
         {{- if $hasAdmin }}
-        - {name: admin-password, secret: {secretName: {{ include "kvorum.adminSecretName" $root }}, defaultMode: 288}}
+        - {name: admin-password, secret: {{ include "kvorum.credentialVolume" (list $root "admin" "password") }}}
+        {{- end }}
+        {{- if $hasUsers }}
+        - {name: users, projected: {{ include "kvorum.usersVolume" $root | fromYaml | toJson }}}
         {{- end }}
         {{- if $root.Values.tls.peer.enabled }}
         - {name: peer-certificate, secret: {secretName: {{ include "kvorum.peerCertificateName" $root }}, defaultMode: 288}}
         {{- with $root.Values.tls.peer.authoritiesSecret }}
-        - {name: peer-authorities, secret: {secretName: {{ . }}, defaultMode: 288}}
+        - {name: peer-authorities, secret: {secretName: {{ tpl . $root }}, defaultMode: 288}}
         {{- end }}
         {{- end }}
         {{- if $root.Values.tls.clients.enabled }}
@@ -179,7 +189,7 @@ spec:
   {{- if .enabled }}
   persistentVolumeClaimRetentionPolicy: {{ toJson .retentionPolicy }}
   volumeClaimTemplates:
-    - {{- include "kvorum.claim" (dict "name" "data" "values" . "labels" $labels) | nindent 6 }}
+    - {{- include "kvorum.claim" (dict "root" $root "set" $.name "name" "data" "values" . "labels" $labels) | nindent 6 }}
     {{- with .extraClaims }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
@@ -201,12 +211,26 @@ metadata:
   {{- end }}
 spec:
   accessModes: {{ toJson .values.accessModes }}
-  {{- with .values.storageClass }}
+  {{- with .values.storageClass | default (include "kvorum.globalStorageClass" .) }}
   storageClassName: {{ eq . "-" | ternary "" . | quote }}
   {{- end }}
   resources:
     requests:
       storage: {{ .values.size }}
+{{- end -}}
+
+{{/* The storage class of a parent chart. An existing claim, or the template of an existing `set`, keeps its immutable class. */}}
+{{- define "kvorum.globalStorageClass" -}}
+{{- $global := .root.Values.global | default dict -}}
+{{- with $global.storageClass | default $global.defaultStorageClass -}}
+{{- $claim := dict -}}
+{{- if $.set -}}
+{{- $claim = lookup "apps/v1" "StatefulSet" $.root.Release.Namespace $.set | dig "spec" "volumeClaimTemplates" list | first -}}
+{{- else -}}
+{{- $claim = lookup "v1" "PersistentVolumeClaim" $.root.Release.Namespace $.name -}}
+{{- end -}}
+{{- if not $claim }}{{ . }}{{ else if hasKey $claim.spec "storageClassName" }}{{ $claim.spec.storageClassName | default "-" }}{{ end -}}
+{{- end -}}
 {{- end -}}
 
 {{- define "kvorum.affinity" -}}
@@ -285,7 +309,7 @@ an hour.
 - {name: XDG_CONFIG_HOME, value: /token}
 {{- else if $root.Values.auth.enabled }}
 - name: KVORUM_TOKEN
-  valueFrom: {secretKeyRef: {name: {{ $root.Values.auth.tokensSecret }}, key: {{ index . 1 }}}}
+  valueFrom: {secretKeyRef: {name: {{ tpl $root.Values.auth.tokensSecret $root }}, key: {{ index . 1 }}}}
 {{- end }}
 {{- if $root.Values.tls.clients.enabled }}
 - {name: KVORUM_CA, value: /secrets/authority/ca.crt}
@@ -304,7 +328,7 @@ an hour.
 {{- define "kvorum.jobVolumes" -}}
 {{- if include "kvorum.logsIn" . | eq "true" }}
 - {name: token, emptyDir: {medium: Memory, sizeLimit: 1Mi}}
-- {name: admin-password, secret: {secretName: {{ include "kvorum.adminSecretName" . }}, defaultMode: 288}}
+- {name: admin-password, secret: {{ include "kvorum.credentialVolume" (list . "admin" "password") }}}
 {{- end }}
 {{- if .Values.tls.clients.enabled }}
 - name: authority

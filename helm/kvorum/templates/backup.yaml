@@ -3,13 +3,13 @@
 {{ include "kvorum.object" (list . "backupClaim") }}
 
 {{- define "kvorum.backupClaimName" -}}
-{{ .Values.backup.existingClaim | default (printf "%s-backup" (include "kvorum.fullname" .)) }}
+{{ tpl (.Values.backup.existingClaim | default "") . | default (printf "%s-backup" (include "kvorum.fullname" .)) }}
 {{- end }}
 
 {{- define "kvorum.backupClaim" }}
 {{- if and .Values.backup.enabled (not .Values.backup.existingClaim) }}
 {{- $annotations := dict "annotations" (dict "helm.sh/resource-policy" "keep") }}
-{{- include "kvorum.claim" (dict "name" (include "kvorum.backupClaimName" .) "values" (merge $annotations .Values.backup)) }}
+{{- include "kvorum.claim" (dict "root" . "name" (include "kvorum.backupClaimName" .) "values" (merge $annotations .Values.backup)) }}
 {{- end }}
 {{- end }}
 

@@ -19,7 +19,7 @@ each sync as an installation, and would remove the volume of a running node when
 {{- $annotations := dict "argocd.argoproj.io/hook" "Skip" "helm.sh/hook" "pre-install" "helm.sh/hook-weight" "-10" "helm.sh/hook-delete-policy" "hook-failed" }}
 {{- $values := merge (dict "annotations" (merge $annotations .Values.persistence.annotations)) .Values.persistence }}
 {{- $labels := include "kvorum.nodes" (list . "voters") | fromYaml }}
-{{- include "kvorum.claim" (dict "name" $claim "values" $values "labels" $labels) }}
+{{- include "kvorum.claim" (dict "root" . "name" $claim "values" $values "labels" $labels) }}
 {{- end }}
 {{- end }}
 

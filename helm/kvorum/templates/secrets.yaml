@@ -1,38 +1,6 @@
-{{- include "kvorum.object" (list . "clusterSecret") }}
-{{ include "kvorum.object" (list . "adminSecret") }}
-{{ include "kvorum.object" (list . "peerCertificate") }}
+{{- include "kvorum.object" (list . "peerCertificate") }}
 {{ include "kvorum.object" (list . "clientCertificate") }}
 {{ include "kvorum.object" (list . "bindingSecret") }}
-
-{{- define "kvorum.clusterSecretName" -}}
-{{ .Values.clusterSecret.existingSecret | default (printf "%s-cluster" (include "kvorum.fullname" .)) }}
-{{- end }}
-
-{{/*
-A secret that the chart generates if it is not there yet. It is a hook, so that no later version of the release has it: a
-rollback would bring the old secret back after somebody has exchanged it. It also stays when the release goes, because a release
-that comes back to its volumes needs the same secret.
-
-Without a cluster to look at (`helm template`, Argo CD) each rendering would make another one, and the nodes would no longer know
-one another. So it is refused. Takes the root, the name, the key, and the value that says which secret to use instead.
-*/}}
-{{- define "kvorum.generated" }}
-{{- if not (lookup "v1" "Secret" .root.Release.Namespace .name) }}
-{{- if not (include "kvorum.hasCluster" .root) }}
-{{- fail (printf "cannot look up the Secret %s without cluster access, so each render would generate a new one: create a Secret with the key %s, and set %s to its name" .name .key .instead) }}
-{{- end }}
-apiVersion: v1
-kind: Secret
-metadata:
-  name: {{ .name }}
-  annotations:
-    helm.sh/hook: pre-install,pre-upgrade
-    helm.sh/resource-policy: keep
-type: Opaque
-data:
-  {{ .key }}: {{ randAlphaNum 48 | b64enc }}
-{{- end }}
-{{- end }}
 
 {{/* Each namespace of a cluster has this ConfigMap. One that the installation is about to make has none yet. */}}
 {{- define "kvorum.hasCluster" -}}
@@ -41,24 +9,8 @@ data:
 {{- end -}}
 {{- end }}
 
-{{- define "kvorum.clusterSecret" }}
-{{- if not .Values.clusterSecret.existingSecret }}
-{{- include "kvorum.generated" (dict "root" . "name" (include "kvorum.clusterSecretName" .) "key" "secret" "instead" "clusterSecret.existingSecret") }}
-{{- end }}
-{{- end }}
-
-{{- define "kvorum.adminSecretName" -}}
-{{ .Values.auth.existingSecret | default (printf "%s-admin" (include "kvorum.fullname" .)) }}
-{{- end }}
-
-{{- define "kvorum.adminSecret" }}
-{{- if and .Values.auth.enabled (not .Values.auth.existingSecret) }}
-{{- include "kvorum.generated" (dict "root" . "name" (include "kvorum.adminSecretName" .) "key" "password" "instead" "auth.existingSecret") }}
-{{- end }}
-{{- end }}
-
 {{- define "kvorum.peerCertificateName" -}}
-{{ .Values.tls.peer.existingSecret | default (printf "%s-peer" (include "kvorum.fullname" .)) }}
+{{ tpl (.Values.tls.peer.existingSecret | default "") . | default (printf "%s-peer" (include "kvorum.fullname" .)) }}
 {{- end }}
 
 {{- define "kvorum.peerCertificate" }}
@@ -82,7 +34,7 @@ spec:
 {{- end }}
 
 {{- define "kvorum.clientCertificateName" -}}
-{{ .Values.tls.clients.existingSecret | default (printf "%s-clients" (include "kvorum.fullname" .)) }}
+{{ tpl (.Values.tls.clients.existingSecret | default "") . | default (printf "%s-clients" (include "kvorum.fullname" .)) }}
 {{- end }}
 
 {{- define "kvorum.clientCertificate" }}

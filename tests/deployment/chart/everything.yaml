@@ -17,7 +17,14 @@ tls:
   issuerRef: {name: authority, kind: ClusterIssuer}
   peer: {enabled: true, authoritiesSecret: authorities}
   clients: {enabled: true}
-auth: {enabled: true, existingSecret: admin, registration: open, tokensSecret: tokens}
+auth:
+  enabled: true
+  existingSecret: admin
+  registration: open
+  tokensSecret: tokens
+  users:
+    default: {password: long enough}
+    my_app: {existingSecret: app, existingSecretKey: redis, rules: "on ~app:* +@read"}
 http: {allowedHosts: [kv.example.org], basePath: /kv, trustedProxies: [10.0.0.0/8, "fd00::/8"]}
 resp: {advertise: "$(POD_NAME).kv.example.org:6379"}
 service:

@@ -46,3 +46,8 @@
 - {values: {store: {evictionRules: ["last prefix=a,b"]}}, says: "/store/evictionRules/0"}
 - {values: {store: {redeliverPops: maybe}}, says: "/store/redeliverPops"}
 - {values: {config: {store: {eviction_rules: last collections}}}, says: "config.store.eviction_rules: the chart sets"}
+- {values: {store: {maxBytes: 129MiB}, resources: {limits: {memory: 256Mi}}}, says: "set at least 258Mi"}
+- {values: {auth: {password: long enough}}, says: "auth: set either existingSecret or password, not both"}
+- {values: {auth: {users: {admin: {existingSecret: a}}}}, says: "auth.users.admin is the admin"}
+- {values: {auth: {enabled: false, users: {app: {}}}}, says: "auth.users: set auth.enabled=true"}
+- {values: {auth: {users: {app: {password: short}}}}, says: "/auth/users/app/password"}

@@ -1,0 +1,126 @@
+{{- include "kvorum.object" (list . "clusterSecret") }}
+{{ include "kvorum.object" (list . "adminSecret") }}
+{{- range $name, $_ := .Values.auth.users }}
+{{ include "kvorum.object" (list (set (omit $ "User") "User" $name) "userSecret") }}
+{{- end }}
+{{ include "kvorum.object" (list . "credentialsSecret") }}
+{{ include "kvorum.object" (list . "users") }}
+
+{{/*
+The cluster secret and the passwords, by the ids `cluster`, `admin` and `user-NAME`. Each has the `name` and the `key` of its
+Secret, and the `path` of its values. It comes from an existing Secret, from a `value`, or it `isGenerated`.
+*/}}
+{{- define "kvorum.credentialSources" -}}
+{{- $full := include "kvorum.fullname" . -}}
+{{- $all := dict "cluster" (dict "path" "clusterSecret" "given" .Values.clusterSecret "key" "secret" "field" "value") -}}
+{{- if .Values.auth.enabled -}}
+{{- $_ := set $all "admin" (dict "path" "auth" "given" .Values.auth "key" "password" "field" "password") -}}
+{{- range $name, $user := .Values.auth.users -}}
+{{- $_ := set $all (print "user-" $name) (dict "path" (print "auth.users." $name) "given" $user "key" "password" "field" "password") -}}
+{{- end -}}
+{{- end -}}
+{{- range $id, $one := $all -}}
+{{- $value := get .given .field -}}
+{{- $source := dict "name" (printf "%s-%s" $full (replace "_" "--" $id)) "isGenerated" true -}}
+{{- if and .given.existingSecret $value -}}
+{{- fail (printf "%s: set either existingSecret or %s, not both" .path .field) -}}
+{{- else if .given.existingSecret -}}
+{{- $name := tpl .given.existingSecret $ | required (printf "%s.existingSecret renders as an empty name" .path) -}}
+{{- $source = dict "name" $name "key" (tpl (.given.existingSecretKey | default .key) $) -}}
+{{- else if $value -}}
+{{- $source = dict "name" (print $full "-credentials") "key" $id "value" $value -}}
+{{- end -}}
+{{- $_ := set $all $id (merge $source (omit $one "given")) -}}
+{{- end -}}
+{{- toJson $all -}}
+{{- end }}
+
+{{/* The source of a volume with one credential. Takes the root, the id and the name of the file. */}}
+{{- define "kvorum.credentialVolume" -}}
+{{- $source := get (include "kvorum.credentialSources" (index . 0) | fromJson) (index . 1) -}}
+{{- dict "secretName" $source.name "defaultMode" 288 "items" (list (dict "key" $source.key "path" (index . 2))) | toJson -}}
+{{- end }}
+
+{{/* Without cluster access (`helm template`, Argo CD), each render would generate other secrets. */}}
+{{- define "kvorum.checkCredentials" -}}
+{{- $missing := list -}}
+{{- range include "kvorum.credentialSources" . | fromJson -}}
+{{- if .isGenerated -}}
+{{- $missing = append $missing (printf "create a Secret with the key %s and set %s.existingSecret to its name, or set %s.%s" .key .path .path .field) -}}
+{{- end -}}
+{{- end -}}
+{{- if and $missing (not (include "kvorum.hasCluster" .)) -}}
+{{- fail (printf "without cluster access, each render would generate new secrets: %s" (join "; also " $missing)) -}}
+{{- end -}}
+{{- end }}
+
+{{/*
+A secret that the chart generates if it is not there yet. It is a hook, so that no later version of the release has it: a
+rollback would bring the old secret back after somebody has exchanged it. It also stays when the release goes, because a release
+that comes back to its volumes needs the same secret. Takes the root and the id.
+*/}}
+{{- define "kvorum.generated" }}
+{{- $root := index . 0 }}
+{{- with get (include "kvorum.credentialSources" $root | fromJson) (index . 1) }}
+{{- if and .isGenerated (not (lookup "v1" "Secret" $root.Release.Namespace .name)) }}
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ .name }}
+  annotations:
+    helm.sh/hook: pre-install,pre-upgrade
+    helm.sh/resource-policy: keep
+type: Opaque
+data:
+  {{ .key }}: {{ randAlphaNum 48 | b64enc }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "kvorum.clusterSecret" }}{{ include "kvorum.generated" (list . "cluster") }}{{ end }}
+{{- define "kvorum.adminSecret" }}{{ include "kvorum.generated" (list . "admin") }}{{ end }}
+{{- define "kvorum.userSecret" }}{{ include "kvorum.generated" (list . (print "user-" .User)) }}{{ end }}
+
+{{/* For `extraObjects`. */}}
+{{- define "kvorum.clusterSecretName" }}{{ (include "kvorum.credentialSources" . | fromJson).cluster.name }}{{ end }}
+{{- define "kvorum.adminSecretName" }}{{ ((include "kvorum.credentialSources" . | fromJson).admin).name }}{{ end }}
+
+{{- define "kvorum.credentialsSecret" }}
+{{- $data := dict }}
+{{- range include "kvorum.credentialSources" . | fromJson }}
+{{- if .value }}{{ $_ := set $data .key (b64enc .value) }}{{ end }}
+{{- end }}
+{{- if $data }}
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ include "kvorum.fullname" . }}-credentials
+type: Opaque
+data: {{ toJson $data }}
+{{- end }}
+{{- end }}
+
+{{- define "kvorum.users" }}
+{{- with .Values.auth.users }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "kvorum.fullname" $ }}-users
+data:
+  {{- range $name, $user := . }}
+  {{ $name }}.acl: {{ $user.rules | default "on ~* &* +@all -@admin" | toJson }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The files of KVORUM_USERS_DIR. Each is named, so that a running pod never gets a new user's rules without its password. */}}
+{{- define "kvorum.usersVolume" -}}
+{{- $sources := include "kvorum.credentialSources" . | fromJson -}}
+defaultMode: 288
+sources:
+  {{- range $name, $_ := .Values.auth.users }}
+  {{- $password := get $sources (print "user-" $name) }}
+  - configMap: {name: {{ include "kvorum.fullname" $ }}-users, items: [{key: {{ $name }}.acl, path: {{ $name }}.acl}]}
+  - secret: {name: {{ quote $password.name }}, items: [{key: {{ quote $password.key }}, path: {{ $name }}.password}]}
+  {{- end }}
+{{- end }}

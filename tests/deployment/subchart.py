@@ -1,0 +1,77 @@
+"""Checks the values that a parent chart sets: users, names of Secrets, the storage class and small pods."""
+
+import base64
+import json
+
+import yaml
+
+from chart import CASES, SOUND, HelmError, merged, render
+from chart_shards import against
+
+
+def check_templated_names():
+    """Goal: each name of an existing object can be a template."""
+
+    def objects(name):
+        secret = {"existingSecret": name}
+        values = {
+            "auth": secret | {"tokensSecret": name, "users": {"app": secret}},
+            "clusterSecret": secret,
+            "tls": {"peer": secret | {"authoritiesSecret": name}, "clients": secret},
+            "backup": {"existingClaim": name},
+            "serviceAccount": {"name": name},
+            "imagePullSecrets": [name],
+        }
+        return json.dumps(
+            list(render(merged(yaml.safe_load((CASES / "everything.yaml").read_text()), values)).values())
+        )
+
+    text = objects("{{ .Release.Name }}-own")
+    assert ".Release" not in text and text.count("kvorum-own") == objects("kvorum-own").count("kvorum-own")
+
+
+def check_credentials():
+    """Goal: one error names each missing secret. Values replace them all, and appear only in a Secret."""
+    try:
+        error = render({"auth": {"users": {"default": {}}}})
+    except HelmError as failure:
+        error = str(failure)
+    assert all(f"set {path}.existingSecret" in error for path in ("auth", "clusterSecret", "auth.users.default"))
+    password = 'private: {{ "text" }}'
+    auth = {"password": password, "users": {"my_app": {"password": password}}}
+    objects = render({"auth": auth, "clusterSecret": {"value": password}, "shards": 2})
+    data = objects["Secret", "kvorum-credentials"]["data"]
+    assert data == dict.fromkeys(("admin", "cluster", "user-my_app"), base64.b64encode(password.encode()).decode())
+    assert "private:" not in str(objects)
+    # No client may write to a shard before it is added.
+    assert "my_app" in str(objects["StatefulSet", "kvorum"])
+    assert "my_app" not in str(objects["StatefulSet", "kvorum-shard-1"])
+
+
+def classes(objects):
+    (data,) = objects["StatefulSet", "kvorum"]["spec"]["volumeClaimTemplates"]
+    return [
+        claim["spec"].get("storageClassName") for claim in (data, objects["PersistentVolumeClaim", "kvorum-backup"])
+    ]
+
+
+def check_storage_class():
+    """Goal: the global class applies, unless a claim has its own or exists already."""
+    plain = SOUND | {"backup": {"enabled": True}}
+    values = plain | {"global": {"storageClass": "fast"}}
+    installed = render(values)
+    assert classes(installed) == classes(against(installed, **values)) == ["fast", "fast"]
+    assert classes(against(render(plain), **values)) == [None, None]
+    own = {"global": {"defaultStorageClass": "fast"}, "persistence": {"storageClass": "own"}}
+    assert classes(render(plain | own)) == ["own", "fast"]
+
+
+def check_small_pod():
+    """Goal: a store may take half of a small pod, and its unit ignores case."""
+    objects = render(SOUND | {"store": {"maxBytes": "128mib"}, "resources": {"limits": {"memory": "256Mi"}}})
+    assert f"max_bytes = {128 << 20}\n" in objects["ConfigMap", "kvorum"]["data"]["kvorum.toml"]
+
+
+if __name__ == "__main__":
+    for check in (check_templated_names, check_credentials, check_storage_class, check_small_pod):
+        check()
