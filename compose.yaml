@@ -190,7 +190,7 @@ services:
   # one is down, and stays when one is replaced.
   proxy:
     <<: [*beside, *haproxy]
-    command: [haproxy, -db, -f, /etc/proxy/haproxy.cfg]
+    command: [bash, /etc/proxy/start]
     mem_limit: 512m
     # The image's own signal waits for the clients to disconnect.
     stop_signal: SIGTERM

@@ -1,6 +1,7 @@
 # The image: the one binary on a base without a shell, run by a user without rights.
 #
 #   docker build -f docker/Dockerfile -t kvorum .
+#   docker build -f docker/Dockerfile -t kvorum:redis --target redis .    the second image, which replaces that of Redis
 #   docker buildx build --platform linux/arm64 ...    for the other kind of processor, from a machine of either kind
 #
 # The bases are named by tag alone and no frontend is named, so that the build runs unchanged where stand-ins bear those
@@ -34,6 +35,40 @@ RUN --mount=type=cache,id=kvorum-registry,target=/usr/local/cargo/registry \
     && cargo install --locked --path . --profile "$PROFILE" --root /out --no-track \
     && install -d -m 0700 /out/volumes/data /out/volumes/secrets
 
+# The same binary with the names, the user and the programs that deployments of Redis and Valkey expect.
+FROM debian:trixie-slim AS redis
+# The official images have the same ids, so their volumes keep their owner. The check tools are copies of the server.
+# hadolint ignore=DL3008
+RUN groupadd --system --gid 999 redis \
+    && useradd --system --uid 999 --gid redis redis \
+    && groupadd --system --gid 999 --non-unique valkey \
+    && useradd --system --uid 999 --non-unique --gid valkey valkey \
+    && apt-get update -qq \
+    && apt-get install -qq --no-install-recommends ca-certificates redis-tools valkey-tools \
+    && rm -rf /var/lib/apt/lists/* /usr/bin/redis-check-* /usr/bin/valkey-check-* \
+    && ln -s /usr/bin/redis-cli /usr/bin/valkey-cli /usr/local/bin/ \
+    && ln -s kvorum /usr/local/bin/redis-server \
+    && ln -s kvorum /usr/local/bin/valkey-server \
+    && install -d -m 1777 -o redis -g redis /data
+ARG VERSION=0.3.0
+ARG REVISION=unknown
+ARG SOURCE=unknown
+LABEL org.opencontainers.image.title="Kvorum" \
+      org.opencontainers.image.description="Kvorum in place of the image of Redis or Valkey" \
+      org.opencontainers.image.licenses="Apache-2.0" \
+      org.opencontainers.image.version="$VERSION" \
+      org.opencontainers.image.revision="$REVISION" \
+      org.opencontainers.image.source="$SOURCE"
+COPY --chmod=755 docker/redis/docker-entrypoint.sh /usr/local/bin/
+COPY --from=build /out/bin/kvorum /usr/local/bin/kvorum
+ENV KVORUM_PROTECTED_MODE=no
+WORKDIR /data
+VOLUME ["/data"]
+EXPOSE 6379
+ENTRYPOINT ["docker-entrypoint.sh"]
+CMD ["redis-server"]
+
+# The last stage is the default target.
 FROM gcr.io/distroless/cc-debian13:nonroot
 ARG VERSION=0.3.0
 ARG REVISION=unknown

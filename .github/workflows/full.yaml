@@ -33,12 +33,16 @@ jobs:
 
   containers:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
       - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - name: Install micromamba
+        run: |
+          curl --fail --silent --show-error --location https://micro.mamba.pm/api/micromamba/linux-64/2.9.0 |
+            sudo tar -xj -C /usr/local bin/micromamba
       - run: tests/containers/run
 
   bundle:

@@ -1,6 +1,6 @@
-# A tag such as v1.2.3 makes a release: the image for both architectures, the chart, the program, checksums and licences.
+# A tag such as v1.2.3 makes a release: two images for both architectures, the chart, the program, checksums and licences.
 #
-# The image carries an SBOM and its provenance. GitHub signs image, chart and files; `gh attestation verify` checks that.
+# Each image carries an SBOM and its provenance. GitHub signs images, chart and files; `gh attestation verify` checks that.
 
 name: release
 
@@ -46,15 +46,17 @@ jobs:
           persist-credentials: false
       - name: The tag is the version of Cargo.toml
         run: grep --quiet --line-regexp "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
-      - name: Build and push the image
+      - name: Build and push the images
         run: |
           echo "$TOKEN" | docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
           docker buildx create --use
-          docker buildx build --file docker/Dockerfile --push --sbom=true --provenance=mode=max \
-            --build-arg PROFILE=small \
-            --build-arg VERSION="${GITHUB_REF_NAME#v}" --build-arg REVISION="$GITHUB_SHA" \
-            --build-arg SOURCE="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" \
-            --tag "${IMAGE,,}:${GITHUB_REF_NAME#v}-$ARCHITECTURE" .
+          for target in "" redis; do
+            docker buildx build --file docker/Dockerfile --push --sbom=true --provenance=mode=max \
+              --build-arg PROFILE=small --target "$target" \
+              --build-arg VERSION="${GITHUB_REF_NAME#v}" --build-arg REVISION="$GITHUB_SHA" \
+              --build-arg SOURCE="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" \
+              --tag "${IMAGE,,}:${GITHUB_REF_NAME#v}${target:+-$target}-$ARCHITECTURE" .
+          done
       - name: Take the program out of the image
         run: |
           container=$(docker create "${IMAGE,,}:${GITHUB_REF_NAME#v}-$ARCHITECTURE")
@@ -90,9 +92,13 @@ jobs:
         run: |
           echo "$GH_TOKEN" | docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
           name=${IMAGE,,} version=${GITHUB_REF_NAME#v}
-          docker buildx imagetools create --tag "$name:$version" "$name:$version-amd64" "$name:$version-arm64"
-          digest=$(docker buildx imagetools inspect "$name:$version" --format '{{.Manifest.Digest}}')
-          printf 'name=%s\ndigest=%s\n' "$name" "$digest" >>"$GITHUB_OUTPUT"
+          for suffix in "" -redis; do
+            tag=$name:$version$suffix
+            docker buildx imagetools create --tag "$tag" "$tag-amd64" "$tag-arm64"
+            digest=$(docker buildx imagetools inspect "$tag" --format '{{.Manifest.Digest}}')
+            echo "digest$suffix=$digest" >>"$GITHUB_OUTPUT"
+          done
+          echo "name=$name" >>"$GITHUB_OUTPUT"
       - name: List licences and checksums
         run: |
           cargo install cargo-deny --locked --version 0.20.2
@@ -103,6 +109,12 @@ jobs:
         with:
           subject-name: ${{ steps.image.outputs.name }}
           subject-digest: ${{ steps.image.outputs.digest }}
+          push-to-registry: true
+      - name: Sign the image that replaces Redis
+        uses: actions/attest-build-provenance@977bb373ede98d70efdf65b84cb5f73e068dcc2a # v3.0.0
+        with:
+          subject-name: ${{ steps.image.outputs.name }}
+          subject-digest: ${{ steps.image.outputs.digest-redis }}
           push-to-registry: true
       - name: Push the chart
         id: chart

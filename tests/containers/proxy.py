@@ -124,6 +124,7 @@ def check_kill(token):
     assert sorted(count.result() for count in counts) == list(range(1, 61))
     assert_serves(token)
     assert all(clients[node].ping() for node in NODES - {victim})
+    eventually("the log line", lambda: f"nodes/{victim} is DOWN" in shell("docker compose logs proxy"))
     shell("docker compose up -d --wait")
 
 
@@ -264,6 +265,7 @@ if __name__ == "__main__":
     # A rollback needs a cluster that has started at the feature level of the release.
     ENVIRONMENT["COMPOSE_FILE"] = RELEASED
     with running() as token:
+        assert "nodes/" not in shell("docker compose logs proxy"), "a healthy start is quiet"
         del ENVIRONMENT["COMPOSE_FILE"]
         upgrade(token)
         for check in CHECKS:
