@@ -3,12 +3,19 @@
 
 x-service: &service
   read_only: true
+  tmpfs: ["/tmp:mode=1777"]
   init: true
   restart: unless-stopped
   security_opt: ["no-new-privileges:true"]
   logging:
     driver: json-file
     options: {max-size: 10m, max-file: "3"}
+
+x-haproxy: &haproxy
+  image: haproxy:3.0.25${KVORUM_HAPROXY_DIGEST:-}
+  cap_drop: [ALL]
+  dns: [127.0.0.1]
+  volumes: ["../proxy:/etc/proxy:ro,z"]
 
 x-check: &check
   interval: 2s
@@ -22,7 +29,9 @@ x-node: &node
   image: ${KVORUM_REDIS_IMAGE:-kvorum:redis}
   entrypoint: [bash, /etc/start-node]
   command: redis-server ${REDIS_FLAGS:-}
-  tmpfs: [/tmp]
+  networks:
+    default:
+      aliases: [kvorum]
   # Longer than `shutdown.deadline_ms`.
   stop_grace_period: 30s
   environment:
@@ -52,24 +61,34 @@ services:
     hostname: kvorum-3
     volumes: ["kvorum-3:/data", "kvorum-cluster:/cluster", "./start-node:/etc/start-node:ro,z"]
 
-  # The service `proxy` of compose.yaml, which explains these fields.
+  # The next two are the services `proxy` and `quorum` of compose.yaml, which explains them.
   redis:
-    <<: *service
-    image: haproxy:3.0.25${KVORUM_HAPROXY_DIGEST:-}
+    <<: [*service, *haproxy]
     command: [bash, /etc/proxy/start]
     stop_signal: SIGTERM
-    cap_drop: [ALL]
-    dns: [127.0.0.1]
-    volumes: ["../proxy:/etc/proxy:ro,z"]
-    depends_on: [kvorum-1, kvorum-2, kvorum-3]
-    # Applications wait for this check, so it needs the reply of a node.
+    depends_on:
+      kvorum-quorum: {condition: service_completed_successfully}
+    # Applications wait for this check, so it needs the reply of a node. It needs only the first: `up` would fail at once
+    # on an unhealthy proxy, while the nodes that it has started are on their way.
     healthcheck:
       <<: *check
       test:
         - CMD
         - bash
-        - -c
-        - exec 3<>/dev/tcp/127.0.0.1/6379 && printf 'PING\r\n' >&3 && read -r -t 2 -u 3 && [[ $$REPLY =~ PONG|NOAUTH ]]
+        - -ec
+        - |
+          exec 3<>/dev/tcp/127.0.0.1/6379
+          [[ ! -e /tmp/replied ]] || exit 0
+          printf 'PING\r\n' >&3
+          read -r -t 2 -u 3
+          [[ $$REPLY =~ PONG|NOAUTH ]]
+          touch /tmp/replied
+
+  kvorum-quorum:
+    <<: [*service, *haproxy]
+    command: [bash, /etc/proxy/wait-for-quorum]
+    restart: "no"
+    depends_on: [kvorum-1, kvorum-2, kvorum-3]
 
 volumes:
   kvorum-2:

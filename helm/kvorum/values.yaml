@@ -168,7 +168,7 @@ auth:
   # admin does, and the `rules` of `ACL SETUSER`, by default `on ~* &* +@all -@admin`
   # @schema {"propertyNames": {"pattern": "^[a-z0-9]+([._-][a-z0-9]+)*$"},
   # @schema "additionalProperties": {"type": "object", "additionalProperties": false, "properties": {
-  # @schema   "rules": {"type": "string", "minLength": 1}, "password": {"type": "string", "pattern": "^$|.{8}"},
+  # @schema   "rules": {"type": "string", "minLength": 1}, "password": {"type": "string"},
   # @schema   "existingSecret": {"type": "string"}, "existingSecretKey": {"type": "string"}}}}
   users: {}
   # `open`: anyone who reaches the nodes can register; `closed`: admins add users

@@ -19,7 +19,7 @@ def include(app, variables):
 
 
 def leader(app):
-    """Waits for three healthy voters."""
+    """Waits for three healthy voters. Docker's restarts must not hide a crash."""
 
     def look():
         status = app.shell(manual("--data-dir /data/kvorum").strip() + " --json")
@@ -27,7 +27,10 @@ def leader(app):
         roles = sorted((one["role"], one["name"]) for one in members if one["state"] == "ok")
         return [role for role, _ in roles] == ["leader", "voter", "voter"] and roles[0][1].split(":")[0]
 
-    return eventually("three voters", look)
+    found = eventually("three voters", look)
+    restarts = app.shell("docker inspect --format '{{.RestartCount}}' $(docker compose ps --all --quiet)")
+    assert set(restarts.split()) == {"0"}, "a container has crashed"
+    return found
 
 
 def check_kill(app, replies):
@@ -42,6 +45,14 @@ def check_kill(app, replies):
     leader(app)
 
 
+def check_lost_quorum(app):
+    """Goal: one `up --wait` brings the quorum back."""
+    app.shell("docker compose kill kvorum-1 kvorum-2")
+    eventually("an unhealthy node", lambda: "unhealthy" in app.shell("docker compose ps kvorum-3"))
+    app.up()
+    assert app.send("GET count") == "7"
+
+
 def check_lost_volume(app, replies):
     """Goal: an empty node 1 creates no second cluster, even while the others are down. It joins when they are back."""
     app.shell(f"docker compose stop {' '.join(NODES)} && docker compose rm --force kvorum-1")
@@ -54,10 +65,12 @@ def check_lost_volume(app, replies):
 
 
 def check_stale_files(app):
-    """Goal: a node that rejoins does not load the files of Redis again."""
+    """Goal: a node that rejoins does not load the files of Redis again. It names them, and joins without them."""
     assert app.send("DEL text") == "1"
     app.shell("docker compose stop kvorum-1")
     app.in_volume("rm -r kvorum", "kvorum-1")
+    assert "dump.rdb" in app.shell("! docker compose run --rm kvorum-1 2>&1")
+    app.in_volume("rm dump.rdb", "kvorum-1")
     app.up()
     leader(app)
     assert app.send("EXISTS text\nGET count", "-h kvorum-1") == "0\n7"
@@ -104,6 +117,7 @@ def from_redis():
         app.up()
         assert app.send(READS) == replies
         check_kill(app, replies)
+        check_lost_quorum(app)
         check_stale_files(app)
         check_other_cluster(app)
 

@@ -50,4 +50,4 @@
 - {values: {auth: {password: long enough}}, says: "auth: set either existingSecret or password, not both"}
 - {values: {auth: {users: {admin: {existingSecret: a}}}}, says: "auth.users.admin is the admin"}
 - {values: {auth: {enabled: false, users: {app: {}}}}, says: "auth.users: set auth.enabled=true"}
-- {values: {auth: {users: {app: {password: short}}}}, says: "/auth/users/app/password"}
+- {values: {auth: {existingSecret: "", password: short}}, says: "/auth/password"}
