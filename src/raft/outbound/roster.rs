@@ -309,8 +309,8 @@ impl Roster {
         }
         let link = self.link_to(&member.advertise);
         let link = link.inspect_err(|error| {
-            // A sole node needs no address.
-            if id != self.0.me.node {
+            // A sole node needs no address, and its snapshots keep that record.
+            if id != self.0.me.node && !member.advertise.is_empty() {
                 tracing::warn!(node = id, %error, "a member has an invalid address");
             }
         });
