@@ -162,6 +162,7 @@ impl Store {
     }
 }
 
+#[inline]
 fn found(key: &Key, record: &Record<'_>) -> Answer {
     let (version, deadline, slot) =
         (Version(record.version()), record.deadline(), key.database().slot(record.slot()));

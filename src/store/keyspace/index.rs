@@ -124,6 +124,7 @@ impl Index {
     }
 
     /// The entry under `hash` that `is_it` accepts.
+    #[inline]
     pub(crate) fn find(&self, hash: u64, mut is_it: impl FnMut(Address) -> bool) -> Option<Address> {
         let mut bucket = self.homes.get(self.home(hash));
         loop {
