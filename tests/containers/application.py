@@ -103,7 +103,11 @@ def application(client):
             print(app.logs())
             raise
         finally:
+            # `down` leaves the anonymous volumes that a container has inherited.
+            names = "docker inspect --format '{{range .Mounts}}{{.Name}} {{end}}'"
+            volumes = app.shell(f"docker compose ps --all --quiet | xargs -r {names}")
             app.shell("docker compose down --volumes --remove-orphans --timeout 1")
+            shell(f"xargs -r docker volume rm --force <<<'{volumes}'")
             # The files belong to the users of the containers.
             shell(f"docker run --rm -v {scratch}:/scratch {KVORUM} find /scratch -mindepth 1 -delete")
 
