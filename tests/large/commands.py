@@ -6,6 +6,7 @@ first key. It stores a result in the key `result`. Both keys are deleted after e
 
 import hashlib
 import itertools
+import struct
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -113,6 +114,13 @@ def whole_key(key: str, length: int) -> list[Case]:
         remove("PEXPIREAT copy 1", 1, 0),
         remove("SET copy small", OK, b"small", probe="GET copy"),
     ]
+
+
+def undo(length: int) -> Case:
+    """Merges a large old list into a new queue. `commands/data/undo/offer.rs` has the format."""
+    offer = struct.pack("<3B6Q", 1, 1, 0, 0, 0, 0, length, 0, 0)
+    setup = [["COPY", "list", "copy"], ["RPUSH", "result", "new"]]
+    return Case("UNDO", 1, length + 1, probe="LLEN result", words=[offer, b"", "result", "copy"], setup=setup)
 
 
 def deadlines(key: str) -> list[Case]:
@@ -283,7 +291,7 @@ def lists(elements: Elements) -> Family:
         Case("SORT_RO list ALPHA", count),
         Case("SORT_RO list BY weight:* LIMIT 0 10", 10),
     ]
-    return Family("list", "LLEN", fill, 1.2, cases + scripts(elements) + whole_key("list", count))
+    return Family("list", "LLEN", fill, 1.2, cases + scripts(elements) + whole_key("list", count) + [undo(count)])
 
 
 def sets(elements: Elements) -> Family:
