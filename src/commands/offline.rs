@@ -89,7 +89,8 @@ impl Offline {
         }
     }
 
-    pub(crate) fn into_store(self) -> Store {
+    pub(crate) fn into_store(mut self, present: Timestamp) -> Store {
+        self.store.open_entry(present, &[], &mut self.effects);
         self.store
     }
 

@@ -52,7 +52,7 @@ pub(crate) fn into_store(path: &Path, registry: &[RegistryChange]) -> Result<Sto
         *last = "further keys".to_owned();
     }
     match failures.is_empty() {
-        true => Ok(store.into_store()),
+        true => Ok(store.into_store(now)),
         false => Err(Error::Rejected(format!("cannot load {}", failures.join("; ")))),
     }
 }

@@ -57,6 +57,7 @@ fn old_files_are_loaded_once() {
         let before = fs::read(server.path("dump.rdb")).unwrap();
         let mut link = server.start(&[flag]);
         assert_eq!(link.pipeline(&reads), expected);
+        assert!(link.info("everything", "undo_oldest_time") > 0, "the first state dates from its load");
         link.check(&[("EXISTS late", late), ("FLUSHALL", "OK")]);
         assert_eq!(fs::read(server.path("dump.rdb")).unwrap(), before);
         fs::write(server.path("dump.rdb"), "no longer read").unwrap();
