@@ -69,9 +69,8 @@ def check_stale_files(app):
     assert app.send("DEL text") == "1"
     app.shell("docker compose stop kvorum-1")
     app.in_volume("rm -r kvorum", "kvorum-1")
-    assert "dump.rdb" in app.shell("! docker compose run --rm kvorum-1 2>&1")
-    app.in_volume("rm dump.rdb", "kvorum-1")
     app.up()
+    assert "dump.rdb" in app.logs("kvorum-1")
     leader(app)
     assert app.send("EXISTS text\nGET count", "-h kvorum-1") == "0\n7"
 
