@@ -10,7 +10,7 @@ use bytes::{Buf, BufMut};
 use crate::model::limits::MAX_DEADLINE_MS;
 use crate::model::{Kind, StreamId, Timestamp};
 
-/// What to do with a key that has another value now.
+/// The treatment of a key that has another value now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Conflict {
     Keep = 0,
