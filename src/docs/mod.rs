@@ -110,6 +110,9 @@ pub mod tls {}
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("undo.md"))]
 pub mod undo {}
 
+#[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("tuning.md"))]
+pub mod tuning {}
+
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("upgrade.md"))]
 pub mod upgrade {}
 

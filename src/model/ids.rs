@@ -71,7 +71,7 @@ impl Level {
     pub const TYPES: Level = Level(4);
     /// Adds the tags by which a node settles its writes after a failover, and the redelivery of pops.
     pub(crate) const TAGS: Level = Level(5);
-    /// Adds eviction rules.
+    /// Adds eviction rules, rounds that overlap, and the hashing of long strings in blocks.
     pub(crate) const CLASSES: Level = Level(6);
     /// This binary's highest level.
     pub const LATEST: Level = Level::CLASSES;

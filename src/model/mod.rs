@@ -56,7 +56,7 @@ pub use ids::{Level, NodeId, Recency, Slot, Version};
 pub use key::{Key, KeyError};
 pub(crate) use library::{Declaration, FunctionFlags, Library, LibraryChange};
 pub(crate) use message::{Message, Notifications, Scope, Signal};
-pub(crate) use mutation::{Edit, Element, Mutation, Patch, Round};
+pub(crate) use mutation::{Base, Edit, Element, Mutation, Patch, Premises, Round};
 pub use outcome::{FailedCheck, Outcome, Reason};
 pub(crate) use parameters::Parameter;
 pub(crate) use policy::Policy;

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use bytes::Bytes;
 
-use super::{Command, Database, Elements, Key, Kind, RegistryChange, Signal, Swap};
+use super::{Check, Command, Database, Elements, Key, Kind, RegistryChange, Signal, Swap};
 
 /// An upper bound for the encoding of a mutation without its keys and contents.
 const MUTATION_BYTES: usize = 32;
@@ -16,9 +16,29 @@ const PART_BYTES: usize = 12;
 /// The mutations of one log entry. They apply as a whole, and only to the state that they were evaluated on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Round {
-    /// The hash of that state.
-    pub(crate) base: u64,
+    pub(crate) base: Base,
     pub(crate) mutations: Vec<Mutation>,
+}
+
+/// The state that a round was evaluated on.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Base {
+    /// The hash of the whole store.
+    State(u64),
+    /// For a round that was evaluated while other entries were in flight. Needs feature level 6.
+    Premises(Premises),
+}
+
+/// The parts of the state that a round relies on.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Premises {
+    /// The number of rounds that have applied before it.
+    pub(crate) rounds: u64,
+    /// The version of each key that it has opened, or only the presence if a round in flight had written the key.
+    pub(crate) checks: Vec<Check>,
+    /// The store must be able to make room for this growth.
+    pub(crate) added_bytes: u64,
+    pub(crate) added_keys: u64,
 }
 
 /// One change of the store. Each key that it writes takes a new version.
@@ -94,9 +114,11 @@ pub(crate) enum Edit {
 }
 
 impl Round {
-    /// An upper bound for the size of its mutations in the log.
+    /// An upper bound for the size of its checks and mutations in the log.
     pub(crate) fn size(&self) -> usize {
-        self.mutations.iter().map(Mutation::size).sum()
+        let checks = if let Base::Premises(premises) = &self.base { &premises.checks[..] } else { &[] };
+        let checks = checks.iter().map(|check| MUTATION_BYTES + check.key.as_bytes().len());
+        self.mutations.iter().map(Mutation::size).chain(checks).sum()
     }
 
     /// The number of elements that its mutations name. It tells how long they take to apply.

@@ -17,9 +17,10 @@
 //! 21, u64, rules  EvictionRules  from level 6 on, as `model::classes` encodes them
 //! 22, u64, u32  EvictionProgress only in snapshots; without the slot once all keys have their class
 //! 23, record .. Undone           from level 6 on; each is a database, and three u64: key hash, time, digest
+//! 24, u64       Rounds           only in snapshots, from level 6 on
 //! ```
 
-use std::fmt::{self, Write};
+use std::fmt;
 
 use bytes::{Buf, Bytes};
 use sha1::{Digest, Sha1};
@@ -61,6 +62,8 @@ pub(crate) enum RegistryChange {
     ForgetPops(Key),
     SettlePops(Box<Receipts>),
     Undone(Box<[UndoRecord]>),
+    /// The number of rounds that have applied from level 6 on.
+    Rounds(u64),
 }
 
 /// A key that `kvorum undo` has brought back.
@@ -98,6 +101,7 @@ impl RegistryChange {
                 [&[1 + u8::from(*is_pinned)], &source[..]].concat()
             }
             RegistryChange::FlushScripts => vec![3],
+            RegistryChange::Rounds(count) => coded(24, |out| out.extend(count.to_le_bytes())),
             RegistryChange::Libraries(change) => coded(9, |out| change.encode(out)),
             RegistryChange::Notifications(setting) => [&[4], setting.to_string().as_bytes()].concat(),
             RegistryChange::Parameter(parameter, value) => coded(16, |out| parameter.encode(*value, out)),
@@ -154,6 +158,7 @@ impl RegistryChange {
                 .map(UndoRecord::decode)
                 .collect::<Option<_>>()
                 .map(RegistryChange::Undone),
+            [24, count @ ..] => Some(RegistryChange::Rounds(u64::from_le_bytes(count.try_into().ok()?))),
             [6, pop @ ..] => Some(RegistryChange::HoldPop(Box::new(HeldPop::decode(pop)?))),
             [7, key @ ..] => {
                 let mut rest = key;
@@ -178,6 +183,7 @@ impl RegistryChange {
             RegistryChange::FlushScripts
             | RegistryChange::Notifications(_)
             | RegistryChange::Parameter(..)
+            | RegistryChange::Rounds(_)
             | RegistryChange::Redelivery(_) => 0,
         }
     }
@@ -206,6 +212,7 @@ impl fmt::Debug for RegistryChange {
             }
             RegistryChange::EvictionProgress { next, .. } => write!(f, "EvictionProgress({next:?})"),
             RegistryChange::HoldPop(pop) => pop.fmt(f),
+            RegistryChange::Rounds(count) => write!(f, "Rounds({count})"),
             RegistryChange::ForgetPops(key) => write!(f, "ForgetPops({key:?})"),
             RegistryChange::SettlePops(receipts) => receipts.fmt(f),
             RegistryChange::Undone(records) => write!(f, "Undone({} keys)", records.len()),
@@ -215,11 +222,7 @@ impl fmt::Debug for RegistryChange {
 
 /// The name of a script: its SHA-1 in 40 lower-case digits.
 pub(crate) fn sha1_hex(source: &[u8]) -> String {
-    Sha1::digest(source).iter().fold(String::with_capacity(40), |mut digits, byte| {
-        // A write to a `String` cannot fail.
-        let _ = write!(digits, "{byte:02x}");
-        digits
-    })
+    format!("{:x}", Sha1::digest(source))
 }
 
 #[cfg(test)]

@@ -1,8 +1,12 @@
 //! The events of one log entry: every change of a key and every message, in the order of apply. They are equal on all
 //! replicas.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
 use bytes::Bytes;
 
+use super::keyspace::Revision;
 use crate::model::{Cause, Database, Kind, Message, Notifications, Signal, Timestamp, Version};
 use crate::store::keyspace::Record;
 
@@ -16,7 +20,9 @@ pub(crate) struct EventBuffer {
     /// Each key, followed by its value if that is small.
     arena: Vec<u8>,
     /// Large values, which the store shares.
-    shared: Vec<Bytes>,
+    shared: Vec<Shared>,
+    /// The memory that revisions have come to keep alive. The next events count it, because they leave the feed last.
+    retained_bytes: Arc<AtomicUsize>,
     messages: Vec<(Message, Option<Bytes>)>,
     /// Each origin, with the number of its first header.
     origins: Vec<(usize, u64)>,
@@ -28,7 +34,8 @@ pub(crate) struct Events {
     pub(crate) at: Timestamp,
     headers: Box<[Header]>,
     arena: Bytes,
-    shared: Box<[Bytes]>,
+    shared: Box<[Shared]>,
+    retained_bytes: usize,
     messages: Box<[(Message, Option<Bytes>)]>,
     origins: Box<[(usize, u64)]>,
 }
@@ -61,6 +68,11 @@ enum Value {
     Shared(u32),
 }
 
+enum Shared {
+    Whole(Bytes),
+    Spliced(Arc<Revision>),
+}
+
 impl EventBuffer {
     /// Adds the event of a key whose value or deadline was written.
     pub(super) fn push_put(&mut self, database: Database, record: &Record<'_>) {
@@ -69,7 +81,8 @@ impl EventBuffer {
         let value = match record.shared_value() {
             _ if record.kind() != Kind::String => Value::None,
             Some(shared) => {
-                self.shared.push(shared.clone());
+                let revision = record.long().and_then(|long| long.revision(shared, &self.retained_bytes));
+                self.shared.push(revision.map_or_else(|| Shared::Whole(shared.clone()), Shared::Spliced));
                 Value::Shared(self.shared.len() as u32 - 1)
             }
             None => {
@@ -164,6 +177,7 @@ impl EventBuffer {
             headers: self.headers.as_slice().into(),
             arena: Bytes::copy_from_slice(&self.arena),
             shared: self.shared.drain(..).collect(),
+            retained_bytes: self.retained_bytes.swap(0, Ordering::Relaxed),
             messages: std::mem::take(&mut self.messages).into(),
             origins,
         };
@@ -207,13 +221,18 @@ impl Events {
         match header.value {
             Value::None => None,
             Value::Inline(length) => Some(self.arena.slice(start..start + length as usize)),
-            Value::Shared(index) => Some(self.shared[index as usize].clone()),
+            Value::Shared(index) => Some(match &self.shared[index as usize] {
+                Shared::Whole(string) => string.clone(),
+                Shared::Spliced(revision) => revision.string(),
+            }),
         }
     }
 
     /// The memory of the events. A shared value counts too, because the store may drop it.
     pub(crate) fn bytes(&self) -> usize {
-        let shared: usize = self.shared.iter().map(|value| size_of::<Bytes>() + value.len()).sum();
+        let length = |value: &Shared| if let Shared::Whole(string) = value { string.len() } else { 0 };
+        let shared =
+            size_of_val(&*self.shared) + self.shared.iter().map(length).sum::<usize>() + self.retained_bytes;
         let texts: usize =
             self.messages.iter().map(|(message, _)| message.channel.len() + message.payload.len()).sum();
         let messages = size_of_val(&*self.messages) + size_of_val(&*self.origins) + texts;

@@ -63,13 +63,6 @@ impl Store {
             }
     }
 
-    /// Whether the store may evict while it grows by this much.
-    pub(crate) fn may_evict_for(&self, bytes: u64, keys: u64) -> bool {
-        let (totals, limits) = (self.databases.totals(), self.targets(&self.settings));
-        self.settings.eviction != Eviction::NoEviction
-            && (totals.bytes + bytes > limits.max_bytes || totals.keys + keys > limits.max_keys)
-    }
-
     /// A lowered limit is reached in bounded steps, because one long apply would stop heartbeats.
     pub(super) fn approach_limits<'a>(
         &mut self,

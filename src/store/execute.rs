@@ -9,6 +9,7 @@
 //! exactly the commands before them.
 
 use super::effects::Effects;
+use super::keyspace::InPlace;
 use super::level::cost;
 use super::limits::{Limits, Need};
 use super::pops::deleted_key;
@@ -189,7 +190,7 @@ impl Store {
                 value.outcome(version, target.found.is_none(), deadline)
             }
             Decision::Restamp(deadline) => {
-                let version = self.restamp(target, deadline, |_| {}, effects);
+                let version = self.restamp(target, deadline, InPlace::Keep, effects);
                 Outcome::Written { version, created: false, deadline }
             }
             Decision::Vanish(deadline) => self.vanish(target, deadline, effects),

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use super::effects::Effects;
-use super::keyspace::{Place, Stamp, Totals};
+use super::keyspace::{InPlace, Place, Stamp, Totals};
 use super::level::RECLASSIFY_SLOTS;
 use super::state::Store;
 use crate::model::{Class, Key, Kind, Recency, Slot, Timestamp, Touch};
@@ -68,7 +68,7 @@ impl Store {
             let stamp = Stamp { version: record.version(), recency, deadline: record.deadline() };
             let hash = self.databases.hash(record.key());
             self.displace_recency(place, effects);
-            self.databases[place.database].restamp(place.address, hash, stamp, |_| {});
+            self.databases[place.database].restamp(place.address, hash, stamp, InPlace::Keep);
         }
         Arc::make_mut(&mut self.registry).classes.next = next;
     }

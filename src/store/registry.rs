@@ -46,6 +46,8 @@ pub(crate) struct Registry {
     /// The eviction policy, if the settings have only its base.
     pub(super) policy: Option<Policy>,
     pub(super) classes: Classes,
+    /// The number of rounds that have applied from level 6 on.
+    pub(crate) rounds: u64,
     /// The state as a shard, and its hash.
     shard: Option<(Arc<ShardState>, u64)>,
 }
@@ -185,6 +187,7 @@ impl Registry {
             .chain(classes)
             .chain(self.pops.changes())
             .chain(self.undone.changes())
+            .chain((self.rounds > 0).then_some(RegistryChange::Rounds(self.rounds)))
     }
 
     pub(super) fn pops_mut(&mut self) -> &mut Pops {
@@ -205,7 +208,7 @@ impl Registry {
         let setting = Some(self.notifications).filter(|setting| *setting != Notifications::default());
         let setting = setting.map_or(0, |setting| value_hash(setting.to_string().as_bytes()));
         let shard = self.shard.as_ref().map_or(0, |(_, hash)| *hash);
-        [setting, shard, u64::from(self.redelivers), self.pops.hash(), self.undone.hash()]
+        [setting, shard, u64::from(self.redelivers), self.pops.hash(), self.undone.hash(), self.rounds << 1]
             .into_iter()
             .chain(self.parameters().map(|(parameter, value)| words([16, parameter as u64, value as u64])))
             .chain(self.policy.map(|policy| words([policy as u64])))
@@ -235,6 +238,7 @@ impl Registry {
                 self.classes.last_evictions = *last_evictions;
                 self.classes.next = *next;
             }
+            RegistryChange::Rounds(count) => self.rounds = *count,
             RegistryChange::HoldPop(pop) => self.pops_mut().hold(pop),
             RegistryChange::ForgetPops(key) => self.pops_mut().forget(key),
             RegistryChange::Undone(records) => {

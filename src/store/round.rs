@@ -10,7 +10,8 @@
 use std::sync::Arc;
 
 use super::effects::Effects;
-use super::hash::words;
+use super::hash::{has_blocks, words};
+use super::keyspace::InPlace;
 use super::level::SWEEP_STEPS;
 use super::limits::{Limits, Need};
 use super::prebuilt::{Prebuilt, Step, steps};
@@ -19,8 +20,8 @@ use super::swap::swapped_keys;
 use super::view::{Fault, Source, Space, Stored, Value, View, excess};
 use super::write::Target;
 use crate::model::{
-    Class, Database, Edit, Eviction, Key, Kind, Mutation, Patch, Principal, RegistryChange, Round, Timestamp,
-    Touch,
+    Base, Class, Database, Edit, Eviction, Key, Kind, Level, Mutation, Patch, Principal, RegistryChange,
+    Round, Timestamp, Touch,
 };
 use crate::store::collection::Collection;
 use crate::store::keyspace::{Keyspace, Payload, Record, Totals, cost_of};
@@ -44,7 +45,7 @@ impl Store {
         Ok(view)
     }
 
-    /// The view of a round at `now`. The store must not change until the round is proposed.
+    /// The view of a round at `now`. The store must not change until the round is proposed, unless the view [overlaps](View::overlap).
     pub(crate) fn round_view<'a>(&self, now: Timestamp, source: Source<'a>) -> View<'a> {
         let [last, never] = [Class::Last, Class::Never].map(|class| self.databases.of_class(class));
         let has_reserve = self.settings.eviction == Eviction::NoEviction || never.keys > 0;
@@ -71,7 +72,7 @@ impl Store {
         view
     }
 
-    fn space(&self) -> Space {
+    pub(super) fn space(&self) -> Space {
         let (mut totals, mut hidden_keys) = ([Totals::default(); Database::COUNT], [0; Database::COUNT]);
         for keyspace in self.databases.iter() {
             totals[keyspace.database.index()] = keyspace.totals;
@@ -97,10 +98,10 @@ impl Store {
         self.databases.record(key).map(|record| Stored::new(&record, key.database().slot(record.slot())))
     }
 
-    /// The hash that a round carries.
-    pub(crate) fn base(&self) -> u64 {
+    /// The base of a round that has the store to itself.
+    pub(crate) fn base(&self) -> Base {
         let hash = self.state_hash();
-        words([hash.contents, hash.order, hash.globals])
+        Base::State(words([hash.contents, hash.order, hash.globals]))
     }
 
     /// Applies a log entry with a round, in place of [`Store::open_entry`]. Returns `false` if the round was evaluated
@@ -112,11 +113,18 @@ impl Store {
         mut prebuilt: Prebuilt,
         effects: &mut Effects,
     ) -> bool {
-        if round.base != self.base() {
+        let is_current = match &round.base {
+            Base::State(_) => round.base == self.base(),
+            Base::Premises(premises) => self.meets(premises),
+        };
+        if !is_current {
             self.open_entry(at, touches, effects);
             return false;
         }
         self.begin_entry(at, touches);
+        if self.level >= Level::CLASSES {
+            Arc::make_mut(&mut self.registry).rounds += 1;
+        }
         let limits = self.limits(&self.settings);
         for (number, (mutation, step)) in round.mutations.iter().zip(steps(round)).enumerate() {
             self.mutate((mutation, step), prebuilt.0.remove(&number), effects);
@@ -187,10 +195,14 @@ impl Store {
             return;
         }
         let old = record.map_or(&[][..], |record| record.value());
+        let deadline = record.and_then(|record| record.deadline());
+        if has_blocks(self.level, old.len()) {
+            self.restamp(target, deadline, InPlace::Splice(patches), effects);
+            return;
+        }
         let mut string = Vec::with_capacity(patches.iter().map(Patch::end).fold(old.len(), usize::max));
         string.extend_from_slice(old);
         patches.iter().for_each(|patch| patch.apply(&mut string));
-        let deadline = record.and_then(|record| record.deadline());
         self.write(target, Payload::Bytes(Kind::String, string.into()), deadline, effects);
     }
 
@@ -216,11 +228,11 @@ impl Store {
             Some((base, built)) if base == version => built,
             _ if record.and_then(|record| record.large()).is_some_and(keeps_some) => {
                 let mut retained = 0;
-                let in_place = |large: &mut Collection| {
+                let mut in_place = |large: &mut Collection| {
                     large.apply_all(edits);
                     retained = large.take_retained();
                 };
-                self.restamp(target, deadline, in_place, effects);
+                self.restamp(target, deadline, InPlace::Edit(&mut in_place), effects);
                 return self.charge_cut(retained, effects);
             }
             _ => edited(record.as_ref().and_then(Record::collection).unwrap_or(Collection::new(kind)), edits),
@@ -234,7 +246,7 @@ impl Store {
         let record = target.found.map(|place| self.databases.at(place));
         if let Some(deadline) = record.filter(|record| record.kind() == kind).map(|record| record.deadline())
         {
-            self.restamp(target, deadline, |_| {}, effects);
+            self.restamp(target, deadline, InPlace::Keep, effects);
         }
     }
 

@@ -49,7 +49,7 @@ fn elements(kind: Kind, from: usize, count: usize) -> Elements {
     }))
 }
 
-fn step() -> impl Strategy<Value = Step> {
+pub(super) fn step() -> impl Strategy<Value = Step> {
     let key = || prop::sample::select(all_keys());
     let kind = || prop::sample::select(&Kind::ALL[1..]);
     let count = || prop_oneof![30 => 1..5_usize, 6 => 100..200_usize, 1 => Just(view::HEAVY_ELEMENTS + 1)];
@@ -67,7 +67,7 @@ fn step() -> impl Strategy<Value = Step> {
     );
     prop_oneof![
         10 => plain.prop_map(Step::Plain),
-        4 => (key(), 0..3_000_usize).prop_map(|(key, offset)| Step::Splice(key, offset)),
+        6 => (key(), prop_oneof![0..3_000_usize, 16_000..19_000_usize]).prop_map(|(key, offset)| Step::Splice(key, offset)),
         16 => (key(), kind(), 0..150_usize, count()).prop_map(|(key, kind, from, n)| Step::Add(key, kind, from, n)),
         16 => (key(), kind(), 0..3_usize, count()).prop_map(|(key, kind, from, n)| Step::Remove(key, kind, from, n)),
         2 => (key(), kind(), count()).prop_map(|(key, kind, count)| Step::Store(key, kind, count)),
@@ -81,7 +81,7 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-fn run(view: &mut View<'_>, step: &Step) -> Result<(), Fault> {
+pub(super) fn run(view: &mut View<'_>, step: &Step) -> Result<(), Fault> {
     match step {
         Step::Plain(command) => view.execute(command.clone()).map(drop),
         Step::Splice(key, offset) => view.splice(key, *offset, Bytes::from(offset.to_string())),
@@ -208,6 +208,10 @@ pub(super) fn settings() -> impl Strategy<Value = (Settings, Policy)> {
     })
 }
 
+fn level() -> impl Strategy<Value = Level> {
+    prop::sample::select(vec![Level::TAGS, Level::CLASSES])
+}
+
 pub(super) fn rounds() -> impl Strategy<Value = Vec<Vec<Vec<Step>>>> {
     use prop::collection::vec;
     vec(vec(vec(step(), 1..3), 1..4), 4..16)
@@ -223,8 +227,8 @@ proptest! {
     /// Goal: the store ends as the view showed, apart from evicted keys that the round did not name, and within its
     /// limits. A replica that decodes the entry and builds heavy edits ahead gets the same state.
     #[test]
-    fn apply_stores_what_the_view_showed(settings in settings(), rounds in rounds()) {
-        let (mut leader, mut follower) = (store_at(Level::TAGS, settings), store_at(Level::TAGS, settings));
+    fn apply_stores_what_the_view_showed(level in level(), settings in settings(), rounds in rounds()) {
+        let (mut leader, mut follower) = (store_at(level, settings), store_at(level, settings));
         for units in rounds {
             let at = Timestamp(leader.now().0 + 9);
             let (round, mut shown) = evaluate(&leader, at, &units);
@@ -258,8 +262,8 @@ proptest! {
 
     /// Goal: a cut has all types and databases as they were at its begin, whatever is written during the walk.
     #[test]
-    fn a_cut_under_rounds_is_the_state_at_its_begin(settings in settings(), before in rounds(), during in rounds()) {
-        let mut store = store_at(Level::TAGS, settings);
+    fn a_cut_under_rounds_is_the_state_at_its_begin(level in level(), settings in settings(), before in rounds(), during in rounds()) {
+        let mut store = store_at(level, settings);
         let apply = |store: &mut Store, units: &[Vec<Step>]| {
             let at = Timestamp(store.now().0 + 3);
             let (round, _) = evaluate(store, at, units);
@@ -451,4 +455,50 @@ fn a_copy_counts_as_work() {
     let copies = (0..100).map(|n| view.copy(&key(0, "a"), &key(0, &n.to_string())));
     assert_eq!(copies.take_while(Result::is_ok).count(), 31);
     assert_eq!(view.check(), Err(Fault::TooMuchWork));
+}
+
+/// Goal: from level 6 on, splices and a new deadline copy no long string, in the view or at apply. Events still have its
+/// values, and a snapshot has the same hash, also for a string from before the raise.
+#[test]
+fn a_splice_changes_a_long_string_in_place() {
+    let (mut store, key) = (new_store(Settings::default()), key(1, "a"));
+    write(&mut store, &[Step::Splice(key.clone(), 1_000_000)]);
+    store.transact(&Transaction::single(Command::Raise(Level::CLASSES)), &[], &mut Effects::new());
+    let buffer = |store: &Store| store.databases.record(&key).unwrap().value().as_ptr();
+    let (first_buffer, mut effects, mut all_events) = (buffer(&store), Effects::new(), Vec::new());
+    for offset in [1, 3] {
+        let source = |key: &Key| store.fetch(key);
+        let mut view = store.round_view(store.now(), &source);
+        view.act_as(Rights::All.permit());
+        run(&mut view, &Step::Splice(key.clone(), offset)).unwrap();
+        view.expire(&key, Expiry::At(Timestamp(900))).unwrap();
+        run(&mut view, &Step::Splice(key.clone(), offset + 1)).unwrap();
+        assert_eq!(view.string_window(&key, offset), [b'0' + offset as u8, b'1' + offset as u8, 0]);
+        assert!(view.spent_bytes() < 10_000);
+        let round = Round { base: store.base(), mutations: view.into_mutations() };
+        effects.events();
+        assert!(store.apply_round((store.now(), &[]), &round, Prebuilt::default(), &mut effects));
+        all_events.extend(effects.events().take());
+        assert_eq!(buffer(&store), first_buffer);
+    }
+    let values = all_events
+        .iter()
+        .flat_map(|events| events.headers().iter().filter_map(|header| events.value(header)));
+    let starts: Vec<_> = values.map(|value| value.slice(1..5)).collect();
+    assert_eq!(starts, ["1\0\0\0", "1\0\0\0", "12\0\0", "123\0", "123\0", "1234"]);
+    assert!(all_events.iter().all(|events| events.bytes() < 2_000));
+
+    let globals = store.begin_cut(usize::MAX).unwrap();
+    let (mut loader, mut tally) = (Loader::new(globals), Tally::new(globals));
+    for change in store.registry().own_changes() {
+        loader.push_registry(&change);
+        tally.add_registry(&change);
+    }
+    while store.walk(9, usize::MAX, &mut |record| tally.add(&record).and(loader.push(record)).unwrap())
+        != Walk::Done
+    {}
+    assert_eq!(
+        [tally.total().state_hash, Store::load(loader).unwrap().state_hash()],
+        [store.state_hash(); 2]
+    );
 }

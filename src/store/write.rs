@@ -1,9 +1,9 @@
 //! The changes of a single key, which transactions and rounds share. Each takes a revision.
 
 use super::effects::Effects;
+use super::keyspace::InPlace;
 use super::state::Store;
 use crate::model::{Class, Key, Notifications, Reason, Timestamp, Version};
-use crate::store::collection::Collection;
 use crate::store::keyspace::{Payload, Place, Stamp};
 
 /// A key that is about to be written.
@@ -57,19 +57,19 @@ impl Store {
         Version(stamp.version)
     }
 
-    /// Gives a present key a deadline. If it is a large collection, `edit` changes it in place.
+    /// Gives a present key a deadline, and changes its value in place.
     pub(super) fn restamp(
         &mut self,
         target: Target<'_>,
         deadline: Option<Timestamp>,
-        edit: impl FnOnce(&mut Collection),
+        change: InPlace<'_>,
         effects: &mut Effects,
     ) -> Version {
         let place = target.found.expect("only a present key keeps its value");
         self.displace(place, effects);
         let class = self.class_for(target.key, self.databases.at(place).kind(), deadline);
         let stamp = self.next_stamp(Some(place), class, deadline);
-        let address = self.databases[place.database].restamp(place.address, target.hash, stamp, edit);
+        let address = self.databases[place.database].restamp(place.address, target.hash, stamp, change);
         effects.push_put(place.database, &self.databases.at(Place { address, ..place }));
         Version(stamp.version)
     }

@@ -15,7 +15,7 @@ use crate::disk::Disk;
 
 use super::admission::{self, Admission, Urgency};
 use super::closed::Closed;
-use super::config::Config;
+use super::config::{Config, Durability};
 use super::contents::Contents;
 use super::error::Error;
 use super::read::Reading;
@@ -57,6 +57,11 @@ struct Threads {
 }
 
 impl Wal {
+    /// Whether an append waits for a sync.
+    pub(crate) fn syncs_appends(&self) -> bool {
+        self.handle.shared.config.durability == Durability::Always
+    }
+
     /// Opens the log in `dir`, or creates one there, and starts its two threads. Everything in the log is
     /// durable when this returns.
     ///

@@ -6,7 +6,7 @@
 
 use crate::project::{Project, Violation, layer_of};
 use crate::syntax::{Path, Source};
-use crate::table::{CORE, HOMES, NOT_IN_CORE, PLACES, Place, WORDS_NOT_IN_CORE};
+use crate::table::{CORE, HOMES, LOCK_IN_CORE, NOT_IN_CORE, PLACES, Place, WORDS_NOT_IN_CORE};
 
 /// Each foreign crate is named only in its home.
 pub(crate) fn check_homes(project: &Project) -> Vec<Violation> {
@@ -40,7 +40,8 @@ pub(crate) fn check_determinism(project: &Project) -> Vec<Violation> {
     let judge = |file: &str, path: &Path| {
         let banned = NOT_IN_CORE.iter().find(|banned| path.segments.starts_with(&owned(banned)))?;
         let what = format!("`{}` has no place in the deterministic core", banned.join("::"));
-        CORE.contains(&layer_of(file)).then_some(what)
+        let is_allowed = file == LOCK_IN_CORE && **banned == ["parking_lot"];
+        (CORE.contains(&layer_of(file)) && !is_allowed).then_some(what)
     };
     let mut violations = judged(project, judge);
     for (file, source) in project.crate_sources() {

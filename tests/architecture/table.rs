@@ -84,7 +84,7 @@ pub(crate) const FLOORS: &[Layer] = &[
     (
         "store",
         "level hash libraries pops undone registry accounts globals collection keyspace ghosts limits transaction view copy events effects state recency write \
-         read ownership eviction shard placement verdict execute prebuilt swap round fields redelivery",
+         read ownership eviction shard placement verdict execute prebuilt swap round flight fields redelivery",
     ),
 ];
 
@@ -254,6 +254,9 @@ pub(crate) const NOT_IN_CORE: &[&[&str]] = &[
     &["tokio_util"],
     &["tracing"],
 ];
+
+/// The one file of the core with a lock. It shares old values with watchers, and no result of apply depends on them.
+pub(crate) const LOCK_IN_CORE: &str = "src/store/keyspace/long.rs";
 
 /// Words that the core may not use, and why.
 pub(crate) const WORDS_NOT_IN_CORE: &[(&str, &str)] = &[

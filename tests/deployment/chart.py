@@ -302,11 +302,13 @@ def check_version():
 
 def faults():
     yield from check_version()
-    for file in [None, *sorted(CASES.glob("*.yaml"))]:
+    for file in [None, *sorted(CASES.glob("*.yaml")), *CHART.glob("examples/*.yaml")]:
         if file and file.stem == "refused":
             continue
         name = file.stem if file else "defaults"
         values = yaml.safe_load(file.read_text()) if file else SOUND
+        if file and file.parent.name == "examples":
+            values |= SOUND
         helm("lint", "--strict", CHART, values=values)
         objects = render(values)
         for check in (check_schemas, check_security, check_names, check_mounts, check_configuration):

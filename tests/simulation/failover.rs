@@ -411,7 +411,7 @@ fn a_staged_write_ends_at_its_timeout() {
         }
         // The command waits for its round until shortly before its timeout. Its part takes longer than the rest.
         trio.hosts[leader].processor.hold(Duration::from_millis(4_890));
-        let _first = trio.begin(leader, "INCR n").await;
+        let _first = trio.begin(leader, "DEL union").await;
         let staged = trio.begin(leader, "SUNIONSTORE union set").await;
         sleep(Duration::from_millis(4_800)).await;
         trio.cut(&[(leader, a), (leader, b)]);

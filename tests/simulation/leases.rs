@@ -17,16 +17,16 @@ use crate::redis::{Connection, Reply};
 use crate::run::{eventually, in_simulated_time};
 
 /// Three voters, and a read replica that no election needs.
-const HOSTS: usize = 4;
+pub(crate) const HOSTS: usize = 4;
 const REPLICA: usize = 3;
 
 const LEASE: Duration = Duration::from_millis(250);
 const SECOND: Duration = Duration::from_secs(1);
 const MOMENT: Duration = Duration::from_millis(20);
 
-struct Rig {
-    hosts: Vec<Arc<Host>>,
-    net: Net,
+pub(crate) struct Rig {
+    pub(crate) hosts: Vec<Arc<Host>>,
+    pub(crate) net: Net,
     /// The highest value of the counter that any host has shown.
     shown: Cell<i64>,
 }
@@ -38,7 +38,7 @@ impl Drop for Rig {
 }
 
 /// `rates` are those of the boot clocks, in percent.
-fn with_rig(seed: u64, rates: [u32; HOSTS], test: impl AsyncFnOnce(&Rig, Random)) {
+pub(crate) fn with_rig(seed: u64, rates: [u32; HOSTS], test: impl AsyncFnOnce(&Rig, Random)) {
     in_simulated_time(seed, |world, mut random| async move {
         let host = |n| Host::new(n, &[0, 1, 2], n == REPLICA, &world, random.fork(n as u64));
         let rig = Rig { hosts: (0..HOSTS).map(host).collect(), net: world.net.clone(), shown: Cell::new(0) };
@@ -60,7 +60,7 @@ impl Rig {
         self.hosts[at].node().map(|(node, _)| node)
     }
 
-    fn leader(&self) -> (usize, Node) {
+    pub(crate) fn leader(&self) -> (usize, Node) {
         let leads = |at| Some((at, self.node(at).filter(|node| node.status().role == "leader")?));
         (0..HOSTS).find_map(leads).expect("a leader")
     }
@@ -172,6 +172,28 @@ fn only_a_useful_lease_is_renewed() {
     });
 }
 
+/// Goal: a write waits for the memory of a holder, not for its disk. The holder then reads no older value.
+#[test]
+fn a_receipt_releases_a_write() {
+    with_rig(1, [100; HOSTS], async |rig, _| {
+        rig.hosts[REPLICA].set_latency(5_000_000);
+        rig.hosts[REPLICA].processor.set_rest(1 << 40);
+        for _ in 0..3 {
+            assert!(rig.write(rig.leader().0).await.expect("a write") <= MOMENT);
+        }
+    });
+}
+
+/// Goal: receipts make no quorum.
+#[test]
+fn a_write_still_waits_for_the_disks_of_a_quorum() {
+    with_rig(1, [100; HOSTS], async |rig, _| {
+        let (leader, _) = rig.leader();
+        (1..3).for_each(|n| rig.hosts[(leader + n) % 3].set_latency(50_000_000));
+        timeout(5 * MOMENT, rig.write(leader)).await.expect_err("only one voter has synced");
+    });
+}
+
 /// Goal: a leader without a quorum renews no lease.
 #[test]
 fn a_read_lease_ends_with_the_leaders() {
@@ -262,6 +284,8 @@ fn an_unapplied_entry_holds_back_the_reads_that_it_changes() {
         ("SET a 1", "SET b 2", "DBSIZE", false),
         ("SET a 1 PX 100", "SET b 2", "GET a", false),
         ("CONFIG SET maxmemory 150;SET a 1", "SET b 2", "GET a", false),
+        ("CONFIG SET maxmemory 290;MSET old 1 older 1;SET a 1", "SET b 2", "GET a", true),
+        ("CONFIG SET maxmemory 220;SET old 1;SET a 1", "MSET b 2 old 2", "GET a", false),
     ];
     for (before, write, read, is_served) in cases {
         with_rig(1, [100; HOSTS], async |rig, _| {

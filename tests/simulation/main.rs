@@ -37,6 +37,7 @@ mod leases;
 mod logins;
 mod logs;
 mod net;
+mod overlap;
 mod pipe;
 mod processor;
 mod quiet;

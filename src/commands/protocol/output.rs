@@ -322,6 +322,7 @@ impl Output {
         if self.drops(|| value.len() + "$\r\n\r\n".len() + digits(value.len())) {
             return;
         }
+        self.buffer.reserve(value.len() + "$536870912\r\n\r\n".len());
         self.number(b'$', value.len() as i64);
         self.buffer.extend_from_slice(value);
         self.buffer.extend_from_slice(b"\r\n");

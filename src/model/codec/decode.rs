@@ -181,7 +181,7 @@ impl Reader<'_> {
         Ok(Transaction { mode, principal, checks, commands })
     }
 
-    fn check(&mut self) -> Result<Check, DecodeError> {
+    pub(super) fn check(&mut self) -> Result<Check, DecodeError> {
         self.array_of(3, "a check of 3 parts")?;
         Ok(Check { key: self.key()?, condition: self.condition()? })
     }

@@ -97,6 +97,15 @@ impl Writer {
         }
     }
 
+    pub(super) fn checks(&mut self, checks: &[Check]) {
+        self.array(checks.len());
+        for Check { key, condition } in checks {
+            self.array(3);
+            self.key(key);
+            self.pair(condition_code(*condition));
+        }
+    }
+
     fn transaction(&mut self, transaction: &Transaction) {
         self.array(4);
         self.uint(u64::from(match transaction.mode {
@@ -105,12 +114,7 @@ impl Writer {
             Mode::All => MODE_ALL,
         }));
         self.principal(transaction.principal);
-        self.array(transaction.checks.len());
-        for Check { key, condition } in &transaction.checks {
-            self.array(3);
-            self.key(key);
-            self.pair(condition_code(*condition));
-        }
+        self.checks(&transaction.checks);
         self.array(transaction.commands.len());
         for command in &transaction.commands {
             self.command(command);

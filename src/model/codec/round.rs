@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! entry      0x02, [level, at, touches, base, mutations]
+//! base       the hash of the state; from level 6 on also [rounds, added bytes, added keys, checks]
 //! mutation   a command 1 to 4, as in a transaction
 //!            [17, key, [offset, bytes, offset, bytes, ...]]      Splice
 //!            [18, key, type, elements]                           Store
@@ -26,6 +27,7 @@
 //! ```
 
 use bytes::Bytes;
+use rmp::Marker;
 
 use super::codes::{
     FORMAT_ROUND, OP_ADD, OP_CLEAR_DATABASE, OP_COPY, OP_EXPIRE_FIELDS, OP_INSERT, OP_MOVE, OP_NOTIFY,
@@ -37,8 +39,8 @@ use super::encode::Writer;
 use super::tags::split_tags;
 use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{
-    Edit, Element, Elements, Key, Kind, Level, LogEntry, Message, Mutation, Patch, RegistryChange, Round,
-    Signal, Swap, Tags, Timestamp, Touch,
+    Base, Edit, Element, Elements, Key, Kind, Level, LogEntry, Message, Mutation, Patch, Premises,
+    RegistryChange, Round, Signal, Swap, Tags, Timestamp, Touch,
 };
 
 /// Encodes an entry that has a round instead of transactions.
@@ -55,7 +57,7 @@ pub(crate) fn encode_round(
     out.uint(u64::from(level.0));
     out.uint(at.0);
     out.touches(touches);
-    out.uint(round.base);
+    out.base(&round.base);
     out.array(round.mutations.len());
     round.mutations.iter().for_each(|mutation| out.mutation(mutation));
     Bytes::from(out.0)
@@ -75,7 +77,7 @@ pub(crate) fn decode_any(bytes: &Bytes) -> Result<(LogEntry, Option<Round>), Dec
     }
     let at = Timestamp(input.uint("a time")?);
     let touches = input.touches()?;
-    let base = input.uint("a hash")?;
+    let base = input.base()?;
     let count = input.array("mutations")?;
     let mutations = (0..count).map(|_| input.mutation()).collect::<Result<_, _>>()?;
     if input.offset != bytes.len() {
@@ -88,6 +90,17 @@ pub(crate) fn decode_any(bytes: &Bytes) -> Result<(LogEntry, Option<Round>), Dec
 }
 
 impl Writer {
+    fn base(&mut self, base: &Base) {
+        match base {
+            Base::State(hash) => self.uint(*hash),
+            Base::Premises(Premises { rounds, checks, added_bytes, added_keys }) => {
+                self.array(4);
+                [rounds, added_bytes, added_keys].into_iter().for_each(|number| self.uint(*number));
+                self.checks(checks);
+            }
+        }
+    }
+
     fn mutation(&mut self, mutation: &Mutation) {
         match mutation {
             Mutation::Command(command) => self.command(command),
@@ -183,6 +196,19 @@ impl Writer {
 }
 
 impl Reader<'_> {
+    fn base(&mut self) -> Result<Base, DecodeError> {
+        if self.level < Level::CLASSES || self.bytes.get(self.offset) != Some(&Marker::FixArray(4).to_u8()) {
+            return self.uint("a hash").map(Base::State);
+        }
+        self.array_of(4, "premises of 4 parts")?;
+        Ok(Base::Premises(Premises {
+            rounds: self.uint("a number of rounds")?,
+            added_bytes: self.uint("a size")?,
+            added_keys: self.uint("a number of keys")?,
+            checks: (0..self.array("checks")?).map(|_| self.check()).collect::<Result<_, _>>()?,
+        }))
+    }
+
     fn mutation(&mut self) -> Result<Mutation, DecodeError> {
         let parts = self.array("a mutation")?;
         let operation = self.code("an operation")?;
@@ -325,6 +351,21 @@ mod tests {
         ]
     }
 
+    #[test]
+    fn premises_have_a_fixed_encoding_from_level_6_on() {
+        let check =
+            crate::model::Check { key: Key::new("k").unwrap(), condition: crate::model::Condition::Present };
+        let premises = Premises { rounds: 7, checks: vec![check], added_bytes: 8, added_keys: 1 };
+        let round = Round { base: Base::Premises(premises), mutations: Vec::new() };
+        let at_level = |level| encode_round(&Tags::default(), level, Timestamp(9), &[], &round);
+        assert_eq!(
+            &at_level(Level::CLASSES)[..],
+            b"\x02\x95\x06\x09\x90\x94\x07\x08\x01\x91\x93\xc4\x01k\x02\x00\x90"
+        );
+        assert_eq!(decode_any(&at_level(Level::CLASSES)).unwrap().1.as_ref(), Some(&round));
+        assert!(decode_any(&at_level(Level::TAGS)).is_err());
+    }
+
     fn encoded(round: &Round) -> Bytes {
         encode_round(
             &Tags::default(),
@@ -339,10 +380,10 @@ mod tests {
     #[test]
     fn every_mutation_is_encoded_as_its_golden_file_says() {
         let golden = include_str!("../../../tests/golden/round.txt");
-        let empty = encoded(&Round { base: 7, mutations: Vec::new() }).len();
+        let empty = encoded(&Round { base: Base::State(7), mutations: Vec::new() }).len();
         let lines = samples().into_iter().map(|mutation| {
             let size = mutation.size();
-            let round = Round { base: 7, mutations: vec![mutation] };
+            let round = Round { base: Base::State(7), mutations: vec![mutation] };
             let bytes = encoded(&round);
             assert!(bytes.len() - empty <= size);
             assert_eq!(decode_any(&bytes).unwrap().1.as_ref(), Some(&round));
@@ -357,7 +398,7 @@ mod tests {
     fn a_removal_of_equal_elements_needs_level_5() {
         let edit = Edit::RemoveEqual { ranks: 1..300, element: Element("e".into()) };
         let mutations = vec![Mutation::Edit { key: Key::new("k").unwrap(), kind: Kind::List, edit }];
-        let round = Round { base: 7, mutations };
+        let round = Round { base: Base::State(7), mutations };
         let bytes = encode_round(&Tags::default(), Level::TAGS, Timestamp(9), &[], &round);
         assert_eq!(bytes[..], *b"\x02\x95\x05\x09\x90\x07\x91\x95\x21\xc4\x01k\x01\xcd\x01\x2c\xc4\x01e");
         assert_eq!(decode_any(&bytes).unwrap().1.as_ref(), Some(&round));
@@ -369,7 +410,7 @@ mod tests {
         let fields = [(&b"f"[..], Some(Timestamp(258))), (&b"g"[..], None)];
         let edit = Edit::Expire(crate::model::encode_deadlines(fields.into_iter()));
         let mutations = vec![Mutation::Edit { key: Key::new("k").unwrap(), kind: Kind::Hash, edit }];
-        let round = Round { base: 7, mutations };
+        let round = Round { base: Base::State(7), mutations };
         let bytes = encode_round(&Tags::default(), Level::TAGS, Timestamp(9), &[], &round);
         assert_eq!(bytes[7..], *b"\x94\x22\xc4\x01k\x04\xc4\x0d\x03f\x08\0\0\0\0\0\0\x01\x02\x02g");
         assert_eq!(decode_any(&bytes).unwrap().1.as_ref(), Some(&round));
@@ -379,7 +420,7 @@ mod tests {
     #[test]
     fn a_swap_needs_level_5() {
         let swap = Swap(Database::DEFAULT, Database::new(15).unwrap());
-        let round = Round { base: 7, mutations: vec![Mutation::Swap(swap)] };
+        let round = Round { base: Base::State(7), mutations: vec![Mutation::Swap(swap)] };
         let bytes = encode_round(&Tags::default(), Level::TAGS, Timestamp(9), &[], &round);
         assert_eq!(bytes[..], *b"\x02\x95\x05\x09\x90\x07\x91\x93\x26\x00\x0f");
         assert_eq!(decode_any(&bytes).unwrap().1.as_ref(), Some(&round));
@@ -388,7 +429,7 @@ mod tests {
 
     #[test]
     fn a_damaged_round_never_panics_and_a_truncated_one_is_rejected() {
-        let bytes = encoded(&Round { base: u64::MAX, mutations: samples() });
+        let bytes = encoded(&Round { base: Base::State(u64::MAX), mutations: samples() });
         for at in 0..bytes.len() {
             assert!(decode_any(&bytes.slice(..at)).is_err());
             for bit in 0..8 {

@@ -551,7 +551,7 @@ mod tests {
             let mut tags = Tags { replies: vec!["reply".into()], ..Tags::default() };
             tags.push(write.tag, 0);
             let add = Mutation::Command(Command::Add { key: key("n"), by: 1 });
-            let round = Round { base, mutations: vec![add] };
+            let round = Round { base: base.clone(), mutations: vec![add] };
             let bytes = codec::encode_round(&tags, Level::TAGS, Timestamp(index), &[], &round);
             let id = from_wal(wal::LogId { term: 1, leader: 0, index });
             let yielding = (&crate::raft::Cooperative as &dyn YieldPolicy, &mut 0);

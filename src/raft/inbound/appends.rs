@@ -6,6 +6,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::task::Poll;
 
 use futures_util::stream::BoxStream;
 use futures_util::{StreamExt, stream};
@@ -19,6 +20,7 @@ use tonic::{Code, Status};
 use super::dispatcher::{MemberHandles, note};
 use crate::model::codec;
 use crate::raft::apply::Raft;
+use crate::raft::log::HardState;
 use crate::raft::outbound::convert;
 use crate::raft::peer::message;
 use crate::raft::peer::{Answers, Messages, Window};
@@ -50,10 +52,12 @@ impl MemberHandles {
         let barrier = Arc::clone(&self.barrier);
         let wal = self.wal.clone();
         let was_refused = Arc::clone(&self.refuses_entries);
+        let (receipts, mut received) = mpsc::channel(MAX_STREAM_APPENDS);
         let requests = appends
             // The stream ends with a broken connection, an entry that cannot be read, or a full disk.
             .then(move |append| {
                 let taken = taken.clone();
+                let receipts = receipts.clone();
                 let barrier = Arc::clone(&barrier);
                 let wal = wal.clone();
                 let was_refused = Arc::clone(&was_refused);
@@ -75,6 +79,12 @@ impl MemberHandles {
                         }
                     }
                     let bytes = prost::Message::encoded_len(&append);
+                    if wal.syncs_appends()
+                        && let Some(receipt) = receipt(&barrier.hard_state, &append)
+                    {
+                        // Without a receipt, the leader waits for the response.
+                        _ = receipts.try_send(Ok(receipt));
+                    }
                     let request = convert::append_request(append).ok()?;
                     let first = request.entries.iter().find_map(|entry| match &entry.payload {
                         EntryPayload::Normal(proposal) => Some(proposal),
@@ -93,7 +103,12 @@ impl MemberHandles {
         let (parts, mut part) = mpsc::unbounded_channel();
         feed_raft(self.raft.clone(), requests.boxed(), parts);
         let results = stream::poll_fn(move |context| part.poll_recv(context)).flatten();
-        self.acknowledge(results.boxed(), window)
+        let mut responses = self.acknowledge(results.boxed(), window);
+        stream::poll_fn(move |context| match received.poll_recv(context) {
+            Poll::Ready(Some(receipt)) => Poll::Ready(Some(receipt)),
+            _ => responses.poll_next_unpin(context),
+        })
+        .boxed()
     }
 
     /// Turns the results of openraft into responses.
@@ -118,6 +133,14 @@ impl MemberHandles {
         });
         answers.boxed()
     }
+}
+
+/// The receipt for an append that wants one. Lease reads allow for its entries from now on.
+fn receipt(hard_state: &HardState, append: &message::Append) -> Option<message::Appended> {
+    let last =
+        append.entries.last().filter(|last| append.wants_receipt && last.id.term == append.vote.term)?;
+    hard_state.note_acknowledged(convert::from_log_id(last.id));
+    Some(message::Appended { received: Some(last.id.index), ..message::Appended::default() })
 }
 
 type Appends = BoxStream<'static, AppendEntriesRequest<TypeConfig>>;

@@ -5,7 +5,8 @@
 //!
 //! Invariants:
 //!
-//! * Each released entry is at or below the index of a running lease, or its holder has acknowledged it.
+//! * Each released entry is at or below the index of a running lease, or its holder has sent a receipt or an acknowledgement.
+//!   A receipt needs no sync, because a holder that restarts has no lease.
 //! * This node saves no vote, transfers no leadership and changes no membership while a lease runs.
 
 use std::collections::BTreeMap;
@@ -40,6 +41,10 @@ struct State {
 struct Member {
     /// The last entry that it has acknowledged.
     stored: u64,
+    /// The last entry for which it was asked for a receipt.
+    asked: u64,
+    /// The last entry for which it has sent a receipt.
+    received: u64,
     lease_end: Option<Instant>,
     /// The time of its last request, and the last entry that any member had then.
     mark: Option<(Instant, u64)>,
@@ -66,7 +71,9 @@ impl Grants {
         let newest = state.members.values().map(|member| member.stored).max()?;
         let member = state.members.get_mut(&id)?;
         member.keeps_up(newest).then(|| member.lease_end = member.lease_end.max(Some(end)))?;
-        Some(state.released)
+        // The member may have restarted. A receipt of its last process then binds nobody, however late it arrives.
+        let asked = member.asked;
+        Some(state.released.max(asked))
     }
 
     /// Takes a member's acknowledgement of the log up to `index`, and returns when raft may count it.
@@ -78,6 +85,25 @@ impl Grants {
             let Err(lease_end) = self.state.lock().try_release(term, index) else { return };
             _ = timeout_at(lease_end, progress).await;
         }
+    }
+
+    /// Whether to ask a member for a receipt for the entries up to `index`. Call it before they are sent.
+    pub(crate) fn wants_receipt(&self, id: u64, term: u64, index: u64) -> bool {
+        let mut state = self.state.lock();
+        let is_current = state.term == term;
+        let holder =
+            state.members.get_mut(&id).filter(|member| is_current && member.running_lease().is_some());
+        holder.map(|holder| holder.asked = holder.asked.max(index)).is_some()
+    }
+
+    /// Notes that the reads of a member allow for the entries up to `index`.
+    pub(crate) fn note_receipt(&self, id: u64, term: u64, index: u64) {
+        let mut state = self.state.lock();
+        if state.enter(term) {
+            state.members.entry(id).and_modify(|member| member.received = member.received.max(index));
+        }
+        drop(state);
+        self.progress.notify_waiters();
     }
 
     pub(crate) fn is_holder(&self, id: u64) -> bool {
@@ -125,7 +151,7 @@ impl State {
         if term != self.term || index <= self.released {
             return Ok(());
         }
-        let lagging = self.members.values().filter(|member| member.stored < index);
+        let lagging = self.members.values().filter(|member| member.stored.max(member.received) < index);
         if let Some(end) = lagging.filter_map(Member::running_lease).min() {
             return Err(end);
         }
@@ -139,14 +165,31 @@ impl Member {
         self.lease_end.filter(|end| Instant::now() < *end)
     }
 
-    /// Whether it has all that the fastest member had at its last request.
+    /// Whether it knows all that the fastest member had at its last request.
     fn keeps_up(&mut self, newest: u64) -> bool {
         let now = Instant::now();
         let mark = self.mark.replace((now, newest)).filter(|(at, _)| now - *at < MAX_READ_LEASE);
-        let is_behind = self.stored < mark.map_or(newest, |(_, index)| index);
+        let is_behind = self.stored.max(self.received) < mark.map_or(newest, |(_, index)| index);
         if is_behind && self.running_lease().is_some() {
             self.pause_end = Some(now + SLOW_HOLDER_PAUSE);
         }
         !is_behind && self.pause_end.is_none_or(|end| end <= now)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Goal: a holder restarts while its receipt is on the way. Its next lease covers the entry of that receipt.
+    #[tokio::test(start_paused = true)]
+    async fn a_lease_covers_the_receipts_that_may_still_arrive() {
+        let grants = Grants::default();
+        let grant = || grants.grant(2, 1, Instant::now() + MAX_READ_LEASE, || true);
+        grants.release(2, 1, 5).await;
+        assert!(!grants.wants_receipt(2, 1, 6));
+        assert_eq!(grant(), Some(5));
+        assert!(grants.wants_receipt(2, 1, 7));
+        assert_eq!(grant(), Some(7));
     }
 }

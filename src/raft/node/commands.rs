@@ -24,7 +24,7 @@ impl Node {
         consistency: Consistency,
         deadline: Instant,
     ) -> Result<Result<View<'static>, Fault>, ReadError> {
-        let leased = self.leased_stamp(consistency, &|written| keys().all(|key| !written.contains(&key)));
+        let leased = self.leased_stamp(consistency, &|test| keys().all(|key| test(&key)));
         let now = match leased {
             None => self.begin_read(consistency, deadline).await?.unwrap_or_else(|| self.now()),
             Some(stamp) => stamp,

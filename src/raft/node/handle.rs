@@ -1,6 +1,5 @@
 //! [`Node`], the handle through which the service floor writes, reads and administers.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -17,7 +16,7 @@ use crate::raft::cluster::TRANSFER_TIMEOUT;
 use crate::raft::peer::message::{Notes, PeerRequest};
 use crate::raft::proposal::WriteOptions;
 use crate::raft::propose::Write;
-use crate::raft::read::Route;
+use crate::raft::read::{AllKeys, Route};
 use crate::raft::status::{Compaction, Taken};
 use crate::raft::{AdminError, Failure, ReadError, Reply, WriteError};
 use crate::store::KeyScan;
@@ -202,7 +201,7 @@ impl Node {
     ) -> Result<Read, ReadError> {
         let stamp = match query {
             Query::Scan { .. } => None,
-            _ => self.leased_stamp(consistency, &|written| is_unaffected(query, written)),
+            _ => self.leased_stamp(consistency, &|test| all_keys(query, test)),
         };
         match stamp {
             Some(_) => self.read_settled((principal, query), consistency, stamp, deadline).await,
@@ -211,13 +210,9 @@ impl Node {
     }
 
     /// The cluster time of a read that this follower's read lease covers.
-    pub(super) fn leased_stamp(
-        &self,
-        consistency: Consistency,
-        is_unaffected: &dyn Fn(&BTreeSet<Key>) -> bool,
-    ) -> Option<Timestamp> {
+    pub(super) fn leased_stamp(&self, consistency: Consistency, all_keys: AllKeys<'_>) -> Option<Timestamp> {
         (consistency == Consistency::Lease && self.serves_reads())
-            .then(|| self.group.read_lease.admit(is_unaffected))?
+            .then(|| self.group.read_lease.admit(all_keys))?
     }
 
     fn serves_reads(&self) -> bool {
@@ -458,11 +453,11 @@ impl Node {
     }
 }
 
-/// Whether the answer to a query is independent of these keys.
-fn is_unaffected(query: &Query, written: &BTreeSet<Key>) -> bool {
+/// Whether the answer to a query depends only on keys that pass the test.
+fn all_keys(query: &Query, test: &dyn Fn(&Key) -> bool) -> bool {
     match query {
-        Query::Get(key) | Query::Describe(key) => !written.contains(key),
-        Query::Many(queries) => queries.iter().all(|query| is_unaffected(query, written)),
+        Query::Get(key) | Query::Describe(key) => test(key),
+        Query::Many(queries) => queries.iter().all(|query| all_keys(query, test)),
         Query::Scan { .. } => false,
     }
 }

@@ -106,6 +106,7 @@ pub(super) fn append(
         entries: entries.collect(),
         stamp_ms,
         quorum_lost: false,
+        wants_receipt: false,
     }
 }
 

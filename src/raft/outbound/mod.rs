@@ -4,6 +4,7 @@ mod commits;
 pub(crate) mod convert;
 mod network;
 mod replication_spans;
+mod rollback;
 mod roster;
 mod snapshot_stream;
 mod spare;

@@ -12,7 +12,7 @@ use std::task::Poll;
 use std::time::Duration;
 
 use futures_util::stream::BoxStream;
-use futures_util::{Stream, StreamExt, stream};
+use futures_util::{Stream, StreamExt, TryStreamExt, stream};
 use openraft::base::BoxFuture;
 use openraft::error::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{Backoff, RPCOption, stream_append_sequential};
@@ -25,15 +25,16 @@ use openraft::{OptionalSend, RaftNetworkFactory, RaftNetworkV2};
 use tokio::time::Instant;
 
 use super::replication_spans::ReplicationSpans;
+use super::rollback::RollbackDetector;
 use super::roster::{Heartbeat, PeerHandle, Roster};
 use super::spare::Spare;
 use super::{commits, convert};
-use crate::model::Timestamp;
+use crate::model::{Level, Timestamp};
 use crate::raft::apply::{SnapshotFile, Snapshots};
 use crate::raft::log::{EntryTraces, HardState};
 use crate::raft::member::Member;
 use crate::raft::peer::message::{self, PeerRequest, PeerResponse};
-use crate::raft::peer::{CallError, PeerBackoff, Purpose, Rejection, Window};
+use crate::raft::peer::{CallError, Messages, PeerBackoff, Purpose, Rejection, Window};
 use crate::raft::time::{Clocks, ClusterTime};
 use crate::raft::types::{TypeConfig, Vote};
 
@@ -97,42 +98,6 @@ pub(crate) fn clocks_from(reported: message::Clocks) -> Clocks {
 /// The message with this node's report of its clocks.
 pub(crate) fn clocks_message(clocks: Clocks) -> message::Clocks {
     message::Clocks { estimate_ms: clocks.estimate.map(|at| at.0), wall_ms: clocks.wall.0 }
-}
-
-/// Detects a member that has lost entries which it had acknowledged. openraft would take it for a member that
-/// lags.
-struct RollbackDetector {
-    roster: Roster,
-    id: u64,
-    /// The term of the requests that are answered. A stream ends with the term that opened it.
-    term: AtomicU64,
-}
-
-impl RollbackDetector {
-    fn acknowledged(&self, index: u64, spare: &Spare) {
-        let term = self.term.load(Ordering::Relaxed);
-        spare.note(term, index);
-        self.roster.acknowledged(self.id, term, index);
-    }
-
-    /// Handles the report of a member that it lacks the entry at `index`.
-    fn check(&self, index: u64) -> Result<(), CallError> {
-        let is_known = self.roster.rolled_back(self.id).is_some();
-        match self.roster.lacks(self.id, self.term.load(Ordering::Relaxed), index) {
-            None => Ok(()),
-            Some(acknowledged) => {
-                if !is_known {
-                    tracing::error!(
-                        member = self.id,
-                        acknowledged,
-                        "a member has lost entries that it had acknowledged: its data directory was rolled \
-                         back. It is rejected: empty its directory, then it joins as a new member"
-                    );
-                }
-                Err(CallError::Refused(Rejection::RolledBack))
-            }
-        }
-    }
 }
 
 impl PeerNetwork {
@@ -211,11 +176,16 @@ impl PeerNetwork {
         let hard_state = Arc::clone(&self.hard_state);
         let spans = ReplicationSpans::new(&self.traces, self.id);
         let answered_spans = Arc::clone(&spans);
+        let has_receipts = handle.envelope.level >= u32::from(Level::CLASSES.0);
         let appends = commits::with_entries(input, Arc::clone(handle.link().commit_wanted()), spare.watch());
         let appends = appends.then(move |request| {
             detector.term.store(request.vote.leader_id.term, Ordering::Relaxed);
             sending.unanswered.fetch_add(1, Ordering::Relaxed);
             let mut append = convert::append(&request, time.stamp().map(|at| at.0), &hard_state);
+            if let Some(last) = append.entries.last().filter(|_| has_receipts) {
+                append.wants_receipt =
+                    hard_state.grants.wants_receipt(detector.id, append.vote.term, last.id.index);
+            }
             spans.sent(&mut append);
             let sent = sent.clone();
             async move {
@@ -223,7 +193,7 @@ impl PeerNetwork {
                 append
             }
         });
-        let answers = handle.link().append(&handle.envelope, appends).await?;
+        let answers = self.without_receipts(handle.link().append(&handle.envelope, appends).await?, &peer);
         let answered = Arc::clone(&progress);
         let failing = Arc::clone(backoff);
         let ended = Arc::clone(backoff);
@@ -271,6 +241,23 @@ impl PeerNetwork {
                 Poll::Ready(None)
             }
         })
+    }
+
+    /// Passes the receipts of a lease holder to the grants. Raft must not count them: their entries are not on disk.
+    fn without_receipts(
+        &self,
+        responses: Messages<message::Appended>,
+        peer: &Arc<RollbackDetector>,
+    ) -> Messages<message::Appended> {
+        let hard_state = Arc::clone(&self.hard_state);
+        let peer = Arc::clone(peer);
+        let is_response = move |response: &message::Appended| {
+            if let Some(index) = response.received {
+                hard_state.grants.note_receipt(peer.id, peer.term.load(Ordering::Relaxed), index);
+            }
+            std::future::ready(response.received.is_none())
+        };
+        responses.try_filter(is_response).boxed()
     }
 
     /// Holds each acknowledgement back until the holders of read leases have its entries.

@@ -5,22 +5,22 @@
 //!       \-> large, in order --(few large ones under way)-------> parcel of one
 //! ```
 //!
-//! Packing uses no timer. While few parcels are under way, a waiting transaction goes at once, so a lone
-//! write never waits. Under load, transactions gather while earlier parcels are under way, and share the next
-//! log entry. So they share its cost: one sync on each member, and two messages to each. More than
-//! [`MAX_PARTIAL`] parcels are under way only if the others are full. And while one is under way, the next is at
-//! least half as large. Otherwise the first client that comes back from a large parcel would open one of its
-//! own.
+//! Packing uses no timer. A waiting transaction goes as soon as the sending task runs, so an idle CPU holds nothing back.
+//! On a busy one, transactions gather meanwhile, and share the messages of one log entry. Entries share their syncs in the log.
+//!
+//! While no parcel is answered, transactions stay in the queue. Their callers can withdraw them there, with a certain outcome.
 //!
 //! A large transaction delays everything behind it until all members have it on disk. So at most
 //! [`MAX_LARGE`] large ones are under way, and small and large ones take turns. Small and large transactions
 //! that wait at the same time have no order among them.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Weak};
 
+use parking_lot::Mutex;
 use tokio::sync::Notify;
+use tokio::time::{Duration, Instant};
 
 /// A parcel is full with this many commands. A transaction with more travels alone.
 const MAX_PARCEL_COMMANDS: usize = 512;
@@ -31,14 +31,17 @@ const MAX_PARCEL_BYTES: usize = 256 << 10;
 /// A transaction with more bytes than this is large.
 const MAX_SMALL_BYTES: usize = 1 << 20;
 
-/// While this many parcels are under way, a parcel that is not full waits.
+/// Most parcels under way. A sync of a few milliseconds covers this many lone writes.
+const MAX_IN_FLIGHT: usize = 32;
+
+/// While this many parcels are under way, a full one waits.
+const MAX_FULL: usize = 8;
+
+/// While this many parcels are under way, an empty one waits. During a stall, so does one that is not full.
 const MAX_PARTIAL: usize = 2;
 
-/// A parcel with this many commands never waits for more because another one is under way.
-const ENOUGH_COMMANDS: usize = 16;
-
-/// Most parcels under way.
-const MAX_IN_FLIGHT: usize = 8;
+/// A stall begins when no parcel has been answered for this long.
+const STALL_TIME: Duration = Duration::from_millis(25);
 
 /// Most large transactions under way. The second one is sent while the first is synced.
 const MAX_LARGE: usize = 2;
@@ -83,8 +86,8 @@ pub(crate) struct Ticket {
 /// How full a parcel is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ParcelKind {
-    /// It has this many commands, and room for more transactions.
-    Part { commands: usize },
+    /// It has room for more transactions, or is a round.
+    Part,
     /// It is full.
     Full,
     /// It holds one large transaction.
@@ -141,7 +144,12 @@ impl<T> Packing<T> {
 
     /// Whether transactions wait that do not fill a parcel.
     pub(crate) fn is_partial(&self) -> bool {
-        matches!(self.small.next_kind(), Some(ParcelKind::Part { .. }))
+        self.small.next_kind() == Some(ParcelKind::Part)
+    }
+
+    /// Whether the small transactions fill a parcel.
+    pub(crate) fn is_full(&self) -> bool {
+        self.small.next_kind() == Some(ParcelKind::Full)
     }
 
     /// Takes the next parcel, if one may go now.
@@ -184,7 +192,7 @@ impl<T> Fifo<T> {
     fn next_kind(&self) -> Option<ParcelKind> {
         self.waiting.front()?;
         let is_full = self.commands >= MAX_PARCEL_COMMANDS || self.bytes >= MAX_PARCEL_BYTES;
-        Some(if is_full { ParcelKind::Full } else { ParcelKind::Part { commands: self.commands } })
+        Some(if is_full { ParcelKind::Full } else { ParcelKind::Part })
     }
 
     /// Takes as many transactions as fit into a parcel.
@@ -216,10 +224,16 @@ pub(crate) struct InFlight {
 struct UnderWay {
     all: AtomicUsize,
     large: AtomicUsize,
-    /// Commands of the last parcel that was not full.
-    last_commands: AtomicUsize,
+    /// The start of a stall, unless a parcel is answered before.
+    stalls_at: Mutex<Option<Instant>>,
     /// Callers of the parcel that was answered last.
     answered: AtomicUsize,
+}
+
+impl UnderWay {
+    fn note_progress(&self) {
+        *self.stalls_at.lock() = Some(Instant::now() + STALL_TIME);
+    }
 }
 
 impl InFlight {
@@ -228,26 +242,19 @@ impl InFlight {
     }
 
     /// Whether a parcel of this kind may go. If not, the next answered parcel wakes the sender.
-    pub(super) fn is_open(&self, next_kind: ParcelKind) -> bool {
+    pub(crate) fn is_open(&self, next_kind: ParcelKind) -> bool {
         let large = self.under_way.large.load(Ordering::Acquire);
         let all = self.under_way.all.load(Ordering::Acquire);
-        all < MAX_IN_FLIGHT
-            && match next_kind {
-                // Large parcels take long. A lone small one does not wait for them.
-                ParcelKind::Part { commands } => match all.saturating_sub(large) {
-                    0 => true,
-                    small => small < MAX_PARTIAL && self.is_worthwhile(commands),
-                },
-                ParcelKind::Tick => all.saturating_sub(large) < MAX_PARTIAL,
-                ParcelKind::Full => true,
-                ParcelKind::Large => large < MAX_LARGE,
+        // Large parcels take long. A lone small one does not wait for them.
+        let has_few = all.saturating_sub(large) < MAX_PARTIAL;
+        match next_kind {
+            ParcelKind::Part => {
+                has_few || all < MAX_IN_FLIGHT && *self.under_way.stalls_at.lock() > Some(Instant::now())
             }
-    }
-
-    /// Whether a parcel with this many commands may go beside the last one.
-    fn is_worthwhile(&self, commands: usize) -> bool {
-        let last_commands = self.under_way.last_commands.load(Ordering::Acquire);
-        commands >= ENOUGH_COMMANDS.min(last_commands.div_ceil(2))
+            ParcelKind::Tick => has_few,
+            ParcelKind::Full => all < MAX_FULL,
+            ParcelKind::Large => large < MAX_LARGE && all < MAX_IN_FLIGHT,
+        }
     }
 
     /// The number of callers of the parcel that was answered last; 0 if none was since the last call.
@@ -260,32 +267,22 @@ impl InFlight {
         self.under_way.all.load(Ordering::Acquire) == 0
     }
 
-    /// Counts a round as under way, if nothing else is.
-    pub(crate) fn enter_alone(&self) -> Option<InFlightSlot> {
-        self.is_idle().then(|| self.enter(ParcelKind::Tick))?
-    }
-
     /// Counts a parcel as under way, if it may go.
     pub(crate) fn enter(&self, next_kind: ParcelKind) -> Option<InFlightSlot> {
         if !self.is_open(next_kind) {
             return None;
         }
         let is_large = next_kind == ParcelKind::Large;
-        let last_commands = match next_kind {
-            ParcelKind::Part { commands } => Some(commands),
-            ParcelKind::Tick => Some(0),
-            ParcelKind::Full | ParcelKind::Large => None,
-        };
-        if let Some(commands) = last_commands {
-            self.under_way.last_commands.store(commands, Ordering::Release);
+        if self.under_way.all.fetch_add(1, Ordering::AcqRel) == 0 {
+            self.under_way.note_progress();
         }
-        self.under_way.all.fetch_add(1, Ordering::AcqRel);
         self.under_way.large.fetch_add(usize::from(is_large), Ordering::AcqRel);
         Some(InFlightSlot {
             under_way: Arc::clone(&self.under_way),
             changed: Arc::clone(&self.changed),
             is_large,
             callers: 0,
+            alive: Arc::default(),
         })
     }
 }
@@ -296,9 +293,15 @@ pub(crate) struct InFlightSlot {
     changed: Arc<Notify>,
     is_large: bool,
     callers: usize,
+    alive: Arc<()>,
 }
 
 impl InFlightSlot {
+    /// A reference that lives while the parcel is under way.
+    pub(crate) fn watch(&self) -> Weak<()> {
+        Arc::downgrade(&self.alive)
+    }
+
     pub(crate) fn with_callers(mut self, callers: usize) -> InFlightSlot {
         self.callers = callers;
         self
@@ -307,6 +310,7 @@ impl InFlightSlot {
 
 impl Drop for InFlightSlot {
     fn drop(&mut self) {
+        self.under_way.note_progress();
         self.under_way.answered.store(self.callers, Ordering::Relaxed);
         self.under_way.large.fetch_sub(usize::from(self.is_large), Ordering::AcqRel);
         self.under_way.all.fetch_sub(1, Ordering::AcqRel);
@@ -344,7 +348,7 @@ mod tests {
         let tickets: Vec<Ticket> = (0..3).map(|item| packing.push(item, 200, 0)).collect();
         assert_eq!(packing.small.next_kind(), Some(ParcelKind::Full));
         assert!(packing.withdraw(tickets[1]) && !packing.withdraw(tickets[1]));
-        assert_eq!(packing.small.next_kind(), Some(ParcelKind::Part { commands: 400 }));
+        assert_eq!(packing.small.next_kind(), Some(ParcelKind::Part));
         assert_eq!(packing.take(&flight()).map(|(parcel, _)| parcel), Some(vec![0, 2]));
         assert!(!packing.withdraw(tickets[0]));
         let large = packing.push(3, 1, MAX_SMALL_BYTES + 1);
@@ -354,40 +358,21 @@ mod tests {
         assert_eq!((packing.take_all(), packing.may_go(&flight())), (vec![5, 4], false));
     }
 
-    /// Goal: a few parcels go at once, only full ones go beyond that, and each answered parcel lets one more
-    /// go.
-    #[tokio::test]
-    async fn only_full_parcels_go_while_some_are_under_way() {
+    /// Goal: small parcels go at once up to the limit, but only two during a stall. An answer ends the stall.
+    #[tokio::test(start_paused = true)]
+    async fn parcels_wait_only_at_the_limit_or_in_a_stall() {
         let changed = Arc::new(Notify::new());
         let flight = InFlight::new(Arc::clone(&changed));
-        let part = ParcelKind::Part { commands: 1 };
-        let mut places: Vec<InFlightSlot> = std::iter::from_fn(|| flight.enter(part)).collect();
-        assert_eq!(places.len(), MAX_PARTIAL);
-        places.extend(std::iter::from_fn(|| flight.enter(ParcelKind::Full)));
-        assert_eq!(places.len(), MAX_IN_FLIGHT);
-        places.truncate(MAX_PARTIAL);
+        let fill = |kind| Vec::from_iter(std::iter::from_fn(|| flight.enter(kind)));
+        assert_eq!(fill(ParcelKind::Full).len(), MAX_FULL);
+        assert_eq!(fill(ParcelKind::Part).len(), MAX_IN_FLIGHT);
         changed.notified().await;
-        assert!(flight.enter(part).is_none());
-        places.truncate(MAX_PARTIAL - 1);
-        assert!(flight.enter(part).is_some());
-    }
-
-    /// Goal: a few transactions wait for more while a large parcel is under way, and only then.
-    #[test]
-    fn a_parcel_beside_another_is_at_least_half_as_large() {
-        let flight = flight();
-        let mut packing = Packing::default();
-        (0..10).for_each(|item| _ = packing.push(item, 1, 1));
-        let (first, place) = packing.take(&flight).expect("none is under way");
-        assert_eq!(first.len(), 10);
-        (0..4).for_each(|item| _ = packing.push(item, 1, 1));
-        assert!(!packing.may_go(&flight) && packing.take(&flight).is_none());
-        packing.push(4, 1, 1);
-        assert_eq!(packing.take(&flight).map(|(parcel, _)| parcel.len()), Some(5));
-        packing.push(5, 1, 1);
-        assert!(!packing.may_go(&flight));
-        drop(place);
-        assert!(packing.may_go(&flight), "none is under way");
+        let first = flight.enter(ParcelKind::Part);
+        tokio::time::sleep(STALL_TIME).await;
+        let second = fill(ParcelKind::Part);
+        assert_eq!(second.len(), MAX_PARTIAL - 1);
+        drop(first);
+        assert_eq!(fill(ParcelKind::Part).len(), MAX_IN_FLIGHT - 1);
     }
 
     /// Goal: a small write waits for two large ones at most, however many came before it. Large ones also
@@ -401,6 +386,8 @@ mod tests {
         }
         let mut under_way: Vec<_> = std::iter::from_fn(|| packing.take(&flight)).collect();
         assert_eq!(under_way.len(), MAX_LARGE);
+        // They take so long that a stall begins.
+        flight.under_way.stalls_at.lock().take();
         packing.push("small", 1, 1);
         let (passed, place) = packing.take(&flight).expect("it may pass");
         assert_eq!(passed, ["small"]);

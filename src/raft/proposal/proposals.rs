@@ -71,7 +71,7 @@ pub(crate) struct Batch {
     /// The replies of its round, if it has one.
     pub(crate) held: Vec<Held>,
     /// Counts the entry as under way.
-    pub(crate) _place: InFlightSlot,
+    pub(crate) place: InFlightSlot,
     /// The span of the entry, if a request in it is traced.
     pub(crate) span: Option<Span>,
 }

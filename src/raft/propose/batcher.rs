@@ -8,60 +8,46 @@
 //! one after the other. So their order in the log is the order of the queue. Only a leader takes
 //! transactions. An entry is bound to the term in which it got its time: raft refuses it in any other term.
 
-use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use bytes::Bytes;
-use openraft::errors::ClientWriteError;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
-use tokio::time::{sleep, sleep_until};
 
-use super::disks::{DiskSpace, Disks, SPACE_CHECK_INTERVAL};
-use super::queue::{Content, Next, Parcel, Phase, Queue, QueuedTransaction};
-use super::rounds::{self, Evaluation, Plan, Waiting};
+use super::disks::DiskSpace;
+use super::queue::{Phase, Queue, QueuedTransaction};
+use super::rounds::Waiting;
 use super::script_thread::ScriptThread;
-use super::staging;
 use crate::commands::{self, Census, Turns};
 use crate::model::limits::MAX_ROUND_BYTES;
-use crate::model::{Command, Fence, LogEntry, Query, Touch, Transaction, codec};
-use crate::raft::apply::{LruSample, MemoryLimit, Raft, Replica};
+use crate::model::{Command, Fence, Query, Transaction};
+use crate::raft::apply::{LruSample, MemoryLimit};
 use crate::raft::proposal::{
-    Batch, Budget, Caller, Evaluated, InFlight, InFlightSlot, Proposal, ReplySender, Ticket, Wakeup,
-    WriteOptions, wait_or_withdraw,
+    Budget, Caller, Evaluated, InFlight, ReplySender, Ticket, Wakeup, WriteOptions, wait_or_withdraw,
 };
-use crate::raft::time::ClusterTime;
-use crate::raft::types::{TypeConfig, committed_leader, type_config};
 use crate::raft::{Reply, WriteError};
-use crate::telemetry::trace::{Span, Stages};
-use crate::wal::{Urgency, Wal};
-
-/// Most touches of the sample in one entry, so that apply does a bounded amount of work.
-const MAX_ENTRY_TOUCHES: usize = 1_024;
-
-/// After an entry with fewer callers than this, the next one does not wait for the front-end.
-const MIN_RETURNING_CALLERS: usize = 8;
+use crate::telemetry::trace::Stages;
+use crate::wal::Wal;
 
 /// Takes transactions from callers and proposes them in log entries.
 pub(crate) struct Batcher {
-    queue: Mutex<Queue>,
+    pub(super) queue: Mutex<Queue>,
     /// The term in which this node leads; 0 if it does not lead. Every read checks it, so it needs no lock.
     leads: AtomicU64,
     /// Notified when a transaction is queued or an entry has been applied.
-    changed: Arc<Notify>,
+    pub(super) changed: Arc<Notify>,
     pub(super) wakeup: Wakeup,
     pub(super) budget: Budget,
     /// The memory limit of the process, if it has one.
     pub(crate) memory: OnceLock<MemoryLimit>,
-    flight: InFlight,
-    touches: Arc<LruSample>,
+    pub(super) flight: InFlight,
+    pub(super) touches: Arc<LruSample>,
     pub(crate) disks: DiskSpace,
     pub(crate) scripts: ScriptThread,
     /// The subscribers of all nodes, while this node leads.
-    census: Arc<Census>,
+    pub(super) census: Arc<Census>,
     /// The blocked clients of all nodes, while this node leads.
-    turns: Arc<Turns>,
+    pub(super) turns: Arc<Turns>,
     /// Transactions that were accepted and not answered yet.
     pub(super) pending: AtomicU64,
 }
@@ -272,175 +258,6 @@ impl Batcher {
             false => WriteError::UnknownOutcome,
         }
     }
-
-    /// Proposes entries until the batcher is closed. One task runs this.
-    pub(crate) async fn run(&self, raft: Raft, time: Arc<ClusterTime>, replica: Arc<Replica>) {
-        while let Some(Next { content, term, place }) = self.next().await {
-            let entry = match content {
-                Content::Parcel(parcel) => self.parcel_entry(parcel, place, &time, &replica),
-                Content::Round(batches) => {
-                    self.round_entry(batches, (term, place), (&raft, &time, &replica)).await
-                }
-            };
-            let Some((bytes, batch)) = entry else { continue };
-            let is_empty = batch.callers.is_empty() && batch.held.is_empty();
-            let urgency = if is_empty { Urgency::Needed } else { Urgency::Ordinary };
-            let proposal = match self.disks.room(bytes.len(), urgency).await {
-                Ok(grant) => Proposal::waited_for(bytes, batch, grant),
-                Err(error) => {
-                    batch.fail(error);
-                    continue;
-                }
-            };
-            let refused = proposal.clone();
-            let reply =
-                type_config::Reply::new(move |result: openraft::raft::ClientWriteResult<TypeConfig>| {
-                    if let (Err(error), Some(batch)) = (result, refused.take_batch()) {
-                        batch.fail(refusal(&error));
-                    }
-                });
-            let write = raft.write(proposal).with_leader(committed_leader(term)).responder(reply);
-            if write.await.is_err() {
-                return;
-            }
-        }
-    }
-
-    /// Encodes the entry of a parcel, unless the disks take none.
-    fn parcel_entry(
-        &self,
-        Parcel { mut transactions, mut callers, mut tags, tick }: Parcel,
-        place: InFlightSlot,
-        time: &ClusterTime,
-        replica: &Replica,
-    ) -> Option<(Bytes, Batch)> {
-        let mut touches = Vec::new();
-        match self.disks.state() {
-            Disks::Open => {
-                touches = self.entry_touches(replica, transactions.iter().map(|one| one.commands.len()).sum())
-            }
-            Disks::MakeRoom => {}
-            Disks::Closed(error) => {
-                transactions.clear();
-                tags.ranges.clear();
-                callers.drain(..).for_each(|caller| caller.sender.send(Err(error)));
-                if !tick {
-                    return None;
-                }
-            }
-        }
-        let bytes = codec::encode_tagged(
-            &tags,
-            &LogEntry { level: replica.level(), at: time.now(), touches, transactions },
-        );
-        let span = batch_span(callers.iter_mut().map(|caller| &mut caller.stages));
-        Some((bytes, Batch { callers, held: Vec::new(), _place: place, span }))
-    }
-
-    /// Evaluates a round, and encodes its entry if it needs one. That of a heavy round commits parts that go first.
-    async fn round_entry(
-        &self,
-        mut batches: VecDeque<Waiting>,
-        (term, place): (u64, InFlightSlot),
-        (raft, time, replica): (&Raft, &ClusterTime, &Arc<Replica>),
-    ) -> Option<(Bytes, Batch)> {
-        if let Disks::Closed(error) = self.disks.state() {
-            batches.into_iter().for_each(|waiting| waiting.fail(error));
-            return None;
-        }
-        let (at, commands) = (time.now(), batches.iter().map(|waiting| waiting.batch.len()).sum());
-        let census = Arc::clone(&self.census);
-        let turns = Arc::clone(&self.turns);
-        let (free_bytes, spare_bytes) = (self.free_bytes(), self.spare_bytes());
-        let tap = Arc::clone(&self.scripts.tap);
-        let info = self.scripts.info.get().cloned();
-        let plan =
-            Plan { replica: Arc::clone(replica), census, tap, turns, info, at, free_bytes, spare_bytes };
-        let Evaluation { round, held, mut stages, touches } =
-            rounds::run(plan, &mut batches, &self.scripts).await;
-        self.requeue(batches);
-        touches.into_iter().for_each(|touch| self.touches.note(touch));
-        let Some(round) = round else {
-            held.into_iter().for_each(|held| held.release(Some(term)));
-            return None;
-        };
-        let is_staged = staging::is_needed(&round, replica.level());
-        let bytes = rounds::encode(replica.level(), at, &self.entry_touches(replica, commands), round, &held);
-        let batch = Batch { callers: Vec::new(), held, _place: place, span: batch_span(stages.iter_mut()) };
-        if !is_staged {
-            return Some((bytes, batch));
-        }
-        let staged = tokio::select! {
-            biased;
-            () = sleep_until(staging::deadline(&batch.held)) => Err(WriteError::Overloaded),
-            staged = Box::pin(staging::stage(bytes, term, (raft, &self.disks, replica))) => staged,
-            () = self.lead_ended(term) => Err(WriteError::NoLeader),
-        };
-        match staged {
-            Ok(()) => return Some((codec::COMMIT, batch)),
-            Err(error) => batch.fail(error),
-        }
-        // Any entry makes the members drop the parts.
-        self.tick();
-        None
-    }
-
-    /// Returns once this node no longer leads in `term`.
-    async fn lead_ended(&self, term: u64) {
-        while self.term() == Some(term) && !self.queue.lock().closed {
-            sleep(SPACE_CHECK_INTERVAL).await;
-        }
-    }
-
-    /// The touches of an entry with this many commands.
-    fn entry_touches(&self, replica: &Replica, commands: usize) -> Vec<Touch> {
-        let mut touches = self.touches.take(MAX_ENTRY_TOUCHES);
-        if self.touches.is_prompt() {
-            touches.append(&mut self.touches.take_prompt(commands));
-            replica.advise(&mut touches);
-        }
-        touches
-    }
-
-    /// Puts the batches that a round has left before those that came meanwhile.
-    fn requeue(&self, batches: VecDeque<Waiting>) {
-        let mut queue = self.queue.lock();
-        match queue.check(false) {
-            Ok(()) => batches.into_iter().rev().for_each(|waiting| queue.batches.push_front(waiting)),
-            Err(error) => batches.into_iter().for_each(|waiting| waiting.fail(error)),
-        }
-    }
-
-    /// Waits for the content of the next entry; `None` once closed.
-    async fn next(&self) -> Option<Next> {
-        // Rounds without an entry never wait otherwise.
-        tokio::task::coop::consume_budget().await;
-        loop {
-            let changed = self.changed.notified();
-            // Clients that were answered together come back together, and can share the entry of those that wait.
-            if self.flight.take_answered() >= MIN_RETURNING_CALLERS && self.queue.lock().has_partial_work() {
-                self.wakeup.let_front_finish().await;
-            }
-            // While the node frees space, transactions stay in the queue, where callers can withdraw them.
-            let must_wait = self.disks.state() == Disks::MakeRoom;
-            {
-                let mut queue = self.queue.lock();
-                if queue.closed {
-                    return None;
-                }
-                if let Some(next) = queue.take(&self.flight, must_wait) {
-                    return Some(next);
-                }
-            }
-            if must_wait {
-                // The log does not notify when it has space again.
-                sleep(SPACE_CHECK_INTERVAL).await;
-                continue;
-            }
-
-            changed.await;
-        }
-    }
 }
 
 /// Adds one to a counter while this value lives.
@@ -456,30 +273,5 @@ impl Counted<'_> {
 impl Drop for Counted<'_> {
     fn drop(&mut self) {
         self.0.fetch_sub(1, Ordering::Relaxed);
-    }
-}
-
-/// The trace span of an entry. It is the child of the first traced request and links to the others, which
-/// keep spans of their own.
-fn batch_span<'a>(callers: impl Iterator<Item = &'a mut Option<Box<Stages>>>) -> Option<Span> {
-    let mut requests = Vec::new();
-    for caller in callers {
-        let Some(stages) = caller else { continue };
-        requests.push(stages.request());
-        if requests.len() == 1 {
-            *caller = None;
-        } else {
-            stages.next("commit");
-        }
-    }
-    let (first, others) = requests.split_first()?;
-    Span::linked("batch", *first, others)
-}
-
-/// Maps an error of raft. Only `ForwardToLeader` proves that the entry was never appended.
-fn refusal(error: &ClientWriteError<TypeConfig>) -> WriteError {
-    match error {
-        ClientWriteError::ForwardToLeader(_) => WriteError::NoLeader,
-        _ => WriteError::UnknownOutcome,
     }
 }

@@ -7,6 +7,8 @@ mod fences;
 mod forwardable;
 mod forwarded;
 mod forwarder;
+mod pipeline;
+mod proposer;
 mod queue;
 mod rounds;
 mod script_thread;

@@ -17,6 +17,7 @@ use crate::model::{FOREIGN_SENDER, Fence, Tag, Tags, Transaction};
 use crate::raft::WriteError;
 use crate::raft::peer::message::encode_reads;
 use crate::raft::proposal::{Caller, InFlight, InFlightSlot, Packing, ParcelKind};
+use crate::store::Unapplied;
 
 /// The reads of other shards' transactions in one entry. Without its reads, a write that loses its response stays unknown.
 const MAX_READS_BYTES: usize = 256 << 10;
@@ -67,8 +68,13 @@ impl Queue {
         self.batches.drain(..).for_each(|waiting| waiting.fail(error));
     }
 
-    /// Takes the content of the next entry, if one may be proposed now.
-    pub(super) fn take(&mut self, flight: &InFlight, must_wait: bool) -> Option<Next> {
+    /// Takes the content of the next entry, if one may be proposed now. `in_flight` is set if a round may overlap.
+    pub(super) fn take(
+        &mut self,
+        flight: &InFlight,
+        must_wait: bool,
+        in_flight: Option<Vec<Unapplied>>,
+    ) -> Option<Next> {
         let term = self.phase.term()?;
         let is_round_due = !must_wait && !self.batches.is_empty();
         if (!is_round_due || self.turns > 0)
@@ -80,8 +86,14 @@ impl Queue {
         if !is_round_due {
             return None;
         }
+        // A round that could overlap must not take the place that a full parcel waits for.
+        if in_flight.is_some() && self.turns > 0 && self.packing.is_full() {
+            return None;
+        }
         self.turns = 0;
-        let place = flight.enter_alone()?.with_callers(self.batches.len());
+        let in_flight = in_flight.or_else(|| flight.is_idle().then(Vec::new))?;
+
+        let place = flight.enter(ParcelKind::Part)?.with_callers(self.batches.len());
         self.turns = PARCELS_A_TURN;
         let mut batches = VecDeque::with_capacity(self.batches.len());
         for waiting in std::mem::take(&mut self.batches) {
@@ -91,7 +103,7 @@ impl Queue {
                 waiting.fail(WriteError::NoLeader);
             }
         }
-        Some(Next { content: Content::Round(batches), term, place })
+        Some(Next { content: Content::Round(batches, in_flight), term, place })
     }
 
     /// Takes the transactions of the next entry, if they may be proposed now.
@@ -99,6 +111,8 @@ impl Queue {
         let parcel = if must_wait { None } else { self.packing.take(flight) };
         let (waiting, place) = match parcel {
             Some(parcel) => parcel,
+            // Overlapping rounds would keep a tick waiting for ever.
+            None if self.tick && !self.batches.is_empty() => (Vec::new(), flight.enter(ParcelKind::Part)?),
             None if self.tick => (Vec::new(), flight.enter(ParcelKind::Tick)?),
             None => return None,
         };
@@ -169,7 +183,8 @@ pub(super) struct Next {
 
 pub(super) enum Content {
     Parcel(Parcel),
-    Round(VecDeque<Waiting>),
+    /// With the entries that it overlaps.
+    Round(VecDeque<Waiting>, Vec<Unapplied>),
 }
 
 /// The transactions of an entry.
@@ -225,10 +240,10 @@ mod tests {
         for _ in 0..12 {
             push_write(&mut queue, None).await;
             push_batch(&mut queue, None).await;
-            let next = queue.take(&flight, false);
+            let next = queue.take(&flight, false, None);
             order.push(match next.as_ref().map(|next| &next.content) {
                 Some(Content::Parcel(_)) => 'w',
-                Some(Content::Round(_)) => 'R',
+                Some(Content::Round(..)) => 'R',
                 None => '.',
             });
             drop(std::mem::replace(&mut previous, next));
@@ -243,10 +258,10 @@ mod tests {
             push_write(queue, Some(Tag { sender: 1, sequence, term })).await;
             push_batch(queue, Some(Tag { sender: 1, sequence, term })).await;
         }
-        while let Some(next) = queue.take(&flight, false) {
+        while let Some(next) = queue.take(&flight, false, None) {
             match next.content {
                 Content::Parcel(parcel) => sequences.extend(parcel.tags.of(1).map(|(_, sequence)| sequence)),
-                Content::Round(batches) => {
+                Content::Round(batches, _) => {
                     sequences.extend(batches.iter().map(|one| one.tag.unwrap().sequence))
                 }
             }
@@ -268,7 +283,7 @@ mod tests {
         let mut queue = Queue { phase: Phase::Leads(7), ..Queue::default() };
         let fence = Fence { sender: 1, sequence: 2 };
         queue.fence(fence);
-        let next = queue.take(&InFlight::new(Arc::default()), false).map(|next| next.content);
+        let next = queue.take(&InFlight::new(Arc::default()), false, None).map(|next| next.content);
         assert!(matches!(next, Some(Content::Parcel(parcel)) if parcel.tags.fences == [fence]));
         queue.fence(Fence { sender: 1, sequence: 1 });
         queue.fence(Fence { sender: 2, sequence: 9 });

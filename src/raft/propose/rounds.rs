@@ -1,13 +1,14 @@
 //! Rounds: the leader evaluates the waiting batches of commands, and proposes their mutations.
 //!
 //! ```text
-//! nothing in flight -> take the batches -> read the time -> evaluate on a view -+- mutations -> entry -> apply -> replies
-//!                                                                               '- none -> read barrier -> replies
+//! take the batches -> read the time -> evaluate on a view -+- mutations -> entry -> apply -> replies
+//!                                                          '- none -> read barrier -> replies
 //! ```
 //!
 //! Invariants:
 //!
-//! * A round begins only when this leader has applied all that it proposed. So the store does not change under it.
+//! * A round begins when this leader has applied all that it proposed, or it [overlaps](super::pipeline) those entries.
+//! * A round whose replies may depend on the entries in flight has an entry, even without mutations.
 //! * Its time is read after its last batch has arrived.
 //! * No reply leaves before the round's entry is applied or, if it has none, before a quorum confirms the leader.
 //! * A round that has seen a key expire has an entry, which makes the expiry final.
@@ -29,12 +30,14 @@ use crate::commands::{
     Turns, Watchdog, evaluate,
 };
 use crate::model::limits::MAX_ROUND_BYTES;
-use crate::model::{Key, Level, Parameter, Principal, Round, Tag, Tags, Timestamp, Touch, codec};
+use crate::model::{
+    Base, Key, Level, Parameter, Principal, Round, Tag, Tags, Timestamp, Touch, Victims, codec,
+};
 use crate::raft::apply::Replica;
 use crate::raft::peer::message::encode_replies;
 use crate::raft::proposal::{BudgetShare, Held, RoundSender};
 use crate::raft::{WriteError, run_long};
-use crate::store::{KeyScan, View};
+use crate::store::{Forecaster, KeyScan, Source, Unapplied, View};
 use crate::telemetry::trace::Stages;
 
 /// A round begins no further command after this time, or at one of these sizes.
@@ -73,6 +76,10 @@ pub(super) struct Plan {
     pub(super) free_bytes: u64,
     /// The memory that the view may take.
     pub(super) spare_bytes: u64,
+    /// The entries that it overlaps.
+    pub(super) in_flight: Vec<Unapplied>,
+    /// The number of rounds that apply before it.
+    pub(super) number: u64,
 }
 
 /// The parts of a [`Waiting`] that its evaluation needs.
@@ -188,21 +195,20 @@ impl Plan {
         (scripts, watchdog): (ScriptConfig, &Watchdog),
         current: &AtomicUsize,
     ) -> Outcome {
-        let Plan { replica, census, tap, turns, info, at, free_bytes, spare_bytes } = self;
+        let Plan { replica, census, tap, turns, info, at, free_bytes, in_flight, .. } = self;
         let source = |key: &Key| replica.store.read().fetch(key);
         let list = |scan: &KeyScan| {
             let store = replica.store.read();
             store.list(&Principal::Node, store.now(), scan).unwrap_or_default()
         };
         let copies = || replica.applied.lock().membership.voter_ids().count() / 2;
-        let store = replica.store.read();
-        let (mut view, base) = (store.round_view(*at, &source), store.base());
-        drop(store);
-        view.spare_bytes = *spare_bytes;
+        let forecaster = |key: &Key| replica.store.read().forecast(key, in_flight, replica.now().max(*at));
+        let (mut view, base) = self.view(&source, &forecaster);
         let (end, mut results) = (Instant::now() + ROUND_TIME, Vec::with_capacity(jobs.len()));
         let (mut reply_bytes, called) = (0, ScriptCalls::default());
         for (next, calls) in jobs.iter().zip(calls) {
-            if !results.is_empty() && (is_full(&view, end) || reply_bytes >= ROUND_LOG_BYTES) {
+            let is_over = !results.is_empty() && (is_full(&view, end) || reply_bytes >= ROUND_LOG_BYTES);
+            if is_over || !in_flight.is_empty() && !may_overlap(&next.batch.terms) {
                 break;
             }
             current.store(results.len(), Ordering::Release);
@@ -246,11 +252,35 @@ impl Plan {
             }
             results.push(Ok((replies, has_written)));
         }
-        let touches = view.take_touches();
-        let needs_entry = !view.mutations().is_empty() || view.passed_deadline().is_some();
-        let round = needs_entry.then(|| Round { base, mutations: view.into_mutations() });
-        Outcome { round, results, touches }
+        Outcome { touches: view.take_touches(), round: self.round(view, base), results }
     }
+
+    /// The view of the round, and its base unless it overlaps.
+    fn view<'a>(&self, source: Source<'a>, forecaster: Forecaster<'a>) -> (View<'a>, Base) {
+        let store = self.replica.store.read();
+        let mut view = store.round_view(self.at, source);
+        view.spare_bytes = self.spare_bytes;
+        if !self.in_flight.is_empty() {
+            view.overlap(forecaster, self.in_flight.iter().any(|entry| entry.footprint.holds_pop));
+        }
+        (view, store.base())
+    }
+
+    /// The result of a view; `None` if it needs no entry.
+    fn round(&self, mut view: View<'_>, base: Base) -> Option<Round> {
+        let premises = view.take_premises(self.number);
+        let is_unconfirmed = |premises| !self.replica.store.read().confirms(premises, &self.in_flight);
+        let needs_entry = !view.mutations().is_empty()
+            || view.passed_deadline().is_some()
+            || premises.as_ref().is_some_and(is_unconfirmed);
+        needs_entry
+            .then(|| Round { base: premises.map_or(base, Base::Premises), mutations: view.into_mutations() })
+    }
+}
+
+/// A view that overlaps knows neither the versions of keys nor the victims of evictions.
+fn may_overlap(terms: &Terms) -> bool {
+    terms.watched.is_empty() && terms.victims == Victims::Any
 }
 
 /// Encodes the entry of a round.

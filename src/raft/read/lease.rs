@@ -8,16 +8,17 @@
 //!
 //! The idea is from Paxos Quorum Leases (Moraru et al., 2014).
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
+use bytes::Bytes;
 use openraft::EntryPayload;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{Duration, Instant, sleep, sleep_until};
 
-use super::footprint::Footprint;
 use super::leader::Route;
 use super::read_index::{LEASE_SHARE, ReadBarrier};
 use crate::clock::Clock;
@@ -25,6 +26,7 @@ use crate::model::{Key, Level, Timestamp};
 use crate::raft::log::{GroupLog, MAX_READ_LEASE};
 use crate::raft::peer::message::{LeaseGrant, LeaseRequest, PeerRequest, PeerResponse};
 use crate::raft::types::from_record;
+use crate::store::Footprint;
 
 const RENEWAL_INTERVAL: Duration = Duration::from_millis(60);
 
@@ -34,6 +36,9 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(5);
 /// A node that is further behind asks the leader.
 const MAX_UNAPPLIED_ENTRIES: u64 = 32;
 
+/// Tells whether a read depends only on keys that pass a test.
+pub(crate) type AllKeys<'a> = &'a dyn Fn(&dyn Fn(&Key) -> bool) -> bool;
+
 pub(crate) struct ReadLease {
     barrier: Arc<ReadBarrier>,
     log: GroupLog,
@@ -41,7 +46,7 @@ pub(crate) struct ReadLease {
     /// The last grant, and its end on the boot clock.
     held: Mutex<(LeaseGrant, Duration)>,
     /// By term and index.
-    footprints: Mutex<BTreeMap<(u64, u64), Option<Footprint>>>,
+    footprints: Mutex<BTreeMap<(u64, u64), Option<Arc<Footprint>>>>,
     /// Whether a read has come since the last renewal.
     is_used: AtomicBool,
     wanted: Notify,
@@ -54,9 +59,8 @@ impl ReadLease {
         ReadLease { barrier, log, clock, held, footprints, is_used, wanted, has_resigned }
     }
 
-    /// The cluster time of a read that may use the store as it is. `is_unaffected` tells whether writes to these keys
-    /// leave its result unchanged.
-    pub(crate) fn admit(&self, is_unaffected: &dyn Fn(&BTreeSet<Key>) -> bool) -> Option<Timestamp> {
+    /// The cluster time of a read that may use the store as it is.
+    pub(crate) fn admit(&self, all_keys: AllKeys<'_>) -> Option<Timestamp> {
         let ReadBarrier { leader, hard_state, replica, time, .. } = &*self.barrier;
         if leader.batcher.term().is_some() {
             return None;
@@ -71,33 +75,33 @@ impl ReadLease {
         }
         let last = acknowledged.map_or(0, |id| id.index).max(grant.index);
         let applied = replica.applied_index();
-        let mut stamp = time.estimate()?;
+        let stamp = time.estimate()?;
         if applied >= last {
             return Some(stamp);
         }
         if last - applied > MAX_UNAPPLIED_ENTRIES {
             return None;
         }
-        let (mut bytes, mut keys) = (0, 0);
         let mut footprints = self.footprints.lock();
         footprints.retain(|id, _| *id > (grant.term, applied));
-        for index in applied + 1..=last {
-            let known =
-                footprints.entry((grant.term, index)).or_insert_with(|| self.footprint(grant.term, index));
-            let footprint = known.as_ref().filter(|footprint| is_unaffected(&footprint.keys))?;
-            stamp = stamp.max(footprint.at);
-            bytes += footprint.growth_bytes;
-            keys += footprint.keys.len() as u64;
-        }
+        let entries = (applied + 1..=last).map(|index| match footprints.entry((grant.term, index)) {
+            Entry::Occupied(known) => known.get().clone(),
+            Entry::Vacant(unknown) => {
+                unknown.insert(Footprint::of(&self.entry(grant.term, index)?).map(Arc::new)).clone()
+            }
+        });
+        let entries: Vec<_> = entries.collect::<Option<_>>()?;
         drop(footprints);
-        (!replica.readable()?.may_evict_for(bytes, keys)).then_some(stamp)
+        let is_unaffected =
+            |key: &Key| replica.readable().is_some_and(|store| store.is_unaffected(key, &entries));
+        all_keys(&is_unaffected).then(|| entries.iter().map(|entry| entry.at).fold(stamp, Ord::max))
     }
 
-    /// `None` also if this node lacks the entry that the leader of `term` has at that index.
-    fn footprint(&self, term: u64, index: u64) -> Option<Footprint> {
+    /// The entry that the leader of `term` has proposed at that index, if this node has it in memory.
+    fn entry(&self, term: u64, index: u64) -> Option<Bytes> {
         let record = self.log.cached(index).filter(|record| record.id.term == term)?;
         let EntryPayload::Normal(proposal) = from_record(record).ok()?.payload else { return None };
-        Footprint::of(proposal.bytes())
+        Some(proposal.bytes().clone())
     }
 
     /// Holds a lease whenever there are readers, until the node resigns.

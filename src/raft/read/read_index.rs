@@ -37,7 +37,7 @@
 //! log.
 
 use std::collections::{BTreeSet, HashMap};
-use std::pin::{Pin, pin};
+use std::pin::Pin;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 
@@ -65,6 +65,9 @@ use crate::wal;
 
 /// How long a round may take. A reader whose deadline is later joins the next round.
 const ROUND_TIMEOUT: Duration = Duration::from_millis(300);
+
+/// A round begins beside the running ones while those have fewer readers. More readers gain more from sharing the next round.
+const MAX_OVERLAPPED_READERS: usize = 4;
 
 /// The leader first asks as many voters as it needs. After this time it asks the others too.
 const MORE_VOTERS_DELAY: Duration = Duration::from_millis(5);
@@ -225,23 +228,45 @@ impl ReadBarrier {
 
     async fn run(barrier: Weak<Self>, mut readers: mpsc::UnboundedReceiver<Reader>) {
         // A new timer for each round would cost a system call.
-        let mut timer = pin!(sleep(MORE_VOTERS_DELAY));
-        let mut waiting = Vec::new();
+        let mut timers = Vec::new();
+        let mut rounds = FuturesUnordered::new();
+        let mut served = 0;
         let mut was_shared = false;
-        while let Some(first) = readers.recv().await {
-            if was_shared {
-                // The reads that this thread is about to find share the round.
-                gather(|| readers.len()).await;
+        loop {
+            tokio::select! {
+            biased;
+            Some((timer, count)) = rounds.next() => {
+            timers.push(timer);
+            was_shared = served + readers.len() > 1;
+            served -= count;
             }
-            waiting.extend(std::iter::successors(Some(first), |_| readers.try_recv().ok()));
-            let Some(barrier) = barrier.upgrade() else { return };
-            let point = barrier.round(timer.as_mut()).await;
-            was_shared = waiting.len() + readers.len() > 1;
-            for reader in waiting.drain(..) {
-                // The reader may have gone away. It then needs no answer.
-                let _ = reader.send(point);
+            first = readers.recv(), if served < MAX_OVERLAPPED_READERS => {
+            let Some((first, barrier)) = first.zip(barrier.upgrade()) else { return };
+            if was_shared {
+            // The reads that this thread is about to find share the round.
+            gather(|| readers.len()).await;
+            }
+            let waiting = Vec::from_iter(std::iter::successors(Some(first), |_| readers.try_recv().ok()));
+            served += waiting.len();
+            rounds.push(barrier.serve(waiting, timers.pop().unwrap_or_else(|| Box::pin(sleep(MORE_VOTERS_DELAY)))));
+            }
             }
         }
+    }
+
+    /// Runs a round for these readers. Returns the timer and their number.
+    async fn serve(
+        self: Arc<Self>,
+        readers: Vec<Reader>,
+        mut timer: Pin<Box<Sleep>>,
+    ) -> (Pin<Box<Sleep>>, usize) {
+        let point = self.round(timer.as_mut()).await;
+        let count = readers.len();
+        for reader in readers {
+            // The reader may have gone away. It then needs no answer.
+            let _ = reader.send(point);
+        }
+        (timer, count)
     }
 
     async fn round(&self, timer: Pin<&mut Sleep>) -> Option<ReadPoint> {

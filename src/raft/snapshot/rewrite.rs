@@ -363,6 +363,7 @@ impl Rewrite {
             }
             // The new cluster classifies all keys again: they may have other slots, or come from a shard with older rules.
             RegistryChange::EvictionProgress { .. } => false,
+            RegistryChange::Rounds(_) => false,
             // It has no log from which an undo could be repeated.
             RegistryChange::Undone(_) => false,
             _ => place == 0,

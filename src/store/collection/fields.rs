@@ -9,7 +9,7 @@ use super::value::Collection;
 use crate::model::{Edit, Elements, Kind, Timestamp, decode_deadline};
 
 /// The cost of having deadlines at all: such a hash has no packed form.
-const BASE_COST: u64 = 256;
+pub(in crate::store) const DEADLINES_COST: u64 = 256;
 
 /// A field that has not expired.
 #[derive(Clone, Copy)]
@@ -85,7 +85,7 @@ impl Collection {
     }
 
     pub(super) fn deadlines_cost(&self) -> u64 {
-        self.deadlines.as_ref().map_or(0, |all| BASE_COST + all.cost())
+        self.deadlines.as_ref().map_or(0, |all| DEADLINES_COST + all.cost())
     }
 
     /// Gives fields their encoded deadlines, or none. Skips the fields that the hash lacks.

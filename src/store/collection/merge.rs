@@ -5,7 +5,7 @@ use std::mem;
 use std::sync::Arc;
 
 use super::splice::{Splice, group, shared_bytes};
-use super::tree::{Child, FAN_OUT, Node, Probe, Tree, summary};
+use super::tree::{Child, FAN_OUT, Node, Probe, Tree, skip_lower, summary};
 use crate::model::Pairs;
 
 /// The new value of a name. `None` removes the name.
@@ -135,6 +135,7 @@ impl<'a> Merge<'a, '_> {
         self.joined.reserve(2 * self.splice.leaf_bytes);
         let (mut rest, mut copied, mut first_change) = (leaf, 0, None);
         for change in changes {
+            (_, rest) = skip_lower(rest, change.probe.order().0);
             let mut pairs = Pairs(rest);
             let old = loop {
                 match pairs.next().map(|(name, value)| (change.probe.compare(name), value)) {

@@ -31,6 +31,7 @@ mod tests;
 mod tree;
 mod value;
 
+pub(super) use fields::DEADLINES_COST;
 pub(crate) use fields::Field;
 pub(super) use measure::element_cost;
 pub(crate) use packed::Packed;

@@ -96,7 +96,9 @@ impl Tree {
                 }
             }
         };
-        for (name, value) in Pairs(leaf) {
+        let (lower, rest) = skip_lower(leaf, probe.prefix);
+        rank += lower;
+        for (name, value) in Pairs(rest) {
             match probe.compare(name) {
                 Ordering::Greater => rank += 1,
                 Ordering::Equal => return (rank, Some(value)),
@@ -161,6 +163,26 @@ pub(super) fn prefix(name: &[u8]) -> u64 {
         Some(bytes) => u64::from_be_bytes(*bytes),
         None => name.iter().rev().fold(0, |prefix, byte| prefix >> 8 | u64::from(*byte) << 56),
     }
+}
+
+/// Skips elements whose prefix is certainly lower, while their lengths take one byte each. Returns their number and the rest.
+///
+/// It reads 8 bytes even of a shorter name, which can only overstate the prefix.
+#[inline]
+pub(super) fn skip_lower(mut leaf: &[u8], prefix: u64) -> (usize, &[u8]) {
+    let mut count = 0;
+    while let Some([head @ ..0x80, start @ ..]) = leaf.first_chunk::<9>()
+        && u64::from_be_bytes(*start) < prefix
+    {
+        let mut end = 1 + usize::from(head >> 1);
+        if head & 1 == 1 {
+            let Some(length @ ..0x80) = leaf.get(end) else { break };
+            end += 1 + usize::from(*length);
+        }
+        leaf = &leaf[end..];
+        count += 1;
+    }
+    (count, leaf)
 }
 
 /// The count and the prefix of a branch with these children.

@@ -11,7 +11,7 @@ use super::parts::Assembler;
 use crate::model::codec::{AccountRecord, encode_account};
 use crate::model::{RegistryChange, ShardState};
 use crate::store::hash::{
-    Sum, account_hash, collection_hash, content_hash, key_hash, order_hash, value_hash,
+    Sum, account_hash, collection_hash, content_hash, has_blocks, key_hash, long_hash, order_hash, value_hash,
 };
 use crate::store::level::cost;
 use crate::store::registry::Registry;
@@ -60,7 +60,8 @@ impl Tally {
     /// # Errors
     /// [`Invalid::Record`] if the record is impossible beside these globals.
     pub fn add(&mut self, record: &RecordRef<'_>) -> Result<(), Invalid> {
-        self.add_value(record, value_hash(record.value), record.value.len())
+        let hash = if has_blocks(self.globals.level, record.value.len()) { long_hash } else { value_hash };
+        self.add_value(record, hash(record.value), record.value.len())
     }
 
     /// Adds a record that holds a part of a collection.

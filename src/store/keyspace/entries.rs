@@ -10,10 +10,11 @@ use super::classes::Protected;
 use super::deadlines::Deadlines;
 use super::fields::FieldDeadlines;
 use super::index::Index;
+use super::layout::Stamp;
 use super::lru::Lists;
-use super::payload::{Payload, Shared};
+use super::payload::{InPlace, Payload, Shared};
 use super::ranks::Ranks;
-use super::record::{Record, Records, Stamp};
+use super::record::{Record, Records};
 use super::slots::Slots;
 use super::tallies::{SlotTally, Tallies};
 use crate::model::{Class, Database, HashSlot, Recency, Rules, ShardState, Slot};
@@ -117,13 +118,17 @@ pub(crate) struct KeyHashes {
 
 /// A record's part of the state hash without its place, and its part of the tally of its hash slot.
 fn content_of(key: KeyHashes, record: &Record<'_>) -> (Sum, SlotTally) {
-    let (value, version, deadline) = (record.value_hash(), record.version(), record.deadline());
-    let timeless = key.content.map(|key| content_hash(key, value, version, None));
+    let (version, deadline) = (record.version(), record.deadline());
+    let (value, long) = (record.value_hash(), record.long());
+    let hash = |value, deadline| {
+        let of = |value| key.content.map(|key| content_hash(key, value, version, deadline));
+        let sum = of(value);
+        long.map_or(sum, |long| sum.with_blocks(of(long.hash)))
+    };
+    let timeless = hash(value, None);
     let content = match (deadline, record.expiring_hash().map_or(0, Collection::deadlines_hash)) {
         (None, 0) => timeless,
-        (_, fields) => {
-            key.content.map(|key| content_hash(key, value.wrapping_add(fields), version, deadline))
-        }
+        (_, fields) => hash(value.wrapping_add(fields), deadline),
     };
     (content, SlotTally::one(cost_of(record), deadline.is_some(), timeless))
 }
@@ -255,17 +260,15 @@ impl Keyspace {
         (now_at, given_up)
     }
 
-    /// Gives an entry another stamp, and lets `edit` change it in place if it is a large collection. Returns its address.
-    pub(crate) fn restamp(
-        &mut self,
-        at: Address,
-        hash: u64,
-        stamp: Stamp,
-        edit: impl FnOnce(&mut Collection),
-    ) -> Address {
+    /// Gives an entry another stamp, and changes its value in place. Returns its address.
+    pub(crate) fn restamp(&mut self, at: Address, hash: u64, stamp: Stamp, change: InPlace<'_>) -> Address {
         let hashes = self.hashes(at);
         self.detach(at, hashes, Some(class_of(stamp)));
-        self.records.edit_large(at, edit);
+        match change {
+            InPlace::Keep => {}
+            InPlace::Edit(edit) => _ = self.records.edit_large(at, edit),
+            InPlace::Splice(patches) => self.records.splice(at, patches),
+        }
         let now_at = self.records.restamp(at, stamp);
         self.relocate(at, now_at, hash, stamp);
         self.attach(now_at, hashes);

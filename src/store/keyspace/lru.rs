@@ -37,6 +37,22 @@ impl Lists {
             .filter_map(|list| list.cursor.some())
     }
 
+    /// The entries that are older than `record`, and have no higher class and no more uses.
+    pub(crate) fn staler<'a>(
+        &'a self,
+        records: &'a Records,
+        record: Record<'a>,
+        is_volatile_only: bool,
+    ) -> impl Iterator<Item = Address> {
+        let groups = self.0[..=record.class() as usize]
+            .iter()
+            .flat_map(move |class| &class[usize::from(is_volatile_only)..]);
+        groups.flat_map(move |lists| &lists[..=record.uses() as usize]).flat_map(move |list| {
+            successors(list.tail.some(), |last| records.at(*last).previous().some())
+                .take_while(move |address| records.at(*address).position() < record.position())
+        })
+    }
+
     /// The `most` recent entries with a deadline, or without one. The least recent of them comes first.
     pub(crate) fn recent<'a>(
         &self,

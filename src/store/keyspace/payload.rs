@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use bytes::Bytes;
 
-use crate::model::Kind;
+use crate::model::{Kind, Patch};
 use crate::store::collection::Collection;
 
 /// A value to be written into a record.
@@ -12,6 +12,15 @@ pub(crate) enum Payload<'a> {
     /// A string, or a small collection in its packed form.
     Bytes(Kind, Cow<'a, [u8]>),
     Large(Box<Collection>),
+}
+
+/// A change of a value that lies outside its cell.
+pub(crate) enum InPlace<'a> {
+    Keep,
+    /// For a large collection.
+    Edit(&'a mut dyn FnMut(&mut Collection)),
+    /// For a long string.
+    Splice(&'a [Patch]),
 }
 
 /// A value that lies outside its cell.

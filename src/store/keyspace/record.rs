@@ -1,49 +1,28 @@
-//! The memory layout of an entry: one cell with all its data.
-//!
-//! ```text
-//! offset  0         4      8      12                 14             16        24        32
-//!         previous  next   slot   key length, flags  type, length   version   recency   deadline?  key  value
-//!         u32       u32    u32    u16                u16            u64       u64       u64        ...  ...
-//! ```
-//!
-//! Little endian. `previous` (more recent) and `next` (less recent) are the links of the LRU list. Flag
-//! 0x8000: there is a deadline. Flag 0x4000: key and value are too large for a cell; in their place is the
-//! number (u32) of an [`Outer`]. An outer value is a shared buffer that reads hand out without a copy. Links,
-//! version, recency and key lie in one cache line or two, so that a lookup costs the index's line and these.
-//!
-//! The top four bits before the value's length are its type. A small collection is stored as its packed bytes, and a
-//! large one is an outer value.
+//! The records of a keyspace, and their values outside the cells. [`layout`](super::layout) has the bytes of a record.
 
 use bytes::Bytes;
 
 use super::cells::{Address, Cells, MAX_CELL, class_of};
 use super::heap::Heap;
+use super::layout::{
+    DEADLINE, HEAD, KIND_SHIFT, LENGTH, OUTER, Stamp, deadline_bytes, size_inside, write_head, write_inside,
+    write_stamp,
+};
+use super::long::Long;
 use super::paged::Paged;
 use super::payload::{Payload, Shared};
-use crate::model::{Kind, Recency, Slot, Timestamp};
+use crate::model::{Kind, Patch, Recency, Slot, Timestamp};
 use crate::store::collection::{Collection, Packed};
 use crate::store::hash::{collection_hash, value_hash};
 
-const HEAD: usize = 32;
-const DEADLINE: u16 = 1 << 15;
-const OUTER: u16 = 1 << 14;
-const LENGTH: u16 = OUTER - 1;
-const KIND_SHIFT: u32 = 12;
 const NONE: u32 = u32::MAX;
-
-/// The fields that every write changes.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Stamp {
-    pub(crate) version: u64,
-    pub(crate) recency: u64,
-    pub(crate) deadline: Option<Timestamp>,
-}
 
 /// Key and value of an entry too large for a cell, and the hash of a string.
 struct Outer {
     key: Box<[u8]>,
     value: Shared,
     value_hash: u64,
+    long: Option<Box<Long>>,
 }
 
 enum Place {
@@ -198,6 +177,10 @@ impl<'a> Record<'a> {
         self.shared_value().cloned().unwrap_or_else(|| Bytes::copy_from_slice(self.value()))
     }
 
+    pub(crate) fn long(&self) -> Option<&'a Long> {
+        self.is_outer().then(|| self.outer().long.as_deref())?
+    }
+
     /// A collection that is not packed.
     pub(crate) fn large(&self) -> Option<&'a Collection> {
         match self.is_outer().then(|| &self.outer().value)? {
@@ -277,7 +260,8 @@ impl Records {
             Payload::Large(collection) => (collection.kind(), Shared::Large(collection)),
         };
         let value_hash = if kind == Kind::String { value_hash(value.bytes()) } else { 0 };
-        let number = self.take_outer(Outer { key: key.into(), value, value_hash });
+        let long = if kind == Kind::String { Long::of(value.bytes()) } else { None };
+        let number = self.take_outer(Outer { key: key.into(), value, value_hash, long });
         self.create_stub(slot, (kind, number), stamp)
     }
 
@@ -297,6 +281,18 @@ impl Records {
         let (cost, result) = (collection.cost(), edit(collection));
         self.heap.resize_collection(cost, collection.cost());
         Some(result)
+    }
+
+    /// Changes a long string.
+    pub(super) fn splice(&mut self, address: Address, patches: &[Patch]) {
+        let number = self.at(address).outer_number() as usize;
+        if let Place::Taken(Outer { value: Shared::Bytes(string), long: Some(long), .. }) =
+            self.outers.get_mut(number)
+        {
+            self.heap.remove(string.len());
+            long.splice(string, patches);
+            self.heap.add(string.len());
+        }
     }
 
     /// Writes another value and stamp for the same key. Returns the address, and the old value if it was shared.
@@ -377,7 +373,9 @@ impl Records {
     pub(super) fn move_outer(&mut self, address: Address) -> usize {
         let record = self.at(address);
         let Some(number) = record.is_outer().then(|| record.outer_number()) else { return 0 };
-        let Place::Taken(Outer { key, value, .. }) = self.outers.get_mut(number as usize) else { return 0 };
+        let Place::Taken(Outer { key, value, long, .. }) = self.outers.get_mut(number as usize) else {
+            return 0;
+        };
         let mut copied = 0;
         if self.heap.is_sparse(key.len()) {
             *key = Box::from(&**key);
@@ -385,6 +383,7 @@ impl Records {
         }
         if let Shared::Bytes(value) = value
             && self.heap.is_sparse(value.len())
+            && long.as_deref().and_then(Long::held_revision).is_none()
         {
             *value = Bytes::copy_from_slice(value);
             copied += value.len();
@@ -457,41 +456,6 @@ impl Record<'_> {
     fn size_inside(&self) -> usize {
         let deadline = if self.has_deadline() { 8 } else { 0 };
         HEAD + deadline + usize::from(self.u16(12) & LENGTH) + self.value_length()
-    }
-}
-
-fn deadline_bytes(stamp: Stamp) -> usize {
-    if stamp.deadline.is_some() { 8 } else { 0 }
-}
-
-fn size_inside(key: &[u8], value: &[u8], stamp: Stamp) -> usize {
-    HEAD + deadline_bytes(stamp) + key.len() + value.len()
-}
-
-fn write_inside(cell: &mut [u8], slot: Slot, key: &[u8], (kind, value): (Kind, &[u8]), stamp: Stamp) {
-    write_head(cell, slot, key.len() as u16, (kind as u16) << KIND_SHIFT | value.len() as u16, stamp);
-    let payload = &mut cell[HEAD + deadline_bytes(stamp)..];
-    payload[..key.len()].copy_from_slice(key);
-    payload[key.len()..key.len() + value.len()].copy_from_slice(value);
-}
-
-fn write_head(cell: &mut [u8], slot: Slot, key: u16, value: u16, stamp: Stamp) {
-    let flag = if stamp.deadline.is_some() { DEADLINE } else { 0 };
-    let head: &mut [u8; HEAD] = cell.first_chunk_mut().expect("a cell is longer than a record's head");
-    head[..4].copy_from_slice(&Address::NONE.raw().to_le_bytes());
-    head[4..8].copy_from_slice(&Address::NONE.raw().to_le_bytes());
-    head[8..12].copy_from_slice(&slot.0.to_le_bytes());
-    head[12..14].copy_from_slice(&(key | flag).to_le_bytes());
-    head[14..16].copy_from_slice(&value.to_le_bytes());
-    write_stamp(cell, stamp);
-}
-
-/// Writes the stamp into a record whose flag for a deadline is right already.
-fn write_stamp(cell: &mut [u8], stamp: Stamp) {
-    cell[16..24].copy_from_slice(&stamp.version.to_le_bytes());
-    cell[24..32].copy_from_slice(&stamp.recency.to_le_bytes());
-    if let Some(deadline) = stamp.deadline {
-        cell[HEAD..HEAD + 8].copy_from_slice(&deadline.0.to_le_bytes());
     }
 }
 

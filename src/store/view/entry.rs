@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use crate::model::{Class, Denial, HashSlot, Key, Kind, Slot, Timestamp, Touch, Version};
+use crate::model::{Class, Condition, Denial, HashSlot, Key, Kind, Slot, Timestamp, Touch, Version};
 use crate::store::collection::Collection;
 use crate::store::hash::{value_hash, words};
 use crate::store::keyspace::Record;
@@ -62,6 +62,28 @@ pub(crate) struct Stored {
     pub(crate) version: Version,
     pub(crate) slot: Slot,
     pub(crate) class: Class,
+}
+
+/// A key as it will be once the entries in flight have applied.
+pub(crate) struct Forecast {
+    /// After a round in flight, only its entry has a meaning.
+    pub(super) stored: Option<Stored>,
+    /// Apply checks the forecast by this.
+    pub(super) condition: Condition,
+}
+
+impl Forecast {
+    /// For a key that no entry in flight names.
+    pub(in crate::store) fn of(stored: Option<Stored>) -> Forecast {
+        let condition =
+            stored.as_ref().map_or(Condition::Absent, |stored| Condition::Version(stored.version));
+        Forecast { stored, condition }
+    }
+
+    /// Whether the key or one of its fields has expired at `now`. The sweep of any entry may then change the key.
+    pub(in crate::store) fn expires_by(&self, now: Timestamp) -> bool {
+        self.stored.as_ref().is_some_and(|stored| stored.entry.last_passed(now).is_some())
+    }
 }
 
 impl Entry {

@@ -51,6 +51,6 @@ impl View<'_> {
 
     /// A unit fails for its size only if it does so alone.
     pub(super) fn unless_deferred(&self, fault: Fault) -> Fault {
-        if self.mark.mutations > 0 { Fault::Deferred } else { fault }
+        if self.mark.mutations > 0 || self.overlap.is_some() { Fault::Deferred } else { fault }
     }
 }

@@ -16,6 +16,7 @@
 mod edit;
 mod entry;
 mod memory;
+mod overlap;
 mod pending;
 mod pops;
 mod reach;
@@ -23,13 +24,15 @@ mod read;
 mod reads;
 mod signals;
 mod space;
+mod splice;
 mod state;
 mod swap;
 mod unit;
 mod write;
 
 pub(crate) use edit::HEAVY_ELEMENTS;
+pub(crate) use entry::Forecast;
 pub(crate) use entry::{Entry, Fault, Stored, Value};
 pub(crate) use space::Space;
 pub(super) use space::excess;
-pub(crate) use state::{Lookups, Reach, Source, View};
+pub(crate) use state::{Forecaster, Lookups, Reach, Source, View};

@@ -10,15 +10,15 @@ use crate::model::{Edit, Patch};
 /// The new value of each name, by the member hash and the name.
 pub(super) type Values = BTreeMap<(u32, Vec<u8>), Vec<u8>>;
 
-/// The edits of one collection, of which none removes an element, or one patch of a string.
+/// The edits of one collection, of which none removes an element, or the patches of a string.
 #[derive(Default)]
 pub(super) struct Pending {
     pub(super) edits: Vec<Edit>,
     /// Empty unless it has the names of all edits.
     pub(super) values: Values,
-    /// The number of elements that they add.
+    /// The number of elements or bytes that they add.
     pub(super) added: usize,
-    pub(super) patch: Option<Patch>,
+    pub(super) patches: Vec<Patch>,
 }
 
 impl Pending {
@@ -27,7 +27,7 @@ impl Pending {
             Value::Collection(collection) => collection.apply_all(&self.edits),
             Value::String(string) => {
                 let mut bytes = Vec::from(std::mem::take(string));
-                self.patch.iter().for_each(|patch| patch.apply(&mut bytes));
+                self.patches.iter().for_each(|patch| patch.apply(&mut bytes));
                 *string = bytes.into();
             }
         }

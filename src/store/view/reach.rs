@@ -44,6 +44,7 @@ impl View<'_> {
 
     /// Checks that the unit may work on all keys of a database that begin with `prefix`.
     pub(crate) fn locate_all(&mut self, database: Database, prefix: &[u8]) -> Result<(), Fault> {
+        self.require_exclusive()?;
         let has_tag = HashSlot::tag(prefix).is_some();
         let is_one_slot = |rules: &Rules| {
             rules.all(database, prefix, |placement| placement == Placement::Together)

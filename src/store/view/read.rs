@@ -24,7 +24,7 @@ impl View<'_> {
     /// As [`View::get`], for one of very many keys: the view does not keep it.
     pub(crate) fn get_once(&mut self, key: &Key) -> Result<Option<Entry>, Fault> {
         let is_stored = !self.keys.contains_key(key) && !self.cleared[key.database().index()];
-        let Some(source) = self.source.filter(|_| is_stored) else {
+        let Some(source) = self.source.filter(|_| is_stored && self.overlap.is_none()) else {
             let entry = self.get(key)?.cloned();
             // The results of a view that lacks a key are void, so the command need not go on.
             return if self.is_missing_keys() { Err(self.fail(Fault::Deferred)) } else { Ok(entry) };
@@ -95,6 +95,7 @@ impl View<'_> {
 
     /// The version of a key in the store. A write in the view does not change it.
     pub(crate) fn version(&mut self, key: &Key) -> Result<Version, Fault> {
+        self.require_exclusive()?;
         self.open(Access::Read, key)?;
         let stored = opened(&mut self.keys, key).stored.as_ref();
         let stored = stored.filter(|stored| !stored.entry.is_expired(self.now));
@@ -103,6 +104,7 @@ impl View<'_> {
 
     /// Whether a key still has this version, and nothing in the view has written it.
     pub(crate) fn is_at(&mut self, key: &Key, version: Version) -> Result<bool, Fault> {
+        self.require_exclusive()?;
         self.open(Access::Read, key)?;
         let opened = opened(&mut self.keys, key);
         let stored = opened.stored.as_ref().filter(|stored| !stored.entry.is_expired(self.now));

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::entry::{Entry, Fault, Stored};
+use super::entry::{Entry, Fault, Forecast, Stored};
 use super::pending::{Pending, Values};
 use super::reads::Reads;
 use super::space::Space;
 use crate::model::limits::MAX_READ_BYTES;
 use crate::model::{
-    Access, Database, Denial, HashSlot, Key, KeyScope, Kind, Level, Mutation, PopId, ShardState, Timestamp,
-    Touch,
+    Access, Check, Database, Denial, HashSlot, Key, KeyScope, Kind, Level, Mutation, PopId, ShardState,
+    Timestamp, Touch,
 };
 use crate::store::accounts::Permit;
 use crate::store::collection::Collection;
@@ -22,6 +22,16 @@ const COPIED_BYTES: usize = 8 << 10;
 
 /// Fetches a key from a store that does not change while the view lives.
 pub(crate) type Source<'a> = &'a (dyn Fn(&Key) -> Option<Stored> + Sync);
+
+/// Predicts a key of a store that has entries in flight. `None` if it cannot.
+pub(crate) type Forecaster<'a> = &'a (dyn Fn(&Key) -> Option<Forecast> + Sync);
+
+/// The state of a view that [overlaps](View::overlap).
+pub(super) struct Overlap<'a> {
+    pub(super) forecaster: Forecaster<'a>,
+    pub(super) checks: Vec<Check>,
+    pub(super) check_bytes: usize,
+}
 
 /// Reads of values that found one, and that found none.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -86,6 +96,7 @@ pub(crate) struct View<'a> {
     pub(super) level: Level,
     pub(super) max_value_bytes: u64,
     pub(super) source: Option<Source<'a>>,
+    pub(super) overlap: Option<Overlap<'a>>,
     pub(super) keys: BTreeMap<Key, Opened>,
     pub(super) cleared: [bool; Database::COUNT],
     /// For each database, the database of the store that has its keys.
@@ -179,6 +190,7 @@ impl<'a> View<'a> {
             level,
             max_value_bytes,
             source,
+            overlap: None,
             keys: BTreeMap::new(),
             cleared: Default::default(),
             stored_databases: Database::EACH,
@@ -310,7 +322,8 @@ impl<'a> View<'a> {
     pub(super) fn open(&mut self, access: Access, key: &Key) -> Result<(), Fault> {
         self.open_as_is(access, key)?;
         if self.has_pending {
-            opened(&mut self.keys, key).apply_pending();
+            self.show_pending(key);
+            self.spend(0)?;
         }
         Ok(())
     }
@@ -320,6 +333,9 @@ impl<'a> View<'a> {
         self.admit(access, key)?;
         if self.keys.contains_key(key) {
             return Ok(());
+        }
+        if self.overlap.is_some() {
+            return self.open_forecast(key);
         }
         let is_cleared = self.cleared[key.database().index()];
         if self.source.is_none() {

@@ -3,11 +3,9 @@
 use bytes::Bytes;
 
 use super::entry::{Entry, Fault, Value};
-use super::pending::Pending;
 use super::state::{Opened, View, Written, opened};
 use crate::model::{
-    Access, Command, Condition, Database, Edit, Expiry, Key, Kind, Level, Mutation, Outcome, Patch,
-    Timestamp, Version,
+    Access, Command, Condition, Database, Edit, Expiry, Key, Kind, Mutation, Outcome, Timestamp, Version,
 };
 use crate::store::pops::deleted_key;
 use crate::store::transaction::{Current, Decision, decide, is_use};
@@ -22,7 +20,10 @@ impl View<'_> {
                 _ => Ok(Outcome::Aborted),
             };
         };
-        self.open(Access::Write, key)?;
+        match command {
+            Command::Expire { .. } => self.open_as_is(Access::Write, key)?,
+            _ => self.open(Access::Write, key)?,
+        }
         let entry = opened(&mut self.keys, key).entry(self.now);
         let created = entry.is_none();
         let version = Version::ABSENT;
@@ -65,38 +66,6 @@ impl View<'_> {
     /// Sets the deadline of a key, if it is present.
     pub(crate) fn expire(&mut self, key: &Key, expiry: Expiry) -> Result<(), Fault> {
         self.execute(Command::Expire { key: key.clone(), expiry, condition: Condition::Always }).map(drop)
-    }
-
-    /// Overwrites a string from `offset` on. Creates the key and pads it with zeros as needed.
-    pub(crate) fn splice(&mut self, key: &Key, offset: usize, bytes: Bytes) -> Result<(), Fault> {
-        self.open(Access::Write, key)?;
-        let opened = opened(&mut self.keys, key);
-        let length = match opened.entry(self.now) {
-            Some(entry) => entry.string().ok_or(Fault::WrongType)?.len(),
-            None => 0,
-        };
-        let end = offset.saturating_add(bytes.len());
-        if end as u64 > self.max_value_bytes {
-            return Err(Fault::ValueTooLarge);
-        }
-        // Apply copies and hashes the whole string, once for all splices in a row.
-        let is_spliced = opened.written.as_ref().is_some_and(|written| written.is_spliced);
-        self.spend((length.max(end) - if is_spliced { length } else { 0 }) as u64)?;
-        let patch = Patch { offset, bytes };
-        // Below level 4, the view's own strings go to the log.
-        if is_spliced || length == 0 || self.level < Level::TYPES {
-            self.mutate(Mutation::Splice { key: key.clone(), patches: vec![patch] });
-            return Ok(());
-        }
-        self.note_write();
-        self.write(key, |written| {
-            written.pending = Some(Box::new(Pending { patch: Some(patch.clone()), ..Pending::default() }));
-            written.is_spliced = true;
-        });
-        self.space.grow(key.database(), end.saturating_sub(length) as i64);
-        self.has_pending = true;
-        self.keep(Mutation::Splice { key: key.clone(), patches: vec![patch] });
-        Ok(())
     }
 
     /// Gives `to` the value and the deadline of `from`, if that is present. The keys must differ.
@@ -183,8 +152,16 @@ impl View<'_> {
     fn apply_command(&mut self, command: &Command) {
         let Some(key) = command.key() else { return };
         let (now, max_value_bytes) = (self.now, self.max_value_bytes);
-        let kept_value =
-            opened(&mut self.keys, key).written.as_ref().is_none_or(|written| written.keeps_value);
+        let written = &mut opened(&mut self.keys, key).written;
+        // A new deadline leaves edits pending.
+        if let Some(Written { entry: Some(entry), pending: Some(_), is_spliced, .. }) = written
+            && let Decision::Restamp(deadline) = decision(command, Some(entry), now, max_value_bytes)
+        {
+            entry.deadline = deadline;
+            *is_spliced = false;
+            return;
+        }
+        let kept_value = written.as_ref().is_none_or(|written| written.keeps_value);
         self.write(key, |written| match decision(command, written.entry.as_ref(), now, max_value_bytes) {
             Decision::Write(value, deadline) => {
                 let value = match command {
@@ -199,19 +176,6 @@ impl View<'_> {
             }
             Decision::Vanish(_) | Decision::Delete => written.entry = None,
             Decision::Leave(_) => {}
-        });
-    }
-
-    fn apply_splice(&mut self, key: &Key, patches: &[Patch]) {
-        self.write(key, |written| {
-            let blank = || Entry { value: Value::String(Bytes::new()), deadline: None };
-            if let Value::String(string) = &mut written.entry.get_or_insert_with(blank).value {
-                // Only the first splice copies: afterwards the view owns the buffer.
-                let mut bytes = Vec::from(std::mem::take(string));
-                patches.iter().for_each(|patch| patch.apply(&mut bytes));
-                *string = bytes.into();
-            }
-            written.is_spliced = true;
         });
     }
 
@@ -232,6 +196,7 @@ impl View<'_> {
 
     /// Returns the source of a copy. Apply protects it from eviction, as every key that a mutation names.
     fn copy_source(&mut self, key: &Key) -> Option<Entry> {
+        opened(&mut self.keys, key).apply_pending();
         let Opened { stored, written, is_protected, .. } = opened(&mut self.keys, key);
         match written {
             Some(written) => written.is_spliced = false,

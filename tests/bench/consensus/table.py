@@ -16,6 +16,7 @@ from cluster import begin_second_segment, etcds, failover_gaps, has_etcd, loaded
 from datatypes import leader_of, replicated_valkey, single, three
 from latency import everysec, far, idle, near
 from resp import CONNECTIONS, KEYS, KvorumForRedisClients, port_of, with_options
+from zones import zones
 
 
 class Figures(NamedTuple):
@@ -156,7 +157,7 @@ def hit_ratio(options):
 
 
 def main():
-    parts = {part.__name__: part for part in (near, far, everysec, idle, rates, entries, failover, hit_ratio)}
+    parts = {part.__name__: part for part in (zones, near, far, everysec, idle, rates, entries, failover, hit_ratio)}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("what", nargs="*", help=f"any of {', '.join(parts)}; by default all")
     parser.add_argument("--kvorum", type=pathlib.Path, help="the binary, in place of a new build")

@@ -7,7 +7,7 @@ use super::difference;
 use crate::commands::protocol::{Args, Failure, Output, Request, integer};
 use crate::commands::spec::{Family, finders, row};
 use crate::model::{Key, Level};
-use crate::store::{Entry, Fault, View};
+use crate::store::View;
 
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("bitmap", &[
@@ -171,7 +171,7 @@ fn run(
     view: &mut View<'_>,
     output: &mut Output,
 ) -> Result<(), Failure> {
-    let length = view.string(key)?.map_or(0, |string| string.len());
+    let length = view.string_length(key)?;
     // The string grows to hold every field that may be written, even if the write then fails.
     let ends = operations.iter().filter(|(_, action)| action.writes()).map(|(field, _)| field.bytes().end);
     if let Some(end) = ends.max().filter(|end| *end > length) {
@@ -179,7 +179,8 @@ fn run(
     }
     output.array(operations.len());
     for (field, action) in operations {
-        let (bytes, old) = (field.bytes(), window(view, key, *field)?);
+        let bytes = field.bytes();
+        let old = view.string_window(key, bytes.start);
         let Some((reply, value)) = action.apply(*field, field.read(old)) else {
             output.null();
             continue;
@@ -188,11 +189,6 @@ fn run(
         output.integer(reply as i64);
     }
     Ok(())
-}
-
-fn window(view: &mut View<'_>, key: &Key, field: Field) -> Result<Window, Fault> {
-    let rest = view.peek(key)?.and_then(Entry::string).and_then(|string| string.get(field.bytes().start..));
-    Ok(std::array::from_fn(|at| rest.and_then(|rest| rest.get(at).copied()).unwrap_or(0)))
 }
 
 #[cfg(test)]

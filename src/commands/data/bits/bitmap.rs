@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 use crate::commands::protocol::{Failure, Output, Request, integer};
 use crate::commands::spec::{Family, row};
-use crate::model::{Expiry, Level};
+use crate::model::{Expiry, Key, Level};
 use crate::store::View;
 
 #[rustfmt::skip]
@@ -40,9 +40,14 @@ fn is_set(string: &[u8], offset: usize) -> bool {
     string.get(offset / 8).is_some_and(|byte| byte & mask(offset) != 0)
 }
 
+fn byte_at(view: &mut View<'_>, key: &Key, at: usize) -> Result<Option<u8>, Failure> {
+    Ok((at < view.string_length(key)?).then(|| view.string_window::<1>(key, at)[0]))
+}
+
 fn getbit(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
     let offset = parse_offset(request.word(2), 1)?;
-    output.integer(view.string(&request.key(1)?)?.is_some_and(|string| is_set(string, offset)).into());
+    let byte = byte_at(view, &request.key(1)?, offset / 8)?;
+    output.integer(i64::from(byte.unwrap_or(0) & mask(offset) != 0));
     Ok(())
 }
 
@@ -54,7 +59,7 @@ fn setbit(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Re
         _ => return Err(Failure::of("ERR bit is not an integer or out of range")),
     };
     let key = request.key(1)?;
-    let old = view.string(&key)?.and_then(|string| string.get(offset / 8).copied());
+    let old = byte_at(view, &key, offset / 8)?;
     let new = old.unwrap_or(0) & !mask(offset) | bit;
     if old != Some(new) {
         view.splice(&key, offset / 8, Bytes::copy_from_slice(&[new]))?;

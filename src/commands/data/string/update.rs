@@ -59,7 +59,7 @@ fn decrby(request: &Request<'_>, plan: &mut Plan) -> Result<Option<Shape>, Failu
 
 fn append(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
     let (key, more) = (request.key(1)?, request.share(2));
-    let offset = view.string(&key)?.map_or(0, Bytes::len);
+    let offset = view.string_length(&key)?;
     output.count(offset + more.len());
     view.splice(&key, offset, more)?;
     Ok(())
@@ -69,7 +69,7 @@ fn setrange(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> 
     let (key, piece) = (request.key(1)?, request.share(3));
     let offset =
         usize::try_from(request.integer(2)?).map_err(|_| Failure::of("ERR offset is out of range"))?;
-    let mut length = view.string(&key)?.map_or(0, Bytes::len);
+    let mut length = view.string_length(&key)?;
     if !piece.is_empty() {
         length = length.max(offset.saturating_add(piece.len()));
         view.splice(&key, offset, piece)?;

@@ -102,6 +102,9 @@ pub(crate) struct Append {
     /// Too few voters answer the leader, so it can decide nothing.
     #[prost(bool, tag = "6")]
     pub(crate) quorum_lost: bool,
+    /// The follower holds a read lease, so it should send a receipt before it syncs. From level 6 on.
+    #[prost(bool, tag = "7")]
+    pub(crate) wants_receipt: bool,
 }
 
 /// The answer to an [`Append`]: the last entry that is stored and matches, or the reason of a refusal.
@@ -124,6 +127,9 @@ pub(crate) struct Appended {
     /// The follower's report, in answers to heartbeats.
     #[prost(message, optional, tag = "6")]
     pub(crate) report: Option<Report>,
+    /// Makes this a receipt: the follower's reads allow for the entries up to this index. The response follows later.
+    #[prost(uint64, optional, tag = "7")]
+    pub(crate) received: Option<u64>,
 }
 
 /// A member's report, which travels with each answer to a heartbeat.

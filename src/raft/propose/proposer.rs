@@ -1,0 +1,272 @@
+//! The task that takes work from the queue of the [`Batcher`], and proposes it in log entries.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use openraft::errors::ClientWriteError;
+use tokio::time::{sleep, sleep_until};
+
+use super::batcher::Batcher;
+use super::disks::{Disks, SPACE_CHECK_INTERVAL};
+use super::pipeline::Pipeline;
+use super::queue::{Content, Next, Parcel};
+use super::rounds::{self, Evaluation, Plan, Waiting};
+use super::staging;
+use crate::model::{LogEntry, Touch, codec};
+use crate::raft::WriteError;
+use crate::raft::apply::{Raft, Replica};
+use crate::raft::proposal::{Batch, InFlightSlot, ParcelKind, Proposal};
+use crate::raft::time::ClusterTime;
+use crate::raft::types::{TypeConfig, committed_leader, type_config};
+use crate::store::Unapplied;
+use crate::telemetry::trace::{Span, Stages};
+use crate::wal::Urgency;
+
+/// Most touches of the sample in one entry, so that apply does a bounded amount of work.
+const MAX_ENTRY_TOUCHES: usize = 1_024;
+
+/// After an entry with fewer callers than this, the next one does not wait for the front-end.
+const MIN_RETURNING_CALLERS: usize = 8;
+
+/// The next round does not overlap one with more commands. Forecasts would cost the raft thread more than the wait. Scripts
+/// have their own thread.
+const MAX_OVERLAPPED_COMMANDS: usize = 128;
+
+struct Proposer<'a> {
+    batcher: &'a Batcher,
+    raft: Raft,
+    time: Arc<ClusterTime>,
+    replica: Arc<Replica>,
+    pipeline: Pipeline,
+}
+
+/// An encoded entry with its callers.
+struct Entry {
+    bytes: Bytes,
+    batch: Batch,
+    /// As in [`Unapplied`].
+    round: Option<u64>,
+}
+
+impl Batcher {
+    /// Proposes entries until the batcher is closed. One task runs this.
+    pub(crate) async fn run(&self, raft: Raft, time: Arc<ClusterTime>, replica: Arc<Replica>) {
+        Proposer { batcher: self, raft, time, replica, pipeline: Pipeline::default() }.run().await;
+    }
+}
+
+impl Proposer<'_> {
+    async fn run(mut self) {
+        while let Some(Next { content, term, place }) = self.next().await {
+            let entry = match content {
+                Content::Parcel(parcel) => self.parcel_entry(parcel, place),
+                Content::Round(batches, in_flight) => self.round_entry(batches, in_flight, term, place).await,
+            };
+            let Some(Entry { bytes, batch, round }) = entry else { continue };
+            let is_empty = batch.callers.is_empty() && batch.held.is_empty();
+            let urgency = if is_empty { Urgency::Needed } else { Urgency::Ordinary };
+            let grant = match self.batcher.disks.room(bytes.len(), urgency).await {
+                Ok(grant) => grant,
+                Err(error) => {
+                    batch.fail(error);
+                    continue;
+                }
+            };
+            self.pipeline.push(&bytes, &batch.place, round);
+            let proposal = Proposal::waited_for(bytes, batch, grant);
+            let refused = proposal.clone();
+            let reply =
+                type_config::Reply::new(move |result: openraft::raft::ClientWriteResult<TypeConfig>| {
+                    if let (Err(error), Some(batch)) = (result, refused.take_batch()) {
+                        batch.fail(refusal(&error));
+                    }
+                });
+            let write = self.raft.write(proposal).with_leader(committed_leader(term)).responder(reply);
+            if write.await.is_err() {
+                return;
+            }
+        }
+    }
+
+    /// Encodes the entry of a parcel, unless the disks take none.
+    fn parcel_entry(
+        &self,
+        Parcel { mut transactions, mut callers, mut tags, tick }: Parcel,
+        place: InFlightSlot,
+    ) -> Option<Entry> {
+        let mut touches = Vec::new();
+        match self.batcher.disks.state() {
+            Disks::Open => {
+                touches = self.entry_touches(transactions.iter().map(|one| one.commands.len()).sum())
+            }
+            Disks::MakeRoom => {}
+            Disks::Closed(error) => {
+                transactions.clear();
+                tags.ranges.clear();
+                callers.drain(..).for_each(|caller| caller.sender.send(Err(error)));
+                if !tick {
+                    return None;
+                }
+            }
+        }
+        let bytes = codec::encode_tagged(
+            &tags,
+            &LogEntry { level: self.replica.level(), at: self.time.now(), touches, transactions },
+        );
+        let span = batch_span(callers.iter_mut().map(|caller| &mut caller.stages));
+        Some(Entry { bytes, batch: Batch { callers, held: Vec::new(), place, span }, round: None })
+    }
+
+    /// Evaluates a round, and encodes its entry if it needs one. That of a heavy round commits parts that go first.
+    async fn round_entry(
+        &mut self,
+        mut batches: VecDeque<Waiting>,
+        in_flight: Vec<Unapplied>,
+        term: u64,
+        place: InFlightSlot,
+    ) -> Option<Entry> {
+        let batcher = self.batcher;
+        if let Disks::Closed(error) = batcher.disks.state() {
+            batches.into_iter().for_each(|waiting| waiting.fail(error));
+            return None;
+        }
+        let commands = batches.iter().map(|waiting| waiting.batch.len()).sum();
+        let overlaps = !in_flight.is_empty();
+        let is_bulk =
+            commands > MAX_OVERLAPPED_COMMANDS && !batches.iter().any(|waiting| waiting.batch.has_script());
+        let plan = self.plan(in_flight);
+        let Plan { at, number, .. } = plan;
+        let Evaluation { round, held, mut stages, touches } =
+            rounds::run(plan, &mut batches, &batcher.scripts).await;
+        self.pipeline.must_drain = overlaps && !batches.is_empty() || is_bulk;
+        self.requeue(batches);
+        touches.into_iter().for_each(|touch| batcher.touches.note(touch));
+        let Some(round) = round else {
+            held.into_iter().for_each(|held| held.release(Some(term)));
+            return None;
+        };
+        let is_staged = staging::is_needed(&round, self.replica.level());
+        let bytes = rounds::encode(self.replica.level(), at, &self.entry_touches(commands), round, &held);
+        let batch = Batch { callers: Vec::new(), held, place, span: batch_span(stages.iter_mut()) };
+        if !is_staged {
+            return Some(Entry { bytes, batch, round: Some(number) });
+        }
+        let staged = tokio::select! {
+            biased;
+            () = sleep_until(staging::deadline(&batch.held)) => Err(WriteError::Overloaded),
+            staged = Box::pin(staging::stage(bytes, term, (&self.raft, &batcher.disks, &self.replica))) => staged,
+            () = self.lead_ended(term) => Err(WriteError::NoLeader),
+        };
+        match staged {
+            Ok(()) => return Some(Entry { bytes: codec::COMMIT, batch, round: Some(number) }),
+            Err(error) => batch.fail(error),
+        }
+        // Any entry makes the members drop the parts.
+        batcher.tick();
+        None
+    }
+
+    fn plan(&self, in_flight: Vec<Unapplied>) -> Plan {
+        let last_round = in_flight.iter().rev().find_map(|entry| entry.round);
+        Plan {
+            replica: Arc::clone(&self.replica),
+            census: Arc::clone(&self.batcher.census),
+            tap: Arc::clone(&self.batcher.scripts.tap),
+            turns: Arc::clone(&self.batcher.turns),
+            info: self.batcher.scripts.info.get().cloned(),
+            at: in_flight.iter().map(|entry| entry.footprint.at).fold(self.time.now(), Ord::max),
+            free_bytes: self.batcher.free_bytes(),
+            spare_bytes: self.batcher.spare_bytes(),
+            number: last_round.map_or_else(|| self.replica.read().registry().rounds, |last| last + 1),
+            in_flight,
+        }
+    }
+
+    /// Returns once this node no longer leads in `term`.
+    async fn lead_ended(&self, term: u64) {
+        while self.batcher.term() == Some(term) && !self.batcher.queue.lock().closed {
+            sleep(SPACE_CHECK_INTERVAL).await;
+        }
+    }
+
+    /// The touches of an entry with this many commands.
+    fn entry_touches(&self, commands: usize) -> Vec<Touch> {
+        let sample = &self.batcher.touches;
+        let mut touches = sample.take(MAX_ENTRY_TOUCHES);
+        if sample.is_prompt() {
+            touches.append(&mut sample.take_prompt(commands));
+            self.replica.advise(&mut touches);
+        }
+        touches
+    }
+
+    /// Puts the batches that a round has left before those that came meanwhile.
+    fn requeue(&self, batches: VecDeque<Waiting>) {
+        let mut queue = self.batcher.queue.lock();
+        match queue.check(false) {
+            Ok(()) => batches.into_iter().rev().for_each(|waiting| queue.batches.push_front(waiting)),
+            Err(error) => batches.into_iter().for_each(|waiting| waiting.fail(error)),
+        }
+    }
+
+    /// Waits for the content of the next entry; `None` once closed.
+    async fn next(&mut self) -> Option<Next> {
+        let Batcher { changed, flight, queue, wakeup, disks, .. } = self.batcher;
+        // Rounds without an entry never wait otherwise.
+        tokio::task::coop::consume_budget().await;
+        loop {
+            let changed = changed.notified();
+            // Clients that were answered together come back together, and can share the entry of those that wait.
+            if flight.take_answered() >= MIN_RETURNING_CALLERS && queue.lock().has_partial_work() {
+                wakeup.let_front_finish().await;
+            }
+            // While the node frees space, transactions stay in the queue, where callers can withdraw them.
+            let must_wait = disks.state() == Disks::MakeRoom;
+            self.pipeline.advance(&self.replica);
+            let may_overlap =
+                !flight.is_idle() && flight.is_open(ParcelKind::Part) && !queue.lock().batches.is_empty();
+            let in_flight = may_overlap.then(|| self.pipeline.unapplied(&self.replica)).flatten();
+            {
+                let mut queue = queue.lock();
+                if queue.closed {
+                    return None;
+                }
+                if let Some(next) = queue.take(flight, must_wait, in_flight) {
+                    return Some(next);
+                }
+            }
+            if must_wait {
+                // The log does not notify when it has space again.
+                sleep(SPACE_CHECK_INTERVAL).await;
+                continue;
+            }
+            changed.await;
+        }
+    }
+}
+
+/// The trace span of an entry. It is the child of the first traced request and links to the others, which
+/// keep spans of their own.
+fn batch_span<'a>(callers: impl Iterator<Item = &'a mut Option<Box<Stages>>>) -> Option<Span> {
+    let mut requests = Vec::new();
+    for caller in callers {
+        let Some(stages) = caller else { continue };
+        requests.push(stages.request());
+        if requests.len() == 1 {
+            *caller = None;
+        } else {
+            stages.next("commit");
+        }
+    }
+    let (first, others) = requests.split_first()?;
+    Span::linked("batch", *first, others)
+}
+
+/// Maps an error of raft. Only `ForwardToLeader` proves that the entry was never appended.
+fn refusal(error: &ClientWriteError<TypeConfig>) -> WriteError {
+    match error {
+        ClientWriteError::ForwardToLeader(_) => WriteError::NoLeader,
+        _ => WriteError::UnknownOutcome,
+    }
+}

@@ -1,0 +1,95 @@
+#!/usr/bin/env python3
+"""Counts the instructions of a request in two release builds, and fails if the new one takes more than 3 % more.
+
+One client sends requests to one node under callgrind. Unlike a time, the count hardly depends on the machine's load.
+"""
+
+import argparse
+import itertools
+import pathlib
+import re
+import socket
+import sys
+import tempfile
+
+import rig
+from resp import KvorumForRedisClients
+
+MAX_RATIO = 1.03
+KEYS = 1_024
+BATCHES = 128
+SAMPLES = 9
+VALUE = b"v" * rig.VALUE_BYTES
+SCRIPT = b"local n = redis.call('INCR', KEYS[1]) redis.call('EXPIRE', KEYS[1], 600) return n"
+NUMBERS = itertools.count(100_000)
+COMMANDS = {
+    "SET": lambda n: [b"SET", b"string:%d" % (n % KEYS), VALUE],
+    "GET": lambda n: [b"GET", b"string:%d" % (n % KEYS)],
+    "HSET": lambda n: [b"HSET", b"hash", b"%d" % (n % KEYS), b"%d" % next(NUMBERS)],
+    "HGET": lambda n: [b"HGET", b"hash", b"%d" % (n % KEYS)],
+    "EVAL": lambda n: [b"EVAL", SCRIPT, b"1", b"limit:%d" % (n % KEYS)],
+}
+
+
+class Counted(KvorumForRedisClients):
+    def command(self):
+        _, environment = super().command()
+        flags = ["--tool=callgrind", "--callgrind-out-file=counts", "--dump-before=accept4"]
+        return ["valgrind", *flags, "./kvorum", "serve"], environment
+
+    def take_count(self):
+        """The instructions since the last call. Each new connection makes callgrind write them."""
+        self.run(lambda _: [b"PING"], 1, 1)
+        count = 0
+        for path in self.directory.glob("counts.*"):
+            if total := re.search(r"^totals: (\d+)", path.read_text(), re.M):
+                count += int(total[1])
+                path.unlink()
+        return count
+
+    def run(self, command, pipeline, requests):
+        with socket.create_connection(("127.0.0.1", self.redis_port)) as link, link.makefile("rb") as replies:
+            for first in range(0, requests, pipeline):
+                link.sendall(b"".join(rig.resp(*command(first + n)) for n in range(pipeline)))
+                for _ in range(pipeline):
+                    reply = replies.readline()
+                    if not re.match(rb"[+:]|\$\d", reply):
+                        raise SystemExit(f"{command(first)}: {reply}")
+                    if reply.startswith(b"$"):
+                        replies.readline()
+
+
+def counts(binary, directory):
+    # rustix asks the kernel for the auxiliary vector with the code "AUXV", and would then call a vDSO that valgrind
+    # has unmapped. With an unknown code, it reads valgrind's vector from /proc.
+    rig.programs["kvorum"] = copy = pathlib.Path(directory, "kvorum")
+    copy.write_bytes(binary.read_bytes().replace(b"VXUA", b"VXUB"))
+    copy.chmod(0o700)
+    with Counted(directory, KVORUM_WAL__DURABILITY="interval") as server:
+        for name, command in COMMANDS.items():
+            server.run(command, 16, 2 * KEYS)
+            for pipeline in (1, 16):
+                # The node's timers add to some of the samples.
+                samples = []
+                for _ in range(SAMPLES):
+                    server.run(command, pipeline, BATCHES * pipeline)
+                    samples.append(server.take_count())
+                yield f"`{name}`, pipeline {pipeline}", min(samples) / (BATCHES * pipeline)
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("released", type=pathlib.Path)
+    parser.add_argument("new", type=pathlib.Path)
+    options = parser.parse_args()
+    with tempfile.TemporaryDirectory() as first, tempfile.TemporaryDirectory() as second:
+        released, new = dict(counts(options.released, first)), dict(counts(options.new, second))
+    print("| request | released | new | ratio |\n|---|---|---|---|")
+    for name, count in new.items():
+        print(f"| {name} | {released[name]:,.0f} | {count:,.0f} | {count / released[name]:.3f} |")
+    if slower := [name for name, count in new.items() if count > released[name] * MAX_RATIO]:
+        sys.exit(f"more instructions than the release: {'; '.join(slower)}")
+
+
+if __name__ == "__main__":
+    main()
