@@ -39,14 +39,16 @@ const MAX_UNAPPLIED_ENTRIES: u64 = 32;
 /// Tells whether a read depends only on keys that pass a test.
 pub(crate) type AllKeys<'a> = &'a dyn Fn(&dyn Fn(&Key) -> bool) -> bool;
 
+/// By term and index.
+type Footprints = BTreeMap<(u64, u64), Option<Arc<Footprint>>>;
+
 pub(crate) struct ReadLease {
     barrier: Arc<ReadBarrier>,
     log: GroupLog,
     clock: Arc<dyn Clock>,
     /// The last grant, and its end on the boot clock.
     held: Mutex<(LeaseGrant, Duration)>,
-    /// By term and index.
-    footprints: Mutex<BTreeMap<(u64, u64), Option<Arc<Footprint>>>>,
+    footprints: Mutex<Footprints>,
     /// Whether a read has come since the last renewal.
     is_used: AtomicBool,
     wanted: Notify,

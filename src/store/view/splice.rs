@@ -22,9 +22,12 @@ impl View<'_> {
     pub(crate) fn string_window<const N: usize>(&mut self, key: &Key, offset: usize) -> [u8; N] {
         let mut window = [0; N];
         let mut cover = |start: usize, bytes: &[u8]| {
-            for at in start.max(offset)..(start + bytes.len()).min(offset + N) {
-                window[at - offset] = bytes[at - start];
-            }
+            let bytes = bytes.get(offset.saturating_sub(start)..).unwrap_or_default();
+            window
+                .iter_mut()
+                .skip(start.saturating_sub(offset))
+                .zip(bytes)
+                .for_each(|(old, new)| *old = *new);
         };
         let opened = opened(&mut self.keys, key);
         opened.entry(self.now).and_then(Entry::string).into_iter().for_each(|string| cover(0, string));
