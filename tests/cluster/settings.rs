@@ -58,17 +58,15 @@ fn read_keys_outlast_a_scan() {
             link.calls(&lines(10, &|_| "SET other v".into()));
         }
         link.calls(&lines(400, &|n| format!("SET scan{attempt}:{n} v")));
-        (link.call(&hot) == "50").then_some(())?;
-
-        let other = (follower + 1) % 3;
-        assert!(nodes[other].client(&["compact"]).status.success());
-        nodes.remove(other).kill();
-        nodes.insert(other, places.start(other));
-        link.calls(&lines(100, &|n| format!("SET late{attempt}:{n} v")));
-        // Reads count promptly only a second after the change of policy. Keys with a part of their uses may just outlast the scan.
         (link.call(&hot) == "50").then_some(())
     });
-    link.check(&[("DBSIZE", "200")]);
+
+    let other = (follower + 1) % 3;
+    assert!(nodes[other].client(&["compact"]).status.success());
+    nodes.remove(other).kill();
+    nodes.insert(other, places.start(other));
+    link.calls(&lines(100, &|n| format!("SET late{n} v")));
+    link.check(&[(&hot, "50"), ("DBSIZE", "200")]);
     one_history(&nodes);
 }
 
