@@ -50,6 +50,8 @@ fn read_keys_outlast_a_scan() {
     let lines = |count, line: &dyn Fn(usize) -> String| (0..count).map(line).collect::<Vec<_>>();
     let hot = format!("EXISTS {}", words(50, |n| format!("hot{n}")));
     let mut attempt = 0;
+    // Members notice the new policy within two seconds. So the first attempt that passes may have counted only its last reads.
+    let mut passes = 0;
     eventually("the reads count", || {
         attempt += 1;
         link.calls(&lines(50, &|n| format!("SET hot{n} v NX")));
@@ -58,7 +60,8 @@ fn read_keys_outlast_a_scan() {
             link.calls(&lines(10, &|_| "SET other v".into()));
         }
         link.calls(&lines(400, &|n| format!("SET scan{attempt}:{n} v")));
-        (link.call(&hot) == "50").then_some(())
+        passes = if link.call(&hot) == "50" { passes + 1 } else { 0 };
+        (passes == 2).then_some(())
     });
 
     let other = (follower + 1) % 3;
