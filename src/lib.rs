@@ -9,6 +9,7 @@
 pub mod app;
 pub mod auth;
 mod bench;
+mod bucket;
 mod certificate;
 pub mod cli;
 mod client;

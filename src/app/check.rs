@@ -11,10 +11,13 @@ use std::sync::Arc;
 use rustix::fs::{Access, access};
 
 use super::first_admin::FirstAdmin;
+use crate::bucket::Folder;
 use crate::clock::SystemClock;
 use crate::config::{Config, Loaded, read_users};
 use crate::disk::{Disk, Real};
+use crate::model::ShardId;
 use crate::net::ServerTls;
+use crate::raft::snapshot;
 use crate::{raft, resp};
 
 /// The key of a setting, and the reason why it is rejected.
@@ -26,16 +29,13 @@ pub(crate) fn check(loaded: &Loaded) -> Result<(), Rejection> {
     let extras = loaded.extras();
     config.export.log_warnings();
     let disk: Arc<dyn Disk> = Arc::new(Real);
-    raft::check_files(&disk, &config.peer, config.restore_from.as_ref())?;
+    raft::check_files(&disk, &config.peer, None)?;
     if let Some(restore) = &config.restore_from {
-        let backup = raft::snapshot::verify_backup(&Real, &restore.file)
-            .map_err(|error| ("cluster.restore_from", error.to_string()))?;
-        if let Some(shard) = config.restore_shard.filter(|shard| !backup.has_shard(*shard)) {
-            return Err((
-                "cluster.restore_shard",
-                format!("{} has no shard {shard}", restore.file.display()),
-            ));
-        }
+        check_restore(&restore.file, config.restore_shard.map(ShardId))?;
+    }
+    if let Some(schedule) = &extras.backup {
+        let listed = Folder::open(&schedule.location).and_then(|folder| folder.files());
+        listed.map_err(|error| ("backup.url", format!("{}: {error}", schedule.location)))?;
     }
     let resp_tls = config.resp.listen.and(config.resp.tls.as_ref());
     for (key, files) in [("http.tls_*", config.http.tls.as_ref()), ("resp.tls_*", resp_tls)] {
@@ -52,6 +52,20 @@ pub(crate) fn check(loaded: &Loaded) -> Result<(), Rejection> {
     }
     check_data_dir(&disk, &config.data_dir).map_err(|reason| ("data.dir", reason))?;
     check_listeners(config)
+}
+
+fn check_restore(from: &Path, shard: Option<ShardId>) -> Result<(), Rejection> {
+    let found =
+        raft::find_backup(&Real, from, shard).map_err(|error| ("cluster.restore_from", error.to_string()))?;
+    let Some(file) = found else { return Ok(()) };
+    let unusable = |error: snapshot::Error| ("cluster.restore_from", error.to_string());
+    snapshot::verify_backup(&Real, &file).map_err(unusable)?;
+    match shard {
+        Some(shard) if !snapshot::has_shard(&Real, &file, shard).map_err(unusable)? => {
+            Err(("cluster.restore_shard", format!("{} has no shard {shard}", file.display())))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Checks that the node can write to its data directory or create it, and that the directory's identity is readable.

@@ -9,7 +9,7 @@ use super::setup::Setup;
 use crate::clock::SystemClock;
 use crate::disk::{Disk, Real};
 use crate::import;
-use crate::raft::{Node, OpenError, Options, Restore, Seed};
+use crate::raft::{Node, OpenError, Options, Restore, Seed, find_backup};
 
 /// Returns the node, and whether this is its first start. Call this on the runtime of raft.
 pub(super) async fn open(setup: Setup) -> Result<(Node, bool), Error> {
@@ -17,10 +17,10 @@ pub(super) async fn open(setup: Setup) -> Result<(Node, bool), Error> {
     // The node reports a directory that cannot be read.
     let is_new = seed(&setup).is_first_start().unwrap_or(true);
     let mut restore_from = config.restore_from.clone();
-    if is_new && restore_from.is_none() {
+    if is_new {
         let setup = setup.clone();
         let converted = tokio::task::spawn_blocking(move || convert_old_files(&setup)).await;
-        restore_from = converted.map_err(|panic| Error::Broken(panic.to_string()))??;
+        restore_from = converted.map_err(|panic| Error::Broken(panic.to_string()))??.or(restore_from);
     }
     let options = Options {
         raft: config.raft,
@@ -52,6 +52,11 @@ fn seed(setup: &Setup) -> Seed {
 fn convert_old_files(setup: &Setup) -> Result<Option<Restore>, OpenError> {
     let files = old_files(setup)?;
     let [file, others @ ..] = files.as_slice() else { return Ok(None) };
+    if let Some(Restore { file: from, .. }) = &setup.config.restore_from
+        && find_backup(&Real, from, None)?.is_some()
+    {
+        return Ok(None);
+    }
     let failed = |reason: String| {
         OpenError::io(
             file,

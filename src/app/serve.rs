@@ -137,7 +137,7 @@ async fn run(loaded: Loaded, reread: Reread, setup: &Setup, raft: Handle) -> Res
         let peer = config.peer.advertise.clone().or(config.peer.listen.map(|listen| listen.to_string()));
         tasks.spawn("resp-cluster", port.serve(peer, tasks.stopped(), config.shutdown.deadline));
     }
-    start_background_work(config, &gate, &tasks);
+    start_background_work(setup, &gate, &tasks);
     tasks.spawn("provision", provision.run(Arc::clone(&gate), tasks.stopped()));
     let socket = administer(config, loopback, &gate, &tasks);
     drop(starting);
@@ -205,10 +205,13 @@ fn write_pid_file(setup: &Setup) -> Option<PidFile> {
 }
 
 /// Starts the background work of the service.
-fn start_background_work(config: &Config, gate: &Arc<Gate>, tasks: &Tasks) {
+fn start_background_work(Setup { config, extras, .. }: &Setup, gate: &Arc<Gate>, tasks: &Tasks) {
     tasks.spawn("sampler", sample(Arc::clone(gate), config.history.sample, tasks.stopped()));
     if let Some(duties) = duties(config, gate, Arc::new(Real)) {
         tasks.spawn("kubernetes", duties.run(tasks.stopped()));
+    }
+    if let Some(schedule) = extras.backup.clone() {
+        tasks.spawn("backups", Arc::clone(gate).back_up(schedule, tasks.stopped()));
     }
     tasks.spawn("pops", Arc::clone(gate).settle_pops(tasks.stopped()));
     tasks.spawn("shards", Arc::clone(gate).serve_shards(tasks.stopped()));

@@ -8,8 +8,8 @@ use clap::{CommandFactory, FromArgMatches};
 
 use super::arguments::root::{Arguments, Command};
 use super::commands::{
-    accounts, analyze, backup, cluster, command, evict, export, files, generate, keys, lifecycle, many, node,
-    redis_server, secret, serve, settings, shard, undo, watch,
+    accounts, analyze, backup, bucket, cluster, command, evict, export, files, generate, keys, lifecycle,
+    many, node, redis_server, secret, serve, settings, shard, undo, watch,
 };
 use super::exit::{Exit, Failure};
 use super::terminal::output;
@@ -98,7 +98,7 @@ fn dispatch(arguments: Arguments) -> Result<Exit, Failure> {
         Some(Command::Lifecycle(command)) => lifecycle::pre_stop(&command),
         Some(Command::Compact(server)) => node::compact(&server),
         Some(Command::Bench(options)) => bench::run(&options),
-        Some(Command::Backup(backup)) => backup::backup(&backup),
+        Some(Command::Backup(backup)) => bucket::backup(&backup),
         Some(Command::Undo(arguments)) => undo::undo(&arguments),
         Some(Command::Import(arguments)) => import::run(&arguments),
         Some(Command::Export(arguments)) => export::export(&arguments),

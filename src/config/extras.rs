@@ -6,9 +6,11 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::raw::Raw;
+use super::raw::{Backup, Raw};
 use super::settings::{Invalid, invalid};
+use crate::bucket::{Location, Retention};
 use crate::net::ProxyProtocol;
+use crate::service::BackupSchedule;
 use crate::{raft, resp};
 
 /// Further settings, by layer.
@@ -21,6 +23,7 @@ pub(crate) struct Extras {
     pub(crate) unix_socket_mode: u16,
     pub(crate) admin_name: String,
     pub(crate) users_dir: Option<PathBuf>,
+    pub(crate) backup: Option<BackupSchedule>,
 }
 
 impl Extras {
@@ -40,6 +43,7 @@ impl Extras {
                 .ok_or_else(|| invalid("resp.unix_socket_mode", "expected octal digits, such as 660"))?,
             admin_name: raw.auth.admin_name.clone(),
             users_dir: path(&raw.auth.users_dir),
+            backup: schedule_of(&raw.backup)?,
             resp: resp::Extras {
                 is_protected: false,
                 close_on_unknown_outcome: raw.resp.close_on_unknown_outcome,
@@ -64,4 +68,21 @@ impl Extras {
             },
         })
     }
+}
+
+fn schedule_of(raw: &Backup) -> Result<Option<BackupSchedule>, Invalid> {
+    for (key, value) in [("backup.interval_s", raw.interval_s), ("backup.keep", raw.keep)] {
+        if value == 0 {
+            return Err(invalid(key, "expected at least 1"));
+        }
+    }
+    if raw.url.is_empty() {
+        return Ok(None);
+    }
+    let location = Location::parse(&raw.url).map_err(|reason| invalid("backup.url", reason))?;
+    if location.is_file() {
+        return Err(invalid("backup.url", "expected a prefix, not the name of a file"));
+    }
+    let retention = Retention { recent: raw.keep as usize, days: raw.keep_days as usize };
+    Ok(Some(BackupSchedule { location, interval: Duration::from_secs(raw.interval_s), retention }))
 }

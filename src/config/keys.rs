@@ -284,7 +284,7 @@ const AFTER_STORE: &[Key] = &[
     seed(
         "cluster.restore_from",
         "",
-        "Backup file to restore; only the seed that creates the cluster reads it",
+        "Backup to restore: a file, or a URL as for `backup.url`; only the seed that creates the cluster reads it",
     ),
     seed(
         "cluster.restore_ttl",
@@ -331,6 +331,10 @@ const AFTER_STORE: &[Key] = &[
         "0",
         "Maximum size of the snapshots and WAL of that window; 0 means no further limit",
     ),
+    key("backup.url", "", "Prefix for scheduled backups: `s3://BUCKET/PREFIX` or `file:///PATH`"),
+    key("backup.interval_s", "3600", "Upload a backup after this long, if anything changed"),
+    key("backup.keep", "24", "Number of newest scheduled backups to keep"),
+    key("backup.keep_days", "7", "Also keep the last backup of this many earlier days"),
     key("raft.heartbeat_ms", "50", "Leader heartbeat interval"),
     key("raft.election_min_ms", "250", "Minimum election timeout"),
     key("raft.election_max_ms", "500", "Maximum election timeout"),

@@ -246,6 +246,10 @@ fn setting_of(variable: &str) -> Option<(&str, &str)> {
         "KVORUM_REDELIVER_POPS" => return Some(("store", "redeliver_pops")),
         "KVORUM_UNDO_WINDOW_S" => return Some(("snapshot", "undo_window_s")),
         "KVORUM_UNDO_MAX_BYTES" => return Some(("snapshot", "undo_max_bytes")),
+        "KVORUM_BACKUP_URL"
+        | "KVORUM_BACKUP_INTERVAL_S"
+        | "KVORUM_BACKUP_KEEP"
+        | "KVORUM_BACKUP_KEEP_DAYS" => return Some(("backup", variable.strip_prefix("KVORUM_BACKUP_")?)),
         "KVORUM_PROXY_PROTOCOL_FROM" => return Some(("proxy_protocol", "from")),
         _ => {}
     }

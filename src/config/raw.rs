@@ -20,6 +20,7 @@ pub(super) struct Raw {
     pub(super) cluster: Cluster,
     pub(super) wal: Wal,
     pub(super) snapshot: Snapshot,
+    pub(super) backup: Backup,
     pub(super) raft: Raft,
     pub(super) history: History,
     pub(super) scripts: Scripts,
@@ -168,6 +169,18 @@ pub(super) struct Snapshot {
     #[serde(deserialize_with = "whole")]
     pub(super) undo_window_s: u64,
     pub(super) undo_max_bytes: Size,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Backup {
+    pub(super) url: String,
+    #[serde(deserialize_with = "whole")]
+    pub(super) interval_s: u64,
+    #[serde(deserialize_with = "whole")]
+    pub(super) keep: u64,
+    #[serde(deserialize_with = "whole")]
+    pub(super) keep_days: u64,
 }
 
 #[derive(Debug, Deserialize)]

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use super::raw::Raw;
 use super::threads::{self, Threads};
+use crate::bucket::Location;
 use crate::model::{Level, Settings, UserName};
 use crate::net::TlsFiles;
 use crate::service::{self, Consistencies};
@@ -427,6 +428,7 @@ fn restore_from_of(raw: super::raw::Cluster) -> Result<Option<raft::Restore>, In
     let lifetimes = raft::Lifetimes::named(&raw.restore_ttl)
         .ok_or_else(|| invalid("cluster.restore_ttl", "expected deadline or remaining"))?;
     let file = PathBuf::from(raw.restore_from);
+    Location::of_path(&file).map_err(|reason| invalid("cluster.restore_from", reason))?;
     Ok((!file.as_os_str().is_empty()).then_some(raft::Restore { file, lifetimes }))
 }
 

@@ -10,12 +10,13 @@ use super::reader::Reader;
 use super::report::Report;
 use super::server::connect;
 use super::server::layout::Layout;
+use crate::bucket::Location;
 use crate::disk::{Disk, Real};
 
 pub(crate) fn from_file(options: &Options) -> Result<Report, Error> {
     let path = Path::new(&options.source);
     let is_piped = options.source == "-";
-    if !is_piped && !Real.exists(path).map_err(|error| failed(path, &error))? {
+    if !is_piped && !Location::is_url(path) && !Real.exists(path).map_err(|error| failed(path, &error))? {
         // The message omits the path, which may be a mistyped URL with a password.
         return Err(Error::Invalid("SOURCE: no such file; give a server as redis://HOST:PORT".to_owned()));
     }

@@ -8,8 +8,8 @@ use flate2::bufread::MultiGzDecoder;
 
 use super::error::Error;
 use super::options::{Meter, Progress, Unit};
-use crate::disk::{Disk, File, Real};
-use crate::rdb;
+use crate::disk::{File, Real};
+use crate::{bucket, rdb};
 
 const BUFFER_BYTES: usize = 256 << 10;
 const GZIP_MAGIC: [u8; 2] = [0x1F, 0x8B];
@@ -23,7 +23,7 @@ pub(super) fn open(path: &Path, progress: Progress, step: &'static str) -> Resul
         let raw: Box<dyn Read> = if path == Path::new("-") {
             Box::new(Metered::new(progress, step, io::stdin(), None))
         } else {
-            let file = Real.open_read(path)?;
+            let file = bucket::open_read(&Real, path)?;
             let length = file.len()?;
             Box::new(Metered::new(progress, step, Sequential { file, at: 0 }, Some(length)))
         };

@@ -63,7 +63,7 @@ pub(crate) use policy::Policy;
 pub(crate) use pops::{HeldPop, PopId, Receipts};
 pub use query::{Answer, Found, Item, Page, Query};
 pub(crate) use query::{Demand, Listing};
-pub(crate) use registry::{RegistryChange, UndoRecord, sha1_hex};
+pub(crate) use registry::{BackupLine, RegistryChange, UndoRecord, sha1_hex};
 pub(crate) use scope::KeyScope;
 pub(crate) use setting_table::{
     Assignment, MAX_VOTERS, SETTINGS, Setting, SettingType, SettingValue, Storage,

@@ -18,6 +18,7 @@
 //! 22, u64, u32  EvictionProgress only in snapshots; without the slot once all keys have their class
 //! 23, record .. Undone           from level 6 on; each is a database, and three u64: key hash, time, digest
 //! 24, u64       Rounds           only in snapshots, from level 6 on
+//! 25, u64, u128 BackupLine       from level 6 on
 //! ```
 
 use std::fmt;
@@ -64,6 +65,15 @@ pub(crate) enum RegistryChange {
     Undone(Box<[UndoRecord]>),
     /// The number of rounds that have applied from level 6 on.
     Rounds(u64),
+    BackupLine(Box<BackupLine>),
+}
+
+/// The line of scheduled backups that a store belongs to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct BackupLine {
+    pub(crate) id: u64,
+    /// The cluster that wrote this record. After a restore it is the earlier one.
+    pub(crate) cluster: u128,
 }
 
 /// A key that `kvorum undo` has brought back.
@@ -101,6 +111,9 @@ impl RegistryChange {
                 [&[1 + u8::from(*is_pinned)], &source[..]].concat()
             }
             RegistryChange::FlushScripts => vec![3],
+            RegistryChange::BackupLine(line) => {
+                [&[25][..], &line.id.to_le_bytes(), &line.cluster.to_le_bytes()].concat()
+            }
             RegistryChange::Rounds(count) => coded(24, |out| out.extend(count.to_le_bytes())),
             RegistryChange::Libraries(change) => coded(9, |out| change.encode(out)),
             RegistryChange::Notifications(setting) => [&[4], setting.to_string().as_bytes()].concat(),
@@ -159,6 +172,14 @@ impl RegistryChange {
                 .collect::<Option<_>>()
                 .map(RegistryChange::Undone),
             [24, count @ ..] => Some(RegistryChange::Rounds(u64::from_le_bytes(count.try_into().ok()?))),
+            [25, rest @ ..] => {
+                let (id, cluster) = rest.split_first_chunk()?;
+                let cluster = u128::from_le_bytes(cluster.try_into().ok()?);
+                Some(RegistryChange::BackupLine(Box::new(BackupLine {
+                    id: u64::from_le_bytes(*id),
+                    cluster,
+                })))
+            }
             [6, pop @ ..] => Some(RegistryChange::HoldPop(Box::new(HeldPop::decode(pop)?))),
             [7, key @ ..] => {
                 let mut rest = key;
@@ -177,6 +198,7 @@ impl RegistryChange {
             RegistryChange::Eviction(_) | RegistryChange::EvictionProgress { .. } => 0,
             RegistryChange::EvictionRules { rules, .. } => rules.encode().len(),
             RegistryChange::HoldPop(pop) => pop.size(),
+            RegistryChange::BackupLine(_) => size_of::<BackupLine>(),
             RegistryChange::ForgetPops(key) => key.as_bytes().len(),
             RegistryChange::SettlePops(receipts) => receipts.size(),
             RegistryChange::Undone(records) => records.len() * UndoRecord::BYTES,
@@ -212,6 +234,7 @@ impl fmt::Debug for RegistryChange {
             }
             RegistryChange::EvictionProgress { next, .. } => write!(f, "EvictionProgress({next:?})"),
             RegistryChange::HoldPop(pop) => pop.fmt(f),
+            RegistryChange::BackupLine(line) => line.fmt(f),
             RegistryChange::Rounds(count) => write!(f, "Rounds({count})"),
             RegistryChange::ForgetPops(key) => write!(f, "ForgetPops({key:?})"),
             RegistryChange::SettlePops(receipts) => receipts.fmt(f),

@@ -19,6 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use tokio::sync::OnceCell;
 use tokio::time::{Instant, sleep};
 
 use super::error::OpenError;
@@ -182,6 +183,8 @@ pub(crate) struct Formation {
     pub(crate) transport: Option<Arc<dyn Transport>>,
     /// The backup from which a cluster begins that this node creates, if any.
     pub(crate) beginning: Option<Beginning>,
+    /// That backup and its level, once this node is known to be the creator.
+    pub(crate) resolved: OnceCell<Option<(Beginning, Level)>>,
 }
 
 /// A seed that answered.
@@ -203,7 +206,7 @@ impl Formation {
     pub(crate) async fn run(&self) -> Result<NewMember, OpenError> {
         let name = &self.bootstrap.name;
         if name.seeds.is_empty() {
-            let level = self.level(name.max_level)?;
+            let level = self.level(name.max_level).await?;
             return self.create(&BTreeMap::new(), level).await;
         }
         let links = self.links();
@@ -309,7 +312,7 @@ impl Formation {
         }
         let levels = hello.values().filter_map(|seed| u16::try_from(seed.hello.max_level).ok()).map(Level);
         let known = levels.chain([name.max_level]).min().unwrap_or(Level::FIRST).max(Level::FIRST);
-        let level = self.level(known)?;
+        let level = self.level(known).await?;
         if level > known {
             return Ok(Err(format!("every seed to support feature level {level}, which the backup needs")));
         }
@@ -320,9 +323,12 @@ impl Formation {
     }
 
     /// The first level of a new cluster: that of the backup, or else `known`, which all seeds support.
-    fn level(&self, known: Level) -> Result<Level, OpenError> {
-        let Some(beginning) = &self.beginning else { return Ok(known) };
-        let level = beginning.level(&self.bootstrap.directory)?;
+    async fn level(&self, known: Level) -> Result<Level, OpenError> {
+        let Some(beginning) = self.beginning.clone() else { return Ok(known) };
+        let directory = self.bootstrap.directory.clone();
+        let resolved =
+            self.resolved.get_or_try_init(|| off_runtime(move || beginning.resolve(&directory))).await?;
+        let Some((beginning, level)) = resolved.clone() else { return Ok(known) };
         let max_level = self.bootstrap.name.max_level;
         if level > max_level {
             let file = beginning.what.file.display();
@@ -418,10 +424,9 @@ impl Formation {
         self.bootstrap.directory.save_founders(&founders, level)?;
         let names: BTreeSet<_> = founders.values().map(|member| member.advertise.clone()).collect();
         tracing::info!(cluster = format!("{:032x}", identity.cluster), ?names, "this node creates a cluster");
-        if let Some(beginning) = self.beginning.clone() {
+        if let Some((beginning, _)) = self.resolved.get().cloned().flatten() {
             let directory = self.bootstrap.directory.clone();
-            let created = tokio::task::spawn_blocking(move || beginning.create(&directory, &founders)).await;
-            created.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()))?;
+            off_runtime(move || beginning.create(&directory, &founders)).await?;
         }
         Ok(NewMember { identity })
     }
@@ -468,4 +473,10 @@ impl Formation {
         };
         link.call(&me.to(0, 0, Level::FIRST.0), ask, patience).await
     }
+}
+
+/// Runs `work`, which waits for a disk, on a thread for blocking work.
+pub(crate) async fn off_runtime<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
+    let done = tokio::task::spawn_blocking(work).await;
+    done.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()))
 }

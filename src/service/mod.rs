@@ -55,6 +55,7 @@ pub(crate) use analysis::{
     TTL_RANGES, Usage, protect_command,
 };
 pub use backup::Backup;
+pub(crate) use backup::{BackupSchedule, BackupStatus, Standing};
 pub(crate) use blocking::{OpenPop, Waiter};
 pub(crate) use caller::Forwarded;
 pub use caller::{Caller, Origin, SessionChange};

@@ -36,6 +36,11 @@ pub struct Globals {
 }
 
 impl Globals {
+    /// A hash of all that a backup must keep. Reads and the passing of time do not change it.
+    pub(crate) fn fingerprint(&self) -> u64 {
+        words([self.state_hash.contents, Globals { now: Timestamp(0), recency: 0, ..*self }.hash()])
+    }
+
     /// Hash of all but the state hash.
     pub(super) fn hash(&self) -> u64 {
         let Globals { settings, accounts, .. } = self;

@@ -16,7 +16,7 @@ use super::pops::Pops;
 use super::undone::Undone;
 use crate::model::codec::encode_shard_state;
 use crate::model::{
-    EvictionRules, Notifications, Parameter, Policy, RegistryChange, ShardState, Slot, sha1_hex,
+    BackupLine, EvictionRules, Notifications, Parameter, Policy, RegistryChange, ShardState, Slot, sha1_hex,
 };
 
 /// Limits of the pinned scripts.
@@ -48,6 +48,7 @@ pub(crate) struct Registry {
     pub(super) classes: Classes,
     /// The number of rounds that have applied from level 6 on.
     pub(crate) rounds: u64,
+    pub(crate) backup_line: Option<BackupLine>,
     /// The state as a shard, and its hash.
     shard: Option<(Arc<ShardState>, u64)>,
 }
@@ -187,6 +188,7 @@ impl Registry {
             .chain(classes)
             .chain(self.pops.changes())
             .chain(self.undone.changes())
+            .chain(self.backup_line.map(|line| RegistryChange::BackupLine(Box::new(line))))
             .chain((self.rounds > 0).then_some(RegistryChange::Rounds(self.rounds)))
     }
 
@@ -213,6 +215,10 @@ impl Registry {
             .chain(self.parameters().map(|(parameter, value)| words([16, parameter as u64, value as u64])))
             .chain(self.policy.map(|policy| words([policy as u64])))
             .chain(self.classes.used().map(Classes::state_hash))
+            .chain(
+                self.backup_line
+                    .map(|line| words([line.id, line.cluster as u64, (line.cluster >> 64) as u64])),
+            )
             .fold(self.hash.wrapping_add(self.libraries.hash()), u64::wrapping_add)
     }
 
@@ -239,6 +245,7 @@ impl Registry {
                 self.classes.next = *next;
             }
             RegistryChange::Rounds(count) => self.rounds = *count,
+            RegistryChange::BackupLine(line) => self.backup_line = Some(**line),
             RegistryChange::HoldPop(pop) => self.pops_mut().hold(pop),
             RegistryChange::ForgetPops(key) => self.pops_mut().forget(key),
             RegistryChange::Undone(records) => {

@@ -12,19 +12,19 @@ pub(crate) const LAYERS: &[Layer] = &[
     ),
     (
         "cli",
-        "import bench client app config http resp kubernetes net service raft rdb store wal history certificate clock model text disk auth telemetry shutdown",
+        "import bench client app bucket config http resp kubernetes net service raft rdb store wal history certificate clock model text disk auth telemetry shutdown",
     ),
     (
         "app",
-        "import config http resp ui grpc kubernetes net service raft store wal history certificate clock model text disk auth telemetry shutdown",
+        "import config http bucket resp ui grpc kubernetes net service raft store wal history certificate clock model text disk auth telemetry shutdown",
     ),
     // Tools that talk to servers. They take options and return reports: only `cli` prints.
-    ("import", "client raft commands rdb store clock model disk"),
+    ("import", "client raft bucket commands rdb store clock model disk"),
     ("bench", "client raft clock text disk auth"),
     ("client", "certificate disk"),
     (
         "config",
-        "http resp ui grpc kubernetes net service raft commands store wal history model text disk auth telemetry shutdown",
+        "http resp ui grpc kubernetes net service raft commands bucket store wal history model text disk auth telemetry shutdown",
     ),
     // Front-ends translate between a protocol and the service, and do not know each other.
     ("http", "net service commands clock model text auth telemetry shutdown"),
@@ -35,8 +35,8 @@ pub(crate) const LAYERS: &[Layer] = &[
     ("kubernetes", "service certificate model text disk"),
     // Connections, whatever they speak: neither a protocol nor an operation.
     ("net", "certificate clock model disk telemetry shutdown"),
-    ("service", "raft commands rdb history clock model auth telemetry shutdown"),
-    ("raft", "commands store wal certificate clock model text disk telemetry shutdown"),
+    ("service", "raft bucket commands rdb history clock model auth telemetry shutdown"),
+    ("raft", "commands bucket store wal certificate clock model text disk telemetry shutdown"),
     // The Redis commands, as functions of a view of the keys.
     ("commands", "rdb store model"),
     // The file and payload format of Redis.
@@ -45,6 +45,8 @@ pub(crate) const LAYERS: &[Layer] = &[
     ("store", "model"),
     // Bytes and indexes: neither raft nor commands.
     ("wal", "clock disk telemetry"),
+    // Object stores and directories, as places for backups.
+    ("bucket", "certificate model text disk"),
     ("history", "clock model disk telemetry"),
     ("telemetry", "certificate disk shutdown"),
     ("certificate", "model text disk"),
@@ -102,10 +104,11 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "anyhow", places: &["cli/", "main.rs"] },
     Home { name: "argon2", places: &["auth/"] },
     Home { name: "askama", places: &["ui/"] },
+    Home { name: "async_trait", places: &["bucket/"] },
     Home { name: "axum", places: &[] },
     Home { name: "base64", places: &["auth/", "cli/", "http/", "telemetry/", "ui/"] },
     Home { name: "bytes", places: ANYWHERE },
-    Home { name: "chrono", places: &["cli/", "ui/"] },
+    Home { name: "chrono", places: &["bucket/", "cli/", "ui/"] },
     Home { name: "clap", places: &["cli/"] },
     Home { name: "clap_complete", places: &["cli/"] },
     Home { name: "clap_mangen", places: &["cli/"] },
@@ -120,13 +123,13 @@ pub(crate) const HOMES: &[Home] = &[
         places: &["app/", "auth/", "cli/", "commands/", "raft/", "resp/", "service/", "telemetry/", "wal/"],
     },
     Home { name: "hdrhistogram", places: &["bench/"] },
-    Home { name: "http_body_util", places: &["grpc/", "http/", "kubernetes/", "telemetry/"] },
+    Home { name: "http_body_util", places: &["bucket/", "grpc/", "http/", "kubernetes/", "telemetry/"] },
     Home { name: "httparse", places: &["bench/", "cli/"] },
     Home { name: "httpdate", places: &["telemetry/"] },
-    Home { name: "humantime", places: &["cli/"] },
-    Home { name: "hyper", places: &["grpc/", "http/", "kubernetes/", "telemetry/"] },
-    Home { name: "hyper_rustls", places: &["kubernetes/", "telemetry/"] },
-    Home { name: "hyper_util", places: &["http/", "kubernetes/", "raft/peer/", "telemetry/"] },
+    Home { name: "humantime", places: &["bucket/", "cli/"] },
+    Home { name: "hyper", places: &["bucket/", "grpc/", "http/", "kubernetes/", "telemetry/"] },
+    Home { name: "hyper_rustls", places: &["bucket/", "kubernetes/", "telemetry/"] },
+    Home { name: "hyper_util", places: &["bucket/", "http/", "kubernetes/", "raft/peer/", "telemetry/"] },
     Home { name: "indicatif", places: &["cli/"] },
     Home { name: "ipnet", places: &["http/", "net/"] },
     Home { name: "lz4_flex", places: &["raft/"] },
@@ -134,6 +137,7 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "mimalloc", places: &["main.rs"] },
     Home { name: "mlua", places: &["commands/lua/"] },
     Home { name: "mlua_sys", places: &["commands/lua/"] },
+    Home { name: "object_store", places: &["bucket/"] },
     Home { name: "openraft", places: &["raft/"] },
     Home { name: "opentelemetry", places: &["telemetry/"] },
     Home { name: "opentelemetry_proto", places: &["telemetry/"] },
@@ -154,6 +158,7 @@ pub(crate) const HOMES: &[Home] = &[
     Home {
         name: "rustls",
         places: &[
+            "bucket/",
             "certificate.rs",
             "bench/",
             "client/",
@@ -165,10 +170,10 @@ pub(crate) const HOMES: &[Home] = &[
         ],
     },
     Home { name: "rustls_native_certs", places: &["client/"] },
-    Home { name: "serde", places: &["cli/", "config/", "history/", "http/", "raft/", "ui/"] },
+    Home { name: "serde", places: &["bucket/", "cli/", "config/", "history/", "http/", "raft/", "ui/"] },
     Home {
         name: "serde_json",
-        places: &["bench/", "cli/", "history/", "http/", "kubernetes/", "raft/", "ui/"],
+        places: &["bucket/", "bench/", "cli/", "history/", "http/", "kubernetes/", "raft/", "ui/"],
     },
     Home { name: "sha1", places: &["model/"] },
     Home { name: "sha2", places: &["auth/", "http/"] },

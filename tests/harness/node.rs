@@ -205,8 +205,13 @@ pub fn program(arguments: &[&str]) -> Command {
 }
 
 fn clean(mut command: Command) -> Command {
-    for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("KVORUM_")) {
-        command.env_remove(name);
+    for (name, _) in std::env::vars_os() {
+        let is_given = command.get_envs().any(|(given, _)| given == name);
+        if name.to_string_lossy().starts_with("KVORUM_")
+            || name.to_string_lossy().starts_with("AWS_") && !is_given
+        {
+            command.env_remove(name);
+        }
     }
     command
 }

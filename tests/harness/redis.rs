@@ -6,6 +6,7 @@ use std::process::{Child, Command, Stdio};
 
 use crate::harness::eventually;
 use crate::harness::link::Link;
+use crate::harness::require::tool_directories;
 
 /// A running redis-server.
 pub(crate) struct Redis {
@@ -21,14 +22,9 @@ impl Redis {
 
     /// As [`Redis::find`], for the server of `Redis` or of `Valkey`.
     pub(crate) fn find_product(product: &str, version: &str) -> Option<PathBuf> {
-        let variable = |name| std::env::var_os(name).map(PathBuf::from);
-        let cache = variable("XDG_CACHE_HOME").or_else(|| Some(variable("HOME")?.join(".cache")));
-        let tools = cache.and_then(|cache| std::fs::read_dir(cache.join("kvorum/conda")).ok());
-        let tools = tools.into_iter().flatten().flatten().map(|tool| tool.path().join("bin"));
-        let path = std::env::var_os("PATH").unwrap_or_default();
         let banner = format!("{product} server v={version}.");
         let name = format!("{}-server", product.to_lowercase());
-        tools.chain(std::env::split_paths(&path)).map(|directory| directory.join(&name)).find(|program| {
+        tool_directories().into_iter().map(|directory| directory.join(&name)).find(|program| {
             let output = Command::new(program).arg("--version").output();
             output.is_ok_and(|output| output.stdout.starts_with(banner.as_bytes()))
         })

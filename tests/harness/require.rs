@@ -1,7 +1,7 @@
 //! Programs and privileges that a test needs. Without them it is skipped visibly, or fails if `CI` is set.
 
 use std::io::Write;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// Reports that the running test, or a part of it, cannot run.
 pub fn skip(reason: &str) {
@@ -29,4 +29,14 @@ pub fn require_faketime() -> Option<String> {
         return None;
     }
     Some(library)
+}
+
+/// The directories with the tools of `.ci/run tools`, and those of `PATH`.
+pub fn tool_directories() -> Vec<PathBuf> {
+    let variable = |name| std::env::var_os(name).map(PathBuf::from);
+    let cache = variable("XDG_CACHE_HOME").or_else(|| Some(variable("HOME")?.join(".cache")));
+    let tools = cache.and_then(|cache| std::fs::read_dir(cache.join("kvorum/conda")).ok());
+    let tools = tools.into_iter().flatten().flatten().map(|tool| tool.path().join("bin"));
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    tools.chain(std::env::split_paths(&path)).collect()
 }

@@ -10,7 +10,7 @@ use crate::model::Timestamp;
 
 #[derive(Args, Debug)]
 pub(crate) struct Backup {
-    /// Output file, or - for standard output (only the length is verified)
+    /// Output file, s3://BUCKET/PREFIX, file:///PATH, or - for standard output (only the length is verified)
     pub(crate) file: PathBuf,
     /// Overwrite the file if it exists
     #[arg(long)]
@@ -27,6 +27,9 @@ pub(crate) struct Backup {
     /// Save this node's own state, even without a quorum; it may lack acknowledged writes
     #[arg(long, conflicts_with_all = ["keep", "at", "before_index"])]
     pub(crate) local: bool,
+    /// List the backups at the URL, the newest first, instead of taking one
+    #[arg(long, conflicts_with_all = ["force", "keep", "at", "before_index", "local"])]
+    pub(crate) list: bool,
     #[command(flatten)]
     pub(crate) server: Server,
 }

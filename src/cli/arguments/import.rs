@@ -23,7 +23,7 @@ Exits with 1 if it lists keys that it could not copy.";
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Import {
     /// A server, as redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE] or rediss://...; an RDB file, an append-only file or
-    /// directory, a backup, or - for standard input
+    /// directory, a backup, s3://BUCKET/PREFIX, or - for standard input
     #[arg(value_name = "SOURCE")]
     pub(crate) source: String,
     /// Replace keys that have another value or TTL in the target; with --follow, empty the followed databases and start

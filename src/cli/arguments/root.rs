@@ -235,7 +235,7 @@ pub(crate) struct Bench {
 
 #[derive(Args, Debug)]
 pub(crate) struct Restore {
-    /// Backup file, or DIR/latest for the newest one in DIR. The data directory must be empty or absent
+    /// Backup file or URL; DIR/latest and s3://BUCKET/PREFIX select the newest backup. The data directory must be empty or absent
     pub(crate) file: PathBuf,
     #[command(flatten)]
     pub(crate) home: Home,
@@ -333,7 +333,7 @@ pub(crate) enum SnapshotAction {
 
 #[derive(Args, Debug)]
 pub(crate) struct Files {
-    /// Snapshot or backup file (snapshot verify), or WAL or data directory (wal)
+    /// Snapshot, backup file or URL (snapshot verify), or WAL or data directory (wal)
     pub(crate) path: PathBuf,
     /// Print output as JSON
     #[arg(long)]

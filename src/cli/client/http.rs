@@ -74,11 +74,14 @@ pub(crate) fn stream<'a>(server: &'a Server, call: &'a Call<'a>) -> Result<Strea
     let length = local::length(&response).ok_or_else(|| {
         Failure::new(Exit::Refused, "the response has no Content-Length: is this a Kvorum server?")
     })?;
-    Ok(Stream { url, call, length, left: length, body: response.into_body().into_reader() })
+    let cluster = response.headers().get("Kvorum-Cluster").and_then(|id| Some(id.to_str().ok()?.to_owned()));
+    Ok(Stream { cluster, url, call, length, left: length, body: response.into_body().into_reader() })
 }
 
 /// A long answer, read piece by piece.
 pub(crate) struct Stream<'a> {
+    /// The header `Kvorum-Cluster`.
+    pub(crate) cluster: Option<String>,
     url: String,
     call: &'a Call<'a>,
     length: u64,

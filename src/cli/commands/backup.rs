@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use serde_json::json;
 
-use super::files::{about_snapshot, failed, of_snapshot};
+use super::files::{about_snapshot, failed, location, of_snapshot, resolve};
 use super::settings::loaded;
 use super::{past, rotation};
 use crate::cli::arguments::backup::Backup;
@@ -39,8 +39,8 @@ const SYNC_BYTES: u64 = 8 << 20;
 /// Maximum number of backups that an error lists.
 const MAX_LISTED: usize = 20;
 
-/// Fetches a backup.
-pub(crate) fn backup(backup: &Backup) -> Result<Exit, Failure> {
+/// Fetches a backup into a local file.
+pub(super) fn backup(backup: &Backup) -> Result<Exit, Failure> {
     let moment = backup.at.map(Moment::At).or(backup.before_index.map(Moment::BeforeIndex));
     if backup.file.as_os_str() == "-" {
         if moment.is_some() {
@@ -76,7 +76,7 @@ pub(crate) fn backup(backup: &Backup) -> Result<Exit, Failure> {
     about_snapshot(path, &summary, "saved and verified", backup.server.json)
 }
 
-fn request(is_local: bool) -> Call<'static> {
+pub(super) fn request(is_local: bool) -> Call<'static> {
     Call {
         method: "GET",
         path: if is_local { "/v1/admin/backup?local=true" } else { "/v1/admin/backup" }.to_owned(),
@@ -102,7 +102,10 @@ pub(super) fn download(server: &Server, is_local: bool, beside: &Path) -> Result
 }
 
 /// Reads a stream to its end, and passes each piece to `write`.
-fn copy(from: &mut Stream<'_>, write: &mut dyn FnMut(&[u8]) -> Result<(), Failure>) -> Result<Exit, Failure> {
+pub(super) fn copy(
+    from: &mut Stream<'_>,
+    write: &mut dyn FnMut(&[u8]) -> Result<(), Failure>,
+) -> Result<Exit, Failure> {
     let mut progress = Progress::new("backup");
     let mut piece = vec![0; PIECE_BYTES];
     let mut done = 0;
@@ -190,7 +193,7 @@ impl Drop for Arriving {
 /// Creates a new cluster from a backup.
 pub(crate) fn restore(restore: &Restore) -> Result<Exit, Failure> {
     let Restore { file, home, ttl, shard, json } = restore;
-    let file = find(file)?;
+    let file = if location(file)?.is_some() { resolve(file)? } else { find(file)? };
     input::expect_regular(&file)?;
     reject_rdb(&file)?;
     let config = loaded(&home.settings())?.config;

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use serde_json::json;
 
 use super::node;
+use crate::bucket::{self, Location};
 use crate::cli::arguments::root::{Files, Snapshot, SnapshotAction, Wal, WalAction};
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::{input, output};
@@ -28,12 +29,28 @@ pub(crate) fn snapshot(snapshot: &Snapshot) -> Result<Exit, Failure> {
     match &snapshot.action {
         SnapshotAction::Take(server) => node::snapshot(server),
         SnapshotAction::Verify(files) => {
-            input::expect_regular(&files.path)?;
-            let summary = snapshot::verify_backup(&Real, &files.path);
+            let path = resolve(&files.path)?;
+            input::expect_regular(&path)?;
+            let summary = snapshot::verify_backup(&Real, &path);
             let summary = summary.map_err(|error| Failure::of(of_snapshot(&error), &error))?;
-            about_snapshot(&files.path, &summary, "whole", files.json)
+            about_snapshot(&path, &summary, "whole", files.json)
         }
     }
+}
+
+/// `None` for a path that is no URL.
+pub(super) fn location(path: &Path) -> Result<Option<Location>, Failure> {
+    Location::of_path(path).map_err(|reason| Failure::new(Exit::Usage, reason))
+}
+
+/// The newest backup if `path` is the URL of a prefix, and otherwise `path`.
+pub(crate) fn resolve(path: &Path) -> Result<PathBuf, Failure> {
+    location(path)?;
+    let file = bucket::require(path).map_err(|error| failed(path, &error))?;
+    if file != path {
+        output::notice(&format!("the newest backup is {}", file.display()));
+    }
+    Ok(file)
 }
 
 /// Prints the content of a verified snapshot or backup. `is` tells the result of the command, such as `whole`.

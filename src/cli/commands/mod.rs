@@ -3,6 +3,7 @@
 pub(super) mod accounts;
 pub(super) mod analyze;
 pub(super) mod backup;
+pub(super) mod bucket;
 pub(super) mod certificates;
 pub(super) mod cluster;
 pub(super) mod command;

@@ -10,18 +10,16 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use chrono::{DateTime, Utc};
-
+use crate::bucket::Name;
 use crate::disk::{Disk, TEMPORARY};
 use crate::model::Timestamp;
 use crate::raft::snapshot;
 
-const FIRST_PART: &str = "kvorum-";
 const LAST_PART: &str = ".backup";
 
 /// The path of a backup that is taken at this time.
 pub(crate) fn path(directory: &Path, at: Timestamp) -> PathBuf {
-    directory.join(format!("{FIRST_PART}{}{LAST_PART}", in_utc(at)))
+    directory.join(Name::new(at, None, None).to_string())
 }
 
 /// Removes all but the newest `keep` backups, and the remains of older ones that broke off. Returns the removed names.
@@ -47,7 +45,7 @@ pub(crate) fn remove_old(disk: &dyn Disk, directory: &Path, keep: usize) -> io::
 pub(crate) fn newest_first(disk: &dyn Disk, directory: &Path) -> io::Result<Vec<String>> {
     let dated = |name: String| {
         let time = snapshot::time(disk, &directory.join(&name)).ok();
-        let is_regular = is_named_after_a_time(&name) && name.ends_with(LAST_PART);
+        let is_regular = Name::parse(&name).is_some();
         let regular_path = if is_regular { directory.join(&name) } else { path(directory, time?) };
         Some((regular_path, time, name))
     };
@@ -59,40 +57,13 @@ pub(crate) fn newest_first(disk: &dyn Disk, directory: &Path) -> io::Result<Vec<
 
 /// Whether a name is that of a regular backup, or of one that broke off.
 fn is_named_after_a_time(name: &str) -> bool {
-    let time = name.strip_prefix(FIRST_PART).and_then(|rest| rest.split_once(LAST_PART));
-    time.is_some_and(|(time, _)| {
-        let form = |(at, byte): (usize, u8)| match at {
-            8 => byte == b'T',
-            15 => byte == b'Z',
-            _ => byte.is_ascii_digit(),
-        };
-        time.len() == 16 && time.bytes().enumerate().all(form)
-    })
-}
-
-/// A moment in UTC, as `20261123T031700Z` (ISO 8601, basic format).
-fn in_utc(at: Timestamp) -> String {
-    let time = i64::try_from(at.0).ok().and_then(DateTime::from_timestamp_millis);
-    time.unwrap_or(DateTime::<Utc>::MAX_UTC).format("%Y%m%dT%H%M%SZ").to_string()
+    name.split_inclusive(LAST_PART).next().and_then(Name::parse).is_some_and(|name| name.line.is_none())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::disk::Faulty;
-
-    #[test]
-    fn moments_in_utc() {
-        for (seconds, text) in [
-            (0, "19700101T000000Z"),
-            (951_782_399, "20000228T235959Z"),
-            (951_782_400, "20000229T000000Z"),
-            (1_795_403_820, "20261123T031700Z"),
-            (4_107_542_400, "21000301T000000Z"),
-        ] {
-            assert_eq!(in_utc(Timestamp(seconds * 1_000)), text);
-        }
-    }
 
     /// Goal: the newest backups stay, and so do files that are no backups of this program.
     #[test]

@@ -10,7 +10,7 @@ use super::report;
 use crate::cli::arguments::import::Import;
 use crate::cli::arguments::server::Server;
 use crate::cli::client::{http, tokens};
-use crate::cli::commands::files::of_snapshot;
+use crate::cli::commands::files::{of_snapshot, resolve};
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::figures::grouped;
 use crate::cli::terminal::interrupt::Interrupt;
@@ -29,7 +29,9 @@ const INVALID_URL: &str = "expected redis://[USER:PASSWORD@]HOST[:PORT][/DATABAS
 const STALL_TIMEOUT: Duration = Duration::from_secs(7);
 
 pub(in crate::cli) fn run(arguments: &Import) -> Result<Exit, Failure> {
-    let report = if arguments.source.contains("://") {
+    let scheme =
+        text::trim(&arguments.source).split_once("://").map(|(scheme, _)| scheme.to_ascii_lowercase());
+    let report = if scheme.is_some_and(|scheme| scheme != "s3" && scheme != "file") {
         let address = source_address(arguments)?;
         let options = options(arguments, address.database);
         if arguments.follow {
@@ -40,7 +42,8 @@ pub(in crate::cli) fn run(arguments: &Import) -> Result<Exit, Failure> {
     } else if arguments.follow {
         return Err(Failure::new(Exit::Usage, import::CANNOT_FOLLOW));
     } else {
-        import::from_file(&options(arguments, None))?
+        let source = resolve(arguments.source.as_ref())?.display().to_string();
+        import::from_file(&Options { source, ..options(arguments, None) })?
     };
     report::print(&report, arguments.server.json)
 }

@@ -16,13 +16,14 @@
 //! and its first vote is not below the terms of the backup.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, mpsc};
 
 use bytes::Bytes;
 use openraft::Membership;
 
 use super::identity::{ADMIN_SOCKET, Directory, GROUP};
+use crate::bucket::{self, Location};
 use crate::clock::Clock;
 use crate::disk::Disk;
 use crate::model::{Level, ShardId};
@@ -100,9 +101,18 @@ pub(crate) struct Beginning {
 }
 
 impl Beginning {
-    /// The level of the backup, from its header.
-    pub(crate) fn level(&self, directory: &Directory) -> Result<Level, OpenError> {
-        snapshot::level(directory.disk().as_ref(), &self.what.file).map_err(OpenError::from)
+    /// Resolves a prefix to its newest backup, and reads the level of the backup. `None` if the cluster starts empty.
+    /// Blocks.
+    pub(crate) fn resolve(mut self, directory: &Directory) -> Result<Option<(Beginning, Level)>, OpenError> {
+        let disk = directory.disk().as_ref();
+        let Some(file) = find_backup(disk, &self.what.file, self.shard)? else {
+            let shard = self.shard.map(|shard| shard.0);
+            tracing::info!(url = %self.what.file.display(), shard, "there is no backup to restore: the cluster starts empty");
+            return Ok(None);
+        };
+        let level = snapshot::level(disk, &file)?;
+        self.what.file = file;
+        Ok(Some((self, level)))
     }
 
     /// Turns the directory into that of the first founder, with the content of the backup. Removes the
@@ -122,6 +132,20 @@ impl Beginning {
             tracing::warn!(shard, "the restored shard serves nothing until `kvorum shard add` readmits it");
         }
         Ok(())
+    }
+}
+
+/// The file that `cluster.restore_from` stands for. All shards of a deployment share a URL, so `None` is also the result
+/// for a further shard that is younger than the backup there.
+pub(crate) fn find_backup(
+    disk: &dyn Disk,
+    from: &Path,
+    shard: Option<ShardId>,
+) -> Result<Option<PathBuf>, OpenError> {
+    let file = bucket::locate(from).map_err(|error| OpenError::io(from, error))?;
+    match (&file, shard.filter(|shard| *shard != ShardId::FIRST && Location::is_url(from))) {
+        (Some(file), Some(shard)) if !snapshot::has_shard(disk, file, shard)? => Ok(None),
+        _ => Ok(file),
     }
 }
 

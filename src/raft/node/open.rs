@@ -18,7 +18,7 @@ use super::peer_setup::PeerSetup;
 use super::start::FAILED_START_TIMEOUT;
 use crate::model::ShardId;
 use crate::raft::UndoWindow;
-use crate::raft::bootstrap::Formation;
+use crate::raft::bootstrap::{Formation, off_runtime};
 use crate::raft::datadir::{Beginning, Claimed, Recovered, claim, recover_node};
 use crate::raft::{Extras, OpenError, Options, Transport};
 use crate::wal;
@@ -109,6 +109,7 @@ async fn form(
         boot: peers.boot,
         transport: peers.transport.clone(),
         beginning: beginning(options),
+        resolved: Default::default(),
     };
     let Some(unclean) = &claimed.unclean else { return Ok(formation.run().await?.identity) };
     let formed = formation.replace(unclean.identity).await;
@@ -124,12 +125,10 @@ fn beginning(options: &Options) -> Option<Beginning> {
     Some(Beginning { what, shard, wal: options.wal, clock: Arc::clone(&options.clock) })
 }
 
-/// Runs `work`, which waits for a disk, on a thread for blocking work.
 async fn blocking<T: Send + 'static>(
     options: &Arc<Options>,
     work: impl FnOnce(&Options) -> Result<T, OpenError> + Send + 'static,
 ) -> Result<T, OpenError> {
     let options = Arc::clone(options);
-    let done = tokio::task::spawn_blocking(move || work(&options)).await;
-    done.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()))
+    off_runtime(move || work(&options)).await
 }

@@ -1,17 +1,18 @@
 //! Reads the keys and libraries of a backup, without a store. Memory is bounded by its largest collection.
 
+use std::io::{self, ErrorKind, Read};
 use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use parking_lot::Mutex;
 
 use super::archive::Archive;
-use super::arriving::Arriving;
 use super::block::{Kind, registry_change, shard_state};
 use super::error::Error;
 use super::reader::Block;
 use super::record::Records;
-use crate::disk::Disk;
+use crate::disk::{Disk, ReadOnly};
 use crate::model::{Database, RegistryChange};
 use crate::store::{Assembler, Entry, Value};
 
@@ -37,12 +38,13 @@ pub(crate) fn read_contents(
 /// As [`read_contents`], for a backup that is still arriving. Only its header is read twice. Ends with
 /// [`Error::NoSpace`] at a collection that is larger than `max_collection_bytes`.
 pub(crate) fn stream_contents(
-    file: Arriving,
+    length: u64,
+    pieces: impl Iterator<Item = io::Result<Bytes>> + Send + 'static,
     max_collection_bytes: u64,
     visit: &mut dyn FnMut(Content<'_>) -> bool,
 ) -> Result<(), Error> {
     walk(
-        &Archive::of_file(Arc::new(file), Path::new("the backup"))?,
+        &Archive::of_file(Arc::new(as_file(length, pieces)), Path::new("the backup"))?,
         max_collection_bytes,
         &mut |_, _| {},
         visit,
@@ -107,4 +109,19 @@ fn walk(
         }
     }
     Ok(())
+}
+
+/// The file holds one piece, so it can be read only from front to back.
+fn as_file(length: u64, pieces: impl Iterator<Item = io::Result<Bytes>> + Send + 'static) -> ReadOnly {
+    let pieces = Mutex::new(pieces);
+    let held = Mutex::new((0, Bytes::new()));
+    ReadOnly::new(length, move |offset, buffer: &mut [u8]| {
+        let (start, piece) = &mut *held.lock();
+        while offset >= *start + piece.len() as u64 {
+            let Some(next) = pieces.lock().next().transpose()? else { return Ok(0) };
+            *start += std::mem::replace(piece, next).len() as u64;
+        }
+        let skipped = offset.checked_sub(*start).ok_or(ErrorKind::NotSeekable)?;
+        (&piece[skipped as usize..]).read(buffer)
+    })
 }

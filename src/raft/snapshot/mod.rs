@@ -39,7 +39,6 @@
 
 mod account;
 mod archive;
-mod arriving;
 mod block;
 mod build;
 mod contents;
@@ -60,7 +59,6 @@ mod wire;
 mod writer;
 
 pub(crate) use archive::{Listing, archive_header, is_partition};
-pub(crate) use arriving::Arriving;
 pub use build::{Built, Progress, build};
 pub(crate) use contents::{Content, read_contents, stream_contents};
 pub use error::Error;
@@ -71,4 +69,4 @@ pub use load::Loaded;
 pub use rewrite::{Change, Deadlines, Rewrite};
 pub use transfer::{Receiving, Sending};
 pub use verify::{Summary, level, verify};
-pub(crate) use verify::{Verified, time, verify_backup};
+pub(crate) use verify::{Verified, has_shard, time, verify_backup, verify_upload};

@@ -10,7 +10,8 @@ use super::header::Meta;
 use super::pace::Pace;
 use super::reader::Reader;
 use super::record::{Records, owns_record};
-use crate::disk::Disk;
+use crate::bucket::Folder;
+use crate::disk::{Disk, Real};
 use crate::model::{Level, ShardId, ShardState, Timestamp};
 use crate::store::{Assembler, Globals};
 
@@ -52,13 +53,6 @@ pub(crate) struct ShardSummary {
     /// The number of hash slots that it owns, and of the keys in them.
     pub(crate) slots: usize,
     pub(crate) keys: u64,
-}
-
-impl Verified {
-    /// Whether the backup holds this shard. A cluster without shards is shard 0.
-    pub(crate) fn has_shard(&self, id: u8) -> bool {
-        self.shards.iter().any(|shard| shard.id.0 == id) || (self.shards.is_empty() && id == 0)
-    }
 }
 
 /// The sums over the blocks of one snapshot.
@@ -105,6 +99,21 @@ pub(crate) fn verify_backup(disk: &dyn Disk, path: &Path) -> Result<Verified, Er
         total.globals.keys = shards.iter().map(|shard| shard.keys).sum();
     }
     Ok(Verified { total, shards })
+}
+
+/// Reads an upload back, and deletes it if it is corrupt: a restore would take it as the newest backup.
+pub(crate) fn verify_upload(folder: &Folder, name: &str) -> Result<Verified, Error> {
+    verify_backup(&Real, &folder.location.join(name)).inspect_err(|error| {
+        if matches!(error, Error::Corrupt { .. }) {
+            _ = folder.delete(&[name]);
+        }
+    })
+}
+
+/// Whether a backup holds this shard. Reads only the beginning of each snapshot.
+pub(crate) fn has_shard(disk: &dyn Disk, path: &Path, shard: ShardId) -> Result<bool, Error> {
+    let states = Archive::open(disk, path)?.states()?;
+    Ok(states.iter().any(|state| state.as_ref().map_or(ShardId::FIRST, |state| state.id) == shard))
 }
 
 /// The level of the store in a snapshot, from its header. For the backup of several shards it is the highest one.

@@ -5,7 +5,7 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 
 use super::stream::{Backup, PIECE_BYTES, send};
-use crate::raft::snapshot::{self, Arriving, Content, stream_contents};
+use crate::raft::snapshot::{self, Content, stream_contents};
 use crate::rdb::{Dialect, Writer};
 
 /// A collection takes up to this many times its size in the backup, as a tree and as RDB bytes.
@@ -33,13 +33,10 @@ fn convert(
     sender: &mpsc::Sender<Bytes>,
 ) -> Result<(), snapshot::Error> {
     let length = backup.taken().bytes;
-    let file = Arriving::new(
-        length,
-        Box::new(std::iter::from_fn(move || Handle::current().block_on(backup.next()))),
-    );
+    let pieces = std::iter::from_fn(move || Handle::current().block_on(backup.next()));
     let deliver = |piece: &[u8]| Handle::current().block_on(send(sender, Bytes::copy_from_slice(piece)));
     let mut writer = Writer::new(Dialect::Common);
-    stream_contents(file, spare_bytes / COLLECTION_FACTOR, &mut |content| {
+    stream_contents(length, pieces, spare_bytes / COLLECTION_FACTOR, &mut |content| {
         match content {
             Content::Library(source) => writer.library(source),
             Content::Entry(database, key, entry) => writer.entry(database, key, &entry),

@@ -14,8 +14,11 @@ mod export;
 mod lender;
 mod loan;
 mod saves;
+mod schedule;
+mod status;
 mod stream;
 mod whole;
 
+pub(crate) use status::{BackupSchedule, BackupStatus, Standing};
 pub use stream::Backup;
 pub(super) use whole::Backups;

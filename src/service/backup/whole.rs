@@ -5,11 +5,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::join_all;
+use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tokio::time::sleep;
 
 use super::lender::Lender;
 use super::loan::Loan;
+use super::status::BackupStatus;
 use super::stream::{Backup, send};
 use crate::model::Phase;
 use crate::raft::snapshot::{Listing, archive_header, is_partition};
@@ -30,14 +32,20 @@ const MOVING: &str =
 /// The backups of one node.
 pub(crate) struct Backups {
     pub(crate) lender: Arc<Lender>,
-    shards: Arc<Shards>,
+    pub(super) shards: Arc<Shards>,
     pub(super) node: Node,
     pub(super) audit: Arc<AuditTrail>,
+    pub(super) status: Arc<Mutex<Option<BackupStatus>>>,
 }
 
 impl Backups {
     pub(crate) fn new(node: Node, shards: Arc<Shards>, audit: Arc<AuditTrail>) -> Backups {
-        Backups { lender: Arc::new(Lender::new(node.clone())), shards, node, audit }
+        Backups { lender: Arc::new(Lender::new(node.clone())), shards, node, audit, status: Arc::default() }
+    }
+
+    /// `None` unless this node follows a schedule.
+    pub(crate) fn scheduled(&self) -> Option<BackupStatus> {
+        self.status.lock().clone()
     }
 
     /// Takes a backup of all keys, and begins to hand it out.

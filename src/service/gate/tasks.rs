@@ -4,6 +4,7 @@ use std::future::{Future, pending};
 use std::sync::Arc;
 
 use super::phase::Gate;
+use crate::service::backup::BackupSchedule;
 use crate::service::context::Requester;
 use crate::service::error::Error;
 use crate::service::watch::{Watch, Watcher};
@@ -36,6 +37,19 @@ impl Gate {
         let Ok(kv) = self.kv() else { return stopped.await };
         tokio::select! {
             () = kv.blocked.settle_pops() => {}
+            () = stopped => {}
+        }
+    }
+
+    /// Takes scheduled backups until `stopped`.
+    pub(crate) async fn back_up(
+        self: Arc<Gate>,
+        schedule: BackupSchedule,
+        stopped: impl Future<Output = ()>,
+    ) {
+        let Ok(kv) = self.kv() else { return stopped.await };
+        tokio::select! {
+            () = Box::pin(kv.backups.follow_schedule(schedule)) => {}
             () = stopped => {}
         }
     }

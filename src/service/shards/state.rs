@@ -65,6 +65,7 @@ impl Shards {
             (status.max_keys, status.max_bytes) = (settings.max_keys, settings.max_bytes);
             status.libraries = store.registry().libraries().hash();
             status.eviction_rules = store.registry().eviction_hash();
+            status.fingerprint = store.globals().fingerprint();
             status.is_detached = state.is_some_and(|state| state.is_detached);
             let staged = state.and_then(|state| state.staged());
             status.staged_bytes =

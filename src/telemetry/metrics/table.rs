@@ -117,7 +117,11 @@ metrics! {
     SNAPSHOT_DURATION: Histogram "kvorum_snapshot_duration_seconds" [] Node
         "Time taken to write a snapshot.";
     BACKUP_LAST_SUCCESS: Gauge "kvorum_backup_last_success_timestamp_seconds" [] Node
-        "Unix time of the last complete backup from this node. Absent before the first backup.";
+        "Unix time of the last complete backup from this node. With a schedule, the time up to which the newest backup has all writes. Absent before the first backup.";
+    BACKUP_INTERVAL: Gauge "kvorum_backup_interval_seconds" [] Cluster
+        "Interval of scheduled backups. Absent without a schedule.";
+    BACKUP_REJECTED: Gauge "kvorum_backup_rejected" [] Cluster
+        "1 while the prefix of the scheduled backups belongs to another cluster.";
     READY: Gauge "kvorum_ready" [] Node
         "1 if this node is ready to serve clients.";
     RAFT_TERM: Gauge "kvorum_raft_term" [] Node

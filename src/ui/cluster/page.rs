@@ -7,10 +7,11 @@ use super::members::{Member, members};
 use super::placement::RuleRow;
 use super::settings::SettingsForm;
 use super::shards::Shards;
-use crate::service::Error;
+use crate::model::{ShardId, Timestamp};
+use crate::service::{BackupStatus, Error, Standing};
 use crate::ui::context::Context;
 use crate::ui::frame::{Frame, Section, page_with};
-use crate::ui::notice::Notice;
+use crate::ui::notice::{Notice, sentence};
 use crate::ui::visit::Visit;
 use crate::ui::words::{ago, number};
 
@@ -20,6 +21,7 @@ use crate::ui::words::{ago, number};
 struct ClusterPage {
     frame: Frame,
     notice: Option<Notice>,
+    backup_notice: Option<Notice>,
     members: Vec<Member>,
     /// `None` unless there are several.
     shards: Option<Shards>,
@@ -51,7 +53,8 @@ pub(super) async fn render(
     let view = kv.members.cluster(&visit.principal).await?;
     let node = &view.node;
     let hash = view.cluster.checkpoint.as_ref();
-    let facts = vec![
+    let now = context.gate.measure()?.at;
+    let mut facts = vec![
         ("Cluster ID", format!("{:032x}", node.cluster)),
         ("Term", number(node.term)),
         ("Last log index", number(view.cluster.last_log_index)),
@@ -65,11 +68,15 @@ pub(super) async fn render(
             "Undo reaches back to",
             match kv.oldest_state() {
                 Some(oldest) if oldest.index == 0 => "the start of the cluster".to_owned(),
-                Some(oldest) => ago(context.gate.measure()?.at.millis_since(oldest.at)),
+                Some(oldest) => ago(now.millis_since(oldest.at)),
                 None => "–".to_owned(),
             },
         ),
     ];
+    let backups = kv.backups.scheduled();
+    if kv.shards.shard_id() == ShardId::FIRST {
+        facts.push(("Last backup", last_backup(backups.as_ref(), now)));
+    }
     let known = SettingsForm::of(&kv.known_settings(&visit.principal)?, kv.eviction_policy());
     let (settings, seen) = typed.unwrap_or_else(|| (known.clone(), known));
     let address = visit.typed("/cluster/add", notice.as_ref()).shown("address").to_owned();
@@ -79,6 +86,7 @@ pub(super) async fn render(
             frame: Frame::new(context, visit, Section::Cluster).await,
             notice,
             address,
+            backup_notice: backups.and_then(backup_notice),
             members: members(&view),
             shards: kv.resharding.several_shards().as_ref().map(Shards::new),
             rules: kv.resharding.known_shards().rules.iter().map(RuleRow::new).collect(),
@@ -88,4 +96,26 @@ pub(super) async fn render(
             seen,
         },
     ))
+}
+
+fn last_backup(status: Option<&BackupStatus>, now: Timestamp) -> String {
+    match status {
+        None => "no schedule in backup.url".to_owned(),
+        Some(BackupStatus { current_at: Some(at), .. }) => ago(now.millis_since(*at)),
+        Some(BackupStatus { standing: Standing::Waiting, .. }) => {
+            "none yet: checking that the previous cluster is gone".to_owned()
+        }
+        Some(BackupStatus { standing: Standing::Unclaimed, error: Some(_), .. }) => "unknown".to_owned(),
+        Some(_) => "none yet".to_owned(),
+    }
+}
+
+fn backup_notice(status: BackupStatus) -> Option<Notice> {
+    match status.standing {
+        Standing::Rejected(reason) => Some(Notice::warning(
+            "This cluster gets no backups",
+            format!("{} Change backup.url.", sentence(&reason)),
+        )),
+        _ => status.error.map(|error| Notice::warning("Scheduled backups fail", sentence(&error))),
+    }
 }

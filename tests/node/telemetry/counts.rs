@@ -159,7 +159,13 @@ fn the_listener_for_operators_has_metrics_from_the_start() {
         METRICS.iter().filter(|metric| !event_needed.iter().chain(&not_here).any(|name| *name == metric.name))
     {
         let needs_shards = metric.name.starts_with("kvorum_shard");
-        assert_eq!(scrape.types.contains_key(metric.name), !needs_shards, "{}", metric.name);
+        let needs_schedule = metric.name.starts_with("kvorum_backup");
+        assert_eq!(
+            scrape.types.contains_key(metric.name),
+            !needs_shards && !needs_schedule,
+            "{}",
+            metric.name
+        );
     }
     Connection::open(ops).send("POST", "/metrics", &[], b"").problem(405, "method-not-allowed");
 }

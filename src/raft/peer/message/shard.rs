@@ -244,6 +244,9 @@ pub(crate) struct StatusReply {
     /// The hash of its eviction rules; 0 if it has never had any.
     #[prost(fixed64, tag = "26")]
     pub(crate) eviction_rules: u64,
+    /// It changes with the content of the store; 0 from a version without scheduled backups.
+    #[prost(fixed64, tag = "27")]
+    pub(crate) fingerprint: u64,
 }
 
 #[derive(Clone, PartialEq, Message)]

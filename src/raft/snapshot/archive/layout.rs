@@ -22,6 +22,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::partition::is_partition;
+use crate::bucket;
 use crate::disk::{Disk, File};
 use crate::model::{ShardId, ShardState};
 use crate::raft::snapshot::error::Error;
@@ -75,8 +76,9 @@ pub(crate) fn archive_header(listings: &[Listing]) -> Vec<u8> {
 }
 
 impl Archive {
+    /// `path` may be a URL.
     pub(in crate::raft::snapshot) fn open(disk: &dyn Disk, path: &Path) -> Result<Archive, Error> {
-        let file = disk.open_read(path).map_err(Error::io("opening", path))?;
+        let file = bucket::open_read(disk, path).map_err(Error::io("opening", path))?;
         Archive::of_file(file, path)
     }
 

@@ -1,0 +1,34 @@
+//! Reads a file at a URL in ranges, so that its readers need neither memory nor disk for a copy.
+
+use std::io::{self, ErrorKind, Read};
+use std::path::Path;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use object_store::ObjectStoreExt;
+use parking_lot::Mutex;
+
+use super::folder::{Folder, run};
+use super::location::Location;
+use crate::disk::{Disk, File, ReadOnly};
+
+const RANGE_BYTES: u64 = 4 << 20;
+
+/// As [`Disk::open_read`], for a path that may be the URL of a file.
+pub(crate) fn open_read(disk: &dyn Disk, path: &Path) -> io::Result<Arc<dyn File>> {
+    let Ok(Some(location)) = Location::of_path(path) else { return disk.open_read(path) };
+    let (parent, name) = location.split();
+    let folder = Folder::open(&parent)?;
+    let key = folder.key(name)?;
+    let length = folder.length(name)?.ok_or_else(|| io::Error::new(ErrorKind::NotFound, "no such file"))?;
+    let cache = Mutex::new((0, Bytes::new()));
+    Ok(Arc::new(ReadOnly::new(length, move |offset, buffer: &mut [u8]| {
+        let (start, range) = &mut *cache.lock();
+        if !(*start..*start + range.len() as u64).contains(&offset) {
+            *range = Bytes::new();
+            *range = run(folder.store.get_range(&key, offset..length.min(offset + RANGE_BYTES)))?;
+            *start = offset;
+        }
+        (&range[(offset - *start) as usize..]).read(buffer)
+    })))
+}

@@ -1,0 +1,73 @@
+//! [`Owner`]: the file that names the one cluster which may add backups to a prefix.
+
+use std::io::{self, ErrorKind};
+
+use object_store::{ObjectStoreExt, PutMode, PutPayload, UpdateVersion};
+use serde::{Deserialize, Serialize};
+
+use super::folder::{Folder, if_found, run};
+
+const FILE: &str = "owner.json";
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Owner {
+    /// The id of the cluster, in 32 hex digits.
+    pub(crate) cluster: String,
+    pub(crate) line: u64,
+    /// It grows with every write, which shows that the cluster runs.
+    pub(crate) renewals: u64,
+    /// The cluster counts as gone after this long without a write.
+    pub(crate) timeout_s: u64,
+    pub(crate) saved: Option<Saved>,
+    /// The reason why the last attempt failed.
+    pub(crate) error: Option<String>,
+    /// The version that was read; `None` for a new file.
+    #[serde(skip)]
+    pub(crate) version: Option<UpdateVersion>,
+}
+
+/// The last verified backup.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Saved {
+    pub(crate) name: String,
+    /// For each shard, a hash of its content just before the backup.
+    pub(crate) fingerprints: Vec<u64>,
+    /// The backup has every write up to this Unix time.
+    pub(crate) current_at_ms: u64,
+}
+
+impl Folder {
+    pub(crate) fn owner(&self) -> io::Result<Option<Owner>> {
+        let Some(file) = if_found(run(self.store.get(&self.key(FILE)?)))? else { return Ok(None) };
+        let version = Some(UpdateVersion { e_tag: file.meta.e_tag.clone(), version: None });
+        let owner = serde_json::from_slice(&run(file.bytes())?);
+        let owner = owner.map_err(|error| io::Error::other(format!("{FILE} is invalid: {error}")))?;
+        Ok(Some(Owner { version, ..owner }))
+    }
+
+    /// Fails if the file has changed since it was read. A directory can check that only for a new file.
+    pub(crate) fn renew(&self, mut owner: Owner) -> io::Result<Owner> {
+        owner.renewals = owner.renewals.wrapping_add(1);
+        let key = self.key(FILE)?;
+        let content = PutPayload::from(serde_json::to_vec_pretty(&owner)?);
+        let put = |mode: PutMode| run(self.store.put_opts(&key, content.clone(), mode.into()));
+        let written = match put(owner.version.take().map_or(PutMode::Create, PutMode::Update)) {
+            Err(error) if error.kind() == ErrorKind::Unsupported => put(PutMode::Overwrite),
+            written => written,
+        };
+        Ok(Owner { version: Some(written?.into()), ..owner })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Goal: later versions read the file of this one, and this one ignores their further fields.
+    #[test]
+    fn the_format_stays() {
+        let text = r#"{"cluster":"c","line":1,"renewals":2,"timeout_s":3,"saved":{"name":"n","fingerprints":[4],"current_at_ms":5},"error":null}"#;
+        let owner: Owner = serde_json::from_str(&text.replace('{', r#"{"later":0,"#)).unwrap();
+        assert_eq!(serde_json::to_string(&owner).unwrap(), text);
+    }
+}

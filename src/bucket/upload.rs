@@ -1,0 +1,85 @@
+//! [`Upload`]: writes a file in parts, and holds one part at a time.
+
+use std::io;
+
+use bytes::Bytes;
+use object_store::{MultipartUpload, ObjectStoreExt, PutPayloadMut};
+
+use super::folder::{Folder, run};
+
+/// The limits of S3.
+const MIN_PART_BYTES: u64 = 5 << 20;
+const MAX_PARTS: u64 = 10_000;
+
+/// Dropping it before [`Upload::finish`] removes the parts.
+pub(crate) struct Upload {
+    parts: Box<dyn MultipartUpload>,
+    /// Some servers demand equal parts.
+    part_bytes: usize,
+    part: PutPayloadMut,
+    missing_bytes: u64,
+    is_finished: bool,
+}
+
+impl Upload {
+    pub(crate) fn begin(folder: &Folder, name: &str, length: u64) -> io::Result<Upload> {
+        Ok(Upload {
+            parts: run(folder.store.put_multipart(&folder.key(name)?))?,
+            part_bytes: length.div_ceil(MAX_PARTS).max(MIN_PART_BYTES) as usize,
+            part: PutPayloadMut::new(),
+            missing_bytes: length,
+            is_finished: false,
+        })
+    }
+
+    pub(crate) fn write(&mut self, mut piece: Bytes) -> io::Result<()> {
+        while !piece.is_empty() {
+            let fitting = piece.split_to(piece.len().min(self.part_bytes - self.part.content_length()));
+            self.missing_bytes = self.missing_bytes.saturating_sub(fitting.len() as u64);
+            self.part.push(fitting);
+            if self.part.content_length() == self.part_bytes || self.missing_bytes == 0 {
+                run(async { self.parts.put_part(std::mem::take(&mut self.part).freeze()).await })?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Makes the file visible, if it has its whole length.
+    pub(crate) fn finish(mut self) -> io::Result<()> {
+        if self.missing_bytes > 0 {
+            return Err(io::Error::other("the backup was interrupted"));
+        }
+        run(self.parts.complete())?;
+        self.is_finished = true;
+        Ok(())
+    }
+}
+
+impl Drop for Upload {
+    fn drop(&mut self) {
+        if !self.is_finished {
+            // Parts that stay are in no listing.
+            _ = run(self.parts.abort());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::bucket::location::Location;
+    use crate::disk::{Disk, Real};
+
+    #[test]
+    fn a_short_upload_leaves_nothing() {
+        let directory = tempfile::tempdir().unwrap();
+        let folder =
+            Folder::open(&Location::parse(&format!("file://{}", directory.path().display())).unwrap())
+                .unwrap();
+        let mut upload = Upload::begin(&folder, "a.backup", 7 << 20).unwrap();
+        upload.write(vec![1; 6 << 20].into()).unwrap();
+        assert_eq!(folder.files().unwrap(), []);
+        assert!(upload.finish().is_err());
+        assert!(Real.read_dir(directory.path()).unwrap().is_empty());
+    }
+}

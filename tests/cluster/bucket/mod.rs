@@ -1,0 +1,7 @@
+//! Backups at a URL, against SeaweedFS and a directory.
+
+mod commands;
+mod credentials;
+mod faults;
+mod line;
+mod rig;
