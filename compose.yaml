@@ -125,6 +125,24 @@ x-settings: &settings
     last prefix=lock:}
   # With `yes`, a blocking pop whose reply is lost returns to its queue.
   KVORUM_REDELIVER_POPS: ${KVORUM_REDELIVER_POPS:-}
+  # The leader uploads backups to this URL. An older image ignores these spellings, so a rollback works.
+  KVORUM_BACKUP_URL: ${KVORUM_BACKUP_URL:-}
+  KVORUM_BACKUP_INTERVAL_S: ${KVORUM_BACKUP_INTERVAL_S:-3600}
+  KVORUM_BACKUP_KEEP: ${KVORUM_BACKUP_KEEP:-24}
+  KVORUM_BACKUP_KEEP_DAYS: ${KVORUM_BACKUP_KEEP_DAYS:-7}
+  # A new cluster restores the newest backup there. An empty KVORUM_RESTORE_FROM turns that off.
+  KVORUM_CLUSTER__RESTORE_FROM: ${KVORUM_RESTORE_FROM-${KVORUM_BACKUP_URL:-}}
+  KVORUM_CLUSTER__RESTORE_SHARD: "0"
+  # The shell's credentials reach the nodes only if KVORUM_BACKUP_URL is set.
+  AWS_ACCESS_KEY_ID: ${KVORUM_BACKUP_URL:+${AWS_ACCESS_KEY_ID:-}}
+  AWS_SECRET_ACCESS_KEY: ${KVORUM_BACKUP_URL:+${AWS_SECRET_ACCESS_KEY:-}}
+  AWS_SESSION_TOKEN: ${KVORUM_BACKUP_URL:+${AWS_SESSION_TOKEN:-}}
+  AWS_REGION: ${KVORUM_BACKUP_URL:+${AWS_REGION:-}}
+  AWS_DEFAULT_REGION: ${KVORUM_BACKUP_URL:+${AWS_DEFAULT_REGION:-}}
+  AWS_ENDPOINT_URL: ${KVORUM_BACKUP_URL:+${AWS_ENDPOINT_URL:-}}
+  AWS_EC2_METADATA_DISABLED: ${KVORUM_BACKUP_URL:+${AWS_EC2_METADATA_DISABLED:-}}
+  AWS_TIMEOUT: ${KVORUM_BACKUP_URL:+${AWS_TIMEOUT:-}}
+  AWS_CONDITIONAL_PUT: ${KVORUM_BACKUP_URL:+${AWS_CONDITIONAL_PUT:-}}
 
 # Shared by the nodes of the second shard. They lack the name `kvorum`, because clients must not reach a shard before it
 # is added. Prometheus finds them by the name `shard1`.
@@ -142,6 +160,9 @@ x-shard-settings: &shard-settings
   # It copies these two as well.
   KVORUM_EVICTION_RULES: ""
   KVORUM_REDELIVER_POPS: ""
+  # The first shard uploads for both. This one would claim the prefix before it is added.
+  KVORUM_BACKUP_URL: ""
+  KVORUM_CLUSTER__RESTORE_SHARD: "1"
   KVORUM_HTTP__ALLOWED_HOSTS: shard1,shard1-1,shard1-2,shard1-3
   KVORUM_CLUSTER__SEEDS: shard1-1:7000,shard1-2:7000,shard1-3:7000
   # The host cannot reach this port without docker/cluster-ports.yaml. Redis cluster clients then use the plain ports.

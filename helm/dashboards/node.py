@@ -28,12 +28,13 @@ def dashboard():
         ),
         tile(
             "Last backup",
-            "Time since the last complete backup.",
+            "Time since the newest backup was last known to be current. Never: no scheduled backup has succeeded."
+            " Rejected: the prefix belongs to another cluster.",
             "time() - max(max_over_time(kvorum_backup_last_success_timestamp_seconds{cluster}[7d]))",
             "s",
             (GOOD, (2 * 86400, WARNING)),
-            unless=(),
-            otherwise=[State("none in a week", NOTICE)],
+            unless=[State("rejected", BAD, "kvorum_backup_rejected{cluster} == 1")],
+            otherwise=[State("never", BAD, "kvorum_backup_interval_seconds{cluster}"), State("none in a week", NOTICE)],
         ),
     ]
     process = [

@@ -283,7 +283,7 @@ lifecycle:
 terminationGracePeriodSeconds: 60
 
 probes:
-  # Startup probe. A node responds at once, even while it replays a long log
+  # Startup probe. A node responds at once, even while it restores a backup or replays a long log
   # @schema {"additionalProperties": true}
   startup:
     periodSeconds: 2
@@ -319,7 +319,7 @@ networkPolicy:
   # Sources allowed to reach the metrics port; empty: every pod in the cluster
   # @schema {"items": {"type": "object"}}
   monitoring: []
-  # Egress rules; empty: allow all. The nodes need DNS, each other and the API server
+  # Egress rules; empty: allow all. The nodes need DNS, each other, the API server, and any bucket for backups
   # @schema {"items": {"type": "object"}}
   egress: []
 
@@ -474,13 +474,27 @@ undo:
   resources: {}
 
 backup:
-  # Take scheduled backups
+  # Where the nodes upload backups, such as `s3://bucket/prefix`. A new cluster restores the newest one. Empty: no uploads
+  url: ""
+  # Secret with the `AWS_*` variables for `backup.url` and `restore.url`. Nodes read it at their start
+  existingSecret: ""
+  # Time between uploads, in seconds
+  # @schema {"minimum": 1}
+  intervalSeconds: 3600
+  retention:
+    # Number of newest backups to keep at `backup.url`
+    # @schema {"minimum": 1}
+    newest: 24
+    # Number of days for which one backup each is kept as well
+    # @schema {"minimum": 0}
+    days: 7
+  # Run a CronJob that writes backups to a volume. The `backup` values below apply only to that job
   enabled: false
   # Cron schedule
   schedule: "17 3 * * *"
   # Time zone of the schedule; empty: the cluster's
   timeZone: ""
-  # Number of backups to keep
+  # Number of backups to keep in the volume
   # @schema {"minimum": 1}
   keep: 7
   # Volume claim for the backups; empty: the chart creates one
@@ -492,7 +506,7 @@ backup:
   # Access modes of the backup volume
   # @schema {"items": {"type": "string"}, "minItems": 1}
   accessModes: [ReadWriteOnce]
-  # Containers that run after each backup with the volume at `/backup`, for example to upload it
+  # Containers that run after each backup with the volume at `/backup`
   # @schema {"items": {"type": "object"}}
   extraContainers: []
   # Extra volumes for those containers
@@ -507,7 +521,9 @@ backup:
       memory: 256Mi
 
 restore:
-  # Start a new cluster from a backup. All `restore` values apply only at install time
+  # Prefix or file from which a new cluster restores; empty: `backup.url`
+  url: ""
+  # Restore from a file in a volume instead of a URL; applies only at install time
   enabled: false
   # File name of the backup; `latest`: the newest
   file: ""

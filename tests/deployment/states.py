@@ -260,6 +260,32 @@ class Scenario:
         view.expect("its text", view.clusters[0][0], f"shop, shard 0, stopped cluster {first.id[:8]}")
 
 
+def check_schedules(directory, stack):
+    """Goal: the tile tells apart the owner of a prefix, a second cluster there, and one that cannot write."""
+
+    def start(name, prefix):
+        shard = Shard(directory / name, 1, {"backup.url": prefix.as_uri()})
+        stack.callback(shard.stop)
+        return shard
+
+    (prefix := directory / "prefix").mkdir(parents=True)
+    owner = start("owner", prefix)
+    eventually("a backup", lambda: list(prefix.glob("*.backup")))
+    rival, failing = start("rival", prefix), start("failing", prefix / "owner.json/below")
+    prometheus = Prometheus(directory, owner.targets + rival.targets + failing.targets, {"namespace": "shop"})
+    stack.callback(prometheus.stop)
+    eventually("Prometheus", prometheus.is_ready)
+    scenario = Scenario(prometheus, owner, None)
+    outcomes = [owner.metric("kvorum_backup_last_success_timestamp_seconds"), "kvorum_backup_rejected == 1"]
+    scenario.reach("schedules", owner.is_led() + rival.is_led() + failing.is_led() + outcomes)
+    for shard in (owner, rival, failing):
+        shard.identify(prometheus, scenario.now)
+    view = scenario.view(owner)
+    view.expect("the green tiles lack", {"Last backup"} - view.titles("green".__eq__), set())
+    scenario.view(rival).expect_tiles({"Last backup": Shown("rejected", "red")})
+    scenario.view(failing).expect_tiles({"Last backup": Shown("never", "red")})
+
+
 def main():
     with tempfile.TemporaryDirectory() as scratch, contextlib.ExitStack() as stack:
         directory = pathlib.Path(scratch)
@@ -278,6 +304,8 @@ def main():
             started = time.monotonic()
             getattr(scenario, state)()
             print(f"{state}: {time.monotonic() - started:.1f} s", flush=True)
+        stack.close()
+        check_schedules(directory / "schedules", stack)
     empty = {place for place, found in has_data.items() if not found}
     for place in sorted(empty - WITHOUT_DATA):
         fail(f"{place}: no data in any state")

@@ -5,6 +5,7 @@ import re
 
 import pytest
 
+from bucket import URL, Bucket
 from cluster import Release, eventually, recycle_volumes
 from manual import Manual, blocks_of, commands_of
 
@@ -14,6 +15,27 @@ pytestmark = pytest.mark.short
 @pytest.fixture(scope="module")
 def manual(tmp_path_factory, namespace):
     return Manual(tmp_path_factory.mktemp("checkout"), namespace)
+
+
+@pytest.fixture(scope="module")
+def bucket(manual, release):
+    bucket = Bucket(release)
+    (manual.directory / "aws.env").write_text(bucket.variables())
+    return bucket
+
+
+def install_with_bucket(manual, *values):
+    values = ",".join(["backup.intervalSeconds=2", *values])
+    return manual.shell(f"{manual.block('backup.url').strip()} --set {values}")
+
+
+def lose_everything(manual, release):
+    manual.run("helm uninstall kvorum")
+    manual.run("pvc,secret,configmap")
+    release.kubectl("delete", "secret", "kvorum-bucket")
+    assert "/kvorum-admin" not in release.kubectl("get", "secret", "-o", "name")
+    assert not release.kubectl("get", "pvc", "-o", "name")
+    recycle_volumes()
 
 
 def settings(release):
@@ -117,6 +139,42 @@ def test_uninstall(manual, release):
     manual.run("pvc,secret,configmap")
     assert not left("all,pvc,secret,configmap,networkpolicy,role,rolebinding,serviceaccount")
     recycle_volumes()
+
+
+def test_a_restore_from_a_bucket(manual, release, bucket):
+    """Goal: the same install brings back keys, users, rules and limits. The new password works and the line goes on."""
+    install_with_bucket(manual)
+    release.run(0, "user", "add", "grace", "--no-password")
+    release.run(0, "evict", "rule", "never", "--prefix", "precious:")
+    line, old_password = bucket.back_up(), release.secret("kvorum-admin", "password")
+    lose_everything(manual, release)
+
+    install_with_bucket(manual, "store.maxKeys=777")
+    assert release.secret("kvorum-admin", "password") != old_password
+    manual.run("user passwd")
+    bucket.assert_restored()
+    assert "grace" in release.run(1, "user", "list") and "precious:" in release.run(1, "evict", "list")
+    assert settings(release)["max_keys"] != 777
+    assert bucket.back_up() == line
+    # The settings job logs in with the new password.
+    manual.shell("helm upgrade kvorum helm/kvorum --reuse-values")
+    assert settings(release)["max_keys"] == 777
+
+
+def test_two_shards_from_a_bucket(manual, release, bucket):
+    """Goal: a second shard restarts no node. After a loss, the commands of the notes bring both shards back."""
+    before = release.uids()
+    manual.run("--set shards=2 --wait")
+    assert release.uids() == before
+    line = bucket.back_up()
+    lose_everything(manual, release)
+
+    notes = install_with_bucket(manual, "shards=2", f"restore.url={URL}")
+    manual.shell("\n".join(commands_of(notes.split("Wait for the nodes")[0])))
+    bucket.assert_restored()
+    assert bucket.back_up() == line
+    release.test()
+    lose_everything(manual, release)
 
 
 def test_gitops(manual, release):

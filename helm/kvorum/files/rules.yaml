@@ -337,15 +337,35 @@ groups:
           description: It expires in {{ $value | humanizeDuration }}.
           runbook: src/docs/runbooks.md#kvorumcertificateexpires
 
-      # A node forgets its last backup when it restarts, so the last week counts. A cluster without a backup is left alone.
-      # A backup covers all shards, so only those taken through shard 0 count.
+      # A node forgets its last backup when it restarts, so the last week counts. A backup covers all shards, so only those
+      # taken through shard 0 count. A schedule may miss two intervals, but at least five minutes, since scrapes lag. The
+      # value 0 stands for a schedule without any backup. A cluster with neither is left alone.
       - alert: KvorumBackupTooOld
         expr: >-
           time() - max by (namespace, kvorum_cluster) (
-            max_over_time(kvorum_backup_last_success_timestamp_seconds{shard=~"|0"}[7d]) > 0) > 2 * 86400
+            max_over_time(kvorum_backup_last_success_timestamp_seconds{shard=~"|0"}[7d]) > 0)
+          > (
+            clamp_min(2 * max by (namespace, kvorum_cluster) (kvorum_backup_interval_seconds), 300)
+            or 2 * 86400 * group by (namespace, kvorum_cluster) (
+              max_over_time(kvorum_backup_last_success_timestamp_seconds[7d])))
+          or (
+            0 * max by (namespace, kvorum_cluster) (kvorum_backup_interval_seconds)
+            unless on (namespace, kvorum_cluster) max_over_time(kvorum_backup_last_success_timestamp_seconds[7d]) > 0)
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: The last backup of cluster {{ $labels.kvorum_cluster }} is old
-          description: It was taken {{ $value | humanizeDuration }} ago.
+          summary: The last backup of cluster {{ $labels.kvorum_cluster }} is {{ if $value }}old{{ else }}missing{{ end }}
+          description: >-
+            {{ if $value }}It was taken {{ $value | humanizeDuration }} ago{{ else }}No scheduled backup has
+            succeeded{{ end }}.
           runbook: src/docs/runbooks.md#kvorumbackuptooold
+
+      # A restored cluster waits up to 250 seconds before it takes the prefix over.
+      - alert: KvorumBackupRejected
+        expr: max by (namespace, kvorum_cluster) (kvorum_backup_rejected) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Cluster {{ $labels.kvorum_cluster }} uploads no backups
+          description: The prefix in backup.url belongs to another cluster.
+          runbook: src/docs/runbooks.md#kvorumbackuprejected

@@ -63,6 +63,7 @@
 {{- end -}}
 {{- if and $values.ingress.enabled (not $values.ingress.hosts) }}{{ fail "ingress.enabled: set ingress.hosts" }}{{ end -}}
 {{- if and $values.httpRoute.enabled (not $values.httpRoute.parentRefs) }}{{ fail "httpRoute.enabled: set httpRoute.parentRefs" }}{{ end -}}
+{{- include "kvorum.checkUrls" . -}}
 {{- include "kvorum.checkShards" . -}}
 {{- include "kvorum.checkOverrides" . -}}
 {{- include "kvorum.checkMemory" . -}}
@@ -128,6 +129,7 @@ and the process itself. With default buffers that is 448Mi. A smaller store may 
 {{/* Refuses settings in `config` that the chart sets too: the chart would silently override them. */}}
 {{- define "kvorum.checkConfig" -}}
 {{- $taken := merge (include "kvorum.settings" . | fromYaml) (include "kvorum.firstSettings" . | fromYaml) (dict "cluster" (dict "role" "") "peer" (dict "advertise" "") "resp" (dict "cluster_listen" "") "store" (dict "eviction_rules" "" "redeliver_pops" "")) -}}
+{{- $_ := set $taken "backup" (dict "url" "" "interval_s" "" "keep" "" "keep_days" "") -}}
 {{- range $section, $keys := .Values.config -}}
 {{- range $key, $_ := $keys -}}
 {{- if hasKey (get $taken $section | default dict) $key -}}

@@ -100,6 +100,7 @@ spec:
               valueFrom: {configMapKeyRef: {name: {{ include "kvorum.shardName" $root }}, key: redeliver-pops, optional: true}}
             {{- include "kvorum.undoCommandVariable" $root | nindent 12 }}
             {{- include "kvorum.undoWindow" $root | nindent 12 }}
+            {{- include "kvorum.bucketVariables" $root | nindent 12 }}
             {{- if $hasUsers }}
             - {name: KVORUM_USERS_DIR, value: /secrets/users}
             {{- end }}
@@ -116,7 +117,7 @@ spec:
             {{- with $root.Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
-          {{- with $root.Values.extraEnvFrom }}
+          {{- with include "kvorum.variableSources" $root | fromJsonArray }}
           envFrom: {{ toJson . }}
           {{- end }}
           ports:

@@ -37,7 +37,7 @@ spec:
 {{- end }}
 
 {{- define "kvorum.backupChecksum" -}}
-{{ omit .Values.backup "schedule" "timeZone" | toJson | sha256sum }}
+{{ omit .Values.backup "schedule" "timeZone" "url" "intervalSeconds" "existingSecret" "retention" | toJson | sha256sum }}
 {{- end }}
 
 {{/*

@@ -44,7 +44,7 @@ is repeated, because the nodes may still be starting. A restore brings the rules
 {{- range $at, $args := include "kvorum.placementCommands" . | fromJsonArray }}
 {{- $steps = append $steps (dict "name" (print "place-" $at) "args" $args "env" (list $wait)) }}
 {{- end }}
-{{- if and $steps (include "kvorum.isRunning" .) (not (and .Values.restore.enabled .Release.IsInstall)) }}
+{{- if and $steps (include "kvorum.isRunning" .) (not (include "kvorum.skipsResharding" .)) }}
 {{- $offline := not (include "kvorum.hasCluster" .) }}
 apiVersion: batch/v1
 kind: Job

@@ -9,7 +9,7 @@ A job is immutable. Helm deletes the previous one, but `helm template | kubectl 
 and a finished job expires.
 */}}
 {{- define "kvorum.settingsJob" }}
-{{- if and .Values.settingsJob.enabled (include "kvorum.isRunning" .) (not (and .Values.restore.enabled .Release.IsInstall)) }}
+{{- if and .Values.settingsJob.enabled (include "kvorum.isRunning" .) (not (include "kvorum.mayRestore" .)) }}
 {{- $pod := include "kvorum.jobPod" (list . "settings") | fromYaml }}
 {{- $offline := not (include "kvorum.hasCluster" .) }}
 {{- $args := list "cluster" "settings" (print "--max-bytes=" (include "kvorum.bytes" .Values.store.maxBytes)) }}

@@ -91,7 +91,7 @@ shards are left to the operator: nobody can log in before shard 0 is readmitted.
 */}}
 {{- define "kvorum.shardsJob" }}
 {{- $shards := include "kvorum.shards" . | int }}
-{{- if and (gt $shards 1) (include "kvorum.isRunning" .) (not (and .Values.restore.enabled .Release.IsInstall)) }}
+{{- if and (gt $shards 1) (include "kvorum.isRunning" .) (not (include "kvorum.skipsResharding" .)) }}
 {{- $offline := not (include "kvorum.hasCluster" .) }}
 {{- $steps := list }}
 {{- if .Values.resharding | default dict | dig "rebalance" true }}

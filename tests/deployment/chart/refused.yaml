@@ -51,3 +51,6 @@
 - {values: {auth: {users: {admin: {existingSecret: a}}}}, says: "auth.users.admin is the admin"}
 - {values: {auth: {enabled: false, users: {app: {}}}}, says: "auth.users: set auth.enabled=true"}
 - {values: {auth: {existingSecret: "", password: short}}, says: "/auth/password"}
+- {values: {backup: {url: bucket/prefix}}, says: "backup.url: set s3://BUCKET/PREFIX"}
+- {values: {backup: {intervalSeconds: 0}}, says: "/backup/intervalSeconds"}
+- {values: {config: {backup: {url: "s3://bucket"}}}, says: "config.backup.url: the chart sets this itself"}

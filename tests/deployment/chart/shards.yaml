@@ -14,4 +14,4 @@ tls:
   peer: {enabled: true}
   clients: {enabled: true}
 metrics: {enabled: true}
-backup: {enabled: true}
+backup: {enabled: true, url: "s3://bucket/prefix", existingSecret: bucket}

@@ -1,0 +1,6 @@
+# backups.py creates the network, because its bucket must outlast `docker compose down`.
+
+networks:
+  default:
+    name: ${COMPOSE_PROJECT_NAME}
+    external: true
