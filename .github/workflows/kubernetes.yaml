@@ -49,5 +49,9 @@ jobs:
           kind=$(go env GOPATH)/bin/kind
           "$kind" create cluster --image "$NODE" --config tests/kubernetes/kind.yaml --wait 5m
           "$kind" load docker-image kvorum:test kvorum:second
+      - name: Install micromamba
+        run: |
+          curl --fail --silent --show-error --location https://micro.mamba.pm/api/micromamba/linux-64/2.9.0 |
+            sudo tar -xj -C /usr/local bin/micromamba
       - name: Run the tests
         run: KUBECONFIG=$HOME/.kube/config tests/kubernetes/run all
