@@ -12,7 +12,7 @@ use hyper_util::client::legacy::{Client, connect};
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use object_store::client::{
     HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody, HttpResponse,
-    HttpService,
+    HttpResponseBody, HttpService,
 };
 use object_store::{ClientConfigKey, ClientOptions};
 use rustls::{ClientConfig, RootCertStore};
@@ -23,6 +23,9 @@ use crate::disk::Real;
 
 /// A response is a range of a file, or a page of a listing.
 const MAX_RESPONSE_BYTES: usize = 8 << 20;
+
+/// The allocator reuses small buffers at once, and keeps large ones for a while.
+const MAX_BUFFER_BYTES: usize = 32 << 10;
 
 /// S3 closes an idle connection after about 20 s.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -58,6 +61,7 @@ impl Transport {
         Ok(client
             .pool_timer(TokioTimer::new())
             .pool_idle_timeout(IDLE_TIMEOUT)
+            .http1_max_buf_size(MAX_BUFFER_BYTES)
             .build(connector.enable_http1().build()))
     }
 }
@@ -87,9 +91,12 @@ impl HttpService for Endpoint {
             let (head, body) =
                 response.map_err(|error| failed(HttpErrorKind::Request, &cause(&error)))?.into_parts();
             let body = Limited::new(body, MAX_RESPONSE_BYTES).collect().await;
-            let body = body.map_err(|error| failed(HttpErrorKind::Interrupted, &cause(&*error)))?.to_bytes();
-            let body = if head.status.is_success() { body } else { error_code(&head, &body).into() };
-            Ok(HttpResponse::from_parts(head, body.into()))
+            let body = body.map_err(|error| failed(HttpErrorKind::Interrupted, &cause(&*error)))?;
+            let body = match head.status.is_success() {
+                true => HttpResponseBody::new(body.map_err(|never| match never {})),
+                false => error_code(&head, &body.to_bytes()).into(),
+            };
+            Ok(HttpResponse::from_parts(head, body))
         };
         let limit = self.transport.timeout;
         let response = timeout(limit, exchange).await;
@@ -110,5 +117,5 @@ fn error_code(head: &Parts, body: &[u8]) -> String {
 
 /// The innermost error. The outer ones hold URLs.
 pub(super) fn cause(error: &dyn std::error::Error) -> String {
-    error.source().map_or_else(|| error.to_string(), |source| cause(source))
+    error.source().map_or_else(|| error.to_string(), cause)
 }
