@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Time and memory of a scheduled backup to SeaweedFS on loopback, and of a restore: backups.py KVORUM [MEGABYTES...]
 
-Values are 1,000 random bytes. Each figure is the median of three runs. `weed` must be in PATH.
+Values are 1,000 random bytes. Times are medians of three runs. `weed` must be in PATH.
 """
 
 import json

@@ -45,9 +45,10 @@ fn list(location: &Location, backup: &Backup) -> Result<Exit, Failure> {
         output::notice(&format!("{location} has no backups"));
         return Ok(Exit::Done);
     }
-    let row = |(name, bytes): &(Name, u64)| {
-        [url(name), output::time(name.time().0), shown(&json!(bytes), Unit::Bytes)]
+    let size = |bytes: u64| {
+        if output::is_terminal() { shown(&json!(bytes), Unit::Bytes) } else { bytes.to_string() }
     };
+    let row = |(name, bytes): &(Name, u64)| [url(name), output::time(name.time().0), size(*bytes)];
     Table::new(["FILE", "TIME", "SIZE"]).rows(&backups.iter().map(row).collect::<Vec<_>>())
 }
 
