@@ -52,6 +52,11 @@ impl Fields {
         self.0.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_slice())
     }
 
+    /// The values of a repeated field.
+    pub(super) fn all(&self, name: &str) -> impl Iterator<Item = Vec<u8>> {
+        self.0.iter().filter(move |(known, _)| known == name).map(|(_, value)| value.clone())
+    }
+
     /// The value of a field that is text.
     pub(super) fn text(&self, name: &str) -> Option<&str> {
         self.bytes(name).and_then(|value| str::from_utf8(value).ok())

@@ -10,7 +10,7 @@ use super::health::{Health, Tone};
 use super::notice::Notice;
 use super::visit::Visit;
 use crate::model::Role;
-use crate::service::{Code, Error, UserView};
+use crate::service::{Code, Consistency, Error, UserView};
 
 /// Lets a page load from this server and send forms to it, nothing else.
 const POLICY: HeaderValue = HeaderValue::from_static(
@@ -57,6 +57,7 @@ pub(super) struct Frame {
     pub(super) user: Option<UserView>,
     /// Whether everybody may do everything without an account.
     pub(super) is_open: bool,
+    pub(super) lacks_leader: bool,
     section: Section,
 }
 
@@ -71,7 +72,17 @@ impl Frame {
             Err(_) => (Some(Health::starting()), None, false),
         };
         let theme = visit.theme.map(|theme| theme.name());
-        Frame { base: visit.base.clone(), theme, here: visit.here.clone(), health, user, is_open, section }
+        let lacks_leader = context.kv().is_ok() && context.consistency() == Consistency::Stale;
+        Frame {
+            lacks_leader,
+            base: visit.base.clone(),
+            theme,
+            here: visit.here.clone(),
+            health,
+            user,
+            is_open,
+            section,
+        }
     }
 
     pub(super) fn is_admin(&self) -> bool {
@@ -168,9 +179,9 @@ pub(super) async fn trouble(context: &Context, visit: &Visit, error: Error, has_
         false if is_passing => Retry::ByItself,
         _ => Retry::Never,
     };
-    // Not `of_write`: the write may have succeeded, and only the page about it failed.
-    let notice = Notice::of(&error);
     let frame = Frame::new(context, visit, Section::Elsewhere).await;
+    // Not `of_write`: the write may have succeeded, and only the page about it failed.
+    let notice = Notice::of(if is_passing && frame.lacks_leader { &Error::NoLeader } else { &error });
     page_with(Some(error), &Trouble { frame, notice, retry })
 }
 

@@ -1,4 +1,6 @@
-//! The health line on every page: the node that serves it, its shard and leader, and whether a node can fail now.
+//! The health line on every page: the leader, and whether a node can fail now.
+//!
+//! Behind a proxy each request may reach another node, so the line names its node only if that knows no leader.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -40,7 +42,7 @@ pub(super) struct Health {
     pub(super) tone: Tone,
     /// Says whether the cluster can lose a node.
     pub(super) headline: String,
-    /// Names the serving node and the leader.
+    /// Names the leader.
     pub(super) detail: String,
 }
 
@@ -54,14 +56,12 @@ impl Health {
     fn of(view: &ClusterView) -> Health {
         let names = Names::of(&view.cluster);
         let (own, leader) = (view.node.node, view.node.leader);
-        let serves = names.of_node(own);
         let detail = match leader {
-            Some(leader) if leader == own => format!("This node: {serves} (leader)"),
-            Some(leader) => format!("This node: {serves} · Leader: {}", names.of_node(leader)),
-            None => format!("This node: {serves}"),
+            Some(leader) => format!("Leader: {}", names.of_node(leader)),
+            None => format!("as seen by {}", names.of_node(own)),
         };
         let (tone, headline) = match (leader, Quorum::of(&view.cluster)) {
-            (None, _) => (Tone::Bad, "No leader: writes are blocked".to_owned()),
+            (None, _) => (Tone::Bad, "No leader: no reads or writes".to_owned()),
             (Some(_), None) => (Tone::Warning, "The leader does not respond".to_owned()),
             (Some(_), Some(Quorum { voters: 1, able: 1 })) => {
                 (Tone::Good, "Single node, no replicas".to_owned())
@@ -171,7 +171,7 @@ impl Pulse {
             _ => {
                 let names = last.as_ref().map(|seen| seen.names.clone()).unwrap_or_default();
                 let own = kv.stats(&Principal::Node).map(|stats| names.of_node(stats.node.node));
-                let detail = own.map_or_else(|_| String::new(), |own| format!("This node: {own}"));
+                let detail = own.map_or_else(|_| String::new(), |own| format!("as seen by {own}"));
                 let headline = "The leader does not respond".to_owned();
                 (Health { tone: Tone::Warning, headline, detail }, names)
             }

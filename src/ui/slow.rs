@@ -6,13 +6,11 @@ use poem::Response;
 use super::context::Context;
 use super::fields::key_link;
 use super::frame::{Frame, Section, page};
+use super::stats::{Roster, View};
 use super::visit::Visit;
-use super::words::{Moment, excerpt, size};
-use crate::model::Key;
-use crate::service::{Error, Slow, SlowDetails};
-
-/// Most requests on the page.
-const ROWS: usize = 100;
+use super::words::{Moment, excerpt, number, size};
+use crate::model::{Database, Timestamp};
+use crate::service::{Error, HistoryEntry};
 
 /// Shown bytes of a key.
 const KEY_BYTES: usize = 120;
@@ -26,11 +24,13 @@ struct SlowPage {
     limit_ms: u128,
     /// Whether the visitor may see keys and clients.
     has_details: bool,
+    absent: String,
     rows: Vec<Row>,
 }
 
 struct Row {
     at: Moment,
+    node: String,
     operation: String,
     /// The first key, and the address of its page.
     key: Option<(String, String)>,
@@ -38,33 +38,35 @@ struct Row {
     address: String,
     took: String,
     /// Its share of the longest duration, in percent.
-    share: u128,
+    share: u64,
     size: String,
 }
 
-/// Shows the newest slow requests.
+/// Shows the newest slow requests of all nodes.
 pub(super) async fn show(context: &Context, visit: &Visit) -> Result<Response, Error> {
-    let (kv, now) = (context.kv()?, context.gate.measure()?.at);
-    let slow = kv.detailed_slow(&visit.principal, ROWS).await?;
-    let longest = slow.iter().map(|(slow, _)| slow.duration).max().unwrap_or_default().as_micros().max(1);
-    let row = |(slow, details): (Slow, Option<SlowDetails>)| {
-        let SlowDetails { key, user, address } = details.unwrap_or_default();
-        let named = |key: Key| (excerpt(key.as_bytes(), KEY_BYTES), key_link(key.database(), key.as_bytes()));
+    let (stats, has_details) = context.gate.cluster_slow(&visit.principal).await?;
+    let roster = Roster::new(context, View::new(visit)).await?;
+    let longest_us = stats.log.iter().map(|(_, entry)| entry.duration_us).max().unwrap_or(0).max(1);
+    let row = |(member, entry): (_, HistoryEntry)| {
+        let database = Database::new(u64::from(entry.database)).ok().filter(|_| !entry.target.is_empty());
         Row {
-            key: key.map(named),
-            user: user.unwrap_or_default(),
-            address: address.map(|address| address.to_string()).unwrap_or_default(),
-            at: Moment::new(slow.at, now),
-            took: format!("{:.0} ms", slow.duration.as_secs_f64() * 1_000.0),
-            share: slow.duration.as_micros() * 100 / longest,
-            size: if slow.bytes == 0 { String::new() } else { size(slow.bytes) },
-            operation: slow.operation.replace('|', " ").to_uppercase(),
+            at: Moment::new(Timestamp(entry.at_ms), stats.now),
+            node: roster.name(member),
+            operation: entry.action.replace('|', " ").to_uppercase(),
+            key: database
+                .map(|database| (excerpt(&entry.target, KEY_BYTES), key_link(database, &entry.target))),
+            user: entry.user,
+            address: entry.address,
+            took: format!("{} ms", number(entry.duration_us / 1_000)),
+            share: entry.duration_us * 100 / longest_us,
+            size: if entry.value_bytes == 0 { String::new() } else { size(entry.value_bytes) },
         }
     };
     Ok(page(&SlowPage {
         frame: Frame::new(context, visit, Section::Slow).await,
-        limit_ms: kv.slow_limit().as_millis(),
-        has_details: slow.iter().any(|(_, details)| details.is_some()),
-        rows: slow.into_iter().map(row).collect(),
+        limit_ms: context.kv()?.slow_limit().as_millis(),
+        has_details,
+        absent: roster.absent(&stats),
+        rows: stats.log.into_iter().map(row).collect(),
     }))
 }

@@ -51,8 +51,8 @@ def _wait(condition):
 
 
 def _leads(name):
-    """Matches a health line that names this leader. The line differs on the leader's own pages."""
-    return re.compile(f"Leader: {re.escape(name)}$|{re.escape(name)} \\(leader\\)")
+    """Matches a health line that names this leader."""
+    return re.compile(f"Leader: {re.escape(name)}$")
 
 
 def _sessions(cluster):
@@ -121,7 +121,7 @@ def keys_update_live(pages, cluster):
     page, held = pages.open("/slow"), []
     page.route("**/live?*after=*", lambda route: held.append(route), times=1)
     page.goto(cluster.url(0) + "/keys?prefix=live:&key=live:a")
-    value, names = page.get_by_label("Value", exact=True), page.locator(".rows tbody a")
+    value, names = page.get_by_label("Value", exact=True), page.locator(".rows .key a")
     version, warning = page.locator(".facts b").last, page.locator("#outdated")
     # This change falls between the page and its stream.
     cluster.put("live:a", "two")
@@ -467,8 +467,8 @@ def pages_follow_one_another(pages, cluster):
     for number in range(120):
         cluster.put(f"many:{number:03}", "x")
     cluster.put("%3Cimg%20src=x%20onerror=alert(1)%3E", "</textarea><script>alert(1)</script>")
-    page = pages.open("/keys?prefix=many:")
-    names = page.locator(".rows tbody a")
+    page = pages.open("/keys?prefix=many:&type=string")
+    names = page.locator(".rows .key a")
     seen = set()
     for _ in range(2):
         shown = names.all_inner_texts()
@@ -487,6 +487,78 @@ def pages_follow_one_another(pages, cluster):
     expect(page.locator(".partial")).to_have_count(0)
     page.get_by_role("link", name="<img src=x onerror=alert(1)>").click()
     expect(page.get_by_label("Value", exact=True)).to_have_value("</textarea><script>alert(1)</script>")
+
+
+def _shop(cluster):
+    client = redis.Redis(port=cluster.resp[0], host="127.0.0.1", socket_timeout=60)
+    for prefix, count, length in (("cache:page:", 900, 400), ("cache:product:", 2_400, 90), ("cart:", 310, 220), ("rate:", 1_150, 2)):
+        client.mset({f"{prefix}{number}": "v" * length for number in range(count)})
+
+
+def the_tree_unfolds(pages, cluster):
+    """Folders open by keyboard and mouse, stay open beside a key, and follow changes."""
+    _shop(cluster)
+    _sessions(cluster)
+    page = pages.open()
+    folders = page.locator(".folder a")
+    expect(folders).to_have_text(["cache: 3,300 keys", "cart: 310 keys", "rate: 1,150 keys", "session: 8 keys"])
+    expect(page.locator("#detail")).to_be_hidden()
+    folders.first.press("Enter")
+    expect(folders.nth(1)).to_have_text("cache:page: 900 keys")
+    expect(folders.first).to_be_focused()
+    folders.last.click()
+    expect(folders.last).to_have_attribute("aria-expanded", "true")
+    _inspect(page, "tree")
+    page.get_by_role("link", name="session:3").click()
+    expect(page.locator("#detail-title")).to_have_text("session:3")
+    cluster.put("cache:page:new", "v")
+    expect(folders.nth(1)).to_have_text("cache:page: 901 keys")
+    folders.nth(1).click()
+    page.get_by_role("link", name="851 more").click()
+    expect(page.get_by_role("searchbox")).to_have_value("cache:page:")
+    page.get_by_role("link", name="First", exact=True).click()
+    expect(page.locator(".key a").first).to_have_text("cache:page:0")
+
+
+def any_node_describes_the_cluster(pages, cluster):
+    """Audit and Slow log cover all nodes, and pages explain a lost quorum."""
+    pages.expected = ["status of 503"]
+    page = pages.open("/register", width=1366)
+    _register(page)
+    expect(page.get_by_role("link", name="ada")).to_be_visible()
+    assert page.locator("header").bounding_box()["height"] < 60, "the header has one row"
+    names = [f"127.0.0.1:{port}" for port in cluster.peers]
+    for node in range(3):
+        client = redis.Redis(port=cluster.resp[node], host="127.0.0.1", username="ada", password=PASSWORD)
+        client.execute_command("ACL", "SETUSER", f"user{node}", "on", f">{PASSWORD}", "~*", "+@read")
+        client.eval("for n = 1, 2000000 do end", 1, f"slow{node}")
+    for path, text in (("/slow", "slow"), ("/audit", "user")):
+        page.goto(cluster.url(0) + path)
+        for node, name in enumerate(names):
+            expect(page.locator("tbody tr", has_text=f"{text}{node}").first).to_contain_text(name)
+        _inspect(page, f"all-{text}")
+    page.goto(cluster.url(0) + "/docs")
+    page.locator(".auth-wrapper .authorize").click()
+    expect(page.locator(".modal-ux input")).to_have_count(1)
+    expect(page.locator(".modal-ux").get_by_role("link", name="log in")).to_have_attribute("href", cluster.url(0) + "/login")
+
+    for node in (1, 2):
+        cluster.kill(node)
+    page.goto(cluster.url(0) + "/slow")
+    expect(page.locator(".notice")).to_contain_text(names[1])
+    page.goto(cluster.url(0) + "/cluster")
+    expect(page.locator(".health")).to_contain_text("no reads or writes", timeout=20_000)
+    expect(page.locator("#nodes .acts *")).to_have_count(0)
+    _inspect(page, "no-quorum")
+    _wait(lambda: page.goto(cluster.url(0) + "/keys").status == 503)
+    login = pages.open("/login")
+    for shown in (page, login):
+        expect(shown.locator("main")).to_contain_text(re.compile("quorum is lost.*kvorum cluster status.*KvorumNoLeader", re.DOTALL))
+    login.get_by_text("First login").click()
+    _inspect(login, "login")
+
+
+the_tree_unfolds.settings = the_console_helps.settings
 
 
 def without_scripts(pages, cluster):
@@ -528,7 +600,7 @@ def a_leader_dies(pages, cluster):
     cluster.kill(leader)
     health = page.locator(".health")
     expect(health).to_contain_text("2 of 3 nodes · none can fail")
-    expect(health).to_contain_text(re.compile("Leader: |\\(leader\\)"))
+    expect(health).to_contain_text("Leader: ")
     expect(health).not_to_contain_text(_leads(name))
     expect(page.locator(".plot .mark").first).to_be_attached()
     line = page.locator(".plot .line").first
@@ -547,25 +619,32 @@ def stats_cover_the_cluster(pages, cluster):
     def tile(title):
         return page.locator(".tile", has=page.get_by_role("heading", name=title, exact=True))
 
-    for title, value in (("Operations", "40"), ("Hits", "38"), ("Expirations", "1"), ("Evictions", "0"), ("Keys", "1")):
+    for title, total in (("Operations", "40"), ("Hit ratio", "38 hits"), ("Expirations", "1"), ("Evictions", "0")):
+        expect(tile(title).locator(".note")).to_have_text(f"{total} in all")
+    for title, value in (("Hit ratio", "100.0 %"), ("Errors", "0"), ("Keys", "1")):
         expect(tile(title).locator(".figure")).to_have_text(value)
-    for title in ("Operations", "Hits", "Evictions", "Expirations", "WAL size", "Uptime"):
+    for title in ("Operations", "Hit ratio", "Evictions", "Expirations", "WAL size", "Uptime"):
         expect(tile(title)).to_be_in_viewport(ratio=1)
     expect(page.locator("#unresponsive")).to_be_hidden()
     names = [f"127.0.0.1:{port}" for port in cluster.peers]
     page.get_by_role("link", name=names[2]).click()
-    expect(tile("Hits").locator(".figure")).to_have_text("8")
+    expect(tile("Hit ratio").locator(".note")).to_have_text("8 hits in all")
     cluster.ask(1, "GET", "/v1/kv/k")
     cluster.ask(2, "GET", "/v1/kv/k")
-    expect(tile("Hits").locator(".figure")).to_have_text("9")
+    expect(tile("Hit ratio").locator(".note")).to_have_text("9 hits in all")
     page.get_by_role("link", name="All nodes").click()
-    expect(tile("Hits").locator(".figure")).to_have_text("40")
+    expect(tile("Hit ratio").locator(".note")).to_have_text("40 hits in all")
     cluster.processes[1].send_signal(signal.SIGSTOP)
     expect(page.locator("#unresponsive")).to_contain_text(f"{names[1]} does not respond")
-    expect(tile("Hits").locator(".figure")).to_have_text("9")
+    expect(tile("Hit ratio").locator(".note")).to_have_text("9 hits in all")
     expect(pages.open("/stats", java_script_enabled=False).locator("#unresponsive")).to_contain_text(names[1])
     cluster.processes[1].send_signal(signal.SIGCONT)
     expect(page.locator("#unresponsive")).to_be_hidden()
+    clients = [redis.Redis(port=cluster.resp[number % 3], host="127.0.0.1", single_connection_client=True) for number in range(30)]
+    expect(tile("Clients").locator(".figure")).to_have_text(re.compile(r"^[34]\d$"))
+    clients[0].config_set("maxmemory-policy", "noeviction", "maxmemory", "1mb")
+    assert [cluster.ask(2, "PUT", f"/v1/kv/large{number}", b"v" * 600_000)[0] for number in range(2)] == [201, 507]
+    expect(tile("Errors").locator(".figure")).to_have_text("1")
 
 
 def memory_is_analyzed(pages, cluster):
@@ -595,7 +674,7 @@ def memory_is_analyzed(pages, cluster):
     page.locator("#by-largest").get_by_role("link").click()
     expect(page.locator("#detail-title")).to_have_text("user:7:<img src=x>")
 
-    names = page.locator(".rows tbody a")
+    names = page.locator(".rows .key a")
     page.get_by_role("searchbox").fill("*:7*x>")
     page.get_by_role("button", name="Search").click()
     expect(names).to_have_text(["user:7:<img src=x>"])
@@ -753,11 +832,7 @@ def pages_are_light_and_strict(pages, cluster):
 def pictures(pages, cluster):
     """The pictures of the README: a key, and the figures after two minutes of a gentle load with a change of leader."""
     PICTURES.mkdir(exist_ok=True)
-    _sessions(cluster)
-    _collections(cluster)
-    page = pages.open("/keys?key=user:1", width=1200, height=720)
-    page.screenshot(path=PICTURES / "keys.png")
-    page = pages.open("/stats", width=1200, height=662)
+    page = pages.open("/stats", width=1200, height=700)
     urls = ",".join(cluster.url(node) for node in range(3))
     load = f"{os.environ['KVORUM_BIN']} bench --url {urls} --duration 1m --rate 150 --connections 6 --mix get=70,set=25,del=5 --keys 5000 --value-size 64-1024 --ttl 40s --zipf 0.8 --max-outage 1m"
     subprocess.run(load.split(), stdout=subprocess.DEVNULL, check=True)
@@ -766,6 +841,12 @@ def pictures(pages, cluster):
     subprocess.run(load.split(), stdout=subprocess.DEVNULL, check=True)
     expect(page.locator(".plot .mark")).to_have_count(8)
     page.screenshot(path=PICTURES / "stats.png")
+    redis.Redis(port=cluster.resp[0], host="127.0.0.1").flushall()
+    _sessions(cluster)
+    _collections(cluster)
+    _shop(cluster)
+    page = pages.open("/keys?opened=cache:&key=user:1", width=1200, height=720)
+    page.screenshot(path=PICTURES / "keys.png")
 
 
 pictures.settings = {"store.max_bytes": "2MiB"}

@@ -218,7 +218,7 @@ fn stats_metrics_and_pages_show_the_shards() {
     let cursor = first.get("/v1/kv?limit=50").json()["cursor"].as_str().expect("a cursor").to_owned();
     run(&first, &["shard", "rebalance"], 0);
     let keys = page(&first, &format!("/keys?from={cursor}"));
-    assert_has(&keys, &["Keys have moved between shards", "50 keys on this page", "keys in shard 0"]);
+    assert_has(&keys, &["Keys have moved between shards", "200 keys · ", "keys in shard 0"]);
     assert_has(&page(&second, "/cluster"), &["Shard 0", "Shard 1", "Nodes of shard 1"]);
 
     let bytes: u64 = column(&second, "bytes").iter().sum();

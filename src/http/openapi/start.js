@@ -2,6 +2,15 @@
     const base = location.pathname.slice(0, -"/docs".length);
     if (base) spec.servers = [{ url: location.origin + base }];
 
+    // A page cannot set the session cookie, so Authorize offers only the token.
+    delete spec.components.securitySchemes.session;
+    for (const holder of [spec, ...Object.values(spec.paths).flatMap(Object.values)]) {
+        holder.security &&= holder.security.filter((choice) => !choice.session);
+    }
+    const login = `[log in to the dashboard](${location.origin}${base}/login)`;
+    spec.info.description += `To try requests here, ${login} or choose Authorize.`;
+    spec.components.securitySchemes.token.description += ` You need none if you ${login}.`;
+
     // The page offers the first media type, and shows bytes only as a file. The document itself keeps bytes first,
     // because generated clients take the first type.
     const prefer = (holder, start) => {

@@ -1,6 +1,7 @@
 //! The entry for front-ends and for other shards. It exists before the service does, so that listeners can respond early.
 
 mod bodies;
+mod logs;
 mod phase;
 mod shards;
 mod startup;

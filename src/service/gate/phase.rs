@@ -41,7 +41,7 @@ pub struct Gate {
     dismissal: Arc<Notify>,
     memory: MemoryBudget,
     login_memory: MemoryBudget,
-    traffic: Mutex<Vec<Arc<Traffic>>>,
+    pub(super) traffic: Mutex<Vec<Arc<Traffic>>>,
     certificates: Mutex<Vec<(&'static str, ReadExpiry)>>,
     info: OnceLock<InfoSource>,
     since: Instant,

@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use super::phase::Gate;
 use crate::history::{Durations, FIGURES, Sample};
 use crate::model::{Level, NodeId, Principal, Shard, ShardId, Timestamp};
-use crate::raft::message::{ShardCall, ShardStats};
+use crate::raft::message::{HistoryEntry, ShardCall, ShardStats};
 use crate::raft::{StatsReply, StatsRequest, StatsSample};
 use crate::service::context::Context;
 use crate::service::error::Error;
@@ -48,7 +48,7 @@ impl StatsScope {
 }
 
 /// The samples of the members that were asked.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct ClusterStats {
     pub(crate) now: Timestamp,
     /// Members that sent no samples.
@@ -57,6 +57,11 @@ pub(crate) struct ClusterStats {
     pub(crate) missing: Vec<(ShardId, Error)>,
     /// The keys with a TTL.
     pub(crate) expiring: u64,
+    pub(crate) clients: u64,
+    /// Commands that the members could not serve since their start.
+    pub(crate) errors: u64,
+    /// The requested entries, each with its member.
+    pub(crate) log: Vec<((ShardId, NodeId), HistoryEntry)>,
     request: StatsRequest,
     /// Oldest first; the last is the current one.
     samples: BTreeMap<(ShardId, NodeId), Vec<Sample>>,
@@ -64,8 +69,7 @@ pub(crate) struct ClusterStats {
 
 impl ClusterStats {
     fn new(now: Timestamp, request: StatsRequest) -> ClusterStats {
-        let (unresponsive, missing, expiring, samples) = Default::default();
-        ClusterStats { now, unresponsive, missing, expiring, request, samples }
+        ClusterStats { now, request, ..ClusterStats::default() }
     }
 
     /// Adds the members of a shard, or `only` one of them.
@@ -78,7 +82,11 @@ impl ClusterStats {
         for (node, reply) in stats.members.iter().filter(|(node, _)| only.is_none_or(|only| only.0 == **node))
         {
             let samples = reply.samples.iter().map(decode).collect::<Option<Vec<_>>>().unwrap_or_default();
-            if samples.is_empty() {
+            self.clients += reply.clients;
+            self.errors += reply.errors;
+            self.log.extend(reply.log.iter().map(|entry| ((shard, NodeId(*node)), entry.clone())));
+            let wants_log = self.request.wants_slow || self.request.audit_before.is_some();
+            if samples.is_empty() || wants_log && !reply.has_log {
                 self.unresponsive.push((shard, NodeId(*node)));
             } else {
                 self.samples.insert((shard, NodeId(*node)), samples);
@@ -151,10 +159,21 @@ impl Gate {
         span_s: u64,
         step_s: u64,
     ) -> Result<ClusterStats, Error> {
+        self.kv()?.knows(principal)?;
+        self.gather_stats(
+            scope,
+            StatsRequest { span_ms: span_s * 1_000, step_ms: step_s * 1_000, ..StatsRequest::default() },
+        )
+        .await
+    }
+
+    pub(super) async fn gather_stats(
+        &self,
+        scope: StatsScope,
+        request: StatsRequest,
+    ) -> Result<ClusterStats, Error> {
         let kv = self.kv()?;
-        kv.knows(principal)?;
         let now = kv.past().ok_or(NO_HISTORY)?.now();
-        let request = StatsRequest { span_ms: span_s * 1_000, step_ms: step_s * 1_000 };
         let (mut stats, own) = (ClusterStats::new(now, request), kv.shards.shard_id());
         let wanted = scope.shard_or(own);
         let Some(map) = kv.shards.known().filter(|_| wanted != Some(own)) else {
@@ -183,7 +202,15 @@ impl Gate {
             let since = Timestamp(current.at.0.saturating_sub(request.span_ms));
             stored = past.samples(since).await.unwrap_or_default();
         }
-        Ok(reply(request, stored, current))
+        let log = self.kv()?.past().ok_or(NO_HISTORY)?.entries(request).await;
+        let traffic = self.traffic.lock();
+        Ok(StatsReply {
+            clients: traffic.iter().map(|traffic| traffic.connections()).sum(),
+            errors: traffic.iter().map(|traffic| traffic.server_errors()).sum(),
+            has_log: log.is_some(),
+            log: log.unwrap_or_default(),
+            ..reply(request, stored, current)
+        })
     }
 }
 
@@ -220,7 +247,7 @@ fn reply(request: StatsRequest, mut samples: Vec<Sample>, current: Sample) -> St
         age_ms: current.at.millis_since(sample.at),
         encoded: sample.encode(),
     };
-    StatsReply { samples: first.iter().chain(kept).map(encode).collect() }
+    StatsReply { samples: first.iter().chain(kept).map(encode).collect(), ..StatsReply::default() }
 }
 
 /// The step of a sample, counted back from `now`.
@@ -286,7 +313,8 @@ mod tests {
     use super::*;
 
     const NOW: Timestamp = Timestamp(1_000_000);
-    const REQUEST: StatsRequest = StatsRequest { span_ms: 60_000, step_ms: 10_000 };
+    const REQUEST: StatsRequest =
+        StatsRequest { span_ms: 60_000, step_ms: 10_000, audit_before: None, wants_slow: false };
 
     fn sample(at: u64, figures: &[(&str, u64)]) -> Sample {
         let value = |name| figures.iter().find(|(given, _)| *given == name).map_or(0, |(_, value)| *value);

@@ -23,6 +23,17 @@ const OK: &str = "ok";
 /// The name of all commands without one of their own.
 const OTHER: &str = "other";
 
+/// The errors that are no fault of the client, as the alerts count them.
+const SERVER_ERRORS: [Code; 7] = [
+    Code::Internal,
+    Code::NoLeader,
+    Code::OutOfDisk,
+    Code::OutOfMemory,
+    Code::Overloaded,
+    Code::UnknownOutcome,
+    Code::Unavailable,
+];
+
 /// The commands and connections of one protocol.
 #[derive(Debug)]
 pub struct Traffic {
@@ -98,6 +109,20 @@ impl Traffic {
             let counts = command.durations.distribution().counts;
             durations.iter_mut().zip(counts).for_each(|(sum, count)| *sum += count);
         }
+    }
+
+    pub(crate) fn connections(&self) -> u64 {
+        self.connections.load(Ordering::Relaxed)
+    }
+
+    /// Requests without a command, such as pages and probes, do not count.
+    pub(crate) fn server_errors(&self) -> u64 {
+        let commands = self.commands.iter().filter(|command| command.name != OTHER);
+        commands
+            .flat_map(|command| {
+                SERVER_ERRORS.map(|code| command.failed[code as usize].load(Ordering::Relaxed))
+            })
+            .sum()
     }
 
     pub(crate) fn write(&self, sheet: &mut Sheet) {

@@ -95,7 +95,10 @@ function draw({ section, plot, unit, first, count, names }) {
   const [to, span] = [end(), length()];
   const points = known.points.filter(([at]) => at >= to - span);
   const lines = Array.from({ length: count }, (_, line) => first + line);
-  const top = Math.max(0, ...points.flatMap(([, values]) => lines.map((line) => values[line] ?? 0)));
+  const highest = (line) => Math.max(0, ...points.map(([, values]) => values[line] ?? 0));
+  // A distant limit would flatten the other line, so only the legend has it.
+  const drawn = lines.filter((line, at) => names[at] !== "limit" || highest(line) <= 2 * highest(first));
+  const top = Math.max(...drawn.map(highest));
   const [ceiling, step] = scale(top, unit);
   const x = (at) => LEFT + ((at - to + span) / span) * (width - LEFT - RIGHT);
   const y = (value) => HEIGHT - BOTTOM - (value / ceiling) * (HEIGHT - TOP - BOTTOM);
@@ -113,12 +116,13 @@ function draw({ section, plot, unit, first, count, names }) {
   let free = LEFT;
   for (const [at, text] of known.marks.filter(([at]) => at >= to - span)) {
     picture.append(element("line", { class: "mark", x1: x(at), x2: x(at), y1: TOP - 6, y2: HEIGHT - BOTTOM }));
-    if (x(at) < free) continue;
+    // The first chart has the labels.
+    if (first > 0 || x(at) < free) continue;
     const isLate = x(at) > width - 140;
     picture.append(element("text", { class: "tick", x: x(at) + (isLate ? -4 : 4), y: 11, "text-anchor": isLate ? "end" : "start" }, text));
     free = x(at) + 140;
   }
-  lines.forEach((line, at) => picture.append(element("path", { class: `line l${at}`, d: path(points, line, x, y) })));
+  drawn.forEach((line, at) => picture.append(element("path", { class: `line l${at}`, d: path(points, line, x, y) })));
   const point = cursor && nearest(cursor);
   if (point && point[0] >= to - span) {
     picture.append(element("line", { class: "cross", x1: x(point[0]), x2: x(point[0]), y1: TOP, y2: HEIGHT - BOTTOM }));

@@ -36,7 +36,7 @@ function replace(part, next) {
   part.querySelector("textarea")?.scrollTo(0, scroll);
   changed();
   if (!focus) return;
-  const name = (element) => element.getAttribute("aria-label") ?? element.textContent;
+  const name = (element) => element.dataset.folder ?? element.getAttribute("aria-label") ?? element.textContent;
   const twins = [...part.querySelectorAll(`${focus.tagName}:not(.hide)`)];
   twins.find((twin) => name(twin) === name(focus))?.focus({ preventScroll: true });
 }

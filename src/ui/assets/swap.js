@@ -37,6 +37,7 @@ function complain(...parts) {
 function focused() {
   const element = document.activeElement;
   if (element?.id) return `#${CSS.escape(element.id)}`;
+  if (element?.dataset.folder) return `[data-folder="${CSS.escape(element.dataset.folder)}"]`;
   const href = element?.getAttribute("href");
   return href ? `a[href="${CSS.escape(href)}"]` : null;
 }

@@ -11,7 +11,6 @@ pub(super) struct Member {
     pub(super) name: String,
     /// The address at which other members reach it.
     pub(super) address: String,
-    pub(super) is_own: bool,
     pub(super) role: &'static str,
     pub(super) tone: Tone,
     pub(super) state: &'static str,
@@ -42,7 +41,6 @@ fn shown(member: &MemberStatus, view: &ClusterView, names: &Names) -> Member {
         id: member.node.0,
         name: names.of_node(member.node),
         address: member.name.clone(),
-        is_own: member.node == view.node.node,
         role: match (leads, member.is_voter, member.is_learner_by_role) {
             (true, _, _) => "leader",
             (false, true, _) => "follower",

@@ -90,7 +90,7 @@ pub(super) async fn render(
             members: members(&view),
             shards: kv.resharding.several_shards().as_ref().map(Shards::new),
             rules: kv.resharding.known_shards().rules.iter().map(RuleRow::new).collect(),
-            is_told: view.cluster.is_of_leader,
+            is_told: view.cluster.is_of_leader && node.leader.is_some(),
             facts,
             settings,
             seen,

@@ -50,18 +50,44 @@ pub(super) struct Row {
     pub(super) is_open: bool,
 }
 
+/// A prefix of the tree.
+pub(super) struct FolderRow {
+    pub(super) name: String,
+    /// The address that opens or closes it.
+    pub(super) href: String,
+    pub(super) keys: String,
+    pub(super) size: String,
+    /// Its share of the size of the tree.
+    pub(super) percent: u64,
+    pub(super) is_open: bool,
+}
+
+pub(super) enum Line {
+    Key(Row),
+    Folder(FolderRow),
+    /// Leads to the rest of an open folder.
+    More {
+        text: String,
+        href: String,
+    },
+}
+
 /// A page of keys.
 pub(super) struct List {
-    pub(super) rows: Vec<Row>,
+    /// Each with its depth in the tree.
+    pub(super) rows: Vec<(usize, Line)>,
     /// The number of keys on the page.
     pub(super) summary: String,
     /// Whether other pages have more keys.
     pub(super) is_partial: bool,
     pub(super) read: Moment,
+    pub(super) first: Option<String>,
     pub(super) previous: Option<String>,
     pub(super) next: Option<String>,
     /// Whether time ran out before the page was full.
     pub(super) is_unfinished: bool,
+    /// The address that completes an unfinished tree.
+    pub(super) count_all: Option<String>,
     /// The share of the database that this page and the earlier ones have searched.
     pub(super) searched_percent: u8,
     /// Whether it follows changes.
@@ -104,14 +130,15 @@ impl List {
         Ok(List {
             summary: count(items.len() as u64, "key") + if has_others { " on this page" } else { "" },
             is_partial: has_others,
-            rows: items.into_iter().map(|item| row(item, now, place, open)).collect(),
+            rows: items.iter().map(|item| (0, Line::Key(Row::new(item, now, place, open)))).collect(),
+            first: None,
+            count_all: None,
             read: Moment::new(now, now),
             previous: place.previous().map(|place| place.list()),
             next: next.map(|cursor| place.next(cursor).list()),
             is_unfinished,
             searched_percent: percent,
-            is_live: scans
-                <= MAX_LIVE_SCANS + kv.resharding.several_shards().map_or(0, |all| all.shards.len()),
+            is_live: scans <= max_live_scans(kv),
         })
     }
 }
@@ -183,14 +210,24 @@ impl Reading<'_> {
     }
 }
 
-fn row((item, kind): (Item, Kind), now: Timestamp, place: &Place, open: Option<&Key>) -> Row {
-    Row {
-        name: beginning(&line(item.key.as_bytes()), SHOWN_LETTERS),
-        href: place.key(item.key.as_bytes()),
-        kind: kind.name(),
-        size: size(item.size),
-        version: number(item.version.0),
-        left: remaining(item.deadline, now).map(Left::new),
-        is_open: open == Some(&item.key),
+impl Row {
+    pub(super) fn new((item, kind): &(Item, Kind), now: Timestamp, place: &Place, open: Option<&Key>) -> Row {
+        Row {
+            name: shown_name(item.key.as_bytes()),
+            href: place.key(item.key.as_bytes()),
+            kind: kind.name(),
+            size: size(item.size),
+            version: number(item.version.0),
+            left: remaining(item.deadline, now).map(Left::new),
+            is_open: open == Some(&item.key),
+        }
     }
+}
+
+pub(super) fn shown_name(name: &[u8]) -> String {
+    beginning(&line(name), SHOWN_LETTERS)
+}
+
+pub(super) fn max_live_scans(kv: &Kv) -> usize {
+    MAX_LIVE_SCANS + kv.resharding.several_shards().map_or(0, |all| all.shards.len())
 }

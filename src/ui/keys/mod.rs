@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! Place   the browser's database and place in the list: every link and form carries it along
-//! List    a page of keys             Draft   a value as a person edits it: JSON, text or hexadecimal
+//! List    a page of tree or matches  Draft   a value as a person edits it: JSON, text or hexadecimal
 //! Detail  = Editor | Panel | Gone    Life    a time to live as a person enters it
 //! Editor  a string, or a new key     Panel   a collection
 //! ```
@@ -19,10 +19,12 @@ mod draft;
 mod editor;
 mod elements;
 mod json;
+mod level;
 mod list;
 mod place;
 mod save;
 mod show;
+mod tree;
 
 pub(super) use clear::{clear, count};
 pub(super) use commands::protecting;

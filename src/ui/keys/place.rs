@@ -7,6 +7,9 @@ use crate::ui::fields::{Fields, link_in};
 /// Most earlier pages that a link remembers.
 const TRAIL: usize = 20;
 
+/// Maximum number of opened folders that a link remembers, and of closed ones.
+const MAX_FOLDERS: usize = 8;
+
 /// The fields of the list's cursor in an address.
 const CURSOR: [&str; 2] = ["from", "trail"];
 
@@ -26,6 +29,16 @@ pub(super) struct Place {
     /// Its text is the field `prefix` of an address.
     pub(super) search: Search,
     pub(super) cursor: Cursor,
+    pub(super) tree: TreeState,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct TreeState {
+    pub(super) opened: Vec<Vec<u8>>,
+    pub(super) closed: Vec<Vec<u8>>,
+    /// The last entry of the previous page.
+    pub(super) after: Vec<u8>,
+    pub(super) counts_all: bool,
 }
 
 impl Cursor {
@@ -70,7 +83,13 @@ impl Place {
                 .ok_or_else(|| Error::InvalidArgument(format!("the type must be one of {}", names())))
         });
         let search = Search { text, kind: kind.transpose()? };
-        Ok(Place { database: query.database()?, search, cursor: Cursor::of(query, CURSOR) })
+        let tree = TreeState {
+            opened: query.all("opened").take(MAX_FOLDERS).collect(),
+            closed: query.all("closed").take(MAX_FOLDERS).collect(),
+            after: query.bytes("past").unwrap_or_default().to_owned(),
+            counts_all: query.bytes("whole").is_some(),
+        };
+        Ok(Place { database: query.database()?, search, tree, cursor: Cursor::of(query, CURSOR) })
     }
 
     /// The key of this name in the database.
@@ -85,7 +104,42 @@ impl Place {
 
     /// The first page of all keys with the prefix that every match has.
     pub(super) fn widened(&self) -> Place {
-        Place { search: Search { text: self.search.prefix().to_vec(), kind: None }, ..self.all() }
+        self.within(self.search.prefix())
+    }
+
+    pub(super) fn within(&self, prefix: &[u8]) -> Place {
+        Place { search: Search { text: prefix.to_vec(), kind: None }, ..self.all() }
+    }
+
+    /// A pattern or a type gets a plain list, which need not scan all keys.
+    pub(super) fn is_tree(&self) -> bool {
+        self.search.is_prefix() && self.cursor.from == 0
+    }
+
+    pub(super) fn is_all(&self) -> bool {
+        self.search == Search::default() && self.cursor.from == 0 && self.tree.after.is_empty()
+    }
+
+    /// The page of the tree behind this entry.
+    pub(super) fn after(&self, name: &[u8]) -> Place {
+        Place { tree: TreeState { after: name.to_vec(), ..self.tree.clone() }, ..self.clone() }
+    }
+
+    pub(super) fn counting_all(&self) -> Place {
+        Place { tree: TreeState { counts_all: true, ..self.tree.clone() }, ..self.clone() }
+    }
+
+    /// Opens or closes a folder. Beyond the maximum, the oldest choice outside its path is forgotten.
+    pub(super) fn with_folder(&self, name: &[u8], is_open: bool) -> Place {
+        let mut tree = self.tree.clone();
+        tree.opened.retain(|other| !other.starts_with(name));
+        tree.closed.retain(|other| other != name);
+        let chosen = if is_open { &mut tree.opened } else { &mut tree.closed };
+        if chosen.len() == MAX_FOLDERS {
+            chosen.remove(chosen.iter().position(|other| !name.starts_with(other)).unwrap_or(0));
+        }
+        chosen.push(name.to_vec());
+        Place { tree, ..self.clone() }
     }
 
     /// The first page of the same keys.
@@ -119,6 +173,10 @@ impl Place {
         let kind = self.search.kind.map_or("", Kind::name);
         let mut fields: Vec<(&str, &[u8])> = vec![("prefix", &self.search.text), ("type", kind.as_bytes())];
         fields.extend(cursor.iter().map(|(name, value)| (*name, value.as_bytes())));
+        fields.extend(self.tree.opened.iter().map(|name| ("opened", name.as_slice())));
+        fields.extend(self.tree.closed.iter().map(|name| ("closed", name.as_slice())));
+        fields.push(("past", &self.tree.after));
+        fields.push(("whole", if self.tree.counts_all { b"1" } else { b"" }));
         fields.extend(more);
         link_in(self.database, path, &fields)
     }

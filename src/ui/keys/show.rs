@@ -6,10 +6,11 @@ use poem::Response;
 use super::detail::Detail;
 use super::draft::{Draft, View};
 use super::editor::Editor;
-use super::list::{Choice, List};
+use super::list::{Choice, Line, List};
 use super::place::Place;
+use super::tree;
 use crate::model::{Database, Key, Kind};
-use crate::service::{Consistency, Error};
+use crate::service::{Consistency, Error, Kv, Requester};
 use crate::ui::context::Context;
 use crate::ui::frame::{Frame, Section, page_with};
 use crate::ui::health::Tone;
@@ -129,12 +130,12 @@ pub(super) async fn render(
     Beside { detail, open, is_open }: Beside,
 ) -> Result<Response, Error> {
     let (kv, consistency) = (context.kv()?, context.consistency());
-    let mut list = List::read(kv, &visit.caller, place, open.as_ref(), consistency).await;
+    let mut list = read_list(kv, &visit.caller, place, open.as_ref(), consistency).await;
     let has_moved = matches!(list, Err(Error::Conflict(_)));
     let is_restarted = has_moved && place.cursor.from > 0;
     let place = &if has_moved { place.first() } else { place.clone() };
     if has_moved {
-        list = List::read(kv, &visit.caller, place, open.as_ref(), consistency).await;
+        list = read_list(kv, &visit.caller, place, open.as_ref(), consistency).await;
     }
     let list = match list {
         // The keys of the other shards can still be opened.
@@ -166,8 +167,8 @@ pub(super) async fn render(
             prefix: String::from_utf8_lossy(&search.text).into_owned(),
             is_pattern: search.is_pattern(),
             kind: search.kind.map_or("", Kind::name),
-            is_later: place.cursor.from > 0,
-            is_empty: list.as_ref().is_ok_and(is_empty) && *place == place.all(),
+            is_later: place.cursor.from > 0 || !place.tree.after.is_empty(),
+            is_empty: list.as_ref().is_ok_and(is_empty) && place.is_all(),
             list,
             detail,
             is_open,
@@ -181,4 +182,17 @@ pub(super) async fn render(
             source,
         },
     ))
+}
+
+async fn read_list(
+    kv: &Kv,
+    caller: &Requester,
+    place: &Place,
+    open: Option<&Key>,
+    consistency: Consistency,
+) -> Result<List, Error> {
+    match place.is_tree() {
+        true => tree::read(kv, caller, place, open, consistency).await,
+        false => List::read(kv, caller, place, open, consistency).await,
+    }
 }

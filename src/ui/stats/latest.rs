@@ -1,11 +1,11 @@
-//! The tiles: totals and current values, with the latest rates below them.
+//! The tiles: current rates and values, with the totals below them.
 
 use serde_json::{Value, json};
 
 use super::charts::{Unit, hit_percent};
 use super::roster::Roster;
-use crate::service::{ClusterStats, Point};
-use crate::ui::words::{count, number, size, span};
+use crate::service::{ClusterStats, Percentiles, Point};
+use crate::ui::words::{number, size, span};
 
 /// A value with an explanation.
 pub(in crate::ui) struct Tile {
@@ -19,7 +19,7 @@ pub(in crate::ui) struct Tile {
 
 /// The tiles of one moment.
 pub(in crate::ui) struct Latest {
-    pub(super) tiles: [Tile; 8],
+    pub(super) tiles: [Tile; 12],
     /// Names the shards and nodes that do not respond; empty if all do.
     pub(super) warning: String,
 }
@@ -30,19 +30,29 @@ impl Latest {
         let totals = stats.totals();
         let total = |name: &str| totals.map_or(0, |totals| totals.figure(name) as u64);
         let rate = |name: &str| rates.map_or(0.0, |rates| rates.figure(name));
-        let per_second = |rate| format!("{} now", Unit::PerSecond.written(rate));
+
         let tile = |title, value, note| match totals {
             Some(_) => Tile { title, value, note, is_bad: false, share: None },
             None => Tile { title, value: "–".to_owned(), note: String::new(), is_bad: false, share: None },
         };
-        let operations = ["gets", "sets", "deletes", "others"];
-        let hit_ratio = totals.as_ref().and_then(hit_percent).map_or("no reads yet".to_owned(), |percent| {
-            format!(
-                "{} of {}",
-                Unit::Percent.written(percent),
-                count(total("hits") + total("misses"), "read")
+        let counter = |title, names: &[&str]| {
+            let in_all = number(names.iter().map(|name| total(name)).sum());
+            tile(
+                title,
+                Unit::PerSecond.written(names.iter().map(|name| rate(name)).sum()),
+                format!("{in_all} in all"),
             )
-        });
+        };
+        let latency = |title, times: Option<Percentiles>| match times {
+            Some(times) => tile(
+                title,
+                Unit::Millis.written(times.p99_ms),
+                format!("p50: {}", Unit::Millis.written(times.p50_ms)),
+            ),
+            None => tile(title, "–".to_owned(), "idle".to_owned()),
+        };
+        let hit_ratio = rates.and_then(hit_percent).or(totals.as_ref().and_then(hit_percent));
+        let hit_ratio = hit_ratio.map_or("–".to_owned(), |percent| Unit::Percent.written(percent));
         let (bytes, max_bytes) = (total("bytes"), total("max_bytes"));
         let limit = if max_bytes > 0 { format!("of {}", size(max_bytes)) } else { "no limit".to_owned() };
         let uptimes_s: Vec<u64> = stats.current().map(|sample| sample.figure("uptime_seconds")).collect();
@@ -51,22 +61,22 @@ impl Latest {
             None => ("on disk", "since the last start".to_owned()),
         };
         let tiles = [
-            tile(
-                "Operations",
-                number(operations.map(total).iter().sum()),
-                per_second(operations.map(rate).iter().sum()),
-            ),
-            tile("Hits", number(total("hits")), hit_ratio),
+            counter("Operations", &["gets", "sets", "deletes", "others"]),
+            tile("Hit ratio", hit_ratio, format!("{} hits in all", number(total("hits")))),
+            latency("Latency p99", rates.and_then(|rates| rates.requests)),
             Tile {
-                is_bad: rate("evictions") > 0.0,
-                ..tile("Evictions", number(total("evictions")), per_second(rate("evictions")))
+                is_bad: stats.errors > 0,
+                ..tile("Errors", number(stats.errors), "failed commands".to_owned())
             },
-            tile("Expirations", number(total("expirations")), per_second(rate("expirations"))),
+            tile("Clients", number(stats.clients), "open connections".to_owned()),
             tile("Keys", number(total("keys")), format!("{} with a TTL", number(stats.expiring))),
             Tile {
                 share: (bytes * 100).checked_div(max_bytes).map(|share| share.min(100)),
                 ..tile("Memory", size(bytes), limit)
             },
+            Tile { is_bad: rate("evictions") > 0.0, ..counter("Evictions", &["evictions"]) },
+            counter("Expirations", &["expirations"]),
+            latency("WAL fsync p99", rates.and_then(|rates| rates.syncs)),
             tile("WAL size", size(total("wal_bytes")), wal_note.to_owned()),
             tile("Uptime", span(total("uptime_seconds") * 1_000), uptime_note),
         ];

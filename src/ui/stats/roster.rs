@@ -74,17 +74,29 @@ impl Roster {
             Error::Conflict(reason) => format!("Shard {shard} is not counted. {}", sentence(reason)),
             _ => format!("Shard {shard} does not respond. Its keys and requests are not counted."),
         });
-        let name = |(shard, node): &(ShardId, NodeId)| match (&self.shards, self.names(*shard).of_node(*node))
-        {
-            (None, name) => name,
-            (Some(_), name) => format!("{name} (shard {shard})"),
-        };
-        let nodes = match stats.unresponsive.iter().map(name).collect::<Vec<_>>().as_slice() {
-            [] => None,
-            [node] => Some(format!("{node} does not respond. Its requests are not counted.")),
-            nodes => Some(format!("{} do not respond. Their requests are not counted.", nodes.join(", "))),
-        };
+        let nodes =
+            match stats.unresponsive.iter().map(|member| self.name(*member)).collect::<Vec<_>>().as_slice() {
+                [] => None,
+                [node] => Some(format!("{node} does not respond. Its requests are not counted.")),
+                nodes => {
+                    Some(format!("{} do not respond. Their requests are not counted.", nodes.join(", ")))
+                }
+            };
         shards.chain(nodes).collect::<Vec<_>>().join(" ")
+    }
+
+    /// Names the shards and nodes whose entries a log lacks. Empty if all respond.
+    pub(in crate::ui) fn absent(&self, stats: &ClusterStats) -> String {
+        let shards = stats.missing.iter().map(|(shard, _)| format!("shard {shard}"));
+        shards
+            .chain(stats.unresponsive.iter().map(|member| self.name(*member)))
+            .collect::<Vec<_>>()
+            .join(", ")
+    }
+
+    pub(in crate::ui) fn name(&self, (shard, node): (ShardId, NodeId)) -> String {
+        let name = self.names(shard).of_node(node);
+        if self.shards.is_some() { format!("{name} (shard {shard})") } else { name }
     }
 
     /// The shard of the view; `None` for all of several.

@@ -36,6 +36,11 @@ fn readers_see_no_controls() {
     }
     assert!(!text(&reader, "/keys").contains("New key"));
     assert_eq!(get(&limited, "/keys?key=other").status, 403);
+    link.pipeline(&["MSET private:1 v private:2 v"]);
+    let [whole, part] = [&admin, &limited].map(|holder| text(holder, "/keys?opened=private:"));
+    assert!(whole.contains("private:1") && whole.contains(">5 keys · "), "{whole}");
+    assert!(!part.contains(">private:") && part.contains(">2 keys · "), "{part}");
+    assert_eq!(get(&reader, "/audit").status, 403);
     for action in ["element/save", "collection/expire", "collection/delete"] {
         let (path, form) = (format!("/keys/{action}?key=a:set"), b"type=set&value=new&ttl=1&sure=1");
         assert_eq!(reader.send_with(&node, "POST", &path, &[PAGE, FORM], form).status, 403, "{action}");

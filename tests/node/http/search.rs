@@ -4,6 +4,7 @@ use serde_json::json;
 
 use super::analysis::{fill, page};
 use crate::harness::Node;
+use crate::harness::dashboard::without_tags;
 use crate::harness::layout::{Layout, layouts};
 use crate::watch::support::{run, set_all};
 
@@ -67,5 +68,31 @@ fn a_search_covers_a_large_store() {
         let notice =
             if node.layout == Layout::Shards { "Keys have moved between shards" } else { "No more matches" };
         assert!(page(&node, "/keys?prefix=key:17&from=20000").contains(notice));
+    }
+}
+
+/// Goal: the tree counts all keys of each folder, and its pages have every entry once, in order.
+#[test]
+fn the_tree_counts_and_sorts_all_keys() {
+    for node in layouts(&[]) {
+        fill(&node, 12_000, |n| format!("user:{:03}:{n}", n * 7 % 120));
+        fill(&node, 120, |n| format!("flat{:03}", 119 - n));
+        set_all(&node, &["user:", "only:one", "<b>:1", "<b>:2"]);
+        let text = |path| without_tags(&page(&node, path));
+        let top = text("/keys");
+        let at = |part| top.find(part).unwrap_or_else(|| panic!("no {part} in {top}"));
+        assert!(
+            ["user: 12,001 keys", "flat000", "flat046", "only:one", "12,124 keys · "].map(at).is_sorted(),
+            "{top}"
+        );
+        assert!(!top.contains("flat047") && !page(&node, "/keys").contains("<b>:"));
+        assert_eq!(found(&node, "").len(), 121);
+
+        let opened = text("/keys?opened=user:&opened=user:049:");
+        for part in ["user:000: 100 keys", "user:049: 100 keys", "user:049:10087", "50 more", "7,001 more"] {
+            assert!(opened.contains(part), "no {part} in {opened}");
+        }
+        assert_eq!(text("/keys?prefix=user:&past=user:099:").matches(": 100 keys").count(), 20);
+        assert_eq!(found(&node, "prefix=user:"), ["user:"]);
     }
 }

@@ -1,6 +1,6 @@
 //! Messages that carry a member's stats to the dashboard of another.
 //!
-//! Times are ages, so that the members' wall clocks need not agree.
+//! Samples have ages, so that the members' wall clocks need not agree.
 
 use std::collections::BTreeMap;
 
@@ -17,6 +17,12 @@ pub(crate) struct StatsRequest {
     pub(crate) span_ms: u64,
     #[prost(uint64, tag = "2")]
     pub(crate) step_ms: u64,
+    /// Also asks for the newest entries of the audit trail before this wall time.
+    #[prost(uint64, optional, tag = "3")]
+    pub(crate) audit_before: Option<u64>,
+    /// Also asks for the newest slow requests.
+    #[prost(bool, tag = "4")]
+    pub(crate) wants_slow: bool,
 }
 
 /// The response to a [`StatsRequest`].
@@ -25,6 +31,40 @@ pub(crate) struct StatsReply {
     /// Oldest first; the last is the current one. Empty while the member starts.
     #[prost(message, repeated, tag = "1")]
     pub(crate) samples: Vec<StatsSample>,
+    /// Open client connections.
+    #[prost(uint64, tag = "2")]
+    pub(crate) clients: u64,
+    /// Commands that the node could not serve since its start.
+    #[prost(uint64, tag = "3")]
+    pub(crate) errors: u64,
+    /// Whether `log` has the requested entries. An older version ignores the request.
+    #[prost(bool, tag = "4")]
+    pub(crate) has_log: bool,
+    #[prost(message, repeated, tag = "5")]
+    pub(crate) log: Vec<HistoryEntry>,
+}
+
+/// An entry of the audit trail or of the slow log.
+#[derive(Clone, PartialEq, prost::Message)]
+pub(crate) struct HistoryEntry {
+    /// Wall time of the member.
+    #[prost(uint64, tag = "1")]
+    pub(crate) at_ms: u64,
+    #[prost(string, tag = "2")]
+    pub(crate) action: String,
+    #[prost(string, tag = "3")]
+    pub(crate) user: String,
+    #[prost(string, tag = "4")]
+    pub(crate) address: String,
+    /// The object of an action, or the first key of a slow request.
+    #[prost(bytes = "vec", tag = "5")]
+    pub(crate) target: Vec<u8>,
+    #[prost(uint32, tag = "6")]
+    pub(crate) database: u32,
+    #[prost(uint64, tag = "7")]
+    pub(crate) duration_us: u64,
+    #[prost(uint64, tag = "8")]
+    pub(crate) value_bytes: u64,
 }
 
 /// The stats of the members of a shard.

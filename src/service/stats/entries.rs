@@ -1,0 +1,48 @@
+//! One node's part of the audit trail and the slow log of the cluster.
+
+use super::history::StatsHistory;
+use crate::history::{Audit, Slow, SlowDetails};
+use crate::model::Timestamp;
+use crate::raft::StatsRequest;
+use crate::raft::message::HistoryEntry;
+
+/// The entries of a page. Each node sends so many.
+pub(crate) const LOG_PAGE_ENTRIES: usize = 100;
+
+/// A longer key is cut, so that the response of a shard stays small.
+const MAX_KEY_BYTES: usize = 2_048;
+
+impl StatsHistory {
+    /// `None` if the request asks for no entries, or if they cannot be read.
+    pub(crate) async fn entries(&self, request: StatsRequest) -> Option<Vec<HistoryEntry>> {
+        if request.wants_slow {
+            return Some(
+                self.slow(LOG_PAGE_ENTRIES)
+                    .await
+                    .ok()?
+                    .into_iter()
+                    .map(|(slow, details)| of_slow(slow, details))
+                    .collect(),
+            );
+        }
+        let trail = self.audit(Timestamp(request.audit_before?), LOG_PAGE_ENTRIES).await.ok()?;
+        Some(trail.into_iter().map(of_audit).collect())
+    }
+}
+
+fn of_audit(Audit { at, action, user, about, address }: Audit) -> HistoryEntry {
+    HistoryEntry { at_ms: at.0, action, user, address, target: about.into(), ..HistoryEntry::default() }
+}
+
+fn of_slow(slow: Slow, SlowDetails { key, user, address }: SlowDetails) -> HistoryEntry {
+    HistoryEntry {
+        at_ms: slow.at.0,
+        action: slow.operation,
+        user: user.unwrap_or_default(),
+        address: address.map(|address| address.to_string()).unwrap_or_default(),
+        target: key.iter().flat_map(|key| key.as_bytes()).take(MAX_KEY_BYTES).copied().collect(),
+        database: key.map_or(0, |key| key.database().number().into()),
+        duration_us: slow.duration.as_micros() as u64,
+        value_bytes: slow.bytes,
+    }
+}
