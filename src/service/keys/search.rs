@@ -20,12 +20,21 @@ pub(crate) struct Search {
     pub(crate) text: Vec<u8>,
     /// Only keys of this type.
     pub(crate) kind: Option<Kind>,
+    /// The text is only a prefix, even with wildcards.
+    pub(crate) is_literal: bool,
 }
 
 impl Search {
+    pub(crate) fn of_prefix(prefix: &[u8]) -> Search {
+        let search = Search { text: prefix.to_vec(), ..Search::default() };
+        Search { is_literal: search.is_pattern(), ..search }
+    }
+
     /// Whether the text has a wildcard. A text of more than [`MAX_PATTERN_BYTES`] is only a prefix.
     pub(crate) fn is_pattern(&self) -> bool {
-        self.text.len() <= MAX_PATTERN_BYTES && self.text.iter().any(|byte| b"*?[".contains(byte))
+        !self.is_literal
+            && self.text.len() <= MAX_PATTERN_BYTES
+            && self.text.iter().any(|byte| b"*?[".contains(byte))
     }
 
     /// The bytes that every match begins with.
@@ -109,7 +118,7 @@ mod tests {
             ("user:*:name", "user:", false),
             ("*", "", true),
         ] {
-            let search = Search { text: text.into(), kind: None };
+            let search = Search { text: text.into(), ..Search::default() };
             assert_eq!((search.prefix(), search.is_prefix()), (prefix.as_bytes(), is_prefix), "{text}");
             assert!(!Search { kind: Some(Kind::Hash), ..search }.is_prefix());
         }

@@ -82,7 +82,7 @@ impl Place {
             Kind::named(name)
                 .ok_or_else(|| Error::InvalidArgument(format!("the type must be one of {}", names())))
         });
-        let search = Search { text, kind: kind.transpose()? };
+        let search = Search { text, kind: kind.transpose()?, is_literal: query.bytes("literal").is_some() };
         let tree = TreeState {
             opened: query.all("opened").take(MAX_FOLDERS).collect(),
             closed: query.all("closed").take(MAX_FOLDERS).collect(),
@@ -108,7 +108,7 @@ impl Place {
     }
 
     pub(super) fn within(&self, prefix: &[u8]) -> Place {
-        Place { search: Search { text: prefix.to_vec(), kind: None }, ..self.all() }
+        Place { search: Search::of_prefix(prefix), ..self.all() }
     }
 
     /// A pattern or a type gets a plain list, which need not scan all keys.
@@ -175,6 +175,7 @@ impl Place {
         fields.extend(cursor.iter().map(|(name, value)| (*name, value.as_bytes())));
         fields.extend(self.tree.opened.iter().map(|name| ("opened", name.as_slice())));
         fields.extend(self.tree.closed.iter().map(|name| ("closed", name.as_slice())));
+        fields.push(("literal", if self.search.is_literal { b"1" } else { b"" }));
         fields.push(("past", &self.tree.after));
         fields.push(("whole", if self.tree.counts_all { b"1" } else { b"" }));
         fields.extend(more);
@@ -195,7 +196,7 @@ mod tests {
     #[test]
     fn the_way_back_is_kept() {
         let database = Database::new(3).expect("a database");
-        let search = Search { text: b"a b".to_vec(), kind: Some(Kind::Hash) };
+        let search = Search { text: b"a b".to_vec(), kind: Some(Kind::Hash), is_literal: true };
         let first = Place { database, search, ..Place::default() };
         let second = followed(&first.next(7).list());
         let third = followed(&second.next(99).key(b"x&y"));

@@ -96,3 +96,15 @@ fn the_tree_counts_and_sorts_all_keys() {
         assert_eq!(found(&node, "prefix=user:"), ["user:"]);
     }
 }
+
+#[test]
+fn the_name_of_a_folder_is_no_pattern() {
+    for node in layouts(&[]) {
+        fill(&node, 120, |n| format!("a*:{n:03}"));
+        set_all(&node, &["ab:"]);
+        let opened = page(&node, "/keys?opened=a*:");
+        let before = opened.split_once("70 more").expect("the rest of the folder").0;
+        let query = before.rsplit("/keys?").next().unwrap().split('"').next().unwrap().replace("&#38;", "&");
+        assert_eq!(found(&node, &query), Vec::from_iter((50..120).map(|n| format!("a*:{n:03}"))));
+    }
+}
