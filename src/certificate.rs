@@ -7,7 +7,7 @@ use std::{fmt, io};
 
 use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
-use rustls::{AlertDescription, CertificateError, RootCertStore};
+use rustls::{AlertDescription, CertificateError, ClientConfig, ConfigBuilder, RootCertStore, WantsVerifier};
 use x509_cert::der::{DateTime, Decode, ErrorKind, Tag};
 use x509_cert::ext::pkix::SubjectAltName;
 use x509_cert::ext::pkix::name::GeneralName;
@@ -15,6 +15,11 @@ use x509_cert::ext::pkix::name::GeneralName;
 use crate::disk::Disk;
 use crate::model::Timestamp;
 use crate::text;
+
+pub(crate) fn client_builder() -> Result<ConfigBuilder<ClientConfig, WantsVerifier>, String> {
+    let builder = ClientConfig::builder_with_provider(rustls::crypto::ring::default_provider().into());
+    builder.with_safe_default_protocol_versions().map_err(|error| error.to_string())
+}
 
 /// A PEM file. Its errors begin with its path, and never contain its content.
 #[derive(PartialEq, Eq)]

@@ -15,10 +15,10 @@ use object_store::client::{
     HttpResponseBody, HttpService,
 };
 use object_store::{ClientConfigKey, ClientOptions};
-use rustls::{ClientConfig, RootCertStore};
+use rustls::RootCertStore;
 use tokio::time::timeout;
 
-use crate::certificate::Pem;
+use crate::certificate::{Pem, client_builder};
 use crate::disk::Real;
 
 /// A response is a range of a file, or a page of a listing.
@@ -48,8 +48,7 @@ impl HttpConnector for Transport {
 
 impl Transport {
     fn pool(&self, is_encrypted: bool) -> Result<Pool, String> {
-        let tls = ClientConfig::builder_with_provider(rustls::crypto::ring::default_provider().into());
-        let tls = tls.with_safe_default_protocol_versions().map_err(|error| error.to_string())?;
+        let tls = client_builder()?;
         let tls = match &self.ca_file {
             _ if !is_encrypted => tls.with_root_certificates(RootCertStore::empty()),
             Some(path) => tls.with_root_certificates(Pem::read(&Real, path)?.roots()?),

@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use super::{Config, Pod};
-use crate::certificate::Pem;
+use crate::certificate::{Pem, client_builder};
 use crate::disk::Disk;
 use crate::text;
 
@@ -122,11 +122,7 @@ impl ApiServer {
 
     fn tls(&self) -> Result<ClientConfig, String> {
         let roots = Pem::read(self.disk.as_ref(), &self.config.account_dir.join("ca.crt"))?.roots()?;
-        let provider = rustls::crypto::ring::default_provider();
-        let config =
-            ClientConfig::builder_with_provider(provider.into()).with_safe_default_protocol_versions();
-        let config = config.map_err(|error| error.to_string())?;
-        Ok(config.with_root_certificates(roots).with_no_client_auth())
+        Ok(client_builder()?.with_root_certificates(roots).with_no_client_auth())
     }
 }
 

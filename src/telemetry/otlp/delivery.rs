@@ -24,7 +24,7 @@ use tokio::time::timeout;
 
 use super::failure::{Failure, check_grpc, check_http};
 use super::settings::{Protocol, Target};
-use crate::certificate::Pem;
+use crate::certificate::{Pem, client_builder};
 use crate::disk::Real;
 
 /// Longest answer that is read.
@@ -120,9 +120,7 @@ fn client(target: &Target) -> Result<HttpClient, String> {
 
 /// Reads the certificates for a receiver. This blocks only the exporter's own thread.
 fn tls(target: &Target) -> Result<ClientConfig, String> {
-    let provider = rustls::crypto::ring::default_provider();
-    let tls = ClientConfig::builder_with_provider(provider.into()).with_safe_default_protocol_versions();
-    let tls = tls.map_err(|error| error.to_string())?;
+    let tls = client_builder()?;
     if target.uri.scheme_str() != Some("https") {
         return Ok(tls.with_root_certificates(RootCertStore::empty()).with_no_client_auth());
     }
