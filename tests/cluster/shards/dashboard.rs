@@ -91,3 +91,44 @@ fn stats_of_other_shards_need_level_5() {
     shows(&nodes[0], "/stats", &[&keys_tile(1), "Shard 1 is not counted", "needs feature level 5"]);
     shows(&nodes[0], "/analysis", &[&keys_tile(2)]);
 }
+
+/// Goal: the pages of the audit trail have each entry of both shards once. The slow log covers both, too.
+#[test]
+fn logs_cover_all_shards() {
+    let (_places, mut nodes) = pair();
+    for n in 0..120 {
+        assert_ne!(
+            post(&nodes[n % 2], &format!("/v1/cluster/members/{}/promote", 1_000 + n), &json!({})).status,
+            200
+        );
+    }
+    eventually("each entry once", || {
+        let mut pages = vec![page(&nodes[1], "/audit")];
+        while let Some((_, rest)) = pages.last()?.split_once("href=\"/audit?before=") {
+            let path = format!("/audit?before={}", rest.split('"').next()?);
+            pages.push(page(&nodes[pages.len() % 2], &path));
+        }
+        let all = pages.concat();
+        let rows = Vec::from_iter(all.split("<tr>").filter(|row| row.contains(">member-promote<")));
+        let is_listed = |n| {
+            rows.iter().any(|row| {
+                row.contains(&format!(">{}<", 1_000 + n)) && row.contains(&format!("(shard {})", n % 2))
+            })
+        };
+        (pages.len() == 3 && rows.len() == 120 && (0..120).all(is_listed)).then_some(())
+    });
+    for (n, node) in nodes.iter_mut().enumerate() {
+        let mut link = Link::to_node(node);
+        link.check(&[("CONFIG SET slowlog-log-slower-than 1000", "OK")]);
+        assert_eq!(
+            link.ask(&["EVAL", "for n = 1, 5000000 do end return 1", "1", &format!("slow{n}")]),
+            b":1\r\n"
+        );
+    }
+    shows(&nodes[0], "/slow", &[">slow0<", ">slow1<"]);
+    let [first, second] = nodes;
+    second.kill();
+    for path in ["/audit", "/slow"] {
+        shows(&first, path, &["No response from shard 1"]);
+    }
+}
