@@ -297,4 +297,25 @@ mod tests {
         let text = lines.concat();
         assert!(text == include_str!("../../tests/golden/pops.txt"), "the encoding is now:\n{text}");
     }
+
+    #[test]
+    fn changes_of_level_6_are_encoded_as_their_golden_file_says() {
+        let rules =
+            EvictionRules::parse("last collections, never database=3 prefix=ab, normal prefix=a").unwrap();
+        let undone =
+            UndoRecord { database: Database::new(15).unwrap(), key_hash: 1, at: Timestamp(2), digest: 3 };
+        let changes = [
+            RegistryChange::EvictionRules { base: 7, rules: Box::new(rules) },
+            RegistryChange::EvictionProgress { last_evictions: 258, next: Some(Slot(4)) },
+            RegistryChange::EvictionProgress { last_evictions: 258, next: None },
+            RegistryChange::Undone([undone; 2].into()),
+            RegistryChange::Rounds(5),
+            RegistryChange::BackupLine(Box::new(BackupLine { id: 6, cluster: 7 })),
+        ];
+        let lines = changes.map(|change| {
+            assert_eq!(RegistryChange::decode(&change.encode()).as_ref(), Some(&change));
+            format!("{:x}\n", Bytes::from(change.encode()))
+        });
+        assert_eq!(lines.concat(), include_str!("../../tests/golden/level-6.txt"));
+    }
 }
