@@ -36,7 +36,8 @@ pub(super) struct Listening {
 /// Binds the listeners; they answer from now on.
 pub(super) async fn listen(setup: &Setup, gate: &Arc<Gate>, tasks: &Tasks) -> Result<Listening, Error> {
     let Setup { config, extras, .. } = setup;
-    tasks.spawn("proxies", extras.proxies.clone().resolve(tasks.stopped()));
+    // The probes of a proxy have its header, and must succeed until the last request has ended.
+    tasks.spawn_last("proxies", extras.proxies.clone().resolve(tasks.ended()));
     let has_http = setup.redis.as_ref().is_none_or(|redis| redis.has_http);
     let server = if has_http { Some(bind_http(config, gate, tasks).await?) } else { None };
     listen_to_probes(config, extras.proxies.clone(), gate, tasks).await?;

@@ -2,11 +2,13 @@
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
+use std::time::{Duration, Instant};
 
 use serde_json::json;
 
 use super::holder::PASSWORD;
 use super::pools::{start, trail};
+use crate::harness::layout::alone;
 use crate::harness::{PATIENCE, eventually};
 
 const SIGNATURE: &[u8] = b"\r\n\r\n\0\r\nQUIT\n";
@@ -82,4 +84,33 @@ fn the_header_of_a_stranger_is_an_error() {
     assert!(log_in(node.address(), &version_1(5)).contains(" 400 "));
     assert!(auth(node.redis_address(), &version_1(5), PASSWORD).starts_with('-'));
     assert!(trail(&node, &admin, "login").iter().all(|entry| entry.ends_with("|127.0.0.1")));
+}
+
+/// Goal: a stopping node accepts the probes of its proxy for longer than the 10 s for which a lookup holds. Otherwise
+/// the proxy would cut the responses in flight.
+#[test]
+fn a_proxy_stays_trusted_during_a_long_stop() {
+    let settings =
+        [("proxy_protocol.from", "localhost"), ("ops.listen", "127.0.0.1:0"), ("resp.listen", "127.0.0.1:0")];
+    let (_directory, mut node) = alone(&settings);
+    let ops = node.wait_for("ops listens")["address"]
+        .as_str()
+        .and_then(|text| text.parse().ok())
+        .expect("an address");
+    assert_eq!(node.put("/v1/kv/large", &vec![0; 8 << 20]).status, 201);
+    let mut reader = TcpStream::connect(node.redis_address()).expect("the node listens");
+    reader.write_all(&b"GET large\r\n".repeat(24)).expect("the node reads");
+    let mut chunk = vec![0; 256 << 10];
+    reader.read_exact(&mut chunk).expect("the response begins");
+    node.signal(rustix::process::Signal::TERM);
+    node.wait_for("stopping");
+    let started = Instant::now();
+    while started.elapsed() < Duration::from_secs(12) {
+        reader.read_exact(&mut chunk).expect("the response goes on");
+        std::thread::park_timeout(Duration::from_millis(25));
+    }
+    let probe =
+        [&version_2(1)[..], b"GET /readyz HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"].concat();
+    let response = exchange(ops, [&probe[..]]);
+    assert!(response.starts_with("HTTP/1.1 503"), "{response}");
 }
