@@ -14,17 +14,18 @@ use crate::harness::ports::reserve;
 use crate::harness::{Node, eventually, program, wait_for_value};
 
 /// Each archive, and its feature level.
-const ARCHIVES: [(&str, u16); 6] = [
+const ARCHIVES: [(&str, u16); 7] = [
     ("level-1", 1),
     ("level-2", 2),
     ("level-3", 3),
     ("level-4", 4),
     ("level-4-097e722", 4),
     ("level-5-fbadf58", 5),
+    ("level-6-0.3.0", 6),
 ];
 
 /// The archives that also have two shards.
-const SHARDED_ARCHIVES: [&str; 2] = ["level-4-097e722", "level-5-fbadf58"];
+const SHARDED_ARCHIVES: [&str; 3] = ["level-4-097e722", "level-5-fbadf58", "level-6-0.3.0"];
 
 /// The amount that a restore adds to every version.
 const RESTORE_OFFSET: u64 = 1 << 32;
@@ -76,6 +77,13 @@ impl Fixture {
         assert_eq!(get("/v1/stats").json()["store"]["max_keys"], 5000);
         let eviction = self.expected["eviction"].as_str().unwrap_or("lru");
         assert_eq!(get("/v1/cluster/settings").json()["eviction"], eviction);
+        if let Some(classes) = self.expected["classes"].as_object() {
+            let view = get("/v1/eviction").json();
+            assert_eq!(view["rules"], self.expected["rules"]);
+            for (name, class) in classes {
+                assert_eq!(view["classes"][name]["keys"], class["keys"], "{name}");
+            }
+        }
         connection
     }
 }
