@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::rig::{accepted, add, column, fill, pair, places, post, rebalance, shards};
+use super::rig::{accepted, add, column, fill, joined, pair, places, post, rebalance, shards};
 use crate::harness::cluster::{leader_of, settled};
 use crate::harness::link::Link;
 use crate::harness::{Node, eventually};
@@ -95,7 +95,8 @@ fn stats_of_other_shards_need_level_5() {
 /// Goal: the pages of the audit trail have each entry of both shards once. The slow log covers both, too.
 #[test]
 fn logs_cover_all_shards() {
-    let (_places, mut nodes) = pair();
+    let (_places, mut nodes) = joined([1, 1].map(|nodes| places(nodes).with("history.slow_ms", "1")));
+    rebalance(&nodes[0]);
     for n in 0..120 {
         assert_ne!(
             post(&nodes[n % 2], &format!("/v1/cluster/members/{}/promote", 1_000 + n), &json!({})).status,
@@ -119,7 +120,6 @@ fn logs_cover_all_shards() {
     });
     for (n, node) in nodes.iter_mut().enumerate() {
         let mut link = Link::to_node(node);
-        link.check(&[("CONFIG SET slowlog-log-slower-than 1000", "OK")]);
         assert_eq!(
             link.ask(&["EVAL", "for n = 1, 5000000 do end return 1", "1", &format!("slow{n}")]),
             b":1\r\n"
