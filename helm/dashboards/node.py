@@ -29,7 +29,7 @@ def dashboard():
         tile(
             "Last backup",
             "Time since the newest backup was last known to be current. Never: no scheduled backup has succeeded."
-            " Rejected: the prefix belongs to another cluster.",
+            " Rejected: the prefix belongs to another cluster. Only shard 0 knows whether an upload has succeeded.",
             "time() - max(max_over_time(kvorum_backup_last_success_timestamp_seconds{cluster}[7d]))",
             "s",
             (GOOD, (2 * 86400, WARNING)),
