@@ -79,6 +79,7 @@ def check_swagger(browser, session):
     """Goal: the login of the dashboard is enough for a request."""
     page = open_page(browser, "/docs", session)
     page.locator('.opblock-get [data-path="/v1/kv"]').click()
+    page.get_by_role("button", name="Try it out").click()
     with page.expect_response(re.compile(r"/v1/kv(\?|$)")) as response:
         page.get_by_role("button", name="Execute").click()
     assert response.value.status == 200
