@@ -1,6 +1,7 @@
 """The dashboard and Swagger UI in Chromium, through the proxy, with logins and a full store.
 
-`tests/containers/run dashboard` runs it with the image in KVORUM_IMAGE. KVORUM_SCREENSHOTS names a directory for pictures.
+`tests/containers/run dashboard` runs it with the image in KVORUM_IMAGE.
+KVORUM_SCREENSHOTS names a directory for pictures.
 """
 
 import os
@@ -70,7 +71,8 @@ def check_logs(browser, session, token):
     for path in ["audit"] * 6 + ["slow"] * 6:
         page = open_page(browser, f"/{path}", session)
         for node in NODES:
-            expect(page.locator("tbody tr", has_text=f"by-{node}").first.locator("[data-label=Node]")).to_contain_text(node)
+            row = page.locator("tbody tr", has_text=f"by-{node}").first
+            expect(row.locator("[data-label=Node]")).to_contain_text(node)
         save_picture(page, path)
         page.close()
 
