@@ -64,8 +64,10 @@ fn invalidations_are_redirected() {
         let mut idle = Link::to_node(&mut node);
         idle.check(&[("PING", "PONG")]);
         assert!(idle.rest().is_empty());
-        Link::to_node(&mut node).check(&[("SET a 1", "OK"), ("FLUSHDB", "OK")]);
+        Link::to_node(&mut node).check(&[("SET a 1", "OK")]);
         assert_eq!(receiver.text(), "[message __redis__:invalidate [a]]");
+        // Shards have no common order: an earlier flush of the node's own shard could arrive first, and cover the key.
+        Link::to_node(&mut node).check(&[("FLUSHDB", "OK")]);
         assert_eq!(receiver.text(), "[message __redis__:invalidate nil]");
         cache.check(&[("GET a", "nil")]);
     }
