@@ -1,6 +1,8 @@
-//! Changes the collections of a view. Additions stay [pending](super::pending) until a command reads their key.
+//! Changes the collections of a view. Additions and long ranges of removed members stay [pending](super::pending) until a
+//! command reads their key.
 
 use std::collections::{BTreeSet, btree_map};
+use std::ops::Range;
 
 use super::entry::{Entry, Fault, Value};
 use super::pending::{Growth, Values};
@@ -37,8 +39,25 @@ impl View<'_> {
             return Ok(());
         }
         self.check_heavy(key, count)?;
-        self.mutate(Mutation::Edit { key: key.clone(), kind, edit });
+        if kind == Kind::SortedSet
+            && count.min(length.saturating_sub(count)) > HEAVY_ELEMENTS
+            && let Edit::RemoveRanges(ranges) = &edit
+            && let [ranks] = ranges.as_slice()
+        {
+            self.defer_removal(key, ranks.clone());
+        } else {
+            self.mutate(Mutation::Edit { key: key.clone(), kind, edit });
+        }
         Ok(())
+    }
+
+    /// Removes a range from an open sorted set. Only its cost is needed now, which takes far less than changing the index.
+    fn defer_removal(&mut self, key: &Key, ranks: Range<usize>) {
+        let (kind, edit) = (Kind::SortedSet, Edit::remove_range(ranks.clone()));
+        let set = opened(&mut self.keys, key).entry(self.now).and_then(Entry::collection);
+        let bytes: u64 = set.map_or(0, |set| set.range(ranks).map(|pair| element_cost(kind, pair)).sum());
+        self.defer(key, kind, (edit.clone(), Growth { elements: 0, bytes: -(bytes as i64) }));
+        self.keep(Mutation::Edit { key: key.clone(), kind, edit });
     }
 
     /// Sets the elements of a set, hash or sorted set that `allows` accepts, given their present value. A name that is
@@ -135,7 +154,7 @@ impl View<'_> {
         self.length(key, kind)
     }
 
-    /// The length of an open collection, with its pending elements.
+    /// The length of an open collection, with its pending additions.
     fn length(&mut self, key: &Key, kind: Kind) -> Result<usize, Fault> {
         let opened = opened(&mut self.keys, key);
         let pending = opened.pending().map_or(0, |pending| pending.added);
@@ -209,4 +228,36 @@ fn put(
     growth.elements += usize::from(old.is_none());
     value.clone_into(place.or_default());
     true
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::{Level, Round, Settings};
+    use crate::store::tests::{Step, key, run, store_at, write};
+    use crate::store::{Effects, Prebuilt, Rights};
+
+    /// Goal: a pending removal frees exactly the bytes that apply frees, and the next edit sees it.
+    #[test]
+    fn a_pending_removal_is_seen_and_counted() {
+        let (name, kind, third) = (key(0, "a"), Kind::SortedSet, HEAVY_ELEMENTS + 1);
+        let fill = [Step::Add(name.clone(), kind, 1, 3 * third)];
+        for (next, length) in [(&fill[..0], 2 * third), (&fill[..], 3 * third)] {
+            let settings = Settings::default();
+            let mut store = store_at(Level::CLASSES, (settings, settings.eviction.into()));
+            write(&mut store, &fill);
+            let source = |key: &Key| store.fetch(key);
+            let mut view = store.round_view(store.now(), &source);
+            view.act_as(Rights::All.permit());
+            view.begin();
+            view.edit(&name, kind, Edit::remove_range(third..2 * third)).unwrap();
+            assert!(opened(&mut view.keys, &name).pending().is_some());
+            next.iter().for_each(|step| run(&mut view, step).unwrap());
+            let bytes = view.space.bytes();
+            assert_eq!(view.collection(&name, kind).unwrap().len(), length);
+            let round = Round { base: store.base(), mutations: view.into_mutations() };
+            assert!(store.apply_round((store.now(), &[]), &round, Prebuilt::default(), &mut Effects::new()));
+            assert_eq!(store.bytes(), bytes);
+        }
+    }
 }

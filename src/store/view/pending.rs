@@ -10,7 +10,7 @@ use crate::model::{Edit, Patch};
 /// The new value of each name, by the member hash and the name.
 pub(super) type Values = BTreeMap<(u32, Vec<u8>), Vec<u8>>;
 
-/// The edits of one collection, of which none removes an element, or the patches of a string.
+/// Additions to a collection, a single removal from a sorted set, or the patches of a string.
 #[derive(Default)]
 pub(super) struct Pending {
     pub(super) edits: Vec<Edit>,
