@@ -151,6 +151,7 @@ impl<'a> Record<'a> {
     }
 
     /// The bytes of a string or of a packed collection.
+    #[inline]
     pub(crate) fn value(&self) -> &'a [u8] {
         if self.is_outer() {
             return self.outer().value.bytes();
