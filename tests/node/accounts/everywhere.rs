@@ -2,8 +2,8 @@
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
+use std::time::Duration;
 
-use rustix::process::Signal;
 use serde_json::json;
 
 use super::holder::{Holder, first_admin, log_in};
@@ -63,23 +63,27 @@ fn accounts_hold_on_every_node() {
 #[test]
 fn a_lagging_follower_accepts_the_first_token() {
     let places = Cluster::of(3, 3).with("resp.listen", "127.0.0.1:0").with("auth.max_stale_ms", "60000");
-    let mut nodes = places.start_all();
+    let network = Network::between(&places);
+    let mut nodes = network.start_all(&places);
     settled(&nodes[0], 3, 3);
     let leader = leader_of(&nodes);
-    let redis_address = nodes[(leader + 1) % 3].redis_address();
-    let (follower, leader) = (&nodes[(leader + 1) % 3], &nodes[leader]);
-    let addresses = [follower.address(), redis_address];
+    let follower = (leader + 1) % 3;
+    let addresses = [nodes[follower].address(), nodes[follower].redis_address()];
     let mut sockets = addresses.map(|address| TcpStream::connect(address).expect("a connection"));
 
-    // The requests and the entries wait in its sockets, and the entries take longer.
-    follower.signal(Signal::STOP);
+    network.cut(&[(leader, follower)]);
+    let leader = &nodes[leader];
     let made =
         first_admin(leader, "ada").ask(leader, "POST", "/v1/auth/tokens", &json!({ "label": "it" })).json();
     let token = made["token"].as_str().expect("a token");
     let head = "PUT /v1/kv/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1";
     write!(sockets[0], "{head}\r\nAuthorization: Bearer {token}\r\n\r\nv").expect("it is sent");
     write!(sockets[1], "AUTH {token}\r\nSET b v\r\n").expect("it is sent");
-    follower.signal(Signal::CONT);
+    for socket in &sockets {
+        socket.set_read_timeout(Some(Duration::from_millis(200))).expect("a socket");
+        assert!(socket.peek(&mut [0]).is_err(), "it responds before it has the entries");
+    }
+    network.heal();
 
     let [http, redis] = sockets.map(|socket| {
         socket.set_read_timeout(Some(PATIENCE)).expect("a socket");
