@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::mpsc::channel;
 use std::time::{Duration, Instant};
 
+use super::control::Control;
 use super::group::{Group, Mark};
 use super::load::Load;
 use crate::harness::eventually;
@@ -41,12 +42,15 @@ pub(crate) struct Window {
     /// Writes per processor second of the leader, not counting the time that the idle leader of a whole
     /// cluster uses. A busy machine takes fewer writes, so each would bear a larger part of that time.
     rate: Option<f64>,
+    /// Writes per CPU second of the [`Control`].
+    control_rate: Option<f64>,
 }
 
 /// A whole cluster, idle and loaded.
 pub(crate) struct Whole {
     pub(crate) idle: Window,
     pub(crate) loaded: Window,
+    control: Control,
 }
 
 /// A state that can last.
@@ -80,8 +84,14 @@ impl Window {
         self.log.values().copied().fold(0.0, f64::max)
     }
 
-    pub(crate) fn rate(&self) -> Option<f64> {
-        self.rate
+    /// How many times slower the machine is than in `baseline`.
+    fn slowdown(&self, baseline: &Window) -> f64 {
+        baseline.control_rate.zip(self.control_rate).map_or(1.0, |(before, now)| before / now)
+    }
+
+    /// The rate as a multiple of that in `baseline`, at the same speed of the machine.
+    fn relative_rate(&self, baseline: &Window) -> Option<f64> {
+        Some(self.rate? / baseline.rate? * self.slowdown(baseline))
     }
 }
 
@@ -122,17 +132,21 @@ impl Group {
             rate: leader
                 .filter(|_| written > 0)
                 .map(|leader| written as f64 / (used(&leader) - idle * seconds).max(0.01)),
+            control_rate: None,
         }
     }
 
-    fn measure_loaded(&self, at: Option<usize>, time: Duration, idle: f64) -> Window {
+    fn measure_loaded(&self, control: &Control, at: Option<usize>, time: Duration, idle: f64) -> Window {
         let at = at.or_else(|| self.leader()).unwrap_or_else(|| self.running()[0]);
-        let load = Load::on(&[self.member(at).address()], 1);
-        // Keep the opening of connections out of the measurement.
-        pause(Duration::from_millis(300));
-        let window = self.measure(time, Some(&load), idle);
-        load.stop();
-        window
+        let (window, control_rate) = control.beside(|| {
+            let load = Load::on(&[self.member(at).address()], 1);
+            // Keep the opening of connections out of the measurement.
+            pause(Duration::from_millis(300));
+            let window = self.measure(time, Some(&load), idle);
+            load.stop();
+            window
+        });
+        Window { control_rate, ..window }
     }
 
     /// Measures the whole cluster as the baseline.
@@ -143,10 +157,11 @@ impl Group {
     /// As [`Group::whole`], loaded for so long.
     pub(crate) fn whole_for(&mut self, name: &str, loaded: Duration) -> Whole {
         self.report.begin(name);
+        let control = Control::start();
         self.wait_until_quiet();
         let idle = self.measure(WINDOW, None, 0.0);
-        let loaded = self.measure_loaded(None, loaded, idle.share());
-        let whole = Whole { idle, loaded };
+        let loaded = self.measure_loaded(&control, None, loaded, idle.share());
+        let whole = Whole { idle, loaded, control };
         let logs = [whole.idle.log(), whole.loaded.log()];
         self.report.check(logs[0] == 0.0, || format!("{name}: an idle cluster logs {:.0} bytes/s", logs[0]));
         self.report.check(logs[1] <= LOG_BYTES, || format!("{name}: a cluster logs {:.0} bytes/s", logs[1]));
@@ -163,7 +178,7 @@ impl Group {
             .best_of(|group| group.measure(WINDOW, None, 0.0), |group, window| group.idles(whole, window));
         self.is_true(state, becomes_true);
         let loaded = self.best_of(
-            |group| group.measure_loaded(state.refusing, WINDOW, whole.idle.share()),
+            |group| group.measure_loaded(&whole.control, state.refusing, WINDOW, whole.idle.share()),
             |group, window| group.works(whole, window, state.refusing.is_none()),
         );
         self.is_true(state, becomes_true);
@@ -224,7 +239,8 @@ impl Group {
     fn works(&self, whole: &Whole, window: &Window, takes_writes: bool) -> Vec<String> {
         // Where fewer nodes share a machine that is too small for all of them, each write comes sooner, and a client asks for more.
         let more_writes = (window.throughput / whole.loaded.throughput).max(1.0);
-        let most = whole.loaded.share() * more_writes / LEAST_RATE + MORE_SHARE;
+        let most =
+            whole.loaded.share() * more_writes * window.slowdown(&whole.loaded) / LEAST_RATE + MORE_SHARE;
         let busy =
             window.shares.iter().filter(|(_, share)| checks_cpu() && **share > most).map(|(n, share)| {
                 format!(
@@ -237,13 +253,12 @@ impl Group {
         if takes_writes && window.written < LEAST_WRITES {
             found.push(format!("{} writes were taken in {WINDOW:?}", window.written));
         }
-        if let (true, Some(rate), Some(before)) = (takes_writes, window.rate, whole.loaded.rate)
+        if let Some(rate) = window.relative_rate(&whole.loaded)
+            && takes_writes
             && checks_cpu()
-            && rate < before * LEAST_RATE
+            && rate < LEAST_RATE
         {
-            found.push(format!(
-                "{rate:.0} writes per processor second of the leader; the whole cluster: {before:.0}"
-            ));
+            found.push(format!("the leader takes {rate:.2} of the healthy cluster's writes per CPU second"));
         }
         if !takes_writes && window.written > 0 {
             found.push(format!("{} writes were taken without a quorum", window.written));
@@ -254,8 +269,7 @@ impl Group {
     fn tell(&mut self, whole: &Whole, idle: &Window, loaded: &Window, lines: String) {
         let percent = |share: f64| format!("{:.1} %", share * 100.0);
         let beside = |one: f64, other: f64| format!("{}, {}", percent(one), percent(other));
-        let rate =
-            loaded.rate().zip(whole.loaded.rate()).map(|(rate, before)| format!("{:.2}", rate / before));
+        let rate = loaded.relative_rate(&whole.loaded).map(|rate| format!("{rate:.2}"));
         let ready: Vec<_> = self.running().into_iter().filter(|n| self.member(*n).is_ready()).collect();
         let ready = format!("{} of {}", ready.len(), self.running().len());
         self.report.row([

@@ -9,6 +9,7 @@
 #![allow(clippy::print_stdout, reason = "the table is for people")]
 
 mod addresses;
+mod control;
 mod disks;
 mod figures;
 mod gone;
