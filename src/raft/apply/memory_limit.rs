@@ -67,7 +67,7 @@ impl MemoryLimit {
         if stores.clone().map(|command| cost(0, command.size())).sum::<u64>() <= free {
             return true;
         }
-        let store = self.replica.store.read();
+        let store = self.replica.read();
         stores.map(|command| growth(&store, command)).sum::<u64>() <= free
     }
 }

@@ -116,7 +116,7 @@ pub(crate) struct Replica {
     /// The state differs from the state of the majority. Nothing may be read from it.
     pub(crate) diverged: AtomicBool,
     /// The keys were freed for a snapshot that is still loading. Changes only under the store's write lock.
-    is_unloaded: AtomicBool,
+    pub(crate) is_unloaded: AtomicBool,
     /// Notified after each entry.
     progress: Notify,
 }
@@ -452,7 +452,7 @@ impl Replica {
         self.store.try_read_for(LONG_WAIT).unwrap_or_else(|| run_long(|| self.store.read()))
     }
 
-    /// The store, to read keys from. `None` between [`Replica::unload`] and [`Replica::install`].
+    /// The store, for a front-end to read keys from. `None` between [`Replica::unload`] and [`Replica::install`].
     pub(crate) fn readable(&self) -> Option<RwLockReadGuard<'_, Store>> {
         let store = self.store.read();
         (!self.is_unloaded.load(Ordering::Relaxed)).then_some(store)

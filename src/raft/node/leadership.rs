@@ -137,13 +137,13 @@ impl Leadership {
         self.batcher.seed(term);
         if self.first_level < Level::CLASSES
             && !self.extras.registry.is_empty()
-            && !self.replica.store.read().is_initialized()
+            && !self.replica.read().is_initialized()
         {
             tracing::warn!(
                 "the cluster starts below feature level 6, so store.eviction_rules and store.redeliver_pops are ignored"
             );
         }
-        while !self.replica.store.read().is_initialized() {
+        while !self.replica.read().is_initialized() {
             let transaction = self.seed_transaction();
             let deadline = Instant::now() + SEED_TIMEOUT;
             match self.batcher.write(Arc::new(transaction), Vec::new(), &WriteOptions::until(deadline)).await

@@ -1,6 +1,7 @@
 //! Periodic work of a group: it expires keys, steers cluster time, keeps the membership, and forwards the
 //! sample of read keys.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use openraft::ServerState;
@@ -94,8 +95,11 @@ impl Group {
         let mut offset_is_large = false;
         let mut logged = None;
         let mut notices = Notices::default();
-        let count =
-            || self.replica.readable().map(|store| store.class_stats()[Class::Last as usize].evictions);
+        let count = || {
+            let store = self.replica.read();
+            let is_loaded = !self.replica.is_unloaded.load(Ordering::Relaxed);
+            is_loaded.then(|| store.class_stats()[Class::Last as usize].evictions)
+        };
         let mut last_evictions = LastEvictions { count: count(), logged_at: None };
         while self.host.next_tick(&mut ticks).await {
             self.host.reload_secrets(&mut logged).await;

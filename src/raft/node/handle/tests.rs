@@ -138,6 +138,28 @@ async fn what_every_write_asks_for_needs_no_lock() {
     ends(node).await;
 }
 
+/// Goal: while a long apply holds the store, no periodic task blocks the thread that also sends heartbeats.
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn periodic_tasks_leave_the_thread_during_a_long_apply() {
+    let node = node(&Faulty::new()).await;
+    let heartbeat = {
+        let _applying = node.group.replica.store.write();
+        // The running task waits for the store at an earlier step of a leader, so start another.
+        let other = node.clone();
+        let periodic = tokio::spawn(async move { other.group.every_second().await });
+        let (sender, receiver) = std::sync::mpsc::channel();
+        tokio::spawn(async move {
+            tokio::time::sleep(Duration::from_secs(2)).await;
+            sender.send(())
+        });
+        let heartbeat = receiver.recv_timeout(WAIT_LIMIT);
+        periodic.abort();
+        heartbeat
+    };
+    assert_eq!(heartbeat, Ok(()));
+    ends(node).await;
+}
+
 /// Starts a request at a front-end whose thread then stays busy, and expects that the same request of another member
 /// succeeds meanwhile. The test's runtime is the raft runtime.
 async fn passes_a_busy_front_end<T, E: std::fmt::Debug>(
