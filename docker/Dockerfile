@@ -32,7 +32,8 @@ COPY . .
 RUN --mount=type=cache,id=kvorum-registry,target=/usr/local/cargo/registry \
     --mount=type=cache,id=kvorum-target,target=/src/target,sharing=locked \
     find src -name '*.rs' -exec touch {} + \
-    && cargo install --locked --path . --profile "$PROFILE" --root /out --no-track \
+    && if [ "$PROFILE" = small ]; then set -- --config .cargo/small.toml; fi \
+    && cargo install --locked --path . --profile "$PROFILE" "$@" --root /out --no-track \
     && install -d -m 0700 /out/volumes/data /out/volumes/secrets
 
 # The same binary with the names, the user and the programs that deployments of Redis and Valkey expect.

@@ -381,6 +381,8 @@ def wrk(url, seconds, *, connections=32, script=None):
 def built(kind, name, profile="dist"):
     """Builds a target as the image is built and returns the path of its program."""
     command = ["cargo", "build", "--profile", profile, "--locked", f"--{kind}", name, "--message-format=json"]
+    if profile == "small":
+        command += ["--config", ".cargo/small.toml"]
     output = subprocess.run(command, check=True, cwd=ROOT, stdout=subprocess.PIPE, text=True).stdout
     for line in reversed(output.splitlines()):
         message = json.loads(line)
