@@ -383,6 +383,15 @@ mod tests {
         fn exit(&self, _: &Id) {}
     }
 
+    /// Ends the thread on drop, so that a failed assertion does not hang its scope.
+    struct EndOnDrop<'a>(&'a Spares);
+
+    impl Drop for EndOnDrop<'_> {
+        fn drop(&mut self) {
+            self.0.end();
+        }
+    }
+
     fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
         for _ in 0..10_000 {
             if holds() {
@@ -409,9 +418,9 @@ mod tests {
                 spares.hurry();
             }
             thread::scope(|scope| {
+                let _end = EndOnDrop(&spares);
                 scope.spawn(|| spares.run(|error| panic!("{error}")));
                 eventually("the segment", || spares.is_ready(plan));
-                spares.end();
             });
             let writes = disk.trace().iter().filter(|(operation, _)| *operation == Operation::Write).count();
             assert_eq!(writes, 1 + pieces, "the head, and pieces of zeros");
@@ -433,6 +442,7 @@ mod tests {
         spares.request(plan);
         let tries = || disk.trace().iter().filter(|(operation, _)| *operation == Operation::Create).count();
         thread::scope(|scope| {
+            let _end = EndOnDrop(&spares);
             scope.spawn(|| {
                 let run = || spares.run(|error| panic!("{error}"));
                 tracing::subscriber::with_default(ear.clone(), run);
@@ -442,7 +452,6 @@ mod tests {
             disk.set_capacity(None);
             eventually("the segment", || spares.is_ready(plan));
             eventually("room", || spares.room() == Room::Ample);
-            spares.end();
         });
         assert_eq!(*ear.0.lock(), [Level::WARN, Level::INFO]);
     }

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use crate::harness::cluster::{Cluster, cluster, id, leader_of, settled};
 use crate::harness::http::Connection;
+use crate::harness::stop::SetOnDrop;
 use crate::harness::tmpfs::Tmpfs;
 use crate::harness::{Node, eventually};
 
@@ -30,6 +31,7 @@ fn loaded(nodes: [&Node; 2], work: impl FnOnce()) {
     let addresses = nodes.map(Node::address);
     let stop = AtomicBool::new(false);
     std::thread::scope(|scope| {
+        let _stop = SetOnDrop(&stop);
         for client in 0..4_u64 {
             let stop = &stop;
             scope.spawn(move || {
@@ -44,7 +46,6 @@ fn loaded(nodes: [&Node; 2], work: impl FnOnce()) {
             });
         }
         work();
-        stop.store(true, Ordering::Relaxed);
     });
 }
 

@@ -71,16 +71,23 @@ impl Load {
     }
 
     /// Stops the clients and returns the result.
-    pub(crate) fn stop(self) -> Told {
+    pub(crate) fn stop(mut self) -> Told {
         self.stopped.store(true, Ordering::Relaxed);
         let mut all = Told::default();
-        for writer in self.writers {
+        for writer in self.writers.drain(..) {
             let told = writer.join().expect("a writer does not panic");
             all.acknowledged.extend(told.acknowledged);
             all.failed.extend(told.failed);
             all.longest = all.longest.max(told.longest);
         }
         all
+    }
+}
+
+impl Drop for Load {
+    /// The writers of a failed test would otherwise take the CPU from all later tests.
+    fn drop(&mut self) {
+        self.stopped.store(true, Ordering::Relaxed);
     }
 }
 

@@ -8,6 +8,7 @@ use super::load::{Load, nothing_is_lost};
 use crate::harness::cluster::{Cluster, leader_of, one_history, settled, term};
 use crate::harness::http::Connection;
 use crate::harness::shim::{self, SlowDisk};
+use crate::harness::stop::SetOnDrop;
 use crate::harness::{Node, eventually};
 
 /// How long a sync takes: several times longer than an election timeout.
@@ -106,19 +107,17 @@ fn a_slow_disk_of_a_follower_changes_no_term_and_slows_nobody() {
     let stop = AtomicBool::new(false);
     let times = std::thread::scope(|scope| {
         let stop = &stop;
+        let end = SetOnDrop(stop);
         let connections = nodes.iter().map(Node::connect).enumerate();
         let working = connections.map(|(n, node)| (n, scope.spawn(move || work(node, n, stop))));
         let working: Vec<_> = working.collect();
-        let endured = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
-            endure(&disks[follower], || {
-                let terms: Vec<_> = nodes.iter().map(term).collect();
-                assert!(terms.iter().all(|term| *term == before), "from {before} to {terms:?}");
-            });
-        }));
-        stop.store(true, Ordering::Relaxed);
+        endure(&disks[follower], || {
+            let terms: Vec<_> = nodes.iter().map(term).collect();
+            assert!(terms.iter().all(|term| *term == before), "from {before} to {terms:?}");
+        });
+        drop(end);
         let answered = working.into_iter().map(|(n, times)| (n, times.join().expect("all is answered")));
-        let times: Vec<_> = answered.collect();
-        endured.map(|()| times).unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+        answered.collect::<Vec<_>>()
     });
     for (n, Times { reads, writes }) in times {
         are_prompt(reads, &format!("reads at node {n}, where {follower} is slow"));

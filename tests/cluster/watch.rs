@@ -14,6 +14,7 @@ use crate::harness::cluster::{Cluster, leader_of, settled};
 use crate::harness::events::{Event, Events};
 use crate::harness::http::{Connection, Response};
 use crate::harness::network::Network;
+use crate::harness::stop::SetOnDrop;
 use crate::harness::{Node, eventually};
 
 /// Values and versions by key.
@@ -193,15 +194,6 @@ fn write(address: SocketAddr, random: &mut SmallRng) -> bool {
         _ => send(address, "PUT", &path, &value),
     };
     response.is_some_and(|response| response.status < 300)
-}
-
-/// Sets a flag on drop, so that a failed test ends its threads.
-struct SetOnDrop<'a>(&'a AtomicBool);
-
-impl Drop for SetOnDrop<'_> {
-    fn drop(&mut self) {
-        self.0.store(true, SeqCst);
-    }
 }
 
 /// Goal: under leader kills, partitions and snapshot installs, a watcher that hops between nodes rebuilds the store.

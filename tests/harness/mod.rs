@@ -20,6 +20,7 @@ pub mod reply;
 pub mod require;
 pub mod shards;
 pub mod shim;
+pub mod stop;
 pub mod tmpfs;
 
 pub use node::{Ended, Node, PATIENCE, PROGRAM, eventually, program, serve, wait, wait_for_value};

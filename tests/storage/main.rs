@@ -8,5 +8,7 @@ mod entries;
 mod raft;
 mod released;
 mod snapshot;
+#[path = "../harness/stop.rs"]
+mod stop;
 mod store;
 mod wal;

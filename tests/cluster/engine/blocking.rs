@@ -10,7 +10,7 @@ use super::trio::{by_role, leave_behind, places, transfer_to};
 use crate::harness::cluster::Cluster;
 use crate::harness::link::Link;
 use crate::harness::shim::{self, SlowDisk};
-use crate::harness::{Node, eventually};
+use crate::harness::{Node, PATIENCE, eventually};
 
 /// A client that waits in `command`, behind those that wait on the node already.
 pub(super) fn blocked(node: &mut Node, command: &str) -> Link {
@@ -176,7 +176,7 @@ pub(crate) fn shares(
                     done.send(worker).expect("the test listens");
                 }
             });
-            ids.push(served.recv().expect("the worker sends its id"));
+            ids.push(served.recv_timeout(PATIENCE).expect("the worker sends its id"));
         }
         for job in 0..=jobs {
             for (node, observer) in observers.iter_mut().enumerate() {

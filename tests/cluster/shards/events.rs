@@ -10,8 +10,8 @@ use crate::harness::cluster::{leader_of, serves};
 use crate::harness::link::Link;
 use crate::harness::network::Network;
 use crate::harness::replies::is_error;
+use crate::harness::stop::SetOnDrop;
 use crate::harness::{Node, eventually};
-use crate::linearizability::live::Over;
 
 /// The payloads of the channel `{a}`, up to the push `end`.
 fn until(subscriber: &mut Link, end: &str) -> Vec<String> {
@@ -89,7 +89,8 @@ fn no_message_is_lost_in_moves_under_partitions() {
         Vec::from_iter(payloads.filter(|payload| !is_error(&link.call(&format!("PUBLISH {{a}} {payload}")))))
     };
     let acknowledged: Vec<_> = std::thread::scope(|scope| {
-        let (stop, publishers) = (Over(&over), [0, 1, 2, 3].map(|node| scope.spawn(move || publish(node))));
+        let stop = SetOnDrop(&over);
+        let publishers = [0, 1, 2, 3].map(|node| scope.spawn(move || publish(node)));
         for step in 0..5 {
             let cut = (leader + 1 + step / 2 % 2) % 3;
             network.cut(&Vec::from_iter((0..3).filter(|n| *n != cut).flat_map(|n| [(n, cut), (cut, n)])));

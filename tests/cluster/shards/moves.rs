@@ -16,6 +16,7 @@ use crate::harness::eventually;
 use crate::harness::http::Connection;
 use crate::harness::link::Link;
 use crate::harness::replies::words;
+use crate::harness::stop::SetOnDrop;
 
 fn version(address: SocketAddr, key: &str) -> u64 {
     let path = format!("/v1/kv/{}", key.replace('{', "%7B").replace('}', "%7D"));
@@ -119,8 +120,8 @@ fn no_request_notices_a_move() {
         }
     };
     std::thread::scope(|scope| {
+        let _stop = SetOnDrop(&is_over);
         (0..3).for_each(|client| _ = scope.spawn(move || work(client)));
-        let _stop = Stop(&is_over);
         places[1..].iter().for_each(|shard| _ = add(&nodes[1], shard));
         let bytes = column(&rebalance(&nodes[3]), "bytes");
         assert!(
@@ -131,15 +132,6 @@ fn no_request_notices_a_move() {
     });
     assert_eq!(scan_from(&mut link, "0".into()).iter().filter(|key| key.starts_with("key:")).count(), 5_000);
     one_history(&nodes[..3]);
-}
-
-/// Ends the clients even if the test fails.
-struct Stop<'a>(&'a AtomicBool);
-
-impl Drop for Stop<'_> {
-    fn drop(&mut self) {
-        self.0.store(true, Relaxed);
-    }
 }
 
 /// Goal: keys that are on their way are not seen twice, a flush removes them too, and a cancelled move leaves nothing.

@@ -8,7 +8,7 @@ use super::rig::{add, places, rebalance};
 use crate::harness::cluster::{leader_of, settled};
 use crate::harness::eventually;
 use crate::harness::link::Link;
-use crate::linearizability::live::Over;
+use crate::harness::stop::SetOnDrop;
 
 const CLIENTS: usize = 6;
 
@@ -48,7 +48,7 @@ fn writes_to_another_shard_run_once_through_its_failovers() {
                 counts[client].fetch_add(1, Relaxed);
             }
         };
-        let _over = Over(&over);
+        let _over = SetOnDrop(&over);
         let clients: Vec<_> = (0..CLIENTS).map(|client| scope.spawn(move || work(client))).collect();
         let await_progress = || {
             let goals = counts.each_ref().map(|count| count.load(Relaxed) + 20);

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use crate::harness::stop::SetOnDrop;
 use crate::harness::{Node, PATIENCE, PROGRAM, program};
 use serde_json::Value;
 
@@ -79,6 +80,7 @@ fn a_backup_under_load_becomes_a_cluster() {
     let file = place.path().join("the.snap");
     let is_over = AtomicBool::new(false);
     let (about, written) = thread::scope(|scope| {
+        let stop = SetOnDrop(&is_over);
         let mut connection = node.connect();
         let is_over = &is_over;
         let writer = scope.spawn(move || {
@@ -92,7 +94,7 @@ fn a_backup_under_load_becomes_a_cluster() {
         });
         let output = node.client(&["backup", text(&file), "--json"]);
         assert_eq!(said(&output).1, 0, "{}", complaint(&output));
-        is_over.store(true, Ordering::Relaxed);
+        drop(stop);
         (parsed(&output), writer.join().expect("the writer"))
     });
     assert!(written > 0, "writes went on");

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use crate::harness::Node;
 use crate::harness::http::Connection;
 use crate::harness::layout::{alone, layouts};
+use crate::harness::stop::SetOnDrop;
 use serde_json::Value;
 
 /// Keys that are there throughout.
@@ -27,15 +28,6 @@ impl Dice {
         self.0 ^= self.0 << 25;
         self.0 ^= self.0 >> 27;
         self.0.wrapping_mul(0x2545_F491_4F6C_DD1D) % bound
-    }
-}
-
-/// Stops the writers when it goes.
-struct Stop<'a>(&'a AtomicBool);
-
-impl Drop for Stop<'_> {
-    fn drop(&mut self) {
-        self.0.store(true, Ordering::Relaxed);
     }
 }
 
@@ -96,7 +88,7 @@ fn a_scan_under_writes_returns_every_steady_key_exactly_once() {
         let (stop, written) = (AtomicBool::new(false), AtomicU64::new(0));
         std::thread::scope(|scope| {
             // However the scans end, the writers end with them.
-            let end = Stop(&stop);
+            let end = SetOnDrop(&stop);
             for seed in [1, 2, 3] {
                 let (connection, stop, written) = (node.connect(), &stop, &written);
                 scope.spawn(move || disturb(connection, seed, stop, written));

@@ -13,6 +13,7 @@ use kvorum::store::Store;
 use parking_lot::{Mutex, RwLock};
 
 use super::support::*;
+use crate::stop::SetOnDrop;
 
 /// A store of 1,000 entries of 4 KB, so that a snapshot has some 60 blocks. Every fifth has a deadline.
 fn store_of_4_mib() -> Store {
@@ -56,6 +57,7 @@ fn a_snapshot_under_concurrent_writes_is_the_state_at_the_cut() {
         let folder = open(&disk);
         let is_over = AtomicBool::new(false);
         thread::scope(|scope| {
+            let stop = SetOnDrop(&is_over);
             for writer in 0..3 {
                 let (store, is_over) = (&store, &is_over);
                 scope.spawn(move || {
@@ -70,7 +72,7 @@ fn a_snapshot_under_concurrent_writes_is_the_state_at_the_cut() {
                 (store.begin_cut(BUDGET).unwrap(), contents(&store))
             };
             let built = build(&store, globals, meta(5), &folder, &Progress::default());
-            is_over.store(true, Ordering::Relaxed);
+            drop(stop);
             displaced += verify(&disk, &built.unwrap().path).unwrap().displaced;
             assert_loads(&folder, 5, &expected);
         });
