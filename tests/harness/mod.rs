@@ -23,4 +23,4 @@ pub mod shim;
 pub mod stop;
 pub mod tmpfs;
 
-pub use node::{Ended, Node, PATIENCE, PROGRAM, eventually, program, serve, wait, wait_for_value};
+pub use node::{Ended, Node, PATIENCE, PROGRAM, clean, eventually, program, serve, wait, wait_for_value};

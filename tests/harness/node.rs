@@ -204,7 +204,11 @@ pub fn program(arguments: &[&str]) -> Command {
     command
 }
 
-fn clean(mut command: Command) -> Command {
+/// Hides the developer's settings and saved tokens from the program, or from another one that runs it.
+pub fn clean(mut command: Command) -> Command {
+    if !command.get_envs().any(|(given, _)| given == "XDG_CONFIG_HOME") {
+        command.env("XDG_CONFIG_HOME", env!("CARGO_TARGET_TMPDIR"));
+    }
     for (name, _) in std::env::vars_os() {
         let is_given = command.get_envs().any(|(given, _)| given == name);
         if name.to_string_lossy().starts_with("KVORUM_")
@@ -245,6 +249,8 @@ fn prepared(command: Command, what: &str, directory: &Path, settings: &[(&str, &
 }
 
 fn spawn(command: Command, what: &str, directory: &Path, settings: &[(&str, &str)]) -> (Child, Log) {
+    // The connections of parallel tests exceed the usual soft limit of 1,024.
+    kvorum::config::raise_open_files();
     let mut command = prepared(command, what, directory, settings);
     command.stderr(Stdio::piped());
     let mut child = command.spawn().expect("the program runs");

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::workspace::Workspace;
 use crate::harness::layout::alone;
 use crate::harness::require::require;
-use crate::harness::{Node, PROGRAM, wait};
+use crate::harness::{Node, PROGRAM, clean, wait};
 use crate::watch::support::{Running, put, run};
 
 /// Stands between the command and a node, and makes each step ten keys short.
@@ -92,7 +92,7 @@ fn tables_are_for_programs_and_for_people() {
     assert!(cli("analyze --database 1", 0).ends_with("total\t\t0\t0\n"));
     assert!(cli("analyze --delimiter=", 5).contains("the delimiter must have 1 to 16 characters"));
     if require("script") {
-        let mut terminal = Command::new("script");
+        let mut terminal = clean(Command::new("script"));
         terminal.args([
             "-qec",
             &format!("{PROGRAM} analyze --color never --url {}", node.url()),

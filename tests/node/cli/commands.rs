@@ -5,7 +5,7 @@ use std::io::Write;
 use std::os::unix::ffi::OsStrExt;
 use std::process::{Output, Stdio};
 
-use crate::harness::{Node, program};
+use crate::harness::{Node, clean, program};
 use serde_json::{Value, json};
 
 /// The standard output and the exit status of a command.
@@ -274,8 +274,10 @@ fn empty_variables_are_unset() {
     assert_eq!(said(&asked).1, 0, "{}", complaint(&asked));
     let asked = program(&["config", "check"]).env("KVORUM_URL", "").output().expect("it runs");
     assert_eq!(said(&asked).1, 0);
-    let nobody = program(&["stats"]).env("KVORUM_URL", "").output().expect("it runs");
-    assert!(!complaint(&nobody).contains("--url :"), "the default is asked: {}", complaint(&nobody));
+    // The client reads the token after it parses the URL and before it connects, so no server on port 8080 gets a request.
+    let mut stats = program(&["stats", "--token-file", "absent-token"]);
+    let stopped = stats.env("KVORUM_URL", "").current_dir(&directory).output().expect("it runs");
+    assert!(complaint(&stopped).contains("absent-token"), "the default URL applies: {}", complaint(&stopped));
 }
 
 /// Goal: `config check` looks into the files that are named, as a start would.
@@ -323,7 +325,7 @@ fn pipes_are_read_to_their_end() {
     let taken = node.client(&["backup", backup.to_str().expect("UTF-8")]);
     assert_eq!(said(&taken).1, 0, "{}", complaint(&taken));
     let piped = |script: &str| {
-        let mut command = std::process::Command::new("bash");
+        let mut command = clean(std::process::Command::new("bash"));
         command.args(["-c", script]).env("KVORUM_URL", node.url()).env("KVORUM", crate::harness::PROGRAM);
         command.env("PLACE", directory.path()).output().expect("it runs")
     };

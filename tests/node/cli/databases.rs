@@ -5,9 +5,9 @@ use std::process::{Command, Stdio};
 use serde_json::{Value, json};
 
 use super::workspace::Workspace;
-use crate::harness::PROGRAM;
 use crate::harness::layout::alone;
 use crate::harness::require::require;
+use crate::harness::{PROGRAM, clean};
 use crate::watch::support::{Running, put, run};
 
 /// Goal: the option and the variable select the database of every command on keys.
@@ -71,7 +71,7 @@ fn keys_shows_and_filters_types() {
     assert_eq!(cli("keys --long --type string"), "KEY\tSIZE\tVERSION\tTTL MS\ntext\t1\t1\t-\n");
     assert_eq!(serde_json::from_str::<Value>(&cli("keys --prefix s1 --json")).expect("JSON")["type"], "set");
     if require("script") {
-        let mut terminal = Command::new("script");
+        let mut terminal = clean(Command::new("script"));
         terminal.args(["-qec", &format!("{PROGRAM} keys --url {}", node.url()), "/dev/null"]);
         let shown = terminal.stdin(Stdio::null()).output().expect("it runs").stdout;
         assert_eq!(String::from_utf8_lossy(&shown), "text\r\ns1 (set)\r\ns2 (set)\r\n");

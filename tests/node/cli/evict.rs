@@ -5,8 +5,8 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use super::workspace::Workspace;
-use crate::harness::PROGRAM;
 use crate::harness::layout::alone;
+use crate::harness::{PROGRAM, clean};
 use crate::watch::support::put;
 
 /// Goal: rules are set, listed and removed, and mistakes are reported.
@@ -59,7 +59,7 @@ fn the_offered_command_protects_the_key() {
         let message = cli(&format!("get -- {key}"), 1);
         assert!(message.contains("[not-found]\nIts class was normal."), "{message}");
         let command = message.lines().last().expect("a command").replacen("kvorum", "\"$0\"", 1);
-        let mut shell = Command::new("sh");
+        let mut shell = clean(Command::new("sh"));
         let done = shell
             .args(["-c", &command, PROGRAM])
             .env("XDG_CONFIG_HOME", workspace.path(""))

@@ -5,7 +5,7 @@ use std::io::Write;
 use std::process::{Command, Output, Stdio};
 
 use crate::harness::require::require;
-use crate::harness::{Node, PROGRAM, program};
+use crate::harness::{Node, PROGRAM, clean, program};
 use serde_json::Value;
 
 fn node() -> (tempfile::TempDir, Node) {
@@ -211,7 +211,7 @@ fn terminals_get_tables_and_colours() {
     let (_directory, node) = node();
     node.put("/v1/kv/key", b"value");
     let terminal = |arguments: &str, environment: &[(&str, &str)]| {
-        let mut command = Command::new("script");
+        let mut command = clean(Command::new("script"));
         command.args(["-qec", &format!("{PROGRAM} {arguments}"), "/dev/null"]).env("KVORUM_URL", node.url());
         command
             .env("TERM", "xterm")

@@ -3,14 +3,14 @@
 use std::process::{Command, Stdio};
 
 use crate::harness::require::require;
-use crate::harness::{Node, PROGRAM};
+use crate::harness::{Node, PROGRAM, clean};
 
 /// Both forms of the sequence that turns text red.
 const RED: &str = "\u{1b}[31m\u{9b}31m";
 
 /// Runs a command with both outputs on a new terminal, and returns the text that the terminal gets.
 pub(super) fn on_terminal(node: &Node, arguments: &[&str]) -> String {
-    let mut command = Command::new("python3");
+    let mut command = clean(Command::new("python3"));
     command.args(["-c", "import pty, sys; pty.spawn(sys.argv[1:])", PROGRAM]).args(arguments);
     command.env("KVORUM_URL", node.url()).env("NO_COLOR", "1").stdin(Stdio::null());
     String::from_utf8(command.output().expect("Python runs").stdout).expect("text")

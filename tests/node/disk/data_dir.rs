@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::harness::tmpfs::Tmpfs;
-use crate::harness::{Ended, Node, PROGRAM, program};
+use crate::harness::{Ended, Node, PROGRAM, clean, program};
 use serde_json::Value;
 
 fn directory() -> tempfile::TempDir {
@@ -124,7 +124,7 @@ fn data_is_private() {
     let home = directory();
     let data = home.path().join("data");
     let with_umask = || {
-        let mut command = Command::new("sh");
+        let mut command = clean(Command::new("sh"));
         command.args(["-c", r#"umask 000; exec "$0" "$@""#, PROGRAM]);
         command
     };

@@ -259,9 +259,6 @@ fn ten_thousand_useless_clients_disturb_nobody() {
     if count < 1_000 {
         skip(&format!("only {hard} open files are allowed here"));
     }
-    let limit = rustix::process::Rlimit { current: Some(hard), maximum: Some(hard) };
-    rustix::process::setrlimit(rustix::process::Resource::Nofile, limit)
-        .expect("the soft limit can be raised");
     let most = count.to_string();
     let (_directory, mut node) =
         node(&[("http.max_connections", most.as_str()), ("ops.listen", "127.0.0.1:0")]);

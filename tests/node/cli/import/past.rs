@@ -13,7 +13,7 @@ use crate::cli::workspace::Workspace;
 use crate::harness::cluster::{leader_of, settled};
 use crate::harness::link::Link;
 use crate::harness::require::require;
-use crate::harness::{Node, PROGRAM, eventually, shards};
+use crate::harness::{Node, PROGRAM, clean, eventually, shards};
 
 fn backup(workspace: &Workspace, options: &str) -> Value {
     let printed = workspace.run(&format!("backup past.snap --force --json --data-dir data{options}"), 0);
@@ -198,7 +198,7 @@ fn the_printed_commands_restore_a_key() {
     });
     let script = Vec::from_iter(text.lines().filter_map(|line| line.strip_prefix("  kvorum")));
     let workspace = Workspace::new();
-    let mut shell = Command::new("sh");
+    let mut shell = clean(Command::new("sh"));
     shell.args(["-c", &format!("\"$0\"{}", script.concat()), PROGRAM]).current_dir(workspace.path(""));
     shell.env("KVORUM_DATA__DIR", node.directory());
     assert_eq!(script.len(), 1, "{text}");
