@@ -3,13 +3,13 @@ name: kvorum
 description: A replicated in-memory key-value store whose keys, TTLs, evictions and locks stay true through failover
 type: application
 # Both follow the version of the program: a test holds them equal to Cargo.toml.
-version: 0.3.0
-appVersion: 0.3.0
+version: 0.4.0
+appVersion: 0.4.0
 kubeVersion: ">=1.27.0-0"
 keywords: [cache, database, key-value, lock, raft, redis]
 annotations:
   artifacthub.io/category: database
   artifacthub.io/license: Apache-2.0
   artifacthub.io/changes: |
-    - kind: added
-      description: Shards, with their alerts and dashboard row
+    - kind: changed
+      description: The default image tag is 0.4.0
