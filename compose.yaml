@@ -1,8 +1,9 @@
 # A three-node cluster on one machine, with monitoring: `docker compose up -d --wait`. See src/docs/docker.md.
 #
-# COMPOSE_PROFILES selects the services beside the nodes; .env sets its default. KVORUM_IMAGE overrides the image
-# name. KVORUM_PROXY_HTTP_PORT, KVORUM_PROXY_REDIS_PORT, KVORUM_PORT_1 to _5, KVORUM_REDIS_PORT_1 to _5,
-# KVORUM_GRAFANA_PORT and KVORUM_PROMETHEUS_PORT set the host ports; an empty value picks a free port.
+# COMPOSE_PROFILES selects the services beside the nodes; .env sets its default. KVORUM_IMAGE names a local or published
+# image to run instead of a build. KVORUM_PROXY_HTTP_PORT, KVORUM_PROXY_REDIS_PORT, KVORUM_PORT_1 to _5,
+# KVORUM_REDIS_PORT_1 to _5, KVORUM_GRAFANA_PORT and KVORUM_PROMETHEUS_PORT set the host ports; an empty value picks a
+# free port.
 # KVORUM_HAPROXY_DIGEST, KVORUM_GRAFANA_DIGEST and the like pin an image by digest: `@sha256:...`.
 #
 # The proxy and the monitoring services run as their own users, so their mounted files must be world-readable.
@@ -11,7 +12,7 @@ name: kvorum
 
 x-node: &node
   image: ${KVORUM_IMAGE:-kvorum}
-  # The image is local: none is published under this name.
+  # The service `secret` builds or pulls the image for all others.
   pull_policy: never
   read_only: true
   tmpfs: [/tmp]
@@ -43,9 +44,7 @@ x-node: &node
     options: {max-size: 10m, max-file: "3"}
 
 # Shared by the one-shot services.
-x-once: &once
-  image: ${KVORUM_IMAGE:-kvorum}
-  pull_policy: never
+x-isolated: &isolated
   network_mode: none
   read_only: true
   cap_drop: [ALL]
@@ -53,6 +52,12 @@ x-once: &once
   mem_limit: 64m
   healthcheck:
     disable: true
+
+# `secret` lacks these two keys, because they would override those that it extends.
+x-once: &once
+  <<: *isolated
+  image: ${KVORUM_IMAGE:-kvorum}
+  pull_policy: never
 
 # `docker compose run --rm undo OPTIONS` brings deleted keys back: see src/docs/undo.md. It reads the volume of a running
 # node and writes through its admin socket. KVORUM_UNDO_NODE selects node 2 or 3 instead of node 1.
@@ -171,10 +176,10 @@ x-shard-settings: &shard-settings
 services:
   # Generates the cluster secret and the admin password. Both persist in the volume.
   secret:
-    <<: *once
-    build:
-      context: .
-      dockerfile: docker/Dockerfile
+    <<: *isolated
+    extends:
+      file: docker/image.yaml
+      service: ${KVORUM_IMAGE:+named-}image
     command: [generate, secret, /secrets/cluster, /secrets/admin]
     volumes: ["secrets:/secrets"]
 
