@@ -57,12 +57,6 @@ jobs:
           persist-credentials: false
       - run: docker compose up --detach --wait --wait-timeout 600
       - run: python3 tests/deployment/bundle.py
-      - name: The published image has at most 60 MB
-        run: |
-          docker buildx build --load --file docker/Dockerfile --build-arg PROFILE=small --tag kvorum:small .
-          size=$(docker image inspect --format '{{.Size}}' kvorum:small)
-          echo "$size bytes"
-          ((size <= 60000000))
       - name: Show the logs
         if: failure()
         run: docker compose ps --all && docker compose logs --tail 200

@@ -11,8 +11,9 @@ on:
 permissions:
   contents: read
 
+# In a call, `github.workflow` is the caller, so no other workflow cancels the gate of a release.
 concurrency:
-  group: test-${{ github.ref }}
+  group: test-${{ github.workflow }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:

@@ -2,6 +2,8 @@
 
 A job passes steps to steps.yaml. A step that needs the runner's Docker engine has a job of its name instead, which runs
 the script that the step ends with.
+
+Also checks the order of release.yaml: test, publish, sign.
 """
 
 import re
@@ -12,6 +14,7 @@ import yaml
 from check import ROOT
 
 SCRIPT = (ROOT / ".ci/run").read_text()
+PUBLISHES = re.compile(r"--push|push=true|docker://|(docker|helm) push|imagetools create|gh release create")
 
 
 def listed(name):
@@ -46,7 +49,50 @@ def steps_of(file):
             yield from steps_of(called(job))
 
 
+def needed_by(name, jobs):
+    """The jobs that must succeed before this one starts."""
+    needs = jobs[name].get("needs", [])
+    for need in [needs] if isinstance(needs, str) else needs:
+        yield need
+        yield from needed_by(need, jobs)
+
+
+def tested_runners(job):
+    """The runners on which a job stores a key in both images."""
+    runs = (step.get("run", "") for step in job.get("steps", []))
+    if any("tests/containers/store-key" in run and 'in "" -redis' in run for run in runs):
+        return {entry["runner"] for entry in job["strategy"]["matrix"]["include"]}
+    return set()
+
+
+def release_faults():
+    jobs = jobs_of("release.yaml")
+    publishers = {name for name, job in jobs.items() if PUBLISHES.search(commands_of(job))}
+    if not publishers:
+        yield "no job publishes"
+    for name in sorted(publishers):
+        before = [jobs[need] for need in needed_by(name, jobs)]
+        if "test.yaml" not in map(called, before):
+            yield f"{name} publishes without the gate"
+        if {runner.endswith("-arm") for job in before for runner in tested_runners(job)} != {False, True}:
+            yield f"{name} publishes before both images have stored a key on amd64 and arm64"
+        if "buildx build" in commands_of(jobs[name]):
+            yield f"{name} builds an image that no job has started"
+        parts = [part for job in (jobs[name], *before) for part in (job, *job.get("steps", []))]
+        if any("if" in part or "continue-on-error" in part for part in parts):
+            yield f"{name} can publish after a skipped or failed step"
+    for name, job in jobs.items():
+        if any("attest" in step.get("uses", "") for step in job.get("steps", [])):
+            if not publishers <= set(needed_by(name, jobs)):
+                yield f"{name} signs before everything is published"
+            if job.get("if") != "github.event.repository.visibility == 'public'":
+                yield f"{name} signs in a private repository"
+    if any("PROFILE" in commands_of(job) for job in jobs.values()):
+        yield "the images do not have the default profile, which Compose builds"
+
+
 def faults():
+    yield from (f"release.yaml: {fault}" for fault in release_faults())
     for file, expected in (("test.yaml", listed("gate")), ("full.yaml", listed("gate") | listed("slow"))):
         found = set(steps_of(file))
         yield from (f"{file}: no job runs the step {step}" for step in sorted(expected - found))
