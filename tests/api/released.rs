@@ -1,4 +1,4 @@
-//! The public items of fbadf58. `generate.py` writes this file; do not edit it.
+//! The public items of b1642af. `generate.py` writes this file; do not edit it.
 
 #[rustfmt::skip]
 use kvorum::{app, auth, cli, clock, config, disk, docs, history, http, kubernetes, model, net, raft, resp, service, shutdown, store, telemetry, ui, wal};
@@ -150,7 +150,7 @@ call! { disk::listen_at, (&std::path::Path, &str) -> std::io::Result<(tokio::net
 call! { disk::publish, (&std::path::Path, &str, &[u8]) -> std::io::Result<()> }
 call! { disk::replace, (&dyn disk::Disk, &std::path::Path, &str, &[u8]) -> std::io::Result<()> }
 
-compiles! { { use kvorum::docs::{architecture, backup, benchmarks, cluster, command_line, configuration, dashboard, data_types, docker, grpc, guarantees, http, kubernetes, kubernetes_shards, memory, metrics, migration, opentelemetry, operations, proxies, pubsub, redis, redis_cluster, redis_commands, redis_tools, runbooks, scripts, security, sharding, testing, tls, upgrade, watch}; } }
+compiles! { { use kvorum::docs::{architecture, backup, benchmarks, cluster, command_line, configuration, dashboard, data_types, docker, grpc, guarantees, http, kubernetes, kubernetes_shards, memory, metrics, migration, opentelemetry, operations, proxies, pubsub, redis, redis_cluster, redis_commands, redis_server, redis_tools, runbooks, scripts, security, sharding, testing, tls, tuning, undo, upgrade, watch}; } }
 
 compiles! { { use kvorum::history::{Ask, Audit, Config, Durations, FIGURES, Figure, History, Kind, Sample, Slow}; } }
 literal! { history::Ask:  }
@@ -416,6 +416,8 @@ call! { net::Stopping::cut, (&net::Stopping).await -> () }
 call! { where [T: net::Stream] <T as net::Stream>::try_send, (&mut T, &[u8]) -> std::io::Result<usize> }
 call! { where [T: net::Stream] <T as net::Stream>::local, (&T) -> Option<std::net::SocketAddr> }
 call! { where [T: net::Stream] <T as net::Stream>::is_encrypted, (&T) -> bool }
+call! { where [T: net::Stream] <T as net::Stream>::has_hung_up, (&T) -> Option<bool> }
+call! { where [T: net::Stream] <T as net::Stream>::peek_byte, (&T) -> Option<u8> }
 call! { where [T: net::Stream] <T as net::Stream>::poll_readable, (&mut T, &mut std::task::Context<'_>) -> std::task::Poll<std::io::Result<()>> }
 literal! { net::Timeouts: head: std::time::Duration, idle: std::time::Duration, send: std::time::Duration }
 implements! { net::Timeouts: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug }
@@ -690,7 +692,6 @@ literal! { service::Expire: key: model::Key, expiry: model::Expiry, condition: s
 implements! { service::Expire: Send + Sync + std::fmt::Debug }
 constant! { service::FIGURES: [history::Figure; 18] }
 implements! { service::Gate: Default + Send + Sync }
-call! { where [I0: Future<Output = ()>] service::Gate::serve_shards, (std::sync::Arc<service::Gate>, I0) -> _ }
 call! { service::Gate::new, () -> service::Gate }
 call! { service::Gate::closed, (&'static str) -> service::Gate }
 call! { service::Gate::count_traffic, (&service::Gate, &'static str, &[&'static str]) -> std::sync::Arc<service::Traffic> }
@@ -708,6 +709,7 @@ call! { service::Gate::login_memory, (&service::Gate) -> &service::MemoryBudget 
 call! { service::Gate::kv, (&service::Gate) -> Result<&service::Kv, service::Error> }
 call! { service::Gate::disk, (&service::Gate) -> &'static str }
 call! { service::Gate::unready, (&service::Gate) -> Option<service::Error> }
+call! { where [I0: Future<Output = ()>] service::Gate::serve_shards, (std::sync::Arc<service::Gate>, I0) -> _ }
 literal! { service::Get: key: model::Key, consistency: service::Consistency }
 implements! { service::Get: Send + Sync + std::fmt::Debug }
 literal! { service::Gone: reason: model::Reason, index: u64, at: model::Timestamp }
@@ -749,30 +751,20 @@ call! { service::Kv::user, (&service::Kv, &model::Principal, &model::UserName).a
 call! { service::Kv::add_user, (&service::Kv, &service::Caller, service::NewUser).await -> Result<service::UserView, service::Error> }
 call! { service::Kv::change_user, (&service::Kv, &service::Caller, &model::UserName, service::UserChange).await -> Result<service::UserView, service::Error> }
 call! { service::Kv::remove_user, (&service::Kv, &service::Caller, &model::UserName).await -> Result<(), service::Error> }
+call! { service::Kv::settle, (&service::Kv, &model::Principal, service::Consistency).await -> Result<(), service::Error> }
+call! { service::Kv::compact, (&service::Kv, &service::Caller).await -> Result<service::Compaction, service::Error> }
+call! { service::Kv::snapshot, (&service::Kv, &service::Caller).await -> Result<service::Taken, service::Error> }
+call! { service::Kv::backup, (&service::Kv, &service::Caller).await -> Result<service::Backup, service::Error> }
 call! { service::Kv::cluster, (&service::Kv, &model::Principal).await -> Result<service::ClusterView, service::Error> }
 call! { service::Kv::add_member, (&service::Kv, &service::Caller, String).await -> Result<model::NodeId, service::Error> }
 call! { service::Kv::remove_member, (&service::Kv, &service::Caller, model::NodeId).await -> Result<(), service::Error> }
 call! { service::Kv::promote_member, (&service::Kv, &service::Caller, model::NodeId).await -> Result<model::NodeId, service::Error> }
 call! { service::Kv::transfer_leadership, (&service::Kv, &service::Caller, Option<model::NodeId>).await -> Result<model::NodeId, service::Error> }
 call! { service::Kv::ask_to_stop, (&service::Kv, &service::Caller).await -> Result<model::NodeId, service::Error> }
-call! { service::Kv::level, (&service::Kv, &model::Principal) -> Result<(model::Level, model::Level), service::Error> }
-call! { service::Kv::level_in_force, (&service::Kv) -> model::Level }
 call! { service::Kv::raise_level, (&service::Kv, &service::Caller, model::Level).await -> Result<(), service::Error> }
 call! { service::Kv::settings, (&service::Kv, &model::Principal).await -> Result<model::Settings, service::Error> }
 call! { service::Kv::known_settings, (&service::Kv, &model::Principal) -> Result<model::Settings, service::Error> }
 call! { service::Kv::configure, (&service::Kv, &service::Caller, model::SettingsChange).await -> Result<model::Settings, service::Error> }
-call! { service::Kv::reshard, (&service::Kv, &service::Reshard).await -> Result<(), service::Error> }
-call! { service::Kv::place_prefix, (&service::Kv, String, bool).await -> Result<(), service::Error> }
-call! { service::Kv::move_step, (&service::Kv) -> Option<(u8, u8, service::MoveStep)> }
-call! { where [T, I0: FnMut(&mut service::Draft) -> T + Send] service::Kv::edit, (&service::Kv, &model::Principal, service::Edit<'_>, I0).await -> Result<service::Edited<T>, service::Error> }
-call! { service::Kv::ask, (&service::Kv, &model::Principal, &'static str, &model::Query, service::Consistency, bool).await -> Result<service::Read, service::Error> }
-call! { service::Kv::uses, (&service::Kv, &model::Found) -> u64 }
-call! { service::Kv::settle, (&service::Kv, &model::Principal, service::Consistency).await -> Result<(), service::Error> }
-call! { service::Kv::perform, (&service::Kv, &'static str, model::Transaction, Vec<(usize, model::Query)>).await -> Result<service::Reply, service::Error> }
-call! { service::Kv::count, (&service::Kv, &model::Principal, &bytes::Bytes, usize).await -> Result<service::Tally, service::Error> }
-call! { service::Kv::delete_all, (&service::Kv, &model::Principal, &bytes::Bytes).await -> Result<service::Tally, service::Error> }
-call! { service::Kv::batch, (&service::Kv, &model::Principal, Vec<service::Step>).await -> Result<Vec<service::StepDone>, service::Error> }
-call! { service::Kv::new, (raft::Node, service::Config, Option<service::StatsHistory>) -> service::Kv }
 call! { service::Kv::get, (&service::Kv, &model::Principal, service::Get).await -> Result<service::Entry, service::Error> }
 call! { service::Kv::ttl, (&service::Kv, &model::Principal, service::Describe).await -> Result<service::Countdown, service::Error> }
 call! { service::Kv::put, (&service::Kv, &model::Principal, service::Put).await -> Result<service::Written, service::Error> }
@@ -781,9 +773,16 @@ call! { service::Kv::incr, (&service::Kv, &model::Principal, service::Incr).awai
 call! { service::Kv::expire, (&service::Kv, &model::Principal, service::Expire).await -> Result<service::Countdown, service::Error> }
 call! { service::Kv::scan, (&service::Kv, &model::Principal, service::Scan).await -> Result<service::Page, service::Error> }
 call! { service::Kv::clear, (&service::Kv, &model::Principal).await -> Result<u64, service::Error> }
-call! { service::Kv::compact, (&service::Kv, &service::Caller).await -> Result<service::Compaction, service::Error> }
-call! { service::Kv::snapshot, (&service::Kv, &service::Caller).await -> Result<service::Taken, service::Error> }
-call! { service::Kv::backup, (&service::Kv, &service::Caller).await -> Result<service::Backup, service::Error> }
+call! { where [T, I0: FnMut(&mut service::Draft) -> T + Send] service::Kv::edit, (&service::Kv, &model::Principal, service::Edit<'_>, I0).await -> Result<service::Edited<T>, service::Error> }
+call! { service::Kv::ask, (&service::Kv, &model::Principal, &'static str, &model::Query, service::Consistency, bool).await -> Result<service::Read, service::Error> }
+call! { service::Kv::perform, (&service::Kv, &'static str, model::Transaction, Vec<(usize, model::Query)>).await -> Result<service::Reply, service::Error> }
+call! { service::Kv::count, (&service::Kv, &model::Principal, &bytes::Bytes, usize).await -> Result<service::Tally, service::Error> }
+call! { service::Kv::delete_all, (&service::Kv, &model::Principal, &bytes::Bytes).await -> Result<service::Tally, service::Error> }
+call! { service::Kv::batch, (&service::Kv, &model::Principal, Vec<service::Step>).await -> Result<Vec<service::StepDone>, service::Error> }
+call! { service::Kv::new, (raft::Node, service::Config, Option<service::StatsHistory>) -> service::Kv }
+call! { service::Kv::level, (&service::Kv, &model::Principal) -> Result<(model::Level, model::Level), service::Error> }
+call! { service::Kv::level_in_force, (&service::Kv) -> model::Level }
+call! { service::Kv::uses, (&service::Kv, &model::Found) -> u64 }
 call! { service::Kv::set_log_level, (&service::Kv, &service::Caller, &str).await -> Result<String, service::Error> }
 call! { service::Kv::stats, (&service::Kv, &model::Principal) -> Result<service::Stats, service::Error> }
 call! { service::Kv::history, (&service::Kv, &model::Principal, Option<model::Timestamp>, Option<u64>).await -> Result<service::Series, service::Error> }
@@ -792,6 +791,9 @@ call! { service::Kv::slow_limit, (&service::Kv) -> std::time::Duration }
 call! { service::Kv::is_ready, (&service::Kv) -> bool }
 call! { service::Kv::is_out_of_disk, (&service::Kv) -> bool }
 call! { service::Kv::max_value_bytes, (&service::Kv) -> u64 }
+call! { service::Kv::reshard, (&service::Kv, &service::Reshard).await -> Result<(), service::Error> }
+call! { service::Kv::place_prefix, (&service::Kv, String, bool).await -> Result<(), service::Error> }
+call! { service::Kv::move_step, (&service::Kv) -> Option<(u8, u8, service::MoveStep)> }
 literal! { service::Log: bytes: u64, segments: u64, syncs: u64, first_index: Option<u64>, last_index: Option<u64>, durability: String }
 implements! { service::Log: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug }
 constant! { service::MAX_POINTS: u64 }
@@ -1026,11 +1028,16 @@ call! { telemetry::dropped, (telemetry::Signal) -> u64 }
 call! { telemetry::set_level, (&str) -> Result<String, String> }
 call! { telemetry::start, (&telemetry::Config) -> Result<(), String> }
 
-compiles! { { use kvorum::telemetry::metrics::{BACKUP_LAST_SUCCESS, BLOCKED_CLIENTS, BUILD, CERTIFICATE_EXPIRY, CLIENT_MEMORY, CLIENT_MEMORY_WAITING, CLOCK_OFFSET, COMMANDS, COMMAND_DURATION, CONNECTIONS, CROSS_SLOT_REQUESTS, DISK_FREE, DISK_SIZE, DURATION_BOUNDS_US, Distribution, EVICTIONS, EVICTION_POLICY, EXPIRATIONS, FORWARDED, HISTORY_DROPPED, HITS, Histogram, KEYS, Kind, LEVEL, LOGINS, METRICS, MISSES, Metric, NODE, PUSHES, RAFT_APPLIED_INDEX, RAFT_BARRIER_ROUNDS, RAFT_COMMIT_INDEX, RAFT_ELECTIONS, RAFT_HAS_LEADER, RAFT_IS_LEADER, RAFT_LEADER_CHANGES, RAFT_MISMATCHES, RAFT_PEER_LAG, RAFT_PROPOSALS_PENDING, RAFT_REFUSED_PEERS, RAFT_TERM, RAFT_VOTERS, RAFT_VOTERS_REACHABLE, READY, SCRIPTS, SCRIPTS_STOPPED, SHARDS, SHARD_DETACHED, SHARD_ID, SHARD_MOVES_PENDING, SHARD_MOVE_FAILED, SHARD_MOVE_REMAINING, SHARD_REQUESTS, SHARD_SERVED_DURATION, SHARD_SLOTS, SHARD_UP, SLOW_SUBSCRIBERS, SNAPSHOT_DURATION, STORE_BYTES, STORE_LIMIT_BYTES, STORE_LIMIT_KEYS, SUBSCRIBERS, Scope, Sheet, TELEMETRY_DROPPED, TRACKING_CLIENTS, TURNED_AWAY, UPTIME, WAL_APPENDED, WAL_BATCH_ENTRIES, WAL_BYTES, WAL_FSYNC_DURATION, WAL_POISONED, WAL_SEGMENTS, WAL_TORN_ENDS, WAL_TRUNCATIONS, WATCHERS, WATCH_BUFFER}; } }
+compiles! { { use kvorum::telemetry::metrics::{BACKUP_INTERVAL, BACKUP_LAST_SUCCESS, BACKUP_REJECTED, BLOCKED_CLIENTS, BUILD, CERTIFICATE_EXPIRY, CLASS_BYTES, CLASS_EVICTIONS, CLASS_KEYS, CLIENT_MEMORY, CLIENT_MEMORY_WAITING, CLOCK_OFFSET, COMMANDS, COMMAND_DURATION, CONNECTIONS, CROSS_SLOT_REQUESTS, DISK_FREE, DISK_SIZE, DURATION_BOUNDS_US, Distribution, EVICTIONS, EVICTION_POLICY, EXPIRATIONS, FORWARDED, HISTORY_DROPPED, HITS, Histogram, KEYS, Kind, LEVEL, LOGINS, METRICS, MISSES, Metric, NODE, PUSHES, RAFT_APPLIED_INDEX, RAFT_BARRIER_ROUNDS, RAFT_COMMIT_INDEX, RAFT_ELECTIONS, RAFT_HAS_LEADER, RAFT_IS_LEADER, RAFT_LEADER_CHANGES, RAFT_MISMATCHES, RAFT_PEER_LAG, RAFT_PROPOSALS_PENDING, RAFT_REFUSED_PEERS, RAFT_TERM, RAFT_VOTERS, RAFT_VOTERS_REACHABLE, READY, SCRIPTS, SCRIPTS_STOPPED, SHARDS, SHARD_DETACHED, SHARD_ID, SHARD_MOVES_PENDING, SHARD_MOVE_FAILED, SHARD_MOVE_REMAINING, SHARD_REQUESTS, SHARD_SERVED_DURATION, SHARD_SLOTS, SHARD_UP, SLOW_SUBSCRIBERS, SNAPSHOT_DURATION, STORE_BYTES, STORE_LIMIT_BYTES, STORE_LIMIT_KEYS, SUBSCRIBERS, Scope, Sheet, TELEMETRY_DROPPED, TRACKING_CLIENTS, TURNED_AWAY, UPTIME, WAL_APPENDED, WAL_BATCH_ENTRIES, WAL_BYTES, WAL_FSYNC_DURATION, WAL_POISONED, WAL_SEGMENTS, WAL_TORN_ENDS, WAL_TRUNCATIONS, WATCHERS, WATCH_BUFFER}; } }
+constant! { telemetry::metrics::BACKUP_INTERVAL: telemetry::metrics::Metric }
 constant! { telemetry::metrics::BACKUP_LAST_SUCCESS: telemetry::metrics::Metric }
+constant! { telemetry::metrics::BACKUP_REJECTED: telemetry::metrics::Metric }
 constant! { telemetry::metrics::BLOCKED_CLIENTS: telemetry::metrics::Metric }
 constant! { telemetry::metrics::BUILD: telemetry::metrics::Metric }
 constant! { telemetry::metrics::CERTIFICATE_EXPIRY: telemetry::metrics::Metric }
+constant! { telemetry::metrics::CLASS_BYTES: telemetry::metrics::Metric }
+constant! { telemetry::metrics::CLASS_EVICTIONS: telemetry::metrics::Metric }
+constant! { telemetry::metrics::CLASS_KEYS: telemetry::metrics::Metric }
 constant! { telemetry::metrics::CLIENT_MEMORY: telemetry::metrics::Metric }
 constant! { telemetry::metrics::CLIENT_MEMORY_WAITING: telemetry::metrics::Metric }
 constant! { telemetry::metrics::CLOCK_OFFSET: telemetry::metrics::Metric }

@@ -1,6 +1,7 @@
 //! Data directories and backups of earlier releases open whole. `tests/fixtures/record.py` made them.
 
-use std::path::Path;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
@@ -12,9 +13,10 @@ use crate::harness::http::Connection;
 use crate::harness::link::Link;
 use crate::harness::ports::reserve;
 use crate::harness::{Node, eventually, program, wait_for_value};
+use crate::redis_server::server::Server;
 
 /// Each archive, and its feature level.
-const ARCHIVES: [(&str, u16); 7] = [
+const ARCHIVES: [(&str, u16); 8] = [
     ("level-1", 1),
     ("level-2", 2),
     ("level-3", 3),
@@ -22,10 +24,15 @@ const ARCHIVES: [(&str, u16); 7] = [
     ("level-4-097e722", 4),
     ("level-5-fbadf58", 5),
     ("level-6-0.3.0", 6),
+    ("level-6-b1642af", 6),
 ];
 
 /// The archives that also have two shards.
-const SHARDED_ARCHIVES: [&str; 3] = ["level-4-097e722", "level-5-fbadf58", "level-6-0.3.0"];
+const SHARDED_ARCHIVES: [&str; 4] =
+    ["level-4-097e722", "level-5-fbadf58", "level-6-0.3.0", "level-6-b1642af"];
+
+/// The archives that also have volumes of `redis-server` and a line of backups.
+const DEPLOYED_ARCHIVES: [&str; 1] = ["level-6-b1642af"];
 
 /// The amount that a restore adds to every version.
 const RESTORE_OFFSET: u64 = 1 << 32;
@@ -45,8 +52,7 @@ impl Fixture {
         let directory = tempfile::tempdir().expect("a directory");
         let status = Command::new("tar").arg("-xzf").arg(archive).current_dir(&directory).status();
         assert!(status.expect("tar runs").success(), "{name} cannot be unpacked");
-        let expected = std::fs::read(directory.path().join("expected.json")).expect("the expected keys");
-        Fixture { directory, expected: serde_json::from_slice(&expected).expect("JSON") }
+        Fixture { expected: read_json(&directory.path().join("expected.json")), directory }
     }
 
     /// Checks users, settings and keys. Returns a connection that is logged in.
@@ -86,6 +92,10 @@ impl Fixture {
         }
         connection
     }
+}
+
+fn read_json(path: &Path) -> Value {
+    serde_json::from_slice(&std::fs::read(path).expect("a file of the archive")).expect("JSON")
 }
 
 fn text(value: &Value) -> &str {
@@ -145,8 +155,7 @@ fn shards_of_a_release_open_and_upgrade() {
     for archive in SHARDED_ARCHIVES {
         let fixture = Fixture::unpack(archive);
         let directory = fixture.directory.path().join("shards");
-        let expected = std::fs::read(directory.join("expected.json")).expect("the expected keys");
-        let expected: Value = serde_json::from_slice(&expected).expect("JSON");
+        let expected = read_json(&directory.join("expected.json"));
         // The shards know each other by their recorded addresses.
         let peers = [0, 1].map(|n| text(&expected["peers"][n]));
         let _locks = peers.map(|peer| eventually(peer, || reserve(peer.parse().expect("an address"))));
@@ -188,4 +197,57 @@ fn check_shards(nodes: &mut [Node; 2], expected: &Value) {
         }
         check_replies(&mut Link::to_node(node), expected);
     }
+}
+
+/// Goal: a volume in which Kvorum has replaced Redis opens with its later writes, although the files of Redis are older.
+#[test]
+fn volumes_of_redis_server_open() {
+    for archive in DEPLOYED_ARCHIVES {
+        let fixture = Fixture::unpack(archive);
+        let directory = fixture.directory.path().join("redis");
+        let volumes = read_json(&directory.join("expected.json"));
+        for name in ["rdb", "aof"] {
+            let (volume, expected) = (directory.join(name), &volumes[name]);
+            let mut flags = vec!["--dir", volume.to_str().expect("text")];
+            flags.extend(expected["flags"].as_array().expect("a list").iter().map(text));
+            let mut server = Server::new();
+            for _ in ["the first start", "after a kill"] {
+                let mut link = server.start(&flags);
+                link.check(&[("LRANGE jobs 0 -1", "[waiting]")]);
+                check_replies(&mut link, expected);
+            }
+        }
+    }
+}
+
+/// Goal: the owner of a line of backups continues it, and so does a cluster that starts from the line.
+#[test]
+fn lines_of_backups_continue() {
+    for (archive, data) in
+        DEPLOYED_ARCHIVES.into_iter().flat_map(|archive| [(archive, "owner"), (archive, "new")])
+    {
+        let fixture = Fixture::unpack(archive);
+        let directory = fixture.directory.path().join("line");
+        let backups = directory.join("backups");
+        let (before, recorded) = (read_json(&backups.join("owner.json")), files_in(&backups));
+        let url = format!("file://{}", backups.display());
+        let settings =
+            [RESP[0], ("backup.url", &url), ("backup.interval_s", "1"), ("cluster.restore_from", &url)];
+        let mut node = Node::start_with(&directory.join(data), &settings);
+        let mut link = Link::to_node(&mut node);
+        check_replies(&mut link, &read_json(&directory.join("expected.json")));
+
+        link.check(&[("SET new 1", "OK")]);
+        let after = eventually("another backup", || {
+            let owner = read_json(&backups.join("owner.json"));
+            Some(owner).filter(|owner| owner["saved"]["name"].as_str() > before["saved"]["name"].as_str())
+        });
+        assert_eq!(after["line"], before["line"], "{data}");
+        assert_eq!(after["cluster"] == before["cluster"], data == "owner");
+        assert!(files_in(&backups).is_superset(&recorded), "{data}");
+    }
+}
+
+fn files_in(directory: &Path) -> BTreeSet<PathBuf> {
+    std::fs::read_dir(directory).expect("a directory").map(|entry| entry.expect("an entry").path()).collect()
 }

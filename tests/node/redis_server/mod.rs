@@ -3,4 +3,4 @@
 mod access;
 mod data;
 mod directives;
-mod server;
+pub(crate) mod server;

@@ -12,7 +12,7 @@ use crate::harness::link::Link;
 use crate::harness::ports::free_port;
 use crate::harness::{eventually, program, wait};
 
-pub(super) struct Server {
+pub(crate) struct Server {
     pub(super) address: SocketAddr,
     variables: Vec<(&'static str, String)>,
     child: Option<Child>,
@@ -20,7 +20,7 @@ pub(super) struct Server {
 }
 
 impl Server {
-    pub(super) fn new() -> Server {
+    pub(crate) fn new() -> Server {
         let variables = vec![("KVORUM_WAL__SEGMENT_BYTES", "1MiB".to_owned())];
         Server { address: free_port(), variables, child: None, directory: tempfile::tempdir().unwrap() }
     }
@@ -54,7 +54,7 @@ impl Server {
         self.child.insert(command.spawn().unwrap())
     }
 
-    pub(super) fn start(&mut self, arguments: &[&str]) -> Link {
+    pub(crate) fn start(&mut self, arguments: &[&str]) -> Link {
         self.spawn(arguments);
         self.wait_until(|server| TcpStream::connect(server.address).is_ok());
         self.wait_until(|server| !server.connect().call("PING").starts_with("-LOADING"));
