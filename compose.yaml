@@ -1,9 +1,8 @@
 # A three-node cluster on one machine, with monitoring: `docker compose up -d --wait`. See src/docs/docker.md.
 #
 # COMPOSE_PROFILES selects the services beside the nodes; .env sets its default. KVORUM_IMAGE names a local or published
-# image to run instead of a build. KVORUM_PROXY_HTTP_PORT, KVORUM_PROXY_REDIS_PORT, KVORUM_PORT_1 to _5,
-# KVORUM_REDIS_PORT_1 to _5, KVORUM_GRAFANA_PORT and KVORUM_PROMETHEUS_PORT set the host ports; an empty value picks a
-# free port.
+# image to run. KVORUM_PROXY_HTTP_PORT, KVORUM_PROXY_REDIS_PORT, KVORUM_PORT_1 to _5, KVORUM_REDIS_PORT_1 to _5,
+# KVORUM_GRAFANA_PORT and KVORUM_PROMETHEUS_PORT set the host ports; an empty value picks a free port.
 # KVORUM_HAPROXY_DIGEST, KVORUM_GRAFANA_DIGEST and the like pin an image by digest: `@sha256:...`.
 #
 # The proxy and the monitoring services run as their own users, so their mounted files must be world-readable.

@@ -5,11 +5,12 @@ services:
   image:
     image: kvorum
     pull_policy: never
-    build:
+    build: &build
       context: ..
       dockerfile: docker/Dockerfile
 
-  # Never built, because Compose would follow a failed pull with a build under the published name.
+  # Compose takes a local image, or else pulls it, or else builds it.
   named-image:
     image: ${KVORUM_IMAGE:-}
     pull_policy: missing
+    build: *build

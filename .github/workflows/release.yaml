@@ -148,7 +148,7 @@ jobs:
           | to run | use |
           |---|---|
           | Compose, in a checkout of this tag | \`KVORUM_IMAGE=${IMAGE,,}:$version\` in \`.env\` |
-          | in place of Redis | \`image: ${IMAGE,,}:$version-redis\` |
+          | in place of Redis | \`image: ${IMAGE,,}:$version-redis\`, or that image as \`KVORUM_REDIS_IMAGE\` |
           | on Kubernetes | \`helm upgrade --install kvorum oci://$CHART --version $version --wait\` |
           END
           gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file notes.md --generate-notes files/*

@@ -26,8 +26,7 @@ x-check: &check
 
 x-node: &node
   <<: *service
-  # KVORUM_REDIS_IMAGE, or else KVORUM_IMAGE with the suffix `-redis`, or else `kvorum:redis`.
-  image: ${KVORUM_REDIS_IMAGE:-${KVORUM_IMAGE:-kvorum:}${KVORUM_IMAGE:+-}redis}
+  image: ${KVORUM_REDIS_IMAGE:-kvorum:redis}
   entrypoint: [bash, /etc/start-node]
   command: redis-server ${REDIS_FLAGS:-}
   networks:

@@ -37,24 +37,23 @@ def check_built():
 
 
 def check_pulled():
-    """Goal: a node's start pulls the named image if it is missing. No build can take its name after a failed pull."""
+    """Goal: a node's start pulls the named image if it is missing. `docker compose build` still builds it."""
     found = services("compose.yaml", "docker/tls.yaml", KVORUM_IMAGE=IMAGE)
     assert {one["image"] for one in found.values()} == {IMAGE}
     assert found["secret"]["pull_policy"] == "missing"
     assert "secret" in found["kvorum-1"]["depends_on"]
-    assert [name for name, one in found.items() if "build" in one] == []
+    assert [name for name, one in found.items() if "build" in one] == ["secret"]
 
 
 def check_in_place_of_redis():
-    """Goal: the same variable selects the second image of a release, unless KVORUM_REDIS_IMAGE names one."""
+    """Goal: the file that replaces Redis has a variable of its own, and may pull that image."""
     for shell, image in (
-        ({}, "kvorum:redis"),
-        ({"KVORUM_IMAGE": IMAGE}, f"{IMAGE}-redis"),
-        ({"KVORUM_REDIS_IMAGE": "kvorum:own"}, "kvorum:own"),
-        ({"KVORUM_IMAGE": IMAGE, "KVORUM_REDIS_IMAGE": "kvorum:own"}, "kvorum:own"),
+        ({"KVORUM_IMAGE": IMAGE}, "kvorum:redis"),
+        ({"KVORUM_REDIS_IMAGE": f"{IMAGE}-redis"}, f"{IMAGE}-redis"),
     ):
         found = services("docker/redis/cluster.yaml", REDIS_PASSWORD="", REDIS_VOLUME="/data", **shell)
         assert {one["image"] for one in found.values()} == {image}, shell
+        assert {one.get("pull_policy", "missing") for one in found.values()} == {"missing"}
 
 
 def check_repository():
