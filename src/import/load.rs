@@ -11,6 +11,7 @@ use super::server::layout::Layout;
 use super::server::libraries;
 use super::server::link::{bytes, count};
 use super::server::store::{EVICTED, Store, now_ms};
+use super::server::value::{TEXT_END, stable_hash};
 use super::server::write::{self, CONFLICT};
 use crate::client::{Cmd, ErrorKind, Value, cmd};
 use crate::commands::glob;
@@ -222,9 +223,7 @@ impl<'a> Loader<'a> {
         if large.failure.is_none() {
             let payload = payload::encode_piece(piece);
             written = self.admit(head, payload.len()).and_then(|database| {
-                // Imports of different files or keys may run together.
-                let label =
-                    format!("{LABEL}:{:016x}", super::server::value::hash((&self.options.source, &head.key)));
+                let label = copy_label(&self.options.source, &head.key);
                 large.copy = self.layout.beside(database, &head.key, &label);
                 self.target.link.call(cmd("RESTORE").arg(&large.copy).arg(0).arg(payload).arg(mode)).map(drop)
             });
@@ -306,5 +305,22 @@ impl<'a> Loader<'a> {
         }
         self.report.verified = self.report.copied + self.report.skipped;
         Ok(())
+    }
+}
+
+/// The label of a key's temporary copy. Imports of different files or keys may run together, and a second run of the same
+/// import replaces the copy that the first has left.
+fn copy_label(source: &str, key: &[u8]) -> String {
+    let hash = stable_hash(&[source.as_bytes(), TEXT_END, &(key.len() as u64).to_le_bytes(), key]);
+    format!("{LABEL}:{hash:016x}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_temporary_copy_has_the_name_that_0_3_gave_it() {
+        assert_eq!(copy_label("dump.rdb", b"key"), "load:5360ceed67e75a0b");
     }
 }

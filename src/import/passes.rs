@@ -8,7 +8,7 @@ use super::report::Report;
 use super::server::layout::{Layout, MARK, is_internal};
 use super::server::link::Reply;
 use super::server::store::{PART_BYTES, Store, now_ms, part_elements};
-use super::server::value::{Detail, Entry, Kind, Words, hash};
+use super::server::value::{Detail, Entry, Kind, Words, hash, stable_text_hash};
 use super::server::write::CONFLICT;
 use super::server::{stream, write};
 use crate::client::{Cmd, ErrorKind, Value, cmd};
@@ -60,7 +60,9 @@ impl Passes {
         Passes {
             prefix: format!(
                 "{:016x}:",
-                hash(source.link.address.clone() + options.pattern.as_deref().unwrap_or_default())
+                stable_text_hash(
+                    &(source.link.address.clone() + options.pattern.as_deref().unwrap_or_default())
+                )
             ),
             source,
             target,

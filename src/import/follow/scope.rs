@@ -5,9 +5,10 @@ use crate::client::{Value, cmd};
 use crate::import::error::{Error, KeyError};
 use crate::import::replay::destination;
 use crate::import::server::layout::{Layout, MARK, is_internal};
+use crate::import::server::layout_hash::LayoutHash;
 use crate::import::server::link::{count, items, text};
 use crate::import::server::store::Store;
-use crate::import::server::value::{Words, hash, is, is_any, number};
+use crate::import::server::value::{Words, is, is_any, number};
 use crate::model::{Database, HashSlot};
 
 /// Positions are in the database that applications use least.
@@ -31,12 +32,12 @@ pub(super) struct Scope {
     only: Option<u32>,
     pub(super) layout: Layout,
     /// A position is void in another layout, whose offsets are in other keys.
-    layout_hash: u64,
+    layout_hash: LayoutHash,
 }
 
 impl Scope {
     pub(super) fn new(only: Option<u32>, layout: Layout) -> Scope {
-        Scope { only, layout_hash: hash(format!("{layout:?}")), layout }
+        Scope { only, layout_hash: layout.hash(), layout }
     }
 
     pub(super) fn covers(&self, database: u64) -> bool {
@@ -75,7 +76,7 @@ impl Scope {
             [""] => Stage::Absent,
             ["loading", history] => Stage::Loading(history.to_owned()),
             [history, offset, database, layout]
-                if layout.parse() == Ok(self.layout_hash)
+                if layout.parse().is_ok_and(|stored| self.layout_hash.matches(stored))
                     && let (Ok(offset), Ok(database)) = (offset.parse(), database.parse()) =>
             {
                 Stage::At(Position { history: history.to_owned(), offset, database })
@@ -160,7 +161,7 @@ impl Scope {
             Stage::Absent => return None,
             Stage::Loading(history) => format!("loading:{history}"),
             Stage::At(Position { history, offset, database }) => {
-                format!("{history} {offset} {database} {}", self.layout_hash)
+                format!("{history} {offset} {database} {}", self.layout_hash.current)
             }
             Stage::Void => "none".to_owned(),
         })

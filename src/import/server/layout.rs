@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 
+use super::layout_hash::LayoutHash;
 use super::store::{Info, Store};
 use crate::import::error::Error;
 use crate::model::{Database, HashSlot, KeyScope, Placement, Rule, Rules};
@@ -40,6 +41,10 @@ impl Layout {
             }
         }
         Layout { rules: Rules::new(rules.collect()), tags }
+    }
+
+    pub(crate) fn hash(&self) -> LayoutHash {
+        LayoutHash::new(self.rules.list(), &self.tags)
     }
 
     pub(crate) fn is_split(&self) -> bool {
@@ -99,4 +104,36 @@ fn rule(line: &str) -> Option<Rule> {
         scope: KeyScope { database: Database::parse(database).ok(), prefix: prefix.collect::<Option<_>>()? },
         mode: Placement::ALL.into_iter().find(|placement| placement.name() == name)?,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Goal: the positions that released imports have stored stay valid, and only for their own layout.
+    #[test]
+    fn the_hashes_of_every_release_match() {
+        let every_byte: String = (0..=u8::MAX).map(|byte| format!("{byte:02x}")).collect();
+        let with_rules = format!(
+            "placement_split:1
+placement_rule0:placement=together,database=,prefix=713a
+placement_rule1:placement=split,database=1,prefix=713a
+placement_rule2:placement=spread,database=,prefix=713a61
+placement_rule3:placement=split,database=,prefix=713a62
+placement_rule4:placement=together,database=2,prefix=
+placement_rule5:placement=together,database=,prefix={every_byte}"
+        );
+        let layouts = [
+            ("placement_split:0", [15090699789382481417, 2080108051587880369]),
+            ("placement_split:1", [17659453311110745082, 1776485207235682382]),
+            (with_rules.as_str(), [2092553846327135132, 9160631493915677074]),
+        ];
+        for (info, [_, of_0_3]) in layouts {
+            let hash = Layout::new(&Info::parse(info)).hash();
+            assert_eq!(hash.current, of_0_3, "{info}");
+            for (other, stored) in layouts {
+                assert_eq!(stored.map(|stored| hash.matches(stored)), [other == info; 2], "{info}");
+            }
+        }
+    }
 }

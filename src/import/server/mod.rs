@@ -2,6 +2,7 @@
 
 pub(super) mod connect;
 pub(super) mod layout;
+pub(super) mod layout_hash;
 pub(super) mod libraries;
 pub(super) mod link;
 pub(super) mod sources;

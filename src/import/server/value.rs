@@ -2,7 +2,12 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
+use siphasher::sip::SipHasher13;
+
 use crate::commands::hyperloglog_registers;
+
+/// Ends a text in a [`stable_hash`]. UTF-8 never has this byte.
+pub(crate) const TEXT_END: &[u8] = b"\xff";
 
 /// A string, or the elements of a collection as Redis lists them. A field or member precedes its value or score.
 pub(crate) type Words = Vec<Vec<u8>>;
@@ -113,10 +118,23 @@ pub(crate) fn selected(words: &[Vec<u8>]) -> Option<u64> {
     number(words.get(1).filter(|_| is(words, "select"))?)
 }
 
+/// Only for this process: the result may change with the toolchain.
 pub(crate) fn hash(value: impl Hash) -> u64 {
     let mut hasher = DefaultHasher::new();
     value.hash(&mut hasher);
     hasher.finish()
+}
+
+/// A hash that may be stored, as in the name of a temporary key that the next run removes. It is the same in every release.
+pub(crate) fn stable_hash(parts: &[&[u8]]) -> u64 {
+    let mut hasher = SipHasher13::new();
+    parts.iter().for_each(|part| hasher.write(part));
+    hasher.finish()
+}
+
+/// The [`stable_hash`] of a text and its [`TEXT_END`].
+pub(crate) fn stable_text_hash(text: &str) -> u64 {
+    stable_hash(&[text.as_bytes(), TEXT_END])
 }
 
 /// Servers print the same score with different digits. Adding zero turns `-0` into `0`.

@@ -3,10 +3,12 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::contents::{REDIS_8, Real, VALKEY_9, assert_same, fill, node, succeed};
-use super::follower::{Follower, position};
+use super::follower::{Follower, position, synchronize};
 use crate::harness::cluster::leader_of;
+use crate::harness::layout::alone;
 use crate::harness::link::Link;
 use crate::harness::replies::words;
+use crate::harness::stop::SetOnDrop;
 use crate::harness::{eventually, shards};
 
 const OPTIONS: [&str; 2] = ["--repl-backlog-size", "100mb"];
@@ -17,6 +19,7 @@ const SCRIPT: &str = "redis.call('incr', '{t}a') redis.call('rpush', '{t}b', 'x'
 fn beside_a_writer<T>(real: &Real, faults: impl FnOnce() -> T) -> T {
     let (is_done, address) = (AtomicBool::new(false), real.address);
     let result = std::thread::scope(|scope| {
+        let _stop = SetOnDrop(&is_done);
         scope.spawn(|| {
             let mut link = Link::to_address(address);
             for n in (0..20_000).take_while(|_| !is_done.load(Ordering::Relaxed)) {
@@ -26,12 +29,10 @@ fn beside_a_writer<T>(real: &Real, faults: impl FnOnce() -> T) -> T {
                 link.call("BLPOP nothing 0.005");
             }
         });
-        let result = std::panic::catch_unwind(std::panic::AssertUnwindSafe(faults));
-        is_done.store(true, Ordering::Relaxed);
-        result
+        faults()
     });
     eventually("the brief keys expire", || (link_to(real).call("KEYS brief:*") == "[]").then_some(()));
-    result.unwrap()
+    result
 }
 
 fn link_to(real: &Real) -> Link {
@@ -108,6 +109,31 @@ fn repeated_commands_are_skipped_in_each_slot() {
     });
     succeed(&mut real.link, &["MSET a 1 b 2 c 3", "DEL a b"]);
     follower.end();
+    assert_same(&mut real.link, &mut ours);
+}
+
+/// Goal: an import continues at the position that 0.2 or 0.3 has stored, and stores one that 0.3 can read.
+#[test]
+fn the_position_of_an_earlier_release_is_continued() {
+    const OF_0_2: &str = "15090699789382481417";
+    const OF_0_3: &str = "2080108051587880369";
+    let Some(mut real) = Real::start(REDIS_8, &OPTIONS) else { return };
+    let (_directory, mut node) = alone(&[]);
+    let mut ours = Link::to_node(&mut node);
+    for layout in [OF_0_2, OF_0_3] {
+        let follower = Follower::attached(&real, &mut node, "");
+        synchronize(&mut real.link, &mut ours);
+        drop(follower);
+        let stored = position(&mut ours);
+        let (start, own) = stored.rsplit_once(' ').unwrap();
+        assert_eq!(own, OF_0_3);
+        ours.call("SELECT 15");
+        ours.ask(&["SET", "kvorum-import:position", &format!("{start} {layout}")]);
+        ours.call("SELECT 0");
+        real.link.call("INCR missed");
+    }
+    Follower::attached(&real, &mut node, "").end();
+    assert_eq!(real.link.info("stats", "sync_full"), 1);
     assert_same(&mut real.link, &mut ours);
 }
 
