@@ -70,8 +70,12 @@ impl Accounts {
             Some(password) => Some(self.logins.passwords.hash(new_password(password)?).await?),
             None => None,
         };
-        let role = if self.node.has_users() { new.permissions.role() } else { Role::Admin };
-        let change = AccountChange::AddUser { name: name.clone(), password, permissions: new.permissions };
+        // An anonymous caller may add only the first user. Of two at once the store accepts one, because only an admin may
+        // make an admin.
+        let permissions =
+            if caller.principal == Principal::Anonymous { Permissions::ALL } else { new.permissions };
+        let role = if self.node.has_users() { permissions.role() } else { Role::Admin };
+        let change = AccountChange::AddUser { name: name.clone(), password, permissions };
         self.audit
             .audited(caller, "user-add", &format!("{name}, {role}"), self.account(caller, change))
             .await?;

@@ -185,6 +185,7 @@ impl Accounts {
     ) -> Result<(), Denial> {
         let holds = |id: &CredentialId| *principal == Principal::Credential(*id);
         match change {
+            // This is open registration. The store does not know that setting, so the service must check it.
             AccountChange::AddUser { permissions, .. }
                 if *principal == Principal::Anonymous && permissions.role() != Role::Admin =>
             {

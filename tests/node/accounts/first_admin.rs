@@ -1,8 +1,10 @@
-//! The first admin, whose password file is not there at the start.
+//! The first admin: one whose password file is not there at the start, and several that arrive at once.
 
+use serde_json::json;
 use tempfile::TempDir;
 
-use super::holder::{PASSWORD, try_log_in};
+use super::holder::{Holder, PASSWORD, log_in, try_log_in};
+use crate::harness::layout::layouts;
 use crate::harness::{Node, eventually, program};
 
 const FAILURE: &str = "cannot create the first admin";
@@ -45,4 +47,26 @@ fn another_admin_ends_the_wait() {
     assert!(added.status.success(), "{added:?}");
     await_ready(&node);
     assert_eq!(node.said().matches(FAILURE).count(), 1);
+}
+
+/// Goal: anonymous clients add one user, however many ask at once and for whatever role.
+#[test]
+fn only_one_of_concurrent_first_users_is_added() {
+    for node in layouts(&[]) {
+        let mut connections = ["ada", "bob", "eve", "joe"].map(|name| (name, node.connect()));
+        let statuses = std::thread::scope(|scope| {
+            let requests = connections.each_mut().map(|(name, connection)| {
+                let user = json!({ "name": name, "password": PASSWORD, "role": "editor" }).to_string();
+                let headers = [("Content-Type", "application/json")];
+                scope.spawn(move || connection.send("POST", "/v1/users", &headers, user.as_bytes()).status)
+            });
+            requests.map(|request| request.join().expect("a response"))
+        });
+        assert_eq!(statuses.iter().filter(|status| **status == 401).count(), 3, "{statuses:?}");
+        let first = connections[statuses.iter().position(|status| *status == 200).expect("one is added")].0;
+        let users = log_in(&node, first).send(&node, "GET", "/v1/users").json();
+        assert_eq!(users["items"].as_array().map(Vec::len), Some(1), "{users}");
+        assert_eq!(users["items"][0]["role"], "admin");
+        assert_eq!(Holder::nobody().send(&node, "GET", "/v1/users").status, 401);
+    }
 }
