@@ -51,7 +51,7 @@ pub(crate) fn user(command: &User) -> Result<Exit, Failure> {
         }
         User::Rm { name, server } => {
             ask(server, "DELETE", &of_user(name), None)?;
-            output::line(&format!("{name} was removed"))
+            report(server, &json!({ "name": name, "removed": true }), &format!("{name} was removed"))
         }
     }
 }
@@ -86,16 +86,35 @@ fn manage_tokens(command: &Token, server: &Server, cookie: Option<&str>) -> Resu
                 new["ttl_ms"] = ttl.millis().into();
             }
             let create = || send("POST", &with_user("/v1/auth/tokens", user.as_deref()), Some(&new))?.json();
+            let revoke = |path: &str| send("DELETE", path, None);
             match output {
-                Some(file) => write_token(file, create),
-                None => create().and_then(|created| report(server, &created, &text(&created["token"]))),
+                Some(file) => write_token(server, file, create, revoke),
+                None => {
+                    deliver(&create()?, revoke, |created| report(server, created, &text(&created["token"])))
+                }
             }
         }
         Token::Rm { id, .. } => {
             send("DELETE", &format!("/v1/auth/tokens/{id}"), None)?;
-            output::line(&format!("token {id} was ended"))
+            report(server, &json!({ "id": id, "removed": true }), &format!("token {id} was ended"))
         }
     }
+}
+
+/// Hands a new token to the user. If that fails, it revokes the token, so that no unknown token stays valid.
+fn deliver<T>(
+    created: &Value,
+    revoke: impl FnOnce(&str) -> Result<Answer, Failure>,
+    save: impl FnOnce(&Value) -> Result<T, Failure>,
+) -> Result<T, Failure> {
+    save(created).map_err(|mut failure| {
+        let id = &created["credential"]["id"];
+        if revoke(&format!("/v1/auth/tokens/{id}")).is_err() {
+            failure.message +=
+                &format!("; the new token is still valid: revoke it with `kvorum token rm {id}`");
+        }
+        failure
+    })
 }
 
 /// The request for a token.
@@ -116,12 +135,14 @@ pub(crate) fn login(login: &Login) -> Result<Exit, Failure> {
     let host = std::env::var("HOSTNAME").unwrap_or_default();
     let mut new = new_token(format!("kvorum login {host}").trim_end(), login.role, &login.grants);
     new["ttl_ms"] = login.ttl.millis().into();
-    let created = within_session(&login.server, (&name, &password), |server, cookie| {
-        let created = request(server, "POST", "/v1/auth/tokens", Some(&new), cookie)?;
-        created.success()?.json()
+    let file = within_session(&login.server, (&name, &password), |server, cookie| {
+        let created = request(server, "POST", "/v1/auth/tokens", Some(&new), cookie)?.success()?.json()?;
+        let revoke = |path: &str| request(server, "DELETE", path, None, cookie)?.success();
+        deliver(&created, revoke, |created| tokens::keep(server, created["token"].as_str()))
     })?;
-    let file = tokens::keep(&login.server, created["token"].as_str())?;
-    output::line(&format!("logged in as {name}; the token is in {}", file.display()))
+    let file = file.display().to_string();
+    let message = format!("logged in as {name}; the token is in {file}");
+    report(&login.server, &json!({ "name": name, "file": file }), &message)
 }
 
 /// Ends the token that `login` kept.
@@ -131,7 +152,7 @@ pub(crate) fn logout(server: &Server) -> Result<Exit, Failure> {
     // This machine forgets the token even if the server refuses.
     tokens::keep(server, None)?;
     ended?;
-    output::line("logged out")
+    report(server, &json!({ "logged_out": true }), "logged out")
 }
 
 /// Prints the audit trail.
@@ -182,20 +203,30 @@ fn list_tokens(server: &Server, tokens: &Value) -> Result<Exit, Failure> {
 }
 
 /// Makes a token and writes it to a file for a program. An existing file stays, because a program may use it.
-fn write_token(file: &Path, create: impl FnOnce() -> Result<Value, Failure>) -> Result<Exit, Failure> {
-    let shown = file.display();
+fn write_token(
+    server: &Server,
+    file: &Path,
+    create: impl FnOnce() -> Result<Value, Failure>,
+    revoke: impl FnOnce(&str) -> Result<Answer, Failure>,
+) -> Result<Exit, Failure> {
+    let shown = file.display().to_string();
     let failed = |error: std::io::Error| Failure::new(Exit::Io, format!("{shown}: {error}"));
     let Some(name) = file.file_name().and_then(OsStr::to_str) else {
         return Err(Failure::new(Exit::Usage, format!("{shown} is not a file name")));
     };
     if Real.exists(file).map_err(failed)? {
-        return output::line(&format!("{shown} is there already and stays as it is"));
+        let kept = json!({ "file": shown, "created": false });
+        return report(server, &kept, &format!("{shown} is there already and stays as it is"));
     }
     let created = create()?;
     let parent = file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let line = format!("{}\n", text(&created["token"]));
-    disk::replace(&Real, parent, name, line.as_bytes()).map_err(failed)?;
-    output::line(&format!("{shown}: token {}", created["credential"]["id"]))
+    deliver(&created, revoke, |created| {
+        let line = format!("{}\n", text(&created["token"]));
+        disk::replace(&Real, parent, name, line.as_bytes()).map_err(failed)
+    })?;
+    let credential = &created["credential"];
+    let written = json!({ "file": shown, "created": true, "credential": credential });
+    report(server, &written, &format!("{shown}: token {}", credential["id"]))
 }
 
 /// Changes the caller's own password, for which the old one is needed.
@@ -208,7 +239,8 @@ fn own_password(server: &Server, source: &PasswordSource) -> Result<Exit, Failur
     within_session(server, (&name, &old), |server, cookie| {
         request(server, "PUT", "/v1/auth/password", Some(&change), cookie)?.success()
     })?;
-    output::line("your password was changed, and all your sessions have ended")
+    let changed = json!({ "name": name, "changed": true });
+    report(server, &changed, "your password was changed, and all your sessions have ended")
 }
 
 /// Logs in, does `work`, and logs out.

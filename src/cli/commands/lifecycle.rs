@@ -5,6 +5,8 @@ use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
+use serde_json::json;
+
 use super::settings::loaded;
 use crate::cli::arguments::cluster::Lifecycle;
 use crate::cli::arguments::home::Settings;
@@ -74,7 +76,7 @@ pub(crate) fn pre_stop(command: &Lifecycle) -> Result<Exit, Failure> {
     // The setting counts from the next start on, so a node may still run.
     if config.as_ref().is_some_and(|config| config.is_under_maintenance && !local::is_there(&config.data_dir))
     {
-        return output::line("no node runs here");
+        return report_no_permission("no node runs here", *json);
     }
     let configured = config.as_ref().map(|config| config.lifecycle_wait).unwrap_or_default();
     let wait = wait_s.map_or(configured, Duration::from_secs);
@@ -109,13 +111,24 @@ pub(crate) fn pre_stop(command: &Lifecycle) -> Result<Exit, Failure> {
         };
         if begun.elapsed() >= wait {
             let waited_s = wait.as_secs();
-            output::line(&format!("no permission after {waited_s} s, going on without: {reason}"))?;
+            report_no_permission(
+                &format!("no permission after {waited_s} s, going on without: {reason}"),
+                *json,
+            )?;
             return Ok(Exit::Done);
         }
         if ticks.recv_timeout(AGAIN) != Err(RecvTimeoutError::Timeout) {
             return Ok(Exit::Done);
         }
     }
+}
+
+fn report_no_permission(reason: &str, json: bool) -> Result<Exit, Failure> {
+    output::line(&if json {
+        json!({ "granted": false, "reason": reason }).to_string()
+    } else {
+        reason.to_owned()
+    })
 }
 
 fn ask(way: &Way, wish: Wish, patience: Duration) -> Result<Answer, Failure> {

@@ -1,5 +1,6 @@
 //! The command line: output and exit status of each command.
 
+mod accounts;
 mod analyze;
 mod backup;
 mod bench;
