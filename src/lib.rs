@@ -21,6 +21,7 @@ pub mod docs;
 mod grpc;
 pub mod history;
 pub mod http;
+mod http_client;
 mod import;
 pub mod kubernetes;
 pub mod model;

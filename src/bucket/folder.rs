@@ -12,8 +12,8 @@ use tokio::runtime::{Builder, Runtime};
 use super::location::Location;
 use super::name::Name;
 use super::s3;
-use super::transport::cause;
 use crate::disk::{Disk, Real};
+use crate::http_client::cause;
 
 /// Encrypting an upload must not delay the threads that serve clients. It starts with the first request.
 static RUNTIME: LazyLock<io::Result<Runtime>> = LazyLock::new(|| {

@@ -7,7 +7,8 @@ use hyper::Uri;
 use object_store::RetryConfig;
 use object_store::aws::{AmazonS3, AmazonS3Builder};
 
-use super::transport::{Transport, cause};
+use super::transport::Transport;
+use crate::http_client::cause;
 
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 const MAX_RETRIES: usize = 4;

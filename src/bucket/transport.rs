@@ -5,32 +5,22 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use http_body_util::{BodyExt, Limited};
+use http_body_util::BodyExt;
 use hyper::http::response::Parts;
-use hyper_rustls::{ConfigBuilderExt, HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::{Client, connect};
-use hyper_util::rt::{TokioExecutor, TokioTimer};
 use object_store::client::{
-    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody, HttpResponse,
-    HttpResponseBody, HttpService,
+    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpResponseBody,
+    HttpService,
 };
 use object_store::{ClientConfigKey, ClientOptions};
-use rustls::RootCertStore;
-use tokio::time::timeout;
 
-use crate::certificate::{Pem, client_builder};
 use crate::disk::Real;
+use crate::http_client::{self, Options, Tls};
 
 /// A response is a range of a file, or a page of a listing.
 const MAX_RESPONSE_BYTES: usize = 8 << 20;
 
-/// The allocator reuses small buffers at once, and keeps large ones for a while.
-const MAX_BUFFER_BYTES: usize = 32 << 10;
-
 /// S3 closes an idle connection after about 20 s.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
-
-type Pool = Client<HttpsConnector<connect::HttpConnector>, HttpRequestBody>;
 
 #[derive(Clone, Debug)]
 pub(super) struct Transport {
@@ -42,26 +32,26 @@ pub(super) struct Transport {
 impl HttpConnector for Transport {
     fn connect(&self, options: &ClientOptions) -> object_store::Result<HttpClient> {
         let allows_http = options.get_config_value(&ClientConfigKey::AllowHttp).as_deref() == Some("true");
-        Ok(HttpClient::new(Endpoint { transport: self.clone(), allows_http, pool: OnceLock::new() }))
+        Ok(HttpClient::new(Endpoint { transport: self.clone(), allows_http, client: OnceLock::new() }))
     }
 }
 
 impl Transport {
-    fn pool(&self, is_encrypted: bool) -> Result<Pool, String> {
-        let tls = client_builder()?;
-        let tls = match &self.ca_file {
-            _ if !is_encrypted => tls.with_root_certificates(RootCertStore::empty()),
-            Some(path) => tls.with_root_certificates(Pem::read(&Real, path)?.roots()?),
-            None => tls.with_native_roots().map_err(|error| format!("{error}; set AWS_CA_BUNDLE"))?,
-        };
-        let connector =
-            HttpsConnectorBuilder::new().with_tls_config(tls.with_no_client_auth()).https_or_http();
-        let mut client = Client::builder(TokioExecutor::new());
-        Ok(client
-            .pool_timer(TokioTimer::new())
-            .pool_idle_timeout(IDLE_TIMEOUT)
-            .http1_max_buf_size(MAX_BUFFER_BYTES)
-            .build(connector.enable_http1().build()))
+    fn client(&self, is_encrypted: bool) -> Result<http_client::HttpClient, String> {
+        let client = http_client::HttpClient::new(&Options {
+            tls: is_encrypted.then_some(Tls {
+                disk: &Real,
+                ca_file: self.ca_file.as_deref(),
+                identity: None,
+            }),
+            is_http2: false,
+            timeout: self.timeout,
+            idle_timeout: IDLE_TIMEOUT,
+            max_response_bytes: MAX_RESPONSE_BYTES,
+        });
+        client.map_err(
+            |error| if self.ca_file.is_some() { error } else { format!("{error}; set AWS_CA_BUNDLE") },
+        )
     }
 }
 
@@ -70,7 +60,7 @@ impl Transport {
 struct Endpoint {
     transport: Transport,
     allows_http: bool,
-    pool: OnceLock<Result<Pool, String>>,
+    client: OnceLock<Result<http_client::HttpClient, String>>,
 }
 
 #[async_trait]
@@ -83,23 +73,22 @@ impl HttpService for Endpoint {
         if !is_encrypted && !self.allows_http {
             return Err(failed(HttpErrorKind::InvalidRequest, "this endpoint must use HTTPS"));
         }
-        let pool = self.pool.get_or_init(|| self.transport.pool(is_encrypted));
-        let pool = pool.as_ref().map_err(|reason| failed(HttpErrorKind::InvalidRequest, reason))?;
-        let exchange = async {
-            let response = pool.request(request).await;
-            let (head, body) =
-                response.map_err(|error| failed(HttpErrorKind::Request, &cause(&error)))?.into_parts();
-            let body = Limited::new(body, MAX_RESPONSE_BYTES).collect().await;
-            let body = body.map_err(|error| failed(HttpErrorKind::Interrupted, &cause(&*error)))?;
-            let body = match head.status.is_success() {
-                true => HttpResponseBody::new(body.map_err(|never| match never {})),
-                false => error_code(&head, &body.to_bytes()).into(),
+        let client = self.client.get_or_init(|| self.transport.client(is_encrypted));
+        let client = client.as_ref().map_err(|reason| failed(HttpErrorKind::InvalidRequest, reason))?;
+        let response = client.send(request).await.map_err(|error| {
+            let kind = match error {
+                http_client::Error::Request(_) => HttpErrorKind::Request,
+                http_client::Error::Body(_) => HttpErrorKind::Interrupted,
+                http_client::Error::Timeout(_) => HttpErrorKind::Timeout,
             };
-            Ok(HttpResponse::from_parts(head, body))
+            failed(kind, &error.to_string())
+        })?;
+        let (head, body) = response.into_parts();
+        let body = match head.status.is_success() {
+            true => HttpResponseBody::new(body.map_err(|never| match never {})),
+            false => error_code(&head, &body.to_bytes()).into(),
         };
-        let limit = self.transport.timeout;
-        let response = timeout(limit, exchange).await;
-        response.unwrap_or_else(|_| Err(failed(HttpErrorKind::Timeout, &format!("no response in {limit:?}"))))
+        Ok(HttpResponse::from_parts(head, body))
     }
 }
 
@@ -112,9 +101,4 @@ fn error_code(head: &Parts, body: &[u8]) -> String {
         Some(region) => format!("{code} (the region of the bucket is {region})"),
         None => code,
     }
-}
-
-/// The innermost error. The outer ones hold URLs.
-pub(super) fn cause(error: &dyn std::error::Error) -> String {
-    error.source().map_or_else(|| error.to_string(), cause)
 }

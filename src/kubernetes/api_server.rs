@@ -5,21 +5,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use http_body_util::{BodyExt, Full, Limited};
+use http_body_util::Full;
 use hyper::body::Bytes;
 use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use hyper::http::request::{Builder, Request};
 use hyper::{Method, StatusCode};
-use hyper_rustls::HttpsConnectorBuilder;
-use hyper_util::client::legacy::Client;
-use hyper_util::rt::TokioExecutor;
-use rustls::ClientConfig;
 use serde_json::{Value, json};
-use tokio::time::timeout;
 
 use super::{Config, Pod};
-use crate::certificate::{Pem, client_builder};
 use crate::disk::Disk;
+use crate::http_client::{HttpClient, Options, Tls};
 use crate::text;
 
 /// Longest time for an answer.
@@ -95,22 +90,10 @@ impl ApiServer {
             .header(AUTHORIZATION, format!("Bearer {token}"))
             .body(Full::new(Bytes::from(body)))
             .map_err(|error| format!("cannot query the API server: {error}"))?;
-        let connector =
-            HttpsConnectorBuilder::new().with_tls_config(self.tls()?).https_only().enable_http1().build();
-        let client = Client::builder(TokioExecutor::new()).build(connector);
-        let exchange = async {
-            let answer = client.request(request).await.map_err(|error| in_words(&error))?;
-            let status = answer.status();
-            let body = Limited::new(answer.into_body(), MAX_ANSWER_BYTES).collect().await;
-            Ok((status, body.map_err(|error| error.to_string())?.to_bytes()))
-        };
-        let (status, body): (StatusCode, Bytes) = match timeout(ANSWER, exchange).await {
-            Ok(answer) => {
-                answer.map_err(|error: String| format!("no response from the API server: {error}"))?
-            }
-            Err(_) => return Err(format!("no response from the API server in {} s", ANSWER.as_secs())),
-        };
-        let answer: Value = serde_json::from_slice(&body).unwrap_or_default();
+        let response = self.client()?.send(request).await;
+        let response = response.map_err(|error| format!("no response from the API server: {error}"))?;
+        let status = response.status();
+        let answer: Value = serde_json::from_slice(&response.into_body().to_bytes()).unwrap_or_default();
         match status {
             StatusCode::OK => Ok(answer),
             status => Err(format!(
@@ -120,14 +103,14 @@ impl ApiServer {
         }
     }
 
-    fn tls(&self) -> Result<ClientConfig, String> {
-        let roots = Pem::read(self.disk.as_ref(), &self.config.account_dir.join("ca.crt"))?.roots()?;
-        Ok(client_builder()?.with_root_certificates(roots).with_no_client_auth())
+    fn client(&self) -> Result<HttpClient, String> {
+        let ca_file = self.config.account_dir.join("ca.crt");
+        HttpClient::new(&Options {
+            tls: Some(Tls { disk: self.disk.as_ref(), ca_file: Some(&ca_file), identity: None }),
+            is_http2: false,
+            timeout: ANSWER,
+            idle_timeout: ANSWER,
+            max_response_bytes: MAX_ANSWER_BYTES,
+        })
     }
-}
-
-/// An error and its causes in one line.
-fn in_words(error: &dyn std::error::Error) -> String {
-    let causes = std::iter::successors(error.source(), |error| error.source());
-    causes.fold(error.to_string(), |words, cause| format!("{words}: {cause}"))
 }

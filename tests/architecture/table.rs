@@ -8,7 +8,7 @@ pub(crate) const LAYERS: &[Layer] = &[
     ("main", "cli"),
     (
         "lib",
-        "cli app config http resp ui grpc kubernetes net service raft store wal history certificate clock model text disk auth telemetry shutdown",
+        "cli app config http resp ui grpc kubernetes net service raft store wal history http_client certificate clock model text disk auth telemetry shutdown",
     ),
     (
         "cli",
@@ -32,7 +32,7 @@ pub(crate) const LAYERS: &[Layer] = &[
     ("ui", "net service commands clock model text auth telemetry shutdown"),
     ("grpc", "net service clock model auth telemetry shutdown"),
     // Queries to the orchestrator, and the tasks that a node performs for it.
-    ("kubernetes", "service certificate model text disk"),
+    ("kubernetes", "service http_client model text disk"),
     // Connections, whatever they speak: neither a protocol nor an operation.
     ("net", "certificate clock model disk telemetry shutdown"),
     ("service", "raft bucket commands rdb history clock model auth telemetry shutdown"),
@@ -46,9 +46,10 @@ pub(crate) const LAYERS: &[Layer] = &[
     // Bytes and indexes: neither raft nor commands.
     ("wal", "clock disk telemetry"),
     // Object stores and directories, as places for backups.
-    ("bucket", "certificate model text disk"),
+    ("bucket", "http_client certificate model text disk"),
     ("history", "clock model disk telemetry"),
-    ("telemetry", "certificate disk shutdown"),
+    ("telemetry", "http_client certificate disk shutdown"),
+    ("http_client", "certificate disk"),
     ("certificate", "model text disk"),
     ("clock", "model"),
     ("auth", "model"),
@@ -123,13 +124,19 @@ pub(crate) const HOMES: &[Home] = &[
         places: &["app/", "auth/", "cli/", "commands/", "raft/", "resp/", "service/", "telemetry/", "wal/"],
     },
     Home { name: "hdrhistogram", places: &["bench/"] },
-    Home { name: "http_body_util", places: &["bucket/", "grpc/", "http/", "kubernetes/", "telemetry/"] },
+    Home {
+        name: "http_body_util",
+        places: &["bucket/", "grpc/", "http/", "http_client.rs", "kubernetes/", "telemetry/"],
+    },
     Home { name: "httparse", places: &["bench/", "cli/"] },
     Home { name: "httpdate", places: &["telemetry/"] },
     Home { name: "humantime", places: &["bucket/", "cli/"] },
-    Home { name: "hyper", places: &["bucket/", "grpc/", "http/", "kubernetes/", "telemetry/"] },
-    Home { name: "hyper_rustls", places: &["bucket/", "kubernetes/", "telemetry/"] },
-    Home { name: "hyper_util", places: &["bucket/", "http/", "kubernetes/", "raft/peer/", "telemetry/"] },
+    Home {
+        name: "hyper",
+        places: &["bucket/", "grpc/", "http/", "http_client.rs", "kubernetes/", "telemetry/"],
+    },
+    Home { name: "hyper_rustls", places: &["http_client.rs"] },
+    Home { name: "hyper_util", places: &["http/", "http_client.rs", "raft/peer/"] },
     Home { name: "indicatif", places: &["cli/"] },
     Home { name: "ipnet", places: &["http/", "net/"] },
     Home { name: "lz4_flex", places: &["raft/"] },
@@ -157,17 +164,7 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "rustix", places: &["disk/", "clock.rs", "app/", "cli/", "config/", "net/", "telemetry/"] },
     Home {
         name: "rustls",
-        places: &[
-            "bucket/",
-            "certificate.rs",
-            "bench/",
-            "client/",
-            "import/",
-            "kubernetes/",
-            "net/",
-            "raft/peer/",
-            "telemetry/",
-        ],
+        places: &["certificate.rs", "bench/", "client/", "http_client.rs", "import/", "net/", "raft/peer/"],
     },
     Home { name: "rustls_native_certs", places: &["client/"] },
     Home { name: "serde", places: &["bucket/", "cli/", "config/", "history/", "http/", "raft/", "ui/"] },
@@ -177,7 +174,7 @@ pub(crate) const HOMES: &[Home] = &[
     },
     Home { name: "sha1", places: &["model/"] },
     Home { name: "sha2", places: &["auth/", "http/"] },
-    Home { name: "siphasher", places: &["store/"] },
+    Home { name: "siphasher", places: &["import/", "store/"] },
     Home { name: "sled", places: &["history/"] },
     Home { name: "strsim", places: &["config/"] },
     Home { name: "subtle", places: &["auth/"] },

@@ -9,23 +9,17 @@ use std::time::Duration;
 use bytes::Bytes;
 use flate2::Compression;
 use flate2::read::{GzDecoder, GzEncoder};
-use http_body_util::{BodyExt, Full, Limited};
+use http_body_util::Full;
 use hyper::header::{CONTENT_TYPE, HeaderValue, TE, USER_AGENT};
 use hyper::http::request::Request;
 use hyper::{Method, Version};
-use hyper_rustls::{ConfigBuilderExt, HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::{TokioExecutor, TokioTimer};
 use opentelemetry::time::now;
 use prost::Message;
-use rustls::{ClientConfig, RootCertStore};
-use tokio::time::timeout;
 
 use super::failure::{Failure, check_grpc, check_http};
 use super::settings::{Protocol, Target};
-use crate::certificate::{Pem, client_builder};
 use crate::disk::Real;
+use crate::http_client::{HttpClient, Options, Tls};
 
 /// Longest answer that is read.
 const MAX_ANSWER_BYTES: usize = 64 << 10;
@@ -36,7 +30,8 @@ const FRAME_HEAD_BYTES: usize = 5;
 /// The User-Agent, unless the configured headers have one.
 const AGENT: &str = concat!("kvorum/", env!("CARGO_PKG_VERSION"), " (OTLP exporter; Rust)");
 
-type HttpClient = Client<HttpsConnector<HttpConnector>, Full<Bytes>>;
+/// Longer than the default interval of metrics, so that they reuse their connection.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// The connection to a receiver.
 pub(super) struct Delivery {
@@ -53,21 +48,12 @@ impl Delivery {
 
     /// Sends a message. The answer is that of its kind.
     pub(super) async fn send<A: Message + Default>(&mut self, message: &impl Message) -> Result<A, Failure> {
-        let limit = self.target.timeout;
-        let response = timeout(limit, self.exchange(message)).await;
-        response.unwrap_or_else(|_| Err(Failure::transient(format!("no response in {limit:?}"))))
-    }
-
-    async fn exchange<A: Message + Default>(&mut self, message: &impl Message) -> Result<A, Failure> {
         let client =
             self.client.take().map_or_else(|| client(&self.target), Ok).map_err(Failure::transient)?;
-        let response = client.request(self.request(message)).await;
-        let (head, body) = response.map_err(|error| Failure::transient(in_words(&error)))?.into_parts();
+        let response = client.send(self.request(message)).await;
+        let (head, body) = response.map_err(|error| Failure::transient(error.to_string()))?.into_parts();
         self.client = Some(client);
         check_http(head.status, &head.headers, now())?;
-        let body = Limited::new(body, MAX_ANSWER_BYTES).collect().await;
-        let body =
-            body.map_err(|error| Failure::transient(format!("its response cannot be read: {error}")))?;
         let trailers = body.trailers().cloned().unwrap_or_default();
         let mut bytes = body.to_bytes();
         if self.target.protocol == Protocol::Grpc {
@@ -108,29 +94,18 @@ impl Delivery {
     }
 }
 
-fn client(target: &Target) -> Result<HttpClient, String> {
-    let connector = HttpsConnectorBuilder::new().with_tls_config(tls(target)?).https_or_http();
-    let mut client = Client::builder(TokioExecutor::new());
-    client.pool_timer(TokioTimer::new()).pool_idle_timeout(Duration::from_secs(90));
-    Ok(match target.protocol {
-        Protocol::Grpc => client.http2_only(true).build(connector.enable_http2().build()),
-        Protocol::Http => client.build(connector.enable_http1().build()),
-    })
-}
-
 /// Reads the certificates for a receiver. This blocks only the exporter's own thread.
-fn tls(target: &Target) -> Result<ClientConfig, String> {
-    let tls = client_builder()?;
-    if target.uri.scheme_str() != Some("https") {
-        return Ok(tls.with_root_certificates(RootCertStore::empty()).with_no_client_auth());
-    }
-    let tls = match &target.ca_file {
-        Some(path) => tls.with_root_certificates(Pem::read(&Real, path)?.roots()?),
-        None => tls.with_native_roots().map_err(|error| error.to_string())?,
-    };
-    let Some((certificate, key)) = &target.client_files else { return Ok(tls.with_no_client_auth()) };
-    tls.with_client_auth_cert(Pem::read(&Real, certificate)?.certificates()?, Pem::read(&Real, key)?.key()?)
-        .map_err(|error| format!("{}: {error}", key.display()))
+fn client(target: &Target) -> Result<HttpClient, String> {
+    let identity =
+        target.client_files.as_ref().map(|(certificate, key)| (certificate.as_path(), key.as_path()));
+    let tls = Tls { disk: &Real, ca_file: target.ca_file.as_deref(), identity };
+    HttpClient::new(&Options {
+        tls: (target.uri.scheme_str() == Some("https")).then_some(tls),
+        is_http2: target.protocol == Protocol::Grpc,
+        timeout: target.timeout,
+        idle_timeout: IDLE_TIMEOUT,
+        max_response_bytes: MAX_ANSWER_BYTES,
+    })
 }
 
 fn compress(bytes: &[u8]) -> Vec<u8> {
@@ -148,10 +123,4 @@ fn unframe(frame: &Bytes) -> Option<Bytes> {
     let mut plain = Vec::new();
     GzDecoder::new(message).take(MAX_ANSWER_BYTES as u64).read_to_end(&mut plain).ok()?;
     Some(plain.into())
-}
-
-/// An error and its causes in one line.
-fn in_words(error: &dyn std::error::Error) -> String {
-    let causes = std::iter::successors(error.source(), |error| error.source());
-    causes.fold(error.to_string(), |words, cause| format!("{words}: {cause}"))
 }
