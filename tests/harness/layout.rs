@@ -6,6 +6,8 @@
 //! shards     client -> node of shard 1 -> node of shard 0, which owns all keys
 //! ```
 //!
+//! The nodes of `follower` have several threads in each runtime and those of `shards` have one, whatever the machine.
+//!
 //! A test of commands or of an API loops over [`layouts`]. A test whose subject is one process calls [`alone`].
 //! `KVORUM_LAYOUT=shards` leaves out the other layouts.
 
@@ -21,6 +23,14 @@ use crate::harness::shards::{add, apart, places, plan, rebalance};
 
 /// No request of these tests is too slow for a busy machine.
 const SETTINGS: [(&str, &str); 2] = [("resp.listen", "127.0.0.1:0"), ("http.request_timeout_ms", "30000")];
+
+/// The threads of a member on up to two cores.
+pub(crate) const ONE_THREAD: [(&str, &str); 2] =
+    [("runtime.front_threads", "1"), ("runtime.raft_threads", "1")];
+
+/// The threads of a node on four cores.
+pub(crate) const MANY_THREADS: [(&str, &str); 2] =
+    [("runtime.front_threads", "4"), ("runtime.raft_threads", "2")];
 
 const LAYOUTS: [(&str, Layout); 3] =
     [("single", Layout::Single), ("follower", Layout::Follower), ("shards", Layout::Shards)];
@@ -141,7 +151,7 @@ fn single(settings: Settings<'_>) -> (Vec<Cluster>, Vec<Node>) {
 }
 
 fn follower(settings: Settings<'_>) -> (Vec<Cluster>, Vec<Node>) {
-    let places = Cluster::of(3, 3).with_all(&[&SETTINGS, settings].concat());
+    let places = Cluster::of(3, 3).with_all(&[&SETTINGS, &MANY_THREADS, settings].concat());
     let mut nodes = places.start_all();
     let leader = leader_of(&nodes);
     nodes.swap(leader, 2);
@@ -151,7 +161,8 @@ fn follower(settings: Settings<'_>) -> (Vec<Cluster>, Vec<Node>) {
 
 /// Shard 1 gets half of the hash slots but no key, because all keys stay together on shard 0.
 fn shards(settings: Settings<'_>) -> (Vec<Cluster>, Vec<Node>) {
-    let (places, [owner, other]) = apart([(); 2].map(|()| places(1).with_all(settings)));
+    let (places, [owner, other]) =
+        apart([(); 2].map(|()| places(1).with_all(&[&ONE_THREAD, settings].concat())));
     plan(&owner, "/v1/shards/place", &json!({ "mode": "together" }));
     add(&owner, &places[1]);
     rebalance(&owner);

@@ -9,13 +9,14 @@ use std::time::Duration;
 
 use super::client::{Addresses, Refusal, Wire};
 use super::history::{Answer, Condition, Operation};
-use super::live::{MIN_ANSWERS, Over, kill_and_stop_leader, run};
+use super::live::{MIN_ANSWERS, kill_and_stop_leader, run};
 use super::nemesis::Cluster;
 use super::redis::{Redis, Reply, is_refused, refusal};
 use super::register::Random;
 use super::transactions::connect;
 use crate::harness::eventually;
 use crate::harness::queue::{self, Call, Event};
+use crate::harness::stop::SetOnDrop;
 
 const QUEUE_CLIENTS: u64 = 6;
 
@@ -138,7 +139,7 @@ pub(super) fn work_on_queues(cluster: &mut Cluster, nemesis: impl FnOnce(&mut Cl
     };
     let histories: Vec<_> = std::thread::scope(|scope| {
         let working: Vec<_> = (0..QUEUE_CLIENTS).map(|seed| scope.spawn(move || work(seed))).collect();
-        let over = Over(&over);
+        let over = SetOnDrop(&over);
         nemesis(cluster);
         drop(over);
         working.into_iter().map(|worker| worker.join().expect("workers do not panic")).collect()

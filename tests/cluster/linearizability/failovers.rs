@@ -7,12 +7,13 @@ use std::time::{Duration, Instant};
 use super::client::{Client, Wire};
 use super::collections::Fields;
 use super::history::History;
-use super::live::{Over, is_answered};
+use super::live::is_answered;
 use super::nemesis::{Cluster, Fault, pause};
 use super::redis::Redis;
 use super::report;
 use crate::harness::PATIENCE;
 use crate::harness::http::Connection;
+use crate::harness::stop::SetOnDrop;
 
 /// Requests outlast any election of a busy machine, and the log is never purged.
 const SETTINGS: [(&str, &str); 6] = [
@@ -60,7 +61,7 @@ fn every_fault_is_a_pause<W: Wire + Send>(
         };
         let clients: Vec<_> = std::thread::scope(|scope| {
             let working: Vec<_> = (0..8).map(|n| scope.spawn(move || work(n))).collect();
-            let over = Over(&over);
+            let over = SetOnDrop(&over);
             pause(CALM);
             cluster.suffer_at(leader, fault);
             pause(CALM);

@@ -10,11 +10,12 @@ use std::time::{Duration, Instant};
 
 use super::client::{Addresses, Client};
 use super::history::{Answer, History, Operation, Outcome};
-use super::live::{Over, is_answered};
+use super::live::is_answered;
 use super::nemesis::{Cluster, Fault, pause};
 use super::register::Random;
 use super::report;
 use crate::harness::http::Connection;
+use crate::harness::stop::SetOnDrop;
 
 /// Clients that write batches, each over its own key.
 const WRITERS: usize = 3;
@@ -157,7 +158,7 @@ fn record(cluster: &mut Cluster, nemesis: impl FnOnce(&mut Cluster)) -> (History
         let hoppers = bystanders.end..bystanders.end + HOPPERS;
         working.extend(hoppers.map(|n| scope.spawn(move || run.hop(n))));
         let lenders: Vec<_> = (0..LENDERS).map(|n| scope.spawn(move || run.lend(n))).collect();
-        let over = Over(run.over);
+        let over = SetOnDrop(run.over);
         nemesis(cluster);
         while run.hops.load(Ordering::Relaxed) < WANTED_HOPS && run.began.elapsed() < MAX_RUN_TIME {
             pause(Duration::from_millis(50));

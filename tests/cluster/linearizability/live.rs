@@ -14,6 +14,8 @@ use super::register::Random;
 use super::report;
 use crate::harness::eventually;
 use crate::harness::http::Connection;
+use crate::harness::layout::{MANY_THREADS, ONE_THREAD};
+use crate::harness::stop::SetOnDrop;
 
 const CLIENTS: usize = 12;
 const KEYS: usize = 6;
@@ -26,15 +28,6 @@ pub(crate) const MIN_ANSWERS: usize = 100;
 
 /// Time between two faults.
 const FAULT_INTERVAL: Duration = Duration::from_millis(1_500);
-
-/// Sets the flag when it is dropped, so that all clients stop after a panic.
-pub(crate) struct Over<'a>(pub(crate) &'a AtomicBool);
-
-impl Drop for Over<'_> {
-    fn drop(&mut self) {
-        self.0.store(true, Ordering::Relaxed);
-    }
-}
 
 pub(crate) fn is_answered(record: &Record) -> bool {
     matches!(record.outcome, Outcome::Done(_))
@@ -59,7 +52,7 @@ pub(crate) fn record<W: Wire + Send>(
     let mut clients: Vec<Client<'_, W>> = std::thread::scope(|scope| {
         let work = &work;
         let working: Vec<_> = (0..CLIENTS).map(|n| scope.spawn(move || work(n))).collect();
-        let over = Over(&over);
+        let over = SetOnDrop(&over);
         nemesis(cluster);
         drop(over);
         working.into_iter().map(|client| client.join().expect("clients do not panic")).collect()
@@ -128,26 +121,26 @@ fn redis_clients_get_linearizable_answers_while_the_leader_is_killed_and_stopped
     run::<Redis>(&mut Cluster::start_for_redis_clients(), "redis", MIN_ANSWERS, kill_and_stop_leader);
 }
 
-/// Goal: the same under faults of every kind, for `LINEARIZABILITY_SECONDS` (default 300).
+/// Goal: the same under faults of every kind, for `LINEARIZABILITY_SECONDS` (default 300). The nodes have one thread in
+/// each runtime for the first half, and several for the second.
 #[test]
 #[ignore = "takes minutes: `.ci/run full` runs it"]
 fn three_nodes_are_linearizable_for_as_long_as_is_asked() {
     let setting = |name: &str| std::env::var(name).ok().map(|text| text.parse().expect("a number"));
-    let seconds = setting("LINEARIZABILITY_SECONDS").unwrap_or(300);
-    let seed = setting("LINEARIZABILITY_SEED").unwrap_or(0);
-    let (end, mut random) = (Instant::now() + Duration::from_secs(seconds), Random::new(seed));
-    let mut cluster = Cluster::start();
-    for round in 0.. {
-        if Instant::now() > end {
-            break;
+    let half = Duration::from_secs(setting("LINEARIZABILITY_SECONDS").unwrap_or(300)) / 2;
+    let mut random = Random::new(setting("LINEARIZABILITY_SEED").unwrap_or(0));
+    for (name, threads) in [("one-thread", ONE_THREAD), ("many-threads", MANY_THREADS)] {
+        let mut cluster = Cluster::start_also_with(&threads);
+        let end = Instant::now() + half;
+        for round in (0..).take_while(|_| Instant::now() <= end) {
+            run::<Connection>(&mut cluster, &format!("{name}-round{round}"), 0, |cluster| {
+                for _ in 0..4 {
+                    let fault = Fault::random(&mut random);
+                    println!("  {fault:?}");
+                    cluster.suffer(fault);
+                    pause(Duration::from_millis(random.below(1_500)));
+                }
+            });
         }
-        run::<Connection>(&mut cluster, &format!("round{round}"), 0, |cluster| {
-            for _ in 0..4 {
-                let fault = Fault::random(&mut random);
-                println!("  {fault:?}");
-                cluster.suffer(fault);
-                pause(Duration::from_millis(random.below(1_500)));
-            }
-        });
     }
 }

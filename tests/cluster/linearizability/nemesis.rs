@@ -93,9 +93,14 @@ impl Cluster {
         Cluster::start_with(&SETTINGS)
     }
 
+    /// As [`Cluster::start`], with more settings.
+    pub(crate) fn start_also_with(settings: &[(&'static str, &'static str)]) -> Cluster {
+        Cluster::start_with(&[&SETTINGS, settings].concat())
+    }
+
     /// As [`Cluster::start`]. Its addresses are those for Redis clients.
     pub(crate) fn start_for_redis_clients() -> Cluster {
-        Cluster::start_with(&[&SETTINGS[..], &[REDIS]].concat())
+        Cluster::start_also_with(&[REDIS])
     }
 
     /// Starts three nodes with these settings and waits until one leads.

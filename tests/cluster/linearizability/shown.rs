@@ -11,9 +11,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use rustix::process::Signal;
 use serde_json::Value;
 
-use super::live::Over;
 use super::nemesis::Cluster;
 use crate::harness::http::{Connection, Response};
+use crate::harness::stop::SetOnDrop;
 
 const NODES: usize = 3;
 
@@ -122,7 +122,7 @@ fn what_is_shown_beside_values_does_not_go_back_from_one_node_to_another() {
     let (over, shown) = (AtomicBool::new(false), Mutex::new(Shown::default()));
     let found_gone: usize = std::thread::scope(|scope| {
         let is_over = &over;
-        let _over = Over(is_over);
+        let _over = SetOnDrop(is_over);
         let mut first = connect();
         for n in 0..KEYS {
             let path = format!("/v1/kv/{}", key(n));

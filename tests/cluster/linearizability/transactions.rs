@@ -5,10 +5,11 @@ use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
 
 use super::client::{Addresses, Wire};
-use super::live::{Over, kill_and_stop_leader};
+use super::live::kill_and_stop_leader;
 use super::nemesis::Cluster;
 use super::redis::{Redis, Reply, is_refused};
 use crate::harness::eventually;
+use crate::harness::stop::SetOnDrop;
 
 const CLIENTS: usize = 6;
 
@@ -83,7 +84,7 @@ fn transactions_are_whole_while_their_leader_is_killed_and_stopped() {
                 }
             });
         }
-        let over = Over(&over);
+        let over = SetOnDrop(&over);
         kill_and_stop_leader(&mut cluster);
         drop(over);
     });
