@@ -24,9 +24,10 @@ pub(crate) fn reply_frames(transaction: u32, result: Result<Replies, WriteError>
     all
 }
 
-/// The replies as a log entry carries them, without the statistics of scripts. Apply does not read them.
+/// The replies as a log entry carries them. Apply does not read them. They have the statistics of scripts too, because
+/// a follower may apply the entry before the leader's response arrives.
 pub(crate) fn encode_replies(replies: &Replies) -> Bytes {
-    ExecuteReply::encode(Replies { script_calls: Vec::new(), ..replies.clone() }).encode_to_vec().into()
+    ExecuteReply::encode(replies.clone()).encode_to_vec().into()
 }
 
 /// `None` if the entry had no space for the replies.
@@ -50,5 +51,22 @@ impl ReplyParts {
         self.0.extend_from_slice(&frame.chunk);
         let bytes = frame.last.then(|| Bytes::from(std::mem::take(&mut self.0)))?;
         Some(frame.replies.and_then(|replies| replies.decode(bytes)).ok_or(WriteError::UnknownOutcome))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::commands::ScriptCall;
+
+    /// Goal: a follower counts the commands of a script also when its log has the reply first.
+    #[test]
+    fn the_log_has_the_statistics_of_scripts() {
+        let script_calls = vec![ScriptCall { name: "incr".into(), calls: 2, failed: 1, nanos: 700 }];
+        let bytes = Bytes::from_static(b"+OK\r\n");
+        let replies =
+            Replies { bytes, ends: vec![5], script_calls: script_calls.clone(), ..Replies::default() };
+        let decoded = decode_replies(encode_replies(&replies)).expect("valid replies");
+        assert_eq!(decoded.script_calls, script_calls);
     }
 }
