@@ -282,7 +282,7 @@ impl InFlight {
             changed: Arc::clone(&self.changed),
             is_large,
             callers: 0,
-            alive: Arc::default(),
+            unapplied: Some(Arc::default()),
         })
     }
 }
@@ -293,13 +293,18 @@ pub(crate) struct InFlightSlot {
     changed: Arc<Notify>,
     is_large: bool,
     callers: usize,
-    alive: Arc<()>,
+    unapplied: Option<Arc<()>>,
 }
 
 impl InFlightSlot {
-    /// A reference that lives while the parcel is under way.
+    /// A reference that lives until the parcel has applied or failed.
     pub(crate) fn watch(&self) -> Weak<()> {
-        Arc::downgrade(&self.alive)
+        self.unapplied.as_ref().map(Arc::downgrade).unwrap_or_default()
+    }
+
+    /// Ends the references of [`InFlightSlot::watch`], but wakes nobody.
+    pub(super) fn mark_applied(&mut self) {
+        self.unapplied = None;
     }
 
     pub(crate) fn with_callers(mut self, callers: usize) -> InFlightSlot {

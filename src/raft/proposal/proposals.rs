@@ -79,6 +79,8 @@ pub(crate) struct Batch {
 impl Batch {
     /// Answers the callers of an applied entry. `replies` has one for each transaction.
     pub(crate) fn answer(mut self, replies: Vec<Reply>) {
+        // On another thread, a caller may be back before the slot is dropped. Its next round must not overlap this entry.
+        self.place.mark_applied();
         for (Caller { sender, budget, .. }, reply) in self.callers.drain(..).zip(replies) {
             budget.completed();
             sender.send(Ok(reply));

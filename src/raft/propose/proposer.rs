@@ -223,9 +223,10 @@ impl Proposer<'_> {
             }
             // While the node frees space, transactions stay in the queue, where callers can withdraw them.
             let must_wait = disks.state() == Disks::MakeRoom;
-            self.pipeline.advance(&self.replica);
             let may_overlap =
                 !flight.is_idle() && flight.is_open(ParcelKind::Part) && !queue.lock().batches.is_empty();
+            // After the look at the queue, so that a waiting batch overlaps no entry whose reply its client has seen.
+            self.pipeline.advance(&self.replica);
             let in_flight = may_overlap.then(|| self.pipeline.unapplied(&self.replica)).flatten();
             {
                 let mut queue = queue.lock();

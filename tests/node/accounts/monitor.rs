@@ -1,7 +1,7 @@
 //! MONITOR: its lines, what it hides, and when it ends.
 
 use super::acl::{root, user};
-use crate::harness::layout::{Layout, alone, layouts};
+use crate::harness::layout::{Layout, MANY_THREADS, alone, layouts};
 use crate::harness::link::Link;
 
 /// The lines up to `ECHO end`, without their times, and with `client` for an address.
@@ -48,6 +48,20 @@ fn commands_are_shown() {
         while monitor.text() != "RESET" {}
         client.check(&[("DEL k", "1")]);
         monitor.check(&[("PING", "PONG")]);
+    }
+}
+
+/// Goal: the script of a lone client runs once, however soon it follows the reply to a write of its key.
+#[test]
+fn a_script_after_a_write_is_shown_once() {
+    let (_directory, mut node) = alone(&[&MANY_THREADS[..], &[("wal.durability", "interval")]].concat());
+    let (mut monitor, mut client) = (Link::to_node(&mut node), Link::to_node(&mut node));
+    monitor.check(&[("MONITOR", "OK")]);
+    for n in 0..1_500 {
+        client.calls(&["MULTI", &format!("INCR {n}"), "EXEC"]);
+        assert_eq!(client.eval("return redis.call('get', KEYS[1])", &format!("1 {n}")), "1");
+        let shown = lines(&mut monitor, &mut client);
+        assert_eq!(shown.iter().filter(|line| line.starts_with("0 lua")).count(), 1, "{shown:?}");
     }
 }
 
