@@ -8,7 +8,5 @@ mod entries;
 mod raft;
 mod released;
 mod snapshot;
-#[path = "../harness/stop.rs"]
-mod stop;
 mod store;
 mod wal;

@@ -2,7 +2,6 @@
 
 use std::io;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::thread;
 
@@ -13,7 +12,6 @@ use kvorum::store::Store;
 use parking_lot::{Mutex, RwLock};
 
 use super::support::*;
-use crate::stop::SetOnDrop;
 
 /// A store of 1,000 entries of 4 KB, so that a snapshot has some 60 blocks. Every fifth has a deadline.
 fn store_of_4_mib() -> Store {
@@ -55,14 +53,14 @@ fn a_snapshot_under_concurrent_writes_is_the_state_at_the_cut() {
     for round in 0..5_u64 {
         let (disk, store) = (Faulty::new(), RwLock::new(store_of_4_mib()));
         let folder = open(&disk);
-        let is_over = AtomicBool::new(false);
         thread::scope(|scope| {
-            let stop = SetOnDrop(&is_over);
+            // The writers end when this is dropped, also by a panic.
+            let running = Arc::new(());
             for writer in 0..3 {
-                let (store, is_over) = (&store, &is_over);
+                let store = &store;
+                let running = Arc::downgrade(&running);
                 scope.spawn(move || {
-                    for step in (writer + round..).step_by(3).take_while(|_| !is_over.load(Ordering::Relaxed))
-                    {
+                    for step in (writer + round..).step_by(3).take_while(|_| running.strong_count() > 0) {
                         disturb(&mut store.write(), step);
                     }
                 });
@@ -72,7 +70,7 @@ fn a_snapshot_under_concurrent_writes_is_the_state_at_the_cut() {
                 (store.begin_cut(BUDGET).unwrap(), contents(&store))
             };
             let built = build(&store, globals, meta(5), &folder, &Progress::default());
-            drop(stop);
+            drop(running);
             displaced += verify(&disk, &built.unwrap().path).unwrap().displaced;
             assert_loads(&folder, 5, &expected);
         });
