@@ -24,16 +24,17 @@ RUN if [ "$TARGETARCH" != "$BUILDARCH" ]; then \
         && printf '[build]\ntarget = "%s"\n[target.%s]\nlinker = "%s"\n' \
             "$cpu-unknown-linux-gnu" "$cpu-unknown-linux-gnu" "$cpu-linux-gnu-gcc" >.cargo/config.toml; \
     fi
-# `dev` compiles faster and is enough for tests. Releases use `small`.
-ARG PROFILE=dist
+# `quick` compiles much faster, and makes a slow node.
+ARG PROFILE=release
 COPY . .
 # What was compiled before is kept outside of the image's layers. Cargo goes by the time of a file, and that of another
 # checkout may be older than what is kept: so the sources count as changed, and only the dependencies are taken from there.
+# Each job adds to the compiler's memory. A Docker VM may have many cores and only 4 GiB, which is enough for two jobs.
 RUN --mount=type=cache,id=kvorum-registry,target=/usr/local/cargo/registry \
     --mount=type=cache,id=kvorum-target,target=/src/target,sharing=locked \
     find src -name '*.rs' -exec touch {} + \
-    && if [ "$PROFILE" = small ]; then set -- --config .cargo/small.toml; fi \
-    && cargo install --locked --path . --profile "$PROFILE" "$@" --root /out --no-track \
+    && if [ "$(awk '/^MemTotal:/ { print $2 }' /proc/meminfo)" -lt 5500000 ]; then export CARGO_BUILD_JOBS=2; fi \
+    && cargo install --locked --path . --profile "$PROFILE" --root /out --no-track \
     && install -d -m 0700 /out/volumes/data /out/volumes/secrets
 
 # The same binary with the names, the user and the programs that deployments of Redis and Valkey expect.
@@ -51,7 +52,7 @@ RUN groupadd --system --gid 999 redis \
     && ln -s kvorum /usr/local/bin/redis-server \
     && ln -s kvorum /usr/local/bin/valkey-server \
     && install -d -m 1777 -o redis -g redis /data
-ARG VERSION=0.3.0
+ARG VERSION=0.4.0
 ARG REVISION=unknown
 ARG SOURCE=unknown
 LABEL org.opencontainers.image.title="Kvorum" \
@@ -71,7 +72,7 @@ CMD ["redis-server"]
 
 # The last stage is the default target.
 FROM gcr.io/distroless/cc-debian13:nonroot
-ARG VERSION=0.3.0
+ARG VERSION=0.4.0
 ARG REVISION=unknown
 ARG SOURCE=unknown
 LABEL org.opencontainers.image.title="Kvorum" \

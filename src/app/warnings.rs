@@ -12,6 +12,11 @@ use crate::wal::Durability;
 const MEMORY_SHARE_PERCENT: u64 = 75;
 
 pub(super) fn report(setup: &Setup, node: &Node) {
+    if cfg!(unoptimized) {
+        tracing::warn!(
+            "this build is not optimized, and many times slower: use `cargo run --release` for real work"
+        );
+    }
     match &setup.redis {
         Some(redis) => report_directives(setup, redis),
         None => {

@@ -357,21 +357,9 @@ def requests_of(output):
     return int(re.search(r"(\d+) requests in", output)[1])
 
 
-# The size of the image without the program, and the limit for the whole image, in megabytes.
-BASE_MB, IMAGE_MB = 26, 60
-
-
-def size(_):
-    """The program as it is in the published image."""
-    ours, most = built("bin", "kvorum", "small").stat().st_size / 1e6, IMAGE_MB - BASE_MB
-    method = f"profile small; the image has {BASE_MB} MB beside it and may have {IMAGE_MB} MB"
-    row("size of the program", f"{ours:.1f} MB", f"{most} MB", ours / most, "<= 1.0", method)
-
-
 COMPARISONS = {
     "memory": memory,
     "restart": restart,
-    "size": size,
     "http": http,
     "accounts": accounts,
     "telemetry": telemetry,

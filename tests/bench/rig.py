@@ -378,11 +378,9 @@ def wrk(url, seconds, *, connections=32, script=None):
 # === Builds
 
 
-def built(kind, name, profile="dist"):
+def built(kind, name):
     """Builds a target as the image is built and returns the path of its program."""
-    command = ["cargo", "build", "--profile", profile, "--locked", f"--{kind}", name, "--message-format=json"]
-    if profile == "small":
-        command += ["--config", ".cargo/small.toml"]
+    command = ["cargo", "build", "--release", "--locked", f"--{kind}", name, "--message-format=json"]
     output = subprocess.run(command, check=True, cwd=ROOT, stdout=subprocess.PIPE, text=True).stdout
     for line in reversed(output.splitlines()):
         message = json.loads(line)
