@@ -342,7 +342,8 @@ fn a_directory_that_cannot_be_written_is_refused() {
     mode(&read_only, 0o555);
     // Root may write anywhere: as root, the node runs as nobody, from a copy that nobody may run.
     let copy = directory.path().join("kvorum");
-    std::fs::copy(PROGRAM, &copy).expect("the program can be copied");
+    // Another test that forks would inherit a file that this process writes, and Linux runs no file that is open for writing.
+    assert!(Command::new("cp").args(["-p", PROGRAM]).arg(&copy).status().expect("cp runs").success());
     let mut command = Command::new(&copy);
     if rustix::process::geteuid().is_root() {
         command.uid(65_534).gid(65_534);
