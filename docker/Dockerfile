@@ -40,6 +40,7 @@ RUN --mount=type=cache,id=kvorum-registry,target=/usr/local/cargo/registry \
 # The same binary with the names, the user and the programs that deployments of Redis and Valkey expect.
 FROM debian:trixie-slim AS redis
 # The official images have the same ids, so their volumes keep their owner. The check tools are copies of the server.
+# Debian closes /etc/redis and /etc/valkey to other users, but deployments mount their configuration there.
 # hadolint ignore=DL3008
 RUN groupadd --system --gid 999 redis \
     && useradd --system --uid 999 --gid redis redis \
@@ -51,6 +52,8 @@ RUN groupadd --system --gid 999 redis \
     && ln -s /usr/bin/redis-cli /usr/bin/valkey-cli /usr/local/bin/ \
     && ln -s kvorum /usr/local/bin/redis-server \
     && ln -s kvorum /usr/local/bin/valkey-server \
+    && install -d -m 0755 -o root -g root /etc/redis /etc/valkey \
+    && chmod g-s /etc/redis /etc/valkey \
     && install -d -m 1777 -o redis -g redis /data
 ARG VERSION=0.4.0
 ARG REVISION=unknown
