@@ -113,9 +113,9 @@ def application(client):
 
 
 @contextlib.contextmanager
-def real_redis():
-    """Builds the image REDIS from the installation in REAL_REDIS."""
-    shell(f'docker build --quiet --tag {REDIS} --file - "$REAL_REDIS" <<<{shlex.quote(DOCKERFILE)}')
+def real_redis(variable="REAL_REDIS"):
+    """Builds the image REDIS from the installation of Redis or Valkey that the variable names."""
+    shell(f'docker build --quiet --tag {REDIS} --file - "${variable}" <<<{shlex.quote(DOCKERFILE)}')
     try:
         yield
     finally:
