@@ -8,23 +8,25 @@ use super::leader::Leader;
 use super::notify;
 use super::protocol::{Failure, Output};
 use super::spec::Plan;
-use crate::model::Level;
 use crate::model::code::Code;
+use crate::model::{Key, Level, Mutation};
 use crate::store::View;
 
-/// Checks the feature level, and the rights to the declared keys.
-pub(super) fn admit(call @ Call { spec, request }: &Call<'_>, view: &mut View<'_>) -> Result<(), Failure> {
+/// Checks the feature level, and the rights to the declared keys. Returns whether one of them is empty or overlong.
+pub(super) fn admit(call @ Call { spec, request }: &Call<'_>, view: &mut View<'_>) -> Result<bool, Failure> {
     if spec.level > view.level() {
         let requirement = spec.level.requirement(&format!("the '{}' command", spec.name));
         return Err(Failure::with_code(Code::Conflict, format!("ERR {requirement}")));
     }
     check_restrictions(view.rights(), call)?;
+    let mut has_invalid_key = false;
     // The view checks each access too, but a command may need a right that it happens not to use.
     for (access, key) in call.accesses() {
         view.authorize(access, key)?;
         view.locate(request.database, key)?;
+        has_invalid_key |= !Key::is_valid(key);
     }
-    Ok(())
+    Ok(has_invalid_key)
 }
 
 /// Runs a command that is no script, and sends its notifications.
@@ -34,11 +36,17 @@ pub(super) fn dispatch(
     leader: Option<&Leader<'_>>,
     output: &mut Output,
 ) -> Result<(), Failure> {
-    admit(call, view)?;
+    let has_invalid_key = admit(call, view)?;
     let mutations = view.mutations().len();
-    let result = run(call, view, leader, output);
+    let lenient = if has_invalid_key { call.with_invalid_keys() } else { None };
+    let result = run(lenient.as_ref().unwrap_or(call), view, leader, output);
     view.end_command();
     result?;
+    if lenient.is_some() {
+        // No node could decode the entry if a row were wrong. The error rolls the unit back.
+        let mut written = view.mutations()[mutations..].iter().flat_map(Mutation::keys);
+        written.try_for_each(|key| Key::new(key.clone().into_bytes()).map(drop))?;
+    }
     if view.notifications().is_enabled() {
         notify::send(call, view, mutations);
     }

@@ -34,6 +34,7 @@ mod describe;
 mod dispatch;
 mod evaluate;
 pub(crate) mod glob;
+mod invalid_keys;
 mod leader;
 mod lua;
 mod notify;

@@ -38,6 +38,15 @@ impl Key {
         }
     }
 
+    /// A key of any length. One that is not [valid](Key::is_valid) is always absent, and must not leave a view.
+    pub(crate) fn unchecked(bytes: Bytes) -> Key {
+        Key { database: Database::DEFAULT, bytes }
+    }
+
+    pub(crate) fn is_valid(bytes: &[u8]) -> bool {
+        (1..=MAX_KEY_BYTES).contains(&bytes.len())
+    }
+
     /// Its database and its bytes, which together decide its shard.
     pub(crate) fn placed(&self) -> (Database, &[u8]) {
         (self.database(), self.as_bytes())

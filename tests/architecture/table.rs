@@ -82,7 +82,7 @@ pub(crate) const FLOORS: &[Layer] = &[
     ("resp", "wire session control execute server"),
     (
         "commands",
-        "glob decimal protocol lua leader spec control data table describe page batch access target notify dispatch script evaluate offline",
+        "glob decimal protocol lua leader spec control data table describe page batch invalid_keys access target notify dispatch script evaluate offline",
     ),
     (
         "store",

@@ -23,6 +23,8 @@ pub struct Request<'a> {
     pub(in crate::commands) spans: &'a [Span],
     /// The database of its keys.
     pub(crate) database: Database,
+    /// Whether [`Request::key`] accepts empty and overlong keys.
+    pub(in crate::commands) takes_invalid_keys: bool,
 }
 
 impl Requests {
@@ -48,7 +50,12 @@ impl Requests {
         let mut start = 0;
         self.ends.iter().map(move |end| {
             let spans = self.spans.get(std::mem::replace(&mut start, *end as usize)..*end as usize);
-            Request { bytes: &self.bytes, spans: spans.unwrap_or_default(), database: Database::DEFAULT }
+            Request {
+                bytes: &self.bytes,
+                spans: spans.unwrap_or_default(),
+                database: Database::DEFAULT,
+                takes_invalid_keys: false,
+            }
         })
     }
 }

@@ -154,7 +154,11 @@ pub(super) async fn frequency(
     request: &Request<'_>,
     output: &mut Output,
 ) -> Result<(), Failure> {
-    let (kv, query) = (session.shared.gate.kv()?, Query::Get(request.key(2)?));
+    let Ok(query) = request.key(2).map(Query::Get) else {
+        output.null();
+        return Ok(());
+    };
+    let kv = session.shared.gate.kv()?;
     // A look at how a key is stored is no use of it.
     match kv.keys.ask(&session.caller(), "object", &query, session.consistency, false).await?.answer {
         Answer::Value(Some(found)) | Answer::Collection(found) => output.integer(kv.uses(&found) as i64),

@@ -147,7 +147,11 @@ impl Executor {
         plan.queries.reserve(calls.len());
         plan.before.reserve(calls.len());
         for call in calls {
-            shapes.push(call.spec.planner?(&call.request, &mut plan).transpose()?);
+            let shape = call.spec.planner?(&call.request, &mut plan).transpose()?;
+            if shape.is_err() && call.with_invalid_keys().is_some() {
+                return None;
+            }
+            shapes.push(shape);
         }
         // Only a round takes more commands at once than a transaction of the log.
         let is_short = plan.commands.len() + terms.watched.len() <= MAX_TRANSACTION_COMMANDS;

@@ -130,12 +130,12 @@ impl Routed for Division<'_, '_> {
 impl<'a, 'c> Division<'a, 'c> {
     fn new(calls: &'a [Call<'c>], job: Job<'a>, mut plan: Plan) -> Division<'a, 'c> {
         let (mut left, mut merged) = (Vec::new(), Vec::new());
-        for (number, Call { spec, request }) in calls.iter().enumerate() {
+        for (number, call @ Call { spec, request }) in calls.iter().enumerate() {
             let mut reply = Merged::Whole(Bytes::new());
             // Each part of a malformed command could be valid by itself.
             match spec.planner.filter(|_| spec.is_divisible()).map(|planner| planner(request, &mut plan)) {
-                Some(Err(failure)) => reply = Merged::Failed(failure),
-                Some(Ok(_)) => {
+                Some(Err(failure)) if call.with_invalid_keys().is_none() => reply = Merged::Failed(failure),
+                Some(_) => {
                     let positions = spec.declared_keys().flat_map(|keys| keys.positions(request));
                     left.extend(positions.map(|at| Piece { call: number, key_at: Some(at) }));
                 }

@@ -43,7 +43,9 @@ impl View<'_> {
 
     /// Adds the mutation that tells a delete from the removal of the last element, if the key may have held pops.
     pub(super) fn forget_pops(&mut self, key: &Key) {
-        if self.has_pops || self.registry.as_ref().is_some_and(|registry| registry.pops().has(key)) {
+        let may_have_pops =
+            self.has_pops || self.registry.as_ref().is_some_and(|registry| registry.pops().has(key));
+        if may_have_pops && Key::is_valid(key.as_bytes()) {
             self.change_registry(RegistryChange::ForgetPops(key.clone()));
         }
     }

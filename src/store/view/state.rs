@@ -312,7 +312,7 @@ impl<'a> View<'a> {
         if key.database() != Database::DEFAULT && self.level < Level::TYPES {
             return Err(Fault::Level);
         }
-        if access == Access::Read {
+        if access == Access::Read && Key::is_valid(key.as_bytes()) {
             self.reads.add(key.as_bytes());
         }
         Ok(())
@@ -332,6 +332,10 @@ impl<'a> View<'a> {
     pub(super) fn open_as_is(&mut self, access: Access, key: &Key) -> Result<(), Fault> {
         self.admit(access, key)?;
         if self.keys.contains_key(key) {
+            return Ok(());
+        }
+        if !Key::is_valid(key.as_bytes()) {
+            self.load(key.clone(), |_| None);
             return Ok(());
         }
         if self.overlap.is_some() {

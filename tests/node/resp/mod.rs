@@ -11,6 +11,7 @@ mod figures;
 mod functions;
 mod geo;
 mod golden;
+mod invalid_keys;
 mod large;
 mod limits;
 mod operators;

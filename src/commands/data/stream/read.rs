@@ -128,6 +128,8 @@ fn wait(request: &Request<'_>) -> Option<Wait> {
     let group = options.member.map(|member| Arc::<[u8]>::from(member.group));
     let mut wait = Wait { timeout, demands: Vec::new(), unresolved: Vec::new() };
     for at in options.keys.clone() {
+        // An empty or overlong key never gets an entry.
+        let Ok(key) = request.key(at) else { continue };
         let demand = match (options.start(request, at).ok()?, &group) {
             (Start::Undelivered, Some(group)) => Demand::Undelivered(Arc::clone(group)),
             (Start::After(id), None) => Demand::After(id),
@@ -138,7 +140,7 @@ fn wait(request: &Request<'_>) -> Option<Wait> {
             }
             _ => return None,
         };
-        wait.demands.push((request.key(at).ok()?, demand));
+        wait.demands.push((key, demand));
     }
     Some(wait)
 }
