@@ -25,6 +25,7 @@ mod process;
 mod read_only;
 mod real;
 mod replace;
+mod shared;
 mod socket;
 
 pub use ballast::Ballast;
@@ -33,6 +34,11 @@ pub use faulty::{Fault, Faulty, Operation};
 pub(crate) use process::{PidFile, append_to};
 pub(crate) use read_only::ReadOnly;
 pub use real::Real;
+pub(crate) use real::parent;
 pub use replace::{TEMPORARY, publish, replace};
+pub(crate) use shared::{
+    create_shared, create_shared_dir, hard_link, is_own_dir, is_same_device, is_writable, modified_s,
+    restrict_umask,
+};
 pub(crate) use socket::listen_on;
 pub use socket::{SocketName, connect_at, listen_at};

@@ -37,7 +37,7 @@ const OTHERS: u32 = 0o007;
 pub struct Real;
 
 #[derive(Debug)]
-struct Handle(fs::File);
+pub(super) struct Handle(pub(super) fs::File);
 
 impl Disk for Real {
     fn create(&self, path: &Path) -> io::Result<Arc<dyn File>> {
@@ -219,7 +219,7 @@ fn exclusive(file: &fs::File) -> Result<(), LockError> {
 }
 
 /// The directory that holds `path`; the working directory for a bare name.
-fn parent(path: &Path) -> &Path {
+pub(crate) fn parent(path: &Path) -> &Path {
     path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 

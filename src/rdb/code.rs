@@ -59,30 +59,9 @@ pub(super) const DEADLINE_S: u8 = 253;
 pub(super) const SELECT: u8 = 254;
 pub(super) const END: u8 = 255;
 
-/// The versions of Redis 7.0, 7.2 and 7.4, and of Valkey 9.
+/// The versions of Redis 5, 7.0, 7.2 and 7.4, and of Valkey 9.
+pub(super) const VERSION_STREAMS: u16 = 9;
 pub(super) const VERSION_FUNCTIONS: u16 = 10;
 pub(super) const VERSION_COMMON: u16 = 11;
 pub(super) const VERSION_REDIS: u16 = 12;
 pub(super) const VERSION_VALKEY: u16 = 80;
-
-/// The servers that a file is for. Their formats differ in the deadlines of hash fields, and in listpacks.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Dialect {
-    /// Redis from 7.2 and every Valkey. With a deadline of a field, only Redis from 7.4 loads it.
-    Common,
-    /// Redis from 7.4.
-    Redis,
-    /// Valkey from 9.
-    Valkey,
-    /// Redis from 8.8.
-    Redis88,
-    /// Valkey from 9.1.
-    Valkey91,
-}
-
-impl Dialect {
-    /// Whether some lengths in a listpack have a leading zero. Each server accepts only its own form.
-    pub(super) fn pads_lengths(self) -> bool {
-        !matches!(self, Dialect::Redis88 | Dialect::Valkey91)
-    }
-}

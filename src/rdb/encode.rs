@@ -1,86 +1,18 @@
-//! Encodes values and files.
-
-use std::collections::BTreeMap;
-
-use crc::{Digest, Table};
+//! Encodes values.
 
 use super::code::*;
-use super::packed::{Listpack, has_two_forms};
+use super::dialect::Dialect;
+use super::packed::Listpack;
 use super::stream::COMMON_FIELDS;
-use crate::model::{Database, Kind, Pairs, Score, StreamId, Timestamp};
-use crate::store::{Collection, Entry, Stream, Value};
+use crate::model::{Kind, Pairs, Score, StreamId, Timestamp};
+use crate::store::{Collection, Stream, Value};
 
 /// The defaults of Redis for the size of a stream node.
 const NODE_ENTRIES: usize = 100;
 const NODE_BYTES: usize = 4_096;
 
-/// Builds a file. The caller takes its bytes now and then.
-pub(crate) struct Writer {
-    dialect: Dialect,
-    out: Vec<u8>,
-    checksum: Digest<'static, u64, Table<16>>,
-    database: Option<Database>,
-}
-
-impl Writer {
-    pub(crate) fn new(dialect: Dialect) -> Writer {
-        let magic = match dialect {
-            Dialect::Common => format!("REDIS{VERSION_COMMON:04}"),
-            Dialect::Redis | Dialect::Redis88 => format!("REDIS{VERSION_REDIS:04}"),
-            Dialect::Valkey | Dialect::Valkey91 => format!("VALKEY{VERSION_VALKEY:03}"),
-        };
-        Writer { dialect, out: magic.into_bytes(), checksum: CHECKSUM.digest(), database: None }
-    }
-
-    pub(crate) fn library(&mut self, source: &[u8]) {
-        self.out.push(LIBRARY);
-        put_string(&mut self.out, source);
-    }
-
-    /// Adds a key.
-    pub(crate) fn entry(&mut self, database: Database, key: &[u8], entry: &Entry) {
-        let out = &mut self.out;
-        if self.database.replace(database) != Some(database) {
-            out.extend([SELECT, database.number()]);
-        }
-        if let Some(deadline) = entry.deadline {
-            out.push(DEADLINE_MS);
-            out.extend(deadline.0.to_le_bytes());
-        }
-        let code = type_of(&entry.value, self.dialect);
-        out.push(code);
-        put_string(out, key);
-        put_value(out, code, &entry.value, self.dialect);
-    }
-
-    /// Whether this dialect writes the entry in a form that Redis 8.8 and Valkey 9.1 cannot read.
-    pub(crate) fn excludes_newer_servers(&self, entry: &Entry) -> bool {
-        let stream =
-            entry.collection().filter(|one| one.kind() == Kind::Stream && self.dialect.pads_lengths());
-        stream.cloned().map(Stream::new).is_some_and(|stream| {
-            let mut pairs = stream.entries(stream.all()).flat_map(|(_, fields)| fields);
-            pairs.any(|(name, value)| has_two_forms(name) || has_two_forms(value))
-        })
-    }
-
-    pub(crate) fn buffered_bytes(&self) -> usize {
-        self.out.len()
-    }
-
-    /// The bytes since the last call.
-    pub(crate) fn take(&mut self) -> Vec<u8> {
-        self.checksum.update(&self.out);
-        std::mem::take(&mut self.out)
-    }
-
-    /// The last bytes.
-    pub(crate) fn finish(mut self) -> Vec<u8> {
-        self.out.push(END);
-        let mut rest = self.take();
-        rest.extend(self.checksum.finalize().to_le_bytes());
-        rest
-    }
-}
+/// Gets the output after each element, and may empty it.
+type Flush<'a, E> = &'a mut dyn FnMut(&mut Vec<u8>) -> Result<(), E>;
 
 pub(super) fn type_of(value: &Value, dialect: Dialect) -> u8 {
     let Value::Collection(collection) = value else { return STRING };
@@ -88,21 +20,27 @@ pub(super) fn type_of(value: &Value, dialect: Dialect) -> u8 {
         (Kind::List, _) => LIST,
         (Kind::Set, _) => SET,
         (Kind::SortedSet, _) => ZSET,
-        (Kind::Stream, _) => STREAM_3,
+        (Kind::Stream, _) => dialect.stream_type(),
         (_, Dialect::Valkey | Dialect::Valkey91) if collection.has_deadlines() => HASH_VALKEY,
         _ if collection.has_deadlines() => HASH_DEADLINES,
         _ => HASH,
     }
 }
 
-pub(super) fn put_value(out: &mut Vec<u8>, code: u8, value: &Value, dialect: Dialect) {
+pub(super) fn put_value<E>(
+    out: &mut Vec<u8>,
+    value: &Value,
+    dialect: Dialect,
+    flush: Flush<'_, E>,
+) -> Result<(), E> {
     match value {
         Value::String(string) => put_string(out, string),
-        Value::Collection(stream) if code == STREAM_3 => {
-            put_stream(out, &Stream::new(stream.clone()), dialect)
+        Value::Collection(stream) if stream.kind() == Kind::Stream => {
+            put_stream(out, &Stream::new(stream.clone()), dialect, flush)?
         }
-        Value::Collection(collection) => put_elements(out, code, collection),
+        Value::Collection(collection) => put_elements(out, type_of(value, dialect), collection, flush)?,
     }
+    Ok(())
 }
 
 pub(super) fn put_string(out: &mut Vec<u8>, string: &[u8]) {
@@ -119,7 +57,12 @@ fn put_length(out: &mut Vec<u8>, length: u64) {
     }
 }
 
-fn put_elements(out: &mut Vec<u8>, code: u8, collection: &Collection) {
+fn put_elements<E>(
+    out: &mut Vec<u8>,
+    code: u8,
+    collection: &Collection,
+    flush: Flush<'_, E>,
+) -> Result<(), E> {
     let earliest = collection.first_deadline().map_or(0, |deadline| deadline.0);
     if code == HASH_DEADLINES {
         out.extend(earliest.to_le_bytes());
@@ -139,7 +82,9 @@ fn put_elements(out: &mut Vec<u8>, code: u8, collection: &Collection) {
         if code == HASH_VALKEY {
             put_time(out, deadline());
         }
+        flush(out)?;
     }
+    Ok(())
 }
 
 fn put_time(out: &mut Vec<u8>, time: Option<Timestamp>) {
@@ -155,34 +100,49 @@ fn binary_id(id: StreamId) -> [u8; 16] {
     (u128::from(id.millis()) << 64 | u128::from(id.sequence())).to_be_bytes()
 }
 
-fn put_stream(out: &mut Vec<u8>, stream: &Stream, dialect: Dialect) {
+fn put_stream<E>(out: &mut Vec<u8>, stream: &Stream, dialect: Dialect, flush: Flush<'_, E>) -> Result<(), E> {
+    let code = dialect.stream_type();
+    put_length(out, nodes(stream).count() as u64);
+    for node in nodes(stream) {
+        put_string(out, &binary_id(node[0].0));
+        put_string(out, &pack_node(&node, dialect));
+        flush(out)?;
+    }
+    let header = stream.header();
+    put_length(out, stream.all().len() as u64);
+    put_id(out, header.last_id);
+    if code >= STREAM_2 {
+        put_id(out, stream.first_id());
+        put_id(out, header.max_deleted_id);
+        put_length(out, header.entries_added as u64);
+    }
+    put_length(out, stream.groups().len() as u64);
+    for (name, group) in stream.groups() {
+        put_string(out, name);
+        put_id(out, group.last_id);
+        if code >= STREAM_2 {
+            put_length(out, group.entries_read.unwrap_or(-1) as u64);
+        }
+        put_deliveries(out, code, stream, name, flush)?;
+    }
+    Ok(())
+}
+
+/// The entries of each node.
+fn nodes(stream: &Stream) -> impl Iterator<Item = Vec<(StreamId, Pairs<'_>)>> {
     let mut entries = stream.entries(stream.all()).peekable();
-    let (mut nodes, mut count) = (Vec::new(), 0);
-    while let Some(first) = entries.next() {
-        let (mut node, mut bytes) = (vec![first], first.1.0.len());
+    std::iter::from_fn(move || {
+        let first = entries.next()?;
+        let mut node = vec![first];
+        let mut bytes = first.1.0.len();
         while let Some(next) =
             entries.next_if(|(_, fields)| node.len() < NODE_ENTRIES && bytes + fields.0.len() <= NODE_BYTES)
         {
             bytes += next.1.0.len();
             node.push(next);
         }
-        put_string(&mut nodes, &binary_id(first.0));
-        put_string(&mut nodes, &pack_node(&node, dialect));
-        count += 1;
-    }
-    put_length(out, count);
-    out.append(&mut nodes);
-    let header = stream.header();
-    put_length(out, stream.all().len() as u64);
-    [header.last_id, stream.first_id(), header.max_deleted_id].into_iter().for_each(|id| put_id(out, id));
-    put_length(out, header.entries_added as u64);
-    put_length(out, stream.groups().len() as u64);
-    for (name, group) in stream.groups() {
-        put_string(out, name);
-        put_id(out, group.last_id);
-        put_length(out, group.entries_read.unwrap_or(-1) as u64);
-        put_deliveries(out, stream, name);
-    }
+        Some(node)
+    })
 }
 
 fn pack_node(entries: &[(StreamId, Pairs<'_>)], dialect: Dialect) -> Vec<u8> {
@@ -214,23 +174,35 @@ fn pack_node(entries: &[(StreamId, Pairs<'_>)], dialect: Dialect) -> Vec<u8> {
 }
 
 /// The pending entries and the consumers of a group.
-fn put_deliveries(out: &mut Vec<u8>, stream: &Stream, group: &[u8]) {
+fn put_deliveries<E>(
+    out: &mut Vec<u8>,
+    code: u8,
+    stream: &Stream,
+    group: &[u8],
+    flush: Flush<'_, E>,
+) -> Result<(), E> {
     let pending = stream.pending(group, None, StreamId::ALL);
-    let mut owned = BTreeMap::<_, Vec<_>>::new();
     put_length(out, pending.len() as u64);
-    for (id, delivery, consumer) in pending {
+    for (id, delivery, _) in pending {
         out.extend(binary_id(id));
         put_time(out, Some(delivery.at));
         put_length(out, delivery.count as u64);
-        owned.entry(consumer).or_default().push(binary_id(id));
+        flush(out)?;
     }
     put_length(out, stream.consumers(group).len() as u64);
     for (name, consumer) in stream.consumers(group) {
         put_string(out, name);
         put_time(out, Some(consumer.seen_at));
-        put_time(out, consumer.active_at);
-        let ids = owned.remove(name).unwrap_or_default();
-        put_length(out, ids.len() as u64);
-        out.extend_from_slice(ids.as_flattened());
+        if code >= STREAM_3 {
+            put_time(out, consumer.active_at);
+        }
+        let owned = stream.pending(group, Some(name), StreamId::ALL);
+        put_length(out, owned.len() as u64);
+        for (id, ..) in owned {
+            out.extend(binary_id(id));
+            flush(out)?;
+        }
+        flush(out)?;
     }
+    flush(out)
 }

@@ -17,6 +17,7 @@
 //! * An error names the offset. No input causes a panic.
 
 mod code;
+mod dialect;
 mod encode;
 mod file;
 mod input;
@@ -28,8 +29,9 @@ mod template;
 #[cfg(test)]
 mod tests;
 mod value;
+mod writer;
 
-pub(crate) use code::Dialect;
-pub(crate) use encode::Writer;
+pub(crate) use dialect::Dialect;
 pub(crate) use file::{MARK_BYTES, is_rdb, read};
 pub(crate) use item::{Error, Head, Item, Piece, Visit, visit_entry};
+pub(crate) use writer::Writer;

@@ -1,8 +1,11 @@
 //! The payloads of DUMP and FUNCTION DUMP. They move between Kvorum, Redis and Valkey in both directions.
 
+use std::convert::Infallible;
+
 use bytes::Bytes;
 
 use super::code::*;
+use super::dialect::Dialect;
 use super::encode::{put_string, put_value, type_of};
 use super::input::Input;
 use super::item::{Error, Head, Item, Piece, Visit};
@@ -27,7 +30,7 @@ pub(crate) enum Invalid {
 pub(crate) fn encode(value: &Value) -> Vec<u8> {
     let code = type_of(value, Dialect::Redis);
     let mut out = vec![code];
-    put_value(&mut out, code, value, Dialect::Redis);
+    let Ok(()) = put_value::<Infallible>(&mut out, value, Dialect::Redis, &mut |_| Ok(()));
     let version = match code {
         HASH_DEADLINES => VERSION_REDIS,
         STREAM_3 => VERSION_COMMON,

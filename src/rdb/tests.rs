@@ -87,14 +87,33 @@ fn malformed_libraries_are_rejected() {
     assert_eq!(decode(b"\xf5\xc3\x00\x81\xff\xff\xff\xff\xff\xff\xff\xff"), Err(Invalid::TooLarge));
 }
 
+fn pieces(values: impl IntoIterator<Item = Value>) -> Vec<Vec<u8>> {
+    let (sender, pieces) = std::sync::mpsc::channel();
+    let mut write = |piece: &[u8]| sender.send(piece.to_vec());
+    let mut writer = Writer::new(Dialect::Common, &mut write);
+    for value in values {
+        writer.entry(Database::DEFAULT, b"key", &Entry { value, deadline: None }).unwrap();
+    }
+    writer.finish().unwrap();
+    pieces.try_iter().collect()
+}
+
+/// Goal: the writer never holds a whole collection.
+#[test]
+fn a_large_collection_leaves_in_pieces() {
+    let mut bytes = Vec::new();
+    (0..4_000).for_each(|_| crate::model::encode_element(&mut bytes, &[&[7; 1_000]], b""));
+    let mut list = crate::store::Collection::new(crate::model::Kind::List);
+    list.append(crate::model::Elements::decode(bytes.into()).unwrap());
+    let pieces = pieces([Value::Collection(list)]);
+    assert!(pieces.iter().all(|piece| piece.len() < 300_000));
+    assert!(read(&mut &pieces.concat()[..], &mut |_| Ok(())).unwrap() > 4_000_000);
+}
+
 /// Goal: every truncation and every flipped bit of a file is an error with an offset.
 #[test]
 fn damage_is_found() {
-    let mut writer = Writer::new(Dialect::Common);
-    for value in samples() {
-        writer.entry(Database::DEFAULT, b"key", &Entry { value, deadline: None });
-    }
-    let file = writer.finish();
+    let file = pieces(samples()).concat();
     let check = |bytes: &[u8]| read(&mut &bytes[..], &mut |_| Ok(())).map_err(|error| error.to_string());
     assert_eq!(check(&file), Ok(file.len() as u64));
     for at in 0..file.len() {

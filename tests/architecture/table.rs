@@ -167,7 +167,7 @@ pub(crate) const HOMES: &[Home] = &[
         places: &["certificate.rs", "bench/", "client/", "http_client.rs", "import/", "net/", "raft/peer/"],
     },
     Home { name: "rustls_native_certs", places: &["client/"] },
-    Home { name: "serde", places: &["bucket/", "cli/", "config/", "history/", "http/", "raft/", "ui/"] },
+    Home { name: "serde", places: &["bucket/", "cli/", "config/", "history/", "http/", "raft/", "rdb/", "ui/"] },
     Home {
         name: "serde_json",
         places: &["bucket/", "bench/", "cli/", "history/", "http/", "kubernetes/", "raft/", "ui/"],

@@ -83,6 +83,12 @@ pub(crate) struct Export {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub(crate) enum Reader {
+    /// Redis 5 or later
+    #[value(name = "redis-5")]
+    Redis5,
+    /// Redis 7.0 or later
+    #[value(name = "redis-7.0")]
+    Redis70,
     /// Redis 7.4 or later
     Redis,
     /// Valkey 9 or later

@@ -132,13 +132,20 @@ pub(super) struct Arriving {
 
 impl Arriving {
     pub(super) fn create(beside: &Path) -> Result<Arriving, Failure> {
+        Arriving::create_with(beside, |path| Real.create(path))
+    }
+
+    pub(super) fn create_with(
+        beside: &Path,
+        create: fn(&Path) -> io::Result<Arc<dyn File>>,
+    ) -> Result<Arriving, Failure> {
         let mut name = beside
             .file_name()
             .map(OsString::from)
             .ok_or_else(|| Failure::new(Exit::Usage, format!("{} is not a file name", beside.display())))?;
         name.push(format!(".{}{TEMPORARY}", std::process::id()));
         let path = beside.with_file_name(name);
-        let file = Real.create(&path).map_err(|error| match (error.kind(), beside.parent()) {
+        let file = create(&path).map_err(|error| match (error.kind(), beside.parent()) {
             (io::ErrorKind::NotFound, Some(directory)) => {
                 Failure::new(Exit::Io, format!("the directory {} does not exist", directory.display()))
             }

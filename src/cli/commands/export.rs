@@ -13,14 +13,13 @@ use crate::cli::key;
 use crate::cli::terminal::figures::grouped;
 use crate::cli::terminal::output;
 use crate::cli::terminal::progress::Progress;
-use crate::disk::Real;
+use crate::disk::{Real, create_shared};
 use crate::model::HashSlot;
 use crate::raft::snapshot::{Content, read_contents, verify_backup};
 use crate::rdb::{Dialect, Writer};
 use crate::store::Collection;
 
-/// The size of a write.
-const PIECE_BYTES: usize = 256 << 10;
+const NO_FUNCTIONS: &str = "there are functions, which Redis has from 7.0 on: use --for redis-7.0";
 
 const NAME_THE_READER: &str = "a hash has fields with a TTL, which Redis and Valkey store differently: add --for redis \
      (7.4 or later) or --for valkey (9 or later)";
@@ -44,6 +43,8 @@ pub(crate) fn export(export: &Export) -> Result<Exit, Failure> {
         warn_if_partial(backup)?;
     }
     let dialect = reader.map_or(Dialect::Common, |reader| match reader {
+        Reader::Redis5 => Dialect::Redis5,
+        Reader::Redis70 => Dialect::Redis7,
         Reader::Redis => Dialect::Redis,
         Reader::Valkey => Dialect::Valkey,
         Reader::Redis88 => Dialect::Redis88,
@@ -54,7 +55,7 @@ pub(crate) fn export(export: &Export) -> Result<Exit, Failure> {
         convert(backup, dialect, &mut |piece| io::stdout().write_all(piece).map_err(to_stdout))?;
         return io::stdout().flush().map(|()| Exit::Done).map_err(to_stdout);
     }
-    let mut arriving = Arriving::create(file)?;
+    let mut arriving = Arriving::create_with(file, create_shared)?;
     let keys = convert(backup, dialect, &mut |piece| arriving.write(piece))?;
     arriving.publish(file)?;
     match server.json {
@@ -81,16 +82,20 @@ fn convert(
     dialect: Dialect,
     write: &mut dyn FnMut(&[u8]) -> Result<(), Failure>,
 ) -> Result<u64, Failure> {
-    let (mut writer, mut progress) = (Writer::new(dialect), Progress::new("export"));
+    let mut writer = Writer::new(dialect, write);
+    let mut progress = Progress::new("export");
     let (mut keys, mut written) = (0, Ok(()));
     let read = read_contents(&Real, backup, &mut |done, of| progress.at(done, of), &mut |content| {
-        match content {
+        written = match content {
+            Content::Library(_) if dialect != dialect.with_functions() => {
+                Err(Failure::new(Exit::Usage, NO_FUNCTIONS))
+            }
             Content::Library(source) => writer.library(source),
             Content::Entry(_, _, entry)
-                if dialect == Dialect::Common
+                if dialect != dialect.with_field_deadlines()
                     && entry.collection().is_some_and(Collection::has_deadlines) =>
             {
-                written = Err(Failure::new(Exit::Usage, NAME_THE_READER));
+                Err(Failure::new(Exit::Usage, NAME_THE_READER))
             }
             Content::Entry(database, key, entry) => {
                 if writer.excludes_newer_servers(&entry) {
@@ -99,16 +104,13 @@ fn convert(
                         "warning: a field or value of the stream {name} {NAME_THE_VERSION}"
                     ));
                 }
-                writer.entry(database, key, &entry);
                 keys += 1;
+                writer.entry(database, key, &entry)
             }
-        }
-        if written.is_ok() && writer.buffered_bytes() >= PIECE_BYTES {
-            written = write(&writer.take());
-        }
+        };
         written.is_ok()
     });
     written?;
     read.map_err(|error| Failure::of(of_snapshot(&error), &error))?;
-    write(&writer.finish()).map(|()| keys)
+    writer.finish().map(|()| keys)
 }

@@ -8,7 +8,7 @@ use super::stream::{Backup, PIECE_BYTES, send};
 use crate::raft::snapshot::{self, Content, stream_contents};
 use crate::rdb::{Dialect, Writer};
 
-/// A collection takes up to this many times its size in the backup, as a tree and as RDB bytes.
+/// In memory, a collection takes less than this many times its size in the backup.
 const COLLECTION_FACTOR: u64 = 5;
 
 impl Backup {
@@ -35,13 +35,15 @@ fn convert(
     let length = backup.taken().bytes;
     let pieces = std::iter::from_fn(move || Handle::current().block_on(backup.next()));
     let deliver = |piece: &[u8]| Handle::current().block_on(send(sender, Bytes::copy_from_slice(piece)));
-    let mut writer = Writer::new(Dialect::Common);
-    stream_contents(length, pieces, spare_bytes / COLLECTION_FACTOR, &mut |content| {
-        match content {
-            Content::Library(source) => writer.library(source),
-            Content::Entry(database, key, entry) => writer.entry(database, key, &entry),
-        }
-        writer.buffered_bytes() < PIECE_BYTES / 2 || writer.take().chunks(PIECE_BYTES).all(deliver)
+    let mut write = |piece: &[u8]| match piece.chunks(PIECE_BYTES).all(deliver) {
+        true => Ok(()),
+        false => Err(snapshot::Error::Cancelled),
+    };
+    let mut writer = Writer::new(Dialect::Common, &mut write);
+    stream_contents(length, pieces, spare_bytes / COLLECTION_FACTOR, &mut |content| match content {
+        Content::Library(source) => writer.library(source).is_ok(),
+        Content::Entry(database, key, entry) => writer.entry(database, key, &entry).is_ok(),
     })?;
-    if deliver(&writer.finish()) && deliver(&[]) { Ok(()) } else { Err(snapshot::Error::Cancelled) }
+    writer.finish()?;
+    if deliver(&[]) { Ok(()) } else { Err(snapshot::Error::Cancelled) }
 }

@@ -1,0 +1,80 @@
+//! Files that Redis and backup jobs read, perhaps as another user.
+//!
+//! They get the mode that Redis would give them. Root gives them to the owner of their directory.
+
+#![expect(clippy::disallowed_methods, reason = "the faulty double has no owners, modes or links")]
+
+use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
+use std::path::Path;
+use std::sync::{Arc, OnceLock};
+use std::{fs, io};
+
+use rustix::fs::{Access, Mode, OFlags};
+use rustix::process::{geteuid, umask};
+
+use super::contract::File;
+use super::real::{Handle, parent};
+
+/// The umask with which the process has started, once it has another.
+static INHERITED_UMASK: OnceLock<Mode> = OnceLock::new();
+
+/// Keeps files private that libraries create.
+pub(crate) fn restrict_umask() {
+    INHERITED_UMASK.get_or_init(|| umask(Mode::RWXG | Mode::RWXO));
+}
+
+/// Creates a file that must not exist yet.
+pub(crate) fn create_shared(path: &Path) -> io::Result<Arc<dyn File>> {
+    let file = fs::File::create_new(path)?;
+    share(&file, path, 0o666);
+    Ok(Arc::new(Handle(file)))
+}
+
+/// Creates a directory, durably, unless it exists.
+pub(crate) fn create_shared_dir(path: &Path) -> io::Result<()> {
+    if fs::exists(path)? {
+        return Ok(());
+    }
+    fs::create_dir(path)?;
+    let directory =
+        rustix::fs::open(path, OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC, Mode::empty())?;
+    share(&directory.into(), path, 0o755);
+    fs::File::open(parent(path))?.sync_all()
+}
+
+/// Errors do not count, because some file systems have neither modes nor owners.
+fn share(file: &fs::File, path: &Path, mode: u32) {
+    if let Some(mask) = INHERITED_UMASK.get() {
+        #[allow(clippy::useless_conversion, reason = "a mode has 16 bits on macOS")]
+        let mode = mode & !u32::from(mask.bits());
+        _ = file.set_permissions(fs::Permissions::from_mode(mode));
+    }
+    if geteuid().is_root()
+        && let Ok(directory) = fs::metadata(parent(path))
+    {
+        _ = fchown(file, Some(directory.uid()), Some(directory.gid()));
+    }
+}
+
+/// Gives a file a second name, which must not exist yet.
+pub(crate) fn hard_link(from: &Path, to: &Path) -> io::Result<()> {
+    fs::hard_link(from, to)
+}
+
+/// The Unix time of the last change of a file.
+pub(crate) fn modified_s(path: &Path) -> Option<u64> {
+    fs::metadata(path).ok()?.mtime().try_into().ok()
+}
+
+pub(crate) fn is_writable(directory: &Path) -> bool {
+    rustix::fs::access(directory, Access::WRITE_OK).is_ok()
+}
+
+/// Whether this is a directory of the user of this process, and no link to one.
+pub(crate) fn is_own_dir(path: &Path) -> bool {
+    fs::symlink_metadata(path).is_ok_and(|found| found.is_dir() && found.uid() == geteuid().as_raw())
+}
+
+pub(crate) fn is_same_device(one: &Path, other: &Path) -> io::Result<bool> {
+    Ok(fs::metadata(one)?.dev() == fs::metadata(other)?.dev())
+}
