@@ -28,6 +28,7 @@ pub mod model;
 pub mod net;
 pub mod raft;
 mod rdb;
+mod redis_files;
 pub mod resp;
 pub mod service;
 pub mod shutdown;

@@ -21,9 +21,11 @@ mod listeners;
 mod memory;
 mod open;
 mod provision;
+mod redis;
 mod reload;
 mod serve;
 mod setup;
+mod stop;
 mod warnings;
 
 pub(crate) use check::check;

@@ -1,27 +1,114 @@
-//! Opens the node. The first start of `redis-server` begins with the data of Redis.
+//! Opens the node. A start of `redis-server` may begin with the data of Redis.
 
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
 
 use super::error::Error;
+use super::redis::{Process, TemporaryDir};
 use super::setup::Setup;
 use crate::clock::SystemClock;
+use crate::commands::offline::Offline;
+use crate::config::RedisServer;
 use crate::disk::{Disk, Real};
 use crate::import;
 use crate::raft::{Node, OpenError, Options, Restore, Seed, find_backup};
+use crate::redis_files::{Folder, Saver, note_first_load, reload, report_older_files, report_unknown_files};
 
-/// Returns the node, and whether this is its first start. Call this on the runtime of raft.
-pub(super) async fn open(setup: Setup) -> Result<(Node, bool), Error> {
-    let config = &setup.config;
-    // The node reports a directory that cannot be read.
-    let is_new = seed(&setup).is_first_start().unwrap_or(true);
-    let mut restore_from = config.restore_from.clone();
+/// How long `redis-server` waits for a directory that is locked. The server before it may still be stopping.
+const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
+const LOCK_RETRY_DELAY: Duration = Duration::from_millis(100);
+
+pub(super) struct Opened {
+    pub(super) node: Node,
+    /// Whether this is its first start.
+    pub(super) is_new: bool,
+    /// With the data directory that is in use.
+    pub(super) setup: Setup,
+    pub(super) redis: Option<Arc<Process>>,
+    _temporary: Option<TemporaryDir>,
+}
+
+/// The keys with which a new node begins.
+struct Converted {
+    /// The file of Redis.
+    source: PathBuf,
+    seed: Restore,
+}
+
+/// Call this on the runtime of raft.
+pub(super) async fn open(mut setup: Setup) -> Result<Opened, Error> {
+    let Some(server) = setup.redis.clone() else {
+        let is_new = is_first_start(&setup);
+        let node = open_node(&setup, None).await?;
+        return Ok(Opened { node, is_new, setup, redis: None, _temporary: None });
+    };
+    let deadline = Instant::now() + LOCK_TIMEOUT;
+    let error = loop {
+        match open_redis(&setup, &server).await {
+            Err(Error::Open(OpenError::Locked(_))) if Instant::now() < deadline => {
+                sleep(LOCK_RETRY_DELAY).await
+            }
+            Err(Error::Open(error)) if server.may_use_temporary_dir => break error,
+            result => return result,
+        }
+    };
+    let temporary = blocking(&setup, |setup| {
+        TemporaryDir::replacing(&setup.config.data_dir, &error)?.ok_or(Error::Open(error))
+    })
+    .await?;
+    setup.config.data_dir = temporary.path().to_owned();
+    setup.config.wal.segment_bytes = setup.config.wal.segment_bytes.min(TemporaryDir::SEGMENT_BYTES);
+    Ok(Opened { _temporary: Some(temporary), ..open_redis(&setup, &server).await? })
+}
+
+async fn open_redis(setup: &Setup, server: &RedisServer) -> Result<Opened, Error> {
+    let folder = Folder::new(server, &setup.config.data_dir);
+    let is_new = is_first_start(setup);
+    let mut converted = None;
+    let mut reason = None;
+    let files = folder.clone();
     if is_new {
-        let setup = setup.clone();
-        let converted = tokio::task::spawn_blocking(move || convert_old_files(&setup)).await;
-        restore_from = converted.map_err(|panic| Error::Broken(panic.to_string()))??.or(restore_from);
+        converted = blocking(setup, move |setup| Ok(convert_old_files(setup, &files)?)).await?;
+    } else if setup.is_single_redis() {
+        reason = blocking(setup, move |setup| Ok(reload(&files, setup.config.wal)?)).await?;
+    } else {
+        reason = Some("this node is a member of a cluster".to_owned());
     }
+    let node = open_node(setup, converted.as_ref().map(|converted| converted.seed.clone())).await?;
+    let opened = node.clone();
+    let saver = blocking(setup, move |setup| {
+        seed(setup).remove()?;
+        if setup.is_single_redis() {
+            opened.mark_standalone()?;
+            report_older_files(&folder, &opened);
+        }
+        match converted {
+            Some(converted) => note_first_load(&folder, &converted.source, &opened),
+            None => report_unknown_files(&folder, reason.as_deref()),
+        }
+        Ok(Saver::new(opened, folder))
+    });
+    let redis = Some(Process::new(server.clone(), saver.await?));
+    Ok(Opened { node, is_new, setup: setup.clone(), redis, _temporary: None })
+}
+
+async fn blocking<T: Send + 'static>(
+    setup: &Setup,
+    work: impl FnOnce(&Setup) -> Result<T, Error> + Send + 'static,
+) -> Result<T, Error> {
+    let setup = setup.clone();
+    tokio::task::spawn_blocking(move || work(&setup))
+        .await
+        .map_err(|panic| Error::Broken(panic.to_string()))?
+}
+
+async fn open_node(setup: &Setup, seed: Option<Restore>) -> Result<Node, OpenError> {
+    let config = &setup.config;
+    let restore_from = seed.or_else(|| config.restore_from.clone());
     let options = Options {
         raft: config.raft,
         wal: config.wal,
@@ -35,22 +122,20 @@ pub(super) async fn open(setup: Setup) -> Result<(Node, bool), Error> {
         restore_shard: config.restore_shard,
         ..Options::new(&config.data_dir, Arc::new(Real), Arc::new(SystemClock))
     };
-    let node = Node::open_with(options, None, setup.extras.raft.clone()).await?;
-    if setup.redis.is_some() {
-        seed(&setup).remove()?;
-    }
-    if setup.is_single_redis() {
-        node.mark_standalone()?;
-    }
-    Ok((node, is_new))
+    Node::open_with(options, None, setup.extras.raft.clone()).await
+}
+
+fn is_first_start(setup: &Setup) -> bool {
+    // The node reports a directory that cannot be read.
+    seed(setup).is_first_start().unwrap_or(true)
 }
 
 fn seed(setup: &Setup) -> Seed {
     Seed::new(Arc::new(Real), &setup.config.data_dir)
 }
 
-fn convert_old_files(setup: &Setup) -> Result<Option<Restore>, OpenError> {
-    let files = old_files(setup)?;
+fn convert_old_files(setup: &Setup, folder: &Folder) -> Result<Option<Converted>, OpenError> {
+    let files = folder.existing();
     let [file, others @ ..] = files.as_slice() else { return Ok(None) };
     if let Some(Restore { file: from, .. }) = &setup.config.restore_from
         && find_backup(&Real, from, None)?.is_some()
@@ -77,26 +162,16 @@ fn convert_old_files(setup: &Setup) -> Result<Option<Restore>, OpenError> {
             "a node that loads data of Redis must be its own only seed (cluster.seeds)".to_owned(),
         ));
     }
-    tracing::info!(file = %file.display(), "loading the data of Redis");
-    for other in others {
-        tracing::info!(file = %other.display(), "this file is not loaded: `appendonly` selects the other one");
-    }
-    let build =
-        || import::into_store(file, &setup.extras.raft.registry).map_err(|error| failed(error.to_string()));
-    seed(setup).write(build).map(Some)
-}
-
-fn old_files(setup: &Setup) -> Result<Vec<PathBuf>, OpenError> {
-    let mut found = Vec::new();
-    for file in setup.redis.iter().flat_map(|redis| &redis.old_files) {
-        let io = |error| OpenError::io(file, error);
-        match Real.open_read(file) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            // Redis 6 leaves an empty append-only file until the first write.
-            Ok(opened)
-                if file.extension().is_some_and(|kind| kind == "aof") && opened.is_empty().map_err(io)? => {}
-            opened => found.push(opened.map(|_| file.clone()).map_err(io)?),
+    let seed = seed(setup).write(|| {
+        tracing::info!(file = %file.display(), "loading the data of Redis");
+        for other in others {
+            tracing::info!(file = %other.display(), "this file is not loaded: `appendonly` selects the other one");
         }
-    }
-    Ok(found)
+        // A missing permission has an error of its own, with advice.
+        Real.open_read(file).map_err(|error| OpenError::io(file, error))?;
+        let mut store = Offline::default();
+        store.register(&setup.extras.raft.registry);
+        import::into_store(file, store, folder.unsupported).map_err(|error| failed(error.to_string()))
+    })?;
+    Ok(Some(Converted { source: file.into(), seed }))
 }

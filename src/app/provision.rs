@@ -47,7 +47,7 @@ impl Provision {
             kv.await_admin();
         }
         if let Some(redis) = redis {
-            kv.accounts.configure_default_user(redis.password.clone());
+            kv.accounts.configure_users(redis.password.clone(), redis.users.clone());
         }
         gate.set_preparing(redis.is_some() || is_new && extras.users_dir.is_some());
         let assignments = redis.as_ref().map(|redis| redis.assignments.clone());
@@ -68,7 +68,7 @@ impl Provision {
         }
         let mut errors = BTreeSet::new();
         if let Some(assignments) = &self.assignments {
-            let user = settle(|| kv.accounts.prepare_default_user()).await;
+            let user = settle(|| kv.accounts.prepare_configured_users()).await;
             kv.accounts.end_default_user_wait();
             match user.and(settle(|| kv.settings.configure(assignments)).await) {
                 Ok(()) => self.assignments = None,

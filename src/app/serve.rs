@@ -3,21 +3,22 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use rustix::fs::Mode;
-use rustix::process::umask;
+use futures_util::future::OptionFuture;
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::time::Instant;
 
 use super::error::Error;
 use super::listeners::{Listening, administer, listen, listen_to_probes};
-use super::open::open;
+use super::open::{Opened, open};
 use super::provision::Provision;
+use super::redis::announce_ready;
 use super::reload::{Reread, end_of_maintenance, follow_hang_ups};
 use super::setup::Setup;
+use super::stop::{Resources, stop};
 use super::warnings::report;
 use crate::clock::SystemClock;
 use crate::config::{Config, Loaded, RedisServer, fit_open_files, raise_open_files};
-use crate::disk::{Disk, PidFile, Real, SocketName};
+use crate::disk::{Disk, PidFile, Real, restrict_umask};
 use crate::history::History;
 use crate::kubernetes::{ApiServer, Duties, Pod};
 use crate::net::ProxyProtocol;
@@ -26,18 +27,8 @@ use crate::service::{Gate, Kv, StatsHistory};
 use crate::shutdown::{HangUps, Signals, Tasks};
 use crate::telemetry::otlp::{Exporter, Identity};
 
-/// Time that a shutdown keeps for closing the log.
-const CLOSING: Duration = Duration::from_secs(2);
-
-/// How long a stop waits for a receiver of telemetry.
-const LAST_TELEMETRY: Duration = Duration::from_millis(500);
-
 /// How long requests may still take after the node failed.
 const AFTER_FAILURE: Duration = Duration::from_secs(1);
-
-/// How long a node of a removed shard stays a member after its clients have left. Such nodes stop together, and the last
-/// one needs a quorum until its own clients have left.
-const REMOVED_SHARD_DELAY: Duration = Duration::from_secs(3);
 
 /// Runs a node until a signal ends it. While the configuration says that the node is under maintenance, it does what
 /// [`maintain`] does.
@@ -54,8 +45,7 @@ pub(crate) fn serve_as(redis: Option<RedisServer>, loaded: Loaded, reread: Rerea
         },
         false => loaded,
     };
-    // Keeps files private that libraries create.
-    umask(Mode::RWXG | Mode::RWXO);
+    restrict_umask();
     let config = loaded.config.clone();
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     let config = fit_open_files(config, raise_open_files());
@@ -105,7 +95,6 @@ fn stand_in<T>(config: &Config, end: impl Future<Output = T>) -> Result<Option<T
 }
 
 async fn run(loaded: Loaded, reread: Reread, setup: &Setup, raft: Handle) -> Result<(), Error> {
-    let config = &setup.config;
     let mut signals = Signals::listen()?;
     let gate = Arc::new(Gate::new());
     let tasks = Tasks::new();
@@ -114,11 +103,11 @@ async fn run(loaded: Loaded, reread: Reread, setup: &Setup, raft: Handle) -> Res
     let opening = raft.spawn(open(setup.clone()));
     let abort = opening.abort_handle();
     let assembled = async {
-        let (node, is_new) = opening.await.map_err(|panic| Error::Broken(panic.to_string()))??;
-        node.announce_redis_address(redis_address);
-        assemble(setup, &gate, node, is_new).await
+        let opened = opening.await.map_err(|panic| Error::Broken(panic.to_string()))??;
+        opened.node.announce_redis_address(redis_address);
+        assemble(&gate, opened).await
     };
-    let Parts { node, history, kv, provision } = tokio::select! {
+    let Parts { opened, history, kv, provision } = tokio::select! {
         parts = assembled => parts?,
         signal = signals.next() => {
             tracing::info!(signal, "stopping before the node has started");
@@ -127,9 +116,11 @@ async fn run(loaded: Loaded, reread: Reread, setup: &Setup, raft: Handle) -> Res
             return Ok(());
         }
     };
+    let Opened { node, setup, .. } = &opened;
+    let config = &setup.config;
     let _pid_file = write_pid_file(setup);
     // Before the gate opens, so that the first request can be traced.
-    let exporter = export(config, &gate, &node)?;
+    let exporter = export(config, &gate, node)?;
     tasks.spawn("memory", super::memory::watch(&gate, node.clone(), raft, tasks.stopped()));
     gate.open(kv);
     gate.share_stats();
@@ -137,17 +128,17 @@ async fn run(loaded: Loaded, reread: Reread, setup: &Setup, raft: Handle) -> Res
         let peer = config.peer.advertise.clone().or(config.peer.listen.map(|listen| listen.to_string()));
         tasks.spawn("resp-cluster", port.serve(peer, tasks.stopped(), config.shutdown.deadline));
     }
-    start_background_work(setup, &gate, &tasks);
+    start_background_work(&opened, &gate, &tasks);
     tasks.spawn("provision", provision.run(Arc::clone(&gate), tasks.stopped()));
     let socket = administer(config, loopback, &gate, &tasks);
     drop(starting);
     tracing::info!(data_dir = %config.data_dir.display(), "serving");
-    if setup.redis.is_some() {
-        // Test fixtures wait for this line of Redis.
-        tracing::info!("Ready to accept connections");
+    if let Some(server) = &setup.redis {
+        announce_ready(server);
     }
     let ended = tokio::select! {
         signal = signals.next() => Ok(signal),
+        Some(()) = OptionFuture::from(opened.redis.as_ref().map(|redis| redis.shutdown_requested())) => Ok("SHUTDOWN"),
         failure = node.failed() => Err(Error::from(failure)),
         () = tasks.broken() => Err(Error::Broken("a listener".to_owned())),
     };
@@ -163,28 +154,30 @@ async fn run(loaded: Loaded, reread: Reread, setup: &Setup, raft: Handle) -> Res
     gate.drain();
     tracing::info!(signal, "stopping");
     tokio::select! {
-        stopped = stop(config, &tasks, &gate, (node, history), socket, exporter) => stopped,
+        stopped = stop(&opened, signal, &tasks, &gate, Resources { history, socket, exporter }) => stopped,
         _ = signals.another() => Err(Error::Interrupted),
     }
 }
 
 /// A node with its service, before the gate opens.
 struct Parts {
-    node: Node,
+    opened: Opened,
     history: History,
     kv: Kv,
     provision: Provision,
 }
 
-async fn assemble(setup: &Setup, gate: &Gate, node: Node, is_new: bool) -> Result<Parts, Error> {
+async fn assemble(gate: &Gate, opened: Opened) -> Result<Parts, Error> {
+    let Opened { node, setup, .. } = &opened;
     let config = &setup.config;
     let history = History::start(Arc::new(Real), Arc::new(SystemClock), config.data_dir.join("history"))?;
     let past = StatsHistory::new(history.clone(), Arc::new(SystemClock), config.history.slow);
     node.configure_scripts(config.scripts);
     node.resize_feed(config.watch.buffer_bytes);
-    let kv =
+    let mut kv =
         Kv::with_options(node.clone(), config.service, Some(past), config.resp.quorum_timeout, config.watch);
-    let mut provision = Provision::new(setup, gate, &kv, is_new);
+    kv.redis = opened.redis.clone().map(|process| process as _);
+    let mut provision = Provision::new(setup, gate, &kv, opened.is_new);
     // The flags hold from the first command on. A member cannot wait here, because it must respond without a quorum.
     if setup.is_single_redis() && node.peer_addresses().len() == 1 {
         tokio::select! {
@@ -192,8 +185,8 @@ async fn assemble(setup: &Setup, gate: &Gate, node: Node, is_new: bool) -> Resul
             failure = node.failed() => return Err(failure.into()),
         }
     }
-    report(setup, &node);
-    Ok(Parts { node, history, kv, provision })
+    report(setup, node, &kv);
+    Ok(Parts { opened, history, kv, provision })
 }
 
 /// A failure is no error in Redis either: its stock file names a directory of root.
@@ -205,7 +198,11 @@ fn write_pid_file(setup: &Setup) -> Option<PidFile> {
 }
 
 /// Starts the background work of the service.
-fn start_background_work(Setup { config, extras, .. }: &Setup, gate: &Arc<Gate>, tasks: &Tasks) {
+fn start_background_work(opened: &Opened, gate: &Arc<Gate>, tasks: &Tasks) {
+    let Setup { config, extras, .. } = &opened.setup;
+    if let Some(redis) = opened.redis.clone() {
+        tasks.spawn("save-points", redis.follow_save_points(tasks.stopped()));
+    }
     tasks.spawn("sampler", sample(Arc::clone(gate), config.history.sample, tasks.stopped()));
     if let Some(duties) = duties(config, gate, Arc::new(Real)) {
         tasks.spawn("kubernetes", duties.run(tasks.stopped()));
@@ -260,37 +257,4 @@ async fn sample(gate: Arc<Gate>, every: Duration, stopped: impl Future<Output = 
         }
         gate.sample();
     }
-}
-
-async fn stop(
-    config: &Config,
-    tasks: &Tasks,
-    gate: &Gate,
-    (node, history): (Node, History),
-    socket: Option<SocketName>,
-    exporter: Option<Exporter>,
-) -> Result<(), Error> {
-    let deadline = Instant::now() + config.shutdown.deadline;
-    tokio::time::sleep(config.shutdown.drain).await;
-    let requests = deadline - CLOSING.min(config.shutdown.deadline / 2);
-    if !tasks.stop(requests).await {
-        tracing::warn!("some requests did not finish in time and were aborted");
-    }
-    if let Ok(kv) = gate.kv() {
-        kv.blocked.report_pops().await;
-        if kv.shards.is_removed_shard() {
-            tokio::time::sleep_until(requests.min(Instant::now() + REMOVED_SHARD_DELAY)).await;
-        }
-    }
-    if let Some(exporter) = exporter {
-        // The exporter's last report needs the node.
-        let _ = tokio::task::spawn_blocking(move || exporter.stop(LAST_TELEMETRY)).await;
-    }
-    // Remove the socket while the directory is locked: afterwards another process may own it.
-    drop(socket);
-    tokio::time::timeout_at(deadline, node.close()).await.map_err(|_| Error::Deadline)??;
-    // The history is not worth a late end.
-    let _ = tokio::time::timeout_at(deadline, tokio::task::spawn_blocking(move || history.close())).await;
-    tracing::info!("stopped");
-    Ok(())
 }

@@ -6,19 +6,24 @@ use super::setup::Setup;
 use crate::config::{RedisServer, memory_limit_bytes};
 use crate::disk::{Disk, Real};
 use crate::raft::Node;
+use crate::service::Kv;
 use crate::wal::Durability;
 
 /// Share of the memory limit that values may take; the rest is for keys' overhead, the log and requests.
 const MEMORY_SHARE_PERCENT: u64 = 75;
 
-pub(super) fn report(setup: &Setup, node: &Node) {
+pub(super) fn report(setup: &Setup, node: &Node, kv: &Kv) {
     if cfg!(unoptimized) {
         tracing::warn!(
             "this build is not optimized, and many times slower: use `cargo run --release` for real work"
         );
     }
     match &setup.redis {
-        Some(redis) => report_directives(setup, redis),
+        Some(redis) => {
+            let is_open = !kv.door().must_log_in;
+            report_directives(setup, redis, is_open);
+            report_bitnami(redis, is_open);
+        }
         None => {
             report_reach(setup);
             report_old_files(setup, node);
@@ -27,7 +32,8 @@ pub(super) fn report(setup: &Setup, node: &Node) {
     report_limits(setup, node);
 }
 
-fn report_directives(Setup { config, .. }: &Setup, redis: &RedisServer) {
+fn report_directives(Setup { config, .. }: &Setup, redis: &RedisServer, is_open: bool) {
+    redis.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
     if !redis.ignored.is_empty() {
         tracing::info!(directives = redis.ignored.join(", "), "these directives tune Redis and are ignored");
     }
@@ -38,10 +44,28 @@ fn report_directives(Setup { config, .. }: &Setup, redis: &RedisServer) {
             "writes are synced to disk by interval, so a power cut can lose the last ones; `appendfsync always` syncs each"
         ),
     }
-    if !redis.is_protected && !config.service.accounts.required && config.resp.listen.is_some() {
+    if !redis.is_protected && is_open && config.resp.listen.is_some() {
         tracing::warn!(
             "protected mode is off and there is no password: every client that reaches the port has full access; set --requirepass"
         );
+    }
+}
+
+/// Bitnami's image takes its password from variables, and keeps its data elsewhere.
+fn report_bitnami(redis: &RedisServer, is_open: bool) {
+    let is_set = |name: &&str| std::env::var_os(name).is_some_and(|value| !value.is_empty());
+    let variables = ["REDIS_PASSWORD", "REDIS_PASSWORD_FILE", "VALKEY_PASSWORD", "VALKEY_PASSWORD_FILE"];
+    if let Some(name) = variables.into_iter().find(is_set).filter(|_| is_open) {
+        tracing::warn!(
+            "{name} is set, but the server does not read it and has no password: start it with --requirepass"
+        );
+    }
+    for dir in ["/bitnami/redis/data", "/bitnami/valkey/data"] {
+        if redis.dir != Path::new(dir) && Real.read_dir(Path::new(dir)).is_ok_and(|names| !names.is_empty()) {
+            tracing::warn!(
+                "{dir} has data that is not loaded: start the server with --dir {dir} --appendonly yes"
+            );
+        }
     }
 }
 

@@ -26,7 +26,7 @@ const NOBODYS: &str =
 /// Precedes the Argon2 hash of a password's SHA-256, which is all that Redis knows of a password. Needs feature level 6.
 const OF_DIGEST: &str = "$sha256";
 
-/// Precedes a bare SHA-256, which is never stored.
+/// Precedes bare SHA-256 digests, which are never stored.
 const IN_MEMORY: &str = "$memory$";
 
 const BYTE_ORDER_MARK: char = '\u{feff}';
@@ -64,7 +64,12 @@ impl Password {
 
     /// A fast hash, for a password that the process has in its configuration anyway.
     pub(crate) fn hash_in_memory(&self) -> PasswordHash {
-        PasswordHash::new(format!("{IN_MEMORY}{}", self.digest())).expect("a digest is short")
+        Password::any_of(&[self.digest()])
+    }
+
+    /// As [`Password::hash_in_memory`], for all passwords with these digests.
+    pub(crate) fn any_of(digests: &[String]) -> PasswordHash {
+        PasswordHash::in_memory(format!("{IN_MEMORY}{}", digests.join(" ")))
     }
 
     /// As [`Password::hash`], if this is the hexadecimal SHA-256 of the password.
@@ -77,7 +82,8 @@ impl Password {
         kept.as_str().strip_prefix(OF_DIGEST).is_some_and(|hash| self.is(PasswordHash::new(hash).as_ref()))
     }
 
-    fn digest(&self) -> String {
+    /// The hexadecimal SHA-256.
+    pub(crate) fn digest(&self) -> String {
         format!("{:x}", Sha256::digest(self.as_bytes()))
     }
 
@@ -99,8 +105,9 @@ impl Password {
     /// Whether the password matches `kept`. Takes as long without a hash, so that nobody learns who has an account.
     pub fn is(&self, kept: Option<&PasswordHash>) -> bool {
         let text = kept.map_or(NOBODYS, PasswordHash::as_str);
-        if let Some(digest) = text.strip_prefix(IN_MEMORY) {
-            return self.digest().as_bytes().ct_eq(digest.as_bytes()).into();
+        if let Some(digests) = text.strip_prefix(IN_MEMORY) {
+            let own = self.digest();
+            return digests.split(' ').any(|digest| own.as_bytes().ct_eq(digest.as_bytes()).into());
         }
         if let Some(kept) = kept.filter(|_| text.starts_with(OF_DIGEST)) {
             return Password(self.digest().into()).is_digest_in(kept);

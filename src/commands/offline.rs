@@ -11,7 +11,7 @@ use super::table::find;
 use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{
     Command, Database, Expiry, Key, Level, Mutation, Operation, Principal, RegistryChange, Round, Settings,
-    Slot, Timestamp, Transaction,
+    SettingsChange, Slot, Timestamp, Transaction,
 };
 use crate::store::{Effects, Entry, Prebuilt, Store};
 
@@ -48,6 +48,24 @@ impl Default for Offline {
 }
 
 impl Offline {
+    /// Removes the keys, the libraries and the limits of a store. All else stays, and so does its time.
+    pub(crate) fn emptied(store: Store) -> Result<Offline, String> {
+        let mut offline = Offline { store, effects: Effects::default() };
+        let unlimited = SettingsChange {
+            max_bytes: Some(0),
+            max_keys: Some(0),
+            max_value_bytes: Some(MAX_VALUE_BYTES),
+            ..SettingsChange::default()
+        };
+        let transaction =
+            Transaction { principal: Principal::Node, ..Transaction::single(Command::Configure(unlimited)) };
+        offline.store.transact(&transaction, &[], &mut offline.effects);
+        offline.run_as_leader(&[b"FLUSHALL".to_vec()])?;
+        offline.run_as_leader(&[b"FUNCTION".to_vec(), b"FLUSH".to_vec()])?;
+        // The effects hold the memory of the old keys.
+        Ok(Offline { store: offline.store, effects: Effects::default() })
+    }
+
     /// Runs a command that is no script. A failed one changes nothing. TTLs and stream IDs count from `present`.
     pub(crate) fn run(
         &mut self,
@@ -64,6 +82,10 @@ impl Offline {
     }
 
     pub(crate) fn add_library(&mut self, source: &[u8]) -> Result<(), String> {
+        self.run_as_leader(&[b"FUNCTION".to_vec(), b"LOAD".to_vec(), source.to_vec()])
+    }
+
+    fn run_as_leader(&mut self, words: &[Vec<u8>]) -> Result<(), String> {
         let scripts = ScriptConfig::default();
         let leader = Leader {
             list: &|_| Default::default(),
@@ -77,8 +99,7 @@ impl Offline {
             called: &Default::default(),
             deadline: Instant::now() + scripts.max_time,
         };
-        let words = [b"FUNCTION".to_vec(), b"LOAD".to_vec(), source.to_vec()];
-        self.apply(with_call(&words, |call| self.evaluate(&call, Some(&leader), NOW))??);
+        self.apply(with_call(words, |call| self.evaluate(&call, Some(&leader), NOW))??);
         Ok(())
     }
 

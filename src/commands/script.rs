@@ -14,6 +14,7 @@ use super::dispatch::{admit, dispatch, dispatch_in_script};
 use super::leader::{Leader, stopped};
 use super::lua::{self, FunctionCall, Header, Host, Invocation, Stop};
 use super::protocol::{Failure, Output, Protocol, Request, Requests};
+use super::renames;
 use super::spec::{Control, Flags, Scripting, Spec};
 use super::table::find;
 use crate::model::limits::MAX_SCRIPT_BYTES;
@@ -22,6 +23,8 @@ use crate::store::{Fault, MAX_PINNED_BYTES, MAX_PINNED_SCRIPTS, View};
 
 /// The work of a call beside its words. It bounds the memory of the keys that a script opens.
 const CALL_BYTES: usize = 64;
+
+const UNKNOWN_COMMAND: Failure = Failure::of("ERR Unknown Redis command called from script");
 
 const NO_SCRIPT: Failure = Failure::of("NOSCRIPT No matching script. Please use EVAL.");
 
@@ -148,7 +151,7 @@ fn add(source: Bytes, is_pinned: bool, view: &mut View<'_>, leader: &Leader<'_>)
 impl Server<'_, '_> {
     /// The command of a request, if this script may call it.
     fn lookup(&self, request: &Request<'_>) -> Result<&'static Spec, Failure> {
-        let spec = find(request).map_err(|_| Failure::of("ERR Unknown Redis command called from script"))?;
+        let spec = find(request).map_err(|_| UNKNOWN_COMMAND)?;
         if !spec.takes(request.len()) {
             return Err(Failure::of("ERR Wrong number of args calling Redis command from script"));
         }
@@ -163,7 +166,9 @@ impl Server<'_, '_> {
         Ok(spec)
     }
 
-    fn execute(&mut self, request: Request<'_>, output: &mut Output) -> Result<(), Failure> {
+    fn execute(&mut self, requests: Requests, output: &mut Output) -> Result<(), Failure> {
+        let requests = renames::resolve(requests).map_err(|_| UNKNOWN_COMMAND)?;
+        let request = requests.iter().next().expect("there is one request").in_database(self.database);
         let spec = self.lookup(&request)?;
         self.leader.tap.show(&request);
         if spec.control == Some(Control::Select) {
@@ -197,11 +202,10 @@ impl Server<'_, '_> {
 impl Host for Server<'_, '_> {
     fn call(&mut self, words: &[&[u8]], protocol: Protocol) -> Result<Bytes, Stop> {
         let requests = Requests::of(words);
-        let request = requests.iter().next().expect("there is one request").in_database(self.database);
         let mut output = Output::bounded(protocol, self.leader.scripts.max_memory_bytes);
         let mutations = self.view.mutations().len();
         let spent = self.view.spend((CALL_BYTES + requests.bytes.len()) as u64);
-        let result = spent.map_err(Failure::from).and_then(|()| self.execute(request, &mut output));
+        let result = spent.map_err(Failure::from).and_then(|()| self.execute(requests, &mut output));
         self.view.check().map_err(|fault| self.stop(fault.into()))?;
         self.check()?;
         match result {
@@ -218,7 +222,7 @@ impl Host for Server<'_, '_> {
     }
 
     fn is_allowed(&mut self, words: &[&[u8]]) -> Option<bool> {
-        let requests = Requests::of(words);
+        let requests = renames::resolve(Requests::of(words)).ok()?;
         let request = requests.iter().next()?;
         Some(refusal(self.view.rights(), &Call { spec: find(&request).ok()?, request }).is_none())
     }

@@ -1,6 +1,7 @@
 //! Finds commands by name.
 
 use std::sync::LazyLock;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::control::absent::advice;
 use super::control::{
@@ -22,6 +23,8 @@ struct Table {
     places: Vec<u16>,
 }
 
+static IS_REDIS_SERVER: AtomicBool = AtomicBool::new(false);
+
 static TABLE: LazyLock<Table> = LazyLock::new(|| {
     let control = [
         generic::COMMANDS,
@@ -35,7 +38,8 @@ static TABLE: LazyLock<Table> = LazyLock::new(|| {
         cluster::COMMANDS,
         sentinel::COMMANDS,
     ];
-    let families = [data::FAMILIES, &control].concat();
+    let mut families = [data::FAMILIES, &control].concat();
+    families.extend(IS_REDIS_SERVER.load(Ordering::Relaxed).then_some(server::REDIS_SERVER_COMMANDS));
     let mut specs: Vec<Spec> = families.iter().flat_map(Family::specs).collect();
     // Groups keep the order in which they first appear.
     let groups: Vec<_> = specs.iter().map(|spec| spec.group).collect();
@@ -57,6 +61,11 @@ static TABLE: LazyLock<Table> = LazyLock::new(|| {
     }
     Table { specs, places }
 });
+
+/// Adds the commands that only `redis-server` has. Call this before the first use of the table.
+pub(crate) fn add_redis_server_commands() {
+    IS_REDIS_SERVER.store(true, Ordering::Relaxed);
+}
 
 /// The places to search for a name, the same for upper and lower case.
 fn probe(name: &[u8]) -> impl Iterator<Item = usize> {
@@ -136,7 +145,7 @@ pub(crate) fn find(request: &Request<'_>) -> Result<&'static Spec, Failure> {
     })
 }
 
-fn unknown(request: &Request<'_>) -> Failure {
+pub(super) fn unknown(request: &Request<'_>) -> Failure {
     let mut arguments = String::new();
     for word in request.words(1) {
         if arguments.len() >= SHOWN_BYTES {

@@ -46,6 +46,7 @@ impl Extras {
             backup: schedule_of(&raw.backup)?,
             resp: resp::Extras {
                 is_protected: false,
+                starts_with_login: false,
                 close_on_unknown_outcome: raw.resp.close_on_unknown_outcome,
                 glide_replicas: raw.resp.glide_replicas && !has_balancer,
                 has_shared_master: match raw.resp.sentinel_master.as_str() {

@@ -35,7 +35,10 @@ pub use memory::limit_bytes as memory_limit_bytes;
 pub(crate) use memory::spare_bytes as spare_memory_bytes;
 pub use open_files::{fit as fit_open_files, raise as raise_open_files};
 pub use origin::Origin;
-pub(crate) use redis::{RedisServer, is_redis_argument, read_users};
+pub(crate) use redis::{
+    RedisPaths, RedisServer, SavePoint, Values as RedisValues, closes_default_user, is_redis_argument,
+    read_acl_file, read_users,
+};
 pub use settings::{Config, FirstAdmin};
 pub use size::Size;
 pub use threads::Threads;

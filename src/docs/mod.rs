@@ -83,6 +83,9 @@ pub mod redis_cluster {}
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("redis_commands.md"))]
 pub mod redis_commands {}
 
+#[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("redis_files.md"))]
+pub mod redis_files {}
+
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("redis_server.md"))]
 pub mod redis_server {}
 

@@ -16,6 +16,7 @@ use super::server::value::{Words, is, is_any, selected};
 use super::server::write;
 use crate::client::read_command;
 use crate::commands::offline::{self, Offline};
+use crate::commands::renames;
 use crate::disk::{Disk, Real};
 use crate::model::{Database, Timestamp};
 use crate::rdb::{self, Head, Item, Visit, payload};
@@ -33,7 +34,7 @@ struct Replay {
 }
 
 /// The files of an append-only directory or of its manifest, in order. `None` for any other path.
-pub(super) fn manifest(path: &Path) -> Result<Option<Vec<PathBuf>>, Error> {
+pub(crate) fn manifest(path: &Path) -> Result<Option<Vec<PathBuf>>, Error> {
     let manifest = match Real.read_dir(path) {
         Ok(names) => match &names.iter().filter(|name| name.ends_with(MANIFEST)).collect::<Vec<_>>()[..] {
             [name] => path.join(name),
@@ -93,6 +94,8 @@ pub(super) fn read(
                 Ok(())
             })
             .map_err(|error| damaged(path, &error))?;
+        } else if path.to_string_lossy().ends_with(".base.rdb") {
+            return Err(wrong(path, Error::Corrupt, "it is no RDB file"));
         }
         if let Some(offset) = replay.run_all(path, &mut input, offset)? {
             let reason = format!("the data is truncated in the command or transaction at offset {offset}");
@@ -148,7 +151,7 @@ impl Replay {
     ) -> Result<Option<u64>, Error> {
         let (mut database, mut whole, mut queued) = (0, offset, Vec::<Words>::new());
         while !input.fill_buf().map_err(|error| failed(path, &error))?.is_empty() {
-            let (words, length) = match read_command(input) {
+            let (mut words, length) = match read_command(input) {
                 Ok(read) => read,
                 Err(error) if error.kind() == ErrorKind::UnexpectedEof => return Ok(Some(whole)),
                 Err(error) => {
@@ -156,6 +159,12 @@ impl Replay {
                 }
             };
             offset += length;
+            // Redis logs a renamed command under its new name.
+            if let Some(name) = words.first_mut()
+                && let Some(original) = renames::original(name)
+            {
+                *name = original.into();
+            }
             if is(&words, "select") && selected(&words).is_none() {
                 return Err(wrong(
                     path,

@@ -31,10 +31,11 @@ mod run;
 mod server;
 pub(crate) mod undo;
 
+pub(crate) use aof::manifest;
 pub(crate) use error::{CANNOT_FOLLOW, Error, NAME_THE_PORT};
 pub(crate) use file::from_file;
 pub(crate) use follow::{Ending, NOT_COMPARED, follow};
-pub(crate) use offline::into_store;
+pub(crate) use offline::{Unsupported, into_store};
 pub(crate) use options::{Meter, Notice, Options, Target, Unit};
 pub(crate) use report::{Omission, Report};
 pub(crate) use run::Servers;

@@ -1,4 +1,4 @@
-//! Loads a file into a store outside a node: all of its keys, or none.
+//! Loads a file into a store outside a node.
 
 use std::path::Path;
 
@@ -8,52 +8,99 @@ use super::reader::Reader;
 use super::server::store::now_ms;
 use super::server::write::no_database;
 use crate::commands::offline::{Offline, library_name};
-use crate::model::{Database, RegistryChange, Timestamp};
-use crate::rdb::Item;
+use crate::model::{Database, Timestamp};
+use crate::rdb::{Head, Item};
 use crate::store::Store;
+
+const SKIP_ADVICE: &str = "KVORUM_SKIP_UNSUPPORTED_KEYS=yes loads the rest";
 
 /// Maximum number of keys in an error.
 const MAX_LISTED: usize = 20;
 
-/// `registry` has the first settings of the store. The error names the keys that cannot be loaded.
-pub(crate) fn into_store(path: &Path, registry: &[RegistryChange]) -> Result<Store, Error> {
-    let mut store = Offline::default();
-    store.register(registry);
+/// The treatment of keys and libraries that Kvorum cannot hold.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Unsupported {
+    Fail,
+    Skip,
+}
+
+/// The first keys that cannot be loaded, and the number of all.
+#[derive(Default)]
+struct Failures {
+    listed: Vec<String>,
+    count: usize,
+    /// The database and the name of the last one.
+    last: Option<(u64, Vec<u8>)>,
+}
+
+/// Adds the contents of a file to `store`. The error, or else a warning, names the keys that cannot be loaded.
+pub(crate) fn into_store(path: &Path, mut store: Offline, unsupported: Unsupported) -> Result<Store, Error> {
     let now = Timestamp(now_ms());
     let mut warnings = Vec::new();
-    let mut failures = Vec::new();
+    let mut failures = Failures::default();
     Reader::open(path, |_, _| Box::new(|_, _| {}))?.read(&mut warnings, &mut |item| {
-        let failure = match item {
-            Item::Aux(..) => None,
-            Item::Library(source) => store
-                .add_library(source)
-                .err()
-                .map(|reason| format!("the library {}: {reason}", library_name(source).escape_ascii())),
-            Item::String(head, _) | Item::Piece(head, _) | Item::Last(head, _) | Item::Skipped(head, _) => {
-                if head.deadline.is_some_and(|deadline| deadline <= now) {
-                    return Ok(());
+        match item {
+            Item::Aux(..) => {}
+            Item::Library(source) => {
+                if let Err(reason) = store.add_library(source) {
+                    failures.add(format!("the library {}: {reason}", library_name(source).escape_ascii()));
                 }
-                add_key(&mut store, head.database, item, now).err().map(|reason| {
-                    format!(
-                        "the key '{:.200}' of database {}: {reason}",
-                        head.key.escape_ascii().to_string(),
-                        head.database
-                    )
-                })
             }
-        };
-        if failures.len() <= MAX_LISTED && failure.as_ref() != failures.last() {
-            failures.extend(failure);
+            Item::String(head, _) | Item::Piece(head, _) | Item::Last(head, _) | Item::Skipped(head, _) => {
+                if head.deadline.is_none_or(|deadline| deadline > now)
+                    && !failures.is_last(head)
+                    && let Err(reason) = add_key(&mut store, head.database, item, now)
+                {
+                    failures.add_key(head, &reason);
+                    remove_key(&mut store, head, now);
+                }
+            }
         }
         Ok(())
     })?;
     warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
-    if let Some(last) = failures.get_mut(MAX_LISTED) {
-        *last = "further keys".to_owned();
+    match unsupported {
+        _ if failures.count == 0 => {}
+        Unsupported::Fail => {
+            return Err(Error::Rejected(format!("cannot load {}. {SKIP_ADVICE}", failures.list())));
+        }
+        Unsupported::Skip => tracing::warn!(count = failures.count, "skipped {}", failures.list()),
     }
-    match failures.is_empty() {
-        true => Ok(store.into_store(now)),
-        false => Err(Error::Rejected(format!("cannot load {}", failures.join("; ")))),
+    Ok(store.into_store(now))
+}
+
+impl Failures {
+    fn add(&mut self, failure: String) {
+        self.count += 1;
+        if self.count <= MAX_LISTED {
+            self.listed.push(failure);
+        }
+    }
+
+    fn add_key(&mut self, Head { database, key, .. }: &Head, reason: &str) {
+        self.add(format!(
+            "the key '{:.200}' of database {database}: {reason}",
+            key.escape_ascii().to_string()
+        ));
+        self.last = Some((*database, key.clone()));
+    }
+
+    fn is_last(&self, head: &Head) -> bool {
+        self.last.as_ref().is_some_and(|(database, key)| *database == head.database && *key == head.key)
+    }
+
+    fn list(&self) -> String {
+        match self.count - self.listed.len() {
+            0 => self.listed.join("; "),
+            further => format!("{}; {further} further keys", self.listed.join("; ")),
+        }
+    }
+}
+
+/// Removes the pieces that a key had before one failed.
+fn remove_key(store: &mut Offline, head: &Head, now: Timestamp) {
+    if let Ok(database) = Database::new(head.database) {
+        _ = store.run(database, &[b"DEL".to_vec(), head.key.clone()], now);
     }
 }
 

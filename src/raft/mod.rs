@@ -53,7 +53,7 @@ pub use cluster::{Cluster, MemberStatus};
 pub use config::{Config, PeerConfig, SnapshotConfig, TlsFiles};
 pub use datadir::{ADMIN_SOCKET, Restored, check_files, recover, restore};
 pub(crate) use datadir::{
-    Created, Moment, Past, PastError, Rebuilt, Seed, check_identity, find_backup, recover_shard,
+    Created, Moment, Past, PastError, Rebuilt, Seed, StoppedNode, check_identity, find_backup, recover_shard,
     restore_shard,
 };
 pub use error::{AdminError, ClusterError, Failure, OpenError, ReadError, Retired, WriteError};

@@ -39,6 +39,7 @@ mod memory;
 mod moves;
 mod outage;
 mod pubsub;
+mod redis_process;
 mod request;
 mod routing;
 mod shards;
@@ -46,6 +47,7 @@ mod stats;
 mod watch;
 mod watchers;
 
+pub(crate) use access::{DeclaredUser, DeclaredUsers};
 pub(crate) use accounts::AclUser;
 pub use accounts::{
     CredentialView, Credentials, Door, Identity, Me, NewToken, NewUser, UserChange, UserView,
@@ -77,6 +79,7 @@ pub(crate) use memory::{FREE_BYTES, FREE_STREAM_BYTES, Part, Share};
 pub use memory::{MemoryBudget, Reservation};
 pub(crate) use moves::{AddOptions, Admission, MoveView, ShardView, ShardsView};
 pub(crate) use pubsub::{Listener, Mailbox, PubSubStats, Push, PushKind};
+pub(crate) use redis_process::{RedisFile, RedisProcess, Shutdown};
 pub use request::{
     Consistencies, Countdown, Delete, Describe, Entry, Expire, Get, Incr, Page, Precondition, Put, Removal,
     Scan, Sum, Written, remaining,

@@ -224,6 +224,10 @@ impl Store {
         firsts.into_iter().flatten().map(|(deadline, _)| deadline).chain(self.accounts.next_end()).min()
     }
 
+    pub(crate) fn has_field_deadlines(&self) -> bool {
+        self.databases.first_of(|all| all.fields.firsts.first()).is_some()
+    }
+
     /// Hash of everything replicated, in O(1).
     pub fn state_hash(&self) -> StateHash {
         self.globals().state_hash

@@ -21,7 +21,7 @@ use super::error::Error;
 use super::read::Reading;
 use super::recover::recover;
 use super::shared::{Callback, Inner, Listed, Op, Shared, Work};
-use super::spares::{Lack, Room, Spares};
+use super::spares::{Lack, Room, Spares, headroom};
 use super::stats::Stats;
 use super::survey::Survey;
 use super::tail::Tail;
@@ -307,6 +307,11 @@ impl Wal {
     /// The size of the disk that holds the log; 0 if it is not known.
     pub fn disk_bytes(&self) -> u64 {
         self.handle.disk.space(&self.handle.dir).map_or(0, |space| space.size_bytes)
+    }
+
+    /// The free space with which the log can go on.
+    pub(crate) fn needed_bytes(&self) -> u64 {
+        headroom(self.disk_bytes(), self.segment_bytes()).max(self.segment_bytes())
     }
 
     /// Whether the next segment cannot be created at present.

@@ -38,7 +38,7 @@ const DISK_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const HEADROOM_BYTES: u64 = 128 << 20;
 
 /// Bytes that must be free on a disk of this size.
-fn headroom(size_bytes: u64, segment_bytes: u64) -> u64 {
+pub(super) fn headroom(size_bytes: u64, segment_bytes: u64) -> u64 {
     let segments = 2 * segment_bytes;
     HEADROOM_BYTES.min((size_bytes.saturating_sub(segments) / 5 * 2).max(size_bytes / 8))
 }

@@ -16,8 +16,10 @@ pub(crate) const LAYERS: &[Layer] = &[
     ),
     (
         "app",
-        "import config http bucket resp ui grpc kubernetes net service raft store wal history certificate clock model text disk auth telemetry shutdown",
+        "redis_files import config http bucket resp ui grpc kubernetes net service raft commands store wal history certificate clock model text disk auth telemetry shutdown",
     ),
+    // The dump and the append-only files of `redis-server`.
+    ("redis_files", "import config service raft commands rdb store wal clock model disk"),
     // Tools that talk to servers. They take options and return reports: only `cli` prints.
     ("import", "client raft bucket commands rdb store clock model disk"),
     ("bench", "client raft clock text disk auth"),
@@ -75,14 +77,14 @@ pub(crate) const FLOORS: &[Layer] = &[
     ("cli", "exit time key arguments terminal client commands bench import run"),
     (
         "service",
-        "outage request error caller logins config memory context stats watchers levels failover access shards pubsub \
+        "outage request error caller logins config memory context stats watchers levels failover access redis_process shards pubsub \
          moves backup execute routing keys analysis accounts watch blocking cluster kv gate",
     ),
     ("http", "codec documents api openapi server probe"),
     ("resp", "wire session control execute server"),
     (
         "commands",
-        "glob decimal protocol lua leader spec control data table describe page batch invalid_keys access target notify dispatch script evaluate offline",
+        "glob decimal protocol lua leader spec control data table renames describe page batch invalid_keys access target notify dispatch script evaluate offline",
     ),
     (
         "store",
@@ -109,7 +111,7 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "axum", places: &[] },
     Home { name: "base64", places: &["auth/", "cli/", "http/", "telemetry/", "ui/"] },
     Home { name: "bytes", places: ANYWHERE },
-    Home { name: "chrono", places: &["bucket/", "cli/", "ui/"] },
+    Home { name: "chrono", places: &["app/", "bucket/", "cli/", "ui/"] },
     Home { name: "clap", places: &["cli/"] },
     Home { name: "clap_complete", places: &["cli/"] },
     Home { name: "clap_mangen", places: &["cli/"] },
@@ -167,10 +169,23 @@ pub(crate) const HOMES: &[Home] = &[
         places: &["certificate.rs", "bench/", "client/", "http_client.rs", "import/", "net/", "raft/peer/"],
     },
     Home { name: "rustls_native_certs", places: &["client/"] },
-    Home { name: "serde", places: &["bucket/", "cli/", "config/", "history/", "http/", "raft/", "rdb/", "ui/"] },
+    Home {
+        name: "serde",
+        places: &["bucket/", "cli/", "config/", "history/", "http/", "raft/", "rdb/", "redis_files/", "ui/"],
+    },
     Home {
         name: "serde_json",
-        places: &["bucket/", "bench/", "cli/", "history/", "http/", "kubernetes/", "raft/", "ui/"],
+        places: &[
+            "bucket/",
+            "bench/",
+            "cli/",
+            "history/",
+            "http/",
+            "kubernetes/",
+            "raft/",
+            "redis_files/",
+            "ui/",
+        ],
     },
     Home { name: "sha1", places: &["model/"] },
     Home { name: "sha2", places: &["auth/", "http/"] },
@@ -195,7 +210,10 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "unicode_normalization", places: &["auth/"] },
     Home { name: "ureq", places: &["bench/", "cli/", "client/"] },
     Home { name: "x509_cert", places: &["certificate.rs"] },
-    Home { name: "xxhash_rust", places: &["commands/data/string/", "store/", "raft/", "wal/"] },
+    Home {
+        name: "xxhash_rust",
+        places: &["commands/data/string/", "store/", "raft/", "redis_files/", "wal/"],
+    },
 ];
 
 /// Everywhere but in the deterministic core, which [`NOT_IN_CORE`] guards.

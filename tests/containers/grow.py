@@ -121,8 +121,26 @@ def from_redis():
         check_other_cluster(app)
 
 
+def back_to_redis():
+    """Goal: members that stop together leave Redis all their writes, in both kinds of files."""
+    for flags in ("", "--appendonly yes"):
+        service = {"command": f"--requirepass pw {flags}"}
+        with application("-h redis -a pw") as app:
+            app.fill(service)
+            before = (app.directory / "compose.yaml").read_text()
+            include(app, f"REDIS_VOLUME=redis-data\nREDIS_PASSWORD=pw\nREDIS_FLAGS='{flags}'")
+            app.up()
+            leader(app)
+            assert app.send("RPUSH queue third\nDEL text") == "3\n1"
+            replies = app.send(READS)
+            app.shell("docker compose down")
+            (app.directory / "compose.yaml").write_text(before)
+            app.up()
+            eventually("the keys in Redis", lambda app=app, replies=replies: app.send(READS) == replies)
+
+
 if __name__ == "__main__":
     with real_redis():
-        for check in (from_kvorum, from_redis):
+        for check in (from_kvorum, from_redis, back_to_redis):
             check()
             print(f"{check.__name__}: ok", flush=True)

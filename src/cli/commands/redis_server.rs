@@ -15,15 +15,19 @@ use crate::text::trim_path;
 use crate::{app, telemetry};
 
 const COMMAND: &str = "redis-server";
+const VALKEY: &str = "valkey-server";
 
 /// The command line of this process. A program that has the name of the command stands for it.
 pub(crate) fn command_line() -> Vec<OsString> {
     let mut line: Vec<_> = std::env::args_os().collect();
-    let name = line.first().and_then(|program| Path::new(program).file_name());
-    if name.is_some_and(|name| name == COMMAND || name == "valkey-server") {
+    if is_named(COMMAND) || is_named(VALKEY) {
         line.splice(..1, ["kvorum".into(), COMMAND.into()]);
     }
     line
+}
+
+fn is_named(name: &str) -> bool {
+    std::env::args_os().next().is_some_and(|program| Path::new(&program).ends_with(name))
 }
 
 pub(crate) fn run(arguments: &[String]) -> Result<Exit, Failure> {
@@ -34,13 +38,15 @@ pub(crate) fn run(arguments: &[String]) -> Result<Exit, Failure> {
     let file = std::env::var("KVORUM_CONFIG").unwrap_or_default();
     let file = Some(trim_path(&Real, &file)).filter(|file| !file.is_empty()).map(PathBuf::from);
     let sources = Sources { file, environment: std::env::vars_os().collect(), flags: Vec::new() };
-    let (server, loaded) = RedisServer::read(arguments, &sources, &Real)
+    let (mut server, loaded) = RedisServer::read(arguments, &sources, &Real)
         .map_err(|error| Failure::of(Exit::Configuration, &error))?;
     telemetry::start_in(&loaded.config.telemetry, server.log_file.clone())
         .map_err(|reason| Failure::new(Exit::Configuration, reason))?;
     if server.is_daemon {
         return daemonize(arguments).map(|()| Exit::Done).map_err(|error| Failure::of(Exit::Io, &error));
     }
+    server.is_valkey = is_named(VALKEY);
+    server.renames.clone().install();
     let directives = server.clone();
     let reread = Box::new(move || directives.load(&sources, &Real).map_err(|error| error.to_string()));
     Ok(logged(app::serve_as(Some(server), loaded, reread), "the node is exiting"))
@@ -49,6 +55,10 @@ pub(crate) fn run(arguments: &[String]) -> Result<Exit, Failure> {
 /// Starts the same server in the background.
 fn daemonize(arguments: &[String]) -> std::io::Result<()> {
     let mut daemon = Command::new(std::env::current_exe()?);
-    daemon.arg0(COMMAND).args(arguments).args(["--daemonize", "no"]).process_group(0);
+    daemon
+        .arg0(if is_named(VALKEY) { VALKEY } else { COMMAND })
+        .args(arguments)
+        .args(["--daemonize", "no"])
+        .process_group(0);
     daemon.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().map(drop)
 }

@@ -21,11 +21,11 @@ pub(crate) const COMMANDS: Family = Family::new("server", &[
     row("acl|list", 2, "", "6.0.0", "admin noscript loading stale")
         .summary("Lists all users with their permissions").control(Control::AclList),
     row("acl|load", 2, "", "6.0.0", ADMIN)
-        .summary("Always fails: users are stored in the Raft log, not in a file").control(Control::AclLoad),
+        .summary("Reads the aclfile of redis-server again").control(Control::AclLoad),
     row("acl|log", -2, "[count | RESET]", "6.0.0", ADMIN)
         .summary("Lists the latest denied commands and failed logins of this node").control(Control::AclLog),
     row("acl|save", 2, "", "6.0.0", ADMIN)
-        .summary("Has no effect: every change of a user is durable").routed("all_nodes", "all_succeeded").control(Control::AclSave),
+        .summary("Writes no file, and fails if a restart would undo a change of a user").routed("all_nodes", "all_succeeded").control(Control::AclSave),
     row("acl|setuser", -3, "username [rule [rule ...]]", "6.0.0", ADMIN)
         .summary("Creates or changes a user").routed("all_nodes", "all_succeeded").control(Control::AclSetuser),
     row("acl|users", 2, "", "6.0.0", "admin noscript loading stale").summary("Lists all user names").control(Control::AclUsers),

@@ -11,9 +11,9 @@ use crate::store::{Fault, View};
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("server", &[
     row("bgrewriteaof", 1, "", "1.0.0", "admin noscript")
-        .summary("Compacts the log of this node in the background").control(Control::Bgrewriteaof),
+        .summary("Compacts the log of this node in the background; redis-server writes its append-only files instead").control(Control::Bgrewriteaof),
     row("bgsave", -1, "[SCHEDULE]", "1.0.0", "admin noscript")
-        .summary("Takes a snapshot of this node in the background").control(Control::Bgsave),
+        .summary("Runs SAVE in the background").control(Control::Bgsave),
     row("command", -1, "", "2.8.13", "loading stale connection unordered")
         .summary("Returns details of all commands").control(Control::Command),
     row("command|count", 2, "", "2.8.13", "loading stale connection")
@@ -43,7 +43,7 @@ pub(crate) const COMMANDS: Family = Family::new("server", &[
     row("info", -1, "[section [section ...]]", "1.0.0", "loading stale dangerous random")
         .summary("Returns node and cluster information and statistics").routed("all_shards", "special").control(Control::Info).on_leader(info),
     row("lastsave", 1, "", "1.0.0", "loading stale fast dangerous random")
-        .summary("Returns the Unix time of this node's last snapshot").control(Control::Lastsave),
+        .summary("Returns the Unix time of this node's last snapshot, or of the dump of redis-server").control(Control::Lastsave),
     row("latency", -2, "", "2.8.13", "").summary("Reports latency statistics").control(Control::Container),
     row("latency|doctor", 2, "", "2.8.13", "admin noscript loading stale random")
         .summary("Refers to SLOWLOG and LATENCY HISTOGRAM").routed("all_nodes", "special").control(Control::LatencyDoctor),
@@ -71,7 +71,7 @@ pub(crate) const COMMANDS: Family = Family::new("server", &[
         .summary("Prepares SYNC for redis-cli --rdb").control(Control::Replconf),
     row("role", 1, "", "2.8.12", "noscript loading stale fast dangerous")
         .summary("Returns the replication role, which is always master").control(Control::Role),
-    row("save", 1, "", "1.0.0", "admin noscript").summary("Takes a snapshot of this node").control(Control::Save),
+    row("save", 1, "", "1.0.0", "admin noscript").summary("Takes a snapshot of this node; redis-server writes its dump instead").control(Control::Save),
     row("slowlog", -2, "", "2.2.12", "").summary("Inspects the slow log").control(Control::Container),
     row("slowlog|get", -2, "[count]", "2.2.12", "admin loading stale random")
         .summary("Returns the latest slow log entries").routed("all_nodes", "").control(Control::SlowlogGet),
@@ -83,6 +83,12 @@ pub(crate) const COMMANDS: Family = Family::new("server", &[
     row("sync", 1, "", "1.0.0", "admin noscript").summary("Sends an RDB file of all shards to redis-cli --rdb").control(Control::Sync),
     row("time", 1, "", "2.6.0", "loading stale fast random")
         .summary("Returns the current time of this node").control(Control::Time).run(time),
+]);
+
+#[rustfmt::skip]
+pub(crate) const REDIS_SERVER_COMMANDS: Family = Family::new("server", &[
+    row("shutdown", -1, "[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]", "1.0.0", "admin noscript loading stale allow_busy")
+        .summary("Writes the files of Redis, and stops this node").control(Control::Shutdown),
 ]);
 
 /// CONFIG SET of one setting that is part of the registry, as the service passes it on.

@@ -4,8 +4,9 @@ use super::help::help;
 use super::syntax::{self, Argument};
 use crate::commands::glob;
 use crate::commands::protocol::{Failure, Output, Request, Requests};
+use crate::commands::renames::is_renamed;
 use crate::commands::spec::{Control, Keys, Spec};
-use crate::commands::table::{all, commands, find, named, subcommands};
+use crate::commands::table::{self, all, find, named, subcommands};
 
 /// Most bytes of patterns or names in one command: twice the longest key. Each byte multiplies the work or the reply.
 const MAX_SEARCH_BYTES: usize = 8 << 10;
@@ -36,6 +37,10 @@ pub(crate) fn check_search(request: &Request<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
+fn commands() -> impl Iterator<Item = &'static Spec> {
+    table::commands().filter(|spec| !is_renamed(spec.name))
+}
+
 fn every(output: &mut Output) -> Result<(), Failure> {
     output.array(commands().count());
     commands().for_each(|spec| describe(spec, output));
@@ -50,7 +55,9 @@ fn count(output: &mut Output) -> Result<(), Failure> {
 /// The command of this name; `client|list` and `client list` name a subcommand.
 fn by_name(name: &[u8]) -> Option<&'static Spec> {
     let name = name.to_ascii_lowercase();
-    named(&name).or_else(|| all().iter().find(|spec| spec.name.as_bytes() == name))
+    named(&name)
+        .or_else(|| all().iter().find(|spec| spec.name.as_bytes() == name))
+        .filter(|spec| !is_renamed(spec.name))
 }
 
 fn info(request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
@@ -230,7 +237,7 @@ fn document_argument(argument: &Argument, output: &mut Output) {
 
 fn list(request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
     check_search(request)?;
-    let names = all().iter();
+    let names = all().iter().filter(|spec| !is_renamed(spec.name));
     let word = request.word(4);
     let names: Vec<_> = match request.len() {
         2 => names.collect(),

@@ -102,6 +102,7 @@ pub(crate) enum Control {
     SentinelMasters,
     SentinelReplicas,
     SentinelSentinels,
+    Shutdown,
     SlowlogGet,
     SlowlogLen,
     SlowlogReset,

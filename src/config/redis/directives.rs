@@ -1,10 +1,11 @@
 //! Parses a `redis.conf` and the flags of `redis-server`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::str::FromStr;
 
-use super::table::{Treatment, treatment};
+use super::table::{Treatment, is_listed, treatment};
+use crate::auth::Hidden;
 use crate::commands::split_words;
 use crate::config::error::Error;
 use crate::config::origin::Origin;
@@ -13,11 +14,26 @@ use crate::text;
 
 const MAX_INCLUDE_DEPTH: usize = 16;
 
-/// The last value of each translated directive.
+/// One line of a directive that may have several.
+#[derive(Clone)]
+pub(super) struct Line {
+    pub(super) name: String,
+    pub(super) values: Hidden<Vec<String>>,
+    pub(super) origin: Origin,
+}
+
+impl Line {
+    pub(super) fn invalid(&self, reason: &str) -> Error {
+        Error::BadValue { key: self.name.clone(), origin: self.origin.clone(), reason: reason.to_owned() }
+    }
+}
+
+/// The last value of each directive, or all its lines.
 #[derive(Default)]
 pub(super) struct Directives {
     values: BTreeMap<String, (String, Origin)>,
-    pub(super) ignored: BTreeSet<String>,
+    repeated: Vec<Line>,
+    pub(super) ignored: BTreeMap<String, String>,
     pub(super) reads_stdin: bool,
     depth: usize,
 }
@@ -60,6 +76,10 @@ impl Directives {
 
     pub(super) fn text(&self, name: &str) -> Option<&str> {
         self.values.get(name).map(|(value, _)| value.as_str())
+    }
+
+    pub(super) fn lines(&self, name: &str) -> impl Iterator<Item = &Line> {
+        self.repeated.iter().filter(move |line| line.name == name)
     }
 
     pub(super) fn origin(&self, name: &str) -> Origin {
@@ -125,12 +145,23 @@ impl Directives {
             _ if name.contains('=') => return invalid("write a space before the value, not ="),
             Treatment::Unknown => return invalid("unknown directive"),
             Treatment::Rejected(counterpart) => return invalid(&format!("not supported: {counterpart}")),
-            // An ignored directive must not swallow another, such as `--requirepass`.
-            Treatment::Ignored if values.iter().any(|value| value.starts_with("--")) => {
+            // A directive must not swallow another, such as `--requirepass`.
+            found
+                if (found != Treatment::Translated || name.starts_with("shutdown-on-"))
+                    && values.iter().any(|value| value.starts_with("--")) =>
+            {
                 return invalid("the value is missing, or includes the next flag");
             }
-            Treatment::Ignored => _ = self.ignored.insert(name),
-            Treatment::Translated if values.len() != 1 && name != "bind" => {
+            Treatment::Ignored => _ = self.ignored.insert(name, value),
+            Treatment::Repeated => {
+                let mut values = values.to_vec();
+                // As in Redis, one argument may hold all values.
+                if let [only] = values.as_slice() {
+                    values = split(only.as_bytes()).unwrap_or(values);
+                }
+                self.repeated.push(Line { name, values: Hidden(values), origin });
+            }
+            Treatment::Translated if values.len() != 1 && !is_listed("bind shutdown-on-*", &name) => {
                 return invalid("expected one value");
             }
             Treatment::Translated if name == "include" => self.add_file(Path::new(&value), disk)?,

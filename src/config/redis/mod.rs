@@ -1,16 +1,20 @@
 //! Configuration in the syntax of Redis.
 //!
 //! ```text
-//! redis.conf, flags --directives--> the last value of each name --server--> settings, below all other sources
+//! redis.conf, flags --directives--> the values of each name --server--> settings, below all other sources
 //! ```
 //!
 //! Invariants: a directive that is neither translated nor listed as tuning is an error. No error shows a password.
 
+mod access;
 mod directives;
 mod server;
 mod table;
 mod users;
+mod values;
 
-pub(crate) use server::RedisServer;
+pub(crate) use access::{closes_default_user, read_acl_file};
+pub(crate) use server::{RedisPaths, RedisServer};
 pub(crate) use table::is_redis_argument;
 pub(crate) use users::read_users;
+pub(crate) use values::{SavePoint, Values};

@@ -1,30 +1,30 @@
 //! [`RedisServer`]: translates directives to settings, and holds those that have no setting.
 
+use std::ffi::OsString;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs};
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 
+use super::access::{closes_default_user, read_declared_users, read_renames};
 use super::directives::Directives;
+use super::table::consequence;
+use super::values::{LOG_LEVELS, Values, parse_save_points};
 use crate::auth::Hidden;
-use crate::commands::parse_setting;
+use crate::commands::renames::Renames;
+use crate::commands::{add_redis_server_commands, parse_setting};
 use crate::config::error::Error;
 use crate::config::load::{Found, Loaded, Sources, load_over};
 use crate::config::origin::Origin;
-use crate::disk::Disk;
+use crate::disk::{Disk, is_writable, parent};
 use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{
     Assignment, Database, Notifications, RegistryChange, SETTINGS, SettingValue, SettingsChange, Storage,
 };
+use crate::service::DeclaredUsers;
 use crate::text::trim;
 
 const PROTECTED_MODE: &str = "KVORUM_PROTECTED_MODE";
-
-const LOG_LEVELS: [(&str, &str); 5] = [
-    ("debug", "info,kvorum=debug"),
-    ("verbose", "info"),
-    ("notice", "info"),
-    ("warning", "warn"),
-    ("nothing", "error"),
-];
+const SKIP_UNSUPPORTED_KEYS: &str = "KVORUM_SKIP_UNSUPPORTED_KEYS";
 
 const OPEN_HTTP: &str = "`http.listen` is reachable from other machines without a password: listen on 127.0.0.1, or \
     start with --requirepass PASSWORD or --protected-mode no";
@@ -33,20 +33,42 @@ const OPEN_HTTP: &str = "`http.listen` is reachable from other machines without 
 #[derive(Clone, Default)]
 pub(crate) struct RedisServer {
     pub(crate) password: Option<Hidden<String>>,
+    pub(crate) users: DeclaredUsers,
+    pub(crate) acl_file: Option<PathBuf>,
+    pub(crate) renames: Renames,
     pub(crate) is_protected: bool,
+    /// Whether only the password keeps other machines from the HTTP port.
+    pub(crate) needs_password: bool,
     pub(crate) has_http: bool,
     /// Empty if `resp.listen` overrides `bind` and the ports.
     pub(crate) endpoints: Vec<Endpoint>,
     /// The cluster settings that every start stores.
     pub(crate) assignments: Vec<Assignment>,
-    /// The places of Redis's data. The first that has any is loaded.
-    pub(crate) old_files: Vec<PathBuf>,
+    pub(crate) paths: RedisPaths,
+    pub(crate) values: Values,
+    pub(crate) skips_unsupported_keys: bool,
+    /// Whether a temporary directory may replace a data directory that cannot be used.
+    pub(crate) may_use_temporary_dir: bool,
+    /// The socket of systemd, if the server is `supervised`.
+    pub(crate) notify_socket: Option<OsString>,
+    /// Whether the program runs as `valkey-server`.
+    pub(crate) is_valkey: bool,
     pub(crate) is_daemon: bool,
     pub(crate) log_file: Option<PathBuf>,
     pub(crate) pid_file: Option<PathBuf>,
     pub(crate) ignored: Vec<String>,
-    dir: PathBuf,
+    pub(crate) warnings: Vec<String>,
+    pub(crate) dir: PathBuf,
     settings: Vec<Found>,
+}
+
+/// The places of Redis's data.
+#[derive(Clone, Default)]
+pub(crate) struct RedisPaths {
+    pub(crate) dump: PathBuf,
+    pub(crate) manifest: PathBuf,
+    /// The only append-only file of Redis before 7.0.
+    pub(crate) single_aof: PathBuf,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -63,6 +85,7 @@ impl RedisServer {
         sources: &Sources,
         disk: &dyn Disk,
     ) -> Result<(RedisServer, Loaded), Error> {
+        add_redis_server_commands();
         let given = Directives::read(arguments, disk)?;
         let dir = std::path::absolute(given.text("dir").unwrap_or("."))
             .and_then(|dir| disk.read_dir(&dir).map(|_| dir));
@@ -71,11 +94,17 @@ impl RedisServer {
             password: given.text("requirepass").filter(|text| !text.is_empty()).map(Hidden::from),
             is_protected: given
                 .switch("protected-mode")?
-                .map_or_else(|| is_protected_by_default(sources), Ok)?,
-            ignored: given.ignored.iter().cloned().collect(),
+                .map_or_else(|| switch(sources, PROTECTED_MODE, true), Ok)?,
+            ignored: given.ignored.keys().cloned().collect(),
+            renames: read_renames(&given)?,
+            values: Values::read(&given),
+            skips_unsupported_keys: switch(sources, SKIP_UNSUPPORTED_KEYS, false)?,
             ..RedisServer::default()
         };
-        server.read_process(&given)?;
+        server.values.set("protected-mode", if server.is_protected { "yes" } else { "no" });
+        server.acl_file = server.path(&given, "aclfile");
+        server.users = read_declared_users(&given, server.acl_file.as_deref(), disk)?;
+        server.read_process(&given, sources)?;
         server.read_listeners(&given)?;
         server.read_files(&given)?;
         server.read_cluster_settings(&given)?;
@@ -91,14 +120,34 @@ impl RedisServer {
         }
         let loaded = server.load(sources, disk)?;
         server.follow(&loaded)?;
+        server.read_save_points(&given, &loaded);
         Ok((server, loaded))
     }
 
     pub(crate) fn load(&self, sources: &Sources, disk: &dyn Disk) -> Result<Loaded, Error> {
-        let mut loaded = load_over(self.settings.clone(), sources, disk)?;
-        // No variable turns a password off.
-        loaded.config.service.accounts.required |= self.password.is_some();
-        Ok(loaded)
+        load_over(self.settings.clone(), sources, disk)
+    }
+
+    /// Whether a client without a password is rejected.
+    pub(crate) fn needs_login(&self) -> bool {
+        self.password.is_some() || closes_default_user(&self.users)
+    }
+
+    /// A URL for this server, for commands in the log.
+    pub(crate) fn url(&self) -> String {
+        let login = if self.needs_login() { "default:PASSWORD@" } else { "" };
+        // The plain port comes last.
+        let port = self.endpoints.last().map(|last| last.address.port());
+        let mut addresses = self.endpoints.iter().map(|endpoint| endpoint.address);
+        let Some(mut address) = addresses.find(|address| Some(address.port()) == port) else {
+            return format!("redis://{login}HOST:PORT");
+        };
+        if address.ip().is_unspecified() {
+            address.set_ip(Ipv4Addr::LOCALHOST.into());
+        }
+        let scheme =
+            if self.values.get("tls-port") == address.port().to_string() { "rediss" } else { "redis" };
+        format!("{scheme}://{login}{address}")
     }
 
     /// Takes over the overrides of the other sources.
@@ -112,7 +161,8 @@ impl RedisServer {
         };
         self.has_http = is_set("http.listen");
         self.is_protected &= !config.service.accounts.required;
-        if self.is_protected && !config.http.listen.ip().to_canonical().is_loopback() {
+        self.needs_password = self.is_protected && !config.http.listen.ip().to_canonical().is_loopback();
+        if self.needs_password && !self.needs_login() {
             return Err(Error::Invalid(OPEN_HTTP.to_owned()));
         }
         if is_set("resp.listen") {
@@ -127,8 +177,12 @@ impl RedisServer {
         Ok(())
     }
 
-    fn read_process(&mut self, given: &Directives) -> Result<(), Error> {
-        self.is_daemon = given.switch("daemonize")? == Some(true);
+    fn read_process(&mut self, given: &Directives, sources: &Sources) -> Result<(), Error> {
+        if given.choice("supervised", &[("no", false), ("auto", true), ("systemd", true)])? == Some(true) {
+            self.notify_socket = variable(sources, "NOTIFY_SOCKET").cloned();
+        }
+        // Systemd follows the process that it has started.
+        self.is_daemon = given.switch("daemonize")? == Some(true) && self.notify_socket.is_none();
         if self.is_daemon && given.reads_stdin {
             return Err(given.invalid("daemonize", "a daemon needs its configuration in a file or in flags"));
         }
@@ -137,8 +191,15 @@ impl RedisServer {
         if let Some(level) = given.choice("loglevel", &LOG_LEVELS)? {
             self.set("log.level", level, given.origin("loglevel"));
         }
-        if given.number("databases")?.is_some_and(|count| !(1..=Database::COUNT).contains(&count)) {
-            return Err(given.invalid("databases", &format!("Kvorum has {} databases", Database::COUNT)));
+        if given.number::<NonZeroUsize>("databases")?.is_some_and(|count| count.get() > Database::COUNT) {
+            self.warnings.push(format!(
+                "`databases` is too high: Kvorum has {} databases, and rejects SELECT of others",
+                Database::COUNT
+            ));
+        }
+        for (name, value) in &given.ignored {
+            self.warnings
+                .extend(consequence(name, value).map(|text| format!("`{name} {value}` is ignored: {text}")));
         }
         Ok(())
     }
@@ -199,17 +260,46 @@ impl RedisServer {
 
     fn read_files(&mut self, given: &Directives) -> Result<(), Error> {
         self.set("data.dir", self.dir.join("kvorum").display(), given.origin("dir"));
-        let log = given.text("appendfilename").unwrap_or("appendonly.aof");
-        self.old_files = vec![
-            self.dir
-                .join(given.text("appenddirname").unwrap_or("appendonlydir"))
-                .join(format!("{log}.manifest")),
-            self.dir.join(log),
-        ];
-        let at = if given.switch("appendonly")? == Some(true) { self.old_files.len() } else { 0 };
-        self.old_files
-            .insert(at, self.path(given, "dbfilename").unwrap_or_else(|| self.dir.join("dump.rdb")));
+        given.switch("appendonly")?;
+        self.values.set("dir", &self.dir.components().as_path().to_string_lossy());
+        if self.values.get("dbfilename").is_empty() {
+            self.values.set("dbfilename", "dump.rdb");
+        }
+        let log = self.values.get("appendfilename");
+        self.paths = RedisPaths {
+            dump: self.dir.join(self.values.get("dbfilename")),
+            manifest: self.dir.join(self.values.get("appenddirname")).join(format!("{log}.manifest")),
+            single_aof: self.dir.join(log),
+        };
         Ok(())
+    }
+
+    /// As in Redis, each line adds its points, and an empty one removes all.
+    fn read_save_points(&mut self, given: &Directives, loaded: &Loaded) {
+        let mut points: Option<Vec<String>> = None;
+        for line in given.lines("save") {
+            let text = line.values.0.join(" ");
+            match parse_save_points(&text) {
+                Some(added) if added.is_empty() => points = Some(Vec::new()),
+                Some(_) => points.get_or_insert_default().push(text),
+                // The log stores every write anyway, so this does not end the start.
+                None => self
+                    .warnings
+                    .push(line.invalid("ignored: expected pairs of seconds and changes").to_string()),
+            }
+        }
+        let data_dir = loaded.settings.iter().find(|setting| setting.key.name == "data.dir");
+        let has_own_data_dir = data_dir.is_some_and(|setting| setting.origin != given.origin("dir"));
+        if points.is_none() && has_own_data_dir && !is_writable(parent(&self.paths.dump)) {
+            self.warnings.push("`dir` is not writable, so there are no save points and no dump".to_owned());
+            points = Some(Vec::new());
+        }
+        let Some(points) = points else { return };
+        self.values.set("save", &points.join(" "));
+        self.may_use_temporary_dir = points.is_empty()
+            && !self.values.is_append_only()
+            && !has_own_data_dir
+            && loaded.config.peer.listen.is_none();
     }
 
     fn read_cluster_settings(&mut self, given: &Directives) -> Result<(), Error> {
@@ -250,12 +340,23 @@ impl RedisServer {
     }
 }
 
-fn is_protected_by_default(sources: &Sources) -> Result<bool, Error> {
-    let value = sources.environment.iter().find(|(name, _)| name == PROTECTED_MODE);
-    match trim(&value.map(|(_, value)| value.to_string_lossy().to_lowercase()).unwrap_or_default()) {
-        "" | "yes" => Ok(true),
-        "no" => Ok(false),
-        _ => Err(Error::Invalid(format!("{PROTECTED_MODE}: expected yes or no"))),
+fn variable<'a>(sources: &'a Sources, name: &str) -> Option<&'a OsString> {
+    sources
+        .environment
+        .iter()
+        .find(|(known, value)| known == name && !value.is_empty())
+        .map(|(_, value)| value)
+}
+
+fn switch(sources: &Sources, name: &str, default: bool) -> Result<bool, Error> {
+    match trim(
+        &variable(sources, name).map(|value| value.to_string_lossy().to_lowercase()).unwrap_or_default(),
+    ) {
+        "" => Ok(default),
+        // YAML turns an unquoted `yes` into `true`.
+        "yes" | "true" => Ok(true),
+        "no" | "false" => Ok(false),
+        _ => Err(Error::Invalid(format!("{name}: expected yes or no"))),
     }
 }
 

@@ -4,9 +4,13 @@ use crate::commands::glob;
 use crate::model::Setting;
 
 /// Beside the names of the cluster settings.
-const TRANSLATED: &str = "appenddirname appendfilename appendfsync appendonly bind daemonize databases dbfilename dir \
-    include logfile loglevel maxclients pidfile port protected-mode requirepass tls-auth-clients tls-ca-cert-file \
-    tls-cert-file tls-key-file tls-port unixsocket unixsocketperm";
+const TRANSLATED: &str = "aclfile appenddirname appendfilename appendfsync appendonly auto-aof-rewrite-percentage bind \
+    daemonize databases dbfilename dir include logfile loglevel maxclients pidfile port protected-mode requirepass \
+    shutdown-on-sigint shutdown-on-sigterm supervised tls-auth-clients tls-ca-cert-file tls-cert-file tls-key-file \
+    tls-port unixsocket unixsocketperm";
+
+/// Each of their lines counts.
+const REPEATED: &str = "rename-command save user";
 
 /// They tune parts that Kvorum does not have. None restricts access or places data.
 const TUNING: &str = "*-max-intset-entries *-max-listpack-* *-max-ziplist-* *[-_]cpulist acllog-max-len active-* \
@@ -18,18 +22,12 @@ const TUNING: &str = "*-max-intset-entries *-max-listpack-* *-max-ziplist-* *[-_
     log-timestamp-format lookahead masterauth masteruser max-new-* maxmemory-clients maxmemory-eviction-tenacity \
     maxmemory-samples min-*-max-lag mptcp no-appendfsync-on-rewrite oom-score-adj* prefetch-batch-max-size primaryauth \
     primaryuser proc-title-template propagation-error-behavior rdb-* rdbchecksum rdbcompression rdma-* repl-* replica-* \
-    sanitize-dump-payload save set-proc-title shutdown-* slave-* slot-migration-* slowlog-entry-* \
+    sanitize-dump-payload set-proc-title shutdown-* slave-* slot-migration-* slowlog-entry-* \
     stop-writes-on-bgsave-error stream-* syslog-* tcp-backlog tcp-keepalive tls-auto-reload-interval tls-client-* \
     tls-cluster tls-dh-params-file tls-prefer-server-ciphers tls-replication tls-session-* tracking-table-max-keys vset-*";
 
 /// The names, the values that ask for nothing, and the counterpart.
 const REJECTED: &[(&str, &[&str], &str)] = &[
-    ("user aclfile", &[""], "declare users in KVORUM_USERS_DIR, or use ACL SETUSER, whose users are stored"),
-    (
-        "rename-command",
-        &[],
-        "give the clients a user that lacks the command, with ACL SETUSER or KVORUM_USERS_DIR",
-    ),
     ("acl-pubsub-default", &["resetchannels"], "give users the rule &*"),
     ("sentinel", &[], "every member of a cluster responds to Sentinel clients"),
     (
@@ -44,7 +42,6 @@ const REJECTED: &[(&str, &[&str], &str)] = &[
         "set KVORUM_RESP__CLUSTER_MODE=true for cluster clients, and see `kvorum shard`",
     ),
     ("loadmodule", &[], "Kvorum has no modules; it runs Lua scripts and functions"),
-    ("supervised", &["no", "auto"], "run the server as a service of Type=exec"),
     ("import-mode", &["no"], "use `kvorum import`"),
     ("unixsocketgroup", &[""], "put the socket into a setgid directory of that group"),
     ("socket-mark-id rdma-port", &["0", ""], "use `bind` and `port`"),
@@ -58,9 +55,32 @@ const REJECTED: &[(&str, &[&str], &str)] = &[
     ),
 ];
 
+/// Tuning that takes away something a user may count on: the names, the values that ask for it, and the consequence.
+const MISSED: &[(&str, &str, &str)] = &[
+    ("syslog-enabled", "yes", "nothing goes to syslog: use `logfile`"),
+    ("tls-replication tls-cluster", "yes", "members use TLS only with the KVORUM_PEER__TLS_* settings"),
+    ("aof-timestamp-enabled", "yes", "the append-only files have no history: use `kvorum undo`"),
+    ("aof-load-truncated", "no", "a truncated last command is skipped with a warning"),
+    ("oom-score-adj", "yes relative absolute", "set the score in the container or the service"),
+];
+
+/// The consequence of ignoring a directive, if it is worth a warning.
+pub(super) fn consequence(name: &str, value: &str) -> Option<&'static str> {
+    let value = value.to_ascii_lowercase();
+    MISSED
+        .iter()
+        .find(|(names, values, _)| is_listed(names, name) && is_listed(values, &value))
+        .map(|(.., text)| *text)
+}
+
+pub(super) fn is_listed(list: &str, name: &str) -> bool {
+    list.split(' ').any(|pattern| glob::matches(pattern.as_bytes(), name.as_bytes()))
+}
+
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Treatment {
     Translated,
+    Repeated,
     Ignored,
     /// With the counterpart.
     Rejected(&'static str),
@@ -68,14 +88,14 @@ pub(super) enum Treatment {
 }
 
 pub(super) fn treatment(name: &str, value: &str) -> Treatment {
-    let is_in =
-        |list: &str| list.split(' ').any(|pattern| glob::matches(pattern.as_bytes(), name.as_bytes()));
+    let is_in = |list| is_listed(list, name);
     match REJECTED.iter().find(|(names, ..)| is_in(names)) {
         Some((_, neutral, _)) if neutral.iter().any(|neutral| neutral.eq_ignore_ascii_case(value)) => {
             Treatment::Ignored
         }
         Some((.., counterpart)) => Treatment::Rejected(counterpart),
         None if is_in(TRANSLATED) || Setting::in_redis(name.as_bytes()).is_some() => Treatment::Translated,
+        None if is_in(REPEATED) => Treatment::Repeated,
         None if is_in(TUNING) => Treatment::Ignored,
         None => Treatment::Unknown,
     }

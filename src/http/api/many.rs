@@ -6,6 +6,7 @@ use poem_openapi::OpenApi;
 
 use super::context::{ApiContext, Group};
 use super::operations::{Batch, ClearKeys, Failure, GetAnalysis, RunCommand, ScanKeys};
+use crate::commands::renames;
 use crate::http::codec::{Coding, Document, Encoded, Param};
 use crate::http::documents::{
     AnalysisBody, BatchBody, Cleared, CommandBody, CommandResult, ConfirmAll, Cursor, Delimiter, Limit,
@@ -13,7 +14,7 @@ use crate::http::documents::{
 };
 use crate::model::limits::MAX_SCAN_ITEMS;
 use crate::model::{Database, Kind};
-use crate::service::{Analyze, Consistency, KeyScan, ListKeys, MAX_STEP_KEYS, Requester};
+use crate::service::{Analyze, Consistency, Error, KeyScan, ListKeys, MAX_STEP_KEYS, Requester};
 
 /// Operations on many keys.
 pub(crate) struct Many(pub(super) Arc<ApiContext>);
@@ -189,7 +190,10 @@ impl Many {
     ) -> Result<CommandResult, Failure<RunCommand>> {
         let kv = self.0.kv_for(&caller)?;
         let (document, _room) = command.value(&self.0.bodies).await?;
-        let (database, words) = words(document)?;
+        let (database, mut words) = words(document)?;
+        if let Some(name) = words.first_mut() {
+            *name = renames::resolve_name(name).map_err(Error::from)?.to_vec();
+        }
         let words: Vec<_> = words.iter().map(Vec::as_slice).collect();
         if let Some(assignment) = setting_command(&words)? {
             Box::pin(kv.settings.change(&caller, vec![assignment])).await?;

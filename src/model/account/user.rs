@@ -7,6 +7,7 @@ use crate::model::Timestamp;
 use crate::model::limits::{MAX_NAME_BYTES, MAX_PASSWORD_HASH_BYTES};
 
 const CONFIGURED: &str = "configured";
+const DECLARED: &str = "declared";
 
 /// The id of a user. A cluster never reuses it, not for a credential either.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -77,6 +78,35 @@ impl PasswordHash {
         self.as_str() == CONFIGURED
     }
 
+    /// Marks a user of a `user` directive, and stands for the passwords there. No password matches it.
+    pub(crate) fn declared() -> PasswordHash {
+        PasswordHash(DECLARED.into())
+    }
+
+    pub(crate) fn is_placeholder(&self) -> bool {
+        [CONFIGURED, DECLARED].contains(&self.as_str())
+    }
+
+    /// A password that such a user has got later. It keeps the mark.
+    pub(crate) fn marked(&self) -> PasswordHash {
+        PasswordHash::new(format!("{DECLARED}:{}", self.0)).expect("a hash of Argon2 is short")
+    }
+
+    pub(crate) fn is_marked(&self) -> bool {
+        self.0.starts_with(DECLARED)
+    }
+
+    /// Undoes [`PasswordHash::marked`].
+    pub(crate) fn unmarked(&self) -> PasswordHash {
+        let hash = self.0.strip_prefix(DECLARED).and_then(|rest| rest.strip_prefix(':'));
+        PasswordHash(hash.unwrap_or(&self.0).into())
+    }
+
+    /// A hash of any length, which is never stored.
+    pub(crate) fn in_memory(text: String) -> PasswordHash {
+        PasswordHash(text.into())
+    }
+
     /// The PHC string.
     pub fn as_str(&self) -> &str {
         &self.0
@@ -104,6 +134,13 @@ pub struct User {
     pub epoch: u64,
     /// Cluster time at which they were added.
     pub created_at: Timestamp,
+}
+
+impl User {
+    /// Whether a `user` directive has made this user.
+    pub(crate) fn is_declared(&self) -> bool {
+        self.password.as_ref().is_some_and(PasswordHash::is_marked)
+    }
 }
 
 #[cfg(test)]

@@ -17,7 +17,7 @@ use super::retention::{Base, Retention};
 use crate::clock::{Clock, Stopwatch, SystemClock};
 use crate::disk::is_full;
 use crate::raft::AdminError;
-use crate::raft::snapshot::{self, Folder, Found, Meta, Progress, Receiving, Sending};
+use crate::raft::snapshot::{self, Folder, Found, LiveContents, Meta, Progress, Receiving, Sending};
 use crate::raft::status::Saves;
 use crate::raft::types::{
     LogId, SnapshotMeta, TypeConfig, decode_membership, encode_membership, from_wal, to_wal,
@@ -245,6 +245,20 @@ impl Snapshots {
         self.with_permit(permit, replica, work).await
     }
 
+    /// Runs blocking work on the present contents of the store. Waits for a running snapshot, and takes none.
+    pub(crate) async fn read_live<T: Send + 'static>(
+        &self,
+        replica: &Arc<Replica>,
+        work: impl FnOnce(LiveContents<'_>) -> T + Send + 'static,
+    ) -> Result<T, TakeError> {
+        let work = |snapshots: &Snapshots, replica: &Replica, entry_lock| {
+            let contents = LiveContents::begin(&replica.store, snapshots.0.side_buffer_bytes);
+            drop(entry_lock);
+            contents.map(work).map_err(|_| TakeError::Busy)
+        };
+        self.with_permit(self.permit().await?, replica, work).await
+    }
+
     /// Runs blocking work that needs the permit and begins between two entries.
     async fn with_permit<T: Send + 'static>(
         &self,
@@ -266,7 +280,7 @@ impl Snapshots {
     fn take_now(&self, replica: &Replica, entry_lock: OwnedMutexGuard<()>) -> Result<Snapshot, TakeError> {
         let progress = Arc::new(Progress::default());
         *self.0.progress.lock() = Arc::clone(&progress);
-        // `close` sets this flag before it cancels the present snapshot.
+        // `stop` sets this flag before it cancels the present snapshot.
         if self.0.stopping.load(Ordering::SeqCst) {
             return Err(TakeError::Stopping);
         }
@@ -345,10 +359,15 @@ impl Snapshots {
         taken.or_else(|error| self.current().ok_or_else(|| io::Error::other(error)))
     }
 
-    /// Cancels the snapshot that is being taken, waits for its end, and takes no more.
-    pub(crate) async fn close(&self) {
+    /// Cancels the snapshot that is being taken, and takes no more.
+    pub(crate) fn stop(&self) {
         self.0.stopping.store(true, Ordering::SeqCst);
         self.0.progress.lock().cancel();
+    }
+
+    /// As [`Snapshots::stop`], and waits for the end of that snapshot.
+    pub(crate) async fn close(&self) {
+        self.stop();
         let _last = self.0.permit.acquire().await;
         self.0.permit.close();
     }

@@ -15,16 +15,15 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::identity::{ADMIN_SOCKET, Directory, GROUP, RECOVERY};
-use super::replay::{LOG_READ_BYTES, Replay};
+use super::identity::{ADMIN_SOCKET, Directory, RECOVERY};
+use super::replay::Replay;
 use super::restore::{Created, Restored, create};
 use crate::clock::Clock;
 use crate::disk::Disk;
-use crate::raft::log::GroupLog;
 use crate::raft::member::hex;
 use crate::raft::snapshot::{self, Folder};
 use crate::raft::{Lifetimes, OpenError, Restore};
-use crate::wal::{self, Identity, Survey, Wal};
+use crate::wal::{self, Identity};
 
 /// Prefix of the directory for the old files.
 const ASIDE_PREFIX: &str = "lost-";
@@ -101,29 +100,7 @@ fn snapshot_everything(
     identity: Identity,
     config: wal::Config,
 ) -> Result<PathBuf, OpenError> {
-    let disk = directory.disk();
-    let snapshots = Folder::open(Arc::clone(disk), &directory.snapshots())?;
-    let survey = Survey::of(disk.as_ref(), &directory.wal(), &identity)?;
-    let mut replay = Replay::new(snapshots.load_newest(identity.cluster)?)?;
-    let wal = Wal::open_surveyed(Arc::clone(disk), &directory.wal(), identity, config, survey)?;
-    let log = GroupLog::new(&wal, GROUP);
-    if let Some(purged) = log.state().purged.filter(|purged| purged.index >= replay.next_index()) {
-        let what = format!(
-            "the log begins after entry {}, and no usable snapshot has the entries up to it. Recover another node, or \
-             restore a backup",
-            purged.index
-        );
-        wal.close()?;
-        return Err(OpenError::Damaged { file: directory.snapshots(), offset: 0, what });
-    }
-    let end = log.state().last.map_or(0, |id| id.index + 1);
-    while replay.next_index() < end {
-        replay.push(log.read(replay.next_index()..end, LOG_READ_BYTES)?, &directory.wal())?;
-    }
-    wal.close()?;
-    replay.save(
-        directory,
-        identity.cluster,
-        &Folder::open(Arc::clone(disk), &directory.root().join(RECOVERY))?,
-    )
+    let replay = Replay::of_directory(directory, identity, config)?;
+    let folder = Folder::open(Arc::clone(directory.disk()), &directory.root().join(RECOVERY))?;
+    replay.save(directory, identity.cluster, &folder)
 }

@@ -17,6 +17,7 @@ mod restore;
 mod retirement;
 mod seed;
 mod standalone;
+mod stopped;
 mod time_note;
 
 pub use identity::ADMIN_SOCKET;
@@ -29,4 +30,5 @@ pub(crate) use recovery::{Claimed, Recovered, Recovery, check_identity, claim, r
 pub(crate) use restore::{Beginning, Created, find_backup, restore_shard};
 pub use restore::{Restored, restore};
 pub(crate) use seed::Seed;
+pub(crate) use stopped::StoppedNode;
 pub(crate) use time_note::{TimeNote, noted};

@@ -1,19 +1,21 @@
 //! Rebuilds a store from a snapshot and the log, outside a node.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use openraft::EntryPayload;
 use parking_lot::RwLock;
 
-use super::identity::Directory;
+use super::identity::{Directory, GROUP};
 use crate::model::codec::{self, Assembly, DecodeError, Stage};
 use crate::model::{Command, LogEntry, Mutation, Round, Timestamp};
 use crate::raft::OpenError;
+use crate::raft::log::GroupLog;
 use crate::raft::snapshot::{self, Folder, Loaded, Progress};
 use crate::raft::types::{StoredMembership, decode_membership, encode_membership, from_record, from_wal};
 use crate::store::{Effects, Prebuilt, Store};
-use crate::wal;
+use crate::wal::{self, Identity, Survey, Wal};
 
 /// Bytes of log that are read at a time.
 pub(super) const LOG_READ_BYTES: usize = 4 << 20;
@@ -60,6 +62,41 @@ impl Replay {
         let membership = decode_membership(meta.membership_log.map(from_wal), &meta.membership);
         let membership = membership.map_err(|error| OpenError::io(&path, error))?;
         Ok(Replay { store, last: Some(meta.last_log), membership, ..Replay::default() })
+    }
+
+    /// Everything in a locked directory, also entries that may not be committed.
+    pub(super) fn of_directory(
+        directory: &Directory,
+        identity: Identity,
+        config: wal::Config,
+    ) -> Result<Replay, OpenError> {
+        let disk = directory.disk();
+        let snapshots = Folder::open(Arc::clone(disk), &directory.snapshots())?;
+        let survey = Survey::of(disk.as_ref(), &directory.wal(), &identity)?;
+        let mut replay = Replay::new(snapshots.load_newest(identity.cluster)?)?;
+        let wal = Wal::open_surveyed(Arc::clone(disk), &directory.wal(), identity, config, survey)?;
+        let log = GroupLog::new(&wal, GROUP);
+        if let Some(purged) = log.state().purged.filter(|purged| purged.index >= replay.next_index()) {
+            let what = format!(
+                "the log begins after entry {}, and no usable snapshot has the entries up to it. Recover another node, or \
+             restore a backup",
+                purged.index
+            );
+            wal.close()?;
+            return Err(OpenError::Damaged { file: directory.snapshots(), offset: 0, what });
+        }
+        let end = log.state().last.map_or(0, |id| id.index + 1);
+        while replay.next_index() < end {
+            replay.push(log.read(replay.next_index()..end, LOG_READ_BYTES)?, &directory.wal())?;
+        }
+        wal.close()?;
+        Ok(replay)
+    }
+
+    /// Takes a store that was changed outside the log, as the result of one more entry.
+    pub(super) fn continue_with(&mut self, store: Store) {
+        self.store = store;
+        self.last = self.last.map(|last| wal::LogId { index: last.index + 1, ..last });
     }
 
     /// A store that no log has built, as the result of a first entry.

@@ -34,7 +34,10 @@ impl Group {
         while self.host.next_tick(&mut ticks).await {
             if Instant::now() >= retry_at
                 && self.snapshot_is_due()
+                // A dump may have the permit for a while.
+                && self.snapshots.permit().await.is_ok()
                 && let Err(error) = self.snapshot_and_purge().await
+                && !matches!(error, AdminError::Busy | AdminError::Unavailable)
             {
                 tracing::warn!(%error, "the snapshot failed; retrying in {RETRY_SNAPSHOT:?}");
                 retry_at = Instant::now() + RETRY_SNAPSHOT;

@@ -15,6 +15,7 @@ mod commands;
 mod compaction;
 mod core;
 mod disk_relief;
+mod dumps;
 mod feed;
 mod group;
 mod handle;

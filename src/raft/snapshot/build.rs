@@ -20,10 +20,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use parking_lot::{RwLock, RwLockReadGuard};
+use parking_lot::RwLock;
 
 use super::account;
 use super::block::{HEAD_BYTES, Kind};
+use super::cut::{Cut, DRAIN_CHUNKS};
 use super::error::Error;
 use super::folder::Folder;
 use super::header::{Header, Meta};
@@ -32,14 +33,7 @@ use super::record::Packer;
 use super::writer::Writer;
 use crate::clock::Stopwatch;
 use crate::model::codec::encode_shard_state;
-use crate::store::{Collection, Effects, Globals, RecordRef, Side, Store, Walk, parts};
-
-/// Most slots and bytes of keys and values copied under one hold of the lock.
-const CHUNK_SLOTS: usize = 256;
-const CHUNK_BYTES: usize = 64 << 10;
-
-/// Displaced records are taken from the store after this many chunks.
-const DRAIN_CHUNKS: u64 = 32;
+use crate::store::{Collection, Globals, RecordRef, Side, Store, Walk, parts};
 
 /// Upper bound for the size of header and end, without the membership.
 const FRAME_OVERHEAD_BYTES: u64 = 512;
@@ -105,7 +99,7 @@ pub fn build(
     progress: &Progress,
 ) -> Result<Built, Error> {
     let time = Stopwatch::start();
-    let mut cut = Cut { store, is_mine: true };
+    let mut cut = Cut::new(store);
     let accounts = globals.accounts.users + globals.accounts.credentials;
     let registry = Arc::clone(store.read().registry());
     let shard = registry.shard().map_or(0, |shard| HEAD_BYTES + encode_shard_state(shard).len());
@@ -135,53 +129,6 @@ pub fn build(
     copy.finish()?;
     let found = folder.publish(temporary, meta.cluster)?;
     Ok(Built { path: found.path, meta, bytes: found.bytes, keys: globals.keys, duration: time.elapsed() })
-}
-
-/// The cut in the store. Dropping this abandons the cut if it still exists.
-struct Cut<'a> {
-    store: &'a RwLock<Store>,
-    /// False once this cut has ended. Another cut in the store belongs to the next snapshot.
-    is_mine: bool,
-}
-
-impl Cut<'_> {
-    /// Copies the next chunk.
-    fn walk(
-        &mut self,
-        pace: &mut Pace,
-        visit: &mut dyn FnMut(RecordRef<'_>, Option<Collection>),
-    ) -> Result<Walk, Error> {
-        let store = self.store.read();
-        let walk = pace.work(|| store.walk_all(CHUNK_SLOTS, CHUNK_BYTES, visit));
-        RwLockReadGuard::unlock_fair(store);
-        self.is_mine = walk != Walk::Abandoned;
-        if self.is_mine { Ok(walk) } else { Err(Error::Abandoned) }
-    }
-
-    /// Takes the records that writes have displaced so far.
-    fn side(&mut self) -> Result<Side, Error> {
-        let side = self.store.write().drain_side();
-        self.is_mine = side.is_some();
-        side.ok_or(Error::Abandoned)
-    }
-
-    /// Ends the cut, and takes the remaining displaced records.
-    fn end(&mut self) -> Result<Side, Error> {
-        let mut effects = Effects::new();
-        // A separate statement frees the lock before `effects`, which is large, is dropped.
-        let side = self.store.write().end_cut(&mut effects);
-        self.is_mine = false;
-        side.ok_or(Error::Abandoned)
-    }
-}
-
-impl Drop for Cut<'_> {
-    fn drop(&mut self) {
-        if self.is_mine {
-            let mut effects = Effects::new();
-            self.store.write().abandon_cut(&mut effects);
-        }
-    }
 }
 
 /// A snapshot that is being written.

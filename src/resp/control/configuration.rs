@@ -1,5 +1,7 @@
 //! CONFIG: settings under the names that tools of Redis know.
 
+use std::collections::BTreeMap;
+
 use super::connection::ok;
 use super::info::reported_policy;
 use crate::commands::{Failure, Output, Request, glob, parse_setting};
@@ -9,7 +11,7 @@ use crate::resp::session::{Session, Totals};
 use crate::service::Kv;
 
 /// All settings with their values.
-async fn parameters(session: &Session) -> Result<Vec<(&'static str, String)>, Failure> {
+async fn parameters(session: &Session) -> Result<BTreeMap<String, String>, Failure> {
     let (kv, address) = (session.shared.gate.kv()?, session.listener_address());
     let values = kv.settings.values(&session.principal()).await?;
     let is_synced = kv.stats(&session.principal())?.log.durability == "always";
@@ -31,7 +33,8 @@ async fn parameters(session: &Session) -> Result<Vec<(&'static str, String)>, Fa
         let text = shown(session, kv, setting, value);
         all.extend(setting.redis_names.iter().map(|name| (*name, text.clone())));
     }
-    all.sort_unstable();
+    let mut all: BTreeMap<_, _> = all.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
+    all.extend(kv.redis.iter().flat_map(|redis| redis.directives()));
     Ok(all)
 }
 
@@ -54,7 +57,7 @@ pub(super) async fn get(
     let patterns: Vec<Vec<u8>> = request.words(2).map(<[u8]>::to_ascii_lowercase).collect();
     let is_wanted = |name: &str| patterns.iter().any(|pattern| glob::matches(pattern, name.as_bytes()));
     let mut found = parameters(session).await?;
-    found.retain(|(name, _)| is_wanted(name));
+    found.retain(|name, _| is_wanted(name));
     output.map(found.len());
     for (name, value) in found {
         output.bulk(name.as_bytes());
@@ -64,7 +67,7 @@ pub(super) async fn get(
 }
 
 pub(super) async fn set(
-    session: &Session,
+    session: &mut Session,
     request: &Request<'_>,
     output: &mut Output,
 ) -> Result<(), Failure> {
@@ -75,23 +78,34 @@ pub(super) async fn set(
     let present = parameters(session).await?;
     let mut seen = Vec::new();
     let mut assignments = Vec::new();
+    let mut directives = BTreeMap::new();
     for at in (2..request.len()).step_by(2) {
         let name = String::from_utf8_lossy(request.word(at)).to_lowercase();
         if seen.contains(&name) {
             return Err(refused(&name, "duplicate parameter"));
         }
         let word = request.word(at + 1);
-        let current = present.iter().find(|(known, _)| *known == name).map(|(_, value)| value.as_bytes());
+        let current = present.get(&name).map(String::as_bytes);
         let setting = Setting::in_redis(name.as_bytes());
         let is_mutable = setting.is_some_and(|setting| setting.since <= kv.level_in_force());
-        match setting {
+        let directive =
+            kv.redis.as_ref().filter(|_| setting.is_none()).and_then(|redis| match str::from_utf8(word) {
+                Ok(value) => Some(redis.check_directive(&name, value)?.map(|()| value)),
+                Err(_) => Some(Err("argument must be UTF-8")),
+            });
+        match (setting, directive) {
+            (_, Some(Ok(value))) => _ = directives.insert(name.clone(), value),
+            // CONFIG GET hides the password, so an empty one is not its present value.
+            (_, Some(Err(why))) if current != Some(word) || name == "requirepass" => {
+                return Err(refused(&name, why));
+            }
             // A setting can always be set to its present value.
             _ if !is_mutable && current == Some(word) => {}
-            Some(setting) => {
+            (Some(setting), _) => {
                 assignments.push((setting, parse_setting(setting, word).map_err(|why| refused(&name, &why))?))
             }
-            None if current.is_some() => return Err(refused(&name, "can't set immutable config")),
-            None => {
+            _ if current.is_some() => return Err(refused(&name, "can't set immutable config")),
+            _ => {
                 return Err(Failure::new(format!(
                     "ERR Unknown option or number of arguments for CONFIG SET - '{name}'"
                 )));
@@ -101,6 +115,16 @@ pub(super) async fn set(
     }
     if !assignments.is_empty() {
         Box::pin(kv.settings.change(&session.caller(), assignments)).await?;
+    }
+    let login = match directives.remove("requirepass") {
+        Some(password) => Box::pin(kv.accounts.set_requirepass(&session.caller(), password)).await?,
+        None => None,
+    };
+    if let Some(redis) = &kv.redis {
+        directives.iter().for_each(|(name, value)| redis.set_directive(name, value));
+    }
+    if let Some(principal) = login {
+        session.log_in(principal);
     }
     ok(output)
 }

@@ -267,17 +267,18 @@ fn memory(shared: &Shared, kv: &Kv, database: Database, stats: &Stats, lines: &m
 fn persistence(kv: &Kv, stats: &Stats, totals: Totals, lines: &mut Lines) {
     let saves = kv.saves();
     let status = |has_failed: bool| if has_failed { "err" } else { "ok" };
+    let unsaved_entries = stats.node.applied_index.saturating_sub(stats.node.snapshot_index);
     lines.add("async_loading", 0);
     lines.add(
         "rdb_changes_since_last_save",
-        stats.node.applied_index.saturating_sub(stats.node.snapshot_index),
+        kv.redis.as_ref().map_or(unsaved_entries, |redis| redis.unsaved_changes()),
     );
     lines.add("rdb_bgsave_in_progress", u8::from(saves.is_running));
     lines.add("rdb_last_save_time", saves.last_at.0 / 1_000);
     lines.add("rdb_last_bgsave_status", status(saves.has_failed));
     lines.add("rdb_last_bgsave_time_sec", saves.last_duration.map_or(-1, |took| took.as_secs() as i64));
     lines.add("rdb_saves", totals.saves);
-    lines.add("aof_enabled", 1);
+    lines.add("aof_enabled", u8::from(kv.redis.as_ref().is_none_or(|redis| redis.is_append_only())));
     lines.add("aof_rewrite_in_progress", u8::from(saves.is_compacting));
     lines.add("aof_rewrite_scheduled", 0);
     lines.add("aof_last_bgrewrite_status", status(saves.has_compaction_failed));

@@ -68,7 +68,9 @@ pub(crate) fn authorize(session: &Session, call: &Call<'_>) -> Result<(), Failur
         log::note(session, call, session.queue.is_some());
         return Err(failure);
     }
-    if matches!(spec.control, Some(Control::Monitor | Control::Sync)) && session.queue.is_some() {
+    if matches!(spec.control, Some(Control::Monitor | Control::Shutdown | Control::Sync))
+        && session.queue.is_some()
+    {
         return Err(Failure::of("ERR Command not allowed inside a transaction"));
     }
     Ok(())

@@ -1,9 +1,10 @@
-//! SAVE, BGSAVE, BGREWRITEAOF, LASTSAVE and REPLCONF. They concern the snapshots and the log of this node.
+//! SAVE, BGSAVE, BGREWRITEAOF, LASTSAVE, SHUTDOWN and REPLCONF. They concern the snapshots and the log of this node, or the
+//! files of `redis-server`.
 
 use super::connection::ok;
 use crate::commands::{Failure, Output, Request};
 use crate::resp::session::Session;
-use crate::service::Error;
+use crate::service::{Error, RedisFile, Shutdown};
 
 const SAVING: Failure = Failure::of("ERR Background save already in progress");
 
@@ -33,8 +34,14 @@ pub(super) fn prepare_sync(
 }
 
 pub(super) async fn save(session: &Session, output: &mut Output) -> Result<(), Failure> {
-    let taken = Box::pin(session.shared.gate.kv()?.backups.snapshot(&session.caller())).await;
-    taken.map_err(|error| failure(error, SAVING))?;
+    let kv = session.shared.gate.kv()?;
+    let caller = session.caller();
+    if let Some(redis) = &kv.redis {
+        let save = async { redis.save(RedisFile::Dump).await };
+        Box::pin(kv.audit.as_admin(&caller, "snapshot", "", save)).await?;
+    } else {
+        Box::pin(kv.backups.snapshot(&caller)).await.map_err(|error| failure(error, SAVING))?;
+    }
     ok(output)
 }
 
@@ -46,16 +53,57 @@ pub(super) async fn save_in_background(
     if request.len() > 2 || request.len() == 2 && !request.is(1, "SCHEDULE") {
         return Err(Failure::SYNTAX);
     }
-    let begun = Box::pin(session.shared.gate.kv()?.backups.begin_snapshot(&session.caller())).await;
-    begun.map_err(|error| failure(error, SAVING))?;
+    Box::pin(begin(session, RedisFile::Dump)).await.map_err(|error| failure(error, SAVING))?;
     output.simple("Background saving started");
     Ok(())
 }
 
 pub(super) async fn rewrite_log(session: &Session, output: &mut Output) -> Result<(), Failure> {
-    let begun = Box::pin(session.shared.gate.kv()?.backups.begin_compaction(&session.caller())).await;
-    begun.map_err(|error| failure(error, REWRITING))?;
+    Box::pin(begin(session, RedisFile::AppendOnly)).await.map_err(|error| failure(error, REWRITING))?;
     output.simple("Background append only file rewriting started");
+    Ok(())
+}
+
+/// Starts work in the background. [`Error::Conflict`] if the same work is in progress.
+async fn begin(session: &Session, file: RedisFile) -> Result<(), Error> {
+    let kv = session.shared.gate.kv()?;
+    let caller = &session.caller();
+    let (redis, action, is_running) = match (&kv.redis, file) {
+        (None, RedisFile::Dump) => return kv.backups.begin_snapshot(caller).await,
+        (None, RedisFile::AppendOnly) => return kv.backups.begin_compaction(caller).await,
+        (Some(redis), RedisFile::Dump) => (redis, "snapshot", redis.saves().is_running),
+        (Some(redis), RedisFile::AppendOnly) => (redis, "compact", redis.saves().is_compacting),
+    };
+    let begin = async {
+        if is_running {
+            return Err(Error::Conflict("a save is already in progress".into()));
+        }
+        drop(redis.save(file));
+        Ok(())
+    };
+    kv.audit.as_admin(caller, action, "", begin).await
+}
+
+/// As in Redis, success has no reply.
+pub(super) async fn shut_down(session: &mut Session, request: &Request<'_>) -> Result<(), Failure> {
+    let mut options = Shutdown::default();
+    for word in request.words(1) {
+        match word.to_ascii_lowercase().as_slice() {
+            b"save" if options.saves != Some(false) => options.saves = Some(true),
+            b"nosave" if options.saves != Some(true) => options.saves = Some(false),
+            b"force" => options.is_forced = true,
+            b"now" => {}
+            b"abort" if request.len() == 2 => return Err(Failure::of("ERR No shutdown in progress.")),
+            _ => return Err(Failure::SYNTAX),
+        }
+    }
+    let kv = session.shared.gate.kv()?;
+    let redis = kv.redis.as_ref().ok_or(Failure::NOT_HERE)?;
+    let stopped = kv.audit.audited(&session.caller(), "shutdown", "", redis.shut_down(options)).await;
+    stopped.map_err(|error| Failure::new(format!("ERR Errors trying to SHUTDOWN. Check logs. ({error})")))?;
+    // The client takes the end of its connection for the end of the server, so the listener closes first.
+    session.stopping.begun().await;
+    session.is_closing = true;
     Ok(())
 }
 

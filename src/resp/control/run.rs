@@ -17,6 +17,8 @@ pub(crate) async fn run(
 ) -> Result<(), Failure> {
     match control {
         Control::AclSetuser => return acl::users::set(session, &request, output).await,
+        Control::ConfigSet => return Box::pin(configuration::set(session, &request, output)).await,
+        Control::Shutdown => return Box::pin(persistence::shut_down(session, &request)).await,
         Control::Monitor => return monitor::start(session, output).await,
         Control::Auth => return login::auth(session, &request, output).await,
         Control::Select => return connection::select(session, &request, output).await,
@@ -51,10 +53,9 @@ fn on_connection(
             connection::choose_consistency(session, control == Control::Readonly, output)
         }
         // UNWATCH in a transaction, which watches nothing any more.
-        Control::Unwatch | Control::Ok | Control::AclSave | Control::MemoryPurge => connection::ok(output),
+        Control::Unwatch | Control::Ok | Control::MemoryPurge => connection::ok(output),
         Control::AclCat => acl::info::categories(request, output),
         Control::AclGenpass => acl::info::generate_password(request, output),
-        Control::AclLoad => Err(acl::users::NO_FILE),
         Control::AclLog => acl::log::list(session, request, output),
         Control::AclWhoami => acl::info::who_am_i(session, output),
         Control::ClientCaching => tracking::caching(session, request, output),
@@ -92,6 +93,8 @@ async fn on_node(
         Control::AclDryrun => acl::users::dry_run(session, request, output).await,
         Control::AclGetuser => acl::users::get(session, request, output).await,
         Control::AclList => acl::users::list(session, output).await,
+        Control::AclLoad => Box::pin(acl::users::load(session, output)).await,
+        Control::AclSave => Box::pin(acl::users::save(session, output)).await,
         Control::AclUsers => acl::users::names(session, output).await,
         Control::Keys => keyspace::keys(session, request, output).await,
         Control::Scan => keyspace::scan(session, request, output).await,
@@ -101,7 +104,6 @@ async fn on_node(
 
         Control::Info => info::info(session, request, output).await,
         Control::ConfigGet => configuration::get(session, request, output).await,
-        Control::ConfigSet => configuration::set(session, request, output).await,
         Control::ConfigResetstat => configuration::reset(session, output),
         Control::ConfigRewrite => configuration::rewrite(),
         Control::Save => persistence::save(session, output).await,

@@ -13,7 +13,8 @@ use super::blocking::{self, End};
 use super::outlet::Outlet;
 use super::precedence::{self, Precedence};
 use super::{retries, sync, transaction};
-use crate::commands::{Call, Control, Failure, Flags, Output, Request, Requests, Spec, named};
+use crate::commands::{Call, Control, Failure, Flags, Output, Request, Requests, Spec, named, renames};
+use crate::model::Principal;
 use crate::resp::control;
 use crate::resp::session::{Replies, Session, Watched};
 
@@ -28,6 +29,11 @@ pub(crate) async fn execute(
     output: &mut Output,
     outlet: &mut Outlet<'_>,
 ) -> io::Result<()> {
+    // The admin socket serves Kvorum's own tools, which know only the original names.
+    let has_renames = renames::exist() && session.login != Some(Principal::Node);
+    let restored = if has_renames { renames::restore(requests).map(Box::new) } else { None };
+    let mut typed = has_renames.then(|| requests.iter());
+    let requests = restored.as_deref().unwrap_or(requests);
     let mut batch = Batch::new(requests.iter().size_hint().0);
     let mut precedence = Precedence::default();
     let mut has_written = false;
@@ -35,7 +41,8 @@ pub(crate) async fn execute(
     session.pipeline.is_running = true;
     for request in requests.iter() {
         let request = request.in_database(session.database);
-        let found = session.lookup.find(&request).map(|spec| Call { spec, request });
+        let checked = typed.as_mut().and_then(Iterator::next).map_or(Ok(()), |typed| renames::check(&typed));
+        let found = checked.and_then(|()| session.lookup.find(&request)).map(|spec| Call { spec, request });
         if let Ok(call @ Call { spec, .. }) = &found {
             let is_unsubscription = matches!(spec.control, Some(Control::Unsubscribe(_)));
             if session.queue.is_none() && precedence.must_yield(session, call) {

@@ -57,6 +57,8 @@ pub(crate) struct Extras {
     pub(crate) has_shared_master: bool,
     /// Whether clients of other machines are rejected while they would need no login.
     pub(crate) is_protected: bool,
+    /// Whether the configuration has a password. Protected mode goes by this until the accounts are known.
+    pub(crate) starts_with_login: bool,
 }
 
 impl Default for Config {

@@ -64,6 +64,7 @@ impl Resp {
             has_glide_replicas: extras.glide_replicas,
             has_shared_master: extras.has_shared_master,
             is_protected: extras.is_protected,
+            starts_with_login: extras.starts_with_login,
             master_address,
             consistency: config.default_consistency,
             max_connections: config.max_connections,
@@ -80,7 +81,7 @@ impl Resp {
     fn is_denied(&self, remote: Option<SocketAddr>) -> bool {
         self.shared.is_protected
             && remote.is_some_and(|remote| !remote.ip().to_canonical().is_loopback())
-            && !self.shared.gate.kv().is_ok_and(|kv| kv.door().must_log_in)
+            && !self.shared.gate.kv().map_or(self.shared.starts_with_login, |kv| kv.door().must_log_in)
     }
 
     /// Whether all listeners together are at the limit. Each listener counts only its own connections.

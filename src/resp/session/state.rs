@@ -47,6 +47,8 @@ pub(crate) struct Shared {
     /// Whether SENTINEL names the leader as the master, and not this node.
     pub(crate) has_shared_master: bool,
     pub(crate) is_protected: bool,
+    /// Whether the configuration has a password. Protected mode goes by this until the accounts are known.
+    pub(crate) starts_with_login: bool,
     /// Finds the host and the port of that master for a client.
     pub(crate) master_address: fn(&Session) -> Option<(String, u16)>,
     /// Consistency of reads, unless a client sends READONLY.

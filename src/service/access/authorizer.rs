@@ -12,8 +12,9 @@ use std::sync::OnceLock;
 
 use tokio::time::Instant;
 
+use super::configured::ConfiguredUsers;
 use crate::commands::{Call, Failure, Refusal, check_restrictions, refusal};
-use crate::model::{Access, Notifications, PasswordHash, Principal, Role, Scope, UserName};
+use crate::model::{Access, Notifications, Principal, Role, Scope, UserName};
 use crate::raft::{Consistency, Node, ReadError};
 use crate::service::config::Config;
 use crate::service::error::Error;
@@ -27,51 +28,49 @@ pub(crate) struct Authorizer {
     pub(in crate::service) node: Node,
     pub(in crate::service) config: Config,
     /// Set only in a node that runs as `redis-server`.
-    pub(in crate::service) default_user: OnceLock<DefaultUser>,
-}
-
-/// The user whose password is in the configuration.
-pub(in crate::service) struct DefaultUser {
-    pub(in crate::service) name: UserName,
-    pub(in crate::service) password: Option<PasswordHash>,
-}
-
-impl DefaultUser {
-    pub(in crate::service) fn new(password: Option<PasswordHash>) -> DefaultUser {
-        DefaultUser { name: UserName::new("default").expect("the name is valid"), password }
-    }
+    pub(in crate::service) configured: OnceLock<ConfiguredUsers>,
 }
 
 impl Authorizer {
+    /// Whether the configuration demands a login, also of a cluster without users.
+    pub(in crate::service) fn requires_login(&self) -> bool {
+        self.config.accounts.required || self.configured.get().is_some_and(ConfiguredUsers::needs_login)
+    }
+
     /// The principal of a request without a login.
     pub(crate) fn nobody(&self) -> Principal {
-        if self.config.accounts.required {
-            Principal::STRANGER
-        } else {
-            self.open_default_user().unwrap_or(Principal::Anonymous)
+        match self.configured.get() {
+            _ if self.config.accounts.required => Principal::STRANGER,
+            None => Principal::Anonymous,
+            Some(configured) if configured.is_default_pending() || configured.needs_login() => {
+                Principal::STRANGER
+            }
+            Some(_) => self.open_default_user().unwrap_or(Principal::Anonymous),
         }
     }
 
     /// The stored user `default`, if it needs no password on this node.
     pub(crate) fn open_default_user(&self) -> Option<Principal> {
-        let default =
-            self.default_user.get().filter(|default| default.password.is_none() && self.node.has_users())?;
+        let configured =
+            self.configured.get().filter(|configured| !configured.needs_login() && self.node.has_users())?;
+        let is_declared = configured.is_default_declared();
         self.node.known_accounts(|accounts, _| {
-            let user = accounts.find_user(&default.name).filter(|user| !user.permissions.is_off())?;
-            user.password
-                .as_ref()?
-                .is_configured()
-                .then_some(Principal::Password { user: user.id, epoch: user.epoch })
+            let user =
+                accounts.find_user(&configured.default_name).filter(|user| !user.permissions.is_off())?;
+            let is_open = user.password.as_ref()?.is_placeholder() && user.is_declared() == is_declared;
+            is_open.then_some(Principal::Password { user: user.id, epoch: user.epoch })
         })
     }
 
-    /// As [`Authorizer::nobody`], for the protocols that cannot obey ACL rules.
+    /// As [`Authorizer::nobody`], for the protocols that obey neither ACL rules nor `nopass`.
     pub(crate) fn nobody_without_rules(&self) -> Principal {
         let principal = self.nobody();
-        let has_rules = self.default_user.get().is_some()
-            && self
-                .node
-                .known_accounts(|accounts, now| accounts.rights(&principal, now).restrictions().is_some());
+        let has_rules = self.configured.get().is_some_and(|configured| {
+            configured.is_default_declared()
+                || self
+                    .node
+                    .known_accounts(|accounts, now| accounts.rights(&principal, now).restrictions().is_some())
+        });
         if has_rules { Principal::STRANGER } else { principal }
     }
 

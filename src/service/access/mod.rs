@@ -2,7 +2,9 @@
 
 mod audit;
 mod authorizer;
+mod configured;
 
 pub(crate) use audit::AuditTrail;
 pub(crate) use authorizer::Authorizer;
-pub(super) use authorizer::DefaultUser;
+pub(super) use configured::ConfiguredUsers;
+pub(crate) use configured::{DeclaredUser, DeclaredUsers};

@@ -49,7 +49,7 @@ impl Accounts {
         let (mut known, mut admins) = self.find_as_admin(caller, &name).await?;
         let mut caller = caller.clone();
         // In Redis, the default user stays beside a new one.
-        if admins == 0 && self.access.default_user.get().is_some() && name.as_str() != "default" {
+        if admins == 0 && self.access.configured.get().is_some() && name.as_str() != "default" {
             read_rules(None, rules)?;
             self.store_default_user().await?;
             if caller.principal == Principal::Anonymous {
@@ -154,8 +154,8 @@ impl Accounts {
         if passwords.is_nopass && name.as_str() == "default" && self.access.open_default_user().is_some() {
             passwords = PasswordRules::default();
         }
-        let password =
-            self.next_password(edit, &passwords, known.and_then(|user| user.password.as_ref())).await?;
+        let stored = known.and_then(|user| user.password.as_ref()).map(PasswordHash::unmarked);
+        let password = self.next_password(edit, &passwords, stored.as_ref()).await?;
         let removes_password = password == Some(PasswordHash::removal());
         if admins == 0 && (permissions != Permissions::ALL || password.is_none()) {
             return Err(invalid(
@@ -209,7 +209,7 @@ impl Accounts {
         match rules.added {
             Some(added) if added.matches(stored, &self.logins).await? => Ok(None),
             Some(added) => {
-                if !edit.is_declared && self.access.default_user.get().is_none() {
+                if !edit.is_declared && self.access.configured.get().is_none() {
                     new_password(added.text.into())?;
                 }
                 added.hash(&self.logins).await.map(Some)
@@ -221,7 +221,7 @@ impl Accounts {
     }
 
     /// Fails unless every shard has a feature level. Each has a copy of the accounts.
-    async fn require_level(&self, needed: Level, subject: &str) -> Result<(), Error> {
+    pub(super) async fn require_level(&self, needed: Level, subject: &str) -> Result<(), Error> {
         let mut level = u32::from(self.node.level().0);
         if self.node.is_sharded() {
             let map = self.shards.map()?;

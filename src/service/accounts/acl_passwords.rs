@@ -66,7 +66,7 @@ impl<'a> PasswordRules<'a> {
 }
 
 impl<'a> Given<'a> {
-    fn parse(rule: &'a [u8]) -> Result<Given<'a>, &'static str> {
+    pub(super) fn parse(rule: &'a [u8]) -> Result<Given<'a>, &'static str> {
         let text = str::from_utf8(&rule[1..]).map_err(|_| "A password must be UTF-8")?;
         let is_digest = matches!(rule[0], b'#' | b'!');
         let is_hex = text.len() == 64 && text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));

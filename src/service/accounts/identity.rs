@@ -140,7 +140,10 @@ impl Accounts {
         }
         let name = name.ok_or(Error::WrongPassword)?;
         let password = Password::unchecked(password);
-        let user = self.check_password(origin, name, password).await?;
+        let user = match self.nopass_user(name).await? {
+            Some(user) => user,
+            None => self.check_password(origin, name, password).await?,
+        };
         Logins::count(&self.logins.succeeded);
         self.audit.note_once(user.name.as_str(), "login", "resp", origin);
         Ok(Principal::Password { user: user.id, epoch: user.epoch })

@@ -60,13 +60,13 @@ impl Accounts {
     /// The rules for clients without a session.
     pub(crate) fn door(&self) -> Door {
         let has_users = self.node.has_users();
-        let accounts = &self.config.accounts;
+        let is_required = self.access.requires_login();
         Door {
-            must_log_in: accounts.required || has_users && self.access.open_default_user().is_none(),
+            must_log_in: is_required || has_users && self.access.open_default_user().is_none(),
             // Where anybody may do everything, anybody may add the first user.
             may_register: !self.logins.awaits_admin.load(Ordering::Relaxed)
                 && !self.logins.awaits_default_user.load(Ordering::Relaxed)
-                && (accounts.open_registration || !accounts.required && !has_users),
+                && (self.config.accounts.open_registration || !is_required && !has_users),
             has_users,
         }
     }
@@ -92,7 +92,7 @@ impl Accounts {
 
     /// Why nobody can log in although everybody has to, if that is so.
     pub(crate) fn lockout(&self) -> Option<&'static str> {
-        (self.config.accounts.required && self.node.level() < Level::ACCOUNTS).then_some(
+        (self.access.requires_login() && self.node.level() < Level::ACCOUNTS).then_some(
             "nobody can log in: auth.enabled needs feature level 3. Upgrade all members with auth.enabled = false, \
              then run `kvorum cluster level raise --data-dir DIR`",
         )
@@ -293,7 +293,7 @@ impl Accounts {
             return Err(Error::Conflict(what.into()));
         }
         let mode = if changes.len() > 1 { Mode::Multi } else { Mode::Each };
-        let commands = changes.into_iter().map(Command::Account).collect();
+        let commands = changes.into_iter().map(|change| Command::Account(self.keep_mark(change))).collect();
         let transaction = Transaction { mode, principal: caller.principal, checks: Vec::new(), commands };
         let context = &Context::new(caller, self.config.request_timeout);
         let reply = self.router.write(context, transaction, Vec::new()).await?;

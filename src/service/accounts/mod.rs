@@ -18,6 +18,7 @@ mod acl;
 mod acl_passwords;
 mod acl_rules;
 mod credentials;
+mod declared;
 mod default_user;
 mod first_admin;
 mod identity;

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 use super::strings::Keys;
-use crate::commands::{Call, Crossing, Protocol, Replies, Requests, Terms, Token, Tokens};
+use crate::commands::{Call, Crossing, Protocol, Replies, Requests, Terms, Token, Tokens, renames};
 use crate::model::Database;
 use crate::raft::Consistency;
 use crate::service::context::{Context, Requester};
@@ -38,6 +38,9 @@ impl Keys {
 
     /// Removes every key of a database. Returns how many there were.
     pub(crate) async fn clear_database(&self, caller: &Requester, database: Database) -> Result<u64, Error> {
+        if renames::is_renamed("flushdb") || renames::is_renamed("flushall") {
+            return Err(Error::Forbidden);
+        }
         if database == Database::DEFAULT {
             return self.clear(caller).await;
         }

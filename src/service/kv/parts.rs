@@ -18,6 +18,7 @@ use crate::service::keys::Keys;
 use crate::service::levels::Levels;
 use crate::service::moves::Moves;
 use crate::service::pubsub::Hub;
+use crate::service::redis_process::RedisProcess;
 use crate::service::routing::Router;
 use crate::service::shards::{Parcels, Shards};
 use crate::service::stats::{Counters, StatsHistory};
@@ -41,6 +42,8 @@ pub struct Kv {
     pub(crate) failover: Arc<Failover>,
     pub(crate) levels: Arc<Levels>,
     pub(crate) shards: Arc<Shards>,
+    /// Present if the node runs as `redis-server`.
+    pub(crate) redis: Option<Arc<dyn RedisProcess>>,
     pub(in crate::service) executor: Arc<Executor>,
     pub(in crate::service) node: Node,
     pub(in crate::service) config: Config,
@@ -106,6 +109,7 @@ impl Kv {
             levels: keys.levels.clone(),
             shards: keys.shards.clone(),
             executor: keys.executor.clone(),
+            redis: None,
             past: keys.past.clone(),
             keys,
             node,
@@ -117,7 +121,7 @@ impl Kv {
 
 /// The path of keys, from the bottom up. The other parts share pieces of it.
 fn keys(node: &Node, config: Config, past: Option<Arc<StatsHistory>>, quorum_timeout: Duration) -> Keys {
-    let access = Arc::new(Authorizer { node: node.clone(), config, default_user: Default::default() });
+    let access = Arc::new(Authorizer { node: node.clone(), config, configured: Default::default() });
     let audit = Arc::new(AuditTrail { access: access.clone(), logins: Arc::default(), past: past.clone() });
     let failover = Arc::new(Failover { node: node.clone(), config, quorum_timeout });
     let levels = Arc::new(Levels { node: node.clone(), config });

@@ -36,9 +36,9 @@ impl Kv {
         self.node.last_swap(database)
     }
 
-    /// The progress and the results of this node's snapshots.
+    /// The progress and the results of this node's snapshots, or of the files of `redis-server`.
     pub(crate) fn saves(&self) -> Saves {
-        self.node.saves()
+        self.redis.as_ref().map_or_else(|| self.node.saves(), |redis| redis.saves())
     }
 
     /// The oldest state that can be rebuilt from this node's files.

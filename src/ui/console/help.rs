@@ -5,6 +5,7 @@ use poem::http::{HeaderValue, header};
 use serde_json::{Value, json};
 
 use super::reply::Reply;
+use crate::commands::renames::is_renamed;
 use crate::commands::{Control, Request, Spec, all};
 use crate::service::Error;
 use crate::ui::context::Context;
@@ -14,7 +15,7 @@ use crate::ui::visit::Visit;
 pub(in crate::ui) fn table(context: &Context, visit: &Visit) -> Result<Response, Error> {
     context.kv()?.knows(&visit.principal)?;
     let row = |spec: &Spec| json!({ "name": title(spec), "syntax": spec.syntax, "summary": spec.summary, "runs": obstacle(spec).is_none() });
-    let rows: Value = all().iter().map(row).collect();
+    let rows: Value = all().iter().filter(|spec| !is_renamed(spec.name)).map(row).collect();
     let response =
         Response::builder().header(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
     Ok(response.body(rows.to_string()))
@@ -40,6 +41,7 @@ pub(super) fn obstacle(spec: &Spec) -> Option<&'static str> {
         Some(Multi | Exec | Discard | Watch | Unwatch) => {
             Some("a transaction needs a Redis connection; EVAL runs several commands atomically")
         }
+        Some(Shutdown) => Some("the dashboard would stop too; use a Redis client"),
         Some(Auth | Hello) => Some("commands run as the user who is logged in to the dashboard"),
         Some(
             ClientCaching | ClientCapa | ClientConsistency | ClientEviction | ClientGetname | ClientGetredir
@@ -71,7 +73,7 @@ pub(super) fn help(request: &Request<'_>) -> Reply {
             || spec.name.split('|').next() == Some(topic.as_str())
             || topic.strip_prefix('@') == Some(spec.group)
     };
-    let specs = all().iter().filter(is_meant).filter(|spec| !spec.is_container());
+    let specs = all().iter().filter(is_meant).filter(|spec| !spec.is_container() && !is_renamed(spec.name));
     let found: Vec<_> = specs.map(|spec| format!("{}\n    {}.", usage(spec), spec.summary)).collect();
     match found.is_empty() {
         true => Reply::error("ERR no such command or group: HELP lists the groups"),

@@ -1,6 +1,6 @@
 //! A line that a person has typed.
 
-use crate::commands::{Requests, split_words};
+use crate::commands::{Requests, renames, split_words};
 
 /// Longest line: 1 MiB.
 const MAX_LINE_BYTES: usize = 1 << 20;
@@ -44,6 +44,7 @@ pub(super) fn redacted(line: &[u8]) -> Option<String> {
         }
     };
     let (name, (_, rest)) = (words.first()?, words.split_last()?);
+    let name = renames::original(name.as_bytes()).unwrap_or(name);
     let (_, markers) = PASSWORDS.iter().find(|(command, _)| name.eq_ignore_ascii_case(command))?;
     let at = rest.iter().position(|word| markers.iter().any(|marker| word.eq_ignore_ascii_case(marker)))?;
     Some(format!("{} (redacted)", rest[..=at].join(" ")))

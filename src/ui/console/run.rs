@@ -4,7 +4,7 @@ use bytes::Bytes;
 
 use super::help::{BLOCKS, help, obstacle, title, usage};
 use super::reply::Reply;
-use crate::commands::{Control, Failure, Request, Requests, Spec, advice, find, named};
+use crate::commands::{Control, Failure, Request, Requests, Spec, advice, find, named, renames};
 use crate::model::Database;
 use crate::service::{Consistency, Kv};
 use crate::ui::context::Context;
@@ -37,6 +37,12 @@ pub(super) struct Console<'a> {
 impl Console<'_> {
     /// Runs the only request.
     pub(super) async fn run(&mut self, kv: &Kv, requests: &Requests) -> Outcome {
+        let requests = &match renames::resolve(requests.clone()) {
+            Ok(resolved) => resolved,
+            Err(_) => {
+                return Outcome::Reply(unknown(&requests.iter().next().expect("a line has one request")));
+            }
+        };
         let request = requests.iter().next().expect("a line has one request");
         let spec = match runnable(&request) {
             Ok(spec) => spec,
@@ -110,10 +116,7 @@ fn runnable(request: &Request<'_>) -> Result<&'static Spec, Reply> {
         return Err(help(request));
     }
     if named(request.word(0)).is_none() {
-        // Unlike Redis, this does not repeat the arguments, which may hold a password.
-        let reply = Reply::error(&format!("ERR unknown command '{}'", excerpt(request.word(0), NAME_BYTES)));
-        let note = advice(request.word(0), None).unwrap_or("HELP lists the commands.");
-        return Err(noted(reply, note.to_owned()));
+        return Err(unknown(request));
     }
     let spec = find(request).map_err(|failure| Reply::error(failure.text()))?;
     let takes = spec.takes(request.len());
@@ -128,4 +131,11 @@ fn runnable(request: &Request<'_>) -> Result<&'static Spec, Reply> {
         return Err(noted(Reply::error(Failure::arity(spec.name).text()), note));
     }
     Ok(spec)
+}
+
+/// Unlike Redis, this does not repeat the arguments, which may hold a password.
+fn unknown(request: &Request<'_>) -> Reply {
+    let reply = Reply::error(&format!("ERR unknown command '{}'", excerpt(request.word(0), NAME_BYTES)));
+    let note = advice(request.word(0), None).unwrap_or("HELP lists the commands.");
+    Reply { note: Some(note.to_owned()), ..reply }
 }

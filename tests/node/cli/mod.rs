@@ -7,7 +7,7 @@ mod bench;
 mod commands;
 mod databases;
 mod evict;
-mod import;
+pub(crate) mod import;
 mod local_administration;
 mod maintenance;
 mod many;

@@ -12,13 +12,13 @@ use crate::harness::reply::encode;
 use crate::harness::require::skip;
 use crate::harness::{Node, program, wait_for_value};
 
-fn write_commands(server: &Server, lines: &[impl AsRef<str>]) {
+pub(super) fn write_commands(server: &Server, lines: &[impl AsRef<str>]) {
     let mut bytes = Vec::new();
     lines.iter().for_each(|line| encode(&line.as_ref().split(' ').collect::<Vec<_>>(), &mut bytes));
     fs::write(server.path("appendonly.aof"), bytes).unwrap();
 }
 
-/// Goal: the files that Redis would load are there at the first PONG. They stay unchanged, and are not loaded again.
+/// Goal: the files that Redis would load are there at the first PONG. A restart does not load them again.
 #[test]
 fn old_files_are_loaded_once() {
     let Some(real) = Redis::find("8") else { return skip("no Redis 8") };
@@ -83,6 +83,23 @@ fn a_load_is_whole_or_repeated() {
         });
         server.start(&["--appendonly yes"]).check(&[("DBSIZE", "3000")]);
         assert!(!server.path("kvorum/seed.tmp").exists());
+    }
+}
+
+/// Goal: the start names the keys that it cannot hold, and on request loads the others. No part of such a key stays.
+#[test]
+fn unsupported_keys_can_be_skipped() {
+    let Some(real) = Redis::find("8") else { return skip("no Redis 8") };
+    for flag in ["--appendonly no", "--appendonly yes"] {
+        let mut server = Server::new();
+        server.with_real(&real, flag, |link| {
+            link.pipeline(&["SET good 1", "SET  empty", &format!("SET {} long", "k".repeat(5_000))]);
+            link.eval("for _, n in ipairs{2e5, 2e5, 2e5, 17e6, 1} do redis.call('RPUSH', 'list', string.rep('x', n)) end", "0");
+        });
+        server.exits(&[flag], 74, "KVORUM_SKIP_UNSUPPORTED_KEYS=yes");
+        server.set("KVORUM_SKIP_UNSUPPORTED_KEYS", "yes");
+        server.start(&[flag]).check(&[("KEYS *", "[good]")]);
+        server.assert_logged("count=3");
     }
 }
 

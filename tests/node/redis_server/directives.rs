@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
+use std::os::unix::net::UnixDatagram;
 
 use rustix::process::{Pid, Signal, kill_process};
 
@@ -11,7 +12,7 @@ use crate::harness::link::Link;
 use crate::harness::ports::free_port;
 use crate::harness::redis::Redis;
 use crate::harness::require::skip;
-use crate::harness::{Node, eventually, program};
+use crate::harness::{Node, PATIENCE, eventually, program};
 
 const READY: &str = "Ready to accept connections";
 
@@ -36,7 +37,7 @@ fn directives_apply_at_every_start() {
     let get = "CONFIG GET appendfsync maxmemory* notify* slowlog-max-len";
     server.start(&flags).check(&[(get, "[appendfsync always maxmemory 64000000 maxmemory-policy allkeys-lfu notify-keyspace-events AK slowlog-max-len 7]")]);
     assert!(
-        server.log().contains("hz, save") && server.log().matches(" listens").count() == 1,
+        server.log().contains("\"hz\"") && server.log().matches(" listens").count() == 1,
         "{}",
         server.log()
     );
@@ -51,9 +52,19 @@ fn no_restriction_is_ignored() {
     let mut server = Server::new();
     fs::write(server.path("loop.conf"), "include loop.conf").unwrap();
     fs::write(server.path("quote.conf"), "\nrequirepass \"secret").unwrap();
+    fs::write(server.path("users.acl"), "user a on\n\nuser b on >secret (+get ~a)").unwrap();
     for (line, text) in [
-        ("--user default on >secret", "KVORUM_USERS_DIR"),
-        ("--rename-command FLUSHALL secret", "ACL SETUSER"),
+        ("--user app on secret", "rule 2"),
+        ("--user app on >secret ~a*b", "rule 3"),
+        ("--user app on --user APP off", "earlier line"),
+        ("--user app on --aclfile users.acl", "either"),
+        ("--aclfile users.acl", "users.acl:3"),
+        ("--aclfile quote.conf", "line 2"),
+        ("--aclfile missing", "cannot read"),
+        ("--rename-command FLUSHAL secret", "no such command"),
+        ("--rename-command FLUSHALL get", "another command"),
+        ("--rename-command FLUSHALL", "new name"),
+        ("--supervised upstart", "systemd"),
         ("--cluster-enabled yes", "KVORUM_RESP__CLUSTER_MODE"),
         ("--requirepas secret", "unknown directive"),
         ("--requirepass=secret", "a space"),
@@ -61,7 +72,7 @@ fn no_restriction_is_ignored() {
         ("--requirepass --appendonly yes", "one value"),
         ("--hz --requirepass secret", "next flag"),
         ("--maxmemory 1GiB", "memory value"),
-        ("--databases 17", "16 databases"),
+        ("--databases 0", "out of range"),
         ("--dir missing", "`dir`"),
         ("--port 0", "nowhere"),
         ("--unixsocketperm 888", "octal"),
@@ -149,4 +160,34 @@ fn a_daemon_has_a_log_and_a_pid_file() {
     kill_process(Pid::from_raw(read("pid").trim().parse().unwrap()).unwrap(), Signal::TERM).unwrap();
     eventually("the end", || (!server.path("pid").exists()).then_some(()));
     assert_eq!(reply, "PONG");
+}
+
+/// Goal: systemd and test fixtures learn of the start as they do from Redis, and a supervised server is no daemon.
+#[test]
+fn readiness_is_announced() {
+    let mut server = Server::new();
+    let systemd = UnixDatagram::bind(server.path("notify")).unwrap();
+    systemd.set_read_timeout(Some(PATIENCE)).unwrap();
+    server.set("NOTIFY_SOCKET", server.path("notify").display());
+    server.spawn(&["--supervised systemd", "--daemonize yes", "--loglevel warning"]);
+    let mut message = [0; 100];
+    let length = systemd.recv(&mut message).unwrap();
+    assert!(message[..length].ends_with(b"\nREADY=1\n"));
+    server.connect().check(&[("INCR n", "1")]);
+    let line = fs::read_to_string(server.path("out")).unwrap();
+    assert!(line.starts_with(&format!("{}:M ", server.pid().as_raw_nonzero())), "{line}");
+    assert!(line.ends_with(&format!(" * {READY} tcp\n")), "{line}");
+}
+
+/// Goal: a setting that a user may count on in vain starts the server with a warning.
+#[test]
+fn surprises_are_warnings() {
+    let mut server = Server::new();
+    server.set("REDIS_PASSWORD", "secret");
+    server.start(&["--databases 32", "--syslog-enabled yes", "--save 60"]).check(&[("SELECT 16", "-ERR")]);
+    for text in ["16 databases", "nothing goes to syslog", "pairs of seconds", "REDIS_PASSWORD is set"] {
+        server.assert_logged(text);
+    }
+    server.start(&["--user default on >secret ~* +@all"]);
+    assert!(!server.log().contains("REDIS_PASSWORD"));
 }

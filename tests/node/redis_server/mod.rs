@@ -1,6 +1,11 @@
 //! The program under the name `redis-server`.
 
 mod access;
+mod commands;
 mod data;
 mod directives;
+mod dumps;
+mod reload;
 pub(crate) mod server;
+mod temporary;
+mod users;

@@ -3,13 +3,15 @@
 use std::fs;
 use std::net::{SocketAddr, TcpStream};
 use std::os::unix::process::CommandExt;
-use std::path::PathBuf;
-use std::process::Child;
+use std::path::{Path, PathBuf};
+use std::process::{Child, ExitStatus};
 
+use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
 use crate::harness::link::Link;
 use crate::harness::ports::free_port;
+use crate::harness::redis::Redis;
 use crate::harness::{eventually, program, wait};
 
 pub(crate) struct Server {
@@ -50,6 +52,7 @@ impl Server {
         command
             .envs(self.variables.clone())
             .current_dir(&self.directory)
+            .stdout(fs::File::create(self.path("out")).unwrap())
             .stderr(fs::File::create(self.path("log")).unwrap());
         self.child.insert(command.spawn().unwrap())
     }
@@ -80,6 +83,51 @@ impl Server {
             "{arguments:?}: {ended}: {}",
             self.log()
         );
+    }
+
+    pub(super) fn pid(&self) -> Pid {
+        Pid::from_child(self.child.as_ref().unwrap())
+    }
+
+    /// Waits until the process ends by itself.
+    pub(super) fn wait(&mut self) -> ExitStatus {
+        wait(&mut self.child.take().unwrap())
+    }
+
+    pub(super) fn terminate(&mut self) -> ExitStatus {
+        kill_process(self.pid(), Signal::TERM).unwrap();
+        self.wait()
+    }
+
+    #[track_caller]
+    pub(super) fn stop(&mut self) {
+        assert!(self.terminate().success(), "{}", self.log());
+    }
+
+    #[track_caller]
+    pub(super) fn assert_logged(&self, text: &str) {
+        assert!(self.log().contains(text), "no {text:?} in {}", self.log());
+    }
+
+    /// Runs a real server in the directory, and stops it cleanly.
+    pub(super) fn with_real<T>(&self, program: &Path, flag: &str, work: impl FnOnce(&mut Link) -> T) -> T {
+        let options = Vec::from_iter(flag.split(' '));
+        let redis = Redis::start_with(program, &self.path(""), &options);
+        let mut link = redis.connect();
+        eventually("the load", || (link.call("PING") == "PONG").then_some(()));
+        let result = work(&mut link);
+        link.begin(&["SHUTDOWN SAVE"]);
+        assert_eq!(link.rest(), b"");
+        result
+    }
+
+    /// The names in a subdirectory, sorted.
+    pub(super) fn names(&self, directory: &str) -> Vec<String> {
+        let entries = fs::read_dir(self.path(directory)).unwrap();
+        let mut names =
+            Vec::from_iter(entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()));
+        names.sort();
+        names
     }
 
     pub(super) fn kill(&mut self) {

@@ -9,8 +9,11 @@ use crate::service::{AclUser, Error, Kv};
 /// Users that one read returns.
 const PAGE: usize = 1_000;
 
-/// The reply to ACL LOAD.
-pub(crate) const NO_FILE: Failure =
+const NOT_SAVED: Failure = Failure::of(
+    "ERR a user of the configuration has changed, and the next start undoes that. Kvorum does not write the file: edit it",
+);
+
+const NO_FILE: Failure =
     Failure::of("ERR there is no ACL file: users are stored in the Raft log, and ACL SETUSER changes them");
 
 pub(crate) async fn set(
@@ -40,6 +43,21 @@ pub(crate) async fn remove(
     }
     output.count(Box::pin(session.shared.gate.kv()?.accounts.remove_users(&session.caller(), &names)).await?);
     Ok(())
+}
+
+pub(crate) async fn load(session: &Session, output: &mut Output) -> Result<(), Failure> {
+    let kv = session.shared.gate.kv()?;
+    let users = kv.redis.as_ref().and_then(|redis| redis.read_users()).ok_or(NO_FILE)??;
+    kv.audit.as_admin(&session.caller(), "user-load", "", kv.accounts.store_declared_users(users)).await?;
+    ok(output)
+}
+
+pub(crate) async fn save(session: &Session, output: &mut Output) -> Result<(), Failure> {
+    if session.shared.gate.kv()?.accounts.differs_from_declared_users().await? {
+        Err(NOT_SAVED)
+    } else {
+        ok(output)
+    }
 }
 
 pub(crate) async fn dry_run(
@@ -104,7 +122,8 @@ pub(crate) async fn list(session: &Session, output: &mut Output) -> Result<(), F
     output.array(users.len());
     for (name, permissions) in users {
         let user = AclUser::from(&permissions);
-        let mut words = vec![format!("user {name} {}", flags(session, &name, &user)?.join(" ")).into_bytes()];
+        let mut words =
+            vec![format!("user {name} {}", flags(session, &name, &user).await?.join(" ")).into_bytes()];
         words.extend(user.key_rules());
         let channels = user.channel_rules();
         if channels != [b"&*"] {
@@ -129,7 +148,7 @@ pub(crate) async fn get(
         return Ok(());
     };
     let user = AclUser::from(&permissions);
-    let flags = flags(session, &wanted, &user)?;
+    let flags = flags(session, &wanted, &user).await?;
     output.map(6);
     output.bulk(b"flags");
     output.set(flags.len());
@@ -147,10 +166,13 @@ pub(crate) async fn get(
     Ok(())
 }
 
-fn flags(session: &Session, name: &str, user: &AclUser) -> Result<&'static [&'static str], Failure> {
-    Ok(match (session.shared.gate.kv()?.door().must_log_in || name != DEFAULT_USER, user.is_on) {
-        (false, _) => &["on", "nopass"],
-        (true, true) => &["on"],
-        (true, false) => &["off"],
+async fn flags(session: &Session, name: &str, user: &AclUser) -> Result<&'static [&'static str], Failure> {
+    let kv = session.shared.gate.kv()?;
+    let is_open =
+        name == DEFAULT_USER && !kv.door().must_log_in || kv.accounts.nopass_user(name).await?.is_some();
+    Ok(match (is_open, user.is_on) {
+        (true, _) => &["on", "nopass"],
+        (false, true) => &["on"],
+        (false, false) => &["off"],
     })
 }

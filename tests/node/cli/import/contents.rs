@@ -75,7 +75,7 @@ pub(super) fn succeed(link: &mut Link, lines: &[&str]) {
 }
 
 /// Writes each type in its small and its large encoding. The large ones take several pieces.
-pub(super) fn fill(link: &mut Link, has_field_ttls: bool) {
+pub(crate) fn fill(link: &mut Link, has_field_ttls: bool) {
     let long = |n: usize| format!("{n:0200}");
     let numbers = "0 12 127 128 -1 -4096 4095 32767 -32768 8388607 2147483647 -9223372036854775808";
     succeed(
@@ -127,7 +127,7 @@ pub(super) fn fill(link: &mut Link, has_field_ttls: bool) {
 }
 
 /// Each key with its deadline and its value, read with ordinary commands. Names and values have no spaces.
-pub(super) fn contents(link: &mut Link) -> BTreeMap<String, String> {
+pub(crate) fn contents(link: &mut Link) -> BTreeMap<String, String> {
     let items = |reply: String| {
         reply.replace(['[', ']'], "").split_whitespace().map(String::from).collect::<Vec<_>>()
     };

@@ -2,7 +2,7 @@
 
 mod boundaries;
 mod commands;
-mod contents;
+pub(crate) mod contents;
 mod copies;
 mod files;
 mod follow;

@@ -1,0 +1,183 @@
+//! [`Process`]: follows the directives of a running `redis-server`: its save points, CONFIG SET, and its stop.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
+use tokio::sync::Notify;
+
+use super::ready::notify;
+use crate::clock::ticks;
+use crate::config::{self, RedisServer, RedisValues, SavePoint, closes_default_user, read_acl_file};
+use crate::disk::Real;
+use crate::raft::Saves;
+use crate::redis_files::Saver;
+use crate::service::{DeclaredUsers, Error, RedisFile, RedisProcess, Shutdown};
+use crate::telemetry;
+
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Bounds the age of the append-only files that a backup job copies, or that a kill leaves.
+const REWRITE_POINT: SavePoint = SavePoint { after: Duration::from_secs(3_600), changes: 1 };
+
+const OPEN_HTTP: &str = "protected mode needs a password while other machines can reach `http.listen`";
+
+pub(crate) struct Process {
+    server: RedisServer,
+    saver: Arc<Saver>,
+    values: Mutex<RedisValues>,
+    shutdown: Mutex<Option<Shutdown>>,
+    shutdown_requested: Notify,
+}
+
+impl Process {
+    pub(crate) fn new(server: RedisServer, saver: Arc<Saver>) -> Arc<Process> {
+        let values = Mutex::new(server.values.clone());
+        Arc::new(Process {
+            server,
+            saver,
+            values,
+            shutdown: Mutex::default(),
+            shutdown_requested: Notify::new(),
+        })
+    }
+
+    pub(crate) async fn follow_save_points(self: Arc<Process>, stopped: impl Future<Output = ()>) {
+        let mut stopped = std::pin::pin!(stopped);
+        let mut ticks = ticks(CHECK_INTERVAL);
+        loop {
+            tokio::select! {
+                () = &mut stopped => return,
+                _ = ticks.tick() => {}
+            }
+            let points = self.values.lock().save_points();
+            if self.saver.is_due(RedisFile::Dump, &points) {
+                drop(self.save(RedisFile::Dump));
+            }
+            let rewrites = self.values.lock().rewrites_automatically();
+            if rewrites && self.saver.is_due(RedisFile::AppendOnly, &[REWRITE_POINT]) {
+                drop(self.save(RedisFile::AppendOnly));
+            }
+        }
+    }
+
+    /// Waits for SHUTDOWN.
+    pub(crate) async fn shutdown_requested(&self) {
+        self.shutdown_requested.notified().await;
+    }
+
+    /// Waits for `drain`, which ends all clients, and then writes the files that Redis would leave.
+    pub(crate) async fn save_after(
+        &self,
+        signal: &str,
+        drain: impl Future<Output = ()>,
+    ) -> Result<(), String> {
+        notify(&self.server, "STOPPING=1\n");
+        let requested = *self.shutdown.lock();
+        let options = requested
+            .unwrap_or_else(|| Shutdown { saves: self.values.lock().saves_on(signal), is_forced: false });
+        let files = self.files_of_stop(options);
+        if files.is_empty() {
+            drain.await;
+            self.saver.cancel();
+            return Ok(());
+        }
+        // Members that stop together may have no quorum after the drain, so the proof at its start counts too.
+        let (early, ()) = tokio::join!(self.saver.catch_up(), drain);
+        self.saver.cancel();
+        match (early, self.saver.catch_up().await) {
+            (_, Ok(())) => {}
+            (Ok(()), Err(_)) => tracing::warn!(
+                "the quorum ended during the stop: the files of Redis may lack writes of that time"
+            ),
+            (Err(_), Err(error)) => {
+                tracing::warn!(%error, "the files of Redis stay as they are");
+                return Ok(());
+            }
+        }
+        match self.saver.save_last(&files, self.is_append_only()).await {
+            Err(error) if options.is_forced => tracing::warn!(error, "the files of Redis stay as they are"),
+            saved => saved?,
+        }
+        Ok(())
+    }
+
+    /// The one that Redis would load comes first.
+    fn files_of_stop(&self, options: Shutdown) -> Vec<RedisFile> {
+        let values = self.values.lock();
+        let saves = options.saves.unwrap_or(!values.save_points().is_empty());
+        [values.is_append_only().then_some(RedisFile::AppendOnly), saves.then_some(RedisFile::Dump)]
+            .into_iter()
+            .flatten()
+            .collect()
+    }
+}
+
+impl RedisProcess for Process {
+    fn save(&self, file: RedisFile) -> BoxFuture<'static, Result<(), Error>> {
+        let save = self.saver.save(file, self.is_append_only());
+        async { save.await.map_err(|reason| Error::Conflict(reason.into())) }.boxed()
+    }
+
+    fn saves(&self) -> Saves {
+        self.saver.saves()
+    }
+
+    fn unsaved_changes(&self) -> u64 {
+        self.saver.unsaved_changes(RedisFile::Dump)
+    }
+
+    fn is_append_only(&self) -> bool {
+        self.values.lock().is_append_only()
+    }
+
+    fn shut_down(&self, options: Shutdown) -> BoxFuture<'_, Result<(), Error>> {
+        Box::pin(async move {
+            // As in Redis, a failure keeps the server running. The stop saves again only after further writes.
+            for file in self.files_of_stop(options) {
+                self.save(file).await.or_else(|error| if options.is_forced { Ok(()) } else { Err(error) })?;
+            }
+            *self.shutdown.lock() = Some(options);
+            self.shutdown_requested.notify_one();
+            Ok(())
+        })
+    }
+
+    fn directives(&self) -> Vec<(String, String)> {
+        self.values.lock().all()
+    }
+
+    fn check_directive(&self, name: &str, value: &str) -> Option<Result<(), &'static str>> {
+        if name == "requirepass" && value.is_empty() && self.server.needs_password {
+            return Some(Err(OPEN_HTTP));
+        }
+        self.values.lock().check(name, value)
+    }
+
+    fn set_directive(&self, name: &str, value: &str) {
+        let was_append_only = self.is_append_only();
+        self.values.lock().set(name, value);
+        if self.is_append_only() && !was_append_only {
+            drop(self.save(RedisFile::AppendOnly));
+        }
+        if name == "loglevel"
+            && let Some(Err(error)) = self.values.lock().log_level().map(telemetry::set_level)
+        {
+            tracing::warn!(error, "the log level is unchanged");
+        }
+    }
+
+    fn read_users(&self) -> Option<Result<DeclaredUsers, Error>> {
+        let is_only_guard = self.server.needs_password && self.server.password.is_none();
+        let users = match read_acl_file(self.server.acl_file.as_ref()?, &Real) {
+            Ok(users) if is_only_guard && !closes_default_user(&users) => Err(OPEN_HTTP.to_owned()),
+            Err(config::Error::Unreadable { path, source }) => {
+                Err(format!("cannot read {}: {source}", path.display()))
+            }
+            read => read.map_err(|error| error.to_string()),
+        };
+        Some(users.map_err(Error::InvalidArgument))
+    }
+}

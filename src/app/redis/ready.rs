@@ -1,0 +1,38 @@
+//! Tells test fixtures and systemd that the server is ready, in the ways of Redis.
+
+use std::ffi::OsStr;
+use std::io::{self, Write};
+use std::os::unix::net::{SocketAddr, UnixDatagram};
+
+use chrono::DateTime;
+
+use crate::clock::{Clock, SystemClock};
+use crate::config::RedisServer;
+
+pub(crate) fn announce_ready(server: &RedisServer) {
+    tracing::info!("Ready to accept connections");
+    let now = DateTime::from_timestamp_millis(SystemClock.wall().0 as i64).unwrap_or_default();
+    let time = now.format("%d %b %Y %H:%M:%S%.3f");
+    let listener = if server.endpoints.is_empty() { "unix" } else { "tcp" };
+    // Standard output may be closed.
+    _ = writeln!(io::stdout(), "{}:M {time} * Ready to accept connections {listener}", std::process::id());
+    notify(server, "STATUS=Ready to accept connections\nREADY=1\n");
+}
+
+/// Sends a message of `sd_notify`, if the server is supervised.
+pub(super) fn notify(server: &RedisServer, message: &str) {
+    let Some(name) = &server.notify_socket else { return };
+    let send = || UnixDatagram::unbound()?.send_to_addr(message.as_bytes(), &address(name)?);
+    if let Err(error) = send() {
+        tracing::warn!(%error, "cannot notify systemd at NOTIFY_SOCKET");
+    }
+}
+
+fn address(name: &OsStr) -> io::Result<SocketAddr> {
+    #[cfg(target_os = "linux")]
+    if let Some(name) = name.as_encoded_bytes().strip_prefix(b"@") {
+        use std::os::linux::net::SocketAddrExt;
+        return SocketAddr::from_abstract_name(name);
+    }
+    SocketAddr::from_pathname(name)
+}

@@ -1,0 +1,80 @@
+//! The orderly end of a node: its clients, the files of `redis-server`, and then the node itself.
+
+use std::io;
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::error::Error;
+use super::open::Opened;
+use crate::config::Config;
+use crate::disk::SocketName;
+use crate::history::History;
+use crate::service::Gate;
+use crate::shutdown::Tasks;
+use crate::telemetry::otlp::Exporter;
+
+/// Time that a shutdown keeps for closing the log.
+const CLOSING: Duration = Duration::from_secs(2);
+
+/// How long a stop waits for a receiver of telemetry.
+const LAST_TELEMETRY: Duration = Duration::from_millis(500);
+
+/// How long a node of a removed shard stays a member after its clients have left. Such nodes stop together, and the last
+/// one needs a quorum until its own clients have left.
+const REMOVED_SHARD_DELAY: Duration = Duration::from_secs(3);
+
+/// The parts that close with the node.
+pub(super) struct Resources {
+    pub(super) history: History,
+    pub(super) socket: Option<SocketName>,
+    pub(super) exporter: Option<Exporter>,
+}
+
+pub(super) async fn stop(
+    opened: &Opened,
+    signal: &str,
+    tasks: &Tasks,
+    gate: &Gate,
+    resources: Resources,
+) -> Result<(), Error> {
+    let Resources { history, socket, exporter } = resources;
+    let config = &opened.setup.config;
+    let mut deadline = Instant::now() + config.shutdown.deadline;
+    let drain = drain(config, tasks, gate, deadline - CLOSING.min(config.shutdown.deadline / 2));
+    let mut saved = Ok(());
+    if let Some(redis) = &opened.redis {
+        // As in Redis, the last save takes as long as it needs.
+        saved = redis.save_after(signal, drain).await;
+        deadline = deadline.max(Instant::now() + CLOSING);
+    } else {
+        drain.await;
+    }
+    if let Some(exporter) = exporter {
+        // The exporter's last report needs the node.
+        let _ = tokio::task::spawn_blocking(move || exporter.stop(LAST_TELEMETRY)).await;
+    }
+    // Remove the socket while the directory is locked: afterwards another process may own it.
+    drop(socket);
+    tokio::time::timeout_at(deadline, opened.node.clone().close()).await.map_err(|_| Error::Deadline)??;
+    // The history is not worth a late end.
+    let _ = tokio::time::timeout_at(deadline, tokio::task::spawn_blocking(move || history.close())).await;
+    saved.map_err(|reason| {
+        io::Error::other(format!("{reason}. The store is whole, but Redis would load older data"))
+    })?;
+    tracing::info!("stopped");
+    Ok(())
+}
+
+async fn drain(config: &Config, tasks: &Tasks, gate: &Gate, deadline: Instant) {
+    tokio::time::sleep(config.shutdown.drain).await;
+    if !tasks.stop(deadline).await {
+        tracing::warn!("some requests did not finish in time and were aborted");
+    }
+    if let Ok(kv) = gate.kv() {
+        kv.blocked.report_pops().await;
+        if kv.shards.is_removed_shard() {
+            tokio::time::sleep_until(deadline.min(Instant::now() + REMOVED_SHARD_DELAY)).await;
+        }
+    }
+}

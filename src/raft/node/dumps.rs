@@ -1,0 +1,37 @@
+//! Reads of the whole store for files outside the data directory.
+
+use std::io;
+
+use super::handle::Node;
+use crate::raft::snapshot::{DataVersion, LiveContents};
+
+impl Node {
+    /// Takes the lock of the store.
+    pub(crate) fn data_version(&self) -> DataVersion {
+        DataVersion::of(&self.group.replica.read())
+    }
+
+    /// Runs blocking work on the state that this node has applied. Snapshots wait meanwhile.
+    pub(crate) async fn read_live<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(LiveContents<'_>) -> io::Result<T> + Send + 'static,
+    ) -> io::Result<T> {
+        self.group.snapshots.read_live(&self.group.replica, work).await.map_err(io::Error::other)?
+    }
+
+    /// Prepares the last dump of a node that is about to close: no snapshot delays it. A node without peers also stops
+    /// its own entries, because the expiry of a hash field would look like a write after the dump.
+    pub(crate) fn prepare_last_dump(&self) {
+        self.group.snapshots.stop();
+        if self.peer_addresses().len() == 1 {
+            self.group.batcher.close();
+        }
+    }
+
+    /// The free space that other files must leave: for the log, and for the snapshot that shortens it. Blocks.
+    pub(crate) fn needed_disk_bytes(&self) -> u64 {
+        let store_bytes = self.group.replica.read().bytes();
+        let reserved_bytes = self.host.ballast.bytes().unwrap_or(0);
+        self.host.wal.needed_bytes() + (store_bytes + store_bytes / 4).saturating_sub(reserved_bytes)
+    }
+}

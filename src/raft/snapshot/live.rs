@@ -1,0 +1,129 @@
+//! [`LiveContents`]: the keys and libraries of a running store at one moment, without a snapshot file.
+
+use std::io;
+use std::sync::Arc;
+
+use bytes::{Bytes, BytesMut};
+use parking_lot::RwLock;
+use serde::{Deserialize, Serialize};
+
+use super::contents::Content;
+use super::cut::{Cut, DRAIN_CHUNKS};
+use super::pace::Pace;
+use crate::model::Database;
+use crate::store::{Collection, CutActive, Entry, RecordRef, Registry, Side, Store, Value, Walk};
+
+/// The size of the buffer that the copies of keys and strings share.
+const BUFFER_BYTES: usize = 128 << 10;
+
+type Visit<'a> = &'a mut dyn FnMut(Content<'_>) -> io::Result<()>;
+
+/// Changes with every write of a key or a library.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct DataVersion {
+    revision: u64,
+    /// The hash of the libraries, which take no revisions.
+    libraries: u64,
+}
+
+impl DataVersion {
+    pub(crate) fn of(store: &Store) -> DataVersion {
+        DataVersion { revision: store.revision(), libraries: store.registry().libraries().hash() }
+    }
+
+    pub(crate) fn changes_since(self, earlier: DataVersion) -> u64 {
+        self.revision.abs_diff(earlier.revision) + u64::from(self.libraries != earlier.libraries)
+    }
+}
+
+pub(crate) struct LiveContents<'a> {
+    pub(crate) version: DataVersion,
+    pub(crate) has_field_deadlines: bool,
+    registry: Arc<Registry>,
+    cut: Cut<'a>,
+}
+
+impl<'a> LiveContents<'a> {
+    /// Call this between two entries.
+    pub(crate) fn begin(
+        store: &'a RwLock<Store>,
+        side_buffer_bytes: usize,
+    ) -> Result<LiveContents<'a>, CutActive> {
+        let mut locked = store.write();
+        locked.begin_cut(side_buffer_bytes)?;
+        Ok(LiveContents {
+            version: DataVersion::of(&locked),
+            has_field_deadlines: locked.has_field_deadlines(),
+            registry: Arc::clone(locked.registry()),
+            cut: Cut::new(store),
+        })
+    }
+
+    pub(crate) fn has_libraries(&self) -> bool {
+        self.registry.libraries().iter().len() > 0
+    }
+
+    /// Visits each library, and each key of this shard. `visit` runs without the lock of the store. Blocks.
+    pub(crate) fn read(mut self, visit: Visit<'_>) -> io::Result<()> {
+        self.registry.libraries().iter().try_for_each(|library| visit(Content::Library(&library.source)))?;
+        let mut chunk = Chunk {
+            registry: self.registry,
+            buffer: BytesMut::with_capacity(BUFFER_BYTES),
+            entries: Vec::new(),
+        };
+        for number in 1_u64.. {
+            let walk =
+                self.cut.walk(&mut Pace::full(), &mut |record, collection| chunk.push(record, collection));
+            let is_done = walk.map_err(io::Error::other)? == Walk::Done;
+            chunk.drain(visit)?;
+            if is_done || number.is_multiple_of(DRAIN_CHUNKS) {
+                chunk.pass(&self.cut.side().map_err(io::Error::other)?, visit)?;
+            }
+            if is_done {
+                break;
+            }
+        }
+        chunk.pass(&self.cut.end().map_err(io::Error::other)?, visit)
+    }
+}
+
+/// Entries that were copied out of the store.
+struct Chunk {
+    registry: Arc<Registry>,
+    buffer: BytesMut,
+    entries: Vec<(Database, Bytes, Entry)>,
+}
+
+impl Chunk {
+    fn push(&mut self, record: RecordRef<'_>, collection: Option<Collection>) {
+        let (database, _) = Database::locate(record.slot).expect("the store has valid slots");
+        if self.registry.shard().is_none_or(|shard| shard.owns(database, record.key)) {
+            let key = self.copy(record.key);
+            let value = collection.map_or_else(|| Value::String(self.copy(record.value)), Value::Collection);
+            self.entries.push((database, key, Entry { value, deadline: record.deadline }));
+        }
+    }
+
+    fn copy(&mut self, bytes: &[u8]) -> Bytes {
+        self.buffer.extend_from_slice(bytes);
+        self.buffer.split().freeze()
+    }
+
+    fn drain(&mut self, visit: Visit<'_>) -> io::Result<()> {
+        self.entries
+            .drain(..)
+            .try_for_each(|(database, key, entry)| visit(Content::Entry(database, &key, entry)))
+    }
+
+    /// Visits the entries that writes have displaced.
+    fn pass(&mut self, side: &Side, visit: Visit<'_>) -> io::Result<()> {
+        let mut result = Ok(());
+        side.visit_all(&mut |record, collection| {
+            if result.is_ok() {
+                self.push(record, collection);
+                result = self.drain(visit);
+            }
+        });
+        result
+    }
+}

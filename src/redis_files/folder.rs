@@ -1,0 +1,183 @@
+//! [`Folder`]: finds the files of Redis, and the names for those that are moved aside.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::record::{Fingerprint, Record, file_name};
+use crate::config::{RedisPaths, RedisServer};
+use crate::disk::{Disk, Real, is_same_device, parent};
+use crate::import::{self, Unsupported};
+use crate::rdb::Dialect;
+use crate::service::RedisFile;
+
+/// A server names itself within this many bytes.
+const START_BYTES: usize = 1_024;
+
+/// The directory of Redis, as the directives of this start describe it.
+#[derive(Clone)]
+pub(crate) struct Folder {
+    pub(super) paths: RedisPaths,
+    pub(super) data_dir: PathBuf,
+    pub(super) is_append_only: bool,
+    pub(crate) unsupported: Unsupported,
+    /// For a volume on which no file names a server.
+    pub(super) default_dialect: Dialect,
+    /// The address of this server for `kvorum import`.
+    url: String,
+}
+
+impl Folder {
+    pub(crate) fn new(server: &RedisServer, data_dir: &Path) -> Folder {
+        Folder {
+            paths: server.paths.clone(),
+            data_dir: data_dir.to_owned(),
+            is_append_only: server.values.is_append_only(),
+            unsupported: if server.skips_unsupported_keys { Unsupported::Skip } else { Unsupported::Fail },
+            default_dialect: if server.is_valkey { Dialect::Valkey7 } else { Dialect::Redis7 },
+            url: server.url(),
+        }
+    }
+
+    /// The kind that Redis would load, and then the other.
+    pub(super) fn kinds(&self) -> [RedisFile; 2] {
+        if self.is_append_only {
+            [RedisFile::AppendOnly, RedisFile::Dump]
+        } else {
+            [RedisFile::Dump, RedisFile::AppendOnly]
+        }
+    }
+
+    /// The first file of each kind that exists, in the order of their priority.
+    pub(crate) fn existing(&self) -> Vec<&Path> {
+        // Redis 6 leaves an empty append-only file until the first write.
+        let is_blank = |path: &Path| {
+            path == self.paths.single_aof && read_start(path).is_ok_and(|start| start.is_empty())
+        };
+        self.kinds()
+            .map(|kind| self.head(kind))
+            .into_iter()
+            .filter(|path| exists(path) && !is_blank(path))
+            .collect()
+    }
+
+    /// The file that Redis would open first.
+    pub(super) fn head(&self, kind: RedisFile) -> &Path {
+        let RedisPaths { dump, manifest, single_aof } = &self.paths;
+        match kind {
+            RedisFile::Dump => dump,
+            RedisFile::AppendOnly if !exists(manifest) && exists(single_aof) => single_aof,
+            RedisFile::AppendOnly => manifest,
+        }
+    }
+
+    /// The file to replace. Redis before 7.0 reads no manifest.
+    pub(super) fn target(&self, kind: RedisFile, dialect: Dialect) -> &Path {
+        match self.head(kind) {
+            head if kind == RedisFile::AppendOnly && dialect == Dialect::Redis5 && !exists(head) => {
+                &self.paths.single_aof
+            }
+            head => head,
+        }
+    }
+
+    /// Names a kind of files in the record. It changes with their directives, but not with the mount point of the volume.
+    pub(super) fn place(&self, kind: RedisFile) -> String {
+        let path = if kind == RedisFile::Dump { &self.paths.dump } else { &self.paths.manifest };
+        path.strip_prefix(parent(&self.data_dir)).unwrap_or(path).to_string_lossy().into_owned()
+    }
+
+    /// The existing files of a set, with its head first.
+    pub(super) fn fingerprints(&self, head: &Path) -> io::Result<Vec<Fingerprint>> {
+        let mut files = Vec::from_iter(Fingerprint::of(head)?);
+        for path in self.listed(head) {
+            files.extend(Fingerprint::of(&path)?);
+        }
+        Ok(files)
+    }
+
+    /// The files beside a manifest that it lists. A damaged one lists none.
+    fn listed(&self, head: &Path) -> Vec<PathBuf> {
+        let listed = (head == self.paths.manifest).then(|| import::manifest(head).ok().flatten());
+        listed
+            .flatten()
+            .into_iter()
+            .flatten()
+            .filter(|path| path.parent() == head.parent() && path != head)
+            .collect()
+    }
+
+    /// The first bytes of the data of a set.
+    pub(super) fn start(&self, head: &Path) -> Vec<u8> {
+        read_start(self.listed(head).first().map_or(head, PathBuf::as_path)).unwrap_or_default()
+    }
+
+    /// The dialect of the server that has written a set.
+    pub(super) fn writer(&self, head: &Path) -> Option<Dialect> {
+        let start = self.start(head);
+        let is_before_7 = head == self.paths.single_aof && start.starts_with(b"*");
+        Dialect::of_writer(&start).or(is_before_7.then_some(Dialect::Redis5))
+    }
+
+    /// The record. If it names no server yet, the files may.
+    pub(super) fn record(&self) -> Record {
+        let mut record = Record::read(&self.data_dir);
+        record.dialect =
+            record.dialect.or_else(|| self.existing().into_iter().find_map(|head| self.writer(head)));
+        record
+    }
+
+    /// The unused path to which a set is moved aside: a file, or a directory for a manifest.
+    pub(super) fn aside(&self, head: &Path) -> PathBuf {
+        let directory = parent(head);
+        // No file can be moved out of a directory that is a volume of its own.
+        let is_movable =
+            head == self.paths.manifest && is_same_device(directory, parent(directory)).unwrap_or(false);
+        unused(if is_movable { directory } else { head }, "kept")
+    }
+
+    /// The start of the names of temporary files. Servers that share `dir` have different ones.
+    pub(super) fn temporary_prefix(&self) -> String {
+        format!("temp-kvorum-{:016x}-", xxh3_64(self.data_dir.as_os_str().as_encoded_bytes()))
+    }
+
+    /// Removes the temporary files of a process that was killed.
+    pub(super) fn remove_leftovers(&self) {
+        let RedisPaths { dump, manifest, single_aof } = &self.paths;
+        for directory in [dump, manifest, single_aof].map(|path| parent(path)) {
+            let names = Real.read_dir(directory).unwrap_or_default();
+            for name in names.iter().filter(|name| name.starts_with(&self.temporary_prefix())) {
+                _ = Real.remove(&directory.join(name));
+            }
+        }
+    }
+
+    /// The shell command that copies the keys of a set into this server.
+    pub(super) fn import_command(&self, path: &Path) -> String {
+        format!(
+            "kvorum import '{}' --overwrite --url {}",
+            path.to_string_lossy().replace('\'', r"'\''"),
+            self.url
+        )
+    }
+}
+
+/// `PATH.LABEL-N`, with the lowest number that is free.
+pub(super) fn unused(path: &Path, label: &str) -> PathBuf {
+    let mut candidates =
+        (1_u64..).map(|number| path.with_file_name(format!("{}.{label}-{number}", file_name(path))));
+    candidates.find(|candidate| !Real.exists(candidate).unwrap_or(false)).expect("a directory has an end")
+}
+
+/// A file that cannot be checked counts, so that its use reports the error.
+pub(super) fn exists(path: &Path) -> bool {
+    Real.exists(path).unwrap_or(true)
+}
+
+fn read_start(path: &Path) -> io::Result<Vec<u8>> {
+    let mut start = vec![0; START_BYTES];
+    let length = Real.open_read(path)?.read_at(0, &mut start)?;
+    start.truncate(length);
+    Ok(start)
+}

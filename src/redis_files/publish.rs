@@ -1,0 +1,163 @@
+//! Replaces a set of files.
+//!
+//! ```text
+//! drafts -> record: old and new set -> name base and increment -> link foreign files aside
+//!   -> rename the head -> remove the old base and increments -> record: new set
+//! ```
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use super::draft::Draft;
+use super::folder::{Folder, exists};
+use super::record::{FileSet, Fingerprint, Record, State, file_name};
+use crate::disk::{Disk, Real, create_shared_dir, hard_link, parent};
+use crate::service::RedisFile;
+
+/// The new files of a set.
+pub(super) struct Drafts<'a> {
+    folder: &'a Folder,
+    kind: RedisFile,
+    head: Draft,
+    /// The base and the increment of a manifest.
+    listed: Vec<Draft>,
+}
+
+impl<'a> Drafts<'a> {
+    pub(super) fn create(folder: &'a Folder, kind: RedisFile, head: &Path) -> io::Result<Drafts<'a>> {
+        if head != folder.paths.manifest {
+            return Ok(Drafts { folder, kind, head: Draft::create(folder, head)?, listed: Vec::new() });
+        }
+        create_shared_dir(parent(head))?;
+        let stem = file_name(&folder.paths.single_aof);
+        let number = |name: &String| name.strip_prefix(&stem)?.split('.').nth(1)?.parse::<u32>().ok();
+        let sequence = Real
+            .read_dir(parent(head))?
+            .iter()
+            .filter_map(number)
+            .max()
+            .map_or(1, |last| u64::from(last) + 1);
+        let base = format!("{stem}.{sequence}.base.rdb");
+        // Without an increment, Redis would append to any old file that has the first number.
+        let increment = format!("{stem}.{sequence}.incr.aof");
+        let text = format!(
+            "file {} seq {sequence} type b\nfile {} seq {sequence} type i\n",
+            quoted(&base),
+            quoted(&increment)
+        );
+        let listed = vec![
+            Draft::create(folder, &head.with_file_name(base))?,
+            Draft::with_text(folder, &head.with_file_name(increment), "")?,
+        ];
+        Ok(Drafts { folder, kind, head: Draft::with_text(folder, head, &text)?, listed })
+    }
+
+    /// The file that takes the keys.
+    pub(super) fn rdb(&self) -> &Draft {
+        self.listed.first().unwrap_or(&self.head)
+    }
+
+    pub(super) fn publish(self, record: &mut Record, state: State) -> io::Result<FileSet> {
+        let folder = self.folder;
+        let head = self.head.target();
+        let files = [&self.head]
+            .into_iter()
+            .chain(&self.listed)
+            .map(Draft::fingerprint)
+            .collect::<io::Result<_>>()?;
+        let new = FileSet { place: folder.place(self.kind), files, is_own: true, state: Some(state) };
+        let old = folder.fingerprints(head)?;
+        let is_foreign = !old.is_empty() && !record.find(&new.place, &old).is_some_and(|set| set.is_own);
+        let aside = is_foreign.then(|| Aside::new(folder, head, &old));
+        record.sets.push(new.clone());
+        if let Err(error) = record.write(&folder.data_dir).and_then(|()| self.rename(aside.as_ref())) {
+            // A failure that lasts must not fill the disk. But the rename may have succeeded before its sync failed.
+            if folder.fingerprints(head).is_ok_and(|present| present != new.files) {
+                remove_listed(head, &new);
+                record.sets.pop();
+            }
+            return Err(error);
+        }
+        if let Some(aside) = aside {
+            aside.finish()?;
+        }
+        for set in record
+            .replace(new.clone())
+            .iter()
+            .filter(|set| set.is_own && set.files.first() != new.files.first())
+        {
+            remove_listed(head, set);
+        }
+        record.write(&folder.data_dir).map(|()| new)
+    }
+
+    fn rename(&self, aside: Option<&Aside<'_>>) -> io::Result<()> {
+        self.listed.iter().try_for_each(Draft::publish)?;
+        aside.map_or(Ok(()), Aside::begin)?;
+        self.head.publish()
+    }
+}
+
+/// The move of a set that Kvorum has not written. Links keep it whole in both places until the head is replaced.
+struct Aside<'a> {
+    folder: &'a Folder,
+    head: &'a Path,
+    /// The new path of the head.
+    kept: PathBuf,
+    listed: &'a [Fingerprint],
+}
+
+impl<'a> Aside<'a> {
+    fn new(folder: &'a Folder, head: &'a Path, files: &'a [Fingerprint]) -> Aside<'a> {
+        let aside = folder.aside(head);
+        let kept = if head == folder.paths.manifest { aside.join(file_name(head)) } else { aside };
+        Aside { folder, head, kept, listed: &files[1..] }
+    }
+
+    fn begin(&self) -> io::Result<()> {
+        create_shared_dir(parent(&self.kept))?;
+        for file in self.listed {
+            // `finish` moves a file that cannot be linked.
+            _ = hard_link(&self.head.with_file_name(&file.name), &self.kept.with_file_name(&file.name));
+        }
+        hard_link(self.head, &self.kept).or_else(|_| Real.rename(self.head, &self.kept))?;
+        tracing::warn!(
+            file = %self.head.display(),
+            to = %self.kept.display(),
+            "moved aside a file that Kvorum has not written. Delete it when you no longer need it, or load it with `{}`",
+            self.folder.import_command(&self.kept)
+        );
+        Real.sync_dir(parent(&self.kept))
+    }
+
+    fn finish(self) -> io::Result<()> {
+        for file in self.listed {
+            let from = self.head.with_file_name(&file.name);
+            let to = self.kept.with_file_name(&file.name);
+            if !Real.exists(&to)? {
+                Real.rename(&from, &to)?;
+            } else if exists(&from) {
+                Real.remove(&from)?;
+            }
+        }
+        Real.sync_dir(parent(&self.kept))
+    }
+}
+
+/// Removes the base and the increment of an own set, as far as they are unchanged.
+fn remove_listed(head: &Path, set: &FileSet) {
+    for file in set.files.iter().skip(1) {
+        let path = head.with_file_name(&file.name);
+        if Fingerprint::of(&path).is_ok_and(|present| present.as_ref() == Some(file)) {
+            _ = Real.remove(&path);
+        }
+    }
+}
+
+fn quoted(name: &str) -> String {
+    if name.contains([' ', '"', '\'']) {
+        format!("\"{}\"", name.replace('"', "\\\""))
+    } else {
+        name.to_owned()
+    }
+}

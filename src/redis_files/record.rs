@@ -1,0 +1,118 @@
+//! [`Record`]: the files of Redis that this node has written or loaded, each with the version of the store.
+//!
+//! It is `redis.json` in the data directory. Without it, all files count as somebody else's.
+
+use std::io::{self, ErrorKind};
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::Xxh3;
+
+use crate::disk::{self, Disk, Real};
+use crate::raft::snapshot::DataVersion;
+use crate::rdb::Dialect;
+
+const NAME: &str = "redis.json";
+const FORMAT: u32 = 1;
+const MAX_BYTES: u64 = 16 << 20;
+
+/// The hash covers this much at each end of a file. An RDB file ends with the checksum of all its bytes, and an append-only
+/// file changes only at its end. So a stop need not read the old file.
+const HASHED_BYTES: u64 = 1 << 20;
+
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct Record {
+    format: u32,
+    /// The dialect of the server that Kvorum has replaced, if one of its files has named it.
+    pub(super) dialect: Option<Dialect>,
+    /// A place has several sets while its files are being replaced, and after a kill at that time.
+    pub(super) sets: Vec<FileSet>,
+}
+
+/// The files that hold one state: a dump, or a manifest and the files that it lists.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct FileSet {
+    /// See [`Folder::place`](super::Folder::place).
+    pub(super) place: String,
+    pub(super) files: Vec<Fingerprint>,
+    /// Whether Kvorum has written them.
+    pub(super) is_own: bool,
+    /// `None` for files that were passed over in favour of the other kind.
+    pub(super) state: Option<State>,
+}
+
+/// The store and the flags at the time when files were equal to the store.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct State {
+    cluster: String,
+    pub(super) version: DataVersion,
+    pub(super) is_append_only: bool,
+}
+
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Fingerprint {
+    pub(super) name: String,
+    pub(super) bytes: u64,
+    hash: u64,
+}
+
+impl Record {
+    pub(super) fn read(data_dir: &Path) -> Record {
+        let bytes = Real.read_to_end(&data_dir.join(NAME), MAX_BYTES).unwrap_or_default();
+        let record = serde_json::from_slice(&bytes).ok().filter(|record: &Record| record.format == FORMAT);
+        record.unwrap_or(Record { format: FORMAT, ..Record::default() })
+    }
+
+    pub(super) fn write(&self, data_dir: &Path) -> io::Result<()> {
+        disk::replace(&Real, data_dir, NAME, &serde_json::to_vec_pretty(self)?)
+    }
+
+    /// The newest set with exactly these files.
+    pub(super) fn find(&self, place: &str, files: &[Fingerprint]) -> Option<&FileSet> {
+        self.sets.iter().rfind(|set| set.place == place && set.files == files)
+    }
+
+    /// Makes `set` the only one of its place, and returns the others.
+    pub(super) fn replace(&mut self, set: FileSet) -> Vec<FileSet> {
+        let others = self.sets.extract_if(.., |other| other.place == set.place).collect();
+        self.sets.push(set);
+        others
+    }
+}
+
+impl State {
+    pub(super) fn new(cluster: u128, version: DataVersion, is_append_only: bool) -> State {
+        State { cluster: format!("{cluster:032x}"), version, is_append_only }
+    }
+}
+
+impl Fingerprint {
+    /// `None` if there is no such file.
+    pub(super) fn of(path: &Path) -> io::Result<Option<Fingerprint>> {
+        let name = file_name(path);
+        let file = match Real.open_read(path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+            // This equals no file of the record, so it is moved aside.
+            Err(error) if error.kind() == ErrorKind::PermissionDenied => {
+                return Ok(Some(Fingerprint { name, bytes: u64::MAX, hash: 0 }));
+            }
+            file => file?,
+        };
+        let bytes = file.len()?;
+        let mut end = vec![0; bytes.min(HASHED_BYTES) as usize];
+        let mut hash = Xxh3::new();
+        for offset in [0, bytes - end.len() as u64] {
+            file.read_exact_at(offset, &mut end)?;
+            hash.update(&end);
+        }
+        Ok(Some(Fingerprint { name, bytes, hash: hash.digest() }))
+    }
+
+    pub(super) fn renamed(self, to: &Path) -> Fingerprint {
+        Fingerprint { name: file_name(to), ..self }
+    }
+}
+
+pub(super) fn file_name(path: &Path) -> String {
+    path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+}

@@ -1,0 +1,242 @@
+//! [`Saver`]: writes the files of a running node, one at a time, and keeps their status.
+
+use std::io::{self, ErrorKind};
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+
+use super::folder::Folder;
+use super::publish::Drafts;
+use super::record::{FileSet, Record, State};
+use crate::clock::{Clock, Stopwatch, SystemClock};
+use crate::config::SavePoint;
+use crate::disk::{Disk, Real, is_same_device, modified_s, parent};
+use crate::model::Timestamp;
+use crate::raft::snapshot::{DataVersion, LiveContents};
+use crate::raft::{Consistency, Node, Saves};
+use crate::service::RedisFile;
+
+/// Maximum wait for the proof that a member has every acknowledged write.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// A failed save is repeated after this time, plus a multiple of the time that it took.
+const RETRY_DELAY: Duration = Duration::from_secs(5);
+const RETRY_FACTOR: u32 = 20;
+
+const NOT_CURRENT: &str = "this member cannot confirm that it has every acknowledged write; `kvorum export --local` saves its own state";
+
+pub(crate) struct Saver {
+    node: Node,
+    folder: Folder,
+    record: Mutex<Record>,
+    dump: Mutex<Status>,
+    append_only: Mutex<Status>,
+    /// Ends all saves but those of the stop.
+    stopping: CancellationToken,
+}
+
+struct Status {
+    /// The saves that run or wait.
+    running: usize,
+    count: u64,
+    /// The version of the store that the files have.
+    version: DataVersion,
+    saved_at: Timestamp,
+    /// The time of the last success, or of the start.
+    since: Instant,
+    retry_at: Instant,
+    last_duration: Option<Duration>,
+    error: Option<String>,
+    warning: Option<String>,
+    /// The files that this process wrote last.
+    written: Option<FileSet>,
+}
+
+#[derive(Clone, Copy)]
+struct Job {
+    kind: RedisFile,
+    is_append_only: bool,
+    is_last: bool,
+}
+
+impl Saver {
+    /// Blocks.
+    pub(crate) fn new(node: Node, folder: Folder) -> Arc<Saver> {
+        folder.remove_leftovers();
+        let record = folder.record();
+        Arc::new(Saver {
+            dump: Mutex::new(Status::read(&folder, &record, RedisFile::Dump)),
+            append_only: Mutex::new(Status::read(&folder, &record, RedisFile::AppendOnly)),
+            record: Mutex::new(record),
+            stopping: CancellationToken::new(),
+            node,
+            folder,
+        })
+    }
+
+    /// Starts a save. It counts as running when this returns, and goes on without the future.
+    pub(crate) fn save(
+        self: &Arc<Saver>,
+        kind: RedisFile,
+        is_append_only: bool,
+    ) -> impl Future<Output = Result<(), String>> + use<> {
+        self.status(kind).lock().running += 1;
+        let saver = Arc::clone(self);
+        let task = tokio::spawn(async move {
+            let result = saver.run(Job { kind, is_append_only, is_last: false }).await;
+            saver.status(kind).lock().running -= 1;
+            result
+        });
+        async { task.await.unwrap_or_else(|panic| Err(panic.to_string())) }
+    }
+
+    /// Ends the saves that are in progress, so that they do not delay the stop.
+    pub(crate) fn cancel(&self) {
+        self.stopping.cancel();
+    }
+
+    /// Writes the files of a node whose clients have left, and that has [caught up](Saver::catch_up).
+    pub(crate) async fn save_last(
+        self: &Arc<Saver>,
+        kinds: &[RedisFile],
+        is_append_only: bool,
+    ) -> Result<(), String> {
+        self.node.prepare_last_dump();
+        let mut result = Ok(());
+        for &kind in kinds {
+            result = result.and(self.run(Job { kind, is_append_only, is_last: true }).await);
+        }
+        result
+    }
+
+    /// Waits until this node has every acknowledged write.
+    pub(crate) async fn catch_up(&self) -> io::Result<()> {
+        let barrier = self.node.barrier(Consistency::Linearizable, Instant::now() + CATCH_UP_TIMEOUT);
+        barrier.await.map(drop).map_err(|_| io::Error::other(NOT_CURRENT))
+    }
+
+    pub(crate) fn is_due(&self, kind: RedisFile, points: &[SavePoint]) -> bool {
+        let changes = self.unsaved_changes(kind);
+        let status = self.status(kind).lock();
+        let is_reached =
+            |point: &SavePoint| changes >= point.changes && status.since.elapsed() >= point.after;
+        status.running == 0 && Instant::now() >= status.retry_at && points.iter().any(is_reached)
+    }
+
+    pub(crate) fn unsaved_changes(&self, kind: RedisFile) -> u64 {
+        let saved = self.status(kind).lock().version;
+        self.node.data_version().changes_since(saved)
+    }
+
+    pub(crate) fn saves(&self) -> Saves {
+        let dump = self.dump.lock();
+        let append_only = self.append_only.lock();
+        Saves {
+            is_running: dump.running > 0,
+            last_at: dump.saved_at,
+            last_duration: dump.last_duration,
+            has_failed: dump.error.is_some(),
+            count: dump.count,
+            is_compacting: append_only.running > 0,
+            has_compaction_failed: append_only.error.is_some(),
+        }
+    }
+
+    fn status(&self, kind: RedisFile) -> &Mutex<Status> {
+        if kind == RedisFile::Dump { &self.dump } else { &self.append_only }
+    }
+
+    async fn run(self: &Arc<Saver>, job: Job) -> Result<(), String> {
+        let caught_up = if job.is_last { Ok(()) } else { self.catch_up().await };
+        let stopwatch = Stopwatch::start();
+        let saver = Arc::clone(self);
+        let result = match caught_up {
+            Ok(()) => self.node.read_live(move |contents| saver.write(job, contents)).await,
+            failed => failed,
+        };
+        let result =
+            result.map_err(|error| format!("cannot write {}: {error}", self.folder.head(job.kind).display()));
+        let mut status = self.status(job.kind).lock();
+        if let Err(error) = &result {
+            status.retry_at = Instant::now() + RETRY_DELAY + stopwatch.elapsed() * RETRY_FACTOR;
+            if status.error.as_ref() != Some(error) && !self.stopping.is_cancelled() {
+                tracing::error!(error, "the save failed; writes go on, and the log stores them");
+            }
+        }
+        status.error = result.clone().err();
+        status.last_duration = Some(stopwatch.elapsed());
+        result
+    }
+
+    fn write(&self, job: Job, contents: LiveContents<'_>) -> io::Result<()> {
+        let stopwatch = Stopwatch::start();
+        let mut record = self.record.lock();
+        let dialect = record.dialect.unwrap_or(self.folder.default_dialect);
+        let head = self.folder.target(job.kind, dialect);
+        let version = contents.version;
+        let state = State::new(self.node.identity().0, version, job.is_append_only);
+        let written = self.status(job.kind).lock().written.clone();
+        if let Some(written) = written.filter(|written| job.is_last && written.state.as_ref() == Some(&state))
+            && written.files == self.folder.fingerprints(head)?
+        {
+            return Ok(());
+        }
+        let drafts = Drafts::create(&self.folder, job.kind, head)?;
+        let warning =
+            drafts.rdb().write_rdb(contents, dialect, &|bytes| self.admit(job, parent(head), bytes))?;
+        let written = drafts.publish(&mut record, state)?;
+        let bytes: u64 = written.files.iter().map(|file| file.bytes).sum();
+        tracing::info!(file = %head.display(), bytes, duration_ms = stopwatch.elapsed().as_millis() as u64, "saved");
+        let mut status = self.status(job.kind).lock();
+        if let Some(warning) = warning.as_ref().filter(|_| warning != status.warning) {
+            tracing::warn!(file = %head.display(), "{warning}");
+        }
+        status.warning = warning;
+        status.version = version;
+        status.written = Some(written);
+        status.saved_at = SystemClock.wall();
+        status.since = Instant::now();
+        status.count += 1;
+        Ok(())
+    }
+
+    /// Decides whether a save may write its next piece.
+    fn admit(&self, job: Job, directory: &Path, bytes: u64) -> io::Result<()> {
+        if self.stopping.is_cancelled() && !job.is_last {
+            return Err(io::Error::other("the server is stopping"));
+        }
+        if is_same_device(directory, &self.folder.data_dir)?
+            && Real.space(directory)?.free_bytes < bytes + self.node.needed_disk_bytes()
+        {
+            return Err(io::Error::new(
+                ErrorKind::StorageFull,
+                "the log needs the rest of the free disk space",
+            ));
+        }
+        Ok(())
+    }
+}
+
+impl Status {
+    fn read(folder: &Folder, record: &Record, kind: RedisFile) -> Status {
+        let head = folder.head(kind);
+        let set = record.find(&folder.place(kind), &folder.fingerprints(head).unwrap_or_default());
+        Status {
+            running: 0,
+            count: 0,
+            version: set.and_then(|set| set.state.as_ref()).map(|state| state.version).unwrap_or_default(),
+            saved_at: modified_s(head)
+                .map_or_else(|| SystemClock.wall(), |seconds| Timestamp(seconds * 1_000)),
+            since: Instant::now(),
+            retry_at: Instant::now(),
+            last_duration: None,
+            error: None,
+            warning: None,
+            written: None,
+        }
+    }
+}
