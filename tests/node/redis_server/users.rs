@@ -44,6 +44,7 @@ fn users_follow_the_acl_file() {
     let mut ann = server.connect();
     ann.check(&[("AUTH ann it's", "OK"), ("GET k", "nil")]);
     admin.check(&[("ACL SETUSER own on >o ~* +get", "OK"), ("ACL SAVE", "OK")]);
+    server.assert_logged("does not write the aclfile");
     fs::write(&file, "user bob on >b ~* +gett").unwrap();
     assert!(admin.call("ACL LOAD").contains("users.acl:1"));
     ann.check(&[("GET k", "nil")]);

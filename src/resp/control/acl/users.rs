@@ -53,11 +53,16 @@ pub(crate) async fn load(session: &Session, output: &mut Output) -> Result<(), F
 }
 
 pub(crate) async fn save(session: &Session, output: &mut Output) -> Result<(), Failure> {
-    if session.shared.gate.kv()?.accounts.differs_from_declared_users().await? {
-        Err(NOT_SAVED)
-    } else {
-        ok(output)
+    let kv = session.shared.gate.kv()?;
+    if kv.accounts.differs_from_declared_users().await? {
+        return Err(NOT_SAVED);
     }
+    if kv.redis.as_ref().is_some_and(|redis| redis.read_users().is_some()) {
+        tracing::warn!(
+            "ACL SAVE does not write the aclfile: new users are stored, but Redis would lack them"
+        );
+    }
+    ok(output)
 }
 
 pub(crate) async fn dry_run(
