@@ -134,6 +134,7 @@ def back_to_redis():
             assert app.send("RPUSH queue third\nDEL text") == "3\n1"
             replies = app.send(READS)
             app.shell("docker compose down")
+            app.shell(f"docker volume rm {NAME}_kvorum-2 {NAME}_kvorum-3 {NAME}_kvorum-cluster")
             (app.directory / "compose.yaml").write_text(before)
             app.up()
             eventually("the keys in Redis", lambda app=app, replies=replies: app.send(READS) == replies)
