@@ -108,8 +108,7 @@ async fn note_versions(session: &mut Session, request: &Request<'_>) -> Result<(
     }
     // Copies, because a shared key would keep the whole buffer of the request.
     let copy = |word: &[u8]| Key::new(word.to_vec()).map(|key| key.in_database(request.database));
-    // An empty or overlong key never changes.
-    let keys: Vec<_> = request.words(1).flat_map(copy).collect();
+    let keys = request.words(1).map(copy).collect::<Result<Vec<_>, _>>()?;
     let query = Query::Many(keys.iter().cloned().map(Query::Describe).collect());
     let kv = session.shared.gate.kv()?;
     let read = kv.keys.ask(&session.caller(), "watch", &query, Consistency::Linearizable, false).await?;

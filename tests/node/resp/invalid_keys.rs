@@ -9,7 +9,7 @@ const FINDING_NOTHING: &str = "GET ?; MGET a ? a; EXISTS ? a; TYPE ?; TTL ?; STR
     HGETALL ?; HDEL ? f; HSCAN ? 0; HTTL ? FIELDS 1 f; HEXPIRE ? 9 FIELDS 1 f; HGETDEL ? FIELDS 1 f; LRANGE ? 0 -1; LPOP ?; LREM ? 0 x; \
     LTRIM ? 1 0; LMPOP 1 ? LEFT; BLPOP ? 0.01; SMEMBERS ?; SREM ? x; SPOP ?; SUNION ? ?; ZRANGE ? 0 -1; ZREM ? x; ZPOPMIN ?; \
     ZREMRANGEBYRANK ? 0 -1; XLEN ?; XDEL ? 1; XTRIM ? MAXLEN 0; XACK ? g 1; XREAD BLOCK 1 STREAMS ? $; PFCOUNT ?; BITCOUNT ?; \
-    GEOPOS ? x; WATCH ?; MULTI; GET ?; DEL ?; EXEC; EVAL return(redis.call('DEL',KEYS[1])) 1 ?";
+    GEOPOS ? x; MULTI; GET ?; DEL ?; EXEC; EVAL return(redis.call('DEL',KEYS[1])) 1 ?";
 
 /// Goal: a read or a delete replies as for any absent key. A write fails, and spares the commands around it.
 #[test]
