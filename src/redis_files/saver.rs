@@ -105,7 +105,7 @@ impl Saver {
         kinds: &[RedisFile],
         is_append_only: bool,
     ) -> Result<(), String> {
-        self.node.prepare_last_dump();
+        self.node.prepare_last_dump().await;
         let mut result = Ok(());
         for &kind in kinds {
             result = result.and(self.run(Job { kind, is_append_only, is_last: true }).await);

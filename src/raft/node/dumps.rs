@@ -2,8 +2,14 @@
 
 use std::io;
 
+use tokio::time::{Duration, Instant, sleep};
+
 use super::handle::Node;
 use crate::raft::snapshot::{DataVersion, LiveContents};
+
+/// Maximum wait of the last dump for entries in flight. A later one only keeps the next start from loading changed files.
+const IN_FLIGHT_TIMEOUT: Duration = Duration::from_secs(5);
+const IN_FLIGHT_CHECK_INTERVAL: Duration = Duration::from_millis(5);
 
 impl Node {
     /// Takes the lock of the store.
@@ -21,10 +27,14 @@ impl Node {
 
     /// Prepares the last dump of a node that is about to close: no snapshot delays it. A node without peers also stops
     /// its own entries, because the expiry of a hash field would look like a write after the dump.
-    pub(crate) fn prepare_last_dump(&self) {
+    pub(crate) async fn prepare_last_dump(&self) {
         self.group.snapshots.stop();
         if self.peer_addresses().len() == 1 {
             self.group.batcher.close();
+            let deadline = Instant::now() + IN_FLIGHT_TIMEOUT;
+            while !self.group.batcher.is_idle() && Instant::now() < deadline {
+                sleep(IN_FLIGHT_CHECK_INTERVAL).await;
+            }
         }
     }
 

@@ -221,6 +221,11 @@ impl Batcher {
         self.changed.notify_one();
     }
 
+    /// Whether no entry is in flight.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.flight.is_idle()
+    }
+
     /// Queues a transaction. Returns whether an entry may be proposed now.
     fn enqueue(&self, queued: QueuedTransaction, bytes: usize) -> Result<(Ticket, bool), WriteError> {
         let is_seed = matches!(

@@ -2,12 +2,14 @@
 
 use std::fs;
 use std::process::Command;
+use std::time::Duration;
 
 use super::dumps::has;
 use super::server::Server;
 use crate::harness::http::Connection;
 use crate::harness::ports::free_port;
 use crate::harness::program;
+use crate::harness::shim::{self, SlowDisk};
 
 /// A dump with the key `k` and the function `restored`.
 fn backup() -> Vec<u8> {
@@ -26,15 +28,22 @@ fn a_replaced_dump_is_loaded() {
     server.set("KVORUM_HTTP__LISTEN", http);
     let get = |path| Connection::open(http).send("GET", path, &[], b"");
     let version = || get("/v1/kv/k").header("kvorum-version").unwrap().parse::<u64>().unwrap();
+    let disk = SlowDisk::at(server.path("delay"));
+    for (name, value) in shim::variables(Some(&disk), &[]) {
+        server.set(name, value);
+    }
     let flags = ["--maxmemory 64mb", "--appendfsync always"];
     let mut link = server.start(&flags);
     link.load_function("earlier", "return 2");
     link.pipeline(&["ACL SETUSER app on >a ~k +get", "SET k 1", "SET k earlier", "SELECT 5", "SET other 1"]);
     // Fields expire all through the stop, and that is no write of a client.
-    link.eval("for n = 1, 2000 do redis.call('HSETEX', 'h', 'PX', n, 'FIELDS', 1, n, n) end", "0");
+    link.eval("for n = 1, 2000 do redis.call('HSETEX', 'h', 'PX', 10 * n, 'FIELDS', 1, n, n) end", "0");
     let cluster = get("/v1/cluster").json()["cluster"].clone();
     let before = version();
+    disk.take(Duration::from_millis(100));
+    server.wait_until(|_| disk.slow_syncs() >= 3);
     server.stop();
+    disk.take(Duration::ZERO);
     fs::write(server.path("dump.rdb"), backup()).unwrap();
     for count in ["1", "2"] {
         server.start(&flags).check(&[
