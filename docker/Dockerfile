@@ -13,6 +13,9 @@ WORKDIR /src
 # that. BuildKit sets both arguments.
 ARG BUILDARCH
 ARG TARGETARCH
+# jemalloc is built with make.
+# hadolint ignore=DL3008
+RUN apt-get update -qq && apt-get install -qq --no-install-recommends make && rm -rf /var/lib/apt/lists/*
 # hadolint ignore=DL3008
 RUN if [ "$TARGETARCH" != "$BUILDARCH" ]; then \
         apt-get update -qq \
@@ -20,9 +23,9 @@ RUN if [ "$TARGETARCH" != "$BUILDARCH" ]; then \
         && rm -rf /var/lib/apt/lists/* \
         && cpu=$(dpkg-architecture -a "$TARGETARCH" -q DEB_HOST_GNU_CPU) \
         && rustup target add "$cpu-unknown-linux-gnu" \
-        && mkdir .cargo \
+        && mkdir /.cargo \
         && printf '[build]\ntarget = "%s"\n[target.%s]\nlinker = "%s"\n' \
-            "$cpu-unknown-linux-gnu" "$cpu-unknown-linux-gnu" "$cpu-linux-gnu-gcc" >.cargo/config.toml; \
+            "$cpu-unknown-linux-gnu" "$cpu-unknown-linux-gnu" "$cpu-linux-gnu-gcc" >/.cargo/config.toml; \
     fi
 # `quick` compiles much faster, and makes a slow node.
 ARG PROFILE=release

@@ -6,6 +6,7 @@
 //!
 //! A module imports only from the layers below it. `tests/architecture` enforces this.
 
+mod allocator;
 pub mod app;
 pub mod auth;
 mod bench;
@@ -32,6 +33,7 @@ mod redis_files;
 pub mod resp;
 pub mod service;
 pub mod shutdown;
+mod sizing;
 pub mod store;
 pub mod telemetry;
 mod text;

@@ -2,9 +2,9 @@
 
 use std::process::ExitCode;
 
-/// Returns memory of dropped stores to the system sooner than the system's own allocator, and is faster.
+/// Keeps resident memory close to the data when values of mixed lengths come and go.
 #[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 fn main() -> ExitCode {
     kvorum::cli::run().into()

@@ -26,7 +26,7 @@ jobs:
       - name: Install Rust and micromamba
         run: |
           apt-get update -qq
-          apt-get install -qq --no-install-recommends bzip2 ca-certificates curl docker.io gcc git libc6-dev python3
+          apt-get install -qq --no-install-recommends bzip2 ca-certificates curl docker.io gcc git libc6-dev make python3
           curl --fail --silent --show-error --location https://sh.rustup.rs |
             sh -s -- -y --profile minimal --component clippy,rustfmt --default-toolchain 1.95
           curl --fail --silent --show-error --location https://micro.mamba.pm/api/micromamba/linux-64/2.9.0 |

@@ -1,74 +1,62 @@
-//! Keeps the process within the memory limit of its control group, and returns free memory to the system.
+//! Measures the memory of a process in a container, for the node and for the budget of its clients.
 
-use std::hint::black_box;
-use std::time::Duration;
+use std::path::PathBuf;
+use std::sync::Arc;
 
-use tokio::runtime::Handle;
+use tokio::time::{Duration, Instant, sleep, timeout};
 
-use crate::clock::ticks;
-use crate::config::{anonymous_bytes, memory_limit_bytes};
+use crate::allocator;
+use crate::config::{anonymous_bytes, memory_stat_file, tmpfs_bytes};
 use crate::disk::Real;
 use crate::raft::Node;
 use crate::service::Gate;
+use crate::sizing::{MemoryUse, Sizing};
 
-/// How often resident memory is measured.
-const INTERVAL: Duration = Duration::from_millis(100);
+/// How often resident memory is measured while entries arrive, and otherwise.
+const BUSY_INTERVAL: Duration = Duration::from_millis(10);
+const IDLE_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Intervals between two collections.
-const COLLECT_EVERY: u64 = 20;
-
-/// mimalloc collects the heap of a thread after this many allocations of more than 1 KiB (`generic_collect`).
-const COLLECT_ALLOCATIONS: usize = 10_000;
-
-/// Applies the limit at once. The returned task follows the resident memory until `stopped`.
-pub(super) fn watch<F: Future<Output = ()>>(
-    gate: &Gate,
+pub(super) struct MemorySampler {
+    gate: Arc<Gate>,
     node: Node,
-    raft: Handle,
-    stopped: F,
-) -> impl Future<Output = ()> + use<F> {
-    let limit = memory_limit_bytes(&Real);
-    let budget = gate.memory().clone();
-    if let Some(limit) = limit {
-        budget.fit(limit);
+    sizing: Sizing,
+    /// The statistics of the control group, if the files count as memory.
+    stat_file: Option<PathBuf>,
+}
+
+impl MemorySampler {
+    /// Applies the limit at once. `None` if there is none.
+    pub(super) fn start(gate: &Arc<Gate>, node: &Node, sizing: Sizing) -> Option<MemorySampler> {
+        sizing.container_bytes?;
+        gate.memory().fit(sizing.client_bytes());
+        gate.login_memory().fit(sizing.client_bytes());
+        let stat_file = memory_stat_file(&Real).filter(|_| sizing.is_on_tmpfs);
+        let sampler = MemorySampler { gate: Arc::clone(gate), node: node.clone(), sizing, stat_file };
+        sampler.sample(Duration::ZERO);
+        Some(sampler)
     }
-    let observe = move || {
-        if let Some(limit) = limit {
-            let resident = anonymous_bytes(&Real);
-            node.observe_memory(resident, limit);
-            budget.observe(resident, limit);
-        }
-    };
-    observe();
-    async move {
+
+    pub(super) async fn run(self, stopped: impl Future<Output = ()>) {
         let mut stopped = std::pin::pin!(stopped);
-        let mut ticks = ticks(INTERVAL);
-        for tick in 1_u64.. {
+        loop {
+            let start = Instant::now();
             tokio::select! {
                 () = &mut stopped => return,
-                _ = ticks.tick() => {}
+                entry = timeout(IDLE_INTERVAL, self.node.next_entry()) => if entry.is_ok() { sleep(BUSY_INTERVAL).await },
             }
-            observe();
-            if tick.is_multiple_of(COLLECT_EVERY) {
-                collect_on(&raft);
-                collect_on(&Handle::current());
-            }
+            self.sample(start.elapsed());
         }
     }
-}
 
-/// Collects on threads of a runtime. The runtime picks them, so it takes several calls to reach all.
-fn collect_on(runtime: &Handle) {
-    runtime.spawn_blocking(collect);
-    for _ in 0..runtime.metrics().num_workers() {
-        runtime.spawn(async { collect() });
-    }
-}
-
-/// Makes mimalloc return the free pages of this thread to the system. It does so only while the thread allocates, and
-/// its crate has no safe call for it.
-fn collect() {
-    for _ in 0..COLLECT_ALLOCATIONS {
-        drop(black_box(Vec::<u8>::with_capacity(2 << 10)));
+    fn sample(&self, elapsed: Duration) {
+        let file_bytes = self.stat_file.as_ref().map_or(0, |file| tmpfs_bytes(&Real, file));
+        let mut resident_bytes = anonymous_bytes(&Real) + file_bytes;
+        if resident_bytes >= self.sizing.target_bytes() {
+            allocator::purge();
+            resident_bytes = anonymous_bytes(&Real) + file_bytes;
+        }
+        self.node
+            .observe_memory(MemoryUse { resident_bytes, client_bytes: self.gate.client_bytes() }, elapsed);
+        self.gate.memory().set_pressure(resident_bytes >= self.sizing.pressure_bytes());
     }
 }

@@ -12,7 +12,7 @@ use super::redis::{Process, TemporaryDir};
 use super::setup::Setup;
 use crate::clock::SystemClock;
 use crate::commands::offline::Offline;
-use crate::config::RedisServer;
+use crate::config::{RedisServer, place_sizing};
 use crate::disk::{Disk, Real};
 use crate::import;
 use crate::raft::{Node, OpenError, Options, Restore, Seed, find_backup};
@@ -61,7 +61,7 @@ pub(super) async fn open(mut setup: Setup) -> Result<Opened, Error> {
     })
     .await?;
     setup.config.data_dir = temporary.path().to_owned();
-    setup.config.wal.segment_bytes = setup.config.wal.segment_bytes.min(TemporaryDir::SEGMENT_BYTES);
+    setup.extras.raft.sizing = place_sizing(setup.sizing(), temporary.path());
     Ok(Opened { _temporary: Some(temporary), ..open_redis(&setup, &server).await? })
 }
 

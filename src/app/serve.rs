@@ -9,15 +9,16 @@ use tokio::time::Instant;
 
 use super::error::Error;
 use super::listeners::{Listening, administer, listen, listen_to_probes};
+use super::memory::MemorySampler;
 use super::open::{Opened, open};
 use super::provision::Provision;
 use super::redis::announce_ready;
 use super::reload::{Reread, end_of_maintenance, follow_hang_ups};
 use super::setup::Setup;
 use super::stop::{Resources, stop};
-use super::warnings::report;
+use super::warnings::{report, report_container};
 use crate::clock::SystemClock;
-use crate::config::{Config, Loaded, RedisServer, fit_open_files, raise_open_files};
+use crate::config::{Config, Loaded, RedisServer};
 use crate::disk::{Disk, PidFile, Real, restrict_umask};
 use crate::history::History;
 use crate::kubernetes::{ApiServer, Duties, Pod};
@@ -46,13 +47,13 @@ pub(crate) fn serve_as(redis: Option<RedisServer>, loaded: Loaded, reread: Rerea
         false => loaded,
     };
     restrict_umask();
-    let config = loaded.config.clone();
-    let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    let config = fit_open_files(config, raise_open_files());
+    let setup = Setup::new(&loaded, redis);
+    report_container(&setup.sizing());
+    let config = &setup.config;
+    let cores = setup.cores();
     let front = runtime("front", config.threads.front_on(cores))?;
     let is_shared = config.peer.listen.is_none() && config.threads.are_shared_alone(cores);
     let raft = (!is_shared).then(|| runtime("raft", config.threads.raft_on(cores))).transpose()?;
-    let setup = Setup { config, extras: loaded.extras(), redis };
     let ended = front.block_on(run(loaded, reread, &setup, raft.as_ref().unwrap_or(&front).handle().clone()));
     // All that must be waited for has ended. A recovery that was called off may still run, and is cut off here.
     front.shutdown_background();
@@ -121,7 +122,9 @@ async fn run(loaded: Loaded, reread: Reread, setup: &Setup, raft: Handle) -> Res
     let _pid_file = write_pid_file(setup);
     // Before the gate opens, so that the first request can be traced.
     let exporter = export(config, &gate, node)?;
-    tasks.spawn("memory", super::memory::watch(&gate, node.clone(), raft, tasks.stopped()));
+    if let Some(sampler) = MemorySampler::start(&gate, node, setup.sizing()) {
+        tasks.spawn("memory", sampler.run(tasks.stopped()));
+    }
     gate.open(kv);
     gate.share_stats();
     if let Some(port) = cluster_port {
@@ -173,7 +176,6 @@ async fn assemble(gate: &Gate, opened: Opened) -> Result<Parts, Error> {
     let history = History::start(Arc::new(Real), Arc::new(SystemClock), config.data_dir.join("history"))?;
     let past = StatsHistory::new(history.clone(), Arc::new(SystemClock), config.history.slow);
     node.configure_scripts(config.scripts);
-    node.resize_feed(config.watch.buffer_bytes);
     let mut kv =
         Kv::with_options(node.clone(), config.service, Some(past), config.resp.quorum_timeout, config.watch);
     kv.redis = opened.redis.clone().map(|process| process as _);

@@ -3,14 +3,24 @@
 use std::path::Path;
 
 use super::setup::Setup;
-use crate::config::{RedisServer, memory_limit_bytes};
+use crate::config::{RedisServer, sized_values};
 use crate::disk::{Disk, Real};
+use crate::model::{Level, Policy};
 use crate::raft::Node;
 use crate::service::Kv;
+use crate::sizing::{MIN_CONTAINER_BYTES, Sizing};
 use crate::wal::Durability;
 
-/// Share of the memory limit that values may take; the rest is for keys' overhead, the log and requests.
-const MEMORY_SHARE_PERCENT: u64 = 75;
+/// Comes first, because such a container may end the start.
+pub(super) fn report_container(sizing: &Sizing) {
+    if let Some(limit_bytes) = sizing.container_bytes.filter(|bytes| *bytes < MIN_CONTAINER_BYTES) {
+        tracing::warn!(
+            limit_bytes,
+            "the container is too small: a node needs at least {} MiB of memory",
+            MIN_CONTAINER_BYTES >> 20
+        );
+    }
+}
 
 pub(super) fn report(setup: &Setup, node: &Node, kv: &Kv) {
     if cfg!(unoptimized) {
@@ -29,7 +39,21 @@ pub(super) fn report(setup: &Setup, node: &Node, kv: &Kv) {
             report_old_files(setup, node);
         }
     }
+    report_sizes(setup, node);
     report_limits(setup, node);
+}
+
+fn report_sizes(setup: &Setup, node: &Node) {
+    let sizing = setup.sizing();
+    let sizes = sized_values(&sizing, &node.load()).map(|(name, value)| format!("{name}={value}")).join(" ");
+    tracing::info!(
+        container_bytes = sizing.container_bytes,
+        disk_bytes = sizing.disk_bytes,
+        tmpfs = sizing.is_on_tmpfs,
+        cores = setup.cores(),
+        sizes,
+        "the node is sized; its files grow with the data"
+    );
 }
 
 fn report_directives(Setup { config, .. }: &Setup, redis: &RedisServer, is_open: bool) {
@@ -117,14 +141,17 @@ fn report_limits(Setup { config, extras, redis }: &Setup, node: &Node) {
             "store.* in the configuration differs from the cluster settings, which apply; store.* only seeds a new cluster"
         );
     }
-    let Some(limit) = memory_limit_bytes(&Real) else { return };
-    let most = limit / 100 * MEMORY_SHARE_PERCENT;
+    let Some(limit) = extras.raft.sizing.container_bytes else { return };
+    let most = extras.raft.sizing.advised_store_bytes();
     if store.max_bytes == 0 {
         tracing::warn!(
             limit_bytes = limit,
             "memory is limited by a control group, and store.max_bytes is not set"
         );
-    } else if store.max_bytes > most {
+    } else if !node.is_cache() && node.eviction_policy() != Policy::NoEviction && store.max_bytes > most / 2 {
+        tracing::warn!("a full container rejects writes: {}", Level::CEILING.requirement("evicting instead"));
+    }
+    if store.max_bytes > most && !node.is_cache() {
         tracing::warn!(
             limit_bytes = limit,
             max_bytes = store.max_bytes,

@@ -1,5 +1,7 @@
 //! Runs commands outside a node, for the import.
 
+use std::collections::VecDeque;
+
 use tokio::time::Instant;
 
 use super::batch::Call;
@@ -10,13 +12,16 @@ use super::protocol::{Failure, Output, Protocol, Requests, error_code};
 use super::table::find;
 use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{
-    Command, Database, Expiry, Key, Level, Mutation, Operation, Principal, RegistryChange, Round, Settings,
-    SettingsChange, Slot, Timestamp, Transaction,
+    Command, Condition, Database, Expiry, Key, Level, Mutation, Operation, Principal, RegistryChange, Round,
+    Settings, SettingsChange, Slot, Timestamp, Transaction,
 };
 use crate::store::{Effects, Entry, Prebuilt, Store};
 
 /// The time of the store. It precedes every real deadline.
 const NOW: Timestamp = Timestamp(1);
+
+/// A store that is being emptied takes a step of defragmentation for this many keys.
+const DEFRAGMENT_KEYS: u64 = 256;
 
 /// The effect of a command on one of its keys.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -153,13 +158,32 @@ impl Offline {
         Ok(mutations)
     }
 
-    pub(crate) fn entries(&self) -> impl Iterator<Item = (Key, Entry)> {
-        self.store.databases().flat_map(move |(database, keys, _)| {
-            let records = (0..).filter_map(move |slot| self.store.entry(database.slot(Slot(slot))));
-            records.take(keys as usize).filter_map(move |record| {
-                let key = Key::new(record.key.to_vec()).ok()?.in_database(database);
-                self.store.fetch(&key).map(|stored| (key, stored.entry))
-            })
+    pub(crate) fn insert(&mut self, key: &Key, entry: Entry) {
+        self.store.put_entry(key, entry, &mut self.effects);
+        self.effects.clear();
+    }
+
+    /// Takes the entries out, and frees their memory on the way.
+    pub(crate) fn into_entries(mut self) -> impl Iterator<Item = (Key, Entry)> {
+        let mut counts: VecDeque<_> =
+            self.store.databases().map(|(database, keys, _)| (database, keys)).collect();
+        let mut slots = 0..;
+        std::iter::from_fn(move || {
+            while counts.pop_front_if(|(_, keys)| *keys == 0).is_some() {
+                slots = 0..;
+            }
+            let (database, keys) = counts.front_mut()?;
+            *keys -= 1;
+            let record = slots.find_map(|slot| self.store.entry(database.slot(Slot(slot))))?;
+            let key = Key::new(record.key.to_vec()).expect("the store has valid keys").in_database(*database);
+            let entry = self.store.fetch(&key).expect("the key has a slot").entry;
+            let delete = Command::Delete { key: key.clone(), condition: Condition::Always };
+            self.store.transact(&Transaction::single(delete), &[], &mut self.effects);
+            self.effects.clear();
+            if keys.is_multiple_of(DEFRAGMENT_KEYS) && self.store.is_fragmented() {
+                self.store.defragment();
+            }
+            Some((key, entry))
         })
     }
 }

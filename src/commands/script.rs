@@ -24,6 +24,9 @@ use crate::store::{Fault, MAX_PINNED_BYTES, MAX_PINNED_SCRIPTS, View};
 /// The work of a call beside its words. It bounds the memory of the keys that a script opens.
 const CALL_BYTES: usize = 64;
 
+/// The words of a call exist this many times at once: joined, as a request, as a mutation, and in the view.
+const WORD_COPIES: usize = 4;
+
 const UNKNOWN_COMMAND: Failure = Failure::of("ERR Unknown Redis command called from script");
 
 const NO_SCRIPT: Failure = Failure::of("NOSCRIPT No matching script. Please use EVAL.");
@@ -39,6 +42,8 @@ struct Server<'a, 'v> {
     view: &'a mut View<'v>,
     leader: &'a Leader<'a>,
     database: Database,
+    /// The maximum memory of the script, and of a reply to it.
+    memory_bytes: usize,
     is_read_only: bool,
     /// Whether the script may use the reserve of a full store. As in Redis, its first write decides.
     drains: Option<bool>,
@@ -73,8 +78,18 @@ pub(super) fn run(
     let (keys, arguments) = words.split_at(key_count(request)?);
     let is_read_only = call.spec.flags.has(Flags::READ_ONLY) || header.no_writes;
     let drains = header.allow_oom.then_some(true);
-    let mut server = Server { view, leader, database: request.database, is_read_only, drains, failure: None };
-    let memory_bytes = leader.scripts.max_memory_bytes;
+    // The other half is for the commands of the script.
+    let memory_bytes = (view.spare_bytes / 2).min(leader.scripts.max_memory_bytes as u64) as usize;
+    let mut server = Server {
+        view,
+        leader,
+        memory_bytes,
+        database: request.database,
+        is_read_only,
+        drains,
+        failure: None,
+    };
+
     let ended = match &program {
         Program::Script { sha, source } => {
             lua::run(&Invocation { sha, source, keys, arguments }, memory_bytes, &mut server, output)
@@ -84,7 +99,13 @@ pub(super) fn run(
             lua::run_function(&function, memory_bytes, &mut server, output)
         }
     };
-    ended.map_err(|stop| server.failure.take().unwrap_or_else(|| stopped(stop, leader)))?;
+    ended.map_err(|stop| match server.failure.take() {
+        Some(failure) => failure,
+        None if stop == Stop::Memory && memory_bytes < leader.scripts.max_memory_bytes => {
+            server.view.fail_for_memory().into()
+        }
+        None => stopped(stop, leader),
+    })?;
     Ok(server.drains.unwrap_or(true))
 }
 
@@ -201,8 +222,12 @@ impl Server<'_, '_> {
 
 impl Host for Server<'_, '_> {
     fn call(&mut self, words: &[&[u8]], protocol: Protocol) -> Result<Bytes, Stop> {
+        // Many words may be references to one string in the script.
+        let reserved = self.view.reserve(WORD_COPIES * words.iter().map(|word| word.len()).sum::<usize>());
+        self.view.end_command();
+        reserved.map_err(|fault| self.stop(fault.into()))?;
         let requests = Requests::of(words);
-        let mut output = Output::bounded(protocol, self.leader.scripts.max_memory_bytes);
+        let mut output = Output::bounded(protocol, self.memory_bytes);
         let mutations = self.view.mutations().len();
         let spent = self.view.spend((CALL_BYTES + requests.bytes.len()) as u64);
         let result = spent.map_err(Failure::from).and_then(|()| self.execute(requests, &mut output));

@@ -61,6 +61,7 @@ impl Extras {
                 .map_err(|reason| invalid("proxy_protocol.from", reason))?,
             raft: raft::Extras {
                 policy: raw.store.policy,
+                sizing: Default::default(),
                 registry: raw.store.registry.clone(),
                 undo_window: raft::UndoWindow {
                     span: Duration::from_secs(raw.snapshot.undo_window_s),

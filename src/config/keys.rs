@@ -302,24 +302,28 @@ const AFTER_STORE: &[Key] = &[
         "`always` syncs the WAL before acknowledging a write; `interval` syncs every `wal.interval_ms`, so a power failure can lose that interval's writes",
     ),
     key("wal.interval_ms", "100", "Sync interval when `wal.durability = interval`"),
-    key("wal.segment_bytes", "64MiB", "WAL segment size"),
-    key("wal.cache_bytes", "16MiB", "Cache size for recent log entries"),
+    key("wal.segment_bytes", "64MiB", "WAL segment size; by default smaller for a small store"),
+    key("wal.cache_bytes", "16MiB", "Cache size for recent log entries; by default smaller on a small node"),
     key(
         "wal.keep_bytes",
         "256MiB",
-        "WAL retained before the older snapshot, so that a lagging member can catch up without a snapshot; at most 1/16 of the disk",
+        "WAL retained before the older snapshot, so that a lagging member can catch up without a snapshot; at most 1/16 of the disk; by default none on a single server",
     ),
     key(
         "snapshot.every_bytes",
         "512MiB",
-        "Take a snapshot after this many WAL bytes; on a small disk, after 1/16 of the disk or the size of the store, whichever is larger",
+        "Take a snapshot after this many WAL bytes; on a small disk, after 1/16 of the disk or the size of the store, whichever is larger; by default sooner on a small single server",
     ),
-    key("snapshot.every_entries", "1000000", "Take a snapshot after this many log entries"),
+    key(
+        "snapshot.every_entries",
+        "1000000",
+        "Take a snapshot after this many log entries; by default sooner on a small node",
+    ),
     key("snapshot.every_s", "3600", "Take a snapshot after this long, if anything changed"),
     key(
         "snapshot.side_buffer_bytes",
         "256MiB",
-        "Buffer for the old versions of keys that change during a snapshot; on overflow the node aborts the snapshot and retries",
+        "Buffer for the old versions of keys that change during a snapshot; writes slow down while it is full; by default smaller on a small node",
     ),
     key(
         "snapshot.undo_window_s",
@@ -341,7 +345,7 @@ const AFTER_STORE: &[Key] = &[
     key(
         "runtime.front_threads",
         "0",
-        "Threads that serve clients; 0 uses one per CPU core, but only one on two cores",
+        "Threads that serve clients; 0 uses one per CPU core, but only one on two cores, and fewer on a small node",
     ),
     key(
         "runtime.raft_threads",
@@ -356,7 +360,11 @@ const AFTER_STORE: &[Key] = &[
     ),
     key("scripts.max_time_ms", "2000", "Maximum time of a Lua script; writes wait while a script runs"),
     key("scripts.max_memory_bytes", "64MiB", "Maximum memory of a Lua script"),
-    key("watch.buffer_bytes", "16MiB", "Memory for recent events, from which watchers resume or catch up"),
+    key(
+        "watch.buffer_bytes",
+        "16MiB",
+        "Memory for recent events, from which watchers resume or catch up; by default smaller on a small node",
+    ),
     key("watch.max_watchers", "8000", "Maximum number of watches on this node"),
     key(
         "lifecycle.wait_s",

@@ -27,7 +27,7 @@ pub(crate) fn spare_bytes(disk: &dyn Disk) -> u64 {
     let of_group = |file: &PathBuf| {
         let limit = parse(&text(disk, file)?)?;
         let stat = text(disk, &file.with_file_name("memory.stat"))?;
-        let used = field(&stat, "anon").or_else(|| field(&stat, "total_rss"))?;
+        let used = field(&stat, "anon").or_else(|| field(&stat, "total_rss"))? + shared_bytes(&stat);
         Some(limit.saturating_sub(used + limit / 10))
     };
     let of_machine = || {
@@ -36,6 +36,22 @@ pub(crate) fn spare_bytes(disk: &dyn Disk) -> u64 {
     };
     let groups = files(&text(disk, Path::new(MEMBERSHIP)).unwrap_or_default());
     groups.iter().filter_map(of_group).chain(of_machine()).min().unwrap_or(u64::MAX)
+}
+
+/// The file with the statistics of the control group that has the lowest limit.
+pub(crate) fn stat_file(disk: &dyn Disk) -> Option<PathBuf> {
+    let files = files(&text(disk, Path::new(MEMBERSHIP))?).into_iter();
+    let (_, file) = files.filter_map(|file| Some((parse(&text(disk, &file)?)?, file))).min()?;
+    Some(file.with_file_name("memory.stat"))
+}
+
+/// The files of a control group on any tmpfs.
+pub(crate) fn tmpfs_bytes(disk: &dyn Disk, stat_file: &Path) -> u64 {
+    text(disk, stat_file).map_or(0, |stat| shared_bytes(&stat))
+}
+
+fn shared_bytes(stat: &str) -> u64 {
+    field(stat, "total_shmem").or_else(|| field(stat, "shmem")).unwrap_or(0)
 }
 
 /// The number after the word `name`.

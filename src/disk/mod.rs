@@ -34,7 +34,7 @@ pub use faulty::{Fault, Faulty, Operation};
 pub(crate) use process::{PidFile, append_to};
 pub(crate) use read_only::ReadOnly;
 pub use real::Real;
-pub(crate) use real::parent;
+pub(crate) use real::{is_tmpfs, parent};
 pub use replace::{TEMPORARY, publish, replace};
 pub(crate) use shared::{
     create_shared, create_shared_dir, hard_link, is_own_dir, is_same_device, is_writable, modified_s,

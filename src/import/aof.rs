@@ -18,14 +18,15 @@ use crate::client::read_command;
 use crate::commands::offline::{self, Offline};
 use crate::commands::renames;
 use crate::disk::{Disk, Real};
-use crate::model::{Database, Timestamp};
+use crate::model::{Database, Key, Timestamp};
 use crate::rdb::{self, Head, Item, Visit, payload};
+use crate::store::Entry;
 
 const MANIFEST: &str = ".manifest";
 const MAX_MANIFEST_BYTES: u64 = 64 << 20;
 
 #[derive(Default)]
-struct Replay {
+pub(super) struct Replay {
     store: Offline,
     libraries: BTreeMap<Vec<u8>, Vec<u8>>,
     failures: Failures,
@@ -76,14 +77,14 @@ pub(crate) fn manifest(path: &Path) -> Result<Option<Vec<PathBuf>>, Error> {
     if files.is_empty() { Err(wrong(&manifest, Error::Corrupt, "it lists no file")) } else { Ok(Some(files)) }
 }
 
-/// `first` is the first file, if it is open already.
+/// Visits all but the keys, which stay in the result. `first` is the first file, if it is open already.
 pub(super) fn read(
     paths: &[PathBuf],
     mut first: Option<Opened>,
     progress: Progress,
     warnings: &mut Vec<String>,
     visit: &mut Visit<'_>,
-) -> Result<(), Error> {
+) -> Result<Replay, Error> {
     let mut replay = Replay::default();
     for path in paths {
         let (start, mut input) = first.take().map_or_else(|| open(path, progress, "replay"), Ok)?;
@@ -106,7 +107,8 @@ pub(super) fn read(
             warnings.push(wrong(path, Error::Corrupt, &format!("{reason}, which is ignored")).to_string());
         }
     }
-    replay.visit(visit).map_err(|error| Error::Corrupt(error.to_string()))
+    replay.visit(visit).map_err(|error| Error::Corrupt(error.to_string()))?;
+    Ok(replay)
 }
 
 /// The commands that write a key, or a piece of one, to an [`Offline`] store.
@@ -251,16 +253,13 @@ impl Replay {
                 reason.clone(),
             ))?;
         }
-        for (key, entry) in self.store.entries() {
-            let place = (u64::from(key.database().number()), key.as_bytes().to_vec());
-            if !self.failures.0.contains_key(&place) {
-                rdb::visit_entry(
-                    &Head { database: place.0, key: place.1, deadline: entry.deadline },
-                    &entry,
-                    visit,
-                )?;
-            }
-        }
         Ok(())
+    }
+
+    pub(super) fn into_entries(self) -> impl Iterator<Item = (Key, Entry)> {
+        let Replay { store, failures, .. } = self;
+        store.into_entries().filter(move |(key, _)| {
+            !failures.0.contains_key(&(key.database().number().into(), key.as_bytes().to_vec()))
+        })
     }
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::aof::commands;
+use super::aof::{Replay, commands};
 use super::error::Error;
 use super::reader::Reader;
 use super::server::store::now_ms;
@@ -38,26 +38,36 @@ pub(crate) fn into_store(path: &Path, mut store: Offline, unsupported: Unsupport
     let now = Timestamp(now_ms());
     let mut warnings = Vec::new();
     let mut failures = Failures::default();
-    Reader::open(path, |_, _| Box::new(|_, _| {}))?.read(&mut warnings, &mut |item| {
-        match item {
-            Item::Aux(..) => {}
-            Item::Library(source) => {
-                if let Err(reason) = store.add_library(source) {
-                    failures.add(format!("the library {}: {reason}", library_name(source).escape_ascii()));
+    let replay =
+        Reader::open(path, |_, _| Box::new(|_, _| {}))?.read_or_replay(&mut warnings, &mut |item| {
+            match item {
+                Item::Aux(..) => {}
+                Item::Library(source) => {
+                    if let Err(reason) = store.add_library(source) {
+                        failures
+                            .add(format!("the library {}: {reason}", library_name(source).escape_ascii()));
+                    }
+                }
+                Item::String(head, _)
+                | Item::Piece(head, _)
+                | Item::Last(head, _)
+                | Item::Skipped(head, _) => {
+                    if head.deadline.is_none_or(|deadline| deadline > now)
+                        && !failures.is_last(head)
+                        && let Err(reason) = add_key(&mut store, head.database, item, now)
+                    {
+                        failures.add_key(head, &reason);
+                        remove_key(&mut store, head, now);
+                    }
                 }
             }
-            Item::String(head, _) | Item::Piece(head, _) | Item::Last(head, _) | Item::Skipped(head, _) => {
-                if head.deadline.is_none_or(|deadline| deadline > now)
-                    && !failures.is_last(head)
-                    && let Err(reason) = add_key(&mut store, head.database, item, now)
-                {
-                    failures.add_key(head, &reason);
-                    remove_key(&mut store, head, now);
-                }
-            }
+            Ok(())
+        })?;
+    for (key, entry) in replay.into_iter().flat_map(Replay::into_entries) {
+        if entry.deadline.is_none_or(|deadline| deadline > now) {
+            store.insert(&key, entry);
         }
-        Ok(())
-    })?;
+    }
     warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
     match unsupported {
         _ if failures.count == 0 => {}

@@ -3,7 +3,7 @@
 use std::io::{BufRead, Read};
 use std::path::{Path, PathBuf};
 
-use super::aof;
+use super::aof::{self, Replay};
 use super::error::Error;
 use super::input::{Opened, damaged, failed, open, wrong};
 use super::options::{Meter, Progress, Unit};
@@ -47,20 +47,37 @@ impl<'a> Reader<'a> {
 
     /// Yields all keys and libraries, also keys that have expired.
     pub(crate) fn read(self, warnings: &mut Vec<String>, visit: &mut Visit<'_>) -> Result<(), Error> {
+        for (key, entry) in self.read_or_replay(warnings, visit)?.into_iter().flat_map(Replay::into_entries) {
+            let head = Head {
+                database: key.database().number().into(),
+                key: key.as_bytes().to_vec(),
+                deadline: entry.deadline,
+            };
+            rdb::visit_entry(&head, &entry, visit).map_err(|error| Error::Corrupt(error.to_string()))?;
+        }
+        Ok(())
+    }
+
+    /// As [`Reader::read`], but the keys of append-only files stay in the store that has replayed them.
+    pub(super) fn read_or_replay(
+        self,
+        warnings: &mut Vec<String>,
+        visit: &mut Visit<'_>,
+    ) -> Result<Option<Replay>, Error> {
         let Reader { path, progress, files } = self;
         let (start, mut input) = match files {
-            Files::Manifest(paths) => return aof::read(&paths, None, progress, warnings, visit),
+            Files::Manifest(paths) => return aof::read(&paths, None, progress, warnings, visit).map(Some),
             Files::One(opened) => opened,
         };
         let is_piped = path == "-";
         if start.starts_with(BACKUP_MAGIC) {
             return match is_piped {
                 true => Err(wrong(path, Error::Invalid, PIPED_BACKUP)),
-                false => read_backup(path, progress("load", Unit::Bytes), visit),
+                false => read_backup(path, progress("load", Unit::Bytes), visit).map(|()| None),
             };
         }
         if is_command(&start) {
-            return aof::read(&[path.to_owned()], Some((start, input)), progress, warnings, visit);
+            return aof::read(&[path.to_owned()], Some((start, input)), progress, warnings, visit).map(Some);
         }
         if !rdb::is_rdb(&start) {
             return Err(wrong(path, Error::Corrupt, UNKNOWN));
@@ -71,10 +88,10 @@ impl<'a> Reader<'a> {
         let length = read.map_err(|error| damaged(path, &error))?;
         match (is_piped, has_commands(path, input, length)?) {
             (true, true) => Err(wrong(path, Error::Invalid, PIPED_COMMANDS)),
-            (true, false) => Ok(()),
-            (false, true) => aof::read(&[path.to_owned()], None, progress, warnings, visit),
+            (true, false) => Ok(None),
+            (false, true) => aof::read(&[path.to_owned()], None, progress, warnings, visit).map(Some),
             (false, false) => rdb::read(&mut open(path, progress, "load")?.1, visit)
-                .map(drop)
+                .map(|_| None)
                 .map_err(|error| damaged(path, &error)),
         }
     }

@@ -73,8 +73,10 @@ impl Level {
     pub(crate) const TAGS: Level = Level(5);
     /// Adds eviction rules, rounds that overlap, and the hashing of long strings in blocks.
     pub(crate) const CLASSES: Level = Level(6);
+    /// Adds evictions below the store's limit, for a container that is full.
+    pub(crate) const CEILING: Level = Level(7);
     /// This binary's highest level.
-    pub const LATEST: Level = Level::CLASSES;
+    pub const LATEST: Level = Level::CEILING;
 
     /// The error text for a `subject` that needs this level in a cluster that is below it.
     pub(crate) fn requirement(self, subject: &str) -> String {

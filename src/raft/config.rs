@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use super::member::check_address;
+use crate::sizing::{MAX_EVERY_BYTES, MAX_EVERY_ENTRIES, MAX_SIDE_BUFFER_BYTES};
 
 /// Most founders of a cluster. Their ids are 1, 2, 3 and so on. Later ids are higher than this.
 pub(crate) const FOUNDERS_MAX: u64 = 31;
@@ -150,18 +151,17 @@ pub struct SnapshotConfig {
     pub every_entries: u64,
     /// Seconds between two snapshots, if anything has changed.
     pub every_s: u64,
-    /// Bytes of old values that writes may displace during a snapshot. Beyond that the snapshot fails and is
-    /// tried again.
+    /// Bytes of old values that writes may displace during a snapshot. Beyond that writes slow down.
     pub side_buffer_bytes: u64,
 }
 
 impl Default for SnapshotConfig {
     fn default() -> SnapshotConfig {
         SnapshotConfig {
-            every_bytes: 512 << 20,
-            every_entries: 1_000_000,
+            every_bytes: MAX_EVERY_BYTES,
+            every_entries: MAX_EVERY_ENTRIES,
             every_s: 3_600,
-            side_buffer_bytes: 256 << 20,
+            side_buffer_bytes: MAX_SIDE_BUFFER_BYTES,
         }
     }
 }

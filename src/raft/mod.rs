@@ -47,7 +47,7 @@ mod status;
 mod time;
 mod types;
 
-pub(crate) use apply::{Base, Compacted, DEFAULT_FEED_BYTES, FeedReader, Settlement, Waiter};
+pub(crate) use apply::{Base, Compacted, FeedReader, Settlement, Waiter};
 pub use apply::{Gone, Noted, Removals};
 pub use cluster::{Cluster, MemberStatus};
 pub use config::{Config, PeerConfig, SnapshotConfig, TlsFiles};

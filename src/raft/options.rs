@@ -13,6 +13,7 @@ use super::{Config, PeerConfig, SnapshotConfig};
 use crate::clock::Clock;
 use crate::disk::Disk;
 use crate::model::{Level, Policy, RegistryChange, Settings};
+use crate::sizing::{Configured, MAX_FEED_BYTES, MAX_KEEP_BYTES, Sizing};
 use crate::wal;
 
 /// Apply pauses after this many commands.
@@ -57,7 +58,7 @@ impl Options {
             data_dir: data_dir.into(),
             raft: Config::default(),
             wal: wal::Config::default(),
-            wal_keep_bytes: 256 << 20,
+            wal_keep_bytes: MAX_KEEP_BYTES,
             snapshot: SnapshotConfig::default(),
             peer: PeerConfig::default(),
             seed: Settings::default(),
@@ -70,6 +71,20 @@ impl Options {
             yield_policy: Arc::new(Cooperative),
         }
     }
+
+    /// A sizing that keeps all sizes of these options.
+    pub(crate) fn fixed_sizing(&self) -> Sizing {
+        let configured = Configured {
+            segment_bytes: Some(self.wal.segment_bytes),
+            cache_bytes: Some(self.wal.cache_bytes as u64),
+            keep_bytes: Some(self.wal_keep_bytes),
+            every_bytes: Some(self.snapshot.every_bytes),
+            every_entries: Some(self.snapshot.every_entries),
+            side_buffer_bytes: Some(self.snapshot.side_buffer_bytes),
+            feed_bytes: Some(MAX_FEED_BYTES),
+        };
+        Sizing { configured, ..Sizing::default() }
+    }
 }
 
 /// The options that [`Options`] has no field for.
@@ -81,6 +96,8 @@ pub(crate) struct Extras {
     pub(crate) registry: Vec<RegistryChange>,
     /// How far back earlier states can be rebuilt.
     pub(crate) undo_window: UndoWindow,
+    /// It overrides the sizes in the options.
+    pub(crate) sizing: Sizing,
 }
 
 #[derive(Clone, Copy, Debug, Default)]

@@ -64,7 +64,7 @@ fn replace_keys(folder: &Folder, head: &Path, store: Store, record: &Record) -> 
     folder.remove_leftovers();
     let backup = Draft::create(folder, &unused(&folder.paths.dump, "before-load"))?;
     let store = RwLock::new(store);
-    let contents = LiveContents::begin(&store, usize::MAX).map_err(io::Error::other)?;
+    let contents = LiveContents::begin(&store).map_err(io::Error::other)?;
     backup.write_rdb(contents, record.dialect.unwrap_or(folder.default_dialect), &|_| Ok(()))?;
     let emptied = Offline::emptied(store.into_inner()).map_err(io::Error::other)?;
     let store = import::into_store(head, emptied, folder.unsupported)

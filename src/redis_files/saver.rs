@@ -209,9 +209,16 @@ impl Saver {
         if self.stopping.is_cancelled() && !job.is_last {
             return Err(io::Error::other("the server is stopping"));
         }
-        if is_same_device(directory, &self.folder.data_dir)?
-            && Real.space(directory)?.free_bytes < bytes + self.node.needed_disk_bytes()
-        {
+        if !is_same_device(directory, &self.folder.data_dir)? {
+            return Ok(());
+        }
+        if self.node.lacks_memory_for_files() {
+            return Err(io::Error::new(
+                ErrorKind::OutOfMemory,
+                "files on a tmpfs count as memory, and the container has none left",
+            ));
+        }
+        if Real.space(directory)?.free_bytes < bytes + self.node.needed_disk_bytes() {
             return Err(io::Error::new(
                 ErrorKind::StorageFull,
                 "the log needs the rest of the free disk space",

@@ -404,9 +404,7 @@ pub(super) fn administration(task: &'static str, error: AdminError) -> Error {
     match error {
         AdminError::Busy => Error::Conflict("a compaction or snapshot is already in progress".into()),
         AdminError::OutOfDisk => Error::OutOfDisk,
-        AdminError::Outrun => {
-            Error::Unavailable("concurrent writes overflowed snapshot.side_buffer_bytes: try again")
-        }
+        AdminError::Outrun => Error::Unavailable("the node ran out of memory during the snapshot: try again"),
         AdminError::Unavailable => Error::Unavailable("the node is not available"),
         AdminError::Failed(reason) => {
             tracing::error!(task, reason, "an administrative task failed");

@@ -1,5 +1,8 @@
 //! The effects of log entries.
 
+use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
+
 use crate::model::{
     Answer, Class, Database, FailedCheck, Kind, Notifications, Outcome, Reason, Signal, Swap, Timestamp,
     Version,
@@ -151,6 +154,11 @@ impl Effects {
     /// The events that were not taken yet. Events are recorded from the first call on.
     pub(crate) fn events(&mut self) -> &mut EventBuffer {
         self.events.get_or_insert_default()
+    }
+
+    /// The counter for the memory that revisions of long strings keep alive.
+    pub(super) fn retained_bytes(&self) -> Arc<AtomicUsize> {
+        self.events.as_ref().map(|events| Arc::clone(&events.retained_bytes)).unwrap_or_default()
     }
 
     /// Forgets everything but the position and the events, and keeps the memory. Remaining garbage is dropped here.

@@ -22,7 +22,7 @@ pub(crate) struct EventBuffer {
     /// Large values, which the store shares.
     shared: Vec<Shared>,
     /// The memory that revisions have come to keep alive. The next events count it, because they leave the feed last.
-    retained_bytes: Arc<AtomicUsize>,
+    pub(super) retained_bytes: Arc<AtomicUsize>,
     messages: Vec<(Message, Option<Bytes>)>,
     /// Each origin, with the number of its first header.
     origins: Vec<(usize, u64)>,

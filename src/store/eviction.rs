@@ -19,11 +19,11 @@ use std::sync::Arc;
 
 use super::effects::Effects;
 use super::hash::words;
-use super::level::{LIMIT_STEPS, WEIGHT_UNIT};
+use super::level::{EVICT_STEPS, WEIGHT_UNIT};
 use super::limits::Need;
 use super::state::Store;
-use crate::model::{Class, Eviction, Key, Policy, Reason, Touch};
-use crate::store::keyspace::{Keyspace, Place, cost_of};
+use crate::model::{Class, Eviction, Key, Level, Policy, Reason, Touch};
+use crate::store::keyspace::{Keyspace, Place, Totals, cost_of};
 
 impl Store {
     /// Entries considered as victims since the store was made: the work of evictions, for tests.
@@ -52,28 +52,58 @@ impl Store {
 
     /// Whether a further log entry, even an empty one, would evict towards a lowered limit.
     pub fn has_more_to_evict(&self) -> bool {
-        let is_over = Need::over(self.databases.totals(), self.targets(&self.settings)).is_some();
-        is_over
-            && match self.settings.eviction {
-                Eviction::NoEviction => false,
-                Eviction::Lru | Eviction::Lfu => self.databases.unpinned(Class::Last).all.keys > 0,
-                Eviction::VolatileLru | Eviction::VolatileTtl => {
-                    self.databases.unpinned(Class::Last).volatile.keys > 0
-                }
-            }
+        Need::over(self.databases.totals(), self.targets(&self.settings)).is_some() && self.has_victims()
+    }
+
+    /// Whether the store evicts when its container is full: it has a limit in bytes, and a policy that evicts.
+    pub(crate) fn is_cache(&self) -> bool {
+        self.settings.max_bytes > 0
+            && self.settings.eviction != Eviction::NoEviction
+            && self.level >= Level::CEILING
+    }
+
+    /// Whether the policy and the rules let any key go.
+    pub(crate) fn has_victims(&self) -> bool {
+        self.evictable().keys > 0
+    }
+
+    /// The accounted bytes that no eviction frees.
+    pub(crate) fn kept_bytes(&self) -> u64 {
+        self.bytes() + self.pops().bytes() - self.evictable().bytes
+    }
+
+    pub(super) fn evictable(&self) -> Totals {
+        match self.settings.eviction {
+            Eviction::NoEviction => Totals::default(),
+            Eviction::Lru | Eviction::Lfu => self.databases.unpinned(Class::Last).all,
+            Eviction::VolatileLru | Eviction::VolatileTtl => self.databases.unpinned(Class::Last).volatile,
+        }
+    }
+
+    /// Goes a bounded step towards `max_bytes`. All rules take that for the limit meanwhile.
+    pub(super) fn evict_to(&mut self, max_bytes: u64, effects: &mut Effects) {
+        // The settings may have changed since the leader has asked.
+        if !self.is_cache() {
+            return;
+        }
+        let configured = self.settings.max_bytes;
+        self.settings.max_bytes = max_bytes.clamp(1, configured);
+        self.approach_limits(std::iter::empty(), EVICT_STEPS, effects);
+        self.settings.max_bytes = configured;
     }
 
     /// A lowered limit is reached in bounded steps, because one long apply would stop heartbeats.
     pub(super) fn approach_limits<'a>(
         &mut self,
         protected: impl Iterator<Item = &'a Key> + Clone,
+        steps: usize,
         effects: &mut Effects,
     ) {
         let limits = self.targets(&self.settings);
         let need = Need::over(self.databases.totals(), limits);
         if need.is_some() {
             self.guard.arm(&mut self.databases, protected, self.now);
-            self.free_up(need, self.settings.eviction, LIMIT_STEPS, effects);
+            self.free_up(need, self.settings.eviction, steps, effects);
             self.guard.disarm(&mut self.databases);
         }
     }

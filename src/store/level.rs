@@ -17,6 +17,9 @@ pub(super) const FIELD_SWEEP_BYTES: usize = 1 << 20;
 /// Most evictions that the opening of one log entry makes on the way to a lowered limit.
 pub(super) const LIMIT_STEPS: usize = 1_024;
 
+/// Most evictions of one request to evict. The smallest keys then make room for a full parcel. From level 7 on.
+pub(super) const EVICT_STEPS: usize = 4_096;
+
 /// Slots that one purge of keys of other shards visits.
 pub(super) const PURGE_SLOTS: u32 = 8_192;
 

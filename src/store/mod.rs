@@ -51,6 +51,7 @@ mod redelivery;
 mod registry;
 mod round;
 mod shard;
+mod snapshot;
 mod state;
 mod swap;
 #[cfg(test)]

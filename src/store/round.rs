@@ -12,12 +12,12 @@ use std::sync::Arc;
 use super::effects::Effects;
 use super::hash::{has_blocks, words};
 use super::keyspace::InPlace;
-use super::level::SWEEP_STEPS;
+use super::level::{LIMIT_STEPS, SWEEP_STEPS};
 use super::limits::{Limits, Need};
 use super::prebuilt::{Prebuilt, Step, steps};
 use super::state::Store;
 use super::swap::swapped_keys;
-use super::view::{Fault, Source, Space, Stored, Value, View, excess};
+use super::view::{Entry, Fault, Source, Space, Stored, Value, View, excess};
 use super::write::Target;
 use crate::model::{
     Base, Class, Database, Edit, Eviction, Key, Kind, Level, Mutation, Patch, Principal, RegistryChange,
@@ -137,7 +137,7 @@ impl Store {
             self.make_room(need, keys.clone(), self.settings.eviction, effects);
             self.guard.disarm(&mut self.databases);
         }
-        self.approach_limits(keys, effects);
+        self.approach_limits(keys, LIMIT_STEPS, effects);
         // Last, because the leader has admitted the round by the classes before it.
         self.reclassify(effects);
         true
@@ -170,21 +170,22 @@ impl Store {
                     self.delete(source, effects);
                 }
                 self.forget_pops(to);
-                let target = self.open(to, effects);
-                match entry.value {
-                    Value::String(string) => {
-                        _ = self.write(target, (&string).into(), entry.deadline, effects)
-                    }
-                    Value::Collection(collection) => {
-                        self.put_collection(target, collection, entry.deadline, effects)
-                    }
-                }
+                self.put_entry(to, entry, effects);
             }
             Mutation::Clear(database) => _ = self.clear(*database, effects),
             Mutation::Swap(swap) => self.swap(*swap, effects),
             Mutation::Registry(RegistryChange::SettlePops(receipts)) => self.settle_pops(receipts, effects),
             Mutation::Registry(change) => Arc::make_mut(&mut self.registry).apply(change),
             Mutation::Signal(signal) => effects.push_signal(self.registry.notifications(), signal),
+        }
+    }
+
+    /// Gives a key a value and a deadline. A collection shares its nodes with `entry`.
+    pub(crate) fn put_entry(&mut self, key: &Key, entry: Entry, effects: &mut Effects) {
+        let target = self.open(key, effects);
+        match entry.value {
+            Value::String(string) => _ = self.write(target, (&string).into(), entry.deadline, effects),
+            Value::Collection(collection) => self.put_collection(target, collection, entry.deadline, effects),
         }
     }
 

@@ -32,6 +32,10 @@ impl Store {
         if let Operation::Join { id, cluster, catalog } = operation {
             return done_if(self.join(*id, *cluster, catalog));
         }
+        if let Operation::Evict { max_bytes } = operation {
+            self.evict_to(*max_bytes, effects);
+            return Outcome::Configured;
+        }
         if let Operation::Registry(RegistryChange::Eviction(policy)) = operation {
             self.refine_policy(Some(*policy));
             return Outcome::Configured;

@@ -2,20 +2,19 @@
 
 use std::sync::Arc;
 
-use super::accounts::{Accounts, Records};
-use super::copy::{Cut, CutActive, Invalid, Loader, RecordRef, Side, Walk, lend};
+use super::accounts::Accounts;
+use super::copy::{Cut, Invalid, Loader, RecordRef, lend};
 use super::effects::{Effects, expiry_events};
 use super::ghosts::Ghosts;
 use super::globals::Globals;
 use super::hash::StateHash;
-use super::level::{CREDENTIAL_STEPS, DEFAULT_WEIGHT, MAX_WEIGHT, SWEEP_STEPS};
+use super::level::{CREDENTIAL_STEPS, DEFAULT_WEIGHT, LIMIT_STEPS, MAX_WEIGHT, SWEEP_STEPS};
 use super::limits::Limits;
 use super::registry::Registry;
 use crate::model::{
     Class, Database, Key, Kind, Level, Notifications, Reason, Settings, Slot, Timestamp, Touch, Version,
 };
-use crate::store::collection::Collection;
-use crate::store::keyspace::{Databases, Keyspace, Place, WINDOW};
+use crate::store::keyspace::{Databases, InPlace, Keyspace, Place, WINDOW};
 use crate::store::transaction::{Guard, Stage};
 
 /// The replicated state machine. Deterministic: equal entries in equal order make equal stores.
@@ -120,7 +119,7 @@ impl Store {
     pub fn open_entry(&mut self, at: Timestamp, touches: &[Touch], effects: &mut Effects) {
         self.begin_entry(at, touches);
         self.maintain(touches, effects);
-        self.approach_limits(std::iter::empty(), effects);
+        self.approach_limits(std::iter::empty(), LIMIT_STEPS, effects);
         self.reclassify(effects);
     }
 
@@ -257,64 +256,6 @@ impl Store {
         globals
     }
 
-    /// Begins a cut: a copy of the state as it is now, to be taken by [`Store::walk`] and
-    /// [`Store::drain_side`] while writes go on. Must be called between log entries. At most
-    /// `side_budget_bytes` of displaced state are held; a cut that would need more is abandoned.
-    pub fn begin_cut(&mut self, side_budget_bytes: usize) -> Result<Globals, CutActive> {
-        if self.cut.is_some() {
-            return Err(CutActive);
-        }
-        let globals = self.globals();
-        let tables = (self.accounts.records(), Arc::clone(&self.registry));
-        self.cut = Some(Box::new(Cut::new(&globals, &self.databases, side_budget_bytes, tables)));
-        Ok(globals)
-    }
-
-    /// Shows the next strings of the cut that nobody has changed since, visiting at most `max_slots` slots
-    /// and stopping after `max_bytes` of keys and values (one entry at least). For one walker under a shared
-    /// lock.
-    pub fn walk(&self, max_slots: usize, max_bytes: usize, visit: &mut dyn FnMut(RecordRef<'_>)) -> Walk {
-        self.walk_all(max_slots, max_bytes, &mut |record, collection| {
-            if collection.is_none() {
-                visit(record);
-            }
-        })
-    }
-
-    /// As [`Store::walk`], with the collections. Their records have no value.
-    pub(crate) fn walk_all(
-        &self,
-        max_slots: usize,
-        max_bytes: usize,
-        visit: &mut dyn FnMut(RecordRef<'_>, Option<Collection>),
-    ) -> Walk {
-        match &self.cut {
-            Some(cut) => cut.walk(&self.databases, max_slots, max_bytes, visit),
-            None => Walk::Abandoned,
-        }
-    }
-
-    /// The accounts and the registry of the cut. `None` if there is none.
-    pub(crate) fn cut_tables(&self) -> Option<(Records, Arc<Registry>)> {
-        self.cut.as_ref().map(|cut| cut.tables.clone())
-    }
-
-    /// Takes the entries that writers displaced so far; their order among walked ones does not matter. `None`
-    /// if the cut was abandoned.
-    pub fn drain_side(&mut self) -> Option<Side> {
-        self.cut.as_mut().map(|cut| cut.take_side())
-    }
-
-    /// Ends a cut whose walk is done and hands over the last displaced entries. `None` if the cut was
-    /// abandoned or is not walked to its end; in the latter case it is abandoned now.
-    pub fn end_cut(&mut self, effects: &mut Effects) -> Option<Side> {
-        let cut = self.cut.take()?;
-        let is_done = cut.is_done();
-        let (side, frozen) = cut.into_parts();
-        frozen.into_iter().for_each(|keyspace| effects.discard_keyspace(keyspace));
-        is_done.then_some(side)
-    }
-
     /// Gives the cut up, if there is one.
     pub fn abandon_cut(&mut self, effects: &mut Effects) {
         let Some(cut) = self.cut.take() else { return };
@@ -358,6 +299,21 @@ impl Store {
     pub(super) fn displace(&mut self, place: Place, effects: &mut Effects) {
         if let Some(cut) = &mut self.cut
             && !cut.displace(place.database, &self.databases.at(place))
+        {
+            self.abandon_cut(effects);
+        }
+    }
+
+    /// As [`Store::displace`], for a change that leaves the value where it is.
+    pub(super) fn displace_in_place(&mut self, place: Place, change: &InPlace<'_>, effects: &mut Effects) {
+        let patches = if let InPlace::Splice(patches) = change { *patches } else { &[] };
+        if let Some(cut) = &mut self.cut
+            && !cut.displace_in_place(
+                place.database,
+                &self.databases.at(place),
+                patches,
+                &effects.retained_bytes(),
+            )
         {
             self.abandon_cut(effects);
         }

@@ -361,8 +361,8 @@ fn a_view_keeps_to_the_spare_memory() {
     let open = |view: &mut View<'_>| (0..170_000).for_each(|n| _ = view.get(&key(0, &n.to_string())));
     let glance = |view: &mut View<'_>| (0..170_000).for_each(|n| _ = view.get_once(&key(0, &n.to_string())));
     let allocate = |view: &mut View<'_>| _ = view.allocate(100 << 20);
-    assert_eq!([check(0, &open), check(0, &allocate)], [Err(Fault::NoSpareMemory); 2]);
-    assert_eq!([check(0, &glance), check(101 << 20, &allocate)], [Ok(()); 2]);
+    assert_eq!([check(64 << 20, &open), check(64 << 20, &allocate)], [Err(Fault::NoSpareMemory); 2]);
+    assert_eq!([check(64 << 20, &glance), check(101 << 20, &allocate)], [Ok(()); 2]);
 }
 
 #[test]

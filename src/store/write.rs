@@ -66,7 +66,7 @@ impl Store {
         effects: &mut Effects,
     ) -> Version {
         let place = target.found.expect("only a present key keeps its value");
-        self.displace(place, effects);
+        self.displace_in_place(place, &change, effects);
         let class = self.class_for(target.key, self.databases.at(place).kind(), deadline);
         let stamp = self.next_stamp(Some(place), class, deadline);
         let address = self.databases[place.database].restamp(place.address, target.hash, stamp, change);

@@ -77,7 +77,7 @@ pub(super) fn admit(
     is_free: impl Fn(u64) -> bool,
 ) -> Admission {
     let (spare, is_lacking) = spares.outlook();
-    let usual = shared.config.segment_bytes;
+    let usual = spares.segment_bytes();
     let reserve = MAX_RESERVE_BYTES.min(usual / 4);
     let kept = if urgency == Urgency::Needed { reserve / VOTES_SHARE } else { reserve };
     // The lock makes requests wait for each other, so that no room is promised twice.

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::error::Error;
 use super::layout::SECTOR;
+use crate::sizing::{MAX_CACHE_BYTES, MAX_SEGMENT_BYTES};
 
 /// When the callback of an append is called.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -42,10 +43,10 @@ pub struct Config {
 impl Default for Config {
     fn default() -> Config {
         Config {
-            segment_bytes: 64 << 20,
+            segment_bytes: MAX_SEGMENT_BYTES,
             durability: Durability::Always,
             interval: Duration::from_millis(100),
-            cache_bytes: 16 << 20,
+            cache_bytes: MAX_CACHE_BYTES as usize,
         }
     }
 }

@@ -172,14 +172,19 @@ impl Group {
         self.applied = self.applied.max(Some(index));
     }
 
-    /// Drops the oldest cached payload, if allowed. Returns its length.
+    /// Drops the oldest cached payload, if it is applied and written. Returns its length.
     pub(super) fn evict(&mut self) -> Option<usize> {
-        let index = self.first + (self.slots.len() - self.cache.len()) as u64;
-        let slot = self.slot(index)?;
-        if slot.segment == 0 || self.applied.is_none_or(|applied| applied < index) {
-            return None;
-        }
+        if self.applied < Some(self.first_cached()) { None } else { self.evict_written() }
+    }
+
+    /// As [`Group::evict`], also if it is not applied.
+    pub(super) fn evict_written(&mut self) -> Option<usize> {
+        self.slot(self.first_cached()).filter(|slot| slot.segment != 0)?;
         self.cache.pop_front().map(|payload| payload.len())
+    }
+
+    fn first_cached(&self) -> u64 {
+        self.first + (self.slots.len() - self.cache.len()) as u64
     }
 
     /// The sources of the entries in a range, from the first existing one: at least one, then more while the

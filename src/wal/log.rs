@@ -12,6 +12,7 @@ use std::{fmt, thread};
 use parking_lot::Mutex;
 
 use crate::disk::Disk;
+use crate::sizing::log_headroom_bytes;
 
 use super::admission::{self, Admission, Urgency};
 use super::closed::Closed;
@@ -21,7 +22,7 @@ use super::error::Error;
 use super::read::Reading;
 use super::recover::recover;
 use super::shared::{Callback, Inner, Listed, Op, Shared, Work};
-use super::spares::{Lack, Room, Spares, headroom};
+use super::spares::{Lack, Room, Spares};
 use super::stats::Stats;
 use super::survey::Survey;
 use super::tail::Tail;
@@ -276,12 +277,11 @@ impl Wal {
 
     /// Notes that entries up to this index were applied. Once written, their payloads may leave the cache.
     pub fn note_applied(&self, group: u16, index: u64) {
-        let config = self.handle.shared.config;
         self.inner(|inner| {
             if let Some(group) = inner.groups.get_mut(&group) {
                 group.note_applied(index);
             }
-            inner.evict(&config);
+            inner.evict();
         });
     }
 
@@ -301,7 +301,23 @@ impl Wal {
 
     /// The usual length of a segment.
     pub fn segment_bytes(&self) -> u64 {
-        self.handle.shared.config.segment_bytes
+        self.inner(|inner| inner.segment_bytes)
+    }
+
+    /// Sets the size of the cache, and that of the segments after the next one.
+    pub(crate) fn resize(&self, segment_bytes: u64, cache_bytes: u64) {
+        self.inner(|inner| {
+            inner.segment_bytes = segment_bytes;
+            inner.max_cached_bytes = usize::try_from(cache_bytes).unwrap_or(usize::MAX);
+            inner.evict();
+        });
+    }
+
+    /// The disk space of all segments, with the next one.
+    pub(crate) fn file_bytes(&self) -> u64 {
+        let length = |listed: &Listed| u64::from(listed.segment.head.length);
+        self.handle.spares.outlook().0.map_or(0, u64::from)
+            + self.inner(|inner| inner.segments.values().map(length).sum::<u64>())
     }
 
     /// The size of the disk that holds the log; 0 if it is not known.
@@ -311,7 +327,7 @@ impl Wal {
 
     /// The free space with which the log can go on.
     pub(crate) fn needed_bytes(&self) -> u64 {
-        headroom(self.disk_bytes(), self.segment_bytes()).max(self.segment_bytes())
+        log_headroom_bytes(self.disk_bytes(), self.segment_bytes()).max(self.segment_bytes())
     }
 
     /// Whether the next segment cannot be created at present.

@@ -40,14 +40,14 @@ impl Plan {
 }
 
 /// Zeros are written into a new segment in pieces of this size.
-const FILL_PIECE_BYTES: u64 = 1 << 20;
+pub(super) const FILL_PIECE_BYTES: u64 = 1 << 20;
 
 /// Room that stays free for the SegmentEnd.
 pub(super) const END_SIZE: u64 = record::size(16);
 
 impl Segment {
     /// Creates the segment under a temporary name, fills it with zeros, syncs it, renames it and syncs the
-    /// directory. Replaces an unused segment with the same name. `may_go_on` is called between two pieces of
+    /// directory. Replaces an unused segment with the same name. `may_go_on` is called before each of several pieces of
     /// zeros. If it returns `false`, the rest of the segment stays allocated and unwritten.
     ///
     /// # Errors
@@ -118,15 +118,12 @@ fn write_new(
 fn fill(file: &dyn File, length: u64, may_go_on: &dyn Fn() -> bool) -> io::Result<()> {
     let zeros = vec![0; FILL_PIECE_BYTES.min(length) as usize];
     let mut at = u64::from(HEAD);
-    while at < length {
+    while at < length && (length <= FILL_PIECE_BYTES || may_go_on()) {
         let piece = FILL_PIECE_BYTES.min(length - at);
         file.write_at(at, zeros.get(..piece as usize).unwrap_or_default())?;
         at += piece;
         if at < length {
             file.sync_data()?;
-            if !may_go_on() {
-                break;
-            }
         }
     }
     Ok(())

@@ -16,6 +16,9 @@ use super::segment::Segment;
 use super::stats::{BATCH_BOUNDS, FSYNC_BOUNDS_US, Histogram, Span, Stats};
 use super::values::{Entry, LogId, Vote};
 
+/// Written entries that wait for apply may exceed the cache by its size, or by this much. Apply reads further ones from disk.
+const MIN_UNAPPLIED_BYTES: usize = 4 << 20;
+
 /// Called once with the result of an operation: `Ok` when it is durable, or in interval mode when it is
 /// written. Runs on the writer thread, so it must be quick and must not wait for the log.
 pub type Callback = Box<dyn FnOnce(Result<(), Error>) + Send>;
@@ -68,6 +71,9 @@ pub(super) struct Inner {
     /// Commit positions for the next write.
     pub(super) committed: BTreeMap<u16, LogId>,
     pub(super) segments: BTreeMap<u32, Listed>,
+    /// The size of new segments.
+    pub(super) segment_bytes: u64,
+    pub(super) max_cached_bytes: usize,
     pub(super) cached_bytes: usize,
     pub(super) appended_bytes: u64,
     pub(super) poisoned: Option<Error>,
@@ -114,6 +120,8 @@ impl Shared {
             queue: VecDeque::new(),
             committed: BTreeMap::new(),
             segments: BTreeMap::new(),
+            segment_bytes: config.segment_bytes,
+            max_cached_bytes: config.cache_bytes,
             cached_bytes: 0,
             appended_bytes: 0,
             poisoned: None,
@@ -168,20 +176,22 @@ impl Shared {
 
 impl Inner {
     /// Records the positions of written entries, and shrinks the cache.
-    pub(super) fn publish(&mut self, placed: &[Placed], config: &Config) {
+    pub(super) fn publish(&mut self, placed: &[Placed]) {
         for Placed { group, index, generation, place } in placed {
             if let Some(group) = self.groups.get_mut(group) {
                 group.set_place(*index, *generation, *place);
             }
         }
-        self.evict(config);
+        self.evict();
     }
 
     /// Drops cached payloads, the oldest first in each group, while the cache is too large.
-    pub(super) fn evict(&mut self, config: &Config) {
+    pub(super) fn evict(&mut self) {
+        let max_unapplied_bytes = self.max_cached_bytes.max(MIN_UNAPPLIED_BYTES);
         for group in self.groups.values_mut() {
-            while self.cached_bytes > config.cache_bytes {
-                match group.evict() {
+            while self.cached_bytes > self.max_cached_bytes {
+                let is_overfull = self.cached_bytes - self.max_cached_bytes > max_unapplied_bytes;
+                match if is_overfull { group.evict_written() } else { group.evict() } {
                     Some(bytes) => self.cached_bytes -= bytes,
                     None => break,
                 }

@@ -6,42 +6,32 @@
 //! Otherwise one free segment would bring back all writers for a moment, again and again.
 //!
 //! A new segment is filled with zeros, with a pause after each piece, so that the log's own writes are not
-//! delayed. Once the log waits for the segment, it gets it as it is.
+//! delayed. Once the log waits for the segment, it gets it as it is. So does a log that writes faster than that.
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU8, Ordering};
+use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex, MutexGuard};
 
+use crate::clock::Stopwatch;
 use crate::disk::Disk;
+use crate::sizing::log_headroom_bytes;
 
 use super::error::Error;
 use super::head::path_of;
-use super::segment::{Plan, Segment};
+use super::segment::{FILL_PIECE_BYTES, Plan, Segment};
 use super::values::Identity;
 
 /// Delay between two attempts to create a segment without room.
 const CREATE_RETRY_DELAY: Duration = Duration::from_millis(200);
 
-/// Pause between two pieces of zeros. A segment of the usual length takes about three seconds.
+/// Pause between two pieces of zeros. A segment of 64 MiB takes about three seconds.
 const FILL_PAUSE: Duration = Duration::from_millis(50);
 
 /// How often the idle thread checks whether another program has filled the disk.
 const DISK_CHECK_INTERVAL: Duration = Duration::from_secs(1);
-
-/// A lack of space ends once this many bytes are free. That is twice the limit for bytes under way to a
-/// follower, so that the log's own purges (`wal.keep_bytes`) do not end the lack for a moment, again and
-/// again. On a small disk the limit is lower: two fifths of the disk without the two segments that a log
-/// always has, or an eighth of the disk.
-const HEADROOM_BYTES: u64 = 128 << 20;
-
-/// Bytes that must be free on a disk of this size.
-pub(super) fn headroom(size_bytes: u64, segment_bytes: u64) -> u64 {
-    let segments = 2 * segment_bytes;
-    HEADROOM_BYTES.min((size_bytes.saturating_sub(segments) / 5 * 2).max(size_bytes / 8))
-}
 
 /// Whether the log has room to go on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -69,8 +59,8 @@ pub(super) struct Spares {
     disk: Arc<dyn Disk>,
     dir: PathBuf,
     identity: Identity,
-    /// The usual length of a segment.
-    segment_bytes: u64,
+    /// The usual length of a segment, as of the last request.
+    segment_bytes: AtomicU64,
     /// The missing resource, until enough of it is free again. Only the thread changes it.
     lack: LackCell,
     state: Mutex<State>,
@@ -95,6 +85,8 @@ impl LackCell {
 #[derive(Debug, Default)]
 struct State {
     wanted: Option<Plan>,
+    /// The time since the last request.
+    requested: Option<Stopwatch>,
     /// The log waits for the wanted segment.
     is_urgent: bool,
     ready: Option<Arc<Segment>>,
@@ -120,19 +112,26 @@ impl Spares {
     ) -> Spares {
         let state = Mutex::new(State { ready: found.map(Arc::new), ..State::default() });
         let (lack, changed) = Default::default();
-        Spares { disk, dir, identity, segment_bytes, lack, state, changed }
+        Spares { disk, dir, identity, segment_bytes: AtomicU64::new(segment_bytes), lack, state, changed }
     }
 
-    /// Requests the next segment. Replaces a spare segment of the wrong length.
+    /// Requests the next segment. Keeps a spare segment that is longer, because a full disk has no space for another.
     pub(super) fn request(&self, plan: Plan) {
         let mut state = self.state.lock();
-        let serves =
-            |ready: &Arc<Segment>| ready.head.sequence == plan.sequence && ready.head.length == plan.length;
-        if !state.ready.as_ref().is_some_and(serves) {
+        self.segment_bytes.store(plan.length.into(), Ordering::Relaxed);
+        let fill_time = FILL_PAUSE * (plan.length / FILL_PIECE_BYTES as u32);
+        let is_fast =
+            state.requested.replace(Stopwatch::start()).is_some_and(|last| last.elapsed() < fill_time);
+        if !state.has(plan) {
             state.ready = None;
             state.wanted = Some(plan);
+            state.is_urgent |= is_fast;
             self.changed.notify_all();
         }
+    }
+
+    pub(super) fn segment_bytes(&self) -> u64 {
+        self.segment_bytes.load(Ordering::Relaxed)
     }
 
     /// Whether a segment that fits the plan is ready.
@@ -305,8 +304,9 @@ impl Spares {
         let lacks_space = self.lack() == Some(Lack::Space);
         let space = || self.disk.space(&self.dir);
         let has_room = !lacks_space
-            || MutexGuard::unlocked(state, space)
-                .is_ok_and(|space| space.free_bytes >= headroom(space.size_bytes, self.segment_bytes));
+            || MutexGuard::unlocked(state, space).is_ok_and(|space| {
+                space.free_bytes >= log_headroom_bytes(space.size_bytes, self.segment_bytes())
+            });
         // Another segment may have been requested meanwhile.
         if has_room && state.shortage.is_none() && state.wanted.is_none() {
             self.lack.set(None);
@@ -403,11 +403,11 @@ mod tests {
     }
 
     /// Goal: a new segment has its full length and is written with zeros to its end. If the log waits for it,
-    /// the rest stays unwritten.
+    /// it stays unwritten.
     #[test]
     fn a_spare_is_filled_with_zeros_unless_the_log_waits_for_it() {
         const MIB: u32 = 1 << 20;
-        for (is_urgent, pieces) in [(false, 3), (true, 1)] {
+        for (is_urgent, pieces) in [(false, 3), (true, 0)] {
             let (disk, dir) = (Faulty::new(), Path::new("/data/wal"));
             disk.create_dir_all(dir).unwrap();
             let identity = Identity { cluster: 1, node: 1, incarnation: 1 };

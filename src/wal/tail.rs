@@ -15,7 +15,7 @@ use super::record::{self, Record};
 use super::segment::{END_SIZE, Segment};
 
 /// A larger buffer, left by a huge record, is freed.
-const MAX_KEPT_BUFFER_BYTES: usize = 8 << 20;
+const MAX_KEPT_BUFFER_BYTES: usize = 2 << 20;
 
 /// The segment that is being written.
 #[derive(Debug)]

@@ -31,7 +31,7 @@ use super::values::{Entry, GroupState, LogId};
 const IDLE_DELAY: Duration = Duration::from_secs(1);
 
 /// A write starts once this many bytes are encoded. A longer batch takes several writes, but still one sync.
-const MAX_WRITE_BYTES: usize = 4 << 20;
+const MAX_WRITE_BYTES: usize = 512 << 10;
 
 /// The state of the writer thread.
 pub(super) struct Writer {
@@ -322,13 +322,19 @@ impl Writer {
 
     /// Plans the next segment, with room for a record with this payload.
     fn plan(&self, payload: usize) -> Plan {
+        self.plan_with(self.spares.segment_bytes(), payload)
+    }
+
+    fn plan_with(&self, segment_bytes: u64, payload: usize) -> Plan {
         let head = &self.tail.segment.head;
-        let length = Plan::length_for(self.shared.config.segment_bytes, self.opening_bytes(), payload);
+        let length = Plan::length_for(segment_bytes, self.opening_bytes(), payload);
         Plan { sequence: head.sequence + 1, previous_id: head.id, length }
     }
 
+    /// A new size of segments applies only here, because admitted appends count on a spare that is ready.
     fn request_spare(&self) {
-        self.spares.request(self.plan(0));
+        let segment_bytes = self.shared.inner.lock().segment_bytes;
+        self.spares.request(self.plan_with(segment_bytes, 0));
     }
 
     fn opening_bytes(&self) -> u64 {
@@ -357,7 +363,7 @@ impl Writer {
     /// Tells readers where the written entries are, and calls the callbacks.
     fn publish(&mut self, entries: u64) {
         let mut inner = self.shared.inner.lock();
-        inner.publish(&self.placed, &self.shared.config);
+        inner.publish(&self.placed);
         if entries > 0 {
             inner.batch_entries.record(entries);
         }

@@ -12,11 +12,11 @@ pub(crate) const LAYERS: &[Layer] = &[
     ),
     (
         "cli",
-        "import bench client app bucket config http resp kubernetes net service raft rdb store wal history certificate clock model text disk auth telemetry shutdown",
+        "import bench client app bucket config http resp kubernetes net service raft rdb store wal history certificate sizing clock model text disk auth telemetry shutdown",
     ),
     (
         "app",
-        "redis_files import config http bucket resp ui grpc kubernetes net service raft commands store wal history certificate clock model text disk auth telemetry shutdown",
+        "redis_files import config http bucket resp ui grpc kubernetes net service raft commands store wal history certificate sizing allocator clock model text disk auth telemetry shutdown",
     ),
     // The dump and the append-only files of `redis-server`.
     ("redis_files", "import config service raft commands rdb store wal clock model disk"),
@@ -26,7 +26,7 @@ pub(crate) const LAYERS: &[Layer] = &[
     ("client", "certificate disk"),
     (
         "config",
-        "http resp ui grpc kubernetes net service raft commands bucket store wal history model text disk auth telemetry shutdown",
+        "http resp ui grpc kubernetes net service raft commands bucket store wal history sizing model text disk auth telemetry shutdown",
     ),
     // Front-ends translate between a protocol and the service, and do not know each other.
     ("http", "net service commands clock model text auth telemetry shutdown"),
@@ -37,8 +37,11 @@ pub(crate) const LAYERS: &[Layer] = &[
     ("kubernetes", "service http_client model text disk"),
     // Connections, whatever they speak: neither a protocol nor an operation.
     ("net", "certificate clock model disk telemetry shutdown"),
-    ("service", "raft bucket commands rdb history clock model auth telemetry shutdown"),
-    ("raft", "commands bucket store wal certificate clock model text disk telemetry shutdown"),
+    ("service", "raft bucket commands rdb history sizing clock model auth telemetry shutdown"),
+    (
+        "raft",
+        "commands bucket store wal certificate sizing allocator clock model text disk telemetry shutdown",
+    ),
     // The Redis commands, as functions of a view of the keys.
     ("commands", "rdb store model"),
     // The file and payload format of Redis.
@@ -46,13 +49,16 @@ pub(crate) const LAYERS: &[Layer] = &[
     // The deterministic core: values in, outcomes out.
     ("store", "model"),
     // Bytes and indexes: neither raft nor commands.
-    ("wal", "clock disk telemetry"),
+    ("wal", "sizing clock disk telemetry"),
     // Object stores and directories, as places for backups.
     ("bucket", "http_client certificate model text disk"),
     ("history", "clock model disk telemetry"),
     ("telemetry", "http_client certificate disk shutdown"),
     ("http_client", "certificate disk"),
     ("certificate", "model text disk"),
+    // The sizes of files and buffers, as functions of the machine and the data.
+    ("sizing", ""),
+    ("allocator", ""),
     ("clock", "model"),
     ("auth", "model"),
     ("model", ""),
@@ -88,7 +94,7 @@ pub(crate) const FLOORS: &[Layer] = &[
     ),
     (
         "store",
-        "level hash libraries pops undone registry accounts globals collection keyspace ghosts limits transaction view copy events effects state recency write \
+        "level hash libraries pops undone registry accounts globals collection keyspace ghosts limits transaction view copy events effects state snapshot recency write \
          read ownership eviction shard placement verdict execute prebuilt swap round flight fields redelivery",
     ),
 ];
@@ -142,8 +148,7 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "indicatif", places: &["cli/"] },
     Home { name: "ipnet", places: &["http/", "net/"] },
     Home { name: "lz4_flex", places: &["raft/"] },
-    Home { name: "memmap2", places: &["store/"] },
-    Home { name: "mimalloc", places: &["main.rs"] },
+    Home { name: "mimalloc", places: &[] },
     Home { name: "mlua", places: &["commands/lua/"] },
     Home { name: "mlua_sys", places: &["commands/lua/"] },
     Home { name: "object_store", places: &["bucket/"] },
@@ -194,6 +199,8 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "strsim", places: &["config/"] },
     Home { name: "subtle", places: &["auth/"] },
     Home { name: "thiserror", places: ANYWHERE },
+    Home { name: "tikv_jemalloc_ctl", places: &["allocator.rs"] },
+    Home { name: "tikv_jemallocator", places: &["main.rs"] },
     Home { name: "tokio", places: ANYWHERE },
     Home { name: "tokio_rustls", places: &["bench/", "net/", "raft/peer/"] },
     Home { name: "tokio_stream", places: ANYWHERE },

@@ -23,7 +23,7 @@ use kvorum::model::{Command, Condition, Expiry, Key, Mode, Principal, Transactio
 use kvorum::raft::{Node, Options};
 
 #[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 const KEYS: u64 = 1_000_000;
 const PER_ROUND: Duration = Duration::from_secs(3);

@@ -16,7 +16,7 @@ use kvorum::raft::{Noted, Removals};
 use kvorum::store::{Effects, Loader, Store, Walk};
 
 #[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 const KEYS: u64 = 1_000_000;
 const ENTRY: usize = 512;

@@ -1,10 +1,32 @@
 //! Redis commands as lines of words, and their replies as short text: `OK`, `3`, `nil`, `[a b]`, `-ERR syntax error`.
 
+use rand::rngs::Xoshiro256PlusPlus;
+use rand::{Rng, SeedableRng};
+
 use crate::harness::eventually;
 use crate::harness::link::{Link, Words};
 use crate::harness::reply::Reply;
 
 impl Link {
+    /// Sets the keys `page:N` to 16 KiB that do not compress, so 64 of them make a MiB. Returns the first error.
+    pub(crate) fn set_pages(&mut self, numbers: impl Iterator<Item = usize>) -> Result<(), String> {
+        let mut noise = vec![0; 1 << 20];
+        Xoshiro256PlusPlus::seed_from_u64(1).fill_bytes(&mut noise);
+        for some in Vec::from_iter(numbers).chunks(16) {
+            let set = |n: &usize| {
+                vec![
+                    b"SET".to_vec(),
+                    format!("page:{n}").into_bytes(),
+                    noise[(n % 61) << 14..][..1 << 14].to_vec(),
+                ]
+            };
+            self.send(&Vec::from_iter(some.iter().map(set)));
+            let replies = Vec::from_iter(some.iter().map(|_| self.text()));
+            replies.into_iter().find(|reply| reply != "OK").map_or(Ok(()), Err)?;
+        }
+        Ok(())
+    }
+
     /// Sends commands in one piece, without reading their replies.
     pub(crate) fn begin(&mut self, lines: &[impl AsRef<str>]) {
         let words = |line: &str| line.split(' ').map(Vec::from).collect();

@@ -17,9 +17,6 @@ const PREFIX: &str = "kvorum-redis-server-";
 pub(crate) struct TemporaryDir(PathBuf);
 
 impl TemporaryDir {
-    /// The directory may be a small one in memory, so its log has small segments.
-    pub(crate) const SEGMENT_BYTES: u64 = 2 << 20;
-
     /// Replaces a data directory that has failed with `error`, unless that would hide a store or its users. Blocks.
     pub(crate) fn replacing(data_dir: &Path, error: &OpenError) -> io::Result<Option<TemporaryDir>> {
         let may_replace = match error {

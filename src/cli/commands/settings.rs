@@ -6,8 +6,9 @@ use crate::app;
 use crate::cli::arguments::root::{Config, ConfigAction, Settings};
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::output;
-use crate::config::{Loaded, Sources, load};
+use crate::config::{Loaded, Origin, Sources, load, sized_values};
 use crate::disk::Real;
+use crate::sizing::Load;
 use crate::text::redact;
 
 /// Checks or shows the configuration.
@@ -47,6 +48,11 @@ pub(crate) fn loaded(settings: &Settings) -> Result<Loaded, Failure> {
 fn show(loaded: &Loaded) -> Result<Exit, Failure> {
     let mut text = String::new();
     let mut section = "";
+    let sizing = loaded.sizing();
+    let max_bytes = loaded.config.seed.max_bytes;
+    let full_bytes = if max_bytes == 0 { sizing.unlimited_store_bytes() } else { max_bytes };
+    let [empty, full] = [0, full_bytes]
+        .map(|data_bytes| sized_values(&sizing, &Load { data_bytes, max_bytes, ..Load::default() }));
     for setting in &loaded.settings {
         let (of, key) = setting.key.name.split_once('.').unwrap_or(("", setting.key.name));
         if of != section {
@@ -55,7 +61,21 @@ fn show(loaded: &Loaded) -> Result<Exit, Failure> {
         }
         let seeds = if setting.key.seeds { " Applies only to a new cluster." } else { "" };
         text += &format!("# {}.{seeds}\n", setting.key.doc);
-        let value = TomlStringBuilder::new(&setting.value).as_basic().to_toml_value();
+        let sized = empty
+            .iter()
+            .zip(&full)
+            .find(|((name, _), _)| *name == setting.key.name && setting.origin == Origin::Default);
+        if let Some(((_, empty), (_, full))) = sized {
+            let growth = if empty == full {
+                String::new()
+            } else {
+                format!(": {empty} while the store is empty, and this value when it is full")
+            };
+            text += &format!("# Sized for this node{growth}.\n");
+        }
+        let value = TomlStringBuilder::new(sized.map_or(&setting.value, |(_, (_, full))| full))
+            .as_basic()
+            .to_toml_value();
         let origin = setting.origin.to_string().replace(char::is_control, " ");
         text += &format!("{key} = {value}  # {origin}\n");
     }

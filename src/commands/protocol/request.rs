@@ -30,7 +30,8 @@ pub struct Request<'a> {
 impl Requests {
     /// One request with these words.
     pub fn of(words: &[&[u8]]) -> Requests {
-        let (mut bytes, mut spans) = (Vec::new(), Vec::with_capacity(words.len()));
+        let mut bytes = Vec::with_capacity(words.iter().map(|word| word.len()).sum());
+        let mut spans = Vec::with_capacity(words.len());
         for word in words {
             let start = bytes.len() as u32;
             bytes.extend_from_slice(word);

@@ -11,6 +11,7 @@ mod fields;
 mod params;
 mod payload;
 pub(crate) mod percent;
+mod pieces;
 mod preconditions;
 mod problem;
 mod request_body;
@@ -26,6 +27,7 @@ pub(crate) use params::{KEYS, Param, Parameter, key, number, pairs, query, query
 pub(crate) use payload::{
     Conditional, Document, Encoded, OptionalDocument, SMALL_BYTES, Tagged, media_types,
 };
+pub(crate) use pieces::{Pieces, streamed};
 pub(crate) use preconditions::{IfAbsent, IfMatch, Known, precondition, title};
 pub(crate) use problem::{PROBLEM, Problem, Refusal, problem, status};
 pub(crate) use request_body::{Incoming, ValueBody};

@@ -120,7 +120,7 @@ pub(crate) struct Encoded<T>(pub(crate) Coding, pub(crate) T);
 impl<T: ToJSON> IntoResponse for Encoded<T> {
     fn into_response(self) -> Response {
         let Encoded(coding, document) = self;
-        let body = coding.encode(document.to_json().unwrap_or_default());
+        let body = coding.body(document.to_json().unwrap_or_default());
         Response::builder()
             .header(header::CONTENT_TYPE, HeaderValue::from_static(coding.media_type()))
             .body(body)

@@ -1,20 +1,19 @@
 //! The reply to a Redis command as a document. It is encoded piece by piece as the client reads, and never as a tree.
 
-use std::{io, iter};
+use std::iter;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
-use futures_util::stream;
 use poem::http::{HeaderValue, header};
-use poem::{Body, IntoResponse, Response};
+use poem::{IntoResponse, Response};
 use poem_openapi::registry::{MetaResponses, Registry};
 use poem_openapi::{ApiResponse, Object};
 use rmpv::ValueRef;
 use serde_json::{Value, json};
 
 use crate::commands::{Token, Tokens};
-use crate::http::codec::{BYTES_FIELD, Coding, Encoded};
+use crate::http::codec::{BYTES_FIELD, Coding, Encoded, Pieces, streamed};
 
 /// A piece of the response ends with the element in which it reaches this size.
 const PIECE_BYTES: usize = 256 << 10;
@@ -72,7 +71,7 @@ impl CommandResult {
         result
     }
 
-    fn next_piece(&mut self) -> Option<Vec<u8>> {
+    fn next_piece(&mut self) -> Option<Pieces> {
         let reply = std::mem::take(&mut self.reply);
         let mut tokens = Tokens(&reply);
         while self.piece.len() < PIECE_BYTES && !self.open.is_empty() {
@@ -83,7 +82,7 @@ impl CommandResult {
             }
         }
         self.reply = reply.slice_ref(tokens.0);
-        (!self.piece.is_empty()).then(|| std::mem::take(&mut self.piece))
+        (!self.piece.is_empty()).then(|| Pieces::new(self.coding, std::mem::take(&mut self.piece)))
     }
 
     /// Moves to the next element of the innermost container and returns its shape, or closes the container.
@@ -142,7 +141,7 @@ impl CommandResult {
     }
 
     fn write(&mut self, value: Value) {
-        self.piece.extend(self.coding.encode(value));
+        self.coding.append(&mut self.piece, value);
     }
 
     fn punctuate(&mut self, mark: u8) {
@@ -174,10 +173,10 @@ impl IntoResponse for CommandResult {
         let content_type = HeaderValue::from_static(self.coding.media_type());
         let first = self.next_piece().unwrap_or_default();
         let body = if self.open.is_empty() {
-            Body::from_vec(first)
+            first.into_body()
         } else {
             let pieces = iter::once(first).chain(iter::from_fn(move || self.next_piece()));
-            Body::from_bytes_stream(stream::iter(pieces.map(|piece| Ok::<_, io::Error>(Bytes::from(piece)))))
+            streamed(pieces.flatten())
         };
         Response::builder().header(header::CONTENT_TYPE, content_type).body(body)
     }

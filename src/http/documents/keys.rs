@@ -73,7 +73,7 @@ impl IntoResponse for Found {
             None => response.set_body(self.entry.value),
             Some((key, coding)) => {
                 let document = envelope(&key, &self.entry).to_json().unwrap_or_default();
-                response.set_body(coding.encode(document));
+                response.set_body(coding.body(document));
             }
         }
         response

@@ -2,16 +2,14 @@
 
 use std::iter;
 
-use bytes::Bytes;
-use futures_util::stream;
 use poem::http::{HeaderValue, header};
-use poem::{Body, IntoResponse, Response};
+use poem::{IntoResponse, Response};
 use poem_openapi::ApiResponse;
 use poem_openapi::registry::{MetaResponse, MetaResponses, Registry};
 use poem_openapi::types::Type;
 
 use super::batch::{BatchDone, StepResult};
-use crate::http::codec::{Coding, media_types};
+use crate::http::codec::{Coding, Pieces, media_types, streamed};
 use crate::service::StepDone;
 
 /// Results with up to this many bytes of values are sent as a whole, longer ones piece by piece as the client reads.
@@ -34,16 +32,14 @@ impl IntoResponse for Results {
         let (head, between, end) = coding.list("results", done.len());
         let results = done.into_iter().enumerate().map(move |(n, done)| {
             let mut piece = if n == 0 { Vec::new() } else { between.as_bytes().to_vec() };
-            piece.extend(coding.encode(StepResult::from(done).document()));
+            coding.append(&mut piece, StepResult::from(done).document());
             piece
         });
         let pieces = iter::once(head).chain(results).chain(iter::once(end.as_bytes().to_vec()));
         let body = if bytes <= WHOLE_BYTES {
-            Body::from_vec(pieces.flatten().collect())
+            Pieces::new(coding, pieces.flatten().collect()).into_body()
         } else {
-            Body::from_bytes_stream(stream::iter(
-                pieces.map(|piece| Ok::<_, std::io::Error>(Bytes::from(piece))),
-            ))
+            streamed(pieces.flat_map(move |piece| Pieces::new(coding, piece)))
         };
         let content_type = HeaderValue::from_static(coding.media_type());
         Response::builder().header(header::CONTENT_TYPE, content_type).body(body)

@@ -11,6 +11,7 @@
 //!           [8, move, attempt, number, [import ..]]        Chunk
 //!           [9, move, attempt, keys, hash, revision]       Commit
 //!           [14, move]  [15, slot]  [16]                   Abandon, Purge, Recount
+//!           [17, bytes]                                    Evict, from level 7 on
 //! import    [key, version, TTL or nil, form, content]      form 0 absent, 1 string, 2 * type first part, + 1 later part,
 //!                                                          64 TTLs of fields
 //! catalog   [id, epoch, layout, [shard ..], [move ..], cancelled, rate, failure, rules, next]
@@ -44,7 +45,7 @@ use crate::model::shard::{
 };
 
 /// The number of parts of each change, by its code from 1 on.
-const PARTS: [usize; 16] = [4, 5, 2, 2, 5, 2, 3, 5, 6, 3, 3, 3, 3, 2, 2, 1];
+const PARTS: [usize; 17] = [4, 5, 2, 2, 5, 2, 3, 5, 6, 3, 3, 3, 3, 2, 2, 1, 2];
 
 /// The form of an import that holds the times to live of fields.
 const FORM_FIELD_TTLS: u8 = 64;
@@ -136,6 +137,7 @@ impl Writer {
             Operation::Abandon(move_id) => self.change(14, &[*move_id]),
             Operation::Purge(from) => self.change(15, &[from.0.into()]),
             Operation::Recount => self.change(16, &[]),
+            Operation::Evict { max_bytes } => self.change(17, &[*max_bytes]),
         }
     }
 
@@ -293,7 +295,8 @@ impl Reader<'_> {
             13 => Operation::Release(self.attempt()?),
             14 => Operation::Abandon(self.number()?),
             15 => Operation::Purge(Slot(self.bounded(u32::MAX.into())? as u32)),
-            _ => Operation::Recount,
+            16 => Operation::Recount,
+            _ => Operation::Evict { max_bytes: self.number()? },
         })
     }
 

@@ -83,6 +83,10 @@ pub(crate) enum Operation {
     Purge(Slot),
     /// Counts some more keys by the present rules. From level 5 on.
     Recount,
+    /// Evicts some keys, as if this were the limit of the store. Any cluster takes it, from level 7 on.
+    Evict {
+        max_bytes: u64,
+    },
 }
 
 /// One try to carry out a move.

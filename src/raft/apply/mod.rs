@@ -25,11 +25,13 @@ mod staging;
 mod state_hash;
 mod state_machine;
 mod stream_ends;
+mod take_error;
+mod throttle;
 mod transactions;
 
 pub(crate) use applied_index::Applied;
 pub(crate) use blocked::Waiter;
-pub(crate) use feed::{Compacted, DEFAULT_FEED_BYTES, FeedReader};
+pub(crate) use feed::{Compacted, FeedReader};
 pub(crate) use lru_sample::{LruSample, SAMPLE_SIZE};
 pub(crate) use memory_limit::MemoryLimit;
 pub use removals::{Gone, Noted, Removals};
@@ -40,3 +42,4 @@ pub(crate) use snapshots::{Permit as SnapshotPermit, Snapshot, SnapshotFile, Sna
 pub(crate) use state_hash::{Checkpoint, Difference, HashComparison};
 pub(crate) use state_machine::{Raft, StateMachine};
 pub(crate) use stream_ends::StreamMarks;
+pub(crate) use throttle::Throttle;

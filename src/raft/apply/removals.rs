@@ -1,7 +1,7 @@
 //! Remembers why keys are gone: a bounded table of recent removals, filled by apply.
 //!
 //! ```text
-//! table    SETS sets of WAYS records {hash, reason, index, at}; the hash of a key names its set
+//! table    up to SETS sets of WAYS records {hash, reason, index, at}; the hash of a key names its set
 //! ```
 //!
 //! A new removal replaces an older one of the same key, or else the oldest record of its set. So a removal
@@ -31,7 +31,7 @@ use parking_lot::Mutex;
 use crate::model::{Class, Database, Key, Reason, Timestamp};
 use crate::store::{Effects, Garbage};
 
-/// Sets of records. A power of two.
+/// The maximum number of sets. A power of two.
 const SETS: usize = 1 << 14;
 
 /// Records in a set. Eight records of 32 bytes fill four cache lines.
@@ -67,6 +67,8 @@ pub struct Removals {
 #[derive(Default)]
 struct Table {
     sets: Vec<[Option<Record>; WAYS]>,
+    /// A small node has `SETS >> halvings` sets.
+    halvings: u32,
     /// For the FLUSHALL at each index the number of keys that are not noted yet.
     partial_flushes: BTreeMap<u64, u64>,
     /// Records of entries before this index are not returned.
@@ -100,6 +102,12 @@ impl Default for Removals {
 }
 
 impl Removals {
+    /// Limits the memory of the table. Call it before the first removal.
+    pub(crate) fn fit(&self, max_bytes: u64) {
+        let sets = (max_bytes as usize / size_of::<[Option<Record>; WAYS]>()).clamp(1, SETS);
+        self.table.lock().halvings = SETS.ilog2() - sets.ilog2();
+    }
+
     /// Notes the removals of an entry that are not in `noted` yet. Costs nothing if there are none.
     pub fn note(&self, effects: &Effects, noted: &mut Noted, at: Timestamp) {
         for database in effects.swapped() {
@@ -160,7 +168,7 @@ impl Removals {
     fn record(&self, key: &Key) -> Option<Record> {
         let hash = self.hash(key.database(), key.as_bytes());
         let table = self.table.lock();
-        let records = table.sets.get(set_of(hash))?;
+        let records = table.sets.get(table.set_of(hash))?;
         let gone = *records.iter().flatten().find(|record| record.hash == hash)?;
         (gone.index >= table.certain_from() && gone.index > table.swaps[key.database().index()])
             .then_some(gone)
@@ -202,9 +210,10 @@ impl Table {
     fn put(&mut self, hash: u64, gone: Gone, class: Class) {
         if self.sets.is_empty() {
             // Most nodes remove nothing for a long time. So the memory is allocated at the first removal.
-            self.sets.resize(SETS, [None; WAYS]);
+            self.sets.resize(SETS >> self.halvings, [None; WAYS]);
         }
-        let Some(set) = self.sets.get_mut(set_of(hash)) else { return };
+        let number = self.set_of(hash);
+        let Some(set) = self.sets.get_mut(number) else { return };
         let of_key = set.iter().position(|record| record.is_some_and(|record| record.hash == hash));
         let is_older = |a: &Option<Record>, b: &Option<Record>| {
             a.map(|record| record.index).cmp(&b.map(|record| record.index))
@@ -217,10 +226,10 @@ impl Table {
             *place = Some(Record { hash, reason: gone.reason, index: gone.index, at: gone.at, class });
         }
     }
-}
 
-fn set_of(hash: u64) -> usize {
-    hash as usize & (SETS - 1)
+    fn set_of(&self, hash: u64) -> usize {
+        hash as usize & ((SETS >> self.halvings) - 1)
+    }
 }
 
 #[cfg(test)]

@@ -106,8 +106,6 @@ pub(crate) struct Replica {
     pub(crate) is_sharded: AtomicBool,
     /// The longest value that the store takes. A copy that needs no lock.
     max_value_bytes: AtomicU64,
-    /// Accounted bytes; `u64::MAX` if `max_bytes` limits them. A copy that needs no lock.
-    unlimited_bytes: AtomicU64,
     pub(crate) readings: Readings,
     /// The highest level that this node understands.
     pub(super) max_level: Level,
@@ -139,7 +137,6 @@ impl Replica {
         let level = Arc::new(AtomicU16::new(store.level().0));
         let has_users = AtomicBool::new(!store.accounts().is_empty());
         let max_value_bytes = AtomicU64::new(store.settings().max_value_bytes);
-        let unlimited_bytes = AtomicU64::new(unlimited_bytes(&store));
         let readings = Readings::of(&store);
         let (shard, is_sharded) =
             (watch::Sender::new(store.shard().cloned()), store.shard().is_some().into());
@@ -171,7 +168,6 @@ impl Replica {
             shard,
             is_sharded,
             max_value_bytes,
-            unlimited_bytes,
             readings,
             max_level,
             checkpoints: Checkpoints::new(hash_every),
@@ -239,11 +235,6 @@ impl Replica {
         Arc::strong_count(&self.feed) > 1 || Arc::strong_count(&self.blocked) > 1
     }
 
-    /// The accounted bytes of the store, unless `max_bytes` limits them.
-    pub(super) fn unlimited_bytes(&self) -> Option<u64> {
-        Some(self.unlimited_bytes.load(Ordering::Acquire)).filter(|bytes| *bytes != u64::MAX)
-    }
-
     /// The level in force, shared with readers that need no lock.
     pub(crate) fn level_cell(&self) -> Arc<AtomicU16> {
         Arc::clone(&self.level)
@@ -281,8 +272,9 @@ impl Replica {
                 .for_each(|stages| stages.next("apply"));
         }
         let callers = batch.as_ref().map_or(&[][..], |batch| &batch.callers);
+        // The last transaction may be an eviction, which has no caller.
         assert!(
-            batch.is_none() || callers.len() == entry.transactions.len(),
+            batch.is_none() || (callers.len()..=callers.len() + 1).contains(&entry.transactions.len()),
             "a caller for each transaction"
         );
         let _between = self.entry_lock.lock().await;
@@ -388,6 +380,9 @@ impl Replica {
     /// The last step of an entry under the store's lock.
     pub(super) fn end_entry(&self, store: &Store, effects: &Effects, noted: &mut Noted) {
         self.removals.note(effects, noted, store.now());
+        if effects.changes.cleared > 0 {
+            self.readings.flush_index.store(effects.position(), Ordering::Relaxed);
+        }
         self.checkpoints.note(effects.position(), || store.state_hash());
         self.note(store);
     }
@@ -417,7 +412,6 @@ impl Replica {
     fn note(&self, store: &Store) {
         self.now_ms.store(store.now().0, Ordering::Release);
         self.level.store(store.level().0, Ordering::Release);
-        self.unlimited_bytes.store(unlimited_bytes(store), Ordering::Release);
         self.readings.follow(store);
         self.has_users.store(!store.accounts().is_empty(), Ordering::Release);
         if store.shard().map(Arc::as_ptr) != self.shard.borrow().as_ref().map(Arc::as_ptr) {
@@ -491,10 +485,6 @@ impl Replica {
         }
         old
     }
-}
-
-fn unlimited_bytes(store: &Store) -> u64 {
-    if store.settings().max_bytes == 0 { store.bytes() + store.pops().bytes() } else { u64::MAX }
 }
 
 #[cfg(test)]

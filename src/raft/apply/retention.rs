@@ -11,19 +11,13 @@ use crate::model::Timestamp;
 use crate::raft::UndoWindow;
 use crate::raft::log::GroupLog;
 use crate::raft::snapshot::{Error, Folder};
+use crate::sizing::Sizing;
 
 /// The newest snapshot, and one that replaces it if it is damaged.
 const NEWEST: usize = 2;
 
 /// The window holds about this many further snapshots.
 const STEPS: u64 = 4;
-
-/// The window takes at most one part in this many of the disk, and of the free memory.
-const SHARE: u64 = 4;
-
-/// The memory of an entry in the log's index.
-const ENTRY_BYTES: u64 = 32;
-const MAX_INDEX_BYTES: u64 = 1 << 30;
 
 /// A state from which the log can be replayed. The default is the start of the log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -37,6 +31,7 @@ pub(crate) struct Retention {
     folder: Folder,
     log: GroupLog,
     window: UndoWindow,
+    sizing: Sizing,
     /// The snapshots on disk, oldest first.
     snapshots: Mutex<Vec<Base>>,
     /// Held while files are removed.
@@ -44,9 +39,9 @@ pub(crate) struct Retention {
 }
 
 impl Retention {
-    pub(crate) fn new(folder: Folder, log: GroupLog, window: UndoWindow) -> Retention {
+    pub(crate) fn new(folder: Folder, log: GroupLog, window: UndoWindow, sizing: Sizing) -> Retention {
         let snapshots = Mutex::new(list(&folder).unwrap_or_default());
-        Retention { folder, log, window, snapshots, removing: Mutex::default() }
+        Retention { folder, log, window, sizing, snapshots, removing: Mutex::default() }
     }
 
     pub(super) fn folder(&self) -> &Folder {
@@ -58,13 +53,18 @@ impl Retention {
         self.bases().first().copied()
     }
 
+    /// The space that [`Retention::drop_older`] would free.
+    pub(super) fn older_bytes(&self) -> u64 {
+        self.snapshots.lock().iter().rev().skip(1).map(|base| base.bytes).sum()
+    }
+
     /// Removes the snapshots that are no longer needed. Returns the index up to which the log may be purged. Blocks.
     pub(super) fn trim(&self, free_memory_bytes: u64) -> Result<Option<u64>, Error> {
         let _removing = self.removing.lock();
         self.refresh()?;
-        let limits = [self.log.disk_bytes() / SHARE, self.window.max_bytes];
+        let limits = [self.sizing.on_disk(self.log.disk_bytes()).undo_bytes(), self.window.max_bytes];
         let disk_bytes = limits.into_iter().filter(|bytes| *bytes > 0).min().unwrap_or(u64::MAX);
-        let max_entries = (free_memory_bytes / SHARE).min(MAX_INDEX_BYTES) / ENTRY_BYTES;
+        let max_entries = Sizing::undo_entries(free_memory_bytes);
         let last = self.log.state().last.map_or(0, |id| id.index);
         let spared = choose(&self.bases(), self.window.span, |index, snapshot_bytes| {
             let log_bytes = disk_bytes.checked_sub(snapshot_bytes);

@@ -1,7 +1,7 @@
 //! Takes snapshots, keeps them, and replaces the store with one.
 //!
 //! Kvorum takes a snapshot by itself, and openraft only adopts it. So a snapshot that fails, for want of
-//! space or because writes outran it, does not stop the node. The next attempt follows later.
+//! space for example, does not stop the node. The next attempt follows later.
 
 use std::io;
 use std::path::PathBuf;
@@ -14,14 +14,14 @@ use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit, Semaphore, TryAcquireEr
 
 use super::replica::Replica;
 use super::retention::{Base, Retention};
+use super::take_error::TakeError;
 use crate::clock::{Clock, Stopwatch, SystemClock};
-use crate::disk::is_full;
-use crate::raft::AdminError;
 use crate::raft::snapshot::{self, Folder, Found, LiveContents, Meta, Progress, Receiving, Sending};
 use crate::raft::status::Saves;
 use crate::raft::types::{
     LogId, SnapshotMeta, TypeConfig, decode_membership, encode_membership, from_wal, to_wal,
 };
+use crate::sizing::MAX_SIDE_BUFFER_BYTES;
 use crate::store::Globals;
 use crate::telemetry::metrics::{Distribution, Histogram};
 
@@ -49,7 +49,7 @@ struct Inner {
     folder: Folder,
     retention: Retention,
     cluster: u128,
-    side_buffer_bytes: usize,
+    side_buffer_bytes: AtomicU64,
     current: Mutex<Option<Snapshot>>,
     /// Whether `current` is still whole on disk.
     health: Mutex<Health>,
@@ -66,6 +66,7 @@ struct Inner {
     saves: Mutex<Saves>,
     /// Bytes that the process may still allocate.
     free_memory_bytes: AtomicU64,
+    is_installing: AtomicBool,
 }
 
 /// The state of the newest snapshot on disk. A new snapshot is whole. The disk may damage it later.
@@ -92,7 +93,6 @@ impl Snapshots {
     pub(crate) fn new(
         retention: Retention,
         cluster: u128,
-        side_buffer_bytes: usize,
         current: Option<(Meta, Found)>,
     ) -> io::Result<Snapshots> {
         let current = current.map(|(meta, found)| openraft_snapshot(&meta, found)).transpose()?;
@@ -100,7 +100,7 @@ impl Snapshots {
             folder: retention.folder().clone(),
             retention,
             cluster,
-            side_buffer_bytes,
+            side_buffer_bytes: AtomicU64::new(MAX_SIDE_BUFFER_BYTES),
             current: Mutex::new(current),
             health: Mutex::default(),
             to_adopt: AtomicBool::new(false),
@@ -110,6 +110,7 @@ impl Snapshots {
             durations_ms: Histogram::new(DURATION_BOUNDS_MS),
             saves: Mutex::new(Saves { last_at: SystemClock.wall(), ..Saves::default() }),
             free_memory_bytes: AtomicU64::new(u64::MAX),
+            is_installing: AtomicBool::new(false),
         })))
     }
 
@@ -152,6 +153,29 @@ impl Snapshots {
     /// Removes all snapshots but the newest whole one. Blocks.
     pub(crate) fn drop_older(&self) -> Result<(), snapshot::Error> {
         self.0.retention.drop_older()
+    }
+
+    /// The size of all snapshots but the newest.
+    pub(crate) fn older_bytes(&self) -> u64 {
+        self.0.retention.older_bytes()
+    }
+
+    /// Lets the running snapshot work without rests.
+    pub(crate) fn hurry(&self) {
+        self.0.folder.set_hurry(true);
+    }
+
+    pub(crate) fn side_buffer_bytes(&self) -> u64 {
+        self.0.side_buffer_bytes.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn resize_side_buffer(&self, bytes: u64) {
+        self.0.side_buffer_bytes.store(bytes, Ordering::Relaxed);
+    }
+
+    /// Whether the process holds more or less than one whole store.
+    pub(crate) fn is_installing(&self) -> bool {
+        self.0.is_installing.load(Ordering::Relaxed)
     }
 
     /// The oldest state that can be rebuilt.
@@ -251,8 +275,8 @@ impl Snapshots {
         replica: &Arc<Replica>,
         work: impl FnOnce(LiveContents<'_>) -> T + Send + 'static,
     ) -> Result<T, TakeError> {
-        let work = |snapshots: &Snapshots, replica: &Replica, entry_lock| {
-            let contents = LiveContents::begin(&replica.store, snapshots.0.side_buffer_bytes);
+        let work = |_: &Snapshots, replica: &Replica, entry_lock| {
+            let contents = LiveContents::begin(&replica.store);
             drop(entry_lock);
             contents.map(work).map_err(|_| TakeError::Busy)
         };
@@ -272,6 +296,7 @@ impl Snapshots {
         let replica = Arc::clone(replica);
         let task = tokio::task::spawn_blocking(move || {
             let _turn = permit;
+            snapshots.0.folder.set_hurry(false);
             work(&snapshots, &replica, entry_lock)
         });
         task.await.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()))
@@ -329,7 +354,7 @@ impl Snapshots {
         let Some(last) = replica.staging.snapshot_position(applied.last).filter(is_new) else {
             return Ok(None);
         };
-        let cut = replica.store.write().begin_cut(self.0.side_buffer_bytes);
+        let cut = replica.store.write().begin_cut(usize::MAX);
         let globals = cut.map_err(|_| TakeError::Busy)?;
         let meta = Meta {
             cluster: self.0.cluster,
@@ -428,6 +453,7 @@ impl Snapshots {
         let folder = self.0.folder.clone();
         let cluster = self.0.cluster;
         let free_bytes = self.0.free_memory_bytes.load(Ordering::Relaxed);
+        self.0.is_installing.store(true, Ordering::Relaxed);
         let outdated = Arc::clone(replica);
         let loading = tokio::task::spawn_blocking(move || {
             // Resident memory exceeds the accounted bytes, and clients go on allocating.
@@ -438,7 +464,11 @@ impl Snapshots {
         });
         let loaded = loading.await.map_err(io::Error::other)?.map_err(io::Error::other)?;
         let old = replica.install(loaded.store, Some(last), meta.last_membership.clone());
-        tokio::task::spawn_blocking(move || drop(old));
+        let snapshots = self.clone();
+        tokio::task::spawn_blocking(move || {
+            drop(old);
+            snapshots.0.is_installing.store(false, Ordering::Relaxed);
+        });
         self.set_current(Snapshot { meta: meta.clone(), snapshot: file });
         let snapshots = self.clone();
         let retained = tokio::task::spawn_blocking(move || snapshots.trim_now()).await;
@@ -446,35 +476,6 @@ impl Snapshots {
             tracing::warn!(%error, "older snapshots could not be removed");
         }
         Ok(())
-    }
-}
-
-/// Why no snapshot was taken.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum TakeError {
-    /// Another snapshot is being taken.
-    #[error("a snapshot is already in progress")]
-    Busy,
-    /// The node stops.
-    #[error("the node is stopping")]
-    Stopping,
-    /// The attempt failed. The store and the older snapshots are unchanged.
-    #[error(transparent)]
-    Failed(snapshot::Error),
-}
-
-impl From<TakeError> for AdminError {
-    fn from(error: TakeError) -> AdminError {
-        match error {
-            TakeError::Busy => AdminError::Busy,
-            TakeError::Stopping | TakeError::Failed(snapshot::Error::Cancelled) => AdminError::Unavailable,
-            TakeError::Failed(snapshot::Error::NoSpace { .. }) => AdminError::OutOfDisk,
-            TakeError::Failed(snapshot::Error::Io { source, .. }) if is_full(&source) => {
-                AdminError::OutOfDisk
-            }
-            TakeError::Failed(snapshot::Error::Abandoned) => AdminError::Outrun,
-            TakeError::Failed(error) => AdminError::Failed(error.to_string()),
-        }
     }
 }
 

@@ -11,6 +11,7 @@ use tokio_util::sync::DropGuard;
 
 use super::replica::Replica;
 use super::snapshots::{Snapshot, SnapshotFile, Snapshots};
+use super::throttle::Throttle;
 use crate::raft::YieldPolicy;
 use crate::raft::member::Member;
 use crate::raft::proposal::Proposal;
@@ -28,6 +29,7 @@ pub(crate) struct StateMachine {
     yield_policy: Arc<dyn YieldPolicy>,
     /// Commands since the last pause.
     commands: usize,
+    throttle: Throttle,
     /// Signals that openraft has dropped the state machine. Openraft does so when its task ends, also after a
     /// panic, and does not report it.
     _on_drop: DropGuard,
@@ -46,6 +48,7 @@ impl StateMachine {
             effects: Effects::default(),
             yield_policy,
             commands: 0,
+            throttle: Throttle::default(),
             _on_drop: gone,
         }
     }
@@ -62,12 +65,30 @@ impl StateMachine {
                 self.replica.apply_other(id, Some(membership));
             }
             EntryPayload::Normal(proposal) => {
+                let side_bytes = self.replica.readings.side_bytes();
                 let yield_policy = (&*self.yield_policy, &mut self.commands);
                 self.replica.apply(id, proposal, &mut self.effects, yield_policy).await?;
                 self.drop_garbage();
+                if self.replica.readings.side_bytes() > side_bytes {
+                    Box::pin(self.yield_to_snapshot(side_bytes)).await;
+                }
             }
         }
         Ok(())
+    }
+
+    /// Slows apply while old values pile up for a running snapshot. They had `before_bytes` before the last entry.
+    async fn yield_to_snapshot(&mut self, before_bytes: u64) {
+        let bytes = self.replica.readings.side_bytes();
+        // The other half is for the values that the snapshot is writing.
+        let max_bytes = self.snapshots.side_buffer_bytes().div_ceil(2);
+        if bytes > max_bytes / 2 {
+            self.snapshots.hurry();
+        }
+        // The delay grows until it suits the speed of the disk.
+        let weight = (bytes / max_bytes).saturating_pow(3);
+        let is_behind = || self.replica.read().side_bytes() as u64 > max_bytes;
+        self.throttle.pass((bytes - before_bytes).saturating_mul(weight), is_behind).await;
     }
 
     /// Frees the old keyspace after a FLUSHALL. It may hold millions of entries, so a separate thread frees

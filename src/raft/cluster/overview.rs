@@ -173,6 +173,7 @@ impl Members {
             fsync_p99_us: self.sync_latency.p99_us(),
             out_of_disk: self.leader.batcher.disks.is_out_of_disk(),
             free_disk_bytes: *self.free_disk_bytes.lock(),
+            capacity_bytes: self.leader.batcher.memory.capacity_bytes(),
             is_unwatched: !self.replica.is_watched(),
             election_max_ms: Some(self.raft.config().election_timeout_max),
         }

@@ -193,7 +193,7 @@ impl Directory {
         self.disk.space(&self.root)
     }
 
-    pub(super) fn wal(&self) -> PathBuf {
+    pub(crate) fn wal(&self) -> PathBuf {
         self.root.join("wal")
     }
 

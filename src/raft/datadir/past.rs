@@ -1,6 +1,7 @@
 //! Rebuilds the store as it was at an earlier moment. It only reads the data directory, so a node may be running there.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread::park_timeout;
@@ -16,10 +17,12 @@ use crate::disk::Disk;
 use crate::model::codec::{self, DecodeError};
 use crate::model::{Command, Database, Mutation, Timestamp};
 use crate::raft::OpenError;
+use crate::raft::log::GroupLog;
 use crate::raft::snapshot::{Folder, Found};
 use crate::raft::types::from_record;
+use crate::sizing::resident_store_bytes;
 use crate::store::Store;
-use crate::wal::{Entry, Frozen, Identity};
+use crate::wal::{self, Entry, Frozen, Identity};
 
 /// The memory for one read of the log, and for the keys that it adds.
 const STEP_MEMORY_BYTES: u64 = 4 * LOG_READ_BYTES as u64;
@@ -109,22 +112,9 @@ impl Past {
     /// The flushes from the entry `first` on. It does not check that they have taken effect.
     pub(crate) fn flushes(&self, first: u64) -> Result<Vec<Flush>, PastError> {
         let state = self.log.state(GROUP.0);
-        let mut next = first.max(state.purged.map_or(0, |id| id.index + 1));
+        let first = first.max(state.purged.map_or(0, |id| id.index + 1));
         let end = state.last.map_or(0, |id| id.index + 1);
-        let mut staged = Staged::default();
-        let mut flushes = Vec::new();
-        loop {
-            let records =
-                self.log.read(GROUP.0, next.min(end)..end, LOG_READ_BYTES).map_err(OpenError::from)?;
-            let Some(last) = records.last() else { return Ok(flushes) };
-            next = last.id.index + 1;
-            for record in records {
-                let index = record.id.index;
-                if let Some(bytes) = self.proposal(record)? {
-                    flushes.extend(find_flush(index, &bytes, &mut staged).map_err(too_new)?);
-                }
-            }
-        }
+        find_flushes(|range| self.log.read(GROUP.0, range, LOG_READ_BYTES), &self.directory.wal(), first..end)
     }
 
     /// Adds the writes that share the next entry with a flush, or with a delete of `key`, and precede it.
@@ -135,20 +125,11 @@ impl Past {
     ) -> Result<(), PastError> {
         let index = rebuilt.next_index();
         for record in self.log.read(GROUP.0, index..index + 1, LOG_READ_BYTES).map_err(OpenError::from)? {
-            if let Some(bytes) = self.proposal(record)? {
+            if let Some(bytes) = proposal(record, &self.directory.wal())? {
                 rebuilt.replay.apply_until_removal(&bytes, key).map_err(too_new)?;
             }
         }
         Ok(())
-    }
-
-    fn proposal(&self, record: Entry) -> Result<Option<Bytes>, OpenError> {
-        let entry = from_record(record).map_err(|error| OpenError::io(self.directory.wal(), error))?;
-        Ok(if let EntryPayload::Normal(proposal) = entry.payload {
-            Some(proposal.bytes().clone())
-        } else {
-            None
-        })
     }
 
     /// Writes a snapshot of a rebuilt store into the directory `scratch`.
@@ -169,9 +150,8 @@ impl Past {
         let start = choose_start(folder, state.purged.map(|id| id.index), moment)?;
         let reserve = |bytes: u64| if spare_bytes() > bytes { Ok(()) } else { Err(PastError::NoMemory) };
         if let Some(found) = &start {
-            // Resident memory exceeds the accounted bytes.
             let bytes = folder.send(&found.path).map_err(OpenError::from)?.globals().bytes;
-            reserve(bytes + bytes / 4)?;
+            reserve(resident_store_bytes(bytes))?;
         }
         let loaded =
             start.map(|found| folder.load(&found, identity.cluster)).transpose().map_err(OpenError::from)?;
@@ -224,6 +204,37 @@ fn find_flush(index: u64, bytes: &Bytes, staged: &mut Staged) -> Result<Option<F
     });
     let databases = BTreeSet::from_iter(cleared.chain(is_plain.then_some(Database::DEFAULT)));
     Ok((!databases.is_empty()).then_some(Flush { index, at: entry.at, databases }))
+}
+
+/// The index of the last flush in a range of the log of a running node. Blocks.
+pub(crate) fn last_flush(log: &GroupLog, dir: &Path, range: Range<u64>) -> Result<Option<u64>, PastError> {
+    Ok(find_flushes(|range| log.read(range, LOG_READ_BYTES / 8), dir, range)?.last().map(|flush| flush.index))
+}
+
+/// `read` returns the first entries of a range of the log in `dir`.
+fn find_flushes(
+    read: impl Fn(Range<u64>) -> Result<Vec<Entry>, wal::Error>,
+    dir: &Path,
+    Range { start: mut next, end }: Range<u64>,
+) -> Result<Vec<Flush>, PastError> {
+    let mut staged = Staged::default();
+    let mut flushes = Vec::new();
+    loop {
+        let records = read(next.min(end)..end).map_err(OpenError::from)?;
+        let Some(last) = records.last() else { return Ok(flushes) };
+        next = last.id.index + 1;
+        for record in records {
+            let index = record.id.index;
+            if let Some(bytes) = proposal(record, dir)? {
+                flushes.extend(find_flush(index, &bytes, &mut staged).map_err(too_new)?);
+            }
+        }
+    }
+}
+
+fn proposal(record: Entry, dir: &Path) -> Result<Option<Bytes>, OpenError> {
+    let entry = from_record(record).map_err(|error| OpenError::io(dir, error))?;
+    Ok(if let EntryPayload::Normal(proposal) = entry.payload { Some(proposal.bytes().clone()) } else { None })
 }
 
 /// Opens the log once its commit position covers the moment, or after [`COMMIT_TIMEOUT`].

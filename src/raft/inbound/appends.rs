@@ -28,9 +28,6 @@ use crate::raft::types::{TypeConfig, entry_codec};
 use crate::telemetry::trace::Context;
 use crate::wal::{Admission, Grant, Urgency, Wal, append_bytes};
 
-/// Most bytes of entries that are accepted and not on disk yet.
-const MAX_UNFLUSHED_BYTES: u32 = 64 << 20;
-
 /// Appends that one stream of openraft accepts while their entries are not on disk. This is its
 /// PIPELINE_BUFFER_SIZE.
 const MAX_STREAM_APPENDS: usize = 64;
@@ -47,7 +44,7 @@ impl MemberHandles {
         &self,
         appends: Messages<message::Append>,
     ) -> BoxStream<'static, Result<message::Appended, Status>> {
-        let window = Window::new(MAX_UNFLUSHED_BYTES);
+        let window = Window::new(self.max_unflushed_bytes);
         let taken = window.clone();
         let barrier = Arc::clone(&self.barrier);
         let wal = self.wal.clone();

@@ -57,6 +57,8 @@ pub(crate) struct MemberHandles {
     pub(crate) touches: Arc<LruSample>,
     pub(crate) snapshots: Snapshots,
     pub(crate) wal: Wal,
+    /// Most bytes of entries that are accepted and not on disk yet.
+    pub(crate) max_unflushed_bytes: u32,
     /// Whether the last entries were refused because the disk is full.
     pub(crate) refuses_entries: Arc<AtomicBool>,
     /// Until then this node gives no vote. A lease may still rest on a promise that it made before its

@@ -10,76 +10,19 @@ use tokio::time::{Instant, timeout_at};
 use super::backup::Backup;
 use super::group::Group;
 use super::maintenance::SECOND;
-use crate::clock::{Stopwatch, ticks};
+use crate::clock::Stopwatch;
 use crate::raft::AdminError;
 use crate::raft::apply::{Snapshot, SnapshotPermit};
 use crate::raft::status::{Compaction, Taken};
 use crate::raft::types::TypeConfig;
 
-/// Delay after a failed snapshot before the next attempt.
-const RETRY_SNAPSHOT: Duration = Duration::from_secs(10);
-
-/// On a small disk, one part in this many is enough log for a snapshot, and enough to keep behind it.
-const SMALL_DISK_SHARE: u64 = 16;
+/// A node with a bounded log reports one snapshot in this time.
+const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
 /// How long compaction waits for openraft and the log on disk to finish their part.
 const FOLLOW_UP: Duration = Duration::from_secs(60);
 
 impl Group {
-    /// Takes snapshots by policy, and purges the log behind them.
-    pub(super) async fn keep_snapshots(&self) {
-        self.snapshots.check_older();
-        let mut ticks = ticks(SECOND);
-        let mut retry_at = Instant::now();
-        while self.host.next_tick(&mut ticks).await {
-            if Instant::now() >= retry_at
-                && self.snapshot_is_due()
-                // A dump may have the permit for a while.
-                && self.snapshots.permit().await.is_ok()
-                && let Err(error) = self.snapshot_and_purge().await
-                && !matches!(error, AdminError::Busy | AdminError::Unavailable)
-            {
-                tracing::warn!(%error, "the snapshot failed; retrying in {RETRY_SNAPSHOT:?}");
-                retry_at = Instant::now() + RETRY_SNAPSHOT;
-            }
-        }
-    }
-
-    fn snapshot_is_due(&self) -> bool {
-        if self.snapshots.is_damaged() {
-            return true;
-        }
-        let entries =
-            self.replica.applied_index().saturating_sub(self.last_snapshot.index.load(Ordering::Relaxed));
-        if entries == 0 {
-            return false;
-        }
-        let appended =
-            self.host.wal.stats().appended_bytes - self.last_snapshot.appended_bytes.load(Ordering::Relaxed);
-        let bytes = appended + self.last_snapshot.carried_bytes.load(Ordering::Relaxed);
-        let age_s = self.last_snapshot.taken.lock().elapsed().as_secs();
-        entries >= self.policy.every_entries || bytes >= self.every_bytes() || age_s >= self.policy.every_s
-    }
-
-    /// Bytes of log after which a snapshot is due. On a small disk they are fewer, so that the log does not
-    /// fill it. But the log always grows at least as long as the store before a snapshot is due.
-    fn every_bytes(&self) -> u64 {
-        self.policy.every_bytes.min(self.small_disk_bytes().max(self.replica.read().bytes()))
-    }
-
-    /// Bytes of log that stay behind the snapshots for members that lag.
-    fn keep_bytes(&self) -> u64 {
-        self.keep_bytes.min(self.small_disk_bytes())
-    }
-
-    /// The share of the disk that the log may always use.
-    fn small_disk_bytes(&self) -> u64 {
-        match self.host.wal.disk_bytes() {
-            0 => u64::MAX,
-            size => size / SMALL_DISK_SHARE,
-        }
-    }
-
     /// Takes a snapshot, and purges the log up to the oldest one that is kept. So an older one can
     /// always replace the newest. If there is no older one, only the whole log can replace it, and nothing is
     /// purged.
@@ -89,7 +32,12 @@ impl Group {
         let Some(older) = older.map_err(|error| AdminError::Failed(error.to_string()))? else {
             return Ok(());
         };
-        let keep_from = self.log.index_behind(self.keep_bytes()).unwrap_or(0);
+        let sizes = self.disk_sizes();
+        let keep_from = self
+            .log
+            .index_behind(sizes.keep_bytes)
+            .unwrap_or(0)
+            .max(index.saturating_sub(sizes.keep_entries));
         self.purge(older.min(keep_from).min(index)).await
     }
 
@@ -97,15 +45,7 @@ impl Group {
     pub(super) async fn compact(&self) -> Result<Compaction, AdminError> {
         let stopwatch = Stopwatch::start();
         let bytes_before = self.host.wal.stats().bytes;
-        let (sender, receiver) = tokio::sync::oneshot::channel();
-        self.host.wal.roll(Box::new(move |result| drop(sender.send(result))));
-        match receiver.await {
-            Ok(Ok(())) => {}
-            // Without space for a new segment, the purge still frees all segments but the present one.
-            Ok(Err(crate::wal::Error::NoSpace { .. })) => {}
-            Ok(Err(error)) => return Err(AdminError::Failed(error.to_string())),
-            Err(_) => return Err(AdminError::Unavailable),
-        }
+        self.roll().await?;
         let index = self.take_snapshot_in_need().await?;
         self.purge(index).await?;
         self.purged_to(index).await?;
@@ -117,6 +57,18 @@ impl Group {
             snapshot_bytes: self.snapshots.current().map_or(0, |snapshot| snapshot.snapshot.bytes),
             duration: stopwatch.elapsed(),
         })
+    }
+
+    /// Starts a new segment, so that a purge can free the present one.
+    pub(super) async fn roll(&self) -> Result<(), AdminError> {
+        let (sender, receiver) = tokio::sync::oneshot::channel();
+        self.host.wal.roll(Box::new(move |result| drop(sender.send(result))));
+        match receiver.await {
+            // Without space for a new segment, the purge still frees all segments but the present one.
+            Ok(Ok(()) | Err(crate::wal::Error::NoSpace { .. })) => Ok(()),
+            Ok(Err(error)) => Err(AdminError::Failed(error.to_string())),
+            Err(_) => Err(AdminError::Unavailable),
+        }
     }
 
     /// As [`Group::take_snapshot`], but on a full disk it uses the reserved space first, and then the space
@@ -227,10 +179,14 @@ impl Group {
         metrics.running_state.map_err(|_| AdminError::Unavailable)?;
         let bytes = snapshot.snapshot.bytes;
         let duration_ms = stopwatch.elapsed().as_millis() as u64;
-        // On a full disk snapshots follow one another, and the log has reported the full disk already.
-        if self.host.wal.lack().is_some() {
+        // Snapshots follow one another on a full disk, and in a small store under load.
+        let mut logged = self.last_snapshot.logged.lock();
+        let is_frequent =
+            logged.is_some_and(|at| at.elapsed() < LOG_INTERVAL) && self.disk_sizes().max_log_bytes.is_some();
+        if self.host.wal.lack().is_some() || is_frequent {
             tracing::debug!(index, bytes, duration_ms, "snapshot taken");
         } else {
+            *logged = Some(Instant::now());
             tracing::info!(index, bytes, duration_ms, "snapshot taken");
         }
         Ok(())

@@ -9,7 +9,6 @@ use tokio::time::Duration;
 use super::health::core_failure;
 use super::host::Host;
 use super::peer_setup::PeerSetup;
-use crate::raft::UndoWindow;
 use crate::raft::apply::{Raft, Replica, Retention, Snapshots, StateMachine};
 use crate::raft::datadir::{FIRST_NODE, Recovery, noted};
 use crate::raft::log::{GroupLog, HardState, LogStore};
@@ -19,7 +18,8 @@ use crate::raft::peer::{Guard, LocalIdentity};
 use crate::raft::proposal::Pending;
 use crate::raft::snapshot::Folder;
 use crate::raft::time::ClusterTime;
-use crate::raft::{Failure, OpenError, Options, config};
+use crate::raft::{Extras, Failure, OpenError, Options, config};
+use crate::sizing::Load;
 
 /// A running raft core.
 pub(super) struct Core {
@@ -41,7 +41,7 @@ impl Core {
         host: &Host,
         (log, folder, recovery): (GroupLog, Folder, Recovery),
         peers: &PeerSetup,
-        undo_window: UndoWindow,
+        &Extras { undo_window, sizing, .. }: &Extras,
     ) -> Result<Core, OpenError> {
         let cluster = host.identity.cluster;
         let Recovery { store, applied, current } = recovery;
@@ -49,9 +49,12 @@ impl Core {
         let pending = Arc::new(Pending::default());
         let bounds = (options.max_level, options.state_hash_every);
         let replica = Arc::new(Replica::new(store, applied, Arc::clone(&pending), log.clone(), bounds));
-        let side_buffer = usize::try_from(options.snapshot.side_buffer_bytes).unwrap_or(usize::MAX);
-        let retention = Retention::new(folder, log.clone(), undo_window);
-        let snapshots = Snapshots::new(retention, cluster, side_buffer, current)
+        // The replay of the log fills these.
+        let sizes = sizing.memory_sizes(&Load { max_bytes: options.seed.max_bytes, ..Load::default() });
+        replica.feed.resize(sizes.feed_bytes, sizes.unread_feed_bytes);
+        replica.removals.fit(sizing.removals_bytes(options.seed.max_bytes));
+        let retention = Retention::new(folder, log.clone(), undo_window, sizing);
+        let snapshots = Snapshots::new(retention, cluster, current)
             .map_err(|error| OpenError::io(host.directory.snapshots(), error))?;
         let roster = roster(options, host, &log, &replica, peers);
         roster.learn(&membership);
@@ -68,6 +71,7 @@ impl Core {
             hard_state: Arc::clone(&hard_state),
             snapshots: snapshots.clone(),
             traces: Arc::clone(log.traces()),
+            window_bytes: sizing.replication_bytes(),
         };
         let settings = Arc::new(config::openraft(&options.raft).validate().map_err(core_error)?);
         let raft = openraft::Raft::build(host.identity.node, settings, network, store, machine).await;

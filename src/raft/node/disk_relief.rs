@@ -51,21 +51,8 @@ const REST_FACTOR: u32 = 4;
 /// How often a leader with a full disk tries to transfer leadership.
 const TRANSFER_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Largest part of the ballast that is for a snapshot. A larger snapshot has to find its own space.
-const MAX_SNAPSHOT_BALLAST_BYTES: u64 = 256 << 20;
-
-/// Segments in the ballast, so that a follower on a full disk can go on. That many are filled between two
-/// snapshots.
-const BALLAST_SEGMENTS: u64 = 4;
-
-/// Largest part of the ballast that is for segments.
-const MAX_SEGMENT_BALLAST_BYTES: u64 = 64 << 20;
-
 /// A log of at most this many segments is not shortened before it lacks the next one.
 const UNTRIMMED_SEGMENTS: u64 = 2;
-
-/// Bytes of a snapshot besides those that the store accounts for.
-const SNAPSHOT_OVERHEAD_BYTES: u64 = 64 << 10;
 
 impl Group {
     /// Frees space when the log finds none. While there is space, keeps the ballast at its size.
@@ -74,6 +61,7 @@ impl Group {
         let now = Instant::now();
         let (mut retry_at, mut fit_at, mut hand_over_at, mut trim_at) = (now, now, now, now);
         let mut measure_at = now;
+        let mut older_bytes = 0;
         while self.host.next_tick(&mut ticks).await {
             if Instant::now() >= measure_at {
                 measure_at = Instant::now() + SPACE_INTERVAL;
@@ -111,7 +99,9 @@ impl Group {
                 Some(Lack::Space) => {}
                 None => {
                     self.batcher.disks.set_exhausted(false);
-                    if Instant::now() >= fit_at {
+                    // An older snapshot takes the place of the ballast.
+                    let before = std::mem::replace(&mut older_bytes, self.snapshots.older_bytes());
+                    if Instant::now() >= fit_at || older_bytes > before + before / 8 {
                         fit_at = self.fit_ballast().await;
                     }
                 }
@@ -193,17 +183,16 @@ impl Group {
         Instant::now() + if fits { BALLAST_RESIZE_INTERVAL } else { BALLAST_RETRY_INTERVAL }
     }
 
-    /// Adapts the ballast to the store. It holds at least one snapshot and the marks of a start. If the disk
-    /// has space, it also holds a second snapshot and some segments, so that the node can go on while it
-    /// frees space. Returns whether the ballast has that size.
+    /// Gives the ballast the size of the reserve and the marks of a start. Returns whether it has that size.
     async fn resize_ballast(&self) -> bool {
-        let snapshot = self.replica.read().bytes() + SNAPSHOT_OVERHEAD_BYTES;
-        let snapshot = (snapshot + snapshot / 4).min(MAX_SNAPSHOT_BALLAST_BYTES);
-        let least = Ballast::MARKS_BYTES + snapshot;
-        let segments = (BALLAST_SEGMENTS * self.host.wal.segment_bytes()).min(MAX_SEGMENT_BALLAST_BYTES);
+        let reserve = self.sizer.sizing().reserve(
+            self.replica.readings.bytes(),
+            self.snapshots.older_bytes(),
+            self.host.wal.segment_bytes(),
+        );
+        let least = Ballast::MARKS_BYTES + reserve.min_bytes;
+        let wanted = Ballast::MARKS_BYTES + reserve.wanted_bytes;
         let ballast = self.host.ballast.clone();
-        let size = self.host.wal.disk_bytes();
-        let wanted = (least + snapshot + segments).min(size / 8).max(least);
         let fitted = tokio::task::spawn_blocking(move || {
             let kept = ballast.bytes()?;
             // A ballast that is slightly too large stays as it is. It grows ahead of the store, because each
@@ -211,7 +200,7 @@ impl Group {
             if wanted > kept {
                 let grown = ballast.keep(wanted + wanted / 8);
                 grown.or_else(|error| if kept < least { ballast.keep(least) } else { Err(error) })
-            } else if wanted < kept / 2 {
+            } else if wanted < kept / 4 * 3 {
                 ballast.keep(wanted)
             } else {
                 Ok(())

@@ -6,6 +6,7 @@ use tokio::time::{Duration, Instant, sleep};
 
 use super::handle::Node;
 use crate::raft::snapshot::{DataVersion, LiveContents};
+use crate::sizing::snapshot_space_bytes;
 
 /// Maximum wait of the last dump for entries in flight. A later one only keeps the next start from loading changed files.
 const IN_FLIGHT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -38,10 +39,16 @@ impl Node {
         }
     }
 
+    /// Whether further files would take a container past its limit.
+    pub(crate) fn lacks_memory_for_files(&self) -> bool {
+        self.sizing().has_files_in_container()
+            && self.group.batcher.memory.resident_bytes() >= self.sizing().throttle_bytes()
+    }
+
     /// The free space that other files must leave: for the log, and for the snapshot that shortens it. Blocks.
     pub(crate) fn needed_disk_bytes(&self) -> u64 {
         let store_bytes = self.group.replica.read().bytes();
-        let reserved_bytes = self.host.ballast.bytes().unwrap_or(0);
-        self.host.wal.needed_bytes() + (store_bytes + store_bytes / 4).saturating_sub(reserved_bytes)
+        let reserved_bytes = self.host.ballast.bytes().unwrap_or(0) + self.group.snapshots.older_bytes();
+        self.host.wal.needed_bytes() + snapshot_space_bytes(store_bytes).saturating_sub(reserved_bytes)
     }
 }

@@ -46,9 +46,4 @@ impl Node {
     pub(crate) fn feed_bytes(&self) -> u64 {
         self.group.replica.feed.bytes()
     }
-
-    /// Sets the limit of [`Node::feed_bytes`].
-    pub(crate) fn resize_feed(&self, max_bytes: u64) {
-        self.group.replica.feed.resize(max_bytes);
-    }
 }

@@ -22,10 +22,11 @@ use tokio::time::{Duration, Instant};
 use super::core::Core;
 use super::host::Host;
 use super::leadership::Leadership;
+use super::sizer::Sizer;
 use crate::clock::Stopwatch;
 use crate::commands::Batch;
 use crate::model::Level;
-use crate::raft::apply::{LruSample, Raft, Replica, Snapshots};
+use crate::raft::apply::{LruSample, MemoryLimit, Raft, Replica, Snapshots};
 use crate::raft::cluster::{Members, MembersConfig};
 use crate::raft::datadir::TimeNote;
 use crate::raft::inbound::MemberHandles;
@@ -33,7 +34,7 @@ use crate::raft::log::{GroupLog, HardState};
 use crate::raft::propose::{Batcher, Forwarder, Write};
 use crate::raft::read::{Contact, LeaderTracker, MAX_LEADER_LEASE, ReadBarrier, ReadLease};
 use crate::raft::time::ClusterTime;
-use crate::raft::{Extras, Options, SnapshotConfig};
+use crate::raft::{Extras, Options};
 
 /// One raft group on this node.
 pub(super) struct Group {
@@ -46,10 +47,9 @@ pub(super) struct Group {
     pub(super) hard_state: Arc<HardState>,
     pub(super) replica: Arc<Replica>,
     pub(super) snapshots: Snapshots,
-    /// The policy for periodic snapshots.
-    pub(super) policy: SnapshotConfig,
-    /// Bytes of log kept behind the snapshots for members that lag.
-    pub(super) keep_bytes: u64,
+    /// Seconds between two snapshots, if anything has changed.
+    pub(super) snapshot_every_s: u64,
+    pub(super) sizer: Sizer,
     pub(super) last_snapshot: LastSnapshot,
     pub(super) time: Arc<ClusterTime>,
     pub(super) time_note: Arc<TimeNote>,
@@ -83,7 +83,9 @@ impl Group {
     ) -> Group {
         let election = Duration::from_millis(options.raft.election_max_ms);
         let touches = Arc::new(LruSample::default());
-        let batcher = Arc::new(Batcher::new(Arc::clone(&touches), host.wal.clone()));
+        let sizing = extras.sizing.on_disk(host.wal.disk_bytes());
+        let memory = MemoryLimit::new(Arc::clone(&core.replica), sizing);
+        let batcher = Arc::new(Batcher::new(Arc::clone(&touches), host.wal.clone(), memory));
         let leadership =
             Leadership::new(&core, host, Arc::clone(&batcher), options.seed, extras, first_level);
         let Core { raft, log, purged, hard_state, replica, snapshots, time, roster } = core;
@@ -107,7 +109,6 @@ impl Group {
             Arc::clone(&time),
             Arc::clone(&replica),
         );
-        let carried_bytes = host.wal.stats().bytes.saturating_sub(options.wal_keep_bytes);
         // A sole voter has made no promise to another member.
         let must_be_quiet = !is_alone && hard_state.promised().is_some();
         Group {
@@ -120,10 +121,10 @@ impl Group {
             forwarder: Forwarder::new(replica.level_cell()),
             batch_forwarder: Forwarder::new(replica.level_cell()),
             replica,
-            last_snapshot: LastSnapshot::new(snapshots.index().unwrap_or(0), carried_bytes),
+            last_snapshot: LastSnapshot::new(snapshots.index().unwrap_or(0), host.wal.stats().bytes),
             snapshots,
-            policy: options.snapshot,
-            keep_bytes: options.wal_keep_bytes,
+            snapshot_every_s: options.snapshot.every_s,
+            sizer: Sizer::new(sizing),
             time,
             time_note: Arc::new(time_note),
             touches,
@@ -147,6 +148,7 @@ impl Group {
             touches: Arc::clone(&self.touches),
             snapshots: self.snapshots.clone(),
             wal: self.host.wal.clone(),
+            max_unflushed_bytes: 2 * self.sizer.sizing().replication_bytes(),
             quiet_until: self.quiet_until,
             refuses_entries: Arc::default(),
             closing: Arc::clone(&self.host.closing),
@@ -171,21 +173,24 @@ pub(super) struct LastSnapshot {
     pub(super) index: AtomicU64,
     /// Bytes that this process had appended to the log by then.
     pub(super) appended_bytes: AtomicU64,
-    /// Bytes of log that earlier processes have appended since.
+    /// Bytes of log that the start found, until the first snapshot.
     pub(super) carried_bytes: AtomicU64,
     /// The time since then.
     pub(super) taken: Mutex<Stopwatch>,
+    /// The time of the last log line about a snapshot.
+    pub(super) logged: Mutex<Option<Instant>>,
 }
 
 impl LastSnapshot {
     /// The state at a start. `index` is the last entry of the newest snapshot. `carried_bytes` is the length
-    /// of the log that the start found behind it.
+    /// of the log that the start found.
     pub(super) fn new(index: u64, carried_bytes: u64) -> LastSnapshot {
         LastSnapshot {
             index: AtomicU64::new(index),
             appended_bytes: AtomicU64::new(0),
             carried_bytes: AtomicU64::new(carried_bytes),
             taken: Mutex::new(Stopwatch::start()),
+            logged: Mutex::default(),
         }
     }
 }

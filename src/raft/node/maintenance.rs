@@ -81,6 +81,9 @@ impl Group {
         if self.batcher.term().is_none() {
             return false;
         }
+        if self.batcher.eviction().is_some() {
+            return true;
+        }
         let store = self.replica.read();
         // The store approaches a lowered limit and new eviction rules in steps, one with each entry. Without writes
         // these entries are empty.

@@ -47,6 +47,7 @@ impl Node {
             policy: options.seed.eviction.into(),
             registry: Vec::new(),
             undo_window: UndoWindow::default(),
+            sizing: options.fixed_sizing(),
         };
         Node::open_with(options, transport, extras).await
     }

@@ -38,7 +38,7 @@ impl Group {
         extras: Extras,
     ) -> Result<Arc<Group>, OpenError> {
         let first_level = host.directory.first_level()?;
-        let core = Core::start(options, host, recovered, &peers, extras.undo_window).await?;
+        let core = Core::start(options, host, recovered, &peers, &extras).await?;
         let raft = core.raft.clone();
         let is_alone = match core.begin(host, &peers.advertise).await {
             Ok(is_alone) => is_alone,
@@ -104,6 +104,7 @@ impl Group {
             |group| async move { group.until_stopped(group.leader.watch_uplink()).await },
         );
         self.spawn("raft-defragment", |group| async move { group.until_stopped(group.defragment()).await });
+        self.spawn("raft-sizes", |group| async move { group.until_stopped(group.follow_load()).await });
         self.spawn("raft-relief", |group| async move { group.relieve_full_disk().await });
         self.spawn("raft-disks", |group| async move { group.watch_quorum_disks().await });
         self.spawn("raft-seconds", |group| async move { group.every_second().await });

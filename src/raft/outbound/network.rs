@@ -38,9 +38,6 @@ use crate::raft::peer::{CallError, Messages, PeerBackoff, Purpose, Rejection, Wi
 use crate::raft::time::{Clocks, ClusterTime};
 use crate::raft::types::{TypeConfig, Vote};
 
-/// Most bytes of entries under way to a follower.
-const MAX_UNACKNOWLEDGED_BYTES: u32 = 32 << 20;
-
 /// Makes connections to members.
 pub(crate) struct NetworkFactory {
     pub(crate) roster: Roster,
@@ -48,6 +45,8 @@ pub(crate) struct NetworkFactory {
     pub(crate) hard_state: Arc<HardState>,
     pub(crate) snapshots: Snapshots,
     pub(crate) traces: Arc<EntryTraces>,
+    /// Most bytes of entries under way to a follower.
+    pub(crate) window_bytes: u32,
 }
 
 /// openraft's connection to one member, for one purpose.
@@ -59,6 +58,7 @@ pub(crate) struct PeerNetwork {
     hard_state: Arc<HardState>,
     pub(super) snapshots: Snapshots,
     traces: Arc<EntryTraces>,
+    window_bytes: u32,
 }
 
 impl NetworkFactory {
@@ -70,7 +70,16 @@ impl NetworkFactory {
         let snapshots = self.snapshots.clone();
         let hard_state = Arc::clone(&self.hard_state);
         let traces = Arc::clone(&self.traces);
-        PeerNetwork { id, purpose, roster, time, hard_state, snapshots, traces }
+        PeerNetwork {
+            id,
+            purpose,
+            roster,
+            time,
+            hard_state,
+            snapshots,
+            traces,
+            window_bytes: self.window_bytes,
+        }
     }
 }
 
@@ -167,7 +176,7 @@ impl PeerNetwork {
         let progress = Arc::new(Progress::default());
         let sending = Arc::clone(&progress);
         let input = self.until_raised(input, handle.envelope.level).chain(Arc::clone(&progress).end());
-        let window = Window::new(MAX_UNACKNOWLEDGED_BYTES);
+        let window = Window::new(self.window_bytes);
         let time = Arc::clone(&self.time);
         let sent = window.clone();
         let peer = Arc::new(self.detector(0));

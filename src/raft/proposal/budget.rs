@@ -108,6 +108,11 @@ impl Budget {
         Ok(shares)
     }
 
+    /// The bytes of the transactions that wait or are under way.
+    pub(crate) fn used_bytes(&self) -> u64 {
+        (2 * BUDGET_BYTES - self.small.available_permits() - self.large.available_permits()) as u64
+    }
+
     /// Admits no more transactions, and refuses those that wait.
     pub(crate) fn close(&self) {
         self.small.close();

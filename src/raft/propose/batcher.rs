@@ -8,19 +8,19 @@
 //! one after the other. So their order in the log is the order of the queue. Only a leader takes
 //! transactions. An entry is bound to the term in which it got its time: raft refuses it in any other term.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
-use super::disks::DiskSpace;
+use super::disks::{DiskSpace, Disks};
 use super::queue::{Phase, Queue, QueuedTransaction};
 use super::rounds::Waiting;
 use super::script_thread::ScriptThread;
 use crate::commands::{self, Census, Turns};
 use crate::model::limits::MAX_ROUND_BYTES;
-use crate::model::{Command, Fence, Query, Transaction};
+use crate::model::{Command, Fence, Operation, Principal, Query, Transaction};
 use crate::raft::apply::{LruSample, MemoryLimit};
 use crate::raft::proposal::{
     Budget, Caller, Evaluated, InFlight, ReplySender, Ticket, Wakeup, WriteOptions, wait_or_withdraw,
@@ -38,8 +38,9 @@ pub(crate) struct Batcher {
     pub(super) changed: Arc<Notify>,
     pub(super) wakeup: Wakeup,
     pub(super) budget: Budget,
-    /// The memory limit of the process, if it has one.
-    pub(crate) memory: OnceLock<MemoryLimit>,
+    pub(crate) memory: MemoryLimit,
+    /// Whether the log has outrun the snapshot that will shorten it.
+    pub(crate) is_log_too_long: AtomicBool,
     pub(super) flight: InFlight,
     pub(super) touches: Arc<LruSample>,
     pub(crate) disks: DiskSpace,
@@ -64,7 +65,7 @@ impl Drop for Withdrawal<'_> {
 }
 
 impl Batcher {
-    pub(crate) fn new(touches: Arc<LruSample>, wal: Wal) -> Batcher {
+    pub(crate) fn new(touches: Arc<LruSample>, wal: Wal, memory: MemoryLimit) -> Batcher {
         let changed = Arc::new(Notify::new());
         Batcher {
             queue: Mutex::default(),
@@ -73,7 +74,8 @@ impl Batcher {
             wakeup: Wakeup::new(Arc::clone(&changed)),
             changed,
             budget: Budget::new(),
-            memory: OnceLock::new(),
+            memory,
+            is_log_too_long: AtomicBool::new(false),
             touches,
             disks: DiskSpace::new(wal),
             scripts: ScriptThread::default(),
@@ -90,17 +92,21 @@ impl Batcher {
 
     /// Whether this node has the memory for a transaction.
     pub(crate) fn has_memory_for(&self, transaction: &Transaction) -> bool {
-        self.memory.get().is_none_or(|memory| memory.admits(transaction))
+        self.memory.admits(transaction, || self.budget.used_bytes())
     }
 
-    /// The accounted bytes that this node has the memory for.
-    pub(crate) fn free_bytes(&self) -> u64 {
-        self.memory.get().map_or(u64::MAX, MemoryLimit::free_bytes)
+    /// The transaction that takes a cache back below its ceiling, if one is due.
+    pub(crate) fn eviction(&self) -> Option<Transaction> {
+        let max_bytes = self.memory.eviction_target().filter(|_| self.disks.state() == Disks::Open)?;
+        Some(Transaction {
+            principal: Principal::Node,
+            ..Transaction::single(Operation::Evict { max_bytes }.into())
+        })
     }
 
-    /// The memory that a command may take while it runs.
-    pub(crate) fn spare_bytes(&self) -> u64 {
-        self.memory.get().map_or(u64::MAX, MemoryLimit::spare_bytes)
+    /// Whether writers must slow down.
+    pub(super) fn is_behind(&self) -> bool {
+        self.is_log_too_long.load(Ordering::Relaxed) || self.memory.is_behind()
     }
 
     /// Queues a batch for a round, and waits for its replies until the deadline.

@@ -205,13 +205,22 @@ mod tests {
     use super::*;
     use crate::disk::Faulty;
     use crate::model::Command;
+    use crate::raft::apply::{MemoryLimit, Replica};
     use crate::wal::{Config, Identity, Wal};
 
     fn batcher() -> Arc<Batcher> {
         let identity = Identity { cluster: 7, node: 1, incarnation: 1 };
         let config = Config { segment_bytes: 64 << 10, ..Config::default() };
         let wal = Wal::open(Arc::new(Faulty::new()), Path::new("wal"), identity, config).expect("a new log");
-        Arc::new(Batcher::new(Arc::default(), wal))
+        let log = crate::raft::log::GroupLog::new(&wal, crate::raft::types::GroupId(0));
+        let replica = Replica::new(
+            Default::default(),
+            Default::default(),
+            Arc::default(),
+            log,
+            (crate::model::Level::LATEST, 4_096),
+        );
+        Arc::new(Batcher::new(Arc::default(), wal, MemoryLimit::new(Arc::new(replica), Default::default())))
     }
 
     /// Goal: the queue drops the transaction of a cancelled request, so that it is not proposed later.

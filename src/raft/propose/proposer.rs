@@ -15,7 +15,7 @@ use super::rounds::{self, Evaluation, Plan, Waiting};
 use super::staging;
 use crate::model::{LogEntry, Touch, codec};
 use crate::raft::WriteError;
-use crate::raft::apply::{Raft, Replica};
+use crate::raft::apply::{Raft, Replica, Throttle};
 use crate::raft::proposal::{Batch, InFlightSlot, ParcelKind, Proposal};
 use crate::raft::time::ClusterTime;
 use crate::raft::types::{TypeConfig, committed_leader, type_config};
@@ -58,6 +58,7 @@ impl Batcher {
 
 impl Proposer<'_> {
     async fn run(mut self) {
+        let mut throttle = Throttle::default();
         while let Some(Next { content, term, place }) = self.next().await {
             let entry = match content {
                 Content::Parcel(parcel) => self.parcel_entry(parcel, place),
@@ -74,6 +75,7 @@ impl Proposer<'_> {
                 }
             };
             self.pipeline.push(&bytes, &batch.place, round);
+            let entry_bytes = bytes.len() as u64;
             let proposal = Proposal::waited_for(bytes, batch, grant);
             let refused = proposal.clone();
             let reply =
@@ -86,6 +88,11 @@ impl Proposer<'_> {
             if write.await.is_err() {
                 return;
             }
+            // Only the entry of a parcel can carry an eviction.
+            if round.is_some() && self.batcher.eviction().is_some() {
+                self.batcher.tick();
+            }
+            throttle.pass(entry_bytes, || self.batcher.is_behind()).await;
         }
     }
 
@@ -110,6 +117,7 @@ impl Proposer<'_> {
                 }
             }
         }
+        transactions.extend(self.batcher.eviction().map(Arc::new));
         let bytes = codec::encode_tagged(
             &tags,
             &LogEntry { level: self.replica.level(), at: self.time.now(), touches, transactions },
@@ -169,6 +177,8 @@ impl Proposer<'_> {
 
     fn plan(&self, in_flight: Vec<Unapplied>) -> Plan {
         let last_round = in_flight.iter().rev().find_map(|entry| entry.round);
+        let memory = &self.batcher.memory;
+        let added_bytes: u64 = in_flight.iter().map(|entry| entry.footprint.added_bytes()).sum();
         Plan {
             replica: Arc::clone(&self.replica),
             census: Arc::clone(&self.batcher.census),
@@ -176,8 +186,9 @@ impl Proposer<'_> {
             turns: Arc::clone(&self.batcher.turns),
             info: self.batcher.scripts.info.get().cloned(),
             at: in_flight.iter().map(|entry| entry.footprint.at).fold(self.time.now(), Ord::max),
-            free_bytes: self.batcher.free_bytes(),
-            spare_bytes: self.batcher.spare_bytes(),
+            free_bytes: memory.free_bytes().saturating_sub(added_bytes),
+            ceiling_bytes: memory.effective_limit(),
+            spare_bytes: memory.spare_bytes().saturating_sub(added_bytes),
             number: last_round.map_or_else(|| self.replica.read().registry().rounds, |last| last + 1),
             in_flight,
         }
@@ -223,8 +234,11 @@ impl Proposer<'_> {
             }
             // While the node frees space, transactions stay in the queue, where callers can withdraw them.
             let must_wait = disks.state() == Disks::MakeRoom;
-            let may_overlap =
-                !flight.is_idle() && flight.is_open(ParcelKind::Part) && !queue.lock().batches.is_empty();
+            // Apply judges the space of an overlapping round, and knows no ceiling.
+            let may_overlap = !flight.is_idle()
+                && self.batcher.memory.held_bytes().is_none()
+                && flight.is_open(ParcelKind::Part)
+                && !queue.lock().batches.is_empty();
             // After the look at the queue, so that a waiting batch overlaps no entry whose reply its client has seen.
             self.pipeline.advance(&self.replica);
             let in_flight = may_overlap.then(|| self.pipeline.unapplied(&self.replica)).flatten();

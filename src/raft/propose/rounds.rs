@@ -72,8 +72,10 @@ pub(super) struct Plan {
     pub(super) turns: Arc<Turns>,
     pub(super) info: Option<InfoSource>,
     pub(super) at: Timestamp,
-    /// The memory of this node.
+    /// The memory of this node, without the growth of the entries in flight.
     pub(super) free_bytes: u64,
+    /// The size at which a cache evicts for its container.
+    pub(super) ceiling_bytes: Option<u64>,
     /// The memory that the view may take.
     pub(super) spare_bytes: u64,
     /// The entries that it overlaps.
@@ -260,6 +262,9 @@ impl Plan {
         let store = self.replica.store.read();
         let mut view = store.round_view(self.at, source);
         view.spare_bytes = self.spare_bytes;
+        if let Some(ceiling) = self.ceiling_bytes {
+            view.lower_limit(store.settings().max_bytes.saturating_sub(ceiling));
+        }
         if !self.in_flight.is_empty() {
             view.overlap(forecaster, self.in_flight.iter().any(|entry| entry.footprint.holds_pop));
         }

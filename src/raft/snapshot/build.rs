@@ -11,7 +11,7 @@
 //!
 //! Under the lock, records are only copied, and the lock goes to a waiting writer first. The file is written
 //! and synced in small pieces, so that the log never waits for a large sync. The thread rests in between, so
-//! that writers find a free core.
+//! that writers find a free core, unless they wait for the snapshot.
 //!
 //! After any failure the cut is abandoned and the unfinished file is removed.
 
@@ -24,7 +24,7 @@ use parking_lot::RwLock;
 
 use super::account;
 use super::block::{HEAD_BYTES, Kind};
-use super::cut::{Cut, DRAIN_CHUNKS};
+use super::cut::Cut;
 use super::error::Error;
 use super::folder::Folder;
 use super::header::{Header, Meta};
@@ -120,7 +120,7 @@ pub fn build(
     let writer = Writer::begin(Arc::clone(temporary.file()), temporary.path().to_owned(), &header)?;
     let (walked, displaced) = (Packer::new(Kind::Walked), Packer::new(Kind::Displaced));
     let parts = Packer::new(Kind::Parts);
-    let mut copy = Copy { writer, walked, displaced, parts, progress, pace: Pace::gentle() };
+    let mut copy = Copy { writer, walked, displaced, parts, progress, pace: folder.pace() };
     copy.tables(&cut)?;
     copy.walk(&mut cut)?;
     // The cut lasts until its collections are written, so that it pays for the nodes that they keep alive.
@@ -170,14 +170,14 @@ impl Copy<'_> {
 
     /// Writes all records that the walk finds, and those that writes displace meanwhile.
     fn walk(&mut self, cut: &mut Cut<'_>) -> Result<(), Error> {
-        for chunk in 1_u64.. {
+        loop {
             let mut taken = Vec::new();
             let mut visit =
                 |record: RecordRef<'_>, collection| take(record, collection, &mut self.walked, &mut taken);
             let walk = cut.walk(&mut self.pace, &mut visit)?;
             self.check_cancelled()?;
             self.collections(taken)?;
-            if chunk % DRAIN_CHUNKS == 0 {
+            if cut.is_side_due() {
                 self.side(&cut.side()?)?;
             }
             if walk == Walk::Done {
@@ -193,14 +193,17 @@ impl Copy<'_> {
         if self.progress.cancelled.load(Ordering::Relaxed) { Err(Error::Cancelled) } else { Ok(()) }
     }
 
-    /// Packs displaced records.
+    /// Writes displaced records one by one, because a long string is rebuilt only for its visit.
     fn side(&mut self, side: &Side) -> Result<(), Error> {
-        let mut taken = Vec::new();
-        let mut visit =
-            |record: RecordRef<'_>, collection| take(record, collection, &mut self.displaced, &mut taken);
-        self.pace.work(|| side.visit_all(&mut visit));
-        self.collections(taken)?;
-        self.write()
+        let mut result = Ok(());
+        side.visit_all(&mut |record, collection| {
+            if result.is_ok() {
+                let mut taken = Vec::new();
+                take(record, collection, &mut self.displaced, &mut taken);
+                result = self.collections(taken).and_then(|()| self.write());
+            }
+        });
+        result
     }
 
     /// Writes collections part by part, so that one of any size needs little memory.
@@ -223,6 +226,9 @@ impl Copy<'_> {
     /// Writes all complete blocks.
     fn write(&mut self) -> Result<(), Error> {
         let Copy { writer, walked, displaced, parts, progress, pace } = self;
+        if pace.is_hurried() {
+            writer.sync_rarely();
+        }
         let mut write = |kind, records, content: &[u8]| {
             writer.block(kind, records, content)?;
             progress

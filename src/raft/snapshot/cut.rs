@@ -10,20 +10,22 @@ use crate::store::{Collection, Effects, RecordRef, Side, Store, Walk};
 const CHUNK_SLOTS: usize = 256;
 const CHUNK_BYTES: usize = 64 << 10;
 
-/// Displaced records are taken from the store after this many chunks.
-pub(super) const DRAIN_CHUNKS: u64 = 32;
+/// Displaced records are taken from the store once they have this size.
+const DRAIN_BYTES: usize = 128 << 10;
 
 /// The cut in the store. Dropping this abandons the cut if it still exists.
 pub(super) struct Cut<'a> {
     pub(super) store: &'a RwLock<Store>,
     /// False once this cut has ended. Another cut in the store belongs to the next snapshot.
     is_mine: bool,
+    /// The size of the displaced records at the last chunk.
+    side_bytes: usize,
 }
 
 impl<'a> Cut<'a> {
     /// Takes over the cut that `store` has begun.
     pub(super) fn new(store: &'a RwLock<Store>) -> Cut<'a> {
-        Cut { store, is_mine: true }
+        Cut { store, is_mine: true, side_bytes: 0 }
     }
 
     /// Copies the next chunk.
@@ -34,9 +36,14 @@ impl<'a> Cut<'a> {
     ) -> Result<Walk, Error> {
         let store = self.store.read();
         let walk = pace.work(|| store.walk_all(CHUNK_SLOTS, CHUNK_BYTES, visit));
+        self.side_bytes = store.side_bytes();
         RwLockReadGuard::unlock_fair(store);
         self.is_mine = walk != Walk::Abandoned;
         if self.is_mine { Ok(walk) } else { Err(Error::Abandoned) }
+    }
+
+    pub(super) fn is_side_due(&self) -> bool {
+        self.side_bytes >= DRAIN_BYTES
     }
 
     /// Takes the records that writes have displaced so far.

@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 
@@ -20,6 +20,7 @@ use super::transfer::{Receiving, Sending};
 use super::verify::{time, verify_at};
 use crate::disk::{Ballast, Disk};
 use crate::model::Timestamp;
+use crate::sizing::snapshot_space_bytes;
 use crate::wal::LogId;
 
 /// File extension of a snapshot.
@@ -39,6 +40,7 @@ struct Shared {
     valid: Mutex<BTreeSet<PathBuf>>,
     /// Number of snapshots that were begun, for temporary names.
     begun: AtomicU64,
+    hurry: Arc<AtomicBool>,
 }
 
 /// An existing snapshot, which may be damaged.
@@ -225,12 +227,21 @@ impl Folder {
         self.publish(received.whole()?, cluster)
     }
 
-    /// Checks that the disk has space for a snapshot of about `bytes`: 1.2 times that must be free.
+    /// Checks that the disk has space for a snapshot of about `bytes`.
     pub(super) fn reserve(&self, bytes: u64) -> Result<(), Error> {
         let space = self.disk.space(&self.dir).map_err(Error::io("reading the free space of", &self.dir))?;
-        let needed_bytes = bytes.saturating_add(bytes / 5);
+        let needed_bytes = snapshot_space_bytes(bytes);
         let free_bytes = space.free_bytes;
         if free_bytes < needed_bytes { Err(Error::NoSpace { needed_bytes, free_bytes }) } else { Ok(()) }
+    }
+
+    /// Sets whether snapshots are written and verified without rests.
+    pub(crate) fn set_hurry(&self, is_hurried: bool) {
+        self.shared.hurry.store(is_hurried, Ordering::Relaxed);
+    }
+
+    pub(super) fn pace(&self) -> Pace {
+        Pace::gentle(Arc::clone(&self.shared.hurry))
     }
 
     /// Creates an unfinished snapshot.
@@ -241,7 +252,7 @@ impl Folder {
 
     /// Verifies an unfinished snapshot, whose content is synced, and gives it its name.
     pub(super) fn publish(&self, temporary: Temporary, cluster: u128) -> Result<Found, Error> {
-        let summary = verify_at(&*self.disk, temporary.path(), &mut Pace::gentle())?;
+        let summary = verify_at(&*self.disk, temporary.path(), &mut self.pace())?;
         summary.meta.belongs_to(cluster, temporary.path())?;
         let last_log = summary.meta.last_log;
         let path = temporary.publish(&snapshot_name(last_log))?;
@@ -272,7 +283,7 @@ impl Folder {
         if self.shared.valid.lock().contains(&found.path) {
             return Ok(());
         }
-        let summary = verify_at(&*self.disk, &found.path, &mut Pace::gentle())?;
+        let summary = verify_at(&*self.disk, &found.path, &mut self.pace())?;
         named(found, summary.meta.last_log)?;
         self.note_valid(found.path.clone());
         Ok(())

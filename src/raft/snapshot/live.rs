@@ -8,7 +8,7 @@ use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
 
 use super::contents::Content;
-use super::cut::{Cut, DRAIN_CHUNKS};
+use super::cut::Cut;
 use super::pace::Pace;
 use crate::model::Database;
 use crate::store::{Collection, CutActive, Entry, RecordRef, Registry, Side, Store, Value, Walk};
@@ -45,12 +45,9 @@ pub(crate) struct LiveContents<'a> {
 
 impl<'a> LiveContents<'a> {
     /// Call this between two entries.
-    pub(crate) fn begin(
-        store: &'a RwLock<Store>,
-        side_buffer_bytes: usize,
-    ) -> Result<LiveContents<'a>, CutActive> {
+    pub(crate) fn begin(store: &'a RwLock<Store>) -> Result<LiveContents<'a>, CutActive> {
         let mut locked = store.write();
-        locked.begin_cut(side_buffer_bytes)?;
+        locked.begin_cut(usize::MAX)?;
         Ok(LiveContents {
             version: DataVersion::of(&locked),
             has_field_deadlines: locked.has_field_deadlines(),
@@ -71,12 +68,12 @@ impl<'a> LiveContents<'a> {
             buffer: BytesMut::with_capacity(BUFFER_BYTES),
             entries: Vec::new(),
         };
-        for number in 1_u64.. {
+        loop {
             let walk =
                 self.cut.walk(&mut Pace::full(), &mut |record, collection| chunk.push(record, collection));
             let is_done = walk.map_err(io::Error::other)? == Walk::Done;
             chunk.drain(visit)?;
-            if is_done || number.is_multiple_of(DRAIN_CHUNKS) {
+            if is_done || self.cut.is_side_due() {
                 chunk.pass(&self.cut.side().map_err(io::Error::other)?, visit)?;
             }
             if is_done {

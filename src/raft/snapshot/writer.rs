@@ -63,6 +63,11 @@ impl Writer {
         Ok(())
     }
 
+    /// Gives up short syncs for speed.
+    pub(super) fn sync_rarely(&mut self) {
+        self.sync_bytes = MAX_SYNC_BYTES;
+    }
+
     /// Number of bytes that were written.
     pub(super) fn written(&self) -> u64 {
         self.at

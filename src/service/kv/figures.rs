@@ -17,7 +17,7 @@ use crate::telemetry::metrics::{
     RAFT_REFUSED_PEERS, RAFT_TERM, RAFT_VOTERS, RAFT_VOTERS_REACHABLE, READY, SCRIPTS, SCRIPTS_STOPPED,
     SHARD_DETACHED, SHARD_ID, SHARD_MOVE_FAILED, SHARD_MOVE_REMAINING, SHARD_MOVES_PENDING, SHARD_REQUESTS,
     SHARD_SERVED_DURATION, SHARD_SLOTS, SHARD_UP, SHARDS, SLOW_SUBSCRIBERS, SNAPSHOT_DURATION, STORE_BYTES,
-    STORE_LIMIT_BYTES, STORE_LIMIT_KEYS, SUBSCRIBERS, Sheet, TRACKING_CLIENTS, WAL_APPENDED,
+    STORE_HELD, STORE_LIMIT_BYTES, STORE_LIMIT_KEYS, SUBSCRIBERS, Sheet, TRACKING_CLIENTS, WAL_APPENDED,
     WAL_BATCH_ENTRIES, WAL_BYTES, WAL_FSYNC_DURATION, WAL_POISONED, WAL_SEGMENTS, WAL_TORN_ENDS,
     WAL_TRUNCATIONS, WATCH_BUFFER, WATCHERS,
 };
@@ -41,6 +41,7 @@ impl Kv {
         self.write_shards(sheet);
         self.write_classes(sheet);
         sheet.count(&WATCHERS, &[], self.watches.watchers.count());
+        sheet.count(&STORE_HELD, &[], self.node.held_bytes().unwrap_or(0));
         sheet.count(&WATCH_BUFFER, &[], self.node.feed_bytes());
         write_store(sheet, &self.node.store_status(), self.eviction_policy(), &status);
         write_log(sheet, &status);

@@ -31,6 +31,11 @@ impl Default for Passwords {
 }
 
 impl Passwords {
+    /// Hashes at most `count` passwords at a time. Call it before the first one.
+    pub(crate) fn limit(&self, count: usize) {
+        self.turns.forget_permits(self.turns.available_permits().saturating_sub(count));
+    }
+
     /// Hashes a password.
     pub(crate) async fn hash(&self, password: Password) -> Result<PasswordHash, Error> {
         self.work(move || password.hash()).await

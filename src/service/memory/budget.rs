@@ -7,9 +7,7 @@ use tokio::sync::Notify;
 
 use super::streams::Streams;
 use crate::service::error::Error;
-
-/// The budget of a node with 1 GiB of memory or more.
-const MAX_HELD_BYTES: u64 = 128 << 20;
+use crate::sizing::Sizing;
 
 /// The budget of clients that have not logged in.
 const MAX_LOGIN_BYTES: u64 = 32 << 20;
@@ -69,7 +67,7 @@ pub struct Reservation<'a> {
 
 impl Default for MemoryBudget {
     fn default() -> MemoryBudget {
-        MemoryBudget::new(MAX_HELD_BYTES)
+        MemoryBudget::new(Sizing::default().client_bytes())
     }
 }
 
@@ -89,14 +87,14 @@ impl MemoryBudget {
         MemoryBudget::new(MAX_LOGIN_BYTES)
     }
 
-    /// Limits the budget to an eighth of the memory of the process.
-    pub(crate) fn fit(&self, process_bytes: u64) {
-        self.0.pool.lock().limit = MAX_HELD_BYTES.min(process_bytes / 8);
+    /// Lowers the budget to `bytes`.
+    pub(crate) fn fit(&self, bytes: u64) {
+        let mut pool = self.0.pool.lock();
+        pool.limit = pool.limit.min(bytes);
     }
 
-    /// Notes the resident memory of the process, and its limit.
-    pub(crate) fn observe(&self, resident_bytes: u64, process_bytes: u64) {
-        let is_under_pressure = resident_bytes >= process_bytes / 4 * 3;
+    /// Notes whether the process is near its memory limit.
+    pub(crate) fn set_pressure(&self, is_under_pressure: bool) {
         self.0.pool.lock().is_under_pressure = is_under_pressure;
         if is_under_pressure {
             self.0.streams.shrink_to(self.limit_bytes());
@@ -245,7 +243,7 @@ mod tests {
     fn memory_is_given_back_when_the_request_ends() {
         let budget = MemoryBudget::default();
         let mut first = Reservation::default();
-        assert!(budget.reserve(&mut first, MAX_HELD_BYTES - 1).is_ok());
+        assert!(budget.reserve(&mut first, budget.limit_bytes() - 1).is_ok());
         assert!(budget.reserve(&mut first, 1).is_ok());
         let mut second = Reservation::default();
         assert!(budget.reserve(&mut second, 1).is_err());

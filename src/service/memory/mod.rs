@@ -19,4 +19,4 @@ mod share;
 mod streams;
 
 pub use budget::{MemoryBudget, Reservation};
-pub(crate) use share::{FREE_BYTES, FREE_STREAM_BYTES, Part, Share};
+pub(crate) use share::{CONNECTION_BYTES, FREE_BYTES, FREE_STREAM_BYTES, Part, Share};

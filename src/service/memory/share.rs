@@ -15,6 +15,9 @@ pub(crate) const FREE_BYTES: usize = 32 << 10;
 /// The same for one of the many requests of an HTTP/2 connection.
 pub(crate) const FREE_STREAM_BYTES: usize = 1 << 10;
 
+/// The usual memory of a connection outside the budget.
+pub(crate) const CONNECTION_BYTES: u64 = 16 << 10;
+
 /// A part does not grow for an operation that needs no more than this.
 const NEGLIGIBLE_BYTES: usize = 8 << 10;
 

@@ -37,6 +37,8 @@ pub(crate) struct PubSubStats {
     pub(crate) pushes: u64,
     /// Clients that were closed because they read too slowly.
     pub(crate) slow_clients: u64,
+    /// The memory of the pushes that wait for clients.
+    pub(crate) queued_bytes: u64,
 }
 
 /// The subscribers of a name, each with the log index from which it gets messages.
@@ -132,6 +134,7 @@ impl Routes {
             tracked_keys: self.tracked.key_count(),
             pushes: self.pushes,
             slow_clients: self.slow_clients,
+            queued_bytes: self.queued_bytes.load(Ordering::Relaxed) as u64,
         }
     }
 

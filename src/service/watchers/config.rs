@@ -1,6 +1,6 @@
 //! Settings of watches.
 
-use crate::raft::DEFAULT_FEED_BYTES;
+use crate::sizing::MAX_FEED_BYTES;
 
 /// Settings of watches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -15,7 +15,7 @@ pub struct WatchConfig {
 impl Default for WatchConfig {
     fn default() -> WatchConfig {
         // Fewer than `http.max_connections`, so that watchers leave connections to other requests.
-        WatchConfig { buffer_bytes: DEFAULT_FEED_BYTES, max_watchers: 8_000 }
+        WatchConfig { buffer_bytes: MAX_FEED_BYTES, max_watchers: 8_000 }
     }
 }
 

@@ -19,24 +19,32 @@
 //! A large collection goes to the side as a clone, which shares its nodes with the store. The side is charged only for
 //! the nodes that later edits copy.
 //!
-//! The side is bounded by bytes; a cut that would pass the bound is given up.
+//! A long string that changes in place goes there as a [`Revision`], which keeps only the replaced bytes.
+//!
+//! A cut whose side passes its bound is given up. A node sets no bound, and slows its writers instead.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
+use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 
-use crate::model::{Database, Kind, Recency, Slot, Swap, Timestamp, Version};
+use crate::model::{Database, Kind, Patch, Recency, Slot, Swap, Timestamp, Version};
 use crate::store::Globals;
 use crate::store::accounts::Records;
 use crate::store::collection::Collection;
-use crate::store::keyspace::{Databases, Keyspace, Record};
+use crate::store::keyspace::{Databases, Keyspace, Record, Revision};
 use crate::store::registry::Registry;
 
 const CHUNK_BYTES: usize = 256 << 10;
 /// Cost of a displaced recency toward the side's bound: a map's share.
 const RECENCY_BYTES: usize = 32;
+
+/// Beyond this many recencies, a touched entry goes to the side, which can be drained.
+const MAX_RECENCIES: usize = 1 << 15;
+
+/// An upper bound for the memory of a splice in a revision, without its bytes.
+const PATCH_BYTES: usize = 192;
 
 /// An entry, lent to a visitor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,6 +87,8 @@ pub(crate) struct Cut {
     budget: usize,
     side: Side,
     recencies: BTreeMap<Slot, u64>,
+    /// The revisions that went to the side while the store shares their buffer.
+    revisions: BTreeMap<Slot, Weak<Revision>>,
     frozen: [Option<Box<Keyspace>>; Database::COUNT],
     /// For each live database, the database that had its keyspace at the cut.
     origins: [Database; Database::COUNT],
@@ -100,6 +110,7 @@ impl Cut {
             budget,
             side: Side::default(),
             recencies: BTreeMap::new(),
+            revisions: BTreeMap::new(),
             frozen: Default::default(),
             origins: Database::EACH,
             tables,
@@ -110,17 +121,55 @@ impl Cut {
     pub(crate) fn displace(&mut self, database: Database, record: &Record<'_>) -> bool {
         let database = self.origins[database.index()];
         if self.is_waiting_for(database, record) {
-            self.side.push(&self.at_cut(database, record), record);
-            self.recencies.remove(&database.slot(record.slot()));
+            self.push(database, record, None);
+        } else if self
+            .revisions
+            .remove(&database.slot(record.slot()))
+            .is_some_and(|held| held.strong_count() > 0)
+        {
+            self.side.bytes += record.value().len();
         }
         self.is_within_budget()
+    }
+
+    /// As [`Cut::displace`], for an entry that keeps its value apart from `patches`.
+    pub(crate) fn displace_in_place(
+        &mut self,
+        database: Database,
+        record: &Record<'_>,
+        patches: &[Patch],
+        retained_bytes: &Arc<AtomicUsize>,
+    ) -> bool {
+        let Some((long, string)) = record.long().zip(record.shared_value()) else {
+            return self.displace(database, record);
+        };
+        let database = self.origins[database.index()];
+        let slot = database.slot(record.slot());
+        if self.is_waiting_for(database, record) {
+            let revision = long.hold(string, retained_bytes);
+            self.revisions.insert(slot, Arc::downgrade(&revision));
+            self.push(database, record, Some(revision));
+        }
+        if self.revisions.get(&slot).is_some_and(|held| held.strong_count() > 0) {
+            self.side.bytes += patches.iter().map(|patch| PATCH_BYTES + patch.bytes.len()).sum::<usize>();
+        }
+        self.is_within_budget()
+    }
+
+    fn push(&mut self, database: Database, record: &Record<'_>, revision: Option<Arc<Revision>>) {
+        self.side.push(&self.at_cut(database, record), record, revision);
+        self.recencies.remove(&database.slot(record.slot()));
     }
 
     /// Hands over the recency of an entry that is about to be touched. `false` if the side is past its bound.
     pub(crate) fn displace_recency(&mut self, database: Database, record: &Record<'_>) -> bool {
         let database = self.origins[database.index()];
         if self.is_waiting_for(database, record) && record.position() <= self.recency {
-            self.recencies.insert(database.slot(record.slot()), record.recency());
+            if self.recencies.len() < MAX_RECENCIES {
+                self.recencies.insert(database.slot(record.slot()), record.recency());
+            } else {
+                self.push(database, record, None);
+            }
         }
         self.is_within_budget()
     }
@@ -169,7 +218,12 @@ impl Cut {
         { starts }.find(|(_, start, end)| start < end)
     }
 
+    pub(crate) fn side_bytes(&self) -> usize {
+        self.side.bytes
+    }
+
     pub(crate) fn take_side(&mut self) -> Side {
+        self.recencies = self.recencies.split_off(&Slot(self.position()));
         std::mem::take(&mut self.side)
     }
 
@@ -261,6 +315,7 @@ struct Head {
     key_end: usize,
     end: usize,
     shared: Option<Bytes>,
+    revision: Option<Arc<Revision>>,
     collection: Option<Box<Collection>>,
 }
 
@@ -290,11 +345,12 @@ impl Side {
             let mut start = 0;
             for head in &chunk.heads {
                 let inside = &chunk.arena[head.key_end..head.end];
+                let rebuilt = head.revision.as_deref().map(Revision::string);
                 visit(
                     RecordRef {
                         slot: head.slot,
                         key: &chunk.arena[start..head.key_end],
-                        value: head.shared.as_deref().unwrap_or(inside),
+                        value: head.shared.as_deref().or(rebuilt.as_deref()).unwrap_or(inside),
                         version: head.version,
                         deadline: head.deadline,
                         recency: head.recency,
@@ -306,7 +362,8 @@ impl Side {
         }
     }
 
-    fn push(&mut self, record: &RecordRef<'_>, stored: &Record<'_>) {
+    fn push(&mut self, record: &RecordRef<'_>, stored: &Record<'_>, revision: Option<Arc<Revision>>) {
+        let value_bytes = if revision.is_some() { 0 } else { stored.value().len() };
         let collection = stored.collection().map(Box::new);
         let shared = stored.shared_value().filter(|_| collection.is_none());
         let inside = if shared.is_some() { &[] } else { record.value };
@@ -326,9 +383,10 @@ impl Side {
             deadline: record.deadline,
             key_end,
             end: chunk.arena.len(),
-            shared: shared.cloned(),
+            shared: shared.filter(|_| revision.is_none()).cloned(),
+            revision,
             collection,
         });
-        self.bytes += record.key.len() + stored.value().len() + size_of::<Head>();
+        self.bytes += record.key.len() + value_bytes + size_of::<Head>();
     }
 }

@@ -35,6 +35,11 @@ impl Footprint {
     /// A larger entry is not worth decoding.
     pub(crate) const MAX_ENTRY_BYTES: usize = 64 << 10;
 
+    /// An upper bound for the accounted bytes that the entry adds.
+    pub(crate) fn added_bytes(&self) -> u64 {
+        self.growth.bytes
+    }
+
     /// `None` if the entry may change anything.
     pub(crate) fn of(bytes: &Bytes) -> Option<Footprint> {
         if bytes.len() > Footprint::MAX_ENTRY_BYTES {

@@ -57,11 +57,7 @@ impl Store {
     /// Whether evictions could free a tenth of each limit. A round of a fuller store must judge the space exactly.
     pub(crate) fn has_headroom(&self) -> bool {
         let need = Need::over(self.databases.totals(), self.targets(&self.settings).with_headroom());
-        need.is_within(match self.settings.eviction {
-            Eviction::Lru | Eviction::Lfu => self.databases.unpinned(Class::Last).all,
-            Eviction::VolatileLru | Eviction::VolatileTtl => self.databases.unpinned(Class::Last).volatile,
-            Eviction::NoEviction => Totals::default(),
-        })
+        need.is_within(self.evictable())
     }
 
     /// Whether a round with these premises may apply now.

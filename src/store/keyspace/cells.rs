@@ -1,4 +1,4 @@
-//! Memory for records: pages of 256 KiB, each cut into cells of one size class.
+//! Memory for records: pages of 64 KiB, each cut into cells of one size class.
 //!
 //! ```text
 //! page of class 112:  | cell | cell | free -> | cell | ... | never used ... | slack |
@@ -7,22 +7,16 @@
 //! A page that empties is returned, so memory of one class serves another when value sizes change. Cells are
 //! taken from the page that was last full, which lets the emptier pages of a class drain.
 //!
-//! Pages are mapped from the system: in the allocator, a page in use would keep its free neighbours resident.
-//!
 //! No replicated state depends on where a cell lies.
 
-use std::alloc::{Layout, handle_alloc_error};
-
-use memmap2::MmapMut;
-
-/// Bytes of a page.
-pub(super) const PAGE_BYTES: usize = 256 << 10;
+/// Bytes of a page. Each class has one that is partly empty.
+pub(super) const PAGE_BYTES: usize = 64 << 10;
 
 /// Largest cell.
 pub(super) const MAX_CELL: usize = 2_048;
 
 const UNIT: usize = 8;
-const UNIT_BITS: u32 = 15;
+const UNIT_BITS: u32 = 13;
 const MAX_PAGES: usize = 1 << (32 - UNIT_BITS);
 const SPARE_PAGES: usize = 8;
 const NONE: u32 = u32::MAX;
@@ -110,12 +104,12 @@ struct Page {
 
 /// The pages.
 pub(super) struct Cells {
-    bytes: Vec<Option<MmapMut>>,
+    bytes: Vec<Option<Box<[u8; PAGE_BYTES]>>>,
     pages: Vec<Page>,
     /// For each class the pages with room, linked through [`Page::next`].
     open: [u32; SIZES.len()],
     vacant: Vec<u32>,
-    spare: Vec<MmapMut>,
+    spare: Vec<Box<[u8; PAGE_BYTES]>>,
     /// For each class the free cells in its pages.
     free: [usize; SIZES.len()],
     roomy_pages: usize,
@@ -301,8 +295,8 @@ fn capacity(class: u8) -> usize {
     PAGE_BYTES / usize::from(SIZES[usize::from(class)])
 }
 
-fn blank() -> MmapMut {
-    MmapMut::map_anon(PAGE_BYTES).unwrap_or_else(|_| handle_alloc_error(Layout::new::<[u8; PAGE_BYTES]>()))
+fn blank() -> Box<[u8; PAGE_BYTES]> {
+    vec![0; PAGE_BYTES].into_boxed_slice().try_into().expect("it has the length of a page")
 }
 
 #[cfg(test)]

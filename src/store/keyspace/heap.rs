@@ -4,9 +4,9 @@
 //! page resident. The allocator does not report that, so this compares each class with its peak.
 
 /// A longer value has its own pages, which leave no hole.
-const MAX_PAGED_BYTES: usize = 512 << 10;
+const MAX_PAGED_BYTES: usize = 16 << 10;
 
-/// Four classes for each doubling, as in mimalloc.
+/// Four classes for each doubling, as in jemalloc.
 const CLASSES: usize = 4 * MAX_PAGED_BYTES.ilog2() as usize;
 
 #[derive(Clone, Copy, Default)]

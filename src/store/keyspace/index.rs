@@ -25,7 +25,7 @@ const GROW_QUARTERS: usize = 34;
 const SHRINK_QUARTERS: usize = 16;
 const NO_BUCKET: u32 = u32::MAX;
 
-/// Has no alignment attribute: mimalloc aligns pages of 16 KiB anyway, and takes more memory for an aligned type.
+/// Has no alignment attribute: the allocator aligns pages of 16 KiB anyway.
 #[derive(Clone, Copy)]
 struct Bucket {
     addresses: [Address; WAYS],

@@ -25,8 +25,9 @@ const SPARE_DIVISOR: usize = 16;
 /// The state of a long string beside its bytes.
 pub(crate) struct Long {
     pub(super) hash: u64,
-    /// Its present revision, while an event holds that. `None` before the first splice.
-    revision: Option<Mutex<Weak<Revision>>>,
+    /// Its present revision, while an event or a snapshot holds that.
+    revision: Mutex<Weak<Revision>>,
+    is_spliced: bool,
 }
 
 /// The bytes of a long string at one time.
@@ -50,8 +51,9 @@ enum Content {
 impl Long {
     /// `None` for a short string.
     pub(super) fn of(string: &[u8]) -> Option<Box<Long>> {
-        (string.len() >= LONG_STRING_BYTES)
-            .then(|| Box::new(Long { hash: long_hash(string), revision: None }))
+        (string.len() >= LONG_STRING_BYTES).then(|| {
+            Box::new(Long { hash: long_hash(string), revision: Mutex::default(), is_spliced: false })
+        })
     }
 
     /// The present revision of the string, if it has ever been spliced.
@@ -60,21 +62,27 @@ impl Long {
         string: &Bytes,
         retained_bytes: &Arc<AtomicUsize>,
     ) -> Option<Arc<Revision>> {
-        let mut known = self.revision.as_ref()?.lock();
+        self.is_spliced.then(|| self.hold(string, retained_bytes))
+    }
+
+    /// The present revision. Unlike the buffer, it makes no splice copy the string.
+    pub(crate) fn hold(&self, string: &Bytes, retained_bytes: &Arc<AtomicUsize>) -> Arc<Revision> {
+        let mut known = self.revision.lock();
         let revision = known.upgrade().unwrap_or_else(|| Revision::new(string, retained_bytes));
         *known = Arc::downgrade(&revision);
-        Some(revision)
+        revision
     }
 
     /// The revision that shares the buffer, if there is one.
     pub(super) fn held_revision(&self) -> Option<Arc<Revision>> {
-        self.revision.as_ref()?.lock().upgrade()
+        self.revision.lock().upgrade()
     }
 
-    /// Copies the string only if a reader or a snapshot holds it.
+    /// Copies the string only if a reader holds it.
     pub(super) fn splice(&mut self, string: &mut Bytes, patches: &[Patch]) {
         let held = self.held_revision();
-        self.revision = Some(Mutex::default());
+        self.revision = Mutex::default();
+        self.is_spliced = true;
         let Some(held) = held else { return self.overwrite(string, patches) };
         let length = string.len();
         let replaced = patches.iter().filter(|patch| patch.offset < length).map(|patch| Patch {
@@ -86,7 +94,7 @@ impl Long {
         let mut content = held.content.lock();
         *content = Content::default();
         self.overwrite(string, patches);
-        let next = self.revision(string, &held.retained_bytes).expect("the string is spliced");
+        let next = self.hold(string, &held.retained_bytes);
         *content = Content::Before { next, length, patches: replaced };
     }
 

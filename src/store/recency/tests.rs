@@ -249,3 +249,28 @@ proptest! {
         }
     }
 }
+
+/// Goal: an eviction for a container removes the keys that a lowered limit would, and leaves the limit.
+#[test]
+fn a_ceiling_evicts_like_a_limit() {
+    let limit = |max_bytes| {
+        Command::Configure(SettingsChange { max_bytes: Some(max_bytes), ..SettingsChange::default() })
+    };
+    for policy in evicting() {
+        let [mut held, mut lowered] = [(); 2].map(|()| {
+            let mut store = limited(0, policy, "never prefix=a, last prefix=b");
+            run(&mut store, Command::Raise(Level::CEILING));
+            run(&mut store, limit(1 << 20));
+            for (prefix, count) in [("a", 20), ("b", 100), ("c", 100)] {
+                fill(&mut store, prefix, count);
+            }
+            store
+        });
+        run(&mut held, Operation::Evict { max_bytes: 7_000 });
+        run(&mut lowered, limit(7_000));
+        tick(&mut lowered);
+        run(&mut lowered, limit(1 << 20));
+        assert!(held.bytes() <= 7_000);
+        assert_eq!(held.state_hash(), lowered.state_hash(), "{policy:?}");
+    }
+}

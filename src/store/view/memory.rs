@@ -11,9 +11,6 @@ const OPENED_BYTES: usize = 400;
 /// Mutations exist this many times at once: as such, encoded, and as the result of apply.
 const LOG_COPIES: usize = 3;
 
-/// A view may always take this much. The sizing of a node sets it aside.
-const MIN_SPARE_BYTES: u64 = 64 << 20;
-
 impl View<'_> {
     /// Counts memory that a command is about to take until it ends. It counts as work too.
     pub(crate) fn allocate(&mut self, bytes: usize) -> Result<(), Fault> {
@@ -25,6 +22,23 @@ impl View<'_> {
     pub(crate) fn reserve(&mut self, bytes: usize) -> Result<(), Fault> {
         self.allocated_bytes += bytes;
         self.check_growth(0).map_err(|fault| self.fail(fault))
+    }
+
+    /// Counts bytes of strings that the view or apply is about to build, and that no mutation holds.
+    pub(super) fn reserve_string(&mut self, bytes: usize) -> Result<(), Fault> {
+        self.string_bytes += bytes;
+        self.check_growth(0).map_err(|fault| self.fail(fault))
+    }
+
+    /// Judges the space of a new round as if the limit of the store were lower by `bytes`.
+    pub(crate) fn lower_limit(&mut self, bytes: u64) {
+        self.space.lower(bytes);
+        self.stored_space.lower(bytes);
+    }
+
+    /// Aborts a unit that has used up the spare memory outside the view.
+    pub(crate) fn fail_for_memory(&mut self) -> Fault {
+        self.fail(self.unless_deferred(Fault::NoSpareMemory))
     }
 
     /// Notes that a command has ended, so that its memory is free.
@@ -39,10 +53,13 @@ impl View<'_> {
             true => (MAX_STAGED_BYTES, MAX_RESULT_BYTES),
             false => (MAX_ROUND_BYTES, MAX_TRANSACTION_BYTES),
         };
-        let memory = self.keys.len() * OPENED_BYTES + LOG_COPIES * log_bytes + self.allocated_bytes;
+        let memory = self.keys.len() * OPENED_BYTES
+            + LOG_COPIES * log_bytes
+            + self.string_bytes
+            + self.allocated_bytes;
         if log_bytes > max_log_bytes {
             Err(self.unless_deferred(Fault::TooLarge(stated_bytes)))
-        } else if memory as u64 > self.spare_bytes.max(MIN_SPARE_BYTES) {
+        } else if memory as u64 > self.spare_bytes {
             Err(self.unless_deferred(Fault::NoSpareMemory))
         } else {
             Ok(())

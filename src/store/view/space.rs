@@ -36,6 +36,12 @@ impl Space {
         self.targets = self.targets.less(held);
     }
 
+    /// Lowers the limit in bytes by this much.
+    pub(super) fn lower(&mut self, bytes: u64) {
+        self.targets = self.targets.less(bytes);
+        self.limits = Some(if self.has_reserve { self.targets } else { self.targets.at_least(self.all()) });
+    }
+
     pub(super) fn all(&self) -> Totals {
         self.totals.into_iter().sum()
     }

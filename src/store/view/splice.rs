@@ -52,6 +52,7 @@ impl View<'_> {
             opened(&mut self.keys, key).written.as_ref().is_some_and(|written| written.is_spliced);
         let is_copied = !is_spliced && !has_blocks(self.level, length);
         self.spend((length.max(end) - if is_copied { 0 } else { length }) as u64)?;
+        self.reserve_string(offset.saturating_sub(length))?;
         self.mutate(Mutation::Splice { key: key.clone(), patches: vec![Patch { offset, bytes }] });
         Ok(())
     }
@@ -74,7 +75,7 @@ impl View<'_> {
         pending.patches.extend_from_slice(patches);
         pending.added += added;
         // Below level 4, the view's own strings go to the log.
-        if pending.patches.len() > length.div_ceil(BYTES_PER_PATCH) || self.level < Level::TYPES {
+        if pending.patches.len() > (length + added).div_ceil(BYTES_PER_PATCH) || self.level < Level::TYPES {
             self.show_pending(key);
         }
     }
@@ -85,7 +86,9 @@ impl View<'_> {
         if opened.pending().is_some() {
             let string = opened.entry(self.now).and_then(Entry::string);
             let copied = string.filter(|string| has_blocks(self.level, string.len()) && !string.is_unique());
-            self.spent_bytes += copied.map_or(0, Bytes::len) as u64;
+            let copied_bytes = copied.map_or(0, Bytes::len);
+            self.spent_bytes += copied_bytes as u64;
+            self.string_bytes += copied_bytes;
             opened.apply_pending();
         }
     }

@@ -65,6 +65,7 @@ pub(super) struct Written {
 pub(super) struct Mark {
     pub(super) mutations: usize,
     pub(super) log_bytes: usize,
+    pub(super) string_bytes: usize,
     pub(super) spent_bytes: u64,
     /// The totals of the store, noted at the unit's first write.
     pub(super) totals: Option<Totals>,
@@ -137,6 +138,8 @@ pub(crate) struct View<'a> {
     pub(crate) spare_bytes: u64,
     /// The memory that the running command has taken.
     pub(super) allocated_bytes: usize,
+    /// The memory of padded and copied strings.
+    pub(super) string_bytes: usize,
 }
 
 impl Lookups {
@@ -220,6 +223,7 @@ impl<'a> View<'a> {
             has_pending: false,
             spare_bytes: u64::MAX,
             allocated_bytes: 0,
+            string_bytes: 0,
         }
     }
 
@@ -324,6 +328,7 @@ impl<'a> View<'a> {
         if self.has_pending {
             self.show_pending(key);
             self.spend(0)?;
+            self.reserve_string(0)?;
         }
         Ok(())
     }

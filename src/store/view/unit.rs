@@ -10,7 +10,8 @@ impl View<'_> {
     /// Begins a command of a pipeline, or a transaction.
     pub(crate) fn begin(&mut self) {
         let (mutations, log_bytes, spent_bytes) = (self.mutations.len(), self.log_bytes, self.spent_bytes);
-        self.mark = Mark { mutations, log_bytes, spent_bytes, ..Mark::default() };
+        self.mark =
+            Mark { mutations, log_bytes, spent_bytes, string_bytes: self.string_bytes, ..Mark::default() };
         self.abort = None;
         self.reach = Reach::Any;
         self.space.begin_unit();
@@ -52,6 +53,7 @@ impl View<'_> {
 
     /// Undoes the unit. This replays the earlier ones, so that no write has to keep the state before it.
     pub(crate) fn roll_back(&mut self) {
+        self.string_bytes = self.mark.string_bytes;
         if self.mark.totals.is_none() {
             return;
         }
@@ -66,6 +68,7 @@ impl View<'_> {
         mutations.into_iter().for_each(|mutation| self.mutate(mutation));
         assert_eq!(self.log_bytes, self.mark.log_bytes, "a replay gives the same mutations");
         self.mark.totals = None;
+        self.string_bytes = self.mark.string_bytes;
     }
 
     pub(crate) fn mutations(&self) -> &[Mutation] {

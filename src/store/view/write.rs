@@ -72,8 +72,10 @@ impl View<'_> {
     pub(crate) fn copy(&mut self, from: &Key, to: &Key) -> Result<(), Fault> {
         let Some(size) = self.get(from)?.map(Entry::size) else { return Ok(()) };
         self.open(Access::Write, to)?;
-        // The copy shares its memory at first, but evicts as if it did not.
+        // The copy of a collection shares its memory at first, but evicts as if it did not.
         self.spend(size as u64)?;
+        let string_bytes = self.peek(from)?.and_then(Entry::string).map_or(0, Bytes::len);
+        self.reserve_string(string_bytes)?;
         self.mutate(Mutation::Copy { from: from.clone(), to: to.clone() });
         Ok(())
     }

@@ -110,6 +110,8 @@ metrics! {
         "Torn writes removed from the end of the WAL at startup.";
     WAL_POISONED: Gauge "kvorum_wal_poisoned" [] Node
         "1 if a WAL write failed, which stops the node.";
+    STORE_HELD: Gauge "kvorum_store_held_bytes" [] Node
+        "Size at which a full container or tmpfs holds the store below its limit; 0 if none does.";
     DISK_FREE: Gauge "kvorum_disk_free_bytes" [] Node
         "Free space on the file system of the data directory.";
     DISK_SIZE: Gauge "kvorum_disk_size_bytes" [] Node

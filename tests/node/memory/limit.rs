@@ -2,42 +2,16 @@
 
 use std::io::Write;
 use std::net::TcpStream;
-use std::process::Command;
 
 use rustix::process::Signal;
 
-use super::probe::{MIB, SETTINGS, gauge, status};
+use super::probe::{MIB, SETTINGS, gauge, limited, peak_bytes};
 use crate::harness::cluster::{Cluster, settled};
 use crate::harness::link::Link;
-use crate::harness::require::skip;
-use crate::harness::{Node, PROGRAM, eventually};
+use crate::harness::{Node, eventually};
 
 /// 90 % of a limit of 256 MiB. From there on, a node stores no value at all.
 const CRITICAL_BYTES: usize = 230 * MIB;
-
-/// Runs the program in a mount namespace of its own, where the files of both cgroup versions show this limit.
-fn limited(bytes: usize) -> Option<Command> {
-    let script = format!(
-        "g=/sys/fs/cgroup; mount -t tmpfs none $g && mkdir $g/memory && echo {bytes} >$g/memory.max \
-         && echo {bytes} >$g/memory/memory.limit_in_bytes && echo anon 0 | tee $g/memory.stat >$g/memory/memory.stat \
-         && exec \"$0\" \"$@\""
-    );
-    let command = |program| {
-        let mut command = Command::new("unshare");
-        command.args(["--map-root-user", "--mount", "sh", "-c", &script, program]);
-        command
-    };
-    if !command("true").status().is_ok_and(|status| status.success()) {
-        skip("unshare cannot create a mount namespace");
-        return None;
-    }
-    Some(command(PROGRAM))
-}
-
-/// The peak of the memory that the kernel cannot reclaim. It omits the pages of the program, 60 MiB in a debug build.
-fn peak_bytes(node: &Node) -> usize {
-    status(node, "VmHWM") - status(node, "RssFile")
-}
 
 /// The first word of each reply.
 fn codes(link: &mut Link, lines: &[&str]) -> Vec<String> {

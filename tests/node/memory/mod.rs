@@ -1,6 +1,8 @@
 //! The memory of a node: the budget for clients, defragmentation, and the limit of its control group.
 
 mod budget;
+mod ceiling;
+mod charges;
 mod extremes;
 mod http2;
 mod limit;

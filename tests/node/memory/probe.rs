@@ -1,9 +1,12 @@
 //! Starts a node and measures its memory.
 
+use std::process::Command;
+
 use tempfile::TempDir;
 
-use crate::harness::Node;
 use crate::harness::link::Link;
+use crate::harness::require::skip;
+use crate::harness::{Node, PROGRAM};
 
 pub(super) const MIB: usize = 1 << 20;
 
@@ -16,6 +19,12 @@ pub(super) const SETTINGS: &[(&str, &str)] = &[
     ("http.request_timeout_ms", "60000"),
     ("wal.cache_bytes", "1MiB"),
     ("watch.buffer_bytes", "1MiB"),
+];
+
+pub(super) const PATIENT: &[(&str, &str)] = &[
+    ("resp.listen", "127.0.0.1:0"),
+    ("http.request_timeout_ms", "60000"),
+    ("resp.quorum_timeout_ms", "50000"),
 ];
 
 pub(super) fn start() -> (TempDir, Node, Link) {
@@ -37,4 +46,37 @@ pub(super) fn gauge(node: &Node, name: &str) -> usize {
     let text = String::from_utf8(node.get("/metrics").body).expect("text");
     let line = text.lines().find(|line| line.starts_with(&format!("kvorum_client_memory_{name}")));
     line.and_then(|line| line.rsplit(' ').next()?.parse().ok()).expect("a number")
+}
+
+/// Runs the program in a mount namespace of its own, where the files of both cgroup versions show this limit.
+pub(super) fn limited(bytes: usize) -> Option<Command> {
+    let script = format!(
+        "g=/sys/fs/cgroup; mount -t tmpfs none $g && mkdir $g/memory && echo {bytes} >$g/memory.max \
+         && echo {bytes} >$g/memory/memory.limit_in_bytes && echo anon 0 | tee $g/memory.stat >$g/memory/memory.stat \
+         && exec \"$0\" \"$@\""
+    );
+    let command = |program| {
+        let mut command = Command::new("unshare");
+        command.args(["--map-root-user", "--mount", "sh", "-c", &script, program]);
+        command
+    };
+    if !command("true").status().is_ok_and(|status| status.success()) {
+        skip("unshare cannot create a mount namespace");
+        return None;
+    }
+    Some(command(PROGRAM))
+}
+
+/// The peak of the memory that the kernel cannot reclaim. It omits the pages of the program, 60 MiB in a debug build.
+pub(super) fn peak_bytes(node: &Node) -> usize {
+    status(node, "VmHWM") - status(node, "RssFile")
+}
+
+/// A node that sees this memory limit, with its default buffers.
+pub(super) fn start_limited(bytes: usize, settings: &[(&str, &str)]) -> Option<(TempDir, Node, Link)> {
+    let directory = tempfile::tempdir().expect("a directory");
+    let settings = [PATIENT, settings].concat();
+    let mut node = Node::try_start(limited(bytes)?, directory.path(), &settings).expect("it starts");
+    let link = Link::to_node(&mut node);
+    Some((directory, node, link))
 }

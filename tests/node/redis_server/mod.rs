@@ -7,5 +7,6 @@ mod directives;
 mod dumps;
 mod reload;
 pub(crate) mod server;
+mod sizes;
 mod temporary;
 mod users;

@@ -23,8 +23,12 @@ pub(crate) struct Server {
 
 impl Server {
     pub(crate) fn new() -> Server {
-        let variables = vec![("KVORUM_WAL__SEGMENT_BYTES", "1MiB".to_owned())];
-        Server { address: free_port(), variables, child: None, directory: tempfile::tempdir().unwrap() }
+        Server {
+            address: free_port(),
+            variables: Vec::new(),
+            child: None,
+            directory: tempfile::tempdir().unwrap(),
+        }
     }
 
     pub(super) fn set(&mut self, variable: &'static str, value: impl ToString) {

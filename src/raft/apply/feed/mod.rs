@@ -24,4 +24,4 @@ mod ring;
 mod tests;
 
 pub(crate) use reader::FeedReader;
-pub(crate) use ring::{Compacted, DEFAULT_FEED_BYTES, Feed};
+pub(crate) use ring::{Compacted, Feed};

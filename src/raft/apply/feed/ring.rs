@@ -7,10 +7,8 @@ use parking_lot::Mutex;
 
 use super::parked::Parked;
 use crate::model::{Cause, Timestamp};
+use crate::sizing::MAX_FEED_BYTES;
 use crate::store::Events;
-
-/// The size of the ring unless it is configured.
-pub(crate) const DEFAULT_FEED_BYTES: u64 = 16 << 20;
 
 /// Memory of an entry beside its events: the place in the ring, and the headers of its allocations.
 const ENTRY_OVERHEAD_BYTES: usize = 128;
@@ -32,11 +30,14 @@ pub(super) struct Ring {
     pub(super) parked: Parked,
     bytes: u64,
     max_bytes: u64,
+    /// The size of the ring until it has its first reader.
+    max_unread_bytes: Option<u64>,
 }
 
 impl Ring {
     /// Moves `index` to the next entry with events and returns them, or else to the end.
-    pub(super) fn seek(&self, index: &mut u64) -> Result<Option<Arc<Events>>, Compacted> {
+    pub(super) fn seek(&mut self, index: &mut u64) -> Result<Option<Arc<Events>>, Compacted> {
+        self.max_unread_bytes = None;
         if !(self.floor..=self.end).contains(index) {
             return Err(Compacted);
         }
@@ -51,7 +52,15 @@ impl Feed {
     pub(crate) fn new(index: u64) -> Feed {
         let (entries, parked) = Default::default();
         let (floor, end) = (index + 1, index + 1);
-        Feed(Mutex::new(Ring { entries, floor, end, parked, bytes: 0, max_bytes: DEFAULT_FEED_BYTES }))
+        Feed(Mutex::new(Ring {
+            entries,
+            floor,
+            end,
+            parked,
+            bytes: 0,
+            max_bytes: MAX_FEED_BYTES,
+            max_unread_bytes: Some(MAX_FEED_BYTES),
+        }))
     }
 
     /// The index of the first entry that is later than `time`, or else the end.
@@ -62,8 +71,10 @@ impl Feed {
     }
 
     /// Sets the size of the ring, from the next event on.
-    pub(crate) fn resize(&self, max_bytes: u64) {
-        self.0.lock().max_bytes = max_bytes;
+    pub(crate) fn resize(&self, max_bytes: u64, max_unread_bytes: u64) {
+        let mut ring = self.0.lock();
+        ring.max_bytes = max_bytes;
+        ring.max_unread_bytes = ring.max_unread_bytes.and(Some(max_unread_bytes));
     }
 
     /// The memory of the events in the ring.
@@ -98,7 +109,7 @@ impl Feed {
         }
         ring.parked.wake(events.headers().iter().map(|header| events.key(header)), index);
         ring.bytes += cost(&events);
-        while ring.bytes > ring.max_bytes
+        while ring.bytes > ring.max_unread_bytes.unwrap_or(ring.max_bytes)
             && let Some((oldest, events)) = ring.entries.pop_front()
         {
             ring.bytes -= cost(&events);

@@ -15,7 +15,7 @@ use crate::store::{Effects, Store};
 /// A feed of 4 KiB.
 fn feed() -> Arc<Feed> {
     let feed = Arc::new(Feed::new(0));
-    feed.resize(4 << 10);
+    feed.resize(4 << 10, 4 << 10);
     feed
 }
 

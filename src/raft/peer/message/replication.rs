@@ -168,6 +168,9 @@ pub(crate) struct Report {
     /// How long it votes for no other candidate after a heartbeat.
     #[prost(uint64, optional, tag = "11")]
     pub(crate) election_max_ms: Option<u64>,
+    /// The accounted bytes that fit into its container; missing without a bound.
+    #[prost(uint64, optional, tag = "12")]
+    pub(crate) capacity_bytes: Option<u64>,
 }
 
 /// The hash of a member's state after an entry.

@@ -1,0 +1,74 @@
+//! Applies the sizes that follow from the load of a node.
+
+use std::sync::atomic::Ordering::Relaxed;
+
+use tokio::time::{Duration, sleep, timeout};
+
+use super::group::Group;
+use super::handle::Node;
+use super::maintenance::SECOND;
+use crate::sizing::{DiskSizes, Load};
+
+/// How often the sizes follow the load while entries arrive. A small store takes its size in writes within a few of these.
+const BUSY_INTERVAL: Duration = Duration::from_millis(10);
+
+impl Node {
+    /// The state from which the sizes of this node follow.
+    pub(crate) fn load(&self) -> Load {
+        self.group.load()
+    }
+}
+
+impl Group {
+    /// Keeps the sizes up to date. Never returns.
+    pub(super) async fn follow_load(&self) {
+        // The peak of the replayed log counts too.
+        self.sizer.measure(&self.host.wal, self.replica.readings.peak_bytes.load(Relaxed), 0);
+        let mut has_warned = false;
+        loop {
+            let index = self.replica.applied_index();
+            let load = self.load();
+            let sizing = self.sizer.sizing();
+            let disk = sizing.disk_sizes(&load);
+            let memory = sizing.memory_sizes(&load);
+            self.host.wal.resize(disk.segment_bytes, memory.cache_bytes);
+            self.replica.feed.resize(memory.feed_bytes, memory.unread_feed_bytes);
+            self.snapshots.resize_side_buffer(memory.side_buffer_bytes);
+            self.bound_log(&disk, load.log_bytes);
+            self.batcher.memory.set_peer_capacity(self.peer_capacity());
+            has_warned = has_warned || self.warn_of_ceiling();
+            sleep(BUSY_INTERVAL).await;
+            _ = timeout(SECOND, self.replica.reached(index + 1)).await;
+        }
+    }
+
+    pub(super) fn disk_sizes(&self) -> DiskSizes {
+        let load = self.load();
+        self.sizer.sizing().disk_sizes(&load)
+    }
+
+    fn load(&self) -> Load {
+        let readings = &self.replica.readings;
+        let flush_index = readings.flush_index.load(Relaxed);
+        Load {
+            max_bytes: readings.max_bytes(),
+            has_flush: self.snapshots.oldest().is_some_and(|oldest| oldest.index < flush_index),
+            ..self.sizer.measure(&self.host.wal, readings.bytes(), self.batcher.memory.resident_bytes())
+        }
+    }
+
+    /// As a bounded log grows, this starts a snapshot, then hurries it, and then slows the writers.
+    fn bound_log(&self, sizes: &DiskSizes, log_bytes: u64) {
+        let new_bytes = self.bytes_since_snapshot(sizes);
+        let is_due = sizes.max_log_bytes.is_some() && new_bytes >= sizes.every_bytes;
+        if is_due {
+            self.sizer.snapshot_due.notify_one();
+            if new_bytes >= sizes.every_bytes + sizes.every_bytes / 8 {
+                self.snapshots.hurry();
+            }
+        }
+        let is_too_long =
+            is_due && Some(log_bytes) > sizes.max_log_bytes && !self.snapshots.saves().has_failed;
+        self.batcher.is_log_too_long.store(is_too_long, Relaxed);
+    }
+}

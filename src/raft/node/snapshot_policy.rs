@@ -1,0 +1,96 @@
+//! Decides when a group takes a snapshot by itself.
+
+use std::sync::atomic::Ordering::Relaxed;
+
+use tokio::time::{Duration, Instant, timeout};
+
+use super::group::Group;
+use super::maintenance::SECOND;
+use crate::clock::ticks;
+use crate::raft::AdminError;
+use crate::raft::datadir::last_flush;
+use crate::sizing::DiskSizes;
+
+/// Delay after a failed snapshot before the next attempt.
+const RETRY_DELAY: Duration = Duration::from_secs(10);
+
+/// The node frees segments once they have taken too much space for this long.
+const SHRINK_DELAY: Duration = Duration::from_secs(3);
+
+impl Group {
+    /// Takes snapshots by policy, and purges the log behind them.
+    pub(super) async fn keep_snapshots(&self) {
+        self.snapshots.check_older();
+        self.until_stopped(self.find_earlier_flush()).await;
+        let mut ticks = ticks(SECOND);
+        let mut retry_at = Instant::now();
+        let mut shrink_at = Instant::now() + SHRINK_DELAY;
+        loop {
+            let is_tick = tokio::select! {
+                biased;
+                is_running = self.host.next_tick(&mut ticks) => if is_running { true } else { return },
+                () = self.sizer.snapshot_due.notified() => false,
+            };
+            let sizes = self.disk_sizes();
+            if sizes.max_segment_files_bytes.is_none_or(|bytes| self.host.wal.file_bytes() <= bytes)
+                || self.host.wal.lack().is_some()
+            {
+                shrink_at = Instant::now() + SHRINK_DELAY;
+            }
+            if Instant::now() >= retry_at
+                && (self.snapshot_is_due(&sizes) || is_tick && Instant::now() >= shrink_at && self.leave_segment().await)
+                // A dump may have the permit for a while.
+                && self.snapshots.permit().await.is_ok()
+                && let Err(error) = self.snapshot_and_purge().await
+                && !matches!(error, AdminError::Busy | AdminError::Unavailable)
+            {
+                tracing::warn!(%error, "the snapshot failed; retrying in {RETRY_DELAY:?}");
+                retry_at = Instant::now() + RETRY_DELAY;
+            }
+        }
+    }
+
+    fn snapshot_is_due(&self, sizes: &DiskSizes) -> bool {
+        let entries = self.replica.applied_index().saturating_sub(self.last_snapshot.index.load(Relaxed));
+        let age_s = self.last_snapshot.taken.lock().elapsed().as_secs();
+        let is_long = entries >= sizes.every_entries || self.bytes_since_snapshot(sizes) >= sizes.every_bytes;
+        self.snapshots.is_damaged() || entries > 0 && (is_long || age_s >= self.snapshot_every_s)
+    }
+
+    /// The log since the last snapshot of the policy.
+    pub(super) fn bytes_since_snapshot(&self, sizes: &DiskSizes) -> u64 {
+        let appended = self
+            .host
+            .wal
+            .stats()
+            .appended_bytes
+            .saturating_sub(self.last_snapshot.appended_bytes.load(Relaxed));
+        appended + self.last_snapshot.carried_bytes.load(Relaxed).saturating_sub(sizes.keep_bytes)
+    }
+
+    /// Writes an entry to a new segment. Two snapshots from there on free all earlier segments.
+    async fn leave_segment(&self) -> bool {
+        if self.batcher.term().is_none() || self.roll().await.is_err() {
+            return false;
+        }
+        let index = self.replica.applied_index();
+        self.batcher.tick();
+        timeout(SECOND, self.replica.reached(index + 1)).await.is_ok()
+    }
+
+    /// Looks for a flush before the newest snapshot, where the start has replayed nothing.
+    async fn find_earlier_flush(&self) {
+        let Some((oldest, newest)) = self.snapshots.oldest().zip(self.snapshots.index()) else { return };
+        if self.sizer.sizing().has_long_log() {
+            return;
+        }
+        let log = self.log.clone();
+        let root = self.host.directory.wal();
+        match tokio::task::spawn_blocking(move || last_flush(&log, &root, oldest.index + 1..newest + 1)).await
+        {
+            Ok(Ok(index)) => _ = self.replica.readings.flush_index.fetch_max(index.unwrap_or(0), Relaxed),
+            Ok(Err(error)) => tracing::warn!(%error, "cannot search the log for a flush"),
+            Err(_) => {}
+        }
+    }
+}
