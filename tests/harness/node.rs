@@ -153,6 +153,13 @@ impl Node {
         let id = i32::try_from(self.child.id()).ok().and_then(rustix::process::Pid::from_raw);
         rustix::process::kill_process(id.expect("a process id"), signal)
             .expect("the process can be signalled");
+        if signal == rustix::process::Signal::STOP {
+            // The other threads run on until the one that takes the signal gets a core.
+            eventually("the process stops", || {
+                let stat = std::fs::read_to_string(format!("/proc/{}/stat", self.id())).ok()?;
+                stat.rsplit_once(") ")?.1.starts_with(['T', 't', 'Z']).then_some(())
+            });
+        }
     }
 
     /// Asks the process to end and waits for it.
