@@ -27,6 +27,7 @@ impl Group {
     /// always replace the newest. If there is no older one, only the whole log can replace it, and nothing is
     /// purged.
     pub(super) async fn snapshot_and_purge(&self) -> Result<(), AdminError> {
+        let _turn = self.policy_turn.write().await;
         let index = self.take_snapshot().await?;
         let older = self.snapshots.trim().await;
         let Some(older) = older.map_err(|error| AdminError::Failed(error.to_string()))? else {
@@ -43,6 +44,7 @@ impl Group {
 
     /// Takes a snapshot now, starts a new log segment, and purges the log up to the snapshot.
     pub(super) async fn compact(&self) -> Result<Compaction, AdminError> {
+        let _turn = self.policy_turn.read().await;
         let stopwatch = Stopwatch::start();
         let bytes_before = self.host.wal.stats().bytes;
         self.roll().await?;
@@ -117,6 +119,7 @@ impl Group {
     /// Takes a snapshot and leaves the log as it is. The policy ignores this snapshot, so that its purges
     /// keep their schedule.
     pub(super) async fn snapshot(&self) -> Result<Taken, AdminError> {
+        let _turn = self.policy_turn.read().await;
         self.snapshot_with(self.snapshots.try_permit()?).await
     }
 

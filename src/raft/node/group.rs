@@ -50,6 +50,8 @@ pub(super) struct Group {
     /// Seconds between two snapshots, if anything has changed.
     pub(super) snapshot_every_s: u64,
     pub(super) sizer: Sizer,
+    /// Held for writing during a snapshot of the policy. An operator waits for that, because a busy small store nearly always has one.
+    pub(super) policy_turn: tokio::sync::RwLock<()>,
     pub(super) last_snapshot: LastSnapshot,
     pub(super) time: Arc<ClusterTime>,
     pub(super) time_note: Arc<TimeNote>,
@@ -125,6 +127,7 @@ impl Group {
             snapshots,
             snapshot_every_s: options.snapshot.every_s,
             sizer: Sizer::new(sizing),
+            policy_turn: Default::default(),
             time,
             time_note: Arc::new(time_note),
             touches,

@@ -22,11 +22,20 @@ impl Node {
     /// Starts a snapshot. It counts as running when this returns.
     ///
     /// # Errors
-    /// [`AdminError::Busy`] if another snapshot is running.
+    /// [`AdminError::Busy`] if another snapshot is running, and is not one of the policy.
     pub(crate) fn begin_snapshot(&self) -> Result<(), AdminError> {
-        let permit = self.group.snapshots.try_permit()?;
+        let is_policy_running = || self.group.policy_turn.try_read().is_err();
+        let was_policy_running = is_policy_running();
+        let permit = match self.group.snapshots.try_permit() {
+            Err(_) if was_policy_running || is_policy_running() => None,
+            permit => Some(permit?),
+        };
         let group = Arc::clone(&self.group);
         drop(self.host.runtime.spawn(async move {
+            let Some(permit) = (if permit.is_some() { permit } else { group.snapshots.permit().await.ok() })
+            else {
+                return;
+            };
             if let Err(error) = group.snapshot_with(permit).await {
                 tracing::warn!(%error, "the background snapshot failed");
             }

@@ -50,6 +50,11 @@ fn the_files_follow_the_data() {
         link.set_pages(step * 256..(step + 1) * 256).unwrap();
         assert!(disk_mib(&server) <= 5 * 16 + 16, "{} MiB", disk_mib(&server));
     }
+    // An operator gets no conflict with the snapshot that these writes have started.
+    for command in ["compact", "snapshot take"].repeat(2) {
+        link.set_pages(0..64 * 13).unwrap();
+        run(&server, command);
+    }
     server.wait_until(|server| server.names("kvorum/snapshots").len() == 2);
     server.assert_logged("wal.segment_bytes=2MiB");
 }
