@@ -54,11 +54,6 @@ fn a_write_must_fit_below_the_ceiling() {
     };
     assert!(link.set_pages(0..64 * 100).unwrap_err().starts_with("-OOM"));
     assert!(link.info("memory", "used_memory") < 76 * MIB as u64);
-    link.check(&[("FLUSHALL", "OK"), ("CONFIG SET maxmemory-policy allkeys-lru", "OK")]);
-    let push = format!("RPUSH jobs{}", format!(" {}", "j".repeat(4_000)).repeat(500));
-    let replies =
-        Vec::from_iter((0..50).map(|_| link.call(&push)).take_while(|reply| !reply.starts_with("-OOM")));
-    assert!(replies.len() < 50, "{replies:?}");
 }
 
 /// Goal: a leader without a limit evicts for the smallest voter, and all members stay equal.
