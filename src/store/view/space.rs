@@ -39,7 +39,9 @@ impl Space {
     /// Lowers the limit in bytes by this much.
     pub(super) fn lower(&mut self, bytes: u64) {
         self.targets = self.targets.less(bytes);
-        self.limits = Some(if self.has_reserve { self.targets } else { self.targets.at_least(self.all()) });
+        self.limits = Some(self.targets);
+        // The store is often above this limit, and a key that grew into that excess would be evicted next.
+        self.has_reserve = true;
     }
 
     pub(super) fn all(&self) -> Totals {

@@ -88,7 +88,7 @@ fn a_flush_keeps_the_log() {
     link.check(&[("GET key", "value")]);
 }
 
-/// Goal: a cache whose files would not fit on its tmpfs evicts, and rejects no write.
+/// Goal: a cache whose files would not fit on its tmpfs evicts, and rejects only a key that cannot fit.
 #[test]
 fn a_cache_fits_its_tmpfs() {
     let mut server = Server::new();
@@ -96,6 +96,11 @@ fn a_cache_fits_its_tmpfs() {
     let mut link = server.start(&[&CACHE[..], &["--dir", "small", "--maxmemory", "64mb"]].concat());
     link.set_pages(0..64 * 100).unwrap();
     assert!(link.number("DBSIZE") > 64 * 10);
+    // This ceiling is constant, so a list that outgrows it keeps its elements.
+    let push = format!("RPUSH jobs{}", format!(" {}", "j".repeat(4_000)).repeat(100));
+    let pushes = (0..50).take_while(|_| !link.call(&push).starts_with("-OOM")).count();
+    assert!(pushes < 50);
+    assert_eq!(link.number("LLEN jobs"), 100 * pushes as i64);
 }
 
 /// Goal: the first start holds the keys of an append-only file once, a large list too.
