@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 use super::error::Error;
 use super::open::Opened;
-use crate::config::Config;
+
 use crate::disk::SocketName;
 use crate::history::History;
 use crate::service::Gate;
@@ -41,7 +41,7 @@ pub(super) async fn stop(
     let Resources { history, socket, exporter } = resources;
     let config = &opened.setup.config;
     let mut deadline = Instant::now() + config.shutdown.deadline;
-    let drain = drain(config, tasks, gate, deadline - CLOSING.min(config.shutdown.deadline / 2));
+    let drain = drain(opened, tasks, gate, deadline - CLOSING.min(config.shutdown.deadline / 2));
     let mut saved = Ok(());
     if let Some(redis) = &opened.redis {
         // As in Redis, the last save takes as long as it needs.
@@ -66,13 +66,13 @@ pub(super) async fn stop(
     Ok(())
 }
 
-async fn drain(config: &Config, tasks: &Tasks, gate: &Gate, deadline: Instant) {
-    tokio::time::sleep(config.shutdown.drain).await;
+async fn drain(opened: &Opened, tasks: &Tasks, gate: &Gate, deadline: Instant) {
+    opened.node.drain(opened.setup.config.shutdown.drain).await;
     if !tasks.stop(deadline).await {
         tracing::warn!("some requests did not finish in time and were aborted");
     }
     if let Ok(kv) = gate.kv() {
-        kv.blocked.report_pops().await;
+        kv.blocked.report_last_pops().await;
         if kv.shards.is_removed_shard() {
             tokio::time::sleep_until(deadline.min(Instant::now() + REMOVED_SHARD_DELAY)).await;
         }

@@ -49,6 +49,11 @@ impl Extras {
                 starts_with_login: false,
                 close_on_unknown_outcome: raw.resp.close_on_unknown_outcome,
                 glide_replicas: raw.resp.glide_replicas && !has_balancer,
+                notifies_by_shard: match raw.resp.cluster_notifications.as_str() {
+                    "all" => false,
+                    "shard" => true,
+                    _ => return Err(invalid("resp.cluster_notifications", "expected all or shard")),
+                },
                 has_shared_master: match raw.resp.sentinel_master.as_str() {
                     "self" => false,
                     "shared" => true,

@@ -155,7 +155,12 @@ const BEFORE_STORE: &[Key] = &[
     key(
         "resp.sentinel_master",
         "self",
-        "The master that `SENTINEL` names: `self` for the node that is asked, or `shared` for the leader, as Redisson needs",
+        "The master that `SENTINEL` names: `self` for the node that is asked, or `shared` for the leader, with the followers as replicas",
+    ),
+    key(
+        "resp.cluster_notifications",
+        "all",
+        "The keyspace notifications on the cluster port: `all`, or `shard` for clients that subscribe at every master",
     ),
     key(
         "resp.anonymous_handshake",

@@ -92,6 +92,12 @@ pub(super) fn load_over(mut found: Vec<Found>, sources: &Sources, disk: &dyn Dis
             None => return Err(Error::UnknownKey { nearest: nearest(&name), key: redact(&name), origin }),
         };
     }
+    // The bundles set prefixes, and an operator's `no` must still turn redelivery off.
+    if is_bundled(&in_force["store.redeliver_prefixes"].1)
+        && in_force["store.redeliver_pops"].1 != Origin::Default
+    {
+        in_force.insert("store.redeliver_prefixes", (Value::from(""), Origin::Default));
+    }
     let config = parse(&in_force, &environment)?;
     let setting = |key: &'static Key| {
         let (value, origin) = &in_force[key.name];
@@ -99,6 +105,11 @@ pub(super) fn load_over(mut found: Vec<Found>, sources: &Sources, disk: &dyn Dis
         Setting { key, value, origin: origin.clone() }
     };
     Ok(Loaded { config, settings: KEYS.iter().map(setting).collect() })
+}
+
+/// Whether this is the variable with which the bundles give a new cluster its prefixes for redelivery.
+pub(super) fn is_bundled(origin: &Origin) -> bool {
+    matches!(origin, Origin::Environment(name) if name == "KVORUM_REDELIVER_PREFIXES")
 }
 
 fn defaults() -> BTreeMap<&'static str, (Value, Origin)> {
@@ -244,6 +255,8 @@ fn setting_of(variable: &str) -> Option<(&str, &str)> {
         "KVORUM_RESP_ADVERTISE" => return Some(("resp", "advertise")),
         "KVORUM_EVICTION_RULES" => return Some(("store", "eviction_rules")),
         "KVORUM_REDELIVER_POPS" => return Some(("store", "redeliver_pops")),
+        "KVORUM_REDELIVER_PREFIXES" => return Some(("store", "redeliver_prefixes")),
+        "KVORUM_SENTINEL_MASTER" => return Some(("resp", "sentinel_master")),
         "KVORUM_UNDO_WINDOW_S" => return Some(("snapshot", "undo_window_s")),
         "KVORUM_UNDO_MAX_BYTES" => return Some(("snapshot", "undo_max_bytes")),
         "KVORUM_BACKUP_URL"

@@ -73,6 +73,7 @@ pub(super) struct Resp {
     #[serde(deserialize_with = "list")]
     pub(super) sentinel_names: String,
     pub(super) sentinel_master: String,
+    pub(super) cluster_notifications: String,
     #[serde(deserialize_with = "switch")]
     pub(super) anonymous_handshake: bool,
     #[serde(deserialize_with = "whole")]

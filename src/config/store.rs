@@ -8,8 +8,8 @@ use serde::{Deserialize, Deserializer};
 use super::size::Size;
 use super::strict::{list, whole};
 use crate::model::{
-    EvictionRules, Notifications, Policy, RegistryChange, SETTINGS, Setting, SettingType, SettingValue,
-    Settings, SettingsChange,
+    EvictionRules, Notifications, Policy, Prefixes, RegistryChange, SETTINGS, Setting, SettingType,
+    SettingValue, Settings, SettingsChange,
 };
 
 /// The checked settings of a new cluster.
@@ -50,10 +50,13 @@ impl<'de> Visitor<'de> for StoreVisitor {
         }
         let (change, policy) = SettingsChange::of(&assignments);
         let settings = change.applied_to(Settings::default());
-        // A switch is off in a new cluster anyway.
-        assignments.retain(|(_, value)| *value != SettingValue::Switch(false));
-        let mut registry: Vec<_> =
-            assignments.iter().filter_map(|(setting, value)| setting.registry_change(*value)).collect();
+        // Redelivery is off in a new cluster anyway.
+        let off = [SettingValue::Switch(false), SettingValue::Prefixes(Prefixes::default())];
+        assignments.retain(|(_, value)| !off.contains(value));
+        let mut registry: Vec<_> = assignments
+            .iter()
+            .filter_map(|(setting, value)| setting.registry_change(value.clone()))
+            .collect();
         if rules != EvictionRules::default() {
             registry.push(RegistryChange::EvictionRules { base: 0, rules: Box::new(rules) });
         }
@@ -87,12 +90,15 @@ impl<'de> DeserializeSeed<'de> for ValueOf {
                 "false" | "no" => SettingValue::Switch(false),
                 _ => return Err(Error::custom("expected true or false")),
             },
+            SettingType::Prefixes => SettingValue::Prefixes(
+                Prefixes::parse(list(deserializer)?.as_bytes()).map_err(Error::custom)?,
+            ),
             SettingType::Events => {
                 let events = Notifications::parse(String::deserialize(deserializer)?.as_bytes());
                 SettingValue::Events(events.ok_or_else(|| Error::custom("unknown class of events"))?)
             }
         };
-        self.0.check(value).map_err(Error::custom)?;
+        self.0.check(&value).map_err(Error::custom)?;
         Ok(value)
     }
 }

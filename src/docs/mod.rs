@@ -29,6 +29,9 @@ pub mod command_line {}
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("configuration.md"))]
 pub mod configuration {}
 
+#[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("connect.md"))]
+pub mod connect {}
+
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("dashboard.md"))]
 pub mod dashboard {}
 

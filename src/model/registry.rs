@@ -19,6 +19,7 @@
 //! 23, record .. Undone           from level 6 on; each is a database, and three u64: key hash, time, digest
 //! 24, u64       Rounds           only in snapshots, from level 6 on
 //! 25, u64, u128 BackupLine       from level 6 on
+//! 26, text      RedeliveryPrefixes  from level 7 on
 //! ```
 
 use std::fmt;
@@ -28,7 +29,7 @@ use sha1::{Digest, Sha1};
 
 use super::pops::{decode_key, encode_key};
 use super::{Database, EvictionRules, Slot, Timestamp};
-use super::{HeldPop, Key, LibraryChange, Notifications, Parameter, Policy, Receipts};
+use super::{HeldPop, Key, LibraryChange, Notifications, Parameter, Policy, Prefixes, Receipts};
 
 /// `Debug` prints the length of a script only: it may hold values.
 #[derive(Clone, PartialEq, Eq)]
@@ -43,8 +44,10 @@ pub(crate) enum RegistryChange {
     Notifications(Notifications),
     /// `None` removes the value.
     Parameter(Parameter, Option<i64>),
-    /// Whether nodes ask the store to hold the elements of blocking pops.
+    /// Whether nodes ask the store to hold the elements of all blocking pops. It removes the prefixes.
     Redelivery(bool),
+    /// The keys for which they ask anyway.
+    RedeliveryPrefixes(Prefixes),
     /// Refines the eviction policy of the settings.
     Eviction(Policy),
     /// Replaces the rules whose hash is `base`, and starts to give all keys their new class.
@@ -119,6 +122,7 @@ impl RegistryChange {
             RegistryChange::Notifications(setting) => [&[4], setting.to_string().as_bytes()].concat(),
             RegistryChange::Parameter(parameter, value) => coded(16, |out| parameter.encode(*value, out)),
             RegistryChange::Redelivery(is_on) => vec![5, u8::from(*is_on)],
+            RegistryChange::RedeliveryPrefixes(prefixes) => [&[26], prefixes.as_bytes()].concat(),
             RegistryChange::Eviction(policy) => vec![20, *policy as u8],
             RegistryChange::EvictionRules { base, rules } => {
                 [&[21][..], &base.to_le_bytes(), &rules.encode()].concat()
@@ -149,6 +153,7 @@ impl RegistryChange {
                 Parameter::decode(rest).map(|(name, value)| RegistryChange::Parameter(name, value))
             }
             [5, flag @ (0 | 1)] => Some(RegistryChange::Redelivery(*flag == 1)),
+            [26, text @ ..] => Prefixes::parse(text).ok().map(RegistryChange::RedeliveryPrefixes),
             [20, code] => Policy::ALL.get(usize::from(*code)).copied().map(RegistryChange::Eviction),
             [21, rest @ ..] => {
                 let (base, rules) = rest.split_first_chunk()?;
@@ -198,6 +203,7 @@ impl RegistryChange {
             RegistryChange::Eviction(_) | RegistryChange::EvictionProgress { .. } => 0,
             RegistryChange::EvictionRules { rules, .. } => rules.encode().len(),
             RegistryChange::HoldPop(pop) => pop.size(),
+            RegistryChange::RedeliveryPrefixes(prefixes) => prefixes.as_bytes().len(),
             RegistryChange::BackupLine(_) => size_of::<BackupLine>(),
             RegistryChange::ForgetPops(key) => key.as_bytes().len(),
             RegistryChange::SettlePops(receipts) => receipts.size(),
@@ -228,6 +234,7 @@ impl fmt::Debug for RegistryChange {
             RegistryChange::Notifications(setting) => write!(f, "Notifications({setting})"),
             RegistryChange::Parameter(parameter, value) => write!(f, "Parameter({parameter:?}, {value:?})"),
             RegistryChange::Redelivery(is_on) => write!(f, "Redelivery({is_on})"),
+            RegistryChange::RedeliveryPrefixes(prefixes) => write!(f, "RedeliveryPrefixes({prefixes})"),
             RegistryChange::Eviction(policy) => write!(f, "Eviction({})", policy.name()),
             RegistryChange::EvictionRules { rules, .. } => {
                 write!(f, "EvictionRules({} rules)", rules.list().count())

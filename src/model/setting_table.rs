@@ -4,7 +4,7 @@ use std::fmt;
 use std::ops::RangeInclusive;
 
 use super::limits::MAX_VALUE_BYTES;
-use super::{Level, Notifications, Parameter, Policy, RegistryChange, SettingsChange};
+use super::{Level, Notifications, Parameter, Policy, Prefixes, RegistryChange, SettingsChange};
 
 /// Maximum number of voters.
 pub(crate) const MAX_VOTERS: u64 = 31;
@@ -59,6 +59,14 @@ pub(crate) const SETTINGS: &[Setting] = &[
         is_http_command: true,
         ..row(SettingType::Switch, Level::TAGS, Storage::Redelivery)
     },
+    Setting {
+        name: Some("redeliver_prefixes"),
+        redis_names: &["redeliver-prefixes"],
+        seed: Some(Seed { key: "store.redeliver_prefixes", default: "" }),
+        help: "Comma-separated prefixes of the keys whose blocking pops are redelivered; setting `redeliver_pops` clears them",
+        is_http_command: true,
+        ..row(SettingType::Prefixes, Level::CEILING, Storage::RedeliveryPrefixes)
+    },
     parameter(&["slowlog-log-slower-than"], Level::TAGS, Parameter::SlowMicros),
     parameter(&["slowlog-max-len"], Level::TAGS, Parameter::SlowEntries),
     parameter(&["timeout"], Level::TAGS, Parameter::IdleSeconds),
@@ -100,6 +108,7 @@ pub(crate) enum SettingType {
     Policy,
     Events,
     Switch,
+    Prefixes,
 }
 
 /// The place of a value in the log and in snapshots. The first two belong to one shard. The others are in the registry,
@@ -111,15 +120,17 @@ pub(crate) enum Storage {
     Policy,
     Notifications,
     Redelivery,
+    RedeliveryPrefixes,
     Parameter(Parameter),
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum SettingValue {
     Number(i128),
     Policy(Policy),
     Events(Notifications),
     Switch(bool),
+    Prefixes(Prefixes),
     /// A parameter without a value. Each node follows its own configuration.
     Unset,
 }
@@ -158,13 +169,16 @@ impl Setting {
             }
             (Storage::Notifications, SettingValue::Events(events)) => RegistryChange::Notifications(events),
             (Storage::Redelivery, SettingValue::Switch(is_on)) => RegistryChange::Redelivery(is_on),
+            (Storage::RedeliveryPrefixes, SettingValue::Prefixes(prefixes)) => {
+                RegistryChange::RedeliveryPrefixes(prefixes)
+            }
             _ => return None,
         })
     }
 
     /// Checks a value. The error continues a sentence that begins with the setting's name.
-    pub(crate) fn check(&self, value: SettingValue) -> Result<(), String> {
-        let SettingValue::Number(number) = value else { return Ok(()) };
+    pub(crate) fn check(&self, value: &SettingValue) -> Result<(), String> {
+        let SettingValue::Number(number) = *value else { return Ok(()) };
         let is_in_range = self.range.contains(&number);
         if self.is_odd && (!is_in_range || number > 0 && number % 2 == 0) {
             return Err(format!("must be an odd number up to {}, or 0 for automatic", self.range.end()));
@@ -176,7 +190,7 @@ impl Setting {
     }
 
     /// Checks that a cluster at `level` can store a value.
-    pub(crate) fn check_level(&self, value: SettingValue, level: Level) -> Result<(), String> {
+    pub(crate) fn check_level(&self, value: &SettingValue, level: Level) -> Result<(), String> {
         match value {
             SettingValue::Policy(policy) if policy.since() > level => {
                 Err(policy.since().requirement(&format!("the eviction policy `{}`", policy.name())))
@@ -197,6 +211,7 @@ impl fmt::Display for SettingValue {
             SettingValue::Policy(policy) => f.write_str(policy.name()),
             SettingValue::Events(events) => events.fmt(f),
             SettingValue::Switch(is_on) => f.write_str(if *is_on { "yes" } else { "no" }),
+            SettingValue::Prefixes(prefixes) => prefixes.fmt(f),
             SettingValue::Unset => f.write_str("default"),
         }
     }
@@ -208,7 +223,7 @@ impl SettingsChange {
         let mut change = SettingsChange::default();
         let mut policy = None;
         for (setting, value) in assignments {
-            match (setting.storage, *value) {
+            match (setting.storage, value.clone()) {
                 (Storage::Field(field), SettingValue::Number(number)) => {
                     *field(&mut change) = number.try_into().ok()
                 }

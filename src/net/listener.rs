@@ -61,6 +61,16 @@ pub trait Stream: AsyncRead + AsyncWrite + Unpin + Send + Sync + 'static {
         None
     }
 
+    /// The other end of the socket, which may be a proxy.
+    #[doc(hidden)]
+    fn peer(&self) -> Option<SocketAddr> {
+        None
+    }
+
+    /// Holds back the last bytes until the shutdown, so that the client gets both in one packet.
+    #[doc(hidden)]
+    fn cork(&self) {}
+
     /// The next byte, which stays in the stream. `None` if there is none, or if only a read can tell.
     #[doc(hidden)]
     fn peek_byte(&self) -> Option<u8> {

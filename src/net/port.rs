@@ -141,6 +141,16 @@ impl Stream for Socket {
         self.tcp().local_addr().ok()
     }
 
+    fn peer(&self) -> Option<SocketAddr> {
+        self.tcp().peer_addr().ok()
+    }
+
+    #[cfg(target_os = "linux")]
+    fn cork(&self) {
+        // After a failure the close has a packet of its own.
+        _ = rustix::net::sockopt::set_tcp_cork(self.tcp(), true);
+    }
+
     fn is_encrypted(&self) -> bool {
         matches!(self, Socket::Tls(_))
     }

@@ -30,6 +30,9 @@ const HEADER_INTERVAL: Duration = Duration::from_millis(10);
 /// Interval between two lookups of a name.
 const RESOLVE_INTERVAL: Duration = Duration::from_secs(2);
 
+/// Timeout of a lookup for which a client waits.
+const LOOKUP_TIMEOUT: Duration = Duration::from_millis(500);
+
 /// How long the addresses of a name stay trusted while its lookups fail. Later, another host may have them.
 const RESOLVED_TTL: Duration = Duration::from_secs(10);
 
@@ -82,6 +85,18 @@ impl ProxyProtocol {
             () = lookups => {}
             () = stopped => {}
         }
+    }
+
+    /// Whether one of the names has this address now.
+    pub(crate) async fn resolves_to(&self, peer: IpAddr) -> bool {
+        let lookups = self.names.iter().map(|name| timeout(LOOKUP_TIMEOUT, lookup_host((name.clone(), 0))));
+        let found = join_all(lookups).await;
+        found
+            .into_iter()
+            .flatten()
+            .flatten()
+            .flatten()
+            .any(|address| address.ip().to_canonical() == peer.to_canonical())
     }
 
     pub(super) fn trusts(&self, peer: IpAddr) -> bool {

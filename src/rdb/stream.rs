@@ -142,8 +142,7 @@ fn group(input: &mut Input<'_>, code: u8, name: &[u8], pieces: &mut Pieces<'_, '
     // A released entry has no consumer. Here the one with the empty name holds it, until another one claims it.
     let released = if code >= STREAM_5 { input.length()? } else { 0 };
     if released > 0 {
-        let nobody = Consumer { seen_at: Timestamp(0), active_at: None };
-        pieces.push(Section::consumers(name).start(), &nobody.encode())?;
+        pieces.push(Section::consumers(name).start(), &Consumer::NOBODY.encode())?;
     }
     (0..released).try_for_each(|_| assign(input, pieces, &[]))?;
     if pending.is_empty() { Ok(()) } else { Err(input.invalid("a pending entry has no consumer")) }

@@ -16,7 +16,8 @@ use super::pops::Pops;
 use super::undone::Undone;
 use crate::model::codec::encode_shard_state;
 use crate::model::{
-    BackupLine, EvictionRules, Notifications, Parameter, Policy, RegistryChange, ShardState, Slot, sha1_hex,
+    BackupLine, EvictionRules, Notifications, Parameter, Policy, Prefixes, RegistryChange, ShardState, Slot,
+    sha1_hex,
 };
 
 /// Limits of the pinned scripts.
@@ -40,6 +41,7 @@ pub(crate) struct Registry {
     libraries: Arc<Libraries>,
     notifications: Notifications,
     redelivers: bool,
+    pub(crate) redelivery_prefixes: Prefixes,
     parameters: [Option<i64>; Parameter::ALL.len()],
     pops: Arc<Pops>,
     pub(crate) undone: Arc<Undone>,
@@ -157,6 +159,16 @@ impl Registry {
         self.redelivers
     }
 
+    /// Whether the blocking pops of this key are held.
+    pub(crate) fn holds_pops_of(&self, key: &[u8]) -> bool {
+        self.redelivers || self.redelivery_prefixes.covers(key)
+    }
+
+    /// `None` for a cluster without prefixes, which has them in no hash and no snapshot.
+    fn used_prefixes(&self) -> Option<&Prefixes> {
+        Some(&self.redelivery_prefixes).filter(|prefixes| !prefixes.is_empty())
+    }
+
     pub(crate) fn parameter(&self, parameter: Parameter) -> Option<i64> {
         self.parameters[parameter as usize]
     }
@@ -215,6 +227,7 @@ impl Registry {
             .chain(self.parameters().map(|(parameter, value)| words([16, parameter as u64, value as u64])))
             .chain(self.policy.map(|policy| words([policy as u64])))
             .chain(self.classes.used().map(Classes::state_hash))
+            .chain(self.used_prefixes().map(|prefixes| words([26, value_hash(prefixes.as_bytes())])))
             .chain(
                 self.backup_line
                     .map(|line| words([line.id, line.cluster as u64, (line.cluster >> 64) as u64])),
@@ -232,7 +245,11 @@ impl Registry {
             RegistryChange::Libraries(change) => Arc::make_mut(&mut self.libraries).apply(change),
             RegistryChange::Notifications(setting) => self.notifications = *setting,
             RegistryChange::Parameter(parameter, value) => self.parameters[*parameter as usize] = *value,
-            RegistryChange::Redelivery(is_on) => self.redelivers = *is_on,
+            RegistryChange::Redelivery(is_on) => {
+                self.redelivers = *is_on;
+                self.redelivery_prefixes = Prefixes::default();
+            }
+            RegistryChange::RedeliveryPrefixes(prefixes) => self.redelivery_prefixes = prefixes.clone(),
             RegistryChange::Eviction(policy) => self.policy = Some(*policy),
             RegistryChange::EvictionRules { rules, .. } => {
                 self.classes.hash =
@@ -271,6 +288,7 @@ impl Registry {
             .chain(setting.map(RegistryChange::Notifications))
             .chain(self.parameters().map(|(name, value)| RegistryChange::Parameter(name, Some(value))))
             .chain(self.redelivers.then_some(RegistryChange::Redelivery(true)))
+            .chain(self.used_prefixes().cloned().map(RegistryChange::RedeliveryPrefixes))
     }
 
     fn add(&mut self, source: &[u8], is_pinned: bool) {

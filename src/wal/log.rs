@@ -294,6 +294,11 @@ impl Wal {
         self.submit(false, done, |_| Ok(Work::Roll));
     }
 
+    /// Calls `done` once all earlier operations are synced, in interval mode too.
+    pub(crate) fn sync(&self, done: Callback) {
+        self.submit(true, done, |_| Ok(Work::Nothing));
+    }
+
     /// Whether the log has room for its next segment.
     pub fn room(&self) -> Room {
         self.handle.spares.room()

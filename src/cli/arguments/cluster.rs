@@ -123,7 +123,7 @@ impl Args for SettingFlags {
                     .value_name("yes|no")
                     .hide_possible_values(true)
                     .value_parser(BoolishValueParser::new().map(Value::from)),
-                SettingType::Events => {
+                SettingType::Events | SettingType::Prefixes => {
                     flag.value_name("VALUE").value_parser(StringValueParser::new().map(Value::from))
                 }
             }

@@ -33,12 +33,12 @@ const ABSENT: &[(&str, &str)] = &[
     ("latency|graph memory|malloc-stats commandlog hotkeys", "Kvorum does not have this report: use INFO, SLOWLOG, LATENCY HISTOGRAM or `redis-cli --hotkeys`"),
     (SLOT_CHANGES, "Kvorum moves hash slots by itself: use `kvorum shard`"),
     ("cluster|meet cluster|forget cluster|replicate cluster|reset cluster|saveconfig", "Kvorum stores its members in its log: use `kvorum cluster` and `kvorum shard`"),
-    ("cluster|replicas cluster|slaves cluster|links cluster|count-failure-reports cluster|slot-stats", "Kvorum does not have this report: use CLUSTER SHARDS or CLUSTER NODES"),
+    ("cluster|links cluster|count-failure-reports cluster|slot-stats", "Kvorum does not have this report: use CLUSTER SHARDS or CLUSTER NODES"),
     ("sentinel|monitor sentinel|remove sentinel|set sentinel|reset sentinel|config", "Kvorum needs no Sentinel setup: set resp.sentinel_names"),
 ];
 
 /// Further commands and ACL categories of Redis and Valkey, for which there is no advice.
-const OTHERS: &str = "lolwut himport xcfgset xidmprecord xnack @array @json @search @timeseries @bloom @cuckoo @cms @topk \
+const OTHERS: &str = "lolwut himport xcfgset xidmprecord @array @json @search @timeseries @bloom @cuckoo @cms @topk \
      @tdigest";
 
 /// Whether a name of an ACL rule, such as `debug` or `module|load`, stands for commands that Kvorum leaves out.

@@ -18,8 +18,12 @@ pub(crate) const COMMANDS: Family = Family::new("cluster", &[
     row("cluster|myshardid", 2, "", "7.2.0", "stale random")
         .summary("Returns the ID of this node's shard").control(Control::ClusterMyshardid),
     row("cluster|nodes", 2, "", "3.0.0", "stale random").summary("Lists the members of all shards").control(Control::ClusterNodes),
+    row("cluster|replicas", 3, "node-id", "5.0.0", "stale random")
+        .summary("Lists the replicas of a master").control(Control::ClusterReplicas),
     row("cluster|shards", 2, "", "7.0.0", "stale random loading")
         .summary("Lists the shards with their hash slots and members").control(Control::ClusterShards),
+    row("cluster|slaves", 3, "node-id", "3.0.0", "stale random")
+        .summary("The old name of REPLICAS").control(Control::ClusterReplicas),
     row("cluster|slots", 2, "", "3.0.0", "stale random loading")
         .summary("Returns the mapping of hash slots to members").control(Control::ClusterSlots),
     row("readonly", 1, "", "3.0.0", "loading stale fast connection")

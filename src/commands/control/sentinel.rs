@@ -23,9 +23,9 @@ pub(crate) const COMMANDS: Family = Family::new("sentinel", &[
     row("sentinel|primary", 3, "primary-name", "8.0.0", "noscript loading stale no_auth")
         .summary("The name of Valkey for MASTER").control(Control::SentinelMaster),
     row("sentinel|replicas", 3, "master-name", "5.0.0", "noscript loading stale no_auth")
-        .summary("Returns an empty list: every node is a master").control(Control::SentinelReplicas),
+        .summary("Lists the followers if the leader is the master").control(Control::SentinelReplicas),
     row("sentinel|sentinels", 3, "master-name", "2.8.4", "noscript loading stale no_auth")
         .summary("Lists the other members").control(Control::SentinelSentinels),
     row("sentinel|slaves", 3, "master-name", "2.8.0", "noscript loading stale no_auth")
-        .summary("Returns an empty list: every node is a master").control(Control::SentinelReplicas),
+        .summary("Lists the followers if the leader is the master").control(Control::SentinelReplicas),
 ]);

@@ -1,7 +1,7 @@
 //! The values of cluster settings in the syntax of CONFIG SET.
 
 use crate::commands::integer;
-use crate::model::{Notifications, Policy, Setting, SettingType, SettingValue};
+use crate::model::{Notifications, Policy, Prefixes, Setting, SettingType, SettingValue};
 
 const NO_SIZE: &str = "argument must be a memory value";
 
@@ -33,6 +33,7 @@ pub(crate) fn parse_setting(setting: &Setting, word: &[u8]) -> Result<SettingVal
             Policy::ALL.into_iter().find(|known| is(known.redis_name())).ok_or(NO_POLICY)?,
         ),
         SettingType::Events => SettingValue::Events(Notifications::parse(word).ok_or(NO_CLASS)?),
+        SettingType::Prefixes => SettingValue::Prefixes(Prefixes::parse(word)?),
         SettingType::Switch if is("yes") || is("no") => SettingValue::Switch(is("yes")),
         SettingType::Switch => return Err("argument must be 'yes' or 'no'".to_owned()),
     })

@@ -47,6 +47,7 @@ pub(crate) enum Control {
     ClusterMyid,
     ClusterMyshardid,
     ClusterNodes,
+    ClusterReplicas,
     ClusterShards,
     ClusterSlots,
     Command,

@@ -382,7 +382,7 @@ impl Spec {
         let timeout = Blocking::parse_timeout(request.word(at)).ok()?;
         let positions = self.declared_keys().take(1).flat_map(|keys| keys.positions(request));
         let demands = positions.filter_map(|at| Some((request.key(at).ok()?, Demand::Elements(kind))));
-        Some(Wait { timeout, demands: demands.collect(), unresolved: Vec::new() })
+        Some(Wait { timeout, demands: demands.collect(), poll_interval: None, unresolved: Vec::new() })
     }
 }
 

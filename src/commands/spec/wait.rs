@@ -11,6 +11,8 @@ pub(crate) struct Wait {
     /// `None` waits for ever.
     pub(crate) timeout: Option<Duration>,
     pub(crate) demands: Vec<(Key, Demand)>,
+    /// Set if time alone can give the command a reply. It then runs at least this often.
+    pub(crate) poll_interval: Option<Duration>,
     /// The streams whose id is `$`: the index of the demand, and the position of the word.
     pub(crate) unresolved: Vec<(usize, usize)>,
 }

@@ -13,7 +13,7 @@ use crate::auth::Hidden;
 use crate::commands::renames::Renames;
 use crate::commands::{add_redis_server_commands, parse_setting};
 use crate::config::error::Error;
-use crate::config::load::{Found, Loaded, Sources, load_over};
+use crate::config::load::{Found, Loaded, Sources, is_bundled, load_over};
 use crate::config::origin::Origin;
 use crate::disk::{Disk, is_writable, parent};
 use crate::model::limits::MAX_VALUE_BYTES;
@@ -171,9 +171,18 @@ impl RedisServer {
         let seeds = loaded.extras().raft;
         let limits = SettingsChange { voters: None, ..config.seed.into() };
         self.assignments.extend(limits.assignments(Some(seeds.policy)));
-        let redelivers = SettingValue::Switch(seeds.registry.contains(&RegistryChange::Redelivery(true)));
-        let redelivery = SETTINGS.iter().find(|setting| matches!(setting.storage, Storage::Redelivery));
-        self.assignments.extend(redelivery.map(|setting| (setting, redelivers)));
+        let redelivers = seeds.registry.contains(&RegistryChange::Redelivery(true));
+        let prefixes = seeds.registry.into_iter().find_map(|change| match change {
+            RegistryChange::RedeliveryPrefixes(prefixes) => Some(prefixes),
+            _ => None,
+        });
+        self.assignments.extend(SETTINGS.iter().filter_map(|setting| match setting.storage {
+            Storage::Redelivery => Some((setting, SettingValue::Switch(redelivers))),
+            Storage::RedeliveryPrefixes if !loaded.settings.iter().any(|one| is_bundled(&one.origin)) => {
+                Some((setting, SettingValue::Prefixes(prefixes.clone().unwrap_or_default())))
+            }
+            _ => None,
+        }));
         Ok(())
     }
 

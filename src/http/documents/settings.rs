@@ -131,7 +131,7 @@ fn property(setting: &Setting) -> MetaSchemaRef {
     let schema = match setting.kind {
         SettingType::Size | SettingType::Integer => u64::schema_ref(),
         SettingType::Switch => bool::schema_ref(),
-        SettingType::Policy | SettingType::Events => String::schema_ref(),
+        SettingType::Policy | SettingType::Events | SettingType::Prefixes => String::schema_ref(),
     };
     schema.merge(MetaSchema { description: Some(setting.help), ..MetaSchema::ANY })
 }

@@ -54,7 +54,7 @@ pub(super) fn examples() -> [(&'static str, Value); 38] {
         ("Plan", json!({ "moves": [planned_move(0)] })),
         (
             "Settings",
-            json!({ "max_bytes": 1_073_741_824, "max_keys": 0, "eviction": "lru", "max_value_bytes": 8_388_608, "voters": 0, "redeliver_pops": false }),
+            json!({ "max_bytes": 1_073_741_824, "max_keys": 0, "eviction": "lru", "max_value_bytes": 8_388_608, "voters": 0, "redeliver_pops": false, "redeliver_prefixes": "queue:,celery" }),
         ),
         ("SettingsChange", json!({ "max_bytes": 1_073_741_824 })),
         ("Sum", json!({ "value": 42, "version": 8 })),

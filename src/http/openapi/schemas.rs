@@ -218,11 +218,11 @@ fn constrain(field: &mut Value, setting: &Setting) {
                 .map(Policy::redis_name);
             field["enum"] = Policy::ALL.into_iter().map(Policy::name).chain(aliases).collect();
         }
-        SettingType::Events | SettingType::Switch => {}
+        SettingType::Events | SettingType::Switch | SettingType::Prefixes => {}
     }
     if setting.is_odd {
         let valid =
-            setting.range.clone().filter(|number| setting.check(SettingValue::Number(*number)).is_ok());
+            setting.range.clone().filter(|number| setting.check(&SettingValue::Number(*number)).is_ok());
         field["enum"] = json!(valid.collect::<Vec<_>>());
     }
 }

@@ -17,6 +17,8 @@
 //!
 //! Every stream has a header, so a stream without entries is no empty collection. Each pending element has one owned
 //! element, which indexes it by consumer. Missing bytes decode as zeros, so that no contents cause a panic.
+//!
+//! An entry that XNACK has released was delivered at time 0, to the consumer with the empty name.
 
 use super::id::StreamId;
 use crate::model::Timestamp;
@@ -156,6 +158,9 @@ impl Group {
 }
 
 impl Consumer {
+    /// The state of the consumer that exists only to hold released entries.
+    pub(crate) const NOBODY: Consumer = Consumer { seen_at: Timestamp(0), active_at: None };
+
     pub(crate) fn encode(self) -> Vec<u8> {
         [self.seen_at.0, self.active_at.map_or(u64::MAX, |at| at.0)].map(u64::to_be_bytes).concat()
     }
@@ -169,6 +174,10 @@ impl Consumer {
 }
 
 impl Delivery {
+    pub(crate) fn is_released(self, consumer: &[u8]) -> bool {
+        self.at == Timestamp(0) && consumer.is_empty()
+    }
+
     pub(crate) fn encode(self, consumer: &[u8]) -> Vec<u8> {
         [&self.at.0.to_be_bytes(), &self.count.to_be_bytes(), consumer].concat()
     }

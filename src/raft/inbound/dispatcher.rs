@@ -19,6 +19,7 @@ use crate::model::{LogEntry, Slot, Timestamp, Touch, Version, codec};
 use crate::raft::apply::{LruSample, Raft, Snapshots};
 use crate::raft::bootstrap::BootstrapState;
 use crate::raft::cluster::{Members, overview};
+use crate::raft::log::sync_wal;
 use crate::raft::outbound::{Roster, clocks_message, convert};
 use crate::raft::peer::message::{
     self, Envelope, Forward, Forwarded, PeerRequest, PeerResponse, ReadAt, StreamedRequest, StreamedResponse,
@@ -279,6 +280,9 @@ impl MemberHandles {
                     None => false,
                 },
             }),
+            PeerRequest::SyncLog(()) => {
+                PeerResponse::Accepted(message::Accepted { is_accepted: sync_wal(&self.wal).await })
+            }
             PeerRequest::Diverged(diverged) => {
                 self.members.has_diverged(&diverged);
                 PeerResponse::Received(message::Received {})

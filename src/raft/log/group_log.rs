@@ -100,3 +100,10 @@ impl GroupLog {
         self.wal.truncate_after(self.group.0, to, done);
     }
 }
+
+/// Waits until all entries so far are on disk, in interval mode too. Returns `false` if the log has failed or closed.
+pub(crate) async fn sync_wal(wal: &Wal) -> bool {
+    let (sender, receiver) = tokio::sync::oneshot::channel();
+    wal.sync(Box::new(move |result| _ = sender.send(result.is_ok())));
+    receiver.await.unwrap_or(false)
+}

@@ -9,5 +9,6 @@ mod log_store;
 pub(crate) use entry_traces::EntryTraces;
 pub(crate) use grants::MAX_READ_LEASE;
 pub(crate) use group_log::GroupLog;
+pub(crate) use group_log::sync_wal;
 pub(crate) use hard_state::{HardState, is_quorum};
 pub(crate) use log_store::LogStore;

@@ -409,7 +409,7 @@ impl Node {
     }
 
     /// Transfers leadership to another voter before this node stops, if one can take over in time.
-    async fn transfer_before_close(&self) {
+    pub(super) async fn transfer_before_close(&self) {
         // A sole voter has no successor.
         if self.group.batcher.term().is_none() || self.group.leader.is_alone() {
             return;

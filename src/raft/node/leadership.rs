@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep};
 
 use super::core::Core;
 use super::host::Host;
-use crate::model::{Command, Level, Operation, Policy, Principal, Settings, Transaction};
+use crate::model::{Command, Level, Operation, Policy, Principal, RegistryChange, Settings, Transaction};
 use crate::raft::apply::{Raft, Replica};
 use crate::raft::cluster::full_disks;
 use crate::raft::log::HardState;
@@ -135,12 +135,12 @@ impl Leadership {
             tracing::info!(term, at_ms = self.time.now().0, "this node leads");
         }
         self.batcher.seed(term);
-        if self.first_level < Level::CLASSES
-            && !self.extras.registry.is_empty()
-            && !self.replica.read().is_initialized()
-        {
+        let has_ignored_seeds = self.extras.registry.iter().any(|change| !self.can_seed(change));
+        if has_ignored_seeds && !self.replica.read().is_initialized() {
             tracing::warn!(
-                "the cluster starts below feature level 6, so store.eviction_rules and store.redeliver_pops are ignored"
+                feature_level = self.first_level.0,
+                "settings are ignored at this feature level: store.eviction_rules and store.redeliver_pops need 6, \
+                 and store.redeliver_prefixes needs 7"
             );
         }
         while !self.replica.read().is_initialized() {
@@ -172,7 +172,7 @@ impl Leadership {
         let policy = known.unwrap_or(Policy::Lru);
         let raise = Command::Raise(self.first_level);
         let mut transaction = Transaction { principal: Principal::Node, ..Transaction::single(raise) };
-        let registry = self.extras.registry.iter().filter(|_| self.first_level >= Level::CLASSES);
+        let registry = self.extras.registry.iter().filter(|change| self.can_seed(change));
         let changes: Vec<Command> = policy
             .refinement()
             .into_iter()
@@ -185,6 +185,13 @@ impl Leadership {
             transaction.commands.extend(changes);
         }
         transaction
+    }
+
+    fn can_seed(&self, change: &RegistryChange) -> bool {
+        match change {
+            RegistryChange::RedeliveryPrefixes(_) => self.first_level >= Level::CEILING,
+            _ => self.first_level >= Level::CLASSES,
+        }
     }
 
     /// The voters of the membership in force.

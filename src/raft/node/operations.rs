@@ -12,6 +12,7 @@ use super::removal_watch::retire;
 use crate::model::{Level, NodeId};
 use crate::raft::cluster::{Cluster, Members};
 use crate::raft::datadir::Directory;
+use crate::raft::log::sync_wal;
 use crate::raft::peer::message::{
     AdminTask, PeerRequest, PeerResponse, Probe, ProbeHandler, StatsReply, StatsRequest, StatsSource,
 };
@@ -53,6 +54,27 @@ impl Node {
             Ok(PeerResponse::Accepted(reply)) => Some(reply.is_accepted),
             _ => None,
         }
+    }
+
+    /// Waits for the time of a drain, and transfers leadership meanwhile. Clients that follow the leader need a new one
+    /// before this node closes their connections.
+    pub(crate) async fn drain(&self, time: Duration) {
+        let end = Instant::now() + time;
+        if !time.is_zero() {
+            _ = tokio::time::timeout_at(end, Box::pin(self.transfer_before_close())).await;
+        }
+        tokio::time::sleep_until(end).await;
+    }
+
+    /// Makes a member sync the entries in its log. Returns whether it has done so in time.
+    pub(crate) async fn sync_log(&self, node: u64, deadline: Instant) -> bool {
+        if node == self.group.leader.node {
+            return sync_wal(&self.host.wal).await;
+        }
+        let Some(handle) = self.group.leader.roster.handle(node) else { return false };
+        let timeout = deadline.saturating_duration_since(Instant::now());
+        let response = handle.call(PeerRequest::SyncLog(()), timeout).await;
+        matches!(response, Ok(PeerResponse::Accepted(reply)) if reply.is_accepted)
     }
 
     /// Sets the source of this node's stats. Only the first call counts.

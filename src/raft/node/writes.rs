@@ -10,7 +10,7 @@
 //!
 //! * A write is sent again only if its last attempt will never be applied.
 //! * The write of another shard has one attempt, with that shard's tag. Its sender settles it at any member.
-//! * No attempt starts after the deadline, or after a wait during which the client has gone.
+//! * No attempt starts after the deadline, or after a wait for a leader during which the client has gone.
 //!
 //! Below feature level 5 there are no tags, so a lost response leaves the outcome unknown.
 
@@ -67,6 +67,8 @@ impl Node {
         let Group { leader, replica, .. } = &*self.group;
         let WriteOptions { deadline, failover_deadline, .. } = *options;
         let wait_until = failover_deadline.map_or(deadline, |early| early.min(deadline));
+        let started = Instant::now();
+        let mut has_repeated = false;
         loop {
             if self.host.is_ending() || replica.diverged.load(Ordering::Relaxed) {
                 return Err(WriteError::Unavailable);
@@ -76,6 +78,7 @@ impl Node {
                 return Box::pin(self.relay(tag, failover_deadline, response)).await;
             }
             let mut is_new_term = false;
+            let mut rejected_term = None;
             if let Some(route) = leader.route() {
                 let (term, is_remote) = (leader.term(), matches!(route, Route::There(..)));
                 let is_tagged = replica.level() >= Level::TAGS && !leader.is_alone();
@@ -89,14 +92,20 @@ impl Node {
                 match result {
                     // The leader is about to stop and takes no more writes. Wait for the next one.
                     Err(WriteError::Unavailable) if is_remote => {}
-                    Err(WriteError::NoLeader) => is_new_term = leader.term() > term,
+                    Err(WriteError::NoLeader) => {
+                        is_new_term = leader.term() > term;
+                        rejected_term = Some(term);
+                    }
                     other => return other,
                 }
             }
-            if !is_new_term {
+            // Under the same leader, the likely cause is a round that did not apply. So the first repeat needs no pause.
+            let is_first_repeat = rejected_term.is_some() && !std::mem::replace(&mut has_repeated, true);
+            if !is_new_term && !is_first_repeat {
                 leader.changed(wait_until).await.ok_or(WriteError::NoLeader)?;
             }
-            if options.has_client_gone().await || Instant::now() >= wait_until {
+            let is_unchecked = rejected_term == Some(leader.term()) && options.may_repeat_unchecked(started);
+            if !is_unchecked && options.has_client_gone().await || Instant::now() >= wait_until {
                 return Err(WriteError::NoLeader);
             }
         }

@@ -25,12 +25,22 @@ pub(crate) struct Liveness {
     /// Set until the connection has looked at its socket.
     is_asked: AtomicBool,
     has_gone: AtomicBool,
+    /// Whether the command must not run unless its client takes the reply, as a blocking pop.
+    needs_reply: AtomicBool,
 }
 
 impl Liveness {
     /// A client that counts as gone after any delay.
     pub(crate) fn gone() -> Liveness {
-        Liveness { has_gone: AtomicBool::new(true), ..Liveness::default() }
+        Liveness {
+            has_gone: AtomicBool::new(true),
+            needs_reply: AtomicBool::new(true),
+            ..Liveness::default()
+        }
+    }
+
+    pub(crate) fn set_needs_reply(&self, needs_reply: bool) {
+        self.needs_reply.store(needs_reply, Relaxed);
     }
 
     /// Runs `work`, and calls `has_gone` whenever that asks.
@@ -72,6 +82,13 @@ impl WriteOptions<'_> {
     /// A write without a client on this node.
     pub(crate) fn until(deadline: Instant) -> WriteOptions<'static> {
         WriteOptions { deadline, failover_deadline: None, liveness: None, tag: None }
+    }
+
+    /// Whether a write that began at `started` may go to the same leader again, even if its client has closed. That happens
+    /// when a round did not apply, which is no delay that a client would notice.
+    pub(crate) fn may_repeat_unchecked(&self, started: Instant) -> bool {
+        started.elapsed() < MAX_UNCHECKED_DELAY
+            && !self.liveness.is_some_and(|liveness| liveness.needs_reply.load(Relaxed))
     }
 
     /// Whether the client has closed its connection.

@@ -30,7 +30,7 @@ async fn parameters(session: &Session) -> Result<BTreeMap<String, String>, Failu
         ("tcp-keepalive", KEEP_ALIVE.as_secs().to_string()),
     ];
     for (setting, value) in values {
-        let text = shown(session, kv, setting, value);
+        let text = shown(session, kv, setting, &value);
         all.extend(setting.redis_names.iter().map(|name| (*name, text.clone())));
     }
     let mut all: BTreeMap<_, _> = all.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
@@ -39,7 +39,7 @@ async fn parameters(session: &Session) -> Result<BTreeMap<String, String>, Failu
 }
 
 /// The value that is in force for the clients of this listener.
-fn shown(session: &Session, kv: &Kv, setting: &Setting, value: SettingValue) -> String {
+fn shown(session: &Session, kv: &Kv, setting: &Setting, value: &SettingValue) -> String {
     match (setting.storage, value) {
         (Storage::Policy, _) => reported_policy(kv, session.database).to_owned(),
         (Storage::Parameter(Parameter::IdleSeconds), SettingValue::Unset) => {

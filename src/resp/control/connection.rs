@@ -22,7 +22,8 @@ pub(super) fn ok(output: &mut Output) -> Result<(), Failure> {
     Ok(())
 }
 
-pub(super) fn ping(session: &Session, request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
+pub(super) fn ping(session: &mut Session, request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
+    session.has_pinged = true;
     session.shared.gate.loaded()?;
     if !session.is_subscriber() || request.len() > 2 {
         return pong(request, output);

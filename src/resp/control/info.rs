@@ -5,10 +5,10 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use super::cluster::glide;
 use super::cluster::topology::{Other, member_id, others, replicas};
-use super::version::REDIS;
+use super::version::{REDIS, WITHOUT_FIELD_TTLS};
 use crate::clock::{Clock, SystemClock};
 use crate::commands::{Failure, Output, Request, all};
-use crate::model::{Database, NodeId, Principal, Rule};
+use crate::model::{Database, Level, NodeId, Principal, Rule};
 use crate::resp::session::{Session, Shared, Totals};
 use crate::service::{ClusterView, Kv, PubSubStats, Stats, quantile};
 
@@ -154,7 +154,8 @@ impl Report<'_> {
         let is_cluster_mode = self.shared.cluster_mode || self.is_on_cluster_port;
         match name {
             "server" => {
-                lines.add("redis_version", REDIS);
+                let is_old = self.shared.gate.loaded().is_ok_and(|kv| kv.level_in_force() < Level::TAGS);
+                lines.add("redis_version", if is_old { WITHOUT_FIELD_TTLS } else { REDIS });
                 lines.add("server_name", "kvorum");
                 lines.add("server_version", env!("CARGO_PKG_VERSION"));
                 lines.add("redis_mode", if is_cluster_mode { "cluster" } else { "standalone" });

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use super::acl::log;
 use super::cluster::sentinel;
 use super::connection::{checked, ok};
-use super::version::{HELLO_VERSION, SERVER};
+use super::version::{REDIS, SERVER};
 use crate::auth::Presented;
 use crate::commands::{Call, Control, Failure, Flags, Output, Protocol, Request};
 use crate::resp::session::{DEFAULT_USER, Session};
@@ -171,7 +171,7 @@ pub(super) async fn hello(
     output.bulk(b"server");
     output.bulk(SERVER.as_bytes());
     output.bulk(b"version");
-    output.bulk(HELLO_VERSION.as_bytes());
+    output.bulk(REDIS.as_bytes());
     output.bulk(b"proto");
     output.integer(i64::from(session.client.protocol.load(Relaxed)));
     output.bulk(b"id");

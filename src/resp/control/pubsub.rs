@@ -44,10 +44,11 @@ pub(super) async fn subscribe(
     }
     let maximum = if scope == Scope::Pattern { MAX_PATTERNS } else { MAX_CHANNELS };
     check_limit(session, scope, request, maximum)?;
-    session.listen().await?;
+    session.prepare_subscription().await?;
+    session.join_hub()?;
     add(session, scope, request, true, output);
-    if let Some(own) = &session.listening {
-        own.listener.report().await;
+    if session.pipeline.subscribing.is_none() {
+        session.report_subscriptions().await;
     }
     Ok(())
 }
@@ -102,6 +103,11 @@ pub(super) async fn unsubscribe(
         1 => session.subscriptions(scope).cloned().collect(),
         words => (1..words).map(|at| request.share(at)).collect(),
     };
+    let has_leader = session.shared.gate.kv().is_ok_and(|kv| kv.failover.has_leader());
+    if has_leader && session.listening.is_some() && !names.is_empty() {
+        // A follower may not have applied a message that PUBLISH has counted. Without a leader, the subscription ends anyway.
+        _ = session.prepare_subscription().await;
+    }
     if let Some(own) = &session.listening {
         own.listener.catch_up().await;
     }
@@ -117,8 +123,8 @@ pub(super) async fn unsubscribe(
     if names.is_empty() {
         acknowledge(session, (scope, "unsubscribe"), None, output);
     }
-    if let Some(own) = &session.listening {
-        own.listener.report().await;
+    if session.pipeline.subscribing.is_none() {
+        session.report_subscriptions().await;
     }
     session.note_listening();
     Ok(())

@@ -1,6 +1,6 @@
 //! Runs commands that are no functions of keys and values.
 
-use super::cluster::{members, sentinel};
+use super::cluster::{members, sentinel, wait};
 use super::operator::{connections, monitor};
 use super::{
     acl, client, configuration, connection, info, keyspace, login, persistence, pubsub, server, tracking,
@@ -27,6 +27,8 @@ pub(crate) async fn run(
         Control::Unsubscribe(scope) => return pubsub::unsubscribe(session, scope, &request, output).await,
         Control::ClientEviction => return client::eviction(session, &request, output).await,
         Control::ClientTracking => return tracking::switch(session, &request, output).await,
+        Control::ClusterShards => return members::shards(session, output).await,
+        Control::ClusterSlots => return members::slots(session, output).await,
         Control::Keys | Control::Scan | Control::ConfigGet => check_search(&request)?,
         _ => {}
     }
@@ -110,15 +112,14 @@ async fn on_node(
         Control::Bgsave => persistence::save_in_background(session, request, output).await,
         Control::Bgrewriteaof => persistence::rewrite_log(session, output).await,
         Control::Lastsave => persistence::last_save(session, output),
-        Control::Wait => members::wait(session, request, output).await,
-        Control::Waitaof => members::wait_for_disks(session, request, output).await,
+        Control::Wait => wait::wait(session, request, output).await,
+        Control::Waitaof => wait::wait_for_disks(session, request, output).await,
         Control::Role => members::role(session, output).await,
         Control::ClusterInfo => members::cluster_info(session, output).await,
         Control::ClusterMyid => members::my_id(session, output),
         Control::ClusterMyshardid => members::shard_id(session, output),
         Control::ClusterNodes => members::nodes(session, output).await,
-        Control::ClusterShards => members::shards(session, output).await,
-        Control::ClusterSlots => members::slots(session, output).await,
+        Control::ClusterReplicas => members::replicas_of(session, request, output).await,
         Control::ClusterKeyslot => members::key_slot(request, output),
         Control::ClusterCountkeysinslot => members::count_keys_in_slot(session, request, output).await,
         Control::ClusterGetkeysinslot => members::keys_in_slot(session, request, output).await,
@@ -127,7 +128,7 @@ async fn on_node(
         Control::SentinelCkquorum => sentinel::check_quorum(session, output),
         Control::SentinelMaster => sentinel::master(session, request, output).await,
         Control::SentinelMasters => sentinel::masters(session, output).await,
-        Control::SentinelReplicas => sentinel::replicas(session, output),
+        Control::SentinelReplicas => sentinel::replicas(session, output).await,
         Control::SentinelSentinels => sentinel::sentinels(session, output).await,
         Control::SlowlogGet => server::slow_log(session, request, output),
         Control::SlowlogLen => server::slow_log_length(session, output),

@@ -10,6 +10,7 @@
 //! * A timeout ends the wait only after the command has found its keys without an element for it.
 //! * Workers exit on error replies, but reconnect after a lost connection. So a missing leader is only a delay, and a
 //!   node that stops or has lost its quorum closes the connection.
+//! * A node that [hands its clients over](handover) ends each wait that has a timeout early, with null.
 //! * A wait ends with the login of its client, or with the grant for one of its keys.
 //! * All attempts of an XREAD read from the same id.
 
@@ -21,8 +22,8 @@ use futures_util::FutureExt;
 use tokio::sync::oneshot;
 use tokio::time::{Duration, Instant, sleep, sleep_until};
 
-use super::evaluate;
 use super::outlet::Outlet;
+use super::{evaluate, handover};
 use crate::commands::{Call, Failure, Output, Protocol, Replies, Requests, Terms, Turn, Wait};
 use crate::model::{Access, Level};
 use crate::resp::session::{Session, Unblock};
@@ -61,6 +62,8 @@ struct Blocked<'a> {
     progress: Progress,
     /// Whether the client caches the reply.
     is_tracked: bool,
+    poll_interval: Option<Duration>,
+    last_attempt: Option<Instant>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -94,7 +97,7 @@ pub(super) async fn run(
         return Ok(End::Reply(executed.into_replies().into()));
     };
     if wait.unresolved.is_empty() {
-        return repeat(session, (call, wait), output, outlet).await;
+        return repeat(session, call, wait, output, outlet).await;
     }
     let kv = session.shared.gate.kv()?;
     let ids = match kv.keys.last_ids(&session.caller(), &wait.unresolved_keys()).await {
@@ -105,22 +108,21 @@ pub(super) async fn run(
     };
     let resolved = wait.resolve(&call.request, &ids);
     let request = resolved.iter().next().ok_or(Failure::INTERNAL)?.in_database(call.request.database);
-    repeat(session, (Call { request, ..call }, wait), output, outlet).await
+    repeat(session, Call { request, ..call }, wait, output, outlet).await
 }
 
 async fn repeat(
     session: &mut Session,
-    (call, Wait { timeout, demands, .. }): (Call<'_>, Wait),
+    call: Call<'_>,
+    wait: Wait,
     output: &Output,
     outlet: &mut Outlet<'_>,
 ) -> Result<End, Failure> {
     let (shared, stopping) = (Arc::clone(&session.shared), session.stopping.clone());
     let kv = shared.gate.kv()?;
+    session.delivered_pop.take().into_iter().for_each(|id| kv.blocked.confirm_pop(id));
     let mut lookout = kv.blocked.lookout();
-    let waiter = kv.blocked.waiter(demands, session.client.id, timeout);
-    let deadline = timeout.and_then(|timeout| Instant::now().checked_add(timeout));
-    let (protocol, is_tracked) = (output.protocol, session.track(&call));
-    let mut blocked = Blocked { kv, call, protocol, waiter, deadline, progress: Progress::New, is_tracked };
+    let mut blocked = Blocked::new(kv, session, call, wait, output.protocol);
     blocked.catch_up(session).await?;
     let (sender, mut unblocked) = oneshot::channel();
     let (mut sender, mut stopped) = (Some(sender), pin!(stopping.begun()));
@@ -131,13 +133,8 @@ async fn repeat(
             if has_waited && outlet.has_gone() || outlet.has_given_up() {
                 break;
             }
-            let next = outlet.attend(session.begin_command(), pin!(blocked.attempt(session))).await?;
-            match next {
-                Next::End(end) => {
-                    // Dropping the pop of a client that has gone returns its elements.
-                    let lost = session.open_pop.take_if(|_| outlet.closed().now_or_never().is_some());
-                    return Ok(if lost.is_some() { End::Close } else { end });
-                }
+            match blocked.attend(session, outlet).await? {
+                Next::End(end) => return Ok(end),
                 Next::Wait(time) => delay = Some(time),
             }
         }
@@ -147,6 +144,7 @@ async fn repeat(
             Ok(()) => {}
         }
         let delay = delay.unwrap_or_else(|| blocked.check_interval());
+        let delay = blocked.poll_interval.map_or(delay, |interval| interval.min(delay));
         if let Some(sender) = sender.take() {
             *session.client.unblock.lock() = Some(sender);
         }
@@ -155,7 +153,8 @@ async fn repeat(
         }
         let _blocked = kv.blocked.count_blocked();
         let is_waiting = blocked.progress == Progress::Waiting;
-        let deadline = deadline.filter(|_| is_waiting || !blocked.is_late());
+        let deadline = blocked.deadline.filter(|_| is_waiting || !blocked.is_late());
+        let may_end_early = is_waiting && deadline.is_some();
         tokio::select! {
             biased;
             () = outlet.closed() => break,
@@ -165,7 +164,11 @@ async fn repeat(
                 _ => return Ok(End::Timeout),
             },
             () = expiry(deadline) => if is_waiting { return Ok(End::Timeout) },
-            () = &mut stopped => break,
+            () = &mut stopped => match may_end_early && handover::is_due(session) {
+                true => return Ok(End::Timeout),
+                false => break,
+            },
+            () = handover::due(session), if may_end_early => return Ok(End::Timeout),
             () = blocked.waiter.changed() => {}
             () = poll_fn(|context| session.client.mailbox.poll(context)) => {}
             () = lookout.changed() => if kv.failover.check_quorum().is_err() { break },
@@ -175,7 +178,21 @@ async fn repeat(
     Ok(End::Close)
 }
 
-impl Blocked<'_> {
+impl<'a> Blocked<'a> {
+    fn new(kv: &'a Kv, session: &mut Session, call: Call<'a>, wait: Wait, protocol: Protocol) -> Blocked<'a> {
+        Blocked {
+            kv,
+            call,
+            protocol,
+            waiter: kv.blocked.waiter(wait.demands, session.client.id, wait.timeout),
+            deadline: wait.timeout.and_then(|timeout| Instant::now().checked_add(timeout)),
+            progress: Progress::New,
+            is_tracked: session.track(&call),
+            poll_interval: wait.poll_interval,
+            last_attempt: None,
+        }
+    }
+
     /// Lets this node apply every push that the earlier waiters of the keys may take.
     async fn catch_up(&mut self, session: &Session) -> Result<(), Error> {
         if !self.waiter.has_predecessors() {
@@ -219,7 +236,10 @@ impl Blocked<'_> {
 
     /// Whether the command should run now. Otherwise it takes its place in the lines.
     fn is_due(&mut self) -> bool {
-        if self.waiter.is_due() || self.is_last_attempt() {
+        let must_poll = self
+            .poll_interval
+            .is_some_and(|interval| self.last_attempt.is_none_or(|last| last.elapsed() >= interval));
+        if self.waiter.is_due() || self.is_last_attempt() || must_poll {
             return true;
         }
         self.waiter.park();
@@ -262,8 +282,7 @@ impl Blocked<'_> {
         if self.is_tracked {
             session.listening.iter().for_each(|own| own.listener.track(call.key_names()));
         }
-        let key = call.spec.is_blocking_pop().then(|| call.keys().next()).flatten();
-        let pop = key.and_then(|key| self.kv.blocked.begin_pop(&key));
+        let pop = self.kv.blocked.begin_pop(&call);
         let terms =
             Terms { turn, pop_id: pop.as_ref().map(|pop| pop.id), ..evaluate::terms(session, self.protocol) };
         let result =
@@ -285,7 +304,18 @@ impl Blocked<'_> {
         }
     }
 
+    /// Makes an attempt for as long as the client waits.
+    async fn attend(&mut self, session: &mut Session, outlet: &mut Outlet<'_>) -> Result<Next, Error> {
+        let liveness = session.begin_command();
+        liveness.set_needs_reply(true);
+        let next = outlet.attend(liveness, pin!(self.attempt(session))).await?;
+        // Dropping the pop of a client that has gone returns its elements.
+        let lost = session.open_pop.take_if(|_| outlet.closed().now_or_never().is_some());
+        Ok(if lost.is_some() { Next::End(End::Close) } else { next })
+    }
+
     async fn attempt(&mut self, session: &mut Session) -> Result<Next, Error> {
+        self.last_attempt = Some(Instant::now());
         let result = self.try_keys(session).await;
         let delay = match result {
             Ok(replies) if replies.has_yielded => {

@@ -3,6 +3,7 @@
 mod batch;
 mod blocking;
 mod evaluate;
+mod handover;
 mod input;
 mod outlet;
 mod pipeline;
@@ -11,6 +12,7 @@ mod presence;
 mod queued;
 mod retries;
 mod savepoint;
+mod subscriptions;
 mod sync;
 mod transaction;
 

@@ -84,11 +84,12 @@ impl Outlet<'_> {
         Ok(())
     }
 
-    /// Sends the replies if the last one has the elements of a held pop, and then confirms that pop.
+    /// Sends the replies if the last one has the elements of a held pop, and then notes its delivery.
     pub(super) async fn deliver_pop(&mut self, session: &mut Session, output: &mut Output) -> io::Result<()> {
         if let Some(pop) = session.open_pop.take() {
             self.send(session, output).await?;
-            pop.confirm();
+            session.delivered_pop = Some(pop.id);
+            pop.note_delivery();
         }
         Ok(())
     }
@@ -129,8 +130,13 @@ impl Outlet<'_> {
     }
 
     /// Whether the client has sent more than has been parsed, or does so in a moment.
-    async fn has_more_input(&mut self) -> bool {
+    pub(super) async fn has_more_input(&mut self) -> bool {
         self.input.has_more() || matches!(timeout(retries::LINGER, self.read_some()).await, Ok(Ok(())))
+    }
+
+    /// Whether the client has sent more than has been parsed.
+    pub(super) fn has_input(&mut self) -> bool {
+        self.input.has_more() || matches!(self.read_some().now_or_never(), Some(Ok(())))
     }
 
     /// Adds a few bytes to the read-ahead. Fails if the client has gone. Cancel safe.

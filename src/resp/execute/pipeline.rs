@@ -12,7 +12,7 @@ use super::batch::{self, Batch, Rest};
 use super::blocking::{self, End};
 use super::outlet::Outlet;
 use super::precedence::{self, Precedence};
-use super::{retries, sync, transaction};
+use super::{handover, retries, subscriptions, sync, transaction};
 use crate::commands::{Call, Control, Failure, Flags, Output, Request, Requests, Spec, named, renames};
 use crate::model::Principal;
 use crate::resp::control;
@@ -37,26 +37,30 @@ pub(crate) async fn execute(
     let mut batch = Batch::new(requests.iter().size_hint().0);
     let mut precedence = Precedence::default();
     let mut has_written = false;
+    let mut last = None;
     let is_monitored = control::is_monitored(session);
-    session.pipeline.is_running = true;
+    session.pipeline.begin();
     for request in requests.iter() {
+        if session.open_pop.is_some() {
+            Box::pin(outlet.deliver_pop(session, output)).await?;
+        }
         let request = request.in_database(session.database);
         let checked = typed.as_mut().and_then(Iterator::next).map_or(Ok(()), |typed| renames::check(&typed));
         let found = checked.and_then(|()| session.lookup.find(&request)).map(|spec| Call { spec, request });
         if let Ok(call @ Call { spec, .. }) = &found {
-            let is_unsubscription = matches!(spec.control, Some(Control::Unsubscribe(_)));
+            if subscriptions::affect(session, spec) {
+                Box::pin(subscriptions::keep_order(session, spec)).await;
+            }
             if session.queue.is_none() && precedence.must_yield(session, call) {
                 batch.finish(session, output, outlet).await?;
                 Box::pin(precedence::yield_to_waiters(session, &[*call])).await;
-            } else if has_written && is_unsubscription && session.queue.is_none() {
-                batch.finish(session, output, outlet).await?;
-                Box::pin(session.await_own_pushes()).await;
             }
             has_written |= spec.may_write() || spec.control == Some(Control::Exec);
             if is_monitored {
                 show(session, *call);
             }
         }
+        last = found.as_ref().ok().map(|call| call.spec);
         match found {
             Err(failure) => {
                 batch.finish(session, output, outlet).await?;
@@ -84,13 +88,39 @@ pub(crate) async fn execute(
     }
     batch.finish(session, output, outlet).await?;
     (session.pipeline.is_running, session.pipeline.tracks_other_keys) = (false, false);
-    if session.listening.is_none() {
+    if has_only_replies(session) {
         return outlet.send(session, output).await;
     }
-    if has_written {
-        Box::pin(session.await_own_pushes()).await;
+    Box::pin(conclude(session, last, has_written, output, outlet)).await
+}
+
+/// Whether [`conclude`] would only send the replies.
+fn has_only_replies(session: &Session) -> bool {
+    session.listening.is_none()
+        && session.pipeline.subscribing.is_none()
+        && session.open_pop.is_none()
+        && !session.shared.gate.sends_clients_away()
+}
+
+/// Sends the replies, and does the work that goes with them. `last` is the last command.
+async fn conclude(
+    session: &mut Session,
+    last: Option<&Spec>,
+    has_written: bool,
+    output: &mut Output,
+    outlet: &mut Outlet<'_>,
+) -> io::Result<()> {
+    session.report_subscriptions().await;
+    session.pipeline.subscribing.take_if(|_| !outlet.has_input());
+    // A held pop leaves at once, because its client could go unnoticed during a wait.
+    if has_written && session.open_pop.is_none() {
+        session.await_own_pushes().await;
     }
-    Box::pin(outlet.send_pushes(session, output)).await
+    if let Some(last) = last.filter(|_| !output.is_empty()) {
+        handover::close_behind_reply(session, last, outlet).await;
+    }
+    outlet.deliver_pop(session, output).await?;
+    outlet.send_pushes(session, output).await
 }
 
 /// Shows a command to MONITOR. EXEC shows the commands of a transaction, and itself after them.
@@ -128,7 +158,7 @@ async fn alone(
     if session.queue.is_none() && !spec.flags.has(Flags::KEEPS_CACHING) {
         session.end_caching();
     }
-    outlet.deliver_pop(session, output).await
+    Ok(())
 }
 
 /// Whether a command cannot join a batch.

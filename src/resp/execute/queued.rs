@@ -167,9 +167,8 @@ impl<'a> Queued<'a> {
             self.on_keys.iter().enumerate().filter(|(_, call)| call.spec.control != Some(Control::Hello));
         session.called(&counted.map(|(n, call)| (call.spec, error(n))).collect::<Vec<_>>(), begun);
         let key_bytes = result.as_ref().map_or(0, |replies| replies.bytes.len());
-        let (mut replies, mut has_written) =
-            (replies.into_iter(), result.as_ref().is_ok_and(|all| all.has_written));
-        session.pipeline.has_written |= has_written;
+        let mut replies = replies.into_iter();
+        session.pipeline.has_written |= result.as_ref().is_ok_and(|all| all.has_written);
         output.array(self.steps.len());
         for step in std::mem::take(&mut self.steps) {
             match (step, &result) {
@@ -182,11 +181,6 @@ impl<'a> Queued<'a> {
                     output.append(*reply);
                 }
                 (Step::Late(call, place), _) => {
-                    if matches!(call.spec.control, Some(Control::Unsubscribe(_)))
-                        && std::mem::take(&mut has_written)
-                    {
-                        session.await_own_pushes().await;
-                    }
                     output.append(self.run_late(session, call, place, key_bytes).await);
                 }
             }

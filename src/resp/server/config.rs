@@ -55,6 +55,8 @@ pub(crate) struct Extras {
     pub(crate) glide_replicas: bool,
     /// Whether SENTINEL names the leader as the master, and not this node.
     pub(crate) has_shared_master: bool,
+    /// Whether the cluster port sends only the keyspace notifications of its own shard.
+    pub(crate) notifies_by_shard: bool,
     /// Whether clients of other machines are rejected while they would need no login.
     pub(crate) is_protected: bool,
     /// Whether the configuration has a password. Protected mode goes by this until the accounts are known.

@@ -36,10 +36,27 @@ pub(super) async fn watch(shared: &Shared) {
         if shared.has_shared_master {
             announce_leaders(shared).await
         } else {
-            announce_lost_members(shared).await
+            tokio::join!(announce_lost_members(shared), announce_stop(shared));
         }
     };
     tokio::join!(close_on_lost_quorum(shared), announce);
+}
+
+/// Sends the Sentinel subscribers of a stopping node to the leader.
+async fn announce_stop(shared: &Shared) {
+    let mut was_due = false;
+    let mut ticks = ticks(QUORUM_INTERVAL);
+    loop {
+        ticks.tick().await;
+        let Ok(kv) = shared.gate.kv() else { continue };
+        let own = kv.members.own_id();
+        let is_due =
+            shared.gate.sends_clients_away() && kv.members.leader().is_some_and(|leader| leader != own);
+        if is_due && !was_due {
+            announce(shared, kv, own);
+        }
+        was_due = is_due;
+    }
 }
 
 async fn close_on_lost_quorum(shared: &Shared) {

@@ -96,7 +96,7 @@ impl Server {
         let Server { ports, socket, tls, config, extras, usage, neighbours, proxies } = self;
         let ports: Vec<_> = ports.into_iter().map(|port| port.behind(proxies.clone())).collect();
         let dismissal = gate.dismissal();
-        let mut resp = Resp::new(gate, address, &config, extras, neighbours, usage);
+        let mut resp = Resp::new(gate, address, &config, extras, neighbours, proxies.clone(), usage);
         resp.has_other_listeners = ports.len() + usize::from(socket.is_some()) > 1;
         let (limits, shared) = (config.limits(), Arc::clone(&resp.shared));
         let watched = Arc::clone(&shared);

@@ -11,9 +11,9 @@ use tokio::time::timeout;
 use super::config::{Config, Extras, FULL};
 use super::connection::Connection;
 use crate::model::{Parameter, Principal};
-use crate::net::{Neighbours, Protocol, Stopping, Stream, Watch};
+use crate::net::{Neighbours, Protocol, ProxyProtocol, Stopping, Stream, Watch};
 use crate::resp::control::master_address;
-use crate::resp::session::{Clients, Figures, Pause, ReadUsage, Session, Shared, SlowLog};
+use crate::resp::session::{Clients, Figures, Pause, ReadUsage, Session, Shared, SlowLog, Subscribing};
 use crate::service::Gate;
 
 /// How long a rejected client has to take its error.
@@ -35,7 +35,15 @@ impl Resp {
     /// The protocol with default settings, for sessions that no listener has accepted.
     pub(super) fn without_port(gate: Arc<Gate>, usage: ReadUsage) -> Resp {
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
-        Resp::new(gate, address, &Config::default(), Extras::default(), Neighbours::default(), usage)
+        Resp::new(
+            gate,
+            address,
+            &Config::default(),
+            Extras::default(),
+            Neighbours::default(),
+            ProxyProtocol::default(),
+            usage,
+        )
     }
 
     /// The protocol of the plain port.
@@ -45,6 +53,7 @@ impl Resp {
         config: &Config,
         extras: Extras,
         neighbours: Neighbours,
+        proxies: ProxyProtocol,
         usage: ReadUsage,
     ) -> Resp {
         let stored_bytes =
@@ -57,12 +66,14 @@ impl Resp {
             cluster_address: OnceLock::new(),
             advertise: config.advertise.clone(),
             neighbours,
+            proxies,
             cluster_mode: config.cluster_mode,
             anonymous_handshake: config.anonymous_handshake,
             sentinel_names: config.sentinel_names.clone(),
             closes_on_unknown_outcome: extras.close_on_unknown_outcome,
             has_glide_replicas: extras.glide_replicas,
             has_shared_master: extras.has_shared_master,
+            notifies_by_shard: extras.notifies_by_shard,
             is_protected: extras.is_protected,
             starts_with_login: extras.starts_with_login,
             master_address,
@@ -72,6 +83,7 @@ impl Resp {
             clients: Arc::new(Clients::default()),
             pause: Pause::new(),
             slow_log: SlowLog::default(),
+            subscribing: Subscribing::default(),
             startup_bytes,
             usage,
         });
@@ -111,6 +123,7 @@ impl Protocol for Resp {
         let local = stream.local().unwrap_or(self.shared.address);
         let mut session = Session::new(Arc::clone(&self.shared), (remote, local), Arc::clone(&watch));
         session.requester.is_own_shard_only = self.is_cluster_port;
+        session.is_proxied = stream.peer().is_some_and(|peer| Some(peer) != remote);
         // An error of a connection concerns only its client, who sees it.
         let _ = Connection::new(stream, session, watch).run(stopping).await;
     }

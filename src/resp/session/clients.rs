@@ -83,6 +83,8 @@ pub(crate) struct Labels {
     pub(crate) can_redirect: bool,
     /// The name in its last SENTINEL GET-MASTER-ADDR-BY-NAME.
     pub(crate) master: Option<String>,
+    /// Whether that request had the marks of Redisson.
+    pub(crate) is_redisson: bool,
     /// The user who has logged in.
     pub(crate) user: Option<String>,
 }

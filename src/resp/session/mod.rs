@@ -12,6 +12,7 @@ mod replies;
 mod sentinel;
 mod slow_log;
 mod state;
+mod subscribing;
 
 pub(crate) use clients::{Client, Clients, DEFAULT_USER, Labels, Unblock};
 pub(crate) use denials::Denied;
@@ -24,3 +25,4 @@ pub(crate) use sentinel::{SWITCH_MASTER, Sentinel};
 pub(crate) use slow_log::SlowLog;
 pub(crate) use state::{Queue, Session, Shared, Watched, note};
 pub use state::{ReadUsage, Usage};
+pub(crate) use subscribing::Subscribing;

@@ -1,5 +1,6 @@
 //! The progress of the commands that a client has sent without waiting for a reply.
 
+use super::subscribing::SubscribingGuard;
 use crate::commands::{Control, Spec};
 
 /// The pipeline of a connection. It may span several reads of the socket.
@@ -13,6 +14,12 @@ pub(crate) struct Pipeline {
     pub(crate) tracks_other_keys: bool,
     /// Whether one of its commands may have written.
     pub(crate) has_written: bool,
+    /// Set from a change of its subscriptions until another command or the end of its input.
+    pub(crate) subscribing: Option<SubscribingGuard>,
+    /// Whether such changes have passed a read barrier, and are yet to be reported.
+    pub(crate) has_barrier: bool,
+    /// Whether the parsed commands have waited for the subscriptions of other connections.
+    pub(crate) has_awaited_subscribers: bool,
 }
 
 /// Whether clients send a command again after an error with this word. Such a command has not run.
@@ -21,6 +28,12 @@ pub(crate) fn is_retried(word: &[u8]) -> bool {
 }
 
 impl Pipeline {
+    /// Begins the commands of one read of the socket.
+    pub(crate) fn begin(&mut self) {
+        self.is_running = true;
+        self.has_awaited_subscribers = false;
+    }
+
     /// Records commands that ran, each with the first word of its error if it failed.
     pub(super) fn record(&mut self, commands: &[(&'static Spec, Option<&[u8]>)]) {
         self.has_written |= commands.iter().any(|(spec, error)| {

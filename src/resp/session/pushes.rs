@@ -23,10 +23,32 @@ impl Session {
     pub(crate) fn join_hub(&mut self) -> Result<&mut Listening, Error> {
         let (kv, principal) = (self.shared.gate.kv()?, self.principal());
         let (client, budget) = (&self.client, self.shared.gate.memory());
+        let is_own_shard_only = self.shared.notifies_by_shard && self.is_on_cluster_port();
         Ok(self.listening.get_or_insert_with(|| {
             let listener = kv.subscriptions.listen(principal, Arc::clone(&client.mailbox), budget);
+            if is_own_shard_only {
+                listener.keep_to_own_shard();
+            }
             Box::new(Listening { listener, tracking: None, _busy: client.watch.begin(false) })
         }))
+    }
+
+    /// Passes a read barrier for a change of its subscriptions. The changes that have arrived together share one.
+    pub(crate) async fn prepare_subscription(&mut self) -> Result<(), Error> {
+        if !self.pipeline.has_barrier {
+            self.shared.gate.kv()?.subscriptions.prepare_listening(&self.principal()).await?;
+            self.pipeline.has_barrier = true;
+        }
+        Ok(())
+    }
+
+    /// Ends the changes that have shared a barrier, and lets the leader count them.
+    pub(crate) async fn report_subscriptions(&mut self) {
+        if std::mem::take(&mut self.pipeline.has_barrier)
+            && let Ok(kv) = self.shared.gate.kv()
+        {
+            kv.subscriptions.report().await;
+        }
     }
 
     /// Waits until the pushes that the client's own writes cause are queued. They then leave with the replies, so a

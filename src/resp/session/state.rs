@@ -17,9 +17,10 @@ use super::pipeline::Pipeline;
 use super::replies::Replies;
 use super::sentinel::Sentinel;
 use super::slow_log::SlowLog;
+use super::subscribing::Subscribing;
 use crate::commands::{Call, Lookup, Output, Protocol, Request, Requests, Span, Spec};
-use crate::model::{Database, Key, Principal, Version, Victims};
-use crate::net::{Neighbours, Stopping, Watch};
+use crate::model::{Database, Key, PopId, Principal, Version, Victims};
+use crate::net::{Neighbours, ProxyProtocol, Stopping, Watch};
 use crate::service::{Connected, Consistency, Gate, Kv, Liveness, OpenPop, Origin, Requester};
 
 /// The state that all connections of both ports share.
@@ -34,6 +35,7 @@ pub(crate) struct Shared {
     pub(crate) advertise: Option<String>,
     /// The clients that cannot reach an advertised loopback address.
     pub(crate) neighbours: Neighbours,
+    pub(crate) proxies: ProxyProtocol,
     /// Whether the plain port reports cluster mode.
     pub(crate) cluster_mode: bool,
     /// The master names in SENTINEL MASTERS. Without any, SENTINEL is disabled.
@@ -46,6 +48,8 @@ pub(crate) struct Shared {
     pub(crate) has_glide_replicas: bool,
     /// Whether SENTINEL names the leader as the master, and not this node.
     pub(crate) has_shared_master: bool,
+    /// Whether the cluster port sends only the keyspace notifications of its own shard.
+    pub(crate) notifies_by_shard: bool,
     pub(crate) is_protected: bool,
     /// Whether the configuration has a password. Protected mode goes by this until the accounts are known.
     pub(crate) starts_with_login: bool,
@@ -64,6 +68,7 @@ pub(crate) struct Shared {
     /// The pause of commands.
     pub(crate) pause: Pause,
     pub(crate) slow_log: SlowLog,
+    pub(crate) subscribing: Subscribing,
     /// The resident memory of the process before it loaded its data.
     pub(crate) startup_bytes: u64,
     /// Reads the resources that the process uses.
@@ -175,8 +180,13 @@ pub(crate) struct Session {
     pub(crate) is_closing: bool,
     /// Whether it has sent `REPLCONF rdb-only 1`.
     pub(crate) wants_rdb: bool,
+    pub(crate) has_pinged: bool,
+    /// Whether it has come through a proxy of `proxy_protocol.from`.
+    pub(crate) is_proxied: bool,
     /// The held pop whose reply is the next to be written.
     pub(crate) open_pop: Option<OpenPop>,
+    /// The held pop whose reply was the last to be written.
+    pub(crate) delivered_pop: Option<PopId>,
     /// Finds commands.
     pub(crate) lookup: Lookup,
 }
@@ -204,6 +214,7 @@ impl Session {
             reply_bytes: 0,
             stopping: Stopping::default(),
             open_pop: None,
+            delivered_pop: None,
             queue: None,
             watched: Watched::default(),
             listening: None,
@@ -212,6 +223,8 @@ impl Session {
             replies: Replies::On,
             is_closing: false,
             wants_rdb: false,
+            has_pinged: false,
+            is_proxied: false,
             lookup: Lookup::default(),
         }
     }
@@ -255,7 +268,9 @@ impl Session {
     pub(crate) fn begin_command(&mut self) -> Arc<Liveness> {
         self.requester.failover_deadline =
             self.shared.gate.kv().ok().and_then(|kv| kv.failover.failover_deadline());
-        Arc::clone(self.requester.liveness.get_or_insert_default())
+        let liveness = Arc::clone(self.requester.liveness.get_or_insert_default());
+        liveness.set_needs_reply(false);
+        liveness
     }
 
     /// The caller of its commands.

@@ -12,6 +12,9 @@ use crate::model::{HashSlot, PopId, Receipts};
 /// A node renews a pop whose reply is still on the way after this time.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(1);
 
+/// The time that a worker has to record its job. Celery writes it to a hash, and drops it if that write fails.
+const CONFIRMATION_DELAY: Duration = Duration::from_millis(100);
+
 /// The most pops in one report.
 pub(crate) const MAX_REPORTED: usize = 4_096;
 
@@ -32,6 +35,8 @@ struct Table {
 pub(crate) enum Fate {
     /// Its reply is on the way. It was begun or renewed at this time.
     Open(Instant),
+    /// Its reply was written at this time, and its client has not come back for more.
+    Delivered(Instant),
     Confirmed,
     Returned,
 }
@@ -44,8 +49,8 @@ pub(crate) struct OpenPop {
 
 impl OpenPop {
     /// Call it once the reply is written to the socket.
-    pub(crate) fn confirm(self) {
-        self.end(Fate::Confirmed);
+    pub(crate) fn note_delivery(self) {
+        self.end(Fate::Delivered(Instant::now()));
     }
 
     /// Call it if the attempt has certainly removed nothing.
@@ -56,7 +61,9 @@ impl OpenPop {
     fn end(&self, fate: Fate) {
         if let Some((_, open @ Fate::Open(_))) = self.pops.table.lock().pops.get_mut(&self.id) {
             *open = fate;
-            self.pops.has_report.notify_one();
+            if fate == Fate::Returned {
+                self.pops.has_report.notify_one();
+            }
         }
     }
 }
@@ -76,10 +83,32 @@ impl OwnPops {
         OpenPop { pops: Arc::clone(self), id }
     }
 
+    /// Confirms a delivered pop at once.
+    pub(crate) fn confirm(&self, id: PopId) {
+        if let Some((_, fate @ Fate::Delivered(_))) = self.table.lock().pops.get_mut(&id) {
+            *fate = Fate::Confirmed;
+            self.has_report.notify_one();
+        }
+    }
+
+    /// Gives all delivered pops this fate.
+    pub(crate) fn end_delivered(&self, end: Fate) {
+        let mut table = self.table.lock();
+        table
+            .pops
+            .values_mut()
+            .filter(|(_, fate)| matches!(fate, Fate::Delivered(_)))
+            .for_each(|(_, fate)| *fate = end);
+    }
+
     /// The pops that need a report. The latest comes first, so that returns restore the order of a list.
     pub(crate) fn due(&self) -> Vec<(PopId, HashSlot, Fate)> {
         let table = self.table.lock();
-        let is_due = |fate: &Fate| !matches!(fate, Fate::Open(since) if since.elapsed() < RENEWAL_INTERVAL);
+        let is_due = |fate: &Fate| match fate {
+            Fate::Open(since) => since.elapsed() >= RENEWAL_INTERVAL,
+            Fate::Delivered(since) => since.elapsed() >= CONFIRMATION_DELAY,
+            Fate::Confirmed | Fate::Returned => true,
+        };
         let due = table.pops.iter().filter(|(_, (_, fate))| is_due(fate)).take(MAX_REPORTED);
         let mut due: Vec<_> = due.map(|(id, (slot, fate))| (*id, *slot, *fate)).collect();
         due.reverse();

@@ -9,6 +9,9 @@
 //!
 //! Only a written reply leads to a confirmation. Every other path ends in a return, so a lost report can run a job
 //! twice but cannot lose it.
+//!
+//! The confirmation waits a moment, or until the client blocks again. A node that is cut off by then returns the pop,
+//! because the client's own record of the job may have failed.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,8 +22,8 @@ use tokio::time::{Duration, Instant, sleep};
 use super::own_pops::{Fate, MAX_REPORTED, OpenPop};
 use super::waiter::BlockedClients;
 use crate::clock::ticks;
-use crate::commands::{Batch, Terms};
-use crate::model::{HeldPop, Key, Principal, Receipts, Shard};
+use crate::commands::{Batch, Call, Terms};
+use crate::model::{HeldPop, PopId, Principal, Receipts, Shard};
 use crate::raft::Consistency;
 use crate::service::context::Context;
 use crate::service::error::Error;
@@ -45,11 +48,11 @@ impl BlockedClients {
         tokio::join!(self.keep_reporting(), self.keep_returning());
     }
 
-    /// Whether redelivery is on, as this node has it.
-    pub(crate) fn redelivers(&self) -> bool {
+    /// Whether redelivery is on for a key, as this node has it.
+    fn redelivers(&self, key: &[u8]) -> bool {
         self.node
-            .inspect(|store| store.registry().redelivers())
-            .unwrap_or_else(|| self.node.registry().redelivers())
+            .inspect(|store| store.registry().holds_pops_of(key))
+            .unwrap_or_else(|| self.node.registry().holds_pops_of(key))
     }
 
     /// The number of pops that this node's store holds.
@@ -57,11 +60,9 @@ impl BlockedClients {
         self.node.inspect(|store| store.pops().len()).unwrap_or(0)
     }
 
-    /// Begins the attempt of a blocking pop whose keys share the hash slot of `key`. `None` if redelivery is off.
-    pub(crate) fn begin_pop(&self, key: &Key) -> Option<OpenPop> {
-        if !self.redelivers() {
-            return None;
-        }
+    /// Begins the attempt of a blocking pop. `None` for other commands, and if redelivery is off for all its keys.
+    pub(crate) fn begin_pop(&self, call: &Call<'_>) -> Option<OpenPop> {
+        let key = call.keys().find(|key| call.spec.is_blocking_pop() && self.redelivers(key.as_bytes()))?;
         Some(self.own_pops.begin(
             self.pop_node(),
             self.node.boot_id(),
@@ -69,9 +70,19 @@ impl BlockedClients {
         ))
     }
 
-    /// Sends each shard the receipts that are due. Returns whether there were any. A node that stops calls it last,
-    /// so that no delivered job returns.
-    pub(crate) async fn report_pops(&self) -> bool {
+    /// Confirms a pop whose client asks for the next one.
+    pub(crate) fn confirm_pop(&self, id: PopId) {
+        self.own_pops.confirm(id);
+    }
+
+    /// A node that stops calls this last, so that no delivered job returns.
+    pub(crate) async fn report_last_pops(&self) {
+        self.own_pops.end_delivered(Fate::Confirmed);
+        self.report_pops().await;
+    }
+
+    /// Sends each shard the receipts that are due. Returns whether there were any.
+    async fn report_pops(&self) -> bool {
         let mut reports = BTreeMap::<_, (Option<Shard>, Receipts)>::new();
         let map = self.shards.known();
         for (id, slot, fate) in self.own_pops.due() {
@@ -81,7 +92,7 @@ impl BlockedClients {
             let (_, receipts) = reports.entry(owner.map(|owner| owner.id)).or_insert_with(new);
             match fate {
                 Fate::Open(_) => receipts.renewed.push(id),
-                Fate::Confirmed => receipts.confirmed.push(id),
+                Fate::Delivered(_) | Fate::Confirmed => receipts.confirmed.push(id),
                 Fate::Returned => receipts.returned.push(id),
             }
         }
@@ -112,6 +123,9 @@ impl BlockedClients {
         let mut ticks = ticks(CHECK_INTERVAL);
         loop {
             ticks.tick().await;
+            if self.failover.check_quorum().is_err() {
+                self.own_pops.end_delivered(Fate::Returned);
+            }
             if lead.0 != self.node.leading_term() {
                 lead = (self.node.leading_term(), Instant::now());
             }

@@ -3,6 +3,8 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use tokio::time::Instant;
+
 use super::probes::Probes;
 use crate::model::{Level, NodeId, Principal};
 use crate::raft::{Cluster, Node, Status, check_address};
@@ -48,6 +50,10 @@ impl Members {
         cluster.is_of_leader.then(|| ClusterView { node: self.node.status(), cluster })
     }
 
+    pub(crate) fn own_id(&self) -> NodeId {
+        NodeId(self.node.identity().1)
+    }
+
     /// The live leader, as this node knows it.
     pub(crate) fn leader(&self) -> Option<NodeId> {
         self.node.contact().leader().map(NodeId)
@@ -67,6 +73,11 @@ impl Members {
     /// node does not lead.
     pub(crate) async fn leader_for_probe(&self, client: IpAddr) -> Option<NodeId> {
         self.probes.leader_for(client, &self.node).await
+    }
+
+    /// Makes a member sync the entries in its log. Returns whether it has done so in time.
+    pub(crate) async fn sync_log(&self, node: NodeId, deadline: Instant) -> bool {
+        self.node.sync_log(node.0, deadline).await
     }
 
     /// Admits the node that listens to peers at `address` and waits for a cluster. Returns its id.

@@ -50,6 +50,9 @@ impl ClusterSettings {
             Storage::Policy => SettingValue::Policy(self.node.eviction_policy()),
             Storage::Notifications => SettingValue::Events(self.node.registry().notifications()),
             Storage::Redelivery => SettingValue::Switch(self.node.registry().redelivers()),
+            Storage::RedeliveryPrefixes => {
+                SettingValue::Prefixes(self.node.registry().redelivery_prefixes.clone())
+            }
             Storage::Parameter(Parameter::SlowMicros) => SettingValue::Number(self.slow_micros().into()),
             Storage::Parameter(Parameter::SlowEntries) => SettingValue::Number(self.slow_entries() as i128),
             Storage::Parameter(Parameter::ScriptMillis) => SettingValue::Number(self.script_millis().into()),
@@ -73,11 +76,13 @@ impl ClusterSettings {
         assignments.retain(|(setting, value)| !may_skip(setting) || self.value(setting) != *value);
         for (setting, value) in &assignments {
             setting
-                .check(*value)
+                .check(value)
                 .map_err(|why| Error::InvalidArgument(format!("{} {why}", setting.label())))?;
-            setting.check_level(*value, level).map_err(|why| Error::Conflict(why.into()))?;
+            setting.check_level(value, level).map_err(|why| Error::Conflict(why.into()))?;
         }
         self.access.administers(&caller.principal).await?;
+        // Prefixes come last, because `redeliver-pops` clears them.
+        assignments.sort_by_key(|(setting, _)| setting.kind == SettingType::Prefixes);
         let (in_registry, in_shard): (Vec<_>, Vec<_>) =
             assignments.into_iter().partition(|(setting, _)| setting.is_in_registry());
         if !in_shard.is_empty() {
@@ -86,7 +91,7 @@ impl ClusterSettings {
                 .await?;
         }
         for assignment in in_registry {
-            let write = Box::pin(self.set_in_registry(caller, assignment));
+            let write = Box::pin(self.set_in_registry(caller, assignment.clone()));
             self.audit.audited(caller, "settings", &describe(&[assignment]), write).await?;
         }
         // The change is made even if this node learns of it later.
@@ -99,9 +104,12 @@ impl ClusterSettings {
         self.access.settle(&Principal::Node, Consistency::Linearizable).await?;
         let differs = |(setting, value): &Assignment| match (setting.storage, value) {
             (Storage::Parameter(parameter), SettingValue::Unset) => self.parameter(parameter).is_some(),
+            // A change of `redeliver-pops` may be about to clear them.
+            (_, SettingValue::Prefixes(prefixes)) if !prefixes.is_empty() => true,
             _ => self.value(setting) != *value,
         };
-        self.change(&Principal::Node.into(), wanted.iter().copied().filter(differs).collect()).await
+        self.change(&Principal::Node.into(), wanted.iter().filter(|one| differs(one)).cloned().collect())
+            .await
     }
 
     async fn set_in_shard(&self, caller: &Requester, assignments: &[Assignment]) -> Result<(), Error> {

@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 use tokio::sync::Notify;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::commands::InfoSource;
@@ -34,6 +34,8 @@ pub struct Gate {
     /// Why the gate is closed, if it is.
     closed: &'static str,
     pub(super) draining: CancellationToken,
+    /// The state of `draining`, for readers that cannot afford its lock.
+    is_draining: AtomicBool,
     /// Whether the node is leaving its cluster.
     leaving: AtomicBool,
     /// Whether users or settings of the configuration are still to be stored.
@@ -65,6 +67,7 @@ impl Gate {
             kv: OnceLock::new(),
             closed: reason,
             draining: CancellationToken::new(),
+            is_draining: AtomicBool::new(false),
             leaving: AtomicBool::new(false),
             preparing: AtomicBool::new(false),
             dismissal: Arc::default(),
@@ -149,11 +152,18 @@ impl Gate {
 
     /// Turns readiness off; requests are still served.
     pub fn drain(&self) {
+        self.is_draining.store(true, Ordering::Relaxed);
         self.draining.cancel();
     }
 
     pub(super) fn is_draining(&self) -> bool {
-        self.draining.is_cancelled()
+        self.is_draining.load(Ordering::Relaxed)
+    }
+
+    /// Whether the node stops or leaves, and has other members that can take its clients.
+    pub(crate) fn sends_clients_away(&self) -> bool {
+        (self.is_draining() || self.leaving.load(Ordering::Relaxed))
+            && self.kv().is_ok_and(|kv| kv.members.peer_addresses().len() > 1)
     }
 
     /// Waits until the node drains.
@@ -175,8 +185,9 @@ impl Gate {
         let leaving = tokio::spawn(async move {
             let kv = gate.kv()?;
             gate.leaving.store(true, Ordering::Relaxed);
-            sleep(kv.config.drain).await;
+            kv.node.drain(kv.config.drain).await;
             gate.dismissal.notify_waiters();
+            kv.blocked.report_last_pops().await;
             let left = kv.members.leave(&Requester::from(&caller)).await;
             gate.leaving.store(left.is_ok(), Ordering::Relaxed);
             left

@@ -175,14 +175,16 @@ impl Moves {
         let has_joined = self.change_shard(shard, join).await? == Outcome::Configured;
         if has_joined {
             self.shards.copy_accounts_to(shard, Instant::now() + ADMISSION_TIMEOUT).await?;
+            let has_seeds = self.node.level() >= Level::CLASSES;
+            if has_seeds {
+                // The new shard may have seeds of its own.
+                self.change_shard(shard, Operation::Registry(RegistryChange::Redelivery(false))).await?;
+            }
             for change in self.node.registry().changes().collect::<Vec<_>>() {
                 self.change_shard(shard, Operation::Registry(change)).await?;
             }
             self.copy_libraries_to(shard).await?;
-            if self.node.level() >= Level::CLASSES {
-                // The new shard may have seeds of its own.
-                let redelivery = RegistryChange::Redelivery(self.node.registry().redelivers());
-                self.change_shard(shard, Operation::Registry(redelivery)).await?;
+            if has_seeds {
                 self.shards.copy_eviction_rules(Some(shard), self.patience()).await?;
             }
         }

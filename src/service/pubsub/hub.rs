@@ -111,7 +111,7 @@ impl Hub {
     }
 
     /// Sends the changed counts to the leader. A heartbeat goes without any. A failure is made up for later.
-    pub(super) async fn report(&self, node: &Node, is_heartbeat: bool) {
+    pub(crate) async fn report(&self, node: &Node, is_heartbeat: bool) {
         let deadline = Instant::now() + REPORT_TIMEOUT;
         let Ok(mut next) = timeout_at(deadline, self.sequence.lock()).await else { return };
         let mut is_due = is_heartbeat;

@@ -42,7 +42,8 @@ impl Listener {
     ) -> Listener {
         hub.state.lock().routes.max_queued_bytes = max_queued_bytes;
         let permit = node.known_accounts(|accounts, now| accounts.rights(&principal, now).permit());
-        let id = hub.join(&node, Client { mailbox, principal, permit, tracking: None }, monitor);
+        let client = Client { mailbox, principal, permit, tracking: None, is_own_shard_only: false };
+        let id = hub.join(&node, client, monitor);
         Listener { hub, node, id, names: Default::default(), prefixes: Vec::new(), bytes: 0 }
     }
 
@@ -78,9 +79,9 @@ impl Listener {
         }
     }
 
-    /// Tells the leader about the changed subscriptions, so that PUBLISH and PUBSUB count them.
-    pub(crate) async fn report(&self) {
-        self.hub.report(&self.node, false).await;
+    /// Leaves out the keyspace notifications of other shards.
+    pub(crate) fn keep_to_own_shard(&self) {
+        self.change(|client| client.is_own_shard_only = true);
     }
 
     /// Queues the pushes for all entries that this node has applied.

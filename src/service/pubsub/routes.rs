@@ -23,6 +23,8 @@ pub(super) struct Client {
     pub(super) permit: Permit,
     /// `Some` while it tracks keys, with the origin of its own writes if it wants no invalidations for them.
     pub(super) tracking: Option<Option<u64>>,
+    /// Whether it gets no keyspace notifications of other shards.
+    pub(super) is_own_shard_only: bool,
 }
 
 /// Counts of this node.
@@ -181,7 +183,7 @@ impl Routes {
             self.change(events.key(header), events.origin(number));
         }
         for (message, key) in events.messages() {
-            self.publish(index, message, key.as_ref().unwrap_or(&message.channel));
+            self.publish(index, message, key.as_ref().unwrap_or(&message.channel), false);
         }
     }
 
@@ -243,8 +245,8 @@ impl Routes {
         self.send((PushKind::Flush, Bytes::new()), &ids, |client| client.tracking.is_some());
     }
 
-    /// A receiver needs the right to read `subject`.
-    pub(super) fn publish(&mut self, index: u64, message: &Message, subject: &[u8]) {
+    /// A receiver needs the right to read `subject`. `is_foreign_key` marks a notification of another shard.
+    pub(super) fn publish(&mut self, index: u64, message: &Message, subject: &[u8], is_foreign_key: bool) {
         let Message { is_sharded, channel, payload } = message;
         let due = |subscribers: &Subscribers| -> Vec<u64> {
             subscribers.iter().filter(|(_, from)| **from <= index).map(|(id, _)| *id).collect()
@@ -263,7 +265,9 @@ impl Routes {
                 Some(pattern) => encode(&[b"pmessage", pattern, channel, payload]),
                 None => encode(&[kind.as_bytes(), channel, payload]),
             };
-            self.send(content, &ids, |client| client.may_read(subject));
+            self.send(content, &ids, |client| {
+                client.may_read(subject) && !(is_foreign_key && client.is_own_shard_only)
+            });
         }
     }
 

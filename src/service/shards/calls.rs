@@ -68,6 +68,7 @@ impl Shards {
         let is_write = is_write(&call);
         let mut request = self.request(shard.cluster, call);
         let mut give_up = started + DOWN_AFTER;
+        let mut rejected_term = None;
         self.sent.fetch_add(1, Ordering::Relaxed);
         for attempt in 1.. {
             if self.peers.is_down(shard) || (attempt > 1 && Instant::now() >= give_up.min(deadline)) {
@@ -77,7 +78,11 @@ impl Shards {
             if attempt > shard.members.len() && !self.is_listed(shard) {
                 break;
             }
-            if is_write && attempt > 1 && context.has_client_left().await {
+            let is_same_term = rejected_term
+                .take()
+                .is_some_and(|term| self.peers.tag_base(shard).is_some_and(|(now, _)| now == term));
+            let is_unchecked = is_same_term && context.write_options().may_repeat_unchecked(started);
+            if is_write && attempt > 1 && !is_unchecked && context.has_client_left().await {
                 return Err(Error::NoLeader);
             }
             request.tag = is_write.then(|| self.tag(shard)).flatten();
@@ -93,8 +98,9 @@ impl Shards {
                         None => give_up = Instant::now() + DOWN_AFTER,
                     }
                 }
-                // The term of the tag is over.
+                // The term of the tag is over, or its round did not apply.
                 Ok(reply) if request.tag.is_some() && is_error(&reply, Code::NoLeader) => {
+                    rejected_term = request.tag.map(|tag| tag.term);
                     pause(shard, attempt).await
                 }
                 Ok(reply) => return decode(reply),

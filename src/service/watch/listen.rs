@@ -56,6 +56,11 @@ impl Subscriptions {
         )
     }
 
+    /// Sends the changed subscriptions to the leader, so that PUBLISH and PUBSUB count them.
+    pub(crate) async fn report(&self) {
+        self.hub.report(&self.node, false).await;
+    }
+
     /// Whether a client of this node is in MONITOR. It costs one relaxed load.
     pub(crate) fn is_monitored(&self) -> bool {
         self.node.tap().is_on()

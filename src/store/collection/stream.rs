@@ -117,6 +117,11 @@ impl Stream {
         self.named(Section::consumers(group), Consumer::decode)
     }
 
+    /// As [`Stream::consumers`], without the one that only holds released entries.
+    pub(crate) fn listed_consumers(&self, group: &[u8]) -> impl ExactSizeIterator<Item = (&[u8], Consumer)> {
+        self.consumers(group).skip(usize::from(self.consumer(group, b"") == Some(Consumer::NOBODY)))
+    }
+
     /// The pending entries of a group, or of one of its consumers, each with the name of its consumer.
     pub(crate) fn pending(
         &self,
@@ -174,7 +179,7 @@ impl Outline {
         }
         let counted = group.entries_read.filter(|_| !self.has_gap_from(group.last_id));
         let read = counted.or_else(|| self.added_up_to(group.last_id))?;
-        Some(self.header.entries_added.saturating_sub(read))
+        Some(self.header.entries_added.saturating_sub(read).max(0))
     }
 
     /// Whether an entry at or after `id` was deleted from behind the first one.

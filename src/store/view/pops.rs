@@ -21,6 +21,7 @@ impl View<'_> {
     ) -> Result<(), Fault> {
         let renewed = self.now;
         if let Some(id) = self.pop_id.take().filter(|_| self.level >= Level::TAGS && !ranks.is_empty())
+            && !self.lacks_prefix(key)
             && let Some(Entry { value: Value::Collection(all), deadline }) = self.peek(key)?
         {
             let elements = Elements::from_pairs(all.range(ranks.clone()));
@@ -32,6 +33,13 @@ impl View<'_> {
             self.change_registry(RegistryChange::HoldPop(Box::new(pop)));
         }
         self.edit(key, kind, Edit::remove_range(ranks))
+    }
+
+    /// Whether only other keys are redelivered. One command can wait for a queue and for a lock.
+    fn lacks_prefix(&self, key: &Key) -> bool {
+        self.registry.as_ref().is_some_and(|registry| {
+            !registry.redelivery_prefixes.is_empty() && !registry.holds_pops_of(key.as_bytes())
+        })
     }
 
     /// Takes effect at the end of the round, so no command of the round sees a returned element.

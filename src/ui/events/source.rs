@@ -91,7 +91,7 @@ impl Source {
                 if !pattern.iter().any(|byte| b"*?[\\".contains(byte)) {
                     listener.subscribe(Scope::Shard, pattern);
                 }
-                listener.report().await;
+                kv.subscriptions.report().await;
                 Ok(Source::Channels { mailbox, closed, _listener: listener })
             }
         }

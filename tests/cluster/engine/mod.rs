@@ -10,6 +10,9 @@
 //! | `scripts` | stored scripts, and scripts that pass a limit |
 //! | `functions` | libraries through failover and restart, and who may change them |
 //! | `pubsub` | subscribers and tracking clients |
+//! | `order` | commands whose clients do not wait for a reply, and WAITAOF |
+//! | `stops` | the clients of a node that stops |
+//! | `topology` | the masters and replicas that each client library gets |
 //! | `streams` | clients that wait for the entries of a stream |
 //! | `fields` | the TTLs of hash fields |
 //! | `durability` | collections and databases in logs, snapshots and backups |
@@ -23,9 +26,12 @@ mod failures;
 mod fields;
 mod forwarding;
 mod functions;
+mod order;
 mod pubsub;
 pub(crate) mod redelivery;
 mod scripts;
 mod staging;
+mod stops;
 mod streams;
+mod topology;
 mod trio;

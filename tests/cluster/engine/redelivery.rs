@@ -1,9 +1,11 @@
 //! Blocking pops whose reply is lost, with `redeliver-pops` on.
 
+use rustix::process::Signal;
+
 use super::trio::{by_role, leave_behind, places, transfer_to};
 use crate::harness::cluster::{Cluster, one_history};
 use crate::harness::link::Link;
-use crate::harness::{Node, eventually};
+use crate::harness::{Node, PROGRAM, eventually, shards};
 
 /// Far more than the sockets of a connection take, so the reply stays on its way until the client reads it.
 const LARGE_BYTES: usize = 7 << 20;
@@ -118,4 +120,83 @@ fn a_restart_and_a_restore_return_the_held_jobs() {
 
     let restored = single().with("cluster.restore_from", &file);
     wait_for_return(&mut restored.start(0), "q");
+}
+
+/// Goal: only keys with a prefix are held, even within one command. The prefixes outlast a snapshot, and `no` clears them.
+#[test]
+fn prefixes_limit_redelivery() {
+    let places =
+        Cluster::of(1, 1).with("resp.listen", "127.0.0.1:0").with("store.redeliver_prefixes", "celery");
+    let mut node = places.start(0);
+    let mut link = Link::to_node(&mut node);
+    link.check(&[
+        ("CONFIG GET redeliver-prefixes", "[redeliver-prefixes celery]"),
+        ("CONFIG SET redeliver-prefixes queue:*", "-ERR CONFIG SET failed"),
+        ("CONFIG SET redeliver-prefixes celery,,queue:", "OK"),
+    ]);
+    link.calls(&vec![format!("RPUSH mutex {}", "x".repeat(LARGE_BYTES)); LARGE_COUNT]);
+    link.begin(&[format!("BLMPOP 0 2 queue:empty mutex LEFT COUNT {LARGE_COUNT}")]);
+    wait_for_length(&mut node, "mutex", 0);
+    let _worker = stalled_worker(&mut node, "queue:mail");
+    assert!(node.client(&["compact"]).status.success());
+    node.kill();
+    let mut node = places.start(0);
+    wait_for_return(&mut node, "queue:mail");
+    Link::to_node(&mut node).check(&[
+        ("LLEN mutex", "0"),
+        ("CONFIG GET redeliver-prefixes", "[redeliver-prefixes celery,queue:]"),
+        ("CONFIG SET redeliver-pops no", "OK"),
+        ("CONFIG GET redeliver-prefixes", "[redeliver-prefixes ]"),
+    ]);
+}
+
+/// Goal: the prefixes of the bundles yield to an operator's `no`, and to a feature level that cannot store them.
+#[test]
+fn bundled_prefixes_are_only_a_default() {
+    for (settings, prefixes) in
+        [(&[][..], "queue:"), (&[("store.redeliver_pops", "no")], ""), (&[("cluster.max_level", "6")], "")]
+    {
+        let places = shards::places(1);
+        let mut command = std::process::Command::new(PROGRAM);
+        command.env("KVORUM_REDELIVER_PREFIXES", "queue:");
+        let starting = places.try_begin_as(command, places.path(0), places.peers[0], settings);
+        let mut node = starting.join().unwrap().expect("it starts");
+        Link::to_node(&mut node)
+            .check(&[("CONFIG GET redeliver-prefixes", &format!("[redeliver-prefixes {prefixes}]"))]);
+    }
+}
+
+#[test]
+fn all_shards_have_the_prefixes_of_the_first() {
+    let (_places, mut nodes) =
+        shards::joined(["a", "b"].map(|own| shards::places(1).with("store.redeliver_prefixes", own)));
+    shards::rebalance(&nodes[0]);
+    let [mut first, mut second] = nodes.each_mut().map(Link::to_node);
+    second.check(&[
+        ("CONFIG GET redeliver-prefixes", "[redeliver-prefixes a]"),
+        ("CONFIG SET redeliver-prefixes c", "OK"),
+    ]);
+    first.check(&[("CONFIG GET redeliver-prefixes", "[redeliver-prefixes c]")]);
+}
+
+/// Goal: a worker gets a job just before its node loses the quorum, and drops it when its next write fails, as Celery does.
+#[test]
+fn a_job_returns_if_its_worker_could_not_record_it() {
+    let places = places().with("resp.quorum_timeout_ms", "2500").with("store.redeliver_prefixes", "celery");
+    let [mut leader, mut follower, other] = by_role(places.start_all());
+    let mut worker = Link::to_node(&mut follower);
+    worker.check(&[("RPUSH celery done dropped", "2"), ("BLPOP celery 0", "[celery done]")]);
+    wait_for_held(&mut leader, 0);
+    worker.check(&[("BLPOP celery 0", "[celery dropped]")]);
+    leader.signal(Signal::KILL);
+    other.kill();
+    leader.kill();
+    eventually("the node is cut off", || {
+        Link::to_node(&mut follower).call("CLUSTER SLOTS").starts_with("-CLUSTERDOWN").then_some(())
+    });
+    let mut nodes = vec![follower];
+    nodes.push(places.start(places.place_of_missing(&nodes)));
+    nodes.push(places.start(places.place_of_missing(&nodes)));
+    wait_for_length(&mut nodes[1], "celery", 1);
+    Link::to_node(&mut nodes[1]).check(&[("LPOP celery", "dropped")]);
 }

@@ -128,7 +128,8 @@ fn commands_and_save_points_write_the_files() {
 fn a_dump_is_consistent_beside_writes() {
     let mut server = Server::new();
     let mut link = server.start(&[]);
-    link.eval("for n = 1, 30000 do redis.call('SET', n, string.rep('x', 200)) end", "0");
+    let pairs = crate::harness::replies::words(30_000, |n| format!("{} {}", n + 1, "x".repeat(200)));
+    link.check(&[(&format!("MSET {pairs}"), "OK")]);
     link.call("BGSAVE");
     for step in 1..10_000 {
         link.pipeline(&[

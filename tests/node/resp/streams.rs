@@ -135,3 +135,53 @@ fn reads_declare_their_keys() {
         assert_eq!(post("XREAD BLOCK 1 STREAMS s 0").status, 400);
     }
 }
+
+/// The id, the idle time and the earlier deliveries of each entry in the reply to a read with CLAIM.
+fn claimed(link: &mut Link) -> Vec<(String, u64, u64)> {
+    let reply = link.tree();
+    let entries = reply.items()[0].items()[1].items().iter().map(|entry| entry.items());
+    entries
+        .map(|entry| (entry[0].text(), entry[2].text().parse().unwrap(), entry[3].text().parse().unwrap()))
+        .collect()
+}
+
+/// Goal: CLAIM returns released entries, then idle ones by age, then new ones, also behind a long list of busy entries.
+#[test]
+fn a_read_claims_the_longest_idle_entries_first() {
+    for mut node in layouts(&SETTINGS) {
+        let mut link = Link::to_node(&mut node);
+        fill(&mut link, "s", 10_102, "v");
+        link.calls(&[
+            "XGROUP CREATE s g 0",
+            "XREADGROUP GROUP g old COUNT 10100 STREAMS s >",
+            "XCLAIM s g old 0 1 2 IDLE 700000",
+            "XCLAIM s g old 0 3 IDLE 900000 JUSTID",
+            "XDEL s 2",
+        ]);
+        link.check(&[("XNACK s g SILENT IDS 1 10100", "1")]);
+        link.begin(&["XREADGROUP GROUP g new CLAIM 600000 COUNT 4 STREAMS s >"]);
+        let found: Vec<_> = claimed(&mut link)
+            .iter()
+            .map(|(id, idle, count)| format!("{id} {} {count}", (idle / 100_000).min(99)))
+            .collect();
+        assert_eq!(found, ["10100-0 99 0", "3-0 9 1", "1-0 7 2", "10101-0 0 0"]);
+        link.check(&[("XPENDING s g", "[10101 1-0 10101-0 [[new 4] [old 10097]]]")]);
+    }
+}
+
+/// Goal: a blocked CLAIM ends when an entry becomes idle or is released, even behind a consumer that claims nothing.
+#[test]
+fn a_blocked_read_claims() {
+    for mut node in layouts(&SETTINGS) {
+        let [mut link, mut plain, mut claiming] = [(); 3].map(|()| Link::to_node(&mut node));
+        link.calls(&["XADD s 1 f v", "XGROUP CREATE s g 0", "XREADGROUP GROUP g old STREAMS s >"]);
+        plain.begin(&["XREADGROUP GROUP g plain BLOCK 0 STREAMS s >"]);
+        link.wait_for_blocked(1);
+        claiming.begin(&["XREADGROUP GROUP g new BLOCK 0 CLAIM 400 STREAMS s >"]);
+        assert!(matches!(claimed(&mut claiming)[..], [(_, 400.., 1)]));
+        claiming.begin(&["XREADGROUP GROUP g new BLOCK 0 CLAIM 9000000 STREAMS s >"]);
+        link.wait_for_blocked(2);
+        link.check(&[("XNACK s g FAIL IDS 1 1", "1")]);
+        assert!(matches!(claimed(&mut claiming)[..], [(_, _, 2)]));
+    }
+}

@@ -33,7 +33,7 @@ pub(crate) const COMMANDS: Family = Family::new("hash", &[
         .summary("Returns the expiration time of fields in Unix milliseconds").key(1, "RO access").run(|r, v, o| times(Unit::PXAT, r, v, o)),
     row("hpttl", -5, "key FIELDS numfields field [field ...]", "7.4.0", "readonly fast hash random")
         .summary("Returns the TTL of fields in milliseconds").key(1, "RO access").run(|r, v, o| times(Unit::PX, r, v, o)),
-    row("hsetex", -6, "key [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value ...]", "8.0.0", "write denyoom fast hash")
+    row("hsetex", -6, "key [NX | XX] [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value ...]", "8.0.0", "write denyoom fast hash")
         .summary("Sets fields of a hash with a TTL").key(1, "RW update").run(hsetex),
     row("httl", -5, "key FIELDS numfields field [field ...]", "7.4.0", "readonly fast hash random")
         .summary("Returns the TTL of fields in seconds").key(1, "RO access").run(|r, v, o| times(Unit::EX, r, v, o)),
@@ -222,12 +222,13 @@ fn hgetex(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Re
 }
 
 fn hsetex(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
-    let Access { lifetime, must_exist, fields } = Access::parse(request, true, view.now())?;
+    let Access { lifetime, must_exist, key_must_exist, fields } = Access::parse(request, true, view.now())?;
     let key = request.key(1)?;
     let names = words(request, &fields).step_by(2);
+    let exists = view.peek(&key)?.is_some();
     let (hash, now) = view.hash(&key)?;
     let is_met = |must_exist| names.clone().all(|name| hash.field(name, now).is_some() == must_exist);
-    if !must_exist.is_none_or(is_met) {
+    if key_must_exist == Some(!exists) || !must_exist.is_none_or(is_met) {
         output.integer(UNMET);
         return Ok(());
     }

@@ -42,6 +42,8 @@ pub(super) struct Access {
     pub(super) lifetime: Option<Lifetime>,
     /// Whether all fields must be present, or all absent.
     pub(super) must_exist: Option<bool>,
+    /// Whether the key must be present, or absent.
+    pub(super) key_must_exist: Option<bool>,
     /// The positions of the fields, and in HSETEX of their values.
     pub(super) fields: Range<usize>,
 }
@@ -114,6 +116,10 @@ impl Access {
                     Some(unit) => Lifetime::Until(deadline(request, at, unit, now)?),
                     None => Lifetime::Keyword,
                 });
+            } else if has_values && let Some(wanted) = keyword(request, at, &[("XX", true), ("NX", false)]) {
+                if access.key_must_exist.replace(wanted) == Some(!wanted) {
+                    return Err(Failure::SYNTAX);
+                }
             } else if access.must_exist.replace(must_exist.ok_or_else(|| unknown(request, at))?).is_some() {
                 return Err(Failure::of("ERR Only one of FXX or FNX arguments can be specified"));
             }

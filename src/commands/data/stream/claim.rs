@@ -1,4 +1,5 @@
-//! Commands that give pending entries to another consumer. A pending entry that was deleted is dropped instead.
+//! Commands that give pending entries to another consumer, or to none. A pending entry that was deleted is dropped
+//! instead of claimed.
 
 use super::draft::{DELIVERY_BYTES, Draft, Member};
 use super::{reply, syntax};
@@ -14,6 +15,8 @@ pub(crate) const COMMANDS: Family = Family::new("stream", &[
     row("xclaim", -6, "key group consumer min-idle-time id [id ...] [IDLE milliseconds] [TIME unix-time-milliseconds] \
         [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID last-id]", "5.0.0", "write fast stream random")
         .summary("Gives pending entries to a consumer, if they are idle").key(1, "RW update").run(xclaim),
+    row("xnack", -7, "key group <SILENT | FAIL | FATAL> IDS numids id [id ...] [RETRYCOUNT count] [FORCE]", "8.8.0", "write fast stream")
+        .summary("Releases pending entries, so that any consumer can claim them at once").key(1, "RW update").needs(Level::CEILING).run(xnack),
 ]).needs(Level::TYPES);
 
 /// XAUTOCLAIM claims this many entries without COUNT, and visits this many for each that it may claim.
@@ -34,7 +37,7 @@ struct Claim<'a> {
     is_forced: bool,
     /// Whether the reply has only ids. Such a claim counts as no delivery.
     has_only_ids: bool,
-    /// Set by the internal option RELEASE, with which `kvorum import` replays XNACK: the change of the deliveries.
+    /// The change of the deliveries in XNACK, and in the internal option RELEASE with which `kvorum import` replays it.
     release: Option<i64>,
     claimed: Vec<StreamId>,
     dropped: Vec<StreamId>,
@@ -43,17 +46,52 @@ struct Claim<'a> {
 impl<'a> Claim<'a> {
     fn new(request: &Request<'a>, command: &str, now: Timestamp) -> Result<Claim<'a>, Failure> {
         let invalid = || Failure::new(format!("ERR Invalid min-idle-time argument for {command}"));
-        Ok(Claim {
-            member: Member { group: request.word(2), consumer: request.word(3) },
-            min_idle_ms: integer(request.word(4)).ok_or_else(invalid)?.max(0) as u64,
-            delivered_at: now,
+        let min_idle_ms = integer(request.word(4)).ok_or_else(invalid)?.max(0) as u64;
+        let member = Member { group: request.word(2), consumer: request.word(3) };
+        Ok(Claim { min_idle_ms, ..Claim::by(member, now) })
+    }
+
+    fn by(member: Member<'a>, delivered_at: Timestamp) -> Claim<'a> {
+        Claim {
+            member,
+            min_idle_ms: 0,
+            delivered_at,
             deliveries: None,
             is_forced: false,
             has_only_ids: false,
             release: None,
             claimed: Vec::new(),
             dropped: Vec::new(),
-        })
+        }
+    }
+
+    /// Reads the mode and the options of XNACK. Returns its ids.
+    fn read_release(&mut self, mut args: Args<'_>) -> Result<Vec<StreamId>, Failure> {
+        let mode =
+            [("SILENT", -1), ("FAIL", 0), ("FATAL", i64::MAX)].into_iter().find(|(name, _)| args.flag(name));
+        self.release = Some(mode.ok_or(Failure::of("ERR mode must be SILENT, FAIL, or FATAL"))?.1);
+        let mut ids = Vec::new();
+        while !args.is_empty() {
+            if args.flag("FORCE") {
+                self.is_forced = true;
+            } else if args.option("RETRYCOUNT", 1) {
+                let count = Some(args.integer()?).filter(|count| *count >= 0);
+                self.deliveries =
+                    Some(count.ok_or(Failure::of("ERR Invalid RETRYCOUNT value, must be >= 0"))?);
+            } else if args.option("IDS", 1) {
+                let count = integer(args.word()?).filter(|count| (1..=i64::from(i32::MAX)).contains(count));
+                let count = count.ok_or(Failure::of("ERR numids must be a positive integer"))?;
+                let words: Result<_, _> = (0..count).map(|_| args.word()).collect();
+                ids = words.map_err(|_| Failure::of("ERR number of IDs doesn't match numids"))?;
+            } else {
+                let option = String::from_utf8_lossy(args.word()?);
+                return Err(Failure::new(format!("ERR Unrecognized XNACK option '{option}'")));
+            }
+        }
+        if ids.is_empty() {
+            return Err(Failure::of("ERR syntax error, expected IDS keyword"));
+        }
+        ids.into_iter().map(syntax::id).collect()
     }
 
     /// Reads the options of XCLAIM. Returns the id of LASTID, or `0-0`.
@@ -98,6 +136,7 @@ impl<'a> Claim<'a> {
         }
         let earlier = match draft.delivery(group, id) {
             Some((last, _)) if draft.view.now().millis_since(last.at) >= self.min_idle_ms => last.count,
+            Some((last, owner)) if last.is_released(owner) => last.count,
             None if self.is_forced => i64::from(self.release.is_none()),
             _ => return Ok(()),
         };
@@ -108,13 +147,21 @@ impl<'a> Claim<'a> {
     }
 
     /// Writes the claimed entries, and the changes.
-    fn finish(&self, mut draft: Draft<'_, '_>, output: &mut Output) -> Result<(), Failure> {
+    fn finish(&self, draft: Draft<'_, '_>, output: &mut Output) -> Result<(), Failure> {
         if self.has_only_ids {
             reply::ids(&self.claimed, output);
         } else {
             reply::entries(self.claimed.iter().map(|id| (*id, draft.stream.entry(*id))), draft.view, output)?;
         }
-        draft.note_attempt(self.member, !self.claimed.is_empty());
+        self.commit(draft)
+    }
+
+    fn commit(&self, mut draft: Draft<'_, '_>) -> Result<(), Failure> {
+        if self.release.is_none() || !self.member.consumer.is_empty() {
+            draft.note_attempt(self.member, !self.claimed.is_empty());
+        } else if !self.claimed.is_empty() {
+            draft.add_nobody(self.member.group);
+        }
         draft.commit()
     }
 }
@@ -136,6 +183,16 @@ fn xclaim(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Re
     draft.set_group(claim.member.group, Group { last_id, ..group });
     ids.into_iter().try_for_each(|id| claim.attempt(&mut draft, id))?;
     claim.finish(draft, output)
+}
+
+fn xnack(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
+    let mut draft = Draft::open(request, 1, view)?;
+    find_group(&draft, request)?;
+    let mut claim = Claim::by(Member { group: request.word(2), consumer: b"" }, Timestamp(0));
+    let ids = claim.read_release(request.args(3))?;
+    ids.into_iter().try_for_each(|id| claim.attempt(&mut draft, id))?;
+    output.count(claim.claimed.len());
+    claim.commit(draft)
 }
 
 fn xautoclaim(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {

@@ -140,6 +140,13 @@ impl<'a, 'v> Draft<'a, 'v> {
         self.changes.insert(Section::consumers(group).with_name(consumer), Some(new.encode()));
     }
 
+    /// Creates the consumer that holds the released entries of a group, unless it exists.
+    pub(super) fn add_nobody(&mut self, group: &[u8]) {
+        if self.stream.consumer(group, b"").is_none() {
+            self.changes.insert(Section::consumers(group).with_name(b""), Some(Consumer::NOBODY.encode()));
+        }
+    }
+
     /// Writes the changes. The ranks go first, which also lets apply build a large removal outside the store's lock.
     pub(super) fn commit(self) -> Result<(), Failure> {
         let Draft { view, stream, key, removed_ranks, mut changes } = self;

@@ -67,6 +67,12 @@ fn open_group<'a, 'v>(request: &Request<'_>, view: &'a mut View<'v>) -> Result<D
     Ok(draft)
 }
 
+/// A group cannot have read more entries than were ever added.
+fn set_position(draft: &mut Draft<'_, '_>, group: &[u8], last_id: StreamId, entries_read: Option<i64>) {
+    let entries_read = entries_read.map(|read| read.min(draft.stream.header().entries_added));
+    draft.set_group(group, Group { last_id, entries_read });
+}
+
 fn create(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
     let Options { may_create, entries_read } = Options::parse(request)?;
     let mut draft = if may_create { Draft::open(request, 2, view) } else { open_stream(request, view) }?;
@@ -79,7 +85,7 @@ fn create(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Re
         return Err(Failure::of("BUSYGROUP Consumer Group name already exists"));
     }
     draft.set_header(header);
-    draft.set_group(request.word(3), Group { last_id, entries_read });
+    set_position(&mut draft, request.word(3), last_id, entries_read);
     output.simple("OK");
     draft.commit()
 }
@@ -92,7 +98,7 @@ fn set_id(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Re
         b"$" => draft.stream.header().last_id,
         word => syntax::bound(word, 0)?,
     };
-    draft.set_group(request.word(3), Group { last_id, entries_read });
+    set_position(&mut draft, request.word(3), last_id, entries_read);
     output.simple("OK");
     draft.commit()
 }

@@ -97,8 +97,8 @@ impl Report<'_, '_> {
             self.begin(group, 6)?;
             self.progress(stream, state);
             self.pending(stream, (group, None), count)?;
-            self.label("consumers").array(stream.consumers(group).len());
-            for (name, consumer) in stream.consumers(group) {
+            self.label("consumers").array(stream.listed_consumers(group).len());
+            for (name, consumer) in stream.listed_consumers(group) {
                 self.begin(name, 4)?;
                 self.label("seen-time").integer(consumer.seen_at.0 as i64);
                 self.label("active-time").integer(consumer.active_at.map_or(-1, |at| at.0 as i64));
@@ -159,7 +159,7 @@ fn groups(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Re
     let mut report = Report { view, output };
     for (name, group) in stream.groups() {
         report.begin(name, 5)?;
-        report.label("consumers").count(stream.consumers(name).len());
+        report.label("consumers").count(stream.listed_consumers(name).len());
         report.label("pending").count(stream.section(&Section::pending(name)).len());
         report.progress(&stream, group);
     }
@@ -169,9 +169,9 @@ fn groups(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Re
 fn consumers(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
     let (stream, group, now) = (existing(request, view)?, request.word(3), view.now());
     stream.group(group).ok_or_else(|| syntax::no_group(request))?;
-    output.array(stream.consumers(group).len());
+    output.array(stream.listed_consumers(group).len());
     let mut report = Report { view, output };
-    for (name, consumer) in stream.consumers(group) {
+    for (name, consumer) in stream.listed_consumers(group) {
         reply::visit(report.view, group.len())?;
         report.begin(name, 3)?;
         report.label("pending").count(stream.section(&Section::owned(group, name)).len());

@@ -7,6 +7,7 @@
 //! trim         the options MAXLEN and MINID
 //! entries      adds, lists and removes entries
 //! read         XREAD and XREADGROUP
+//! idle         the option CLAIM of XREADGROUP
 //! group        XGROUP
 //! pending      lists and acknowledges pending entries
 //! claim        gives pending entries to another consumer
@@ -19,6 +20,7 @@ mod claim;
 mod draft;
 mod entries;
 mod group;
+mod idle;
 mod info;
 mod pending;
 mod read;

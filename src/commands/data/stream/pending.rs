@@ -60,8 +60,10 @@ fn xpending(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> 
         }
         reply::visit(view, group.len() + owner.len())?;
         let idle_ms = view.now().millis_since(delivery.at);
-        if idle_ms >= filter.min_idle_ms {
-            listed.push((id, owner, idle_ms, delivery.count));
+        if delivery.is_released(owner) {
+            listed.push((id, owner, -1, delivery.count));
+        } else if idle_ms >= filter.min_idle_ms {
+            listed.push((id, owner, idle_ms as i64, delivery.count));
         }
     }
     output.array(listed.len());
@@ -69,7 +71,7 @@ fn xpending(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> 
         output.array(4);
         reply::id(id, output);
         output.bulk(owner);
-        output.integer(idle_ms as i64);
+        output.integer(idle_ms);
         output.integer(deliveries);
     }
     Ok(())
@@ -87,7 +89,7 @@ fn summarize(stream: &Stream, group: &[u8], view: &mut View<'_>, output: &mut Ou
     };
     span.into_iter().for_each(|id| reply::id(id, output));
     let mut owners = Vec::new();
-    for (name, _) in stream.consumers(group) {
+    for (name, _) in stream.listed_consumers(group) {
         reply::visit(view, group.len() + name.len())?;
         let count = stream.section(&Section::owned(group, name)).len();
         owners.extend((count > 0).then_some((name, count)));

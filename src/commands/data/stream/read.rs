@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::draft::{DELIVERY_BYTES, Draft, Member, open};
+use super::idle::{self, Taken};
 use super::{reply, syntax};
 use crate::commands::protocol::{Failure, Output, Protocol, Request, integer};
 use crate::commands::spec::{Family, Wait, row};
@@ -16,7 +17,7 @@ use crate::store::{Stream, View};
 pub(crate) const COMMANDS: Family = Family::new("stream", &[
     row("xread", -4, "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]", "5.0.0", "readonly blocking movablekeys stream")
         .summary("Returns the entries after an id, or waits for one").stream_keys(1, "RO access").blocks_if(wait).run(read),
-    row("xreadgroup", -7, "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] id [id ...]",
+    row("xreadgroup", -7, "GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...]",
         "5.0.0", "write blocking movablekeys stream")
         .summary("Delivers new entries to a consumer, or its pending ones again").stream_keys(4, "RW access").blocks_if(wait).run(read),
 ]).needs(Level::TYPES);
@@ -26,6 +27,8 @@ struct Options<'a> {
     count: usize,
     /// 0 waits for ever.
     block_ms: Option<u64>,
+    /// The idle time from which CLAIM takes over pending entries.
+    min_idle_ms: Option<u64>,
     needs_ack: bool,
     /// The positions of the keys. Their ids follow them.
     keys: Range<usize>,
@@ -48,6 +51,8 @@ enum Selection {
     Ranks(Range<usize>),
     /// Pending entries, which may be deleted.
     Ids(Vec<StreamId>),
+    /// The entries of a read with CLAIM. There is at least one.
+    Taken(Vec<Taken>),
 }
 
 impl<'a> Options<'a> {
@@ -59,8 +64,14 @@ impl<'a> Options<'a> {
                 "ERR The {option} option is only supported by XREADGROUP. You called XREAD instead."
             ))),
         };
-        let mut options =
-            Options { member: None, count: usize::MAX, block_ms: None, needs_ack: true, keys: 0..0 };
+        let mut options = Options {
+            member: None,
+            count: usize::MAX,
+            block_ms: None,
+            min_idle_ms: None,
+            needs_ack: true,
+            keys: 0..0,
+        };
         let mut args = request.args(1);
         while !args.option("STREAMS", 1) {
             if args.option("BLOCK", 1) {
@@ -71,6 +82,9 @@ impl<'a> Options<'a> {
             } else if args.option("GROUP", 2) {
                 only_in_group("GROUP")?;
                 options.member = Some(Member { group: args.word()?, consumer: args.word()? });
+            } else if args.option("CLAIM", 1) {
+                only_in_group("CLAIM")?;
+                options.min_idle_ms = Some(parse_idle_time(args.word()?)?);
             } else if args.flag("NOACK") {
                 only_in_group("NOACK")?;
                 options.needs_ack = false;
@@ -113,6 +127,11 @@ impl<'a> Options<'a> {
     }
 }
 
+fn parse_idle_time(word: &[u8]) -> Result<u64, Failure> {
+    let millis = integer(word).ok_or(Failure::of("ERR min-idle-time is not an integer or out of range"))?;
+    u64::try_from(millis).map_err(|_| Failure::of("ERR min-idle-time must be a positive integer"))
+}
+
 fn parse_timeout(word: &[u8]) -> Result<u64, Failure> {
     let millis = integer(word).ok_or(Failure::of("ERR timeout is not an integer or out of range"))?;
     if millis > i64::MAX - MAX_DEADLINE_MS as i64 {
@@ -126,7 +145,8 @@ fn wait(request: &Request<'_>) -> Option<Wait> {
     let options = Options::parse(request).ok()?;
     let timeout = Some(Duration::from_millis(options.block_ms?)).filter(|timeout| !timeout.is_zero());
     let group = options.member.map(|member| Arc::<[u8]>::from(member.group));
-    let mut wait = Wait { timeout, demands: Vec::new(), unresolved: Vec::new() };
+    let poll_interval = options.min_idle_ms.map(idle::poll_interval);
+    let mut wait = Wait { timeout, poll_interval, demands: Vec::new(), unresolved: Vec::new() };
     for at in options.keys.clone() {
         // An empty or overlong key never gets an entry.
         let Ok(key) = request.key(at) else { continue };
@@ -192,6 +212,7 @@ fn read(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Resu
             Selection::Ranks(ranks) => {
                 reply::entries(stream.entries(ranks).take(options.count), view, output)?
             }
+            Selection::Taken(taken) => idle::write(&taken, &stream, view, output)?,
             Selection::Ids(ids) => {
                 reply::entries(ids.iter().map(|id| (*id, stream.entry(*id))), view, output)?
             }
@@ -210,9 +231,12 @@ fn deliver(
     let (stream, at) = (draft.stream.clone(), draft.view.now());
     let mut group = stream.group(member.group).ok_or(Failure::INTERNAL)?;
     let (undelivered, outline) = (stream.after(group.last_id), stream.outline());
+    let claimed =
+        options.min_idle_ms.map(|millis| idle::claim(draft, member, millis, options.count, free_bytes));
+    let mut taken = claimed.transpose()?.unwrap_or_default();
     let mut delivered = undelivered.start..undelivered.start;
-    for (id, fields) in stream.entries(undelivered).take(options.count) {
-        if !member.take_bytes(free_bytes, fields.0.len()) && !delivered.is_empty() {
+    for (id, fields) in stream.entries(undelivered).take(options.count - taken.len()) {
+        if !member.take_bytes(free_bytes, fields.0.len()) && delivered.len() + taken.len() > 0 {
             break;
         }
         if options.needs_ack {
@@ -222,8 +246,11 @@ fn deliver(
         delivered.end += 1;
     }
     draft.set_group(member.group, group);
-    draft.note_attempt(member, options.needs_ack && !delivered.is_empty());
-    Ok(Selection::Ranks(delivered))
+    draft.note_attempt(member, options.needs_ack && !delivered.is_empty() || !taken.is_empty());
+    if options.min_idle_ms.is_some() {
+        taken.extend(stream.entries(delivered.clone()).map(|(id, _)| Taken::new(id)));
+    }
+    Ok(if taken.is_empty() { Selection::Ranks(delivered) } else { Selection::Taken(taken) })
 }
 
 /// Gives a consumer its pending entries after an id again: at least one, and more while `free_bytes` last.

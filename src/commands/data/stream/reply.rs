@@ -42,6 +42,10 @@ pub(super) fn slice(entries: Slice, output: &mut Output) {
 
 fn write_entry(entry_id: StreamId, fields: Option<Pairs<'_>>, output: &mut Output) {
     output.array(2);
+    id_and_fields(entry_id, fields, output);
+}
+
+pub(super) fn id_and_fields(entry_id: StreamId, fields: Option<Pairs<'_>>, output: &mut Output) {
     id(entry_id, output);
     match fields {
         Some(fields) => output.array(2 * fields.count()),

@@ -9,10 +9,10 @@ use crate::commands::lua::fault::{Fallible, Fault, error_table};
 use crate::commands::protocol::{Double, Protocol};
 use crate::model::sha1_hex;
 
-const VERSION: &str = "7.2.11";
+const VERSION: &str = "7.4.0";
 
 const CONSTANTS: [(&str, i64); 10] = [
-    ("REDIS_VERSION_NUM", 0x07_02_0b),
+    ("REDIS_VERSION_NUM", 0x07_04_00),
     ("LOG_DEBUG", 0),
     ("LOG_VERBOSE", 1),
     ("LOG_NOTICE", 2),

@@ -282,7 +282,7 @@ pub(crate) struct Received {}
 pub(crate) struct Request {
     #[prost(
         oneof = "PeerRequest",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 25, 26"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 25, 26, 27"
     )]
     pub(crate) body: Option<PeerRequest>,
 }
@@ -330,6 +330,9 @@ pub(crate) enum PeerRequest {
     Probe(Probe),
     #[prost(message, tag = "26")]
     LeaseRequest(LeaseRequest),
+    /// Syncs the entries in the log. Versions before 0.4 reject it.
+    #[prost(message, tag = "27")]
+    SyncLog(()),
 }
 
 /// The answer to a call.

@@ -10,6 +10,7 @@
 
 use std::collections::BTreeSet;
 
+use super::audience::{Topology, detect_proxy};
 use super::topology::{Other, member_id, node_id, others, own_address, split, usable};
 use crate::commands::Failure;
 use crate::model::{Address, HashSlot, NodeId, Phase, SlotRange};
@@ -17,6 +18,8 @@ use crate::resp::session::Session;
 use crate::service::{Error, Kv, ShardView};
 
 const ALL_SLOTS: SlotRange = 0..HashSlot::COUNT;
+
+const DISABLED: Failure = Failure::of("ERR This instance has cluster support disabled");
 
 /// The shards that a client can reach.
 pub(in crate::resp::control) struct Map {
@@ -46,9 +49,8 @@ pub(super) struct Place {
 impl Map {
     /// The map for this client. Fails if the node is cut off, so that the client asks another one.
     pub(super) async fn read(session: &Session) -> Result<Map, Failure> {
-        // StackExchange.Redis probes every server. After a reply it rejects commands with keys in several slots.
-        if !session.is_cluster_mode() && session.client.labels.lock().library.starts_with("SE.Redis") {
-            return Err(Failure::of("ERR This instance has cluster support disabled"));
+        if Topology::NoCluster.applies(session) {
+            return Err(DISABLED);
         }
         let kv = session.shared.gate.loaded()?;
         kv.failover.check_quorum()?;
@@ -56,6 +58,15 @@ impl Map {
             Some(map) => Ok(map),
             None => Map::plain(session, kv).await,
         }
+    }
+
+    /// As [`Map::read`], for CLUSTER SLOTS and CLUSTER SHARDS.
+    pub(super) async fn read_slots(session: &mut Session) -> Result<Map, Failure> {
+        detect_proxy(session).await;
+        if Topology::NoSlots.applies(session) {
+            return Err(DISABLED);
+        }
+        Map::read(session).await
     }
 
     /// The sharded map; `None` if the client gets the plain one. It asks no other node.
@@ -101,6 +112,11 @@ impl Map {
                 let offset = member.matched_index.unwrap_or(0);
                 shard.replicas.push(Place { id: member_id(node, member.node), host, port, offset });
             }
+        }
+        let heir =
+            node.leader.filter(|_| Topology::NeverMaster.applies(session)).map(|id| member_id(node, id));
+        if let Some(heir) = shard.replicas.iter_mut().find(|place| Some(&place.id) == heir.as_ref()) {
+            std::mem::swap(&mut shard.master, heir);
         }
         Ok(Map { own_id, epoch: 1, shards: vec![shard] })
     }

@@ -1,80 +1,14 @@
 //! Commands for Redis clusters and replicas. A node that is cut off claims no slots.
 
-use std::time::Duration;
-
-use tokio::time::{Instant, sleep_until};
-
 use super::map::{Map, Place, Shard};
 use super::topology::{member_id, replicas};
-use crate::commands::{Failure, Output, Request, wait_timeout};
+use crate::commands::{Failure, Output, Request};
 use crate::model::{HashSlot, NodeId, SlotRange};
 use crate::resp::control::keyspace::{count, list};
 use crate::resp::session::Session;
-use crate::service::ClusterView;
 
 /// Slots of a Redis cluster.
 const SLOTS: u16 = HashSlot::COUNT;
-
-/// Longest wait. Meanwhile the node does not notice that the client has gone.
-const MAX_WAIT_MS: u64 = 60_000;
-
-/// Time between two looks of WAIT.
-const LOOK: Duration = Duration::from_millis(20);
-
-/// The number of members beside the leader that have all entries up to `index`.
-fn copies(view: &ClusterView, index: u64) -> i64 {
-    let leader = view.node.leader;
-    let others = view.cluster.members.iter().filter(|member| Some(member.node) != leader);
-    others.filter(|member| member.matched_index.is_some_and(|matched| matched >= index)).count() as i64
-}
-
-/// Waits up to `timeout_ms` (0: as long as possible) until `wanted` members have all entries committed now. Returns their
-/// number. A transaction does not wait.
-async fn copied(session: &Session, wanted: i64, timeout_ms: u64) -> Result<i64, Failure> {
-    let timeout_ms = if timeout_ms == 0 { MAX_WAIT_MS } else { timeout_ms.min(MAX_WAIT_MS) };
-    let until = Instant::now() + Duration::from_millis(timeout_ms);
-    let kv = session.shared.gate.kv()?;
-    let mut index = None;
-    loop {
-        let view = kv.members.cluster(&session.principal()).await?;
-        let index = *index.get_or_insert(view.cluster.commit_index);
-        let copies = copies(&view, index);
-        let now = Instant::now();
-        if copies >= wanted || now >= until || session.pipeline.is_in_exec {
-            return Ok(copies);
-        }
-        sleep_until(until.min(now + LOOK)).await;
-    }
-}
-
-pub(in crate::resp::control) async fn wait(
-    session: &Session,
-    request: &Request<'_>,
-    output: &mut Output,
-) -> Result<(), Failure> {
-    let wanted = request.integer(1)?;
-    output.integer(copied(session, wanted, wait_timeout(request)?).await?);
-    Ok(())
-}
-
-pub(in crate::resp::control) async fn wait_for_disks(
-    session: &Session,
-    request: &Request<'_>,
-    output: &mut Output,
-) -> Result<(), Failure> {
-    let (local, wanted) = (request.integer(1)?, request.integer(2)?);
-    if !(0..=1).contains(&local) || wanted < 0 {
-        return Err(Failure::of("ERR value is out of range, must be positive"));
-    }
-    let timeout = wait_timeout(request)?;
-    // With another durability, nobody knows of a single write whether it is on disk.
-    let is_synced = session.shared.gate.kv()?.stats(&session.principal())?.log.durability == "always";
-    let copies = if is_synced { copied(session, wanted, timeout).await? } else { 0 };
-    output.array(2);
-    output.integer(i64::from(is_synced));
-    output.integer(copies);
-    Ok(())
-}
 
 pub(in crate::resp::control) async fn role(session: &Session, output: &mut Output) -> Result<(), Failure> {
     let view = session.shared.gate.kv()?.members.cluster(&session.principal()).await?;
@@ -141,29 +75,51 @@ pub(in crate::resp::control) fn shard_id(session: &Session, output: &mut Output)
 pub(in crate::resp::control) async fn nodes(session: &Session, output: &mut Output) -> Result<(), Failure> {
     let mut map = Map::read(session).await?;
     map.include_own_node(session);
+    let lines = map.shards.iter().flat_map(|shard| node_lines(&map, shard));
+    output.text(&lines.map(|line| line + "\n").collect::<String>());
+    Ok(())
+}
+
+pub(in crate::resp::control) async fn replicas_of(
+    session: &Session,
+    request: &Request<'_>,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    let mut map = Map::read(session).await?;
+    map.include_own_node(session);
+    let id = String::from_utf8_lossy(request.word(2));
+    let shard = map.shards.iter().find(|shard| shard.places().any(|place| place.id == id));
+    let shard = shard.ok_or_else(|| Failure::new(format!("ERR Unknown node {id:.128}")))?;
+    if shard.master.id != id {
+        return Err(Failure::of("ERR The specified node is not a master"));
+    }
+    output.array(shard.replicas.len());
+    node_lines(&map, shard).skip(1).for_each(|line| output.bulk(line.as_bytes()));
+    Ok(())
+}
+
+/// The lines of CLUSTER NODES for a shard: the master, then the replicas.
+fn node_lines(map: &Map, shard: &Shard) -> impl Iterator<Item = String> {
     let range = |range: &SlotRange| match range.len() {
         1 => format!(" {}", range.start),
         _ => format!(" {}-{}", range.start, range.end - 1),
     };
-    let mut text = String::new();
-    for shard in &map.shards {
-        let link = if shard.is_down { "disconnected" } else { "connected" };
-        for (n, Place { id, host, port, .. }) in shard.places().enumerate() {
-            let myself = if *id == map.own_id { "myself," } else { "" };
-            let (role, master, slots) = match n {
-                0 => ("master", "-", shard.slots.iter().map(range).collect()),
-                _ => ("slave", shard.master.id.as_str(), String::new()),
-            };
-            text +=
-                &format!("{id} {host}:{port}@0 {myself}{role} {master} 0 0 {} {link}{slots}\n", map.epoch);
-        }
-    }
-    output.text(&text);
-    Ok(())
+    let link = if shard.is_down { "disconnected" } else { "connected" };
+    shard.places().enumerate().map(move |(n, Place { id, host, port, .. })| {
+        let myself = if *id == map.own_id { "myself," } else { "" };
+        let (role, master, slots) = match n {
+            0 => ("master", "-", shard.slots.iter().map(range).collect()),
+            _ => ("slave", shard.master.id.as_str(), String::new()),
+        };
+        format!("{id} {host}:{port}@0 {myself}{role} {master} 0 0 {} {link}{slots}", map.epoch)
+    })
 }
 
-pub(in crate::resp::control) async fn slots(session: &Session, output: &mut Output) -> Result<(), Failure> {
-    let map = Map::read(session).await?;
+pub(in crate::resp::control) async fn slots(
+    session: &mut Session,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    let map = Map::read_slots(session).await?;
     let mut ranges: Vec<_> =
         map.shards.iter().flat_map(|shard| shard.slots.iter().map(move |range| (range, shard))).collect();
     ranges.sort_by_key(|(range, _)| range.start);
@@ -182,8 +138,11 @@ pub(in crate::resp::control) async fn slots(session: &Session, output: &mut Outp
     Ok(())
 }
 
-pub(in crate::resp::control) async fn shards(session: &Session, output: &mut Output) -> Result<(), Failure> {
-    let map = Map::read(session).await?;
+pub(in crate::resp::control) async fn shards(
+    session: &mut Session,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    let map = Map::read_slots(session).await?;
     output.array(map.shards.len());
     for shard in &map.shards {
         output.map(2);

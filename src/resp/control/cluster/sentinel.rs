@@ -1,5 +1,5 @@
-//! SENTINEL. The master is the node that a client asks, or the leader if `resp.sentinel_master` is `shared`. The other
-//! members are sentinels. There are no replicas: clients reject a replica that reports the role `master`.
+//! SENTINEL. The master is the node that a client asks, or [the leader](super::audience). The other members are sentinels.
+//! Only the leader has replicas: some clients reject a replica that reports the role `master`.
 //!
 //! A node that starts or has no quorum names no master, and so the client asks the next one. It replies with null or an
 //! empty list, because some clients give up after an error.
@@ -8,9 +8,10 @@
 //! and the configured names, but nothing about the cluster or its members. It may also subscribe to
 //! `+switch-master`, and then gets only the messages that this node makes itself.
 
-use super::topology::{Other, leader_address, member_id, others, own_address};
+use super::audience::{Topology, detect_redisson};
+use super::topology::{Other, common_address, member_id, others, own_address};
 use crate::commands::{Call, Control, Failure, Output, Request};
-use crate::model::Scope;
+use crate::model::{NodeId, Scope};
 use crate::resp::session::{SWITCH_MASTER, Sentinel, Session};
 use crate::service::Kv;
 
@@ -65,6 +66,8 @@ struct Group {
     master_id: String,
     /// The ID, host and port of the other members that clients can reach.
     others: Vec<(String, String, u16)>,
+    /// The same for the replicas of the master.
+    replicas: Vec<(String, String, u16)>,
     majority: usize,
 }
 
@@ -73,7 +76,9 @@ impl Group {
         let Ok(view) = kv.members.cluster(&session.principal()).await else { return Group::default() };
         let own = own_address(session);
         let mut listed: Vec<(String, String, u16)> = Vec::new();
+        let mut serving = Vec::from_iter((!Topology::NeverMaster.applies(session)).then_some(view.node.node));
         for Other { member, host, port } in others(session, &view).into_iter().filter(Other::is_reachable) {
+            serving.push(member.node);
             // Members behind one load balancer share an address.
             let is_listed = listed.iter().any(|other| (&other.1, other.2) == (&host, port));
             if !is_listed && (&own.0, own.1) != (&host, port) {
@@ -81,8 +86,20 @@ impl Group {
             }
         }
         let voters = view.cluster.members.iter().filter(|member| member.is_voter).count();
-        let master = view.node.leader.filter(|_| session.shared.has_shared_master).unwrap_or(view.node.node);
-        Group { master_id: member_id(&view.node, master), others: listed, majority: voters / 2 + 1 }
+        let master = master_node(session, kv).unwrap_or(view.node.node);
+        let master_address = master_address(session);
+        let replica = |node| {
+            let address = common_address(session, kv, node);
+            let (host, port) = address.filter(|address| Some(address) != master_address.as_ref())?;
+            Some((member_id(&view.node, node), host, port))
+        };
+        serving.retain(|_| Topology::LeaderIsMaster.applies(session));
+        Group {
+            master_id: member_id(&view.node, master),
+            others: listed,
+            replicas: serving.into_iter().filter_map(replica).collect(),
+            majority: voters / 2 + 1,
+        }
     }
 }
 
@@ -94,13 +111,26 @@ fn serving(session: &Session) -> Result<Option<&Kv>, Failure> {
     Ok(session.shared.gate.loaded().ok().filter(|kv| kv.failover.has_quorum()))
 }
 
+/// The member that is the master for this client. `None` while it would be a missing or stopping leader.
+fn master_node(session: &Session, kv: &Kv) -> Option<NodeId> {
+    let own = kv.members.own_id();
+    if Topology::NeverMaster.applies(session) {
+        kv.members.leader().filter(|leader| *leader != own)
+    } else if Topology::LeaderIsMaster.applies(session) {
+        kv.members.leader()
+    } else {
+        Some(own)
+    }
+}
+
 /// Host and port at which the client reaches the master.
 pub(crate) fn master_address(session: &Session) -> Option<(String, u16)> {
-    if session.shared.has_shared_master {
-        leader_address(session, session.shared.gate.kv().ok()?)
-    } else {
-        Some(own_address(session))
+    let kv = session.shared.gate.kv().ok()?;
+    let master = master_node(session, kv)?;
+    if master == kv.members.own_id() && !Topology::LeaderIsMaster.applies(session) {
+        return Some(own_address(session));
     }
+    common_address(session, kv, master)
 }
 
 pub(in crate::resp::control) fn address(
@@ -111,6 +141,7 @@ pub(in crate::resp::control) fn address(
     // Jedis subscribes on this connection next, and ignores the messages for other names.
     let name = str::from_utf8(request.word(2)).ok().filter(|name| name.len() <= MAX_NAME_BYTES);
     session.client.labels.lock().master = name.map(str::to_owned);
+    detect_redisson(session, request);
     let Some((host, port)) = serving(session)?.and_then(|_| master_address(session)) else {
         output.null_array();
         return Ok(());
@@ -145,9 +176,30 @@ pub(in crate::resp::control) async fn masters(session: &Session, output: &mut Ou
     Ok(())
 }
 
-pub(in crate::resp::control) fn replicas(session: &Session, output: &mut Output) -> Result<(), Failure> {
-    serving(session)?;
-    output.array(0);
+pub(in crate::resp::control) async fn replicas(
+    session: &Session,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    let kv = serving(session)?.filter(|_| Topology::LeaderIsMaster.applies(session));
+    let Some((kv, (master_host, master_port))) = kv.zip(master_address(session)) else {
+        output.array(0);
+        return Ok(());
+    };
+    let replicas = Group::of(session, kv).await.replicas;
+    output.array(replicas.len());
+    for (id, host, port) in &replicas {
+        let fields = [
+            ("ip", host.as_str()),
+            ("port", &port.to_string()),
+            ("runid", id),
+            ("flags", "slave"),
+            ("role-reported", "slave"),
+            ("master-link-status", "ok"),
+            ("master-host", &master_host),
+            ("master-port", &master_port.to_string()),
+        ];
+        describe(format!("{host}:{port}").as_bytes(), &fields, output);
+    }
     Ok(())
 }
 
@@ -182,7 +234,7 @@ fn describe_master(host: &str, port: u16, name: &[u8], group: &Group, output: &m
         ("flags", "master"),
         ("role-reported", "master"),
         ("config-epoch", "0"),
-        ("num-slaves", "0"),
+        ("num-slaves", &group.replicas.len().to_string()),
         ("num-other-sentinels", &group.others.len().to_string()),
         ("quorum", &group.majority.max(1).to_string()),
     ];

@@ -38,16 +38,15 @@ pub(in crate::resp::control) fn others<'a>(session: &Session, view: &'a ClusterV
     others.map(other).collect()
 }
 
-/// Host and port of the leader, equal on all members. `None` during an election, and if it has no known Redis port.
-pub(super) fn leader_address(session: &Session, kv: &Kv) -> Option<(String, u16)> {
-    let leader = kv.members.leader()?;
+/// Host and port of a member, equal on all members. `None` if it has no known Redis port.
+pub(super) fn common_address(session: &Session, kv: &Kv, member: NodeId) -> Option<(String, u16)> {
     let members = kv.members.peer_addresses();
     if members.len() == 1 {
         return Some(own_address(session));
     }
     let places = places(members.iter().map(|(_, name)| name.as_str()), plain_local(session));
-    let (_, (peer_host, guess)) = members.iter().zip(places).find(|((id, _), _)| *id == leader.0)?;
-    Some(member_address(session, leader, peer_host, guess)).filter(|(_, port)| *port > 0)
+    let (_, (peer_host, guess)) = members.iter().zip(places).find(|((id, _), _)| *id == member.0)?;
+    Some(member_address(session, member, peer_host, guess)).filter(|(_, port)| *port > 0)
 }
 
 /// The address that a member has announced, if the client can use it.

@@ -54,7 +54,8 @@ impl StreamRows {
         });
         let groups = stream.groups().take(ROWS).map(|(name, group)| {
             let pending = stream.section(&Section::pending(name));
-            let counts = [stream.consumers(name).len(), pending.len(), stream.after(group.last_id).len()];
+            let counts =
+                [stream.listed_consumers(name).len(), pending.len(), stream.after(group.last_id).len()];
             GroupRow { name: shown(name), counts: counts.map(|count| number(count as u64)) }
         });
         let hidden_groups = stream.groups().len().saturating_sub(ROWS);

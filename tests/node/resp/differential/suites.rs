@@ -104,7 +104,16 @@ pub(super) const REDIS_8: Suite = Suite {
         "XDELEX $x IDS $n $id|$id|$references|IDS 1 $id",
         "XACKDEL $x $g $references IDS 3 $id $id $id",
         "XACKDEL $x $g IDS $n $id|$id|$references",
-        "XREADGROUP GROUP $g $c ?NOACK STREAMS $x >;XACKDEL $x $g ACKED IDS 3 1 2 $id;XINFO STREAM x1 FULL",
+        // Not `$c`: the consumer with the empty name would own the entries that XNACK has released.
+        "XREADGROUP GROUP $g c2 ?NOACK STREAMS $x >;XACKDEL $x $g ACKED IDS 3 1 2 $id;XINFO STREAM x1 FULL",
+        "XNACK $x $g SILENT IDS 2 $id 1;XNACK $x $g FAIL IDS 2 2 $id ?FORCE;XINFO STREAM x1 FULL",
+        "XNACK $x $g FATAL RETRYCOUNT $i IDS $n $id|$id|FORCE|IDS|RETRYCOUNT",
+        "XNACK x1 g1 FATAL IDS 1 3;XPENDING x1 g1;XPENDING x1 g1 IDLE 9000000 - + 9;XAUTOCLAIM x1 g1 c1 9000000 0 JUSTID",
+        // Idle times differ, so `streams` checks the entries that are claimed.
+        "XREADGROUP GROUP $g c1 CLAIM 99999999999999 ?NOACK COUNT $i STREAMS $x >",
+        "XREADGROUP GROUP $g c1 CLAIM $n STREAMS $x 0",
+        "DEL new;XGROUP CREATE new g1 $after MKSTREAM ENTRIESREAD $i;XINFO STREAM new FULL",
+        "XGROUP SETID $x $g $first ENTRIESREAD $i;XINFO GROUPS $x",
         "XGROUP DESTROY $x g2;XACK $x g1 2 $id $id",
         "XADD $x $references MAXLEN ?= $i $newid f v",
         "XADD $x MINID $id|$references|$references|NOMKSTREAM|$newid f v",
@@ -119,6 +128,7 @@ pub(super) const VALKEY_9: Suite = Suite {
     peer: ("Valkey", "9.1"),
     templates: &[
         "DELIFEQ $k $v",
+        "HSETEX $h NX ?XX ?FNX FIELDS 1 $m $v;HSETEX $h XX ?FXX FIELDS 1 $m $v",
         "SET $b 1 NX;SET $b 1 XX;DELIFEQ $b 1",
         "SET $k $v IFEQ $v|NX|XX|GET|IFEQ $v|EX $t",
         // With more arguments, Valkey and Redis 7.2 report errors in a different order.

@@ -16,6 +16,8 @@ const EXEMPT: &[(&str, &str)] = &[
     // These state the rights that Kvorum requires.
     ("pfcount", "keys"),
     ("xreadgroup", "keys"),
+    ("cluster|replicas", "flags"),
+    ("cluster|slaves", "flags"),
     ("lastsave", "flags"),
     ("role", "flags"),
     ("script|kill", "flags"),
