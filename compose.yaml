@@ -99,6 +99,8 @@ x-settings: &settings
   # The proxy passes on each client's address. An older image ignores this spelling of `proxy_protocol.from`, so a
   # rollback works.
   KVORUM_PROXY_PROTOCOL_FROM: kvorum-proxy
+  # With `shared`, Sentinel clients get the leader and its replicas. An older image ignores this spelling.
+  KVORUM_SENTINEL_MASTER: ${KVORUM_SENTINEL_MASTER:-}
   # Health checks and Prometheus metrics. This port is not published.
   KVORUM_OPS__LISTEN: 0.0.0.0:9100
   # Traces 1 % of requests. An empty endpoint turns export off. Compose can only test whether any profile is on: with
@@ -115,8 +117,8 @@ x-settings: &settings
   KVORUM_UNDO_WINDOW_S: ${KVORUM_UNDO_WINDOW_S:-3600}
   KVORUM_UNDO_MAX_BYTES: ${KVORUM_UNDO_MAX_BYTES:-2GiB}
   KVORUM_UNDO_COMMAND: *undo-command
-  # The next three seed a new cluster and have no effect on an existing one. An older image ignores these spellings of
-  # `store.eviction_rules` and `store.redeliver_pops`, so a rollback works.
+  # The next four seed a new cluster and have no effect on an existing one. An older image ignores these spellings of
+  # `store.eviction_rules` and `store.redeliver_*`, so a rollback works.
   KVORUM_STORE__MAX_BYTES: 512MiB
   # A full store evicts queues and locks last: see src/docs/memory.md#queues-and-locks. An empty value sets no rules.
   KVORUM_EVICTION_RULES: >-
@@ -127,7 +129,9 @@ x-settings: &settings
     last prefix=celery-taskset-meta-,
     last prefix=unacked_mutex,
     last prefix=lock:}
-  # With `yes`, a blocking pop whose reply is lost returns to its queue.
+  # A blocking pop whose reply is lost returns to its key, for the queues of Sidekiq and Celery.
+  KVORUM_REDELIVER_PREFIXES: ${KVORUM_REDELIVER_PREFIXES-queue:,celery}
+  # `yes` does that for all keys, and `no` for none.
   KVORUM_REDELIVER_POPS: ${KVORUM_REDELIVER_POPS:-}
   # The leader uploads backups to this URL. An older image ignores these spellings, so a rollback works.
   KVORUM_BACKUP_URL: ${KVORUM_BACKUP_URL:-}
@@ -161,8 +165,9 @@ x-shard-settings: &shard-settings
   <<: *settings
   # The shard copies the accounts of the first one. Until then it has no user, so no client can write to it.
   KVORUM_AUTH__ADMIN_PASSWORD_FILE: ""
-  # It copies these two as well.
+  # It copies these as well.
   KVORUM_EVICTION_RULES: ""
+  KVORUM_REDELIVER_PREFIXES: ""
   KVORUM_REDELIVER_POPS: ""
   # The first shard uploads for both. This one would claim the prefix before it is added.
   KVORUM_BACKUP_URL: ""

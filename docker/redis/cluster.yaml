@@ -41,6 +41,9 @@ x-node: &node
     KVORUM_PEER__LISTEN: 0.0.0.0:7000
     KVORUM_CLUSTER__SECRET_FILE: /cluster/secret
     KVORUM_PROXY_PROTOCOL_FROM: redis
+    KVORUM_SENTINEL_MASTER: ${KVORUM_SENTINEL_MASTER:-}
+    # The queues of Sidekiq and Celery get a job back if the reply to its pop is lost.
+    KVORUM_REDELIVER_PREFIXES: ${KVORUM_REDELIVER_PREFIXES-queue:,celery}
   healthcheck:
     <<: *check
     test: [CMD, kvorum, healthcheck, --url, "http://127.0.0.1:9100"]

@@ -83,7 +83,10 @@ store:
     - last prefix=celery-taskset-meta-
     - last prefix=unacked_mutex
     - "last prefix=lock:"
-  # Redeliver a blocking pop whose reply is lost; a job can then run twice. null: keep the cluster's setting
+  # A new cluster redelivers a blocking pop of these keys if its reply is lost; a job can then run twice
+  # @schema {"maxItems": 256, "items": {"type": "string", "pattern": "^[^,*\\s]*$"}}
+  redeliverPrefixes: ["queue:", celery]
+  # Redeliver for all keys or for none, in place of the prefixes. null: keep the cluster's setting
   # @schema {"type": ["boolean", "null"]}
   redeliverPops: null
   # Maximum value size, at most `8MiB`
@@ -136,6 +139,9 @@ resp:
   # The same for the port 16379, which these clients use once there are several shards
   # @schema {"pattern": "^(|.+:.+)$"}
   clusterAdvertise: ""
+  # The master for Sentinel clients: `self` for the node that is asked, or `shared` for the leader; empty: the node's default
+  # @schema {"enum": ["", "self", "shared"]}
+  sentinelMaster: ""
 
 http:
   # Extra names allowed in the `Host` header. The Service, Ingress and HTTPRoute names are always allowed

@@ -14,6 +14,7 @@ import yaml
 from chart import CHART, ROOT, SOUND, containers_of, pods_of, render
 
 RULES, REDELIVER = "KVORUM_EVICTION_RULES", "KVORUM_REDELIVER_POPS"
+PREFIXES = "KVORUM_REDELIVER_PREFIXES"
 DEFAULTS = yaml.safe_load((CHART / "values.yaml").read_text())["store"]["evictionRules"]
 
 
@@ -59,6 +60,14 @@ def check_redelivery():
         assert found == ([f"command config set redeliver-pops {word}"] if word else [])
 
 
+def check_prefixes():
+    """Goal: the queues of Sidekiq and Celery seed shard 0, and can be replaced or left out."""
+    assert variable(release(), PREFIXES) == "queue:,celery"
+    assert variable(release(), PREFIXES, "kvorum-shard-1") == ""
+    assert variable(release(redeliverPrefixes=["mail"]), PREFIXES) == "mail"
+    assert variable(release(redeliverPrefixes=None), PREFIXES) == ""
+
+
 def check_running_nodes():
     """Goal: the values restart no node, and give an older image no name that it rejects."""
     for policy in ("lru", "lfu"):
@@ -72,7 +81,7 @@ def check_running_nodes():
 
 def composed(variables, service="kvorum-1"):
     """The environment of a service, when the shell has these variables."""
-    shell = {name: value for name, value in os.environ.items() if name not in (RULES, REDELIVER)}
+    shell = {name: value for name, value in os.environ.items() if name not in (RULES, REDELIVER, PREFIXES)}
     command = ["docker", "compose", "--profile", "*", "config", "--format", "json"]
     config = json.loads(subprocess.check_output(command, cwd=ROOT, env=shell | variables))
     return config["services"][service]["environment"]
@@ -83,12 +92,13 @@ def check_compose():
     plain = composed({})
     assert (plain[RULES].split(", "), plain[REDELIVER]) == (DEFAULTS, "")
     further = composed({REDELIVER: "yes"}, "shard1-1")
-    assert further[RULES] == further[REDELIVER] == ""
-    for variables in ({RULES: ""}, {RULES: "never database=0", REDELIVER: "yes"}):
+    assert plain[PREFIXES] == "queue:,celery"
+    assert further[RULES] == further[PREFIXES] == further[REDELIVER] == ""
+    for variables in ({RULES: "", PREFIXES: ""}, {RULES: "never database=0", REDELIVER: "yes"}):
         assert composed(variables) == plain | variables
 
 
-CHECKS = {"chart": [check_rules, check_redelivery, check_running_nodes], "compose": [check_compose]}
+CHECKS = {"chart": [check_rules, check_redelivery, check_prefixes, check_running_nodes], "compose": [check_compose]}
 
 if __name__ == "__main__":
     for check in CHECKS[sys.argv[1]]:

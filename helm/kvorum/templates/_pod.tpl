@@ -96,6 +96,8 @@ spec:
             */}}
             - name: KVORUM_EVICTION_RULES
               valueFrom: {configMapKeyRef: {name: {{ include "kvorum.shardName" $root }}, key: eviction-rules, optional: true}}
+            - name: KVORUM_REDELIVER_PREFIXES
+              valueFrom: {configMapKeyRef: {name: {{ include "kvorum.shardName" $root }}, key: redeliver-prefixes, optional: true}}
             - name: KVORUM_REDELIVER_POPS
               valueFrom: {configMapKeyRef: {name: {{ include "kvorum.shardName" $root }}, key: redeliver-pops, optional: true}}
             {{- include "kvorum.undoCommandVariable" $root | nindent 12 }}
@@ -103,6 +105,9 @@ spec:
             {{- include "kvorum.bucketVariables" $root | nindent 12 }}
             {{- if $hasUsers }}
             - {name: KVORUM_USERS_DIR, value: /secrets/users}
+            {{- end }}
+            {{- with $root.Values.resp.sentinelMaster }}
+            - {name: KVORUM_SENTINEL_MASTER, value: {{ quote . }}}
             {{- end }}
             {{- with $root.Values.resp.advertise }}
             - {name: KVORUM_RESP__ADVERTISE, value: {{ quote . }}}

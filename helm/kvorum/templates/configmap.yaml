@@ -11,6 +11,7 @@ data:
   {{- /* A further shard copies these from shard 0. */}}
   {{- if not .Shard }}
   eviction-rules: {{ .Values.store.evictionRules | default list | compact | join "," | toJson }}
+  redeliver-prefixes: {{ .Values.store.redeliverPrefixes | default list | compact | join "," | toJson }}
   redeliver-pops: {{ include "kvorum.redeliverPops" . | toJson }}
   {{- end }}
 {{- end }}
