@@ -1,7 +1,7 @@
 """go-redis, rueidis and Jedis with default settings work through the proxy during a kill and a rolling restart.
 
 `tests/containers/run libraries` runs it with the image in KVORUM_IMAGE. Go and Maven download the libraries. Without
-their registries, set GOPROXY to a mirror or GOWORK to a workspace, and JEDIS_CLASSPATH to Jedis and its dependencies.
+their registries, set GOPROXY to a mirror, and JEDIS_CLASSPATH to Jedis and its dependencies.
 
 Each program in libraries/ takes an address and the key of a list, and logs in with REDIS_PASSWORD. It pushes 0, 1, 2
 and so on until its input closes, and prints `ok NUMBER` or `error MESSAGE` for each push. It never repeats a push.

@@ -19,7 +19,6 @@ FAULTS = {"kill": "kill", "freeze": "freeze", "partition": "partition", "restart
 # In the order of the table.
 TRIALS = [
     ("kill", "kvorum"),
-    ("kill", "kvorum-redelivery"),
     ("kill", "valkey"),
     ("freeze", "kvorum"),
     ("freeze", "valkey"),
@@ -32,7 +31,6 @@ TRIALS = [
 
 TITLES = {
     "kvorum": "Kvorum",
-    "kvorum-redelivery": "Kvorum with redelivery",
     "valkey": "Valkey",
     "valkey-min-replicas": "Valkey with `min-replicas-to-write`",
 }
@@ -49,6 +47,7 @@ def run_trial(options, fault, system):
             "fault": fault,
             "rounds": 3 if fault == "restart" else options.rounds,
             "rate": options.rate,
+            "jobs": options.jobs,
             "directory": os.path.abspath(directory),
             "kvorum": str(options.kvorum),
         }
@@ -87,6 +86,7 @@ def parse_options():
     parser.add_argument("--faults", nargs="+", choices=FAULTS, default=list(FAULTS), help="default: all")
     parser.add_argument("--rounds", type=int, default=4, help="kills, freezes or partitions in a trial (default 4)")
     parser.add_argument("--rate", type=int, default=20, help="jobs a second of each producer, at most (default 20)")
+    parser.add_argument("--jobs", type=int, default=3000, help="jobs of each producer in a trial (default 3000)")
     parser.add_argument("--parallel", type=int, default=3, help="trials that run at once (default 3)")
     parser.add_argument("--samples", type=int, default=5, help="faults for each timing (default 5)")
     parser.add_argument("--keep", type=pathlib.Path, help="a directory for the logs and records of the trials")

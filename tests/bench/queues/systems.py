@@ -51,9 +51,6 @@ class Process(Server):
 class System(Members):
     """Servers on three hosts. `stores` hold the data, and clients ask `sentinels` for the address of one."""
 
-    def configure(self, primary):
-        """Changes the settings that need a running system."""
-
     def place_primary(self, with_clients):
         """Makes the clients' store the primary, or another one, if clients can use any store."""
 
@@ -62,7 +59,7 @@ class System(Members):
 
 
 class KvorumCluster(System):
-    """Three nodes with the default settings. Each is a store and a sentinel."""
+    """Three nodes with the redelivery of the bundles. Each is a store and a sentinel."""
 
     def __init__(self, directory, hosts):
         secret = directory / "secret"
@@ -78,6 +75,7 @@ class KvorumCluster(System):
                 "cluster.seeds": ",".join(f"{seed.address}:{PEER_PORT}" for seed in hosts),
                 "cluster.secret_file": secret,
                 "auth.allow_anonymous": "true",
+                "store.redeliver_prefixes": "queue:,celery",
             }
             return Process(own, host, PORT, [build_kvorum(), "serve", *(f"--set={k}={v}" for k, v in settings.items())])
 
@@ -103,13 +101,6 @@ class KvorumCluster(System):
         node = choose(self.stores, key=lambda node: node.info("clients")["connected_clients"])
         if node is not until("a leader", self.healthy_primary):
             self.administer("transfer", str(node.info("raft")["raft_node"]))
-
-
-class KvorumWithRedelivery(KvorumCluster):
-    """The same, but the element of a blocking pop returns to its list if the reply may be lost."""
-
-    def configure(self, primary):
-        primary.client.config_set("redeliver-pops", "yes")
 
 
 class ValkeyWithSentinel(System):
@@ -161,7 +152,6 @@ class ValkeyWithSentinel(System):
 
 SYSTEMS = {
     "kvorum": KvorumCluster,
-    "kvorum-redelivery": KvorumWithRedelivery,
     "valkey": ValkeyWithSentinel,
     "valkey-min-replicas": functools.partial(ValkeyWithSentinel, more=GUARD),
 }

@@ -23,6 +23,8 @@ RESUME_S = 45
 BACKLOG_S = 0.3
 # Longer than Kvorum waits before it delivers an element again.
 DRAIN_S = 8
+# The time for the jobs that remain after the last fault.
+FILL_S = 600
 
 
 class Trial:
@@ -94,17 +96,21 @@ class Trial:
         while (before := remaining()) and self.wait(DRAIN_S, lambda: remaining() < before):
             pass
 
-    def run(self, fault, rounds):
+    def run(self, fault, rounds, jobs):
         working = self.resume(self.workloads)
         if working != self.workloads:
             causes = [f"{workload.name}: {cause}" for workload in self.workloads for cause in workload.causes()]
             sys.exit("\n".join(["an application ran no job before the first fault; --keep saves the logs", *causes]))
         for workload in self.workloads:
-            workload.begin_counting()
+            workload.begin_counting(jobs)
         for number in range(rounds):
             getattr(self, fault)(number)
             self.primary()
             working = self.resume(working)
+        if any(workload.has_all_jobs() for workload in self.workloads):
+            sys.exit("a producer added its last job before the faults were over: raise --jobs")
+        if not self.wait(FILL_S, lambda: all(workload.has_all_jobs() for workload in self.workloads)):
+            sys.exit(f"a producer did not add its remaining jobs in {FILL_S} s")
         pauses = [workload.longest_pause() for workload in self.workloads]
         self.drain()
         store = self.primary().client
@@ -114,13 +120,13 @@ class Trial:
         }
 
 
-def main(system, fault, rounds, rate, directory, kvorum):
+def main(system, fault, rounds, rate, jobs, directory, kvorum):
     enter_private_network()
     programs["kvorum"], directory = kvorum, pathlib.Path(directory)
     with three_hosts() as hosts, SYSTEMS[system](directory, hosts) as servers, contextlib.ExitStack() as stack:
-        servers.configure(until("a healthy system", servers.healthy_primary))
+        until("a healthy system", servers.healthy_primary)
         workloads = [stack.enter_context(Workload(name, directory, servers.sentinels, rate)) for name in APPLICATIONS]
-        print(json.dumps(Trial(servers, hosts, workloads).run(fault, rounds)))
+        print(json.dumps(Trial(servers, hosts, workloads).run(fault, rounds, jobs)))
 
 
 if __name__ == "__main__":

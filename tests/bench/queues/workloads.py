@@ -110,8 +110,9 @@ class Workload:
         self.producer.kill()
         self.worker.kill()
 
-    def begin_counting(self):
-        """Leaves out all that has happened so far."""
+    def begin_counting(self, jobs=None):
+        """Leaves out all that has happened so far, and all after this many jobs."""
+        self.jobs = jobs
         self.began, self.exits = time.monotonic(), []
 
     def supervise(self):
@@ -135,8 +136,14 @@ class Workload:
             raise SystemExit(f"the producer of {self.name} has exited: {self.producer.last_error()}")
         return bool(self.numbers("added", moment) & self.numbers("ran", 0))
 
+    def counted_jobs(self):
+        return {record.number for record in self.records("added", self.began)[: self.jobs]}
+
+    def has_all_jobs(self):
+        return len(self.counted_jobs()) == self.jobs
+
     def jobs_not_run(self):
-        return self.numbers("added", self.began) - self.numbers("ran", 0)
+        return self.counted_jobs() - self.numbers("ran", 0)
 
     def longest_pause(self):
         times = sorted([self.began, *(record.time for record in self.records("ran", self.began)), time.monotonic()])
@@ -148,7 +155,7 @@ class Workload:
         not_run = self.jobs_not_run()
         runs = collections.Counter(record.number for record in self.records("ran", 0))
         return {
-            "jobs": len(self.records("added", self.began)),
+            "jobs": len(self.counted_jobs()),
             "errors": len(self.records("failed", self.began)),
             "worker exits": len(self.exits),
             "lost": len(not_run - stored),
