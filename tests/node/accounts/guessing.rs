@@ -37,6 +37,18 @@ fn wrong_passwords_are_slowed_down() {
 /// Goal: neither the answer nor its duration tells whether a name exists.
 #[test]
 fn an_unknown_name_looks_like_a_wrong_password() {
+    // The fastest of each: other work on this machine only adds. Without the hash, one takes a hundredth of the other.
+    // A node allows only a few attempts, and one busy moment can slow all of them.
+    let samples = [(); 4].map(|()| fastest_rejections());
+    let [known, unknown] = [0, 1].map(|at| samples.iter().map(|pair| pair[at]).min().expect("samples"));
+    assert!(
+        unknown * 2 > known && known * 2 > unknown,
+        "{known:?} for a known name, {unknown:?} for another"
+    );
+}
+
+/// The shortest time in which a new node rejects a known name, and an unknown one. Both get the same response.
+fn fastest_rejections() -> [Duration; 2] {
     let directory = tempfile::tempdir().expect("a directory");
     let node = Node::start(directory.path());
     first_admin(&node, "ada");
@@ -51,10 +63,5 @@ fn an_unknown_name_looks_like_a_wrong_password() {
         }
     }
     assert!(answers.iter().all(|answer| *answer == answers[0]), "{answers:?}");
-    // The fastest of each: other work on this machine only adds. Without the hash, one takes a hundredth of the other.
-    let [known, unknown] = durations.map(|all| all.into_iter().min().unwrap_or(Duration::ZERO));
-    assert!(
-        unknown * 2 > known && known * 2 > unknown,
-        "{known:?} for a known name, {unknown:?} for another"
-    );
+    durations.map(|all| all.into_iter().min().unwrap_or(Duration::ZERO))
 }
