@@ -27,6 +27,7 @@ jobs:
           - instructions
           - upgrade calm faults simulate linearize fuzz
           - contract browser
+          - libraries
           - planted
     uses: $/.github/workflows/steps.yaml
     with:
