@@ -118,3 +118,10 @@ fn a_subscription_to_the_switch_needs_no_login_and_shows_no_messages() {
     };
     assert_eq!((0..40).position(is_rejected), Some(30));
 }
+
+#[test]
+fn info_and_scripts_report_the_same_version() {
+    let (_node, mut link, _directory) = node(&[]);
+    assert_eq!(link.eval("return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM}", "0"), "[7.4.0 459776]");
+    assert!(link.call("INFO server").contains("redis_version:7.4.0"));
+}

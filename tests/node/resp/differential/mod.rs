@@ -139,3 +139,8 @@ fn newer_commands_behave_as_in_valkey_9() {
 fn field_ttls_behave_as_in_redis_8() {
     compare_suite(&FIELDS);
 }
+
+#[test]
+fn released_entries_behave_as_in_redis_8() {
+    compare_suite(&suites::RELEASES);
+}

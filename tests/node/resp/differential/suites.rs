@@ -15,7 +15,7 @@ pub(super) struct Suite {
     pub(super) templates: &'static [&'static str],
 }
 
-pub(super) const SUITES: [&Suite; 4] = [&GEO, &FIELDS, &REDIS_8, &VALKEY_9];
+pub(super) const SUITES: [&Suite; 5] = [&RELEASES, &GEO, &FIELDS, &REDIS_8, &VALKEY_9];
 
 /// The members of `p1` are close to each other, and those of `p2` cover the earth. Positions are random, because the
 /// order of members at the same distance is unspecified.
@@ -104,11 +104,7 @@ pub(super) const REDIS_8: Suite = Suite {
         "XDELEX $x IDS $n $id|$id|$references|IDS 1 $id",
         "XACKDEL $x $g $references IDS 3 $id $id $id",
         "XACKDEL $x $g IDS $n $id|$id|$references",
-        // Not `$c`: the consumer with the empty name would own the entries that XNACK has released.
-        "XREADGROUP GROUP $g c2 ?NOACK STREAMS $x >;XACKDEL $x $g ACKED IDS 3 1 2 $id;XINFO STREAM x1 FULL",
-        "XNACK $x $g SILENT IDS 2 $id 1;XNACK $x $g FAIL IDS 2 2 $id ?FORCE;XINFO STREAM x1 FULL",
-        "XNACK $x $g FATAL RETRYCOUNT $i IDS $n $id|$id|FORCE|IDS|RETRYCOUNT",
-        "XNACK x1 g1 FATAL IDS 1 3;XPENDING x1 g1;XPENDING x1 g1 IDLE 9000000 - + 9;XAUTOCLAIM x1 g1 c1 9000000 0 JUSTID",
+        "XREADGROUP GROUP $g $c ?NOACK STREAMS $x >;XACKDEL $x $g ACKED IDS 3 1 2 $id;XINFO STREAM x1 FULL",
         // Idle times differ, so `streams` checks the entries that are claimed.
         "XREADGROUP GROUP $g c1 CLAIM 99999999999999 ?NOACK COUNT $i STREAMS $x >",
         "XREADGROUP GROUP $g c1 CLAIM $n STREAMS $x 0",
@@ -136,5 +132,15 @@ pub(super) const VALKEY_9: Suite = Suite {
         "ZSCAN $z $cursor NOSCORES|MATCH $mp|COUNT $i|COUNT 1000|NOVALUES",
         "HSCAN $h $cursor|NOVALUES|NOSCORES|MATCH $mp",
         "SSCAN $s $cursor|NOVALUES|NOSCORES",
+    ],
+};
+
+/// XNACK has its own list, because a consumer with the empty name would own the released entries.
+pub(super) const RELEASES: Suite = Suite {
+    peer: ("Redis", "8.8"),
+    templates: &[
+        "XNACK $x $g SILENT IDS 2 $id 1;XNACK $x $g FAIL IDS 2 2 $id ?FORCE;XINFO STREAM x1 FULL",
+        "XNACK $x $g FATAL RETRYCOUNT $i IDS $n $id|$id|FORCE|IDS|RETRYCOUNT",
+        "XNACK x1 g1 FATAL IDS 1 3;XPENDING x1 g1;XPENDING x1 g1 IDLE 9000000 - + 9;XAUTOCLAIM x1 g1 c1 9000000 0 JUSTID",
     ],
 };
