@@ -1,4 +1,4 @@
-# Cases for the alerts about scheduled backups.
+# Cases for the alerts about scheduled backups and restores.
 
 rule_files: [../../helm/kvorum/files/rules.yaml]
 evaluation_interval: 5m
@@ -9,6 +9,7 @@ tests:
     input_series:
       - {series: 'kvorum_backup_interval_seconds{kvorum_cluster="a",node="1"}', values: 3600x40}
       - {series: 'kvorum_backup_last_success_timestamp_seconds{kvorum_cluster="a",node="1"}', values: _ 300x5}
+      - {series: 'kvorum_uptime_seconds{kvorum_cluster="a",node="1"}', values: 1x100}
     alert_rule_test:
       - {alertname: KvorumBackupTooOld, eval_time: 2h}
       - alertname: KvorumBackupTooOld
@@ -26,6 +27,8 @@ tests:
       - {series: 'kvorum_backup_interval_seconds{kvorum_cluster="a",shard="0",node="1"}', values: 3600x9}
       - {series: 'kvorum_backup_interval_seconds{kvorum_cluster="b",node="1"}', values: 3600x9}
       - {series: 'kvorum_backup_last_success_timestamp_seconds{kvorum_cluster="b",node="2"}', values: 1x9}
+      - {series: 'kvorum_uptime_seconds{kvorum_cluster="a",node="1"}', values: 1x100}
+      - {series: 'kvorum_uptime_seconds{kvorum_cluster="b",node="1"}', values: 1x100}
     alert_rule_test:
       - {alertname: KvorumBackupTooOld, eval_time: 10m}
       - alertname: KvorumBackupTooOld
@@ -44,6 +47,8 @@ tests:
       - {series: 'kvorum_backup_last_success_timestamp_seconds{kvorum_cluster="a",node="1"}', values: 1x600}
       - {series: 'kvorum_backup_interval_seconds{kvorum_cluster="b",node="1"}', values: 1x600}
       - {series: 'kvorum_backup_last_success_timestamp_seconds{kvorum_cluster="b",node="1"}', values: _ 240+300x600}
+      - {series: 'kvorum_uptime_seconds{kvorum_cluster="a",node="1"}', values: 1x600}
+      - {series: 'kvorum_uptime_seconds{kvorum_cluster="b",node="1"}', values: 1x600}
     alert_rule_test:
       - {alertname: KvorumBackupTooOld, eval_time: 49h}
 
@@ -63,3 +68,25 @@ tests:
               description: The prefix in backup.url belongs to another cluster.
               runbook: src/docs/runbooks.md#kvorumbackuprejected
       - {alertname: KvorumBackupRejected, eval_time: 15m}
+
+  - name: 'KvorumMetricsMissing ends when a restored cluster runs, and no other cluster ends it'
+    interval: 5m
+    input_series:
+      - {series: 'kvorum_raft_voters{kvorum_cluster="lost"}', values: 1x14 stale}
+      - {series: 'kvorum_uptime_seconds{kvorum_cluster="lost"}', values: 1x14 stale}
+      - {series: 'kvorum_node_info{kvorum_cluster="lost",name="kvorum-1:7000"}', values: 1x14 stale}
+      - {series: 'kvorum_node_info{kvorum_cluster="older",name="kvorum-1:7000"}', values: 1x30}
+      - {series: 'kvorum_node_info{kvorum_cluster="drill",name="drill-1:7000"}', values: _x15 1x15}
+      - {series: 'kvorum_node_info{kvorum_cluster="elsewhere",namespace="b",name="kvorum-1:7000"}', values: _x15 1x15}
+      - {series: 'kvorum_node_info{kvorum_cluster="restored",name="kvorum-1:7000"}', values: _x19 1x11}
+    alert_rule_test:
+      - alertname: KvorumMetricsMissing
+        eval_time: 90m
+        exp_alerts:
+          - exp_labels: {severity: warning, kvorum_cluster: lost}
+            exp_annotations:
+              summary: Nodes of cluster lost are not being scraped
+              description: Prometheus scrapes fewer nodes than the cluster has voters.
+              runbook: src/docs/runbooks.md#kvorummetricsmissing
+      - {alertname: KvorumMetricsMissing, eval_time: 100m}
+      - {alertname: KvorumMetricsMissing, eval_time: 125m}

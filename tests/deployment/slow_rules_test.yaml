@@ -8,6 +8,7 @@ tests:
     interval: 1h
     input_series:
       - {series: 'kvorum_backup_last_success_timestamp_seconds{kvorum_cluster="a",node="1"}', values: 0 3600x20 0x100}
+      - {series: 'kvorum_uptime_seconds{kvorum_cluster="a",node="1"}', values: 1x100}
     alert_rule_test:
       - alertname: KvorumBackupTooOld
         eval_time: 60h
@@ -22,6 +23,7 @@ tests:
     interval: 1h
     input_series:
       - {series: 'kvorum_backup_last_success_timestamp_seconds{kvorum_cluster="a",node="1"}', values: 0 3600x23 90000x23 176400x60}
+      - {series: 'kvorum_uptime_seconds{kvorum_cluster="a",node="1"}', values: 1x100}
     alert_rule_test:
       - alertname: KvorumBackupTooOld
         eval_time: 60h
@@ -30,6 +32,7 @@ tests:
     interval: 1h
     input_series:
       - {series: 'kvorum_backup_last_success_timestamp_seconds{kvorum_cluster="a",node="1"}', values: 0x100}
+      - {series: 'kvorum_uptime_seconds{kvorum_cluster="a",node="1"}', values: 1x100}
     alert_rule_test:
       - alertname: KvorumBackupTooOld
         eval_time: 60h
@@ -40,6 +43,29 @@ tests:
       - {series: 'kvorum_backup_last_success_timestamp_seconds{kvorum_cluster="a",node="1"}', values: 3600x5}
       - {series: 'kvorum_backup_last_success_timestamp_seconds{kvorum_cluster="a",shard="0",node="1"}', values: _x50 176400x20}
       - {series: 'kvorum_backup_last_success_timestamp_seconds{kvorum_cluster="b",shard="1",node="1"}', values: _x6 21600x70}
+      - {series: 'kvorum_uptime_seconds{kvorum_cluster="a",node="1"}', values: 1x100}
+      - {series: 'kvorum_uptime_seconds{kvorum_cluster="b",node="1"}', values: 1x100}
     alert_rule_test:
       - alertname: KvorumBackupTooOld
         eval_time: 60h
+
+  - name: 'KvorumBackupTooOld is silent for a lost cluster, and fires when its successor stops saving'
+    interval: 1h
+    input_series:
+      - {series: 'kvorum_uptime_seconds{kvorum_cluster="lost",node="1"}', values: 1 1}
+      - {series: 'kvorum_backup_interval_seconds{kvorum_cluster="lost",node="1"}', values: 3600 3600}
+      - {series: 'kvorum_backup_last_success_timestamp_seconds{kvorum_cluster="lost",node="1"}', values: 1 3600}
+      - {series: 'kvorum_uptime_seconds{kvorum_cluster="new",node="1"}', values: _ _ 1x170}
+      - {series: 'kvorum_backup_interval_seconds{kvorum_cluster="new",node="1"}', values: _ _ 3600x170}
+      - {series: 'kvorum_backup_last_success_timestamp_seconds{kvorum_cluster="new",node="1"}', values: _ _ 7200+3600x158}
+    alert_rule_test:
+      - {alertname: KvorumBackupTooOld, eval_time: 52h}
+      - {alertname: KvorumBackupTooOld, eval_time: 160h}
+      - alertname: KvorumBackupTooOld
+        eval_time: 165h
+        exp_alerts:
+          - exp_labels: {severity: warning, kvorum_cluster: new}
+            exp_annotations:
+              summary: The last backup of cluster new is old
+              description: It was taken 5h 0m 0s ago.
+              runbook: src/docs/runbooks.md#kvorumbackuptooold

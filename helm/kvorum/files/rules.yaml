@@ -107,7 +107,8 @@ groups:
           runbook: src/docs/runbooks.md#kvorumnofailuretolerated
 
       # The second half finds a cluster of which no node delivers metrics any more, for an hour. A shard without
-      # hash slots was stopped on purpose.
+      # hash slots was stopped on purpose. A restore or a recovery changes the id, so a cluster counts as replaced once a
+      # new one has the name of one of its members.
       - alert: KvorumMetricsMissing
         expr: >-
           max by (namespace, kvorum_cluster, shard) (kvorum_raft_voters)
@@ -115,6 +116,9 @@ groups:
           or max by (namespace, kvorum_cluster) (last_over_time(kvorum_raft_voters[1h]))
           unless on (kvorum_cluster) kvorum_uptime_seconds
           unless on (kvorum_cluster) max by (kvorum_cluster) (last_over_time(kvorum_shard_slots[1h])) == 0
+          unless on (kvorum_cluster) (
+            last_over_time(kvorum_node_info{name!=""}[1h]) and on (namespace, job, name) (
+              kvorum_node_info{kvorum_cluster!=""} unless on (kvorum_cluster) kvorum_node_info offset 1h))
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -339,7 +343,8 @@ groups:
 
       # A node forgets its last backup when it restarts, so the last week counts. A backup covers all shards, so only those
       # taken through shard 0 count. A schedule may miss two intervals, but at least five minutes, since scrapes lag. The
-      # value 0 stands for a schedule without any backup. A cluster with neither is left alone.
+      # value 0 stands for a schedule without any backup. A cluster with neither is left alone. So is one that no longer
+      # runs, because its restored successor has another id.
       - alert: KvorumBackupTooOld
         expr: >-
           time() - max by (namespace, kvorum_cluster) (
@@ -348,6 +353,7 @@ groups:
             clamp_min(2 * max by (namespace, kvorum_cluster) (kvorum_backup_interval_seconds), 300)
             or 2 * 86400 * group by (namespace, kvorum_cluster) (
               max_over_time(kvorum_backup_last_success_timestamp_seconds[7d])))
+          and on (namespace, kvorum_cluster) kvorum_uptime_seconds
           or (
             0 * max by (namespace, kvorum_cluster) (kvorum_backup_interval_seconds)
             unless on (namespace, kvorum_cluster) max_over_time(kvorum_backup_last_success_timestamp_seconds[7d]) > 0)
