@@ -139,8 +139,9 @@ impl BudgetShare {
         BudgetShare { room: part.expect("it is not more than there is"), large: None }
     }
 
-    /// Records that the transaction has completed, and updates the pace.
-    pub(crate) fn completed(&self) {
+    /// Frees the share of a completed transaction, and updates the pace. Call it before the reply: the store has the bytes
+    /// by now, so the client's next write would count them twice.
+    pub(crate) fn completed(self) {
         let Some(BacklogEntry { backlog, ahead, since, .. }) = &self.large else { return };
         let took = u64::try_from(since.elapsed().as_micros()).unwrap_or(u64::MAX);
         let pace = took.saturating_mul(MIB) / ahead;
