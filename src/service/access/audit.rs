@@ -88,7 +88,7 @@ impl AuditTrail {
         has_cleared: fn(&T) -> bool,
     ) -> Result<T, Error> {
         let caller = Requester { principal: *context.principal, ..context.requester.clone() };
-        let reply = self.audited(&caller, "clear", "", write).await?;
+        let reply = self.audited(&caller, "clear", &self.access.token_of(context.principal), write).await?;
         if !has_cleared(&reply) {
             self.note(&caller, "clear-failed", "(aborted)");
         }
@@ -97,7 +97,8 @@ impl AuditTrail {
 
     /// Notes a clear that a script has made. Only its result shows it.
     pub(crate) fn note_clear(&self, context: &Context<'_>) {
-        self.note_of(&self.author(context.principal), "clear", "", &context.requester.origin);
+        let token = self.access.token_of(context.principal);
+        self.note_of(&self.author(context.principal), "clear", &token, &context.requester.origin);
     }
 
     /// As [`AuditTrail::note_of`], but equal entries are written once in ten minutes: a connection pool must not flood the trail.

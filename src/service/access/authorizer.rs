@@ -131,6 +131,15 @@ impl Authorizer {
         })
     }
 
+    /// The number and the label of a principal's token. Empty for any other login.
+    pub(super) fn token_of(&self, principal: &Principal) -> String {
+        let Principal::Credential(id) = *principal else { return String::new() };
+        self.node.known_accounts(|accounts, _| {
+            let token = accounts.credential(id).filter(|held| !held.kind.is_session());
+            token.map(|token| format!("token {id} ({})", token.label)).unwrap_or_default()
+        })
+    }
+
     /// Whether this node knows a user of this name.
     pub(crate) fn has_user(&self, name: &str) -> bool {
         let name = UserName::new(name);

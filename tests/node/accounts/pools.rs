@@ -140,6 +140,10 @@ fn clearing_all_keys_is_audited() {
     let mut expected = vec!["clear|ada||127.0.0.1"; 6];
     expected.push("clear-failed|ada|(aborted)|127.0.0.1");
     assert_eq!(trail(&node, &admin, "clear"), expected);
+    let (token, id) = admin.token(&node, &json!({ "label": "deploy" }));
+    link.ask(&["AUTH", token.secret()]);
+    link.pipeline(&["FLUSHALL"]);
+    assert_eq!(trail(&node, &admin, "clear").pop(), Some(format!("clear|ada|token {id} (deploy)|127.0.0.1")));
 }
 
 /// Goal: a user's live pages are limited over all sessions, others still get theirs, and proxies buffer none.
