@@ -6,6 +6,8 @@ use std::time::Duration;
 use crate::auth::{Hidden, Password};
 use crate::config::{Config, Extras};
 use crate::disk::Real;
+use crate::model::UserName;
+use crate::raft::snapshot::AdminPassword;
 use crate::service::Kv;
 use crate::text;
 
@@ -43,6 +45,21 @@ impl FirstAdmin {
         bytes
             .and_then(|bytes| checked(text::password(&bytes)?))
             .map_err(|reason| format!("{}: {reason}", file.display()))
+    }
+
+    /// The password for the admin of a restored cluster, whose old one was probably lost with the volumes. Blocks.
+    pub(super) fn restored(&self) -> Option<AdminPassword> {
+        let password = self.password().inspect_err(|error| {
+            tracing::warn!(
+                error,
+                "cannot read {}: a restored admin keeps the password of the backup",
+                self.source()
+            );
+        });
+        Some(AdminPassword {
+            name: UserName::new(&self.name).ok()?,
+            hash: Password::unchecked(password.ok()?).hash(),
+        })
     }
 
     /// Tries until the cluster has a user.

@@ -1,15 +1,17 @@
 //! Opens the node. A start of `redis-server` may begin with the data of Redis.
 
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
 use super::error::Error;
+use super::first_admin::FirstAdmin;
 use super::redis::{Process, TemporaryDir};
 use super::setup::Setup;
+use crate::bucket::Location;
 use crate::clock::SystemClock;
 use crate::commands::offline::Offline;
 use crate::config::{RedisServer, place_sizing};
@@ -41,6 +43,12 @@ struct Converted {
 
 /// Call this on the runtime of raft.
 pub(super) async fn open(mut setup: Setup) -> Result<Opened, Error> {
+    if setup.config.restore_from.is_some()
+        && let Some(admin) = FirstAdmin::configured(&setup.config, &setup.extras)
+        && is_first_start(&setup)
+    {
+        setup.extras.raft.restored_admin = blocking(&setup, move |_| Ok(admin.restored())).await?;
+    }
     let Some(server) = setup.redis.clone() else {
         let is_new = is_first_start(&setup);
         let node = open_node(&setup, None).await?;
@@ -134,10 +142,18 @@ fn seed(setup: &Setup) -> Seed {
     Seed::new(Arc::new(Real), &setup.config.data_dir)
 }
 
+/// Whether the node would restore from the place of its own backups. That setting is permanent and guards against a lost
+/// volume, so the files of Redis take precedence.
+fn is_automatic_restore(setup: &Setup, from: &Path) -> bool {
+    let Ok(Some(source)) = Location::of_path(from) else { return false };
+    setup.extras.backup.as_ref().is_some_and(|schedule| schedule.location == source)
+}
+
 fn convert_old_files(setup: &Setup, folder: &Folder) -> Result<Option<Converted>, OpenError> {
     let files = folder.existing();
     let [file, others @ ..] = files.as_slice() else { return Ok(None) };
     if let Some(Restore { file: from, .. }) = &setup.config.restore_from
+        && !is_automatic_restore(setup, from)
         && find_backup(&Real, from, None)?.is_some()
     {
         return Ok(None);

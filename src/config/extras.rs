@@ -67,6 +67,7 @@ impl Extras {
             raft: raft::Extras {
                 policy: raw.store.policy,
                 sizing: Default::default(),
+                restored_admin: None,
                 registry: raw.store.registry.clone(),
                 undo_window: raft::UndoWindow {
                     span: Duration::from_secs(raw.snapshot.undo_window_s),

@@ -9,6 +9,7 @@ use futures_util::future::BoxFuture;
 use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::task::{block_in_place, yield_now};
 
+use super::snapshot::AdminPassword;
 use super::{Config, PeerConfig, SnapshotConfig};
 use crate::clock::Clock;
 use crate::disk::Disk;
@@ -98,6 +99,8 @@ pub(crate) struct Extras {
     pub(crate) undo_window: UndoWindow,
     /// It overrides the sizes in the options.
     pub(crate) sizing: Sizing,
+    /// For a new cluster that begins with a backup.
+    pub(crate) restored_admin: Option<AdminPassword>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]

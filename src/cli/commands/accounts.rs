@@ -17,6 +17,7 @@ use crate::cli::terminal::password::{self, Entered};
 use crate::client::encoded;
 use crate::disk::{self, Disk, Real};
 use crate::model::Timestamp;
+use crate::text::shell_quoted;
 
 /// Runs a `user` command.
 pub(crate) fn user(command: &User) -> Result<Exit, Failure> {
@@ -258,7 +259,15 @@ fn within_session<T>(
         answer = log_in(verbatim)?;
     }
     let cookie = answer.cookie.clone();
-    answer.success()?;
+    let is_wrong = answer.status == 401;
+    answer.success().map_err(|mut failure| {
+        if is_wrong {
+            let name = shell_quoted(name);
+            failure.message +=
+                &format!("; to reset it, run `kvorum user passwd {name} --data-dir DIR` on a node");
+        }
+        failure
+    })?;
     let done = work(server, cookie.as_deref());
     // If this fails, the session ends when its time is over.
     let _ = request(server, "POST", "/v1/auth/logout", None, cookie.as_deref());

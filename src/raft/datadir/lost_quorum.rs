@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 use super::identity::{ADMIN_SOCKET, Directory, RECOVERY};
 use super::replay::Replay;
-use super::restore::{Created, Restored, create};
+use super::restore::{Created, Restored, Source, create};
 use crate::clock::Clock;
 use crate::disk::Disk;
 use crate::raft::member::hex;
@@ -69,7 +69,8 @@ pub(crate) fn recover_shard(
     };
     directory.set_aside(&aside, &KEPT_IN_PLACE)?;
     let what = Restore { file, lifetimes: Lifetimes::Deadline };
-    let restored = create(&directory, (wal, clock), (&what, None), &BTreeMap::new(), progress)?;
+    let source = Source { what: &what, shard: None, admin: None };
+    let restored = create(&directory, (wal, clock), source, &BTreeMap::new(), progress)?;
     let recovery = directory.root().join(RECOVERY);
     directory.disk().remove_dir_all(&recovery).map_err(|error| OpenError::io(recovery, error))?;
     Ok(restored)

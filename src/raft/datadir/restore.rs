@@ -29,7 +29,7 @@ use crate::disk::Disk;
 use crate::model::{Level, ShardId};
 use crate::raft::log::GroupLog;
 use crate::raft::member::{Member, random_id};
-use crate::raft::snapshot::{self, Change, Deadlines, Folder, Rewrite};
+use crate::raft::snapshot::{self, AdminPassword, Change, Deadlines, Folder, Rewrite};
 use crate::raft::types::encode_membership;
 use crate::raft::{Lifetimes, OpenError, Restore};
 use crate::wal::{self, Durability, Identity, LogId, Vote, Wal};
@@ -87,7 +87,8 @@ pub(crate) fn restore_shard(
     let directory = Directory::new(disk, data_dir);
     let _lock = directory.lock()?;
     expect_empty(&directory)?;
-    create(&directory, (wal, clock), what, &BTreeMap::new(), progress)
+    let (what, shard) = what;
+    create(&directory, (wal, clock), Source { what, shard, admin: None }, &BTreeMap::new(), progress)
 }
 
 /// The backup from which a new cluster begins, and the means to write it.
@@ -96,6 +97,7 @@ pub(crate) struct Beginning {
     pub(crate) what: Restore,
     /// The only shard to restore, if any.
     pub(crate) shard: Option<ShardId>,
+    pub(crate) admin: Option<AdminPassword>,
     pub(crate) wal: wal::Config,
     pub(crate) clock: Arc<dyn Clock>,
 }
@@ -123,8 +125,13 @@ impl Beginning {
         founders: &BTreeMap<u64, Member>,
     ) -> Result<(), OpenError> {
         let (wal, clock, what) = (self.wal, self.clock.as_ref(), &self.what);
-        let (Restored { cluster, index, keys, .. }, detached) =
-            create(directory, (wal, clock), (what, self.shard), founders, &mut |_, _| {})?;
+        let (Restored { cluster, index, keys, .. }, detached) = create(
+            directory,
+            (wal, clock),
+            Source { what, shard: self.shard, admin: self.admin.clone() },
+            founders,
+            &mut |_, _| {},
+        )?;
         let file = what.file.display();
         let cluster = format!("{cluster:032x}");
         tracing::info!(%file, cluster, index, keys, "this node has restored a backup");
@@ -147,6 +154,18 @@ pub(crate) fn find_backup(
         (Some(file), Some(shard)) if !snapshot::has_shard(disk, file, shard)? => Ok(None),
         _ => Ok(file),
     }
+}
+
+/// The id of the cluster in a data directory. `None` if there is none, or if its newest snapshot shows a restore, a recovery
+/// or a further shard. The node may be running.
+pub(crate) fn original_cluster(disk: &Arc<dyn Disk>, data_dir: &Path) -> Option<u128> {
+    let directory = Directory::new(Arc::clone(disk), data_dir);
+    let cluster = directory.known().ok()??.cluster;
+    let snapshots = Folder::for_reading(Arc::clone(disk), &directory.snapshots()).list().ok()?;
+    let Some(newest) = snapshots.first() else { return Some(cluster) };
+    let revision = snapshot::verify(&**disk, &newest.path).ok()?.globals.revision;
+    let is_first = snapshot::has_shard(&**disk, &newest.path, ShardId::FIRST).ok()?;
+    (revision < REVISION_STEP && is_first).then_some(cluster)
 }
 
 impl Directory {
@@ -184,12 +203,20 @@ fn is_blank(directory: &Directory) -> Result<bool, OpenError> {
     Ok(directory.names(&directory.snapshots())?.is_empty() && directory.log_is_blank()?)
 }
 
+/// The content of a new cluster.
+pub(super) struct Source<'a> {
+    pub(super) what: &'a Restore,
+    /// The only shard to restore, if any.
+    pub(super) shard: Option<ShardId>,
+    pub(super) admin: Option<AdminPassword>,
+}
+
 /// As [`restore`], but in a locked directory that is not checked. Without founders the node is the only
 /// voter.
 pub(super) fn create(
     directory: &Directory,
     (wal, clock): (wal::Config, &dyn Clock),
-    (what, shard): (&Restore, Option<ShardId>),
+    Source { what, shard, admin }: Source<'_>,
     founders: &BTreeMap<u64, Member>,
     progress: &mut dyn FnMut(u64, u64),
 ) -> Result<Created, OpenError> {
@@ -199,8 +226,9 @@ pub(super) fn create(
     };
     let change = Change { hash_seed: random_id(), revisions: REVISION_STEP, deadlines };
     let disk = directory.disk();
-    let mut rewrite =
-        Rewrite::survey_shard(&**disk, &what.file, shard, change, &mut |done, of| progress(done, 2 * of))?;
+    let mut rewrite = Rewrite::survey_shard(&**disk, &what.file, shard, change, admin, &mut |done, of| {
+        progress(done, 2 * of)
+    })?;
     directory.begin_restore()?;
     let identity = directory.first_identity()?;
     rewrite.keep_rules(identity.cluster);

@@ -48,6 +48,7 @@ impl Node {
             registry: Vec::new(),
             undo_window: UndoWindow::default(),
             sizing: options.fixed_sizing(),
+            restored_admin: None,
         };
         Node::open_with(options, transport, extras).await
     }
@@ -83,7 +84,7 @@ async fn enter(
 ) -> Result<Node, OpenError> {
     let identity = match claimed.known {
         Some(identity) => identity,
-        None => form(options, &claimed, &peers).await?,
+        None => form(options, &claimed, &peers, &extras).await?,
     };
     let recovered = blocking(options, move |options| recover_node(options, claimed, identity)).await?;
     peers.bootstrap.entered(identity.cluster);
@@ -103,13 +104,14 @@ async fn form(
     options: &Arc<Options>,
     claimed: &Claimed,
     peers: &PeerSetup,
+    extras: &Extras,
 ) -> Result<wal::Identity, OpenError> {
     let formation = Formation {
         bootstrap: Arc::clone(&peers.bootstrap),
         secret: Arc::clone(&peers.secret),
         boot: peers.boot,
         transport: peers.transport.clone(),
-        beginning: beginning(options),
+        beginning: beginning(options, extras),
         resolved: Default::default(),
     };
     let Some(unclean) = &claimed.unclean else { return Ok(formation.run().await?.identity) };
@@ -120,10 +122,16 @@ async fn form(
 }
 
 /// The backup from which a new cluster begins, if one is configured.
-fn beginning(options: &Options) -> Option<Beginning> {
+fn beginning(options: &Options, extras: &Extras) -> Option<Beginning> {
     let what = options.restore_from.clone()?;
     let shard = options.restore_shard.map(ShardId);
-    Some(Beginning { what, shard, wal: options.wal, clock: Arc::clone(&options.clock) })
+    Some(Beginning {
+        what,
+        shard,
+        admin: extras.restored_admin.clone(),
+        wal: options.wal,
+        clock: Arc::clone(&options.clock),
+    })
 }
 
 async fn blocking<T: Send + 'static>(

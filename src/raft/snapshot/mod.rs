@@ -69,6 +69,7 @@ pub use folder::{Folder, Found};
 pub use header::Meta;
 pub(crate) use live::{DataVersion, LiveContents};
 pub use load::Loaded;
+pub(crate) use rewrite::AdminPassword;
 pub use rewrite::{Change, Deadlines, Rewrite};
 pub use transfer::{Receiving, Sending};
 pub use verify::{Summary, level, verify};

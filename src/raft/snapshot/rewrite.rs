@@ -40,7 +40,10 @@ use super::writer::Writer;
 use crate::disk::Disk;
 use crate::model::codec::{AccountRecord, encode_shard_state};
 use crate::model::limits::MAX_DEADLINE_MS;
-use crate::model::{Catalog, RegistryChange, Settings, ShardId, ShardState, SlotSet, Timestamp, Version};
+use crate::model::{
+    Catalog, PasswordHash, RegistryChange, Settings, ShardId, ShardState, SlotSet, Timestamp, User, UserName,
+    Version,
+};
 use crate::store::{Globals, MAX_KEYS, RecordRef, Tally, shift_part};
 use crate::wal::LogId;
 
@@ -71,6 +74,13 @@ pub struct Change {
     pub deadlines: Deadlines,
 }
 
+/// The password that an admin of the backup gets in the new cluster.
+#[derive(Clone, Debug)]
+pub(crate) struct AdminPassword {
+    pub(crate) name: UserName,
+    pub(crate) hash: PasswordHash,
+}
+
 /// A verified source, and the changes to it.
 #[derive(Debug)]
 pub struct Rewrite {
@@ -85,6 +95,7 @@ pub struct Rewrite {
     numbering: Option<Numbering>,
     /// The new state as a shard.
     shard: Option<ShardState>,
+    admin: Option<AdminPassword>,
 }
 
 /// One snapshot that is read.
@@ -107,7 +118,7 @@ impl Rewrite {
         change: Change,
         progress: &mut dyn FnMut(u64, u64),
     ) -> Result<Rewrite, Error> {
-        Rewrite::survey_shard(disk, path, None, change, progress)
+        Rewrite::survey_shard(disk, path, None, change, None, progress)
     }
 
     /// As [`Rewrite::survey`]. With `only`, it reads just the snapshot of that shard.
@@ -116,10 +127,11 @@ impl Rewrite {
         path: &Path,
         only: Option<ShardId>,
         change: Change,
+        admin: Option<AdminPassword>,
         progress: &mut dyn FnMut(u64, u64),
     ) -> Result<Rewrite, Error> {
         let archive = Archive::open(disk, path)?;
-        let mut rewrite = Rewrite::plan(&archive, path, only, change)?;
+        let mut rewrite = Rewrite { admin, ..Rewrite::plan(&archive, path, only, change)? };
         let (mut becomes, mut numbering) = (Tally::new(rewrite.globals), rewrite.numbering.clone());
         for (place, source) in rewrite.sources.iter().enumerate() {
             let mut reader = archive.reader(&source.section)?;
@@ -140,8 +152,10 @@ impl Rewrite {
                     }
                     Content::Accounts(accounts) => {
                         accounts.iter().for_each(|account| was.add_account(account));
-                        let kept = accounts.iter().filter(|account| stays(place, account));
-                        kept.for_each(|account| becomes.add_account(account));
+                        let kept = accounts
+                            .into_iter()
+                            .filter_map(|account| rewrite.changed_account(place, account));
+                        kept.for_each(|account| becomes.add_account(&account));
                     }
                     Content::Registry(change) => {
                         was.add_registry(&change);
@@ -209,6 +223,7 @@ impl Rewrite {
             shard: sources[0].state.clone().filter(|_| numbering.is_none()).and_then(detached),
             sources,
             numbering,
+            admin: None,
         })
     }
 
@@ -300,7 +315,8 @@ impl Rewrite {
                     copy.write()
                 }
                 Content::Accounts(accounts) => {
-                    let accounts = accounts.into_iter().filter(|account| stays(place, account));
+                    let accounts =
+                        accounts.into_iter().filter_map(|account| self.changed_account(place, account));
                     copy.accounts(accounts.inspect(|account| tally.add_account(account)))
                 }
                 Content::Registry(change) => self.changed_registry(place, change).map_or(Ok(()), |change| {
@@ -350,6 +366,23 @@ impl Rewrite {
             deadline: record.deadline.map(|deadline| source.moved(deadline)),
             ..record
         })
+    }
+
+    /// An account from the source at `place`, if the new cluster keeps it. Other shards only have copies of shard 0's.
+    fn changed_account(&self, place: usize, account: AccountRecord) -> Option<AccountRecord> {
+        match (&account, &self.admin) {
+            _ if place > 0 => None,
+            (AccountRecord::Credential(held), _) if held.kind.is_session() => None,
+            (AccountRecord::User(user), Some(admin)) if user.name == admin.name && !user.is_declared() => {
+                let password = Some(admin.hash.clone());
+                Some(AccountRecord::User(Arc::new(User {
+                    password,
+                    epoch: user.epoch + 1,
+                    ..User::clone(user)
+                })))
+            }
+            _ => Some(account),
+        }
     }
 
     /// A script, a setting or a held pop from the source at `place`, if the new cluster keeps it.
@@ -414,14 +447,6 @@ fn detached(state: ShardState) -> Option<ShardState> {
 fn add(tally: &mut Tally, kind: Kind, record: &RecordRef<'_>) -> Result<(), &'static str> {
     let added = if kind == Kind::Parts { tally.add_part(record) } else { tally.add(record) };
     added.map_err(|_| "a record is out of bounds")
-}
-
-/// Whether the new cluster keeps an account of the source at `place`. Other shards only have copies of shard 0's.
-fn stays(place: usize, account: &AccountRecord) -> bool {
-    match account {
-        AccountRecord::User(_) => place == 0,
-        AccountRecord::Credential(held) => place == 0 && !held.kind.is_session(),
-    }
 }
 
 /// The content of a block.

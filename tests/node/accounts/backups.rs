@@ -5,7 +5,7 @@ use std::process::Output;
 
 use serde_json::json;
 
-use super::holder::{Holder, first_admin, log_in};
+use super::holder::{Holder, PASSWORD, first_admin, log_in, try_log_in};
 use crate::harness::{Node, program};
 
 fn backup(node: &Node, holder: &Holder, file: &Path) -> Output {
@@ -43,4 +43,28 @@ fn a_backup_has_users_and_tokens_and_no_sessions() {
     of_bob.send(&node, "GET", "/v1/kv/k").problem(403, "forbidden");
     log_in(&node, "bob").send(&node, "GET", "/v1/kv/k").problem(403, "forbidden");
     assert_eq!(log_in(&node, "ada").send(&node, "GET", "/v1/users").status, 200);
+}
+
+/// Goal: the admin of a restored cluster gets the configured password once. Tokens and other users stay as they were.
+#[test]
+fn a_restored_admin_gets_the_configured_password() {
+    let home = tempfile::tempdir().expect("a directory");
+    let [file, secret] = ["the.backup", "secret"].map(|name| home.path().join(name).display().to_string());
+    let node = Node::start(&home.path().join("data"));
+    let admin = first_admin(&node, "admin");
+    admin.add(&node, "bob", "editor", &json!([{ "prefix": "", "access": "write" }]));
+    let (token, _) = admin.token(&node, &json!({ "label": "backup" }));
+    assert!(backup(&node, &token, file.as_ref()).status.success());
+    node.kill();
+
+    let settings = [("cluster.restore_from", file.as_str()), ("auth.admin_password_file", &secret)];
+    for configured in ["at the restore", "at a restart"] {
+        std::fs::write(&secret, configured).expect("a file");
+        let node = Node::start_with(&home.path().join("restored"), &settings);
+        let passwords = ["at the restore", "at a restart", PASSWORD];
+        assert_eq!(passwords.map(|password| try_log_in(&node, "admin", password).status), [200, 401, 401]);
+        assert_eq!(try_log_in(&node, "bob", PASSWORD).status, 200);
+        assert_eq!(token.send(&node, "GET", "/v1/users").status, 200);
+        node.kill();
+    }
 }
