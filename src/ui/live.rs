@@ -37,6 +37,8 @@ struct Listener {
     /// The selection of a Stats page; `None` on other pages.
     view: Option<View>,
     before: Option<ClusterStats>,
+    /// The warning of a Stats page. Each event has it beside the health, because another node may have rendered the page.
+    unresponsive: String,
     changes: Changes,
     is_first: bool,
     is_over: bool,
@@ -58,6 +60,7 @@ pub(super) fn events(context: &Arc<Context>, visit: &Visit) -> Result<Response, 
         beats,
         view: visit.query.bytes("figures").map(|_| View::new(visit)),
         before: None,
+        unresponsive: String::new(),
         changes: Changes::new(&context.gate, visit)?,
         is_first: true,
         is_over: false,
@@ -99,7 +102,7 @@ impl Listener {
             None => None,
         };
         let health = self.context.pulse.health(self.context.kv().ok()?).await;
-        let news = json!({ "health": told(&health), "figures": figures, "changes": self.changes.take() });
+        let news = json!({ "health": told(&health), "figures": figures, "unresponsive": std::mem::take(&mut self.unresponsive), "changes": self.changes.take() });
         let retry =
             if std::mem::take(&mut self.is_first) { format!("retry: {RETRY_MS}\n") } else { String::new() };
         Some(format!("{retry}data: {news}\n\n"))
@@ -117,11 +120,12 @@ impl Listener {
             "leader": stats.totals().and_then(|totals| roster.leader(&totals)),
             "latest": latest.to_json(),
         });
+        self.unresponsive = latest.warning;
         // The first reading has no rates yet.
         self.before.replace(stats).map(|_| figures)
     }
 }
 
 fn told(health: &Health) -> Value {
-    json!({ "tone": health.tone.name(), "headline": health.headline, "detail": health.detail })
+    json!({ "tone": health.tone.name(), "headline": health.headline, "detail": health.detail, "backups": health.backups })
 }

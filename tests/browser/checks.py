@@ -11,6 +11,8 @@ import redis
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect
 
+from splitter import splitter
+
 PLACES = ["/keys", "/keys?prefix=session:&key=session:1", "/keys?key=gone", "/keys/clear?prefix=session:", "/stats", "/cluster", "/cluster/remove?node=3", "/slow"]
 PLACES += ["/keys?key=user:1", "/keys?key=jobs", "/keys?key=tags", "/keys?key=scores", "/keys?key=scores&element=ada", "/keys?key=jobs&add=1", "/keys?key=orders"]
 PLACES += ["/console", "/events", "/events?pattern=*"]
@@ -605,6 +607,29 @@ def a_leader_dies(pages, cluster):
     expect(page.locator(".plot .mark").first).to_be_attached()
     line = page.locator(".plot .line").first
     expect(line).not_to_have_attribute("d", line.get_attribute("d"))
+
+
+def a_page_shows_one_node(pages, cluster):
+    """The header and the content show the same node's view, also if a proxy sends the events to another node."""
+    cluster.processes[1].kill()
+    page = pages.open("/cluster")
+    own = f"as seen by 127.0.0.1:{cluster.peers[0]}"
+    expect(page.locator(".health")).to_contain_text(own)
+    page.add_init_script("""window.views = [];
+        document.addEventListener("changes", () => views.push([".health", "main"].map((part) => document.querySelector(part).innerText)));""")
+
+    def views(url):
+        page.goto(url)
+        page.wait_for_function("() => views.length >= 3")
+        return page.evaluate("views")
+
+    with splitter(cluster.http[0], cluster.http[2]) as proxy:
+        pages.expected.append(f"asked for {proxy}")
+        assert all(own in header for header, _ in views(f"{proxy}/cluster"))
+        assert all(own not in header and "does not respond" not in content for header, content in views(f"{proxy}/stats"))
+
+
+a_page_shows_one_node.settings = {"groups": ((0, 1), (2,))}
 
 
 def stats_cover_the_cluster(pages, cluster):

@@ -210,10 +210,6 @@ function markLeader(at, [id, label]) {
 
 // Adds the figures of a second. Where the lines would get too dense, a point is the mean of several seconds.
 function add({ at, values, leader, latest }) {
-  const warning = document.querySelector("#unresponsive");
-  warning.hidden = !latest.warning;
-  // Screen readers read out only a change.
-  if (warning.textContent !== latest.warning) warning.textContent = latest.warning;
   latest.tiles.forEach(({ value, note, bad, share }, place) => {
     const tile = document.querySelectorAll(".tile")[place];
     tile.querySelector(".figure").textContent = value;

@@ -7,14 +7,29 @@ let source = null;
 let address = null;
 let page = null;
 
+// Screen readers read out only a change.
+function setText(element, text) {
+  if (element.textContent !== text) element.textContent = text;
+}
+
 function show({ tone, headline, detail }) {
   const health = document.querySelector(".health");
   if (!health) return;
-  const [title, text] = health.children;
   health.className = `health ${tone}`;
-  // Screen readers read out only a change.
-  if (title.textContent !== headline) title.textContent = headline;
-  if (text.textContent !== detail) text.textContent = detail;
+  setText(health.children[0], headline);
+  setText(health.children[1], detail);
+}
+
+function showWarning(box, element, text) {
+  if (!box) return;
+  box.hidden = !text;
+  setText(element, text);
+}
+
+// Behind a proxy, the events and the page may come from different nodes. The header shows the view of the page's node.
+async function renewWith(health) {
+  const line = (await renew())?.querySelector(".health");
+  show(line ? { tone: line.classList[1], headline: line.children[0].textContent, detail: line.children[1].textContent } : health);
 }
 
 // The session has ended elsewhere. Edits stay, so that they can be saved after another login.
@@ -30,10 +45,14 @@ function leave() {
 function open() {
   source = new EventSource(address);
   source.onmessage = ({ data }) => {
-    const { health, figures, changes, isStranger } = JSON.parse(data);
+    const { health, figures, unresponsive, changes, isStranger } = JSON.parse(data);
     if (isStranger) return leave();
-    show(health);
-    if (document.querySelector("[data-renew]")) renew();
+    if (document.querySelector("[data-renew]")) renewWith(health);
+    else show(health);
+    const alarm = document.querySelector(".alarm");
+    showWarning(alarm, alarm?.querySelector("span"), health.backups ?? "");
+    const warning = document.querySelector("#unresponsive");
+    showWarning(warning, warning, unresponsive ?? "");
     document.dispatchEvent(new CustomEvent("changes", { detail: changes ?? [] }));
     if (figures) document.dispatchEvent(new CustomEvent("figures", { detail: figures }));
   };

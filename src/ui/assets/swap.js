@@ -99,7 +99,7 @@ async function go(address, { form, keeps = false, scroll = 0 } = {}) {
 
 export const reload = () => go(location.href, { keeps: true, scroll: scrollY });
 
-// Updates the parts that change by themselves, and nothing else.
+// Updates the parts that change by themselves, and nothing else. Returns the page that they are from.
 export async function renew() {
   const turn = latest;
   const address = location.href;
@@ -113,6 +113,7 @@ export async function renew() {
     part.replaceWith(next);
     if (focus) document.querySelector(focus)?.focus({ preventScroll: true });
   }
+  return fresh;
 }
 
 function follow(event) {

@@ -21,7 +21,7 @@ pub(in crate::ui) struct Tile {
 pub(in crate::ui) struct Latest {
     pub(super) tiles: [Tile; 12],
     /// Names the shards and nodes that do not respond; empty if all do.
-    pub(super) warning: String,
+    pub(in crate::ui) warning: String,
 }
 
 impl Latest {
@@ -83,9 +83,9 @@ impl Latest {
         Latest { tiles, warning: roster.warning(stats) }
     }
 
-    /// The tiles and the warning for `assets/charts.js`.
+    /// The tiles for `assets/charts.js`.
     pub(in crate::ui) fn to_json(&self) -> Value {
         let tile = |tile: &Tile| json!({ "value": tile.value, "note": tile.note, "bad": tile.is_bad, "share": tile.share });
-        json!({ "tiles": self.tiles.iter().map(tile).collect::<Vec<_>>(), "warning": self.warning })
+        json!({ "tiles": self.tiles.iter().map(tile).collect::<Vec<_>>() })
     }
 }
