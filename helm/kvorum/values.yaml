@@ -83,6 +83,11 @@ store:
     - last prefix=celery-taskset-meta-
     - last prefix=unacked_mutex
     - "last prefix=lock:"
+    - "last prefix=asynq:"
+    # Laravel's Horizon, and the locks of its unique and non-overlapping jobs
+    - "last prefix=laravel_horizon:"
+    - last prefix=laravel-database-laravel-cache-laravel
+    - last prefix=laravel_database_laravel_cache_laravel
   # A new cluster redelivers a blocking pop of these keys if its reply is lost; a job can then run twice
   # @schema {"maxItems": 256, "items": {"type": "string", "pattern": "^[^,*\\s]*$"}}
   redeliverPrefixes: ["queue:", celery]
@@ -167,7 +172,8 @@ auth:
   existingSecret: ""
   # Key in that Secret
   existingSecretKey: password
-  # The admin's password itself, in place of a Secret; at least 8 characters. It sets the password only in a new cluster
+  # The admin's password itself, in place of a Secret; at least 8 characters. It applies only to a new cluster, also one
+  # that restores from a URL
   # @schema {"pattern": "^$|.{8}"}
   password: ""
   # Further users by name, such as `{default: {}}`. Each takes `existingSecret`, `existingSecretKey` and `password` as the
@@ -482,7 +488,7 @@ undo:
 backup:
   # Where the nodes upload backups, such as `s3://bucket/prefix`. A new cluster restores the newest one. Empty: no uploads
   url: ""
-  # Secret with the `AWS_*` variables for `backup.url` and `restore.url`. Nodes read it at their start
+  # Secret with any `AWS_*` variables for `backup.url` and `restore.url`. Nodes read it at their start
   existingSecret: ""
   # Time between uploads, in seconds
   # @schema {"minimum": 1}

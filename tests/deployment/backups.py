@@ -81,16 +81,17 @@ def check_credentials():
 
 
 def check_jobs():
-    """Goal: no job has to log in to a restored cluster. New shards are added, and Argo CD keeps all jobs."""
+    """Goal: no job changes a restored cluster. New shards are added, and Argo CD keeps all jobs."""
 
     def jobs(objects):
         return {name.split("-")[1] for kind, name in objects if kind == "Job"}
 
     values = {"backup": BACKUP, "placement": [{"database": 0, "mode": "together"}]}
     assert jobs(against({}, **values)) == jobs(against({}, shards=2, restore=BACKUP, **values)) == set()
-    assert jobs(against({}, shards=2, **values)) == {"placement", "shards"}
+    assert jobs(against({}, shards=2, **values)) == {"login", "placement", "shards"}
     assert jobs(sharded(2, restore=BACKUP, **values)) == {"placement", "shards", "settings"}
-    notes = dry_run({}, shards=2, restore=BACKUP)["info"]["notes"]
+    assert "user passwd" not in dry_run({}, backup=BACKUP)["info"]["notes"]
+    notes = dry_run({}, shards=2, restore=BACKUP, image={"tag": "0.3.0"})["info"]["notes"]
     assert notes.rindex("kvorum shard add") < notes.index("kvorum user passwd admin")
 
 

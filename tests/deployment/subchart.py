@@ -6,7 +6,7 @@ import json
 import yaml
 
 from chart import CASES, SOUND, HelmError, merged, render
-from chart_shards import against
+from chart_shards import against, hooks_of
 
 
 def check_templated_names():
@@ -48,6 +48,17 @@ def check_credentials():
     assert "my_app" not in str(objects["StatefulSet", "kvorum-shard-1"])
 
 
+def check_user_secret():
+    """Goal: a password from the values is in the Secret that would hold a generated one, with and without a cluster."""
+    name = "Secret", "kvorum-user-my--app"
+    assert list(against({}, auth={"users": {"my_app": {}}})[name]["data"]) == ["password"]
+    values = {"auth": {"users": {"my_app": {"password": "from-the-values"}}}}
+    offline, online = render(merged(SOUND, values))[name], against({}, **values)[name]
+    assert offline["data"] == online["data"] == {"password": base64.b64encode(b"from-the-values").decode()}
+    assert hooks_of(online) and not hooks_of(offline)
+    assert name not in render(merged(SOUND, {"auth": {"users": {"my_app": {"existingSecret": "own"}}}}))
+
+
 def classes(objects):
     (data,) = objects["StatefulSet", "kvorum"]["spec"]["volumeClaimTemplates"]
     return [
@@ -73,5 +84,5 @@ def check_small_pod():
 
 
 if __name__ == "__main__":
-    for check in (check_templated_names, check_credentials, check_storage_class, check_small_pod):
+    for check in (check_templated_names, check_credentials, check_user_secret, check_storage_class, check_small_pod):
         check()

@@ -8,6 +8,8 @@ import subprocess
 from cluster import HERE, PATIENCE_S, eventually
 
 URL = "s3://my-bucket/kvorum"
+SELF_SIGNED = """openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout - -subj /CN=bucket
+    -addext basicConstraints=CA:FALSE -addext"""
 RECEIVE = """
 import os, shutil, sys
 with open("/tmp/weed", "wb") as file:
@@ -22,6 +24,10 @@ class Bucket:
         release.kubectl("apply", "-f", str(HERE / "bucket.yaml"))
         release.kubectl("wait", "--for=jsonpath={.status.phase}=Running", "pod/bucket", "--timeout=120s")
         inside = ["exec", "-i", "bucket", "--"]
+        self.address = release.kubectl("get", "pod/bucket", "-o", "jsonpath={.status.podIP}")
+        pem = subprocess.check_output([*SELF_SIGNED.split(), f"subjectAltName=IP:{self.address}"], text=True)
+        self.certificate = pem[pem.index("-----BEGIN CERTIFICATE") :]
+        release.kubectl(*inside, "python3", "-c", "open('/tmp/tls.pem', 'w').write(open(0).read())", text=pem)
         with open(shutil.which("weed"), "rb") as program:
             command = ["kubectl", "--namespace", release.namespace, *inside, "python3", "-c", RECEIVE]
             subprocess.run(command, stdin=program, check=True, timeout=PATIENCE_S)
@@ -29,11 +35,12 @@ class Bucket:
         create = "s3.bucket.create -name my-bucket\n"
         release.kubectl(*inside, "/tmp/weed", "shell", "-master=127.0.0.1:9333", text=create)
 
-    def variables(self):
+    def variables(self, tls=False):
         """The endpoint and the keys, as the lines of an environment file."""
         pod = json.loads(self.release.kubectl("get", "pod/bucket", "-o", "json"))
         keys = "".join(f"{one['name']}={one['value']}\n" for one in pod["spec"]["containers"][0]["env"])
-        return f"{keys}AWS_ENDPOINT_URL=http://{pod['status']['podIP']}:8333\n"
+        endpoint = f"https://{self.address}:8334" if tls else f"http://{self.address}:8333"
+        return f"{keys}AWS_ENDPOINT_URL={endpoint}\n"
 
     def back_up(self):
         """Writes further keys, and waits for a scheduled backup that has them. Returns the line of that backup."""

@@ -24,6 +24,7 @@ spec:
         - >-
           server -s3 -dir=/tmp -ip=127.0.0.1 -ip.bind=0.0.0.0
           -master.telemetry=false -master.peers=none -master.volumeSizeLimitMB=16 -volume.max=32
+          -s3.port.https=8334 -s3.cert.file=/tmp/tls.pem -s3.key.file=/tmp/tls.pem
       env:
         - {name: AWS_ACCESS_KEY_ID, value: tests}
         - {name: AWS_SECRET_ACCESS_KEY, value: secret-of-the-bucket}

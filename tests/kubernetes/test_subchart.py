@@ -2,14 +2,14 @@
 
 import json
 import re
-import shutil
 import subprocess
 import textwrap
 
 import pytest
 
-from cluster import CHART, SMALL, Release, eventually, merged, pack
-from manual import PAGES
+from bucket import URL, Bucket
+from cluster import CHART, SMALL, Release, eventually, merged, pack, recycle_volumes
+from manual import PAGES, Manual
 
 pytestmark = pytest.mark.short
 
@@ -50,18 +50,48 @@ except redis.RedisError as error:
 
 
 @pytest.fixture(scope="module")
-def shop(tmp_path_factory, namespace):
-    chart = tmp_path_factory.mktemp("parent") / "shop"
+def manual(tmp_path_factory, namespace):
+    return Manual(tmp_path_factory.mktemp("parent") / "kvorum", namespace)
+
+
+@pytest.fixture(scope="module")
+def nodes(namespace):
+    return Release(CHART, namespace, "shop-kvorum")
+
+
+@pytest.fixture(scope="module")
+def shop(manual, namespace):
+    chart = manual.directory.parent / "shop"
     (chart / "templates").mkdir(parents=True)
-    shutil.copytree(CHART, chart.parent / "kvorum/helm/kvorum")
     (chart / "Chart.yaml").write_text("apiVersion: v2\nname: shop\nversion: 1.0.0\n" + DEPENDENCY)
-    (chart / "values.yaml").write_text(VALUES)
+    private_ca = (CHART / "examples/bucket-ca.yaml").read_text()
+    (chart / "values.yaml").write_text(VALUES + textwrap.indent(private_ca, "  "))
     (chart / "templates/app.yaml").write_text(TEMPLATES + textwrap.indent(ENV, " " * 6))
-    subprocess.run(["helm", "dependency", "update", "--skip-refresh", chart], check=True)
     release = Release(chart, namespace, "shop")
     packages = pack(chart.parent / "packages.zip", "redis", "async-timeout")
     release.kubectl("create", "configmap", "packages", f"--from-file={packages}")
     return release
+
+
+@pytest.fixture(scope="module")
+def bucket(nodes):
+    bucket = Bucket(nodes)
+    nodes.kubectl("create", "configmap", "bucket-ca", f"--from-literal=ca.pem={bucket.certificate}")
+    keys = bucket.variables(tls=True)
+    nodes.kubectl("create", "secret", "generic", "bucket", "--from-env-file=/dev/stdin", text=keys)
+    return bucket
+
+
+def install(shop, manual):
+    """Runs the commands of the manual, and returns the notes."""
+    commands = manual.block("helm dependency update").strip()
+    return manual.shell(f"cd {shop.chart}\n{commands} --values=- <<'END'\n{json.dumps(shop.values)}\nEND")
+
+
+def lose_everything(shop):
+    shop.uninstall()
+    shop.kubectl("delete", "job,pod,pvc,secret,configmap", "--selector=app.kubernetes.io/instance=shop")
+    recycle_volumes()
 
 
 def deploy(shop, **values):
@@ -69,16 +99,21 @@ def deploy(shop, **values):
     shop.helm("upgrade", "--install", shop.name, shop.chart, "--values=-", "--wait")
 
 
-def send(shop, command, login=None, host="shop-kvorum"):
-    url = f"redis://{login}@{host}" if login else ""
+def send(shop, command, login=None):
+    url = f"redis://{login}@shop-kvorum" if login else ""
     return shop.kubectl("exec", "app", "--", "python3", "-c", CLIENT, url, *command.split())
 
 
-def test_one_install(shop):
+def test_one_install(shop, manual, bucket):
     """Goal: when Helm returns, each user can log in and has only its rights. Nodes of 256 MiB are enough."""
-    shop.values = {"kvorum": SMALL, "reports": "first-password"}
-    auth = {"existingSecret": "{{ .Release.Name }}-passwords", "existingSecretKey": "root"}
-    deploy(shop, kvorum={"auth": auth, "store": {"maxBytes": "64mb"}, "resources": {"limits": {"memory": "256Mi"}}})
+    values = {
+        "auth": {"existingSecret": "{{ .Release.Name }}-passwords", "existingSecretKey": "root"},
+        "backup": {"url": URL, "existingSecret": "bucket", "intervalSeconds": 2},
+        "store": {"maxBytes": "64mb"},
+        "resources": {"limits": {"memory": "256Mi"}},
+    }
+    shop.values = {"kvorum": merged(SMALL, values), "reports": "first-password"}
+    assert "Secret shop-kvorum-user-default" in install(shop, manual)
     assert send(shop, "SET report:1 value") == "True"
     assert send(shop, "ACL SETUSER other") == "NoPermissionError"
     assert send(shop, "GET report:1", ":wrong-password") == "AuthenticationError"
@@ -96,10 +131,47 @@ def test_changes(shop):
     assert send(shop, "GET other") == "value"
 
 
-def test_without_cluster_access(shop):
-    """Goal: values alone suffice for a tool that applies the output of `helm template`, as Argo CD does."""
-    auth = {"password": "password-of-the-admin", "users": {"default": {"password": "from-the-values"}}}
-    values = SMALL | {"replicaCount": 1, "auth": auth, "clusterSecret": {"value": "a secret of the cluster"}}
-    command = ["helm", "template", "kvorum", CHART, "--skip-tests", "--namespace", shop.namespace, "--values=-"]
+def test_restore_and_upgrade(shop, manual, nodes, bucket):
+    """Goal: after the loss of everything, one install brings back keys and tokens, and all new passwords work."""
+    token = nodes.run(0, "token", "create", "jobs", "--user", "admin", "--role", "admin")
+    assert send(shop, "DEL report:1 other") == "2"
+    bucket.back_up()
+    old_password = shop.secret("shop-kvorum-user-default", "password")
+    lose_everything(shop)
+
+    shop.values = merged(shop.values, {"reports": "third-password", "kvorum": {"auth": {"existingSecret": ""}}})
+    install(shop, manual)
+    bucket.assert_restored()
+    for login in (None, "reports:third-password", f":{token}", f"admin:{shop.secret('shop-kvorum-admin', 'password')}"):
+        assert send(shop, "GET key:0", login) == "key:0", login
+    for login in (f":{old_password}", "admin:password-of-the-admin"):
+        assert send(shop, "GET key:0", login) == "AuthenticationError"
+    deploy(shop, kvorum={"store": {"maxKeys": 777}})
+    assert json.loads(nodes.run(0, "cluster", "settings", "--json"))["max_keys"] == 777
+
+
+def test_a_rejected_login(shop, manual, nodes):
+    """Goal: if the admin has another password, Helm prints the rejection. The command of the manual cures it."""
+    nodes.run(0, "user", "passwd", "admin", "--password-file", "/secrets/users/reports.password")
+    with pytest.raises(RuntimeError, match="(?s)kvorum user passwd admin.*user-passwd.*Failed"):
+        deploy(shop)
+    manual.shell(manual.block("user passwd").replace("kvorum-0", nodes.pod(0)))
+    deploy(shop)
+
+
+def test_a_password_replaces_a_generated_one(shop):
+    """Goal: the application's Secret exists already, and gets the password that the nodes accept."""
+    deploy(shop, kvorum={"auth": {"users": {"default": {"password": "from-the-values"}}}})
+    assert shop.secret("shop-kvorum-user-default", "password") == "from-the-values"
+    eventually("the password", lambda: send(shop, "GET key:0", ":from-the-values") == "key:0")
+
+
+def test_without_cluster_access(shop, nodes):
+    """Goal: the same parent chart restores and serves with a tool that applies the output of `helm template`."""
+    lose_everything(shop)
+    secrets = {"auth": {"password": "another-admin-password"}, "clusterSecret": {"value": "a secret of the cluster"}}
+    values = merged(shop.values, {"kvorum": secrets | {"replicaCount": 1, "store": {"maxKeys": 888}}})
+    command = ["helm", "template", "shop", shop.chart, "--skip-tests", "--namespace", shop.namespace, "--values=-"]
     shop.kubectl("apply", "-f", "-", text=subprocess.check_output(command, input=json.dumps(values), text=True))
-    eventually("a write", lambda: send(shop, "SET key value", ":from-the-values", "kvorum") == "True")
+    eventually("a read", lambda: send(shop, "GET key:0") == "key:0")
+    eventually("the job", lambda: json.loads(nodes.run(0, "cluster", "settings", "--json"))["max_keys"] == 888)

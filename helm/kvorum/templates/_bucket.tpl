@@ -51,8 +51,8 @@ restore-shard: {{ .Shard | default 0 | quote }}
 {{- end -}}
 
 {{/*
-Not empty if this install may restore a backup, whose admin can have another password than the jobs. Without cluster access every
-render counts as an install, so there a URL must not turn the jobs off.
+Not empty if this install may restore a backup, whose limits and placement rules the jobs must keep. Without cluster access
+every render counts as an install, so there a URL must not turn the jobs off.
 */}}
 {{- define "kvorum.mayRestore" -}}
 {{- if and .Release.IsInstall (or .Values.restore.enabled (and (include "kvorum.restoreUrl" .) (include "kvorum.hasCluster" .))) }}true{{ end -}}

@@ -120,7 +120,7 @@ and the process itself. With default buffers that is 448Mi. A smaller store may 
 
 {{/* Refuses an override without a matching object, because it would have no effect. */}}
 {{- define "kvorum.checkOverrides" -}}
-{{- $names := list "account" "adminSecret" "alerts" "autoscaler" "backendTLSPolicy" "backup" "backupClaim" "bindingSecret" "clientCertificate" "clusterSecret" "configMap" "credentialsSecret" "drainJob" "headlessService" "httpRoute" "ingress" "leaderService" "monitor" "networkPolicy" "peerCertificate" "placementJob" "podDisruptionBudget" "readReplicas" "readService" "restore" "restoreClaim" "role" "roleBinding" "rollbackGuard" "service" "settingsJob" "shardCheckJob" "shardCount" "shardMarker" "shardsJob" "shardsNetworkPolicy" "statefulSet" "test" "undo" "userSecret" "users" -}}
+{{- $names := list "account" "adminSecret" "alerts" "autoscaler" "backendTLSPolicy" "backup" "backupClaim" "bindingSecret" "clientCertificate" "clusterSecret" "configMap" "credentialsSecret" "drainJob" "headlessService" "httpRoute" "ingress" "leaderService" "loginCheckJob" "monitor" "networkPolicy" "peerCertificate" "placementJob" "podDisruptionBudget" "readReplicas" "readService" "restore" "restoreClaim" "role" "roleBinding" "rollbackGuard" "service" "settingsJob" "shardCheckJob" "shardCount" "shardMarker" "shardsJob" "shardsNetworkPolicy" "statefulSet" "test" "undo" "userSecret" "users" -}}
 {{- range $name, $_ := .Values.overrides -}}
 {{- if not (has $name $names) }}{{ fail (printf "overrides.%s: unknown object; set one of %s" $name (join ", " $names)) }}{{ end -}}
 {{- end -}}

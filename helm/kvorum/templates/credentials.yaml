@@ -8,7 +8,8 @@
 
 {{/*
 The cluster secret and the passwords, by the ids `cluster`, `admin` and `user-NAME`. Each has the `name` and the `key` of its
-Secret, and the `path` of its values. It comes from an existing Secret, from a `value`, or it `isGenerated`.
+Secret, and the `path` of its values. It comes from an existing Secret, from a `value`, or it `isGenerated`. A `value` also has
+the `ownName` that its Secret would have if it were generated.
 */}}
 {{- define "kvorum.credentialSources" -}}
 {{- $full := include "kvorum.fullname" . -}}
@@ -21,14 +22,15 @@ Secret, and the `path` of its values. It comes from an existing Secret, from a `
 {{- end -}}
 {{- range $id, $one := $all -}}
 {{- $value := get .given .field -}}
-{{- $source := dict "name" (printf "%s-%s" $full (replace "_" "--" $id)) "isGenerated" true -}}
+{{- $ownName := printf "%s-%s" $full (replace "_" "--" $id) -}}
+{{- $source := dict "name" $ownName "isGenerated" true -}}
 {{- if and .given.existingSecret $value -}}
 {{- fail (printf "%s: set either existingSecret or %s, not both" .path .field) -}}
 {{- else if .given.existingSecret -}}
 {{- $name := tpl .given.existingSecret $ | required (printf "%s.existingSecret renders as an empty name" .path) -}}
 {{- $source = dict "name" $name "key" (tpl (.given.existingSecretKey | default .key) $) -}}
 {{- else if $value -}}
-{{- $source = dict "name" (print $full "-credentials") "key" $id "value" $value -}}
+{{- $source = dict "name" (print $full "-credentials") "key" $id "value" $value "ownName" $ownName -}}
 {{- end -}}
 {{- $_ := set $all $id (merge $source (omit $one "given")) -}}
 {{- end -}}
@@ -79,7 +81,30 @@ data:
 
 {{- define "kvorum.clusterSecret" }}{{ include "kvorum.generated" (list . "cluster") }}{{ end }}
 {{- define "kvorum.adminSecret" }}{{ include "kvorum.generated" (list . "admin") }}{{ end }}
-{{- define "kvorum.userSecret" }}{{ include "kvorum.generated" (list . (print "user-" .User)) }}{{ end }}
+
+{{/*
+An application reads the same Secret whether its password is generated or a value. Helm cannot adopt a Secret that it has
+generated, so a hook replaces it. Argo CD would recreate a hook at each sync, and gets a plain object.
+*/}}
+{{- define "kvorum.userSecret" }}
+{{- $id := print "user-" .User }}
+{{- $source := get (include "kvorum.credentialSources" . | fromJson) $id | default dict }}
+{{- if $source.value }}
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ $source.ownName }}
+  {{- if include "kvorum.hasCluster" . }}
+  annotations:
+    helm.sh/hook: pre-install,pre-upgrade,pre-rollback
+  {{- end }}
+type: Opaque
+data:
+  password: {{ b64enc $source.value | quote }}
+{{- else }}
+{{- include "kvorum.generated" (list . $id) }}
+{{- end }}
+{{- end }}
 
 {{/* For `extraObjects`. */}}
 {{- define "kvorum.clusterSecretName" }}{{ (include "kvorum.credentialSources" . | fromJson).cluster.name }}{{ end }}
