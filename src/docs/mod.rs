@@ -47,6 +47,9 @@ pub mod grpc {}
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("guarantees.md"))]
 pub mod guarantees {}
 
+#[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("hosts.md"))]
+pub mod hosts {}
+
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("http.md"))]
 pub mod http {}
 
