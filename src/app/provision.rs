@@ -14,7 +14,7 @@ use super::first_admin::FirstAdmin;
 use super::setup::Setup;
 use crate::config::read_users;
 use crate::disk::Real;
-use crate::model::Assignment;
+use crate::model::{Assignment, RegistryChange};
 use crate::service::{Code, Error, Gate, Kv};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -27,6 +27,8 @@ pub(super) struct Provision {
     admin: Option<FirstAdmin>,
     /// Present until the directives of `redis-server` are stored.
     assignments: Option<Vec<Assignment>>,
+    /// The settings of a new cluster. The cluster of a `redis-server` is older: it begins as a single server.
+    seeds: Vec<RegistryChange>,
     users_dir: Option<PathBuf>,
     applied: BTreeMap<String, Vec<Vec<u8>>>,
     errors: BTreeSet<String>,
@@ -54,6 +56,7 @@ impl Provision {
         Provision {
             admin,
             assignments,
+            seeds: if config.peer.listen.is_some() { extras.raft.registry.clone() } else { Vec::new() },
             users_dir: extras.users_dir.clone(),
             applied: BTreeMap::new(),
             errors: BTreeSet::new(),
@@ -70,7 +73,8 @@ impl Provision {
         if let Some(assignments) = &self.assignments {
             let user = settle(|| kv.accounts.prepare_configured_users()).await;
             kv.accounts.end_default_user_wait();
-            match user.and(settle(|| kv.settings.configure(assignments)).await) {
+            let settings = settle(|| kv.settings.configure(assignments)).await;
+            match user.and(settings).and(settle(|| self.seed(kv)).await) {
                 Ok(()) => self.assignments = None,
                 Err(error) => _ = errors.insert(error),
             }
@@ -108,6 +112,20 @@ impl Provision {
             () = follow => {}
             () = stopped => {}
         }
+    }
+
+    async fn seed(&self, kv: &Kv) -> Result<(), Error> {
+        for seed in &self.seeds {
+            match seed {
+                RegistryChange::EvictionRules { rules, .. } => kv.eviction.seed(rules).await?,
+                // A new node has them already, or has those of its backup.
+                RegistryChange::RedeliveryPrefixes(prefixes) if !self.is_new => {
+                    kv.settings.seed_prefixes(prefixes).await?
+                }
+                _ => {}
+            }
+        }
+        Ok(())
     }
 
     /// Returns the errors. An invalid user does not hold up the others.

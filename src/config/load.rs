@@ -75,10 +75,13 @@ pub fn load(sources: &Sources, disk: &dyn Disk) -> Result<Loaded, Error> {
 /// As [`load`], with settings that every source overrides.
 pub(super) fn load_over(mut found: Vec<Found>, sources: &Sources, disk: &dyn Disk) -> Result<Loaded, Error> {
     let environment = trimmed(&sources.environment, disk);
+    let has_own_prefixes = found.iter().any(|(name, ..)| name == "store.redeliver_prefixes");
     if let Some(path) = &sources.file {
         found.extend(from_file(path, disk)?);
     }
     found.extend(from_environment(&environment)?);
+    // The prefixes of the bundles are a default, so they yield to the directive `redeliver-prefixes`.
+    found.retain(|(.., origin)| !(has_own_prefixes && is_bundled(origin)));
     found.extend(
         sources
             .flags

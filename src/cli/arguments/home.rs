@@ -1,12 +1,15 @@
 //! Options that choose a node on this machine, and the sources of its settings.
 
 use std::ffi::OsStr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
-use clap::builder::{PossibleValue, StringValueParser, TypedValueParser};
+use clap::builder::{PathBufValueParser, PossibleValue, StringValueParser, TypedValueParser};
 use clap::{Arg, Args, Command, ValueHint};
 
-use crate::config::KEYS;
+use crate::config::{KEYS, RedisServer};
+use crate::disk::Real;
+use crate::raft::Seed;
 
 /// The sources of settings. Flags override the environment, which overrides the file.
 #[derive(Args, Clone, Debug, Default)]
@@ -43,8 +46,21 @@ impl Home {
     /// The sources of its settings.
     pub(crate) fn settings(&self) -> Settings {
         let Home { config, data_dir, set } = self.clone();
+        let data_dir = data_dir.map(|directory| find_node(directory.into()).display().to_string());
         Settings { config, data_dir, listen: None, set }
     }
+}
+
+/// Parses the `--data-dir` of a command that needs an existing node.
+pub(super) fn data_dir() -> impl TypedValueParser<Value = PathBuf> {
+    PathBufValueParser::new().map(find_node)
+}
+
+/// The `dir` of a `redis-server` stands for the data directory in it, so a command is the same for both kinds of node.
+fn find_node(directory: PathBuf) -> PathBuf {
+    let has_node = |path: &Path| matches!(Seed::new(Arc::new(Real), path).is_first_start(), Ok(false));
+    let inner = directory.join(RedisServer::DATA_DIR);
+    if !has_node(&directory) && has_node(&inner) { inner } else { directory }
 }
 
 /// Takes any text. Shells suggest the names of the settings.

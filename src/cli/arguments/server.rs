@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, ValueHint};
 use ureq::http::Uri;
 
+use super::home;
 use crate::cli::exit::{Exit, Failure};
 use crate::client::TlsFiles;
 use crate::text::{redact, shell_quoted, shell_word, trim};
@@ -26,7 +27,7 @@ pub(crate) struct Server {
     #[command(flatten)]
     pub(crate) tls: Tls,
     /// Connect through the admin socket in this data directory instead of --url; needs no login
-    #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
+    #[arg(long, value_name = "DIR", value_parser = home::data_dir(), value_hint = ValueHint::DirPath)]
     pub(crate) data_dir: Option<PathBuf>,
 }
 

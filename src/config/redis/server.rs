@@ -79,6 +79,9 @@ pub(crate) struct Endpoint {
 }
 
 impl RedisServer {
+    /// The name of the data directory in `dir`.
+    pub(crate) const DATA_DIR: &str = "kvorum";
+
     /// Reads the arguments of `redis-server`. The settings in `sources` override them.
     pub(crate) fn read(
         arguments: &[String],
@@ -268,7 +271,7 @@ impl RedisServer {
     }
 
     fn read_files(&mut self, given: &Directives) -> Result<(), Error> {
-        self.set("data.dir", self.dir.join("kvorum").display(), given.origin("dir"));
+        self.set("data.dir", self.dir.join(Self::DATA_DIR).display(), given.origin("dir"));
         given.switch("appendonly")?;
         self.values.set("dir", &self.dir.components().as_path().to_string_lossy());
         if self.values.get("dbfilename").is_empty() {

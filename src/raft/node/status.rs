@@ -62,6 +62,11 @@ impl Node {
         &self.group.members.config.advertise
     }
 
+    /// Whether the cluster has no other voter.
+    pub(crate) fn is_sole_voter(&self) -> bool {
+        self.group.leader.membership().voter_ids().count() == 1
+    }
+
     /// The contact of this node with its leader.
     pub(crate) fn contact(&self) -> &Contact {
         &self.group.contact

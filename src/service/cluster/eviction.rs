@@ -87,6 +87,22 @@ impl EvictionAdmin {
         self.audit.as_admin(caller, "evict-rule", &about, change).await
     }
 
+    /// Stores the rules of the configuration if the cluster has never had any. Rules that an admin has removed leave a
+    /// version behind, so they do not return.
+    pub(crate) async fn seed(&self, rules: &EvictionRules) -> Result<(), Error> {
+        let deadline = self.config.deadline();
+        let has_had_rules = self.shards.eviction(None, deadline).await?.hash != 0;
+        if has_had_rules || self.node.is_sharded() {
+            return Ok(());
+        }
+        if self.node.level() < Level::CLASSES {
+            tracing::warn!("{}", Level::CLASSES.requirement("store.eviction_rules"));
+        } else if self.shards.replace_eviction_rules(None, 0, rules.clone(), deadline).await? {
+            tracing::info!("the cluster had no eviction rules, and takes those of store.eviction_rules");
+        }
+        Ok(())
+    }
+
     async fn store_rule(&self, target: &RuleTarget, class: Option<Class>) -> Result<(), Error> {
         let first = self.all_shards()?.swap_remove(0);
         let deadline = self.config.deadline();

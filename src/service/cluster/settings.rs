@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use crate::commands::{Batch, Call, Lookup, Requests, Terms};
 use crate::model::{
-    Assignment, Command, Level, Mode, Outcome, Parameter, Policy, Principal, SETTINGS, Setting, SettingType,
-    SettingValue, Settings, SettingsChange, Storage, Transaction,
+    Assignment, Command, Level, Mode, Outcome, Parameter, Policy, Prefixes, Principal, SETTINGS, Setting,
+    SettingType, SettingValue, Settings, SettingsChange, Storage, Transaction,
 };
 use crate::raft::{Consistency, Node};
 use crate::service::access::{AuditTrail, Authorizer};
@@ -110,6 +110,22 @@ impl ClusterSettings {
         };
         self.change(&Principal::Node.into(), wanted.iter().filter(|one| differs(one)).cloned().collect())
             .await
+    }
+
+    /// Gives the prefixes for redelivery to a server that is about to become a cluster. Once it has other voters, an empty
+    /// list is the choice of an admin.
+    pub(crate) async fn seed_prefixes(&self, prefixes: &Prefixes) -> Result<(), Error> {
+        self.access.settle(&Principal::Node, Consistency::Linearizable).await?;
+        if !self.node.is_sole_voter() || !self.node.registry().redelivery_prefixes.is_empty() {
+            return Ok(());
+        }
+        let setting = Setting::in_redis(b"redeliver-prefixes").ok_or(Error::Internal)?;
+        let value = SettingValue::Prefixes(prefixes.clone());
+        if let Err(requirement) = setting.check_level(&value, self.node.level()) {
+            tracing::warn!("{requirement}");
+            return Ok(());
+        }
+        self.change(&Principal::Node.into(), vec![(setting, value)]).await
     }
 
     async fn set_in_shard(&self, caller: &Requester, assignments: &[Assignment]) -> Result<(), Error> {

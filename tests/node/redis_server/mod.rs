@@ -1,6 +1,7 @@
 //! The program under the name `redis-server`.
 
 mod access;
+mod bundle;
 mod commands;
 mod data;
 mod directives;

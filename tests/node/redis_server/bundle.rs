@@ -1,0 +1,102 @@
+//! The variables of docker/redis/cluster.yaml are defaults: directives, admins and the files of Redis take precedence.
+
+use super::data::write_commands;
+use super::dumps::members;
+use super::server::Server;
+use crate::harness::ports::free_port;
+use crate::harness::program;
+
+const GET_PREFIXES: &str = "CONFIG GET redeliver-prefixes";
+
+/// Runs a command with the `dir` of Redis as its data directory.
+fn admin(server: &Server, line: &str) -> String {
+    let words = Vec::from_iter(line.split(' '));
+    let output = program(&words).arg("--data-dir").arg(server.path("")).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stdout).unwrap()
+}
+
+fn start_ready(server: &mut Server, flags: &[&str]) {
+    server.start(flags);
+    server.wait_until(|server| server.log().contains("Ready to accept"));
+}
+
+fn add_defaults(server: &mut Server) {
+    server.set("KVORUM_EVICTION_RULES", "last collections");
+    server.set("KVORUM_REDELIVER_PREFIXES", "queue:");
+}
+
+/// A server that has run alone, with the settings of the first of three nodes.
+fn growing(max_level: Option<u8>) -> Server {
+    let mut server = Server::new();
+    if let Some(level) = max_level {
+        server.set("KVORUM_CLUSTER__MAX_LEVEL", level);
+    }
+    server.start(&[]).check(&[("RPUSH queue:mail job", "1")]);
+    server.stop();
+    server.set("KVORUM_PEER__LISTEN", free_port());
+    add_defaults(&mut server);
+    server
+}
+
+/// Goal: a queue of the single server outlasts a cache that overflows. Rules that an admin removes do not return.
+#[test]
+fn a_growing_server_protects_its_queues() {
+    let mut server = growing(None);
+    for jobs in ["1", "0"] {
+        start_ready(&mut server, &["--maxmemory 1mb", "--maxmemory-policy allkeys-lru"]);
+        // A change of no rule waits until every key has its class.
+        admin(&server, "evict rule none --prefix unused");
+        let mut link = server.connect();
+        for number in 0..40 {
+            link.check(&[(&format!("SETRANGE cache:{jobs}:{number} 65535 x"), "65536")]);
+        }
+        link.check(&[("LLEN queue:mail", jobs), (GET_PREFIXES, "[redeliver-prefixes queue:]")]);
+        admin(&server, "evict rule none --collections");
+    }
+}
+
+#[test]
+fn directives_and_old_levels_keep_their_redelivery() {
+    for (level, flag, prefixes) in [
+        (None, "--redeliver-prefixes mail", "mail"),
+        (None, "--redeliver-pops no", ""),
+        (Some(5), "--hz 10", ""),
+    ] {
+        let mut server = growing(level);
+        start_ready(&mut server, &[flag]);
+        server.connect().check(&[(GET_PREFIXES, &format!("[redeliver-prefixes {prefixes}]"))]);
+        assert!(!server.log().contains("cannot store"), "{}", server.log());
+    }
+}
+
+/// Goal: the restart of a member does not turn redelivery on, which can run a job twice.
+#[test]
+fn a_cluster_keeps_redelivery_off() {
+    let mut servers = members(&[]);
+    add_defaults(&mut servers[0]);
+    start_ready(&mut servers[0], &[]);
+    servers[0].connect().check(&[(GET_PREFIXES, "[redeliver-prefixes ]")]);
+    assert!(admin(&servers[0], "evict list").contains("collections"));
+}
+
+/// Goal: only a restore that an operator has asked for replaces the files of Redis.
+#[test]
+fn the_files_of_redis_win_over_an_automatic_restore() {
+    let bucket = tempfile::tempdir().unwrap();
+    let url = format!("file://{}", bucket.path().display());
+    let mut old = Server::new();
+    old.start(&[]).check(&[("SET source backup", "OK")]);
+    admin(&old, &format!("backup {url}"));
+    for (has_files, backup_url, source) in
+        [(true, "", "backup"), (false, url.as_str(), "backup"), (true, url.as_str(), "redis")]
+    {
+        let mut server = Server::new();
+        if has_files {
+            write_commands(&server, &["SET source redis"]);
+        }
+        server.set("KVORUM_BACKUP_URL", backup_url);
+        server.set("KVORUM_CLUSTER__RESTORE_FROM", &url);
+        server.start(&[]).check(&[("GET source", source)]);
+    }
+}
