@@ -239,6 +239,7 @@ impl Moves {
             let mut catalog = Catalog { epoch: map.stored.epoch + EPOCH_STEP, ..Catalog::clone(&map.stored) };
             replace(&mut catalog).map(|()| Arc::new(catalog))?
         } else {
+            self.check_first_is_readmitted()?;
             self.amend(replace).await?;
             self.current_catalog().await?
         };
@@ -262,6 +263,18 @@ impl Moves {
             }
         }
         self.spread(&catalog, &catalog).await;
+        Ok(())
+    }
+
+    /// Only an operator knows that the old shards are lost for good, so the error names the command.
+    fn check_first_is_readmitted(&self) -> Result<(), Error> {
+        if self.node.shard().is_some_and(|own| own.id == ShardId::FIRST && own.is_detached) {
+            return Err(Error::Unreachable(format!(
+                "shard 0 serves nothing until it is readmitted too: if all old shards are lost for good, run `kvorum \
+                 shard add {} --yes --force --data-dir DIR` on that node, then try again",
+                self.node.name()
+            )));
+        }
         Ok(())
     }
 
