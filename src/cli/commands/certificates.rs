@@ -64,6 +64,8 @@ pub(crate) fn generate(certificates: &Certificates) -> Result<Exit, Failure> {
     params.distinguished_name.push(DnType::CommonName, "Kvorum");
     params.extended_key_usages =
         vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
+    // Strict verifiers, such as that of Python 3.13, reject a certificate without it.
+    params.use_authority_key_identifier_extension = true;
     holding_for(&mut params, CERTIFICATE_TIME);
     let own = params.signed_by(&key, &authority).map_err(|error| failed(&error))?;
     // A node that reads between these writes finds that the files do not fit, and keeps the old pair until they do.
