@@ -1,7 +1,7 @@
 # Publishes the port for Redis cluster clients on every node, so that they send each command to the shard that owns its
-# key. Apply it over compose.yaml:
+# key. Put this line into .env, so that every `up` applies it:
 #
-#   COMPOSE_PROFILES=monitoring,shards docker compose -f compose.yaml -f docker/cluster-ports.yaml up -d --wait
+#   COMPOSE_FILE=compose.yaml:docker/cluster-ports.yaml
 #
 # These settings are not in compose.yaml because an image without shards rejects them. KVORUM_CLUSTER_PORT_1 to _5 and
 # KVORUM_SHARD1_PORT_1 to _3 set the host ports.

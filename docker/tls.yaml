@@ -1,16 +1,14 @@
-# Turns on TLS for clients and between nodes. Apply it over compose.yaml:
+# Turns on TLS for clients and between nodes. Put this line into .env, so that every `up` applies it:
 #
-#   docker compose -f compose.yaml -f docker/tls.yaml up -d --wait
-#   docker compose cp kvorum-1:/certificates/ca.pem .
-#   curl --cacert ca.pem https://localhost:8090/readyz
+#   COMPOSE_FILE=compose.yaml:docker/tls.yaml
 #
 # The first start generates a CA and a certificate in a separate volume. A later start renews the certificate if it
 # expires within two months, and running nodes reload it. See src/docs/tls.md.
 
 x-tls: &tls
   depends_on:
-    certificates:
-      condition: service_completed_successfully
+    node-certificates:
+      condition: service_healthy
   environment:
     KVORUM_HTTP__TLS_CERT_FILE: /certificates/cert.pem
     KVORUM_HTTP__TLS_KEY_FILE: /certificates/key.pem
@@ -22,7 +20,7 @@ x-tls: &tls
     # For commands inside of the containers.
     KVORUM_URL: https://localhost:8080
     KVORUM_CA: /certificates/ca.pem
-  volumes: ["certificates:/certificates:ro"]
+  volumes: ["node-certificates:/certificates:ro"]
 
 services:
   certificates:
@@ -41,8 +39,22 @@ services:
     mem_limit: 64m
     healthcheck:
       disable: true
-    # The user of the image may write here.
-    volumes: ["certificates:/secrets"]
+    # A new volume at either path gets the user of the image as its owner.
+    volumes: ["certificates:/secrets", "node-certificates:/data"]
+
+  # The volume `certificates` holds the key of the CA, so the nodes mount a copy without it.
+  node-certificates:
+    extends: {file: docker/services.yaml, service: script}
+    command: [bash, /etc/copy-certificates]
+    user: "65532:65532"
+    depends_on:
+      certificates:
+        condition: service_completed_successfully
+    healthcheck:
+      test: [CMD, test, -e, /to/cert.pem]
+      interval: 2s
+      start_period: 60s
+    volumes: ["certificates:/from:ro", "node-certificates:/to", "./docker/copy-certificates:/etc/copy-certificates:ro,z"]
 
   kvorum-1: *tls
   kvorum-2: *tls
@@ -55,12 +67,13 @@ services:
 
   load:
     depends_on:
-      certificates:
-        condition: service_completed_successfully
+      node-certificates:
+        condition: service_healthy
     environment:
       KVORUM_URL: https://kvorum-1:8080,https://kvorum-2:8080,https://kvorum-3:8080
       KVORUM_CA: /certificates/ca.pem
-    volumes: ["certificates:/certificates:ro"]
+    volumes: ["node-certificates:/certificates:ro"]
 
 volumes:
   certificates:
+  node-certificates:

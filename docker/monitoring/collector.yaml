@@ -19,7 +19,7 @@ processors:
 
 exporters:
   otlp_grpc:
-    endpoint: tempo:4317
+    endpoint: kvorum-tempo:4317
     tls:
       insecure: true
 

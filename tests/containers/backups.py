@@ -6,21 +6,25 @@
 import contextlib
 import json
 import os
+import pathlib
 import re
 import tempfile
 
 from redis import Redis
 
-from project import ENVIRONMENT, NAME, REDIS_PORT, admin, eventually, manual, running, shell
+from project import ENVIRONMENT, NAME, REDIS_PORT, admin, containers, eventually, manual, running, shell
 
 URL = "s3://backups/kvorum"
+KEY_ID = "tests"
+SECRET = "secret-of-the-bucket"
+CERTIFICATES = f"kvorum-bucket-{os.getpid()}"
 SETTINGS = {
     "COMPOSE_FILE": "compose.yaml:tests/containers/bucket.yaml",
     "KVORUM_BACKUP_URL": URL,
     "KVORUM_BACKUP_INTERVAL_S": "2",
     "AWS_ENDPOINT_URL": "http://bucket:8333",
-    "AWS_ACCESS_KEY_ID": "tests",
-    "AWS_SECRET_ACCESS_KEY": "secret-of-the-bucket",
+    "AWS_ACCESS_KEY_ID": KEY_ID,
+    "AWS_SECRET_ACCESS_KEY": SECRET,
 }
 KEYS = {f"key:{n}": f"value {n}".encode() for n in range(200)}
 KVORUM = "docker compose exec -T kvorum-1 kvorum"
@@ -28,19 +32,37 @@ KVORUM = "docker compose exec -T kvorum-1 kvorum"
 
 @contextlib.contextmanager
 def bucket():
+    """Serves HTTP on port 8333, and HTTPS with a private CA on port 8443."""
+    image = os.environ["KVORUM_IMAGE"]
     shell(f"docker network create {NAME}")
     try:
+        shell(f"docker run --rm --volume {CERTIFICATES}:/secrets {image} generate certificates /secrets --host bucket")
         shell(
             f"docker run --detach --name {NAME} --network {NAME} --network-alias bucket --no-healthcheck --tmpfs /tmp"
-            ' --env AWS_ACCESS_KEY_ID --env AWS_SECRET_ACCESS_KEY --volume "$(command -v weed):/weed:ro"'
-            f" --entrypoint /weed {os.environ['KVORUM_IMAGE']} server -s3 -dir=/tmp -ip=127.0.0.1 -ip.bind=0.0.0.0"
+            f" --env AWS_ACCESS_KEY_ID={KEY_ID} --env AWS_SECRET_ACCESS_KEY={SECRET}"
+            f' --volume {CERTIFICATES}:/secrets --volume "$(command -v weed):/weed:ro"'
+            f" --entrypoint /weed {image} server -s3 -dir=/tmp -ip=127.0.0.1 -ip.bind=0.0.0.0"
+            " -s3.port.https=8443 -s3.cert.file=/secrets/cert.pem -s3.key.file=/secrets/key.pem"
             " -master.telemetry=false -master.peers=none -master.volumeSizeLimitMB=16 -volume.max=32"
         )
         create = f"docker exec -i {NAME} /weed shell -master=127.0.0.1:9333 <<<'s3.bucket.create -name backups' || true"
         eventually("the bucket", lambda: "created bucket" in shell(create))
         yield
     finally:
-        shell(f"docker rm --force --volumes {NAME}; docker network rm {NAME}")
+        shell(f"docker rm --force --volumes {NAME}; docker network rm {NAME}; docker volume rm {CERTIFICATES}")
+
+
+def write_bucket_files(directory):
+    """Follows the manual in this directory, with the private CA. Returns the lines for .env."""
+    keys = manual("bucket/aws.env").replace("my-key-id", KEY_ID).replace("my-secret-key", SECRET)
+    keys = keys.replace("\nEND", "\nAWS_ENDPOINT_URL=https://bucket:8443\nAWS_CA_BUNDLE=/bucket/ca.pem\nEND")
+    shell(f"cd {directory}\n{keys}docker cp {NAME}:/secrets/ca.pem bucket; chmod 644 bucket/ca.pem")
+    return manual("KVORUM_BUCKET_DIR=").replace("my-bucket", "backups").replace("=./", f"={directory}/")
+
+
+def unset(*prefixes):
+    for name in [name for name in ENVIRONMENT if name.startswith(prefixes)]:
+        del ENVIRONMENT[name]
 
 
 def connect(user, password):
@@ -92,10 +114,31 @@ def check_one_shard(client):
     line, old_password = back_up(client), password()
     lose_volumes()
     check_wrong_keys()
-    shell(manual("user passwd"))
+    shell(manual("# restores"))
     assert password() != old_password
     assert_restored()
     assert back_up(client) == line
+
+
+def check_missing_keys(client):
+    """Goal: `up --wait` in a shell without the keys fails, and the nodes still serve."""
+    unset("AWS_ACCESS", "AWS_SECRET")
+    assert "backup-keys-1 exited (78)" in shell("! docker compose up -d --wait 2>&1")
+    assert "aws.env" in shell("docker compose logs backup-keys")
+    eventually("healthy nodes", lambda: shell("docker compose ps kvorum-{1..3}").count("(healthy)") == 3)
+    assert client.get("key:0") == KEYS["key:0"]
+
+
+def check_keys_in_files(client):
+    """Goal: with the files of the manual, no shell changes a container, even one with other keys."""
+    variables = pathlib.Path(ENVIRONMENT["COMPOSE_ENV_FILES"])
+    variables.write_text(write_bucket_files(variables.parent))
+    unset("AWS_", "KVORUM_BACKUP_URL")
+    shell("docker compose up -d --wait && docker compose run --rm kvorum-1 config check")
+    before = containers()
+    shell("AWS_ACCESS_KEY_ID=other AWS_SESSION_TOKEN=other docker compose up -d --wait")
+    assert containers() == before
+    back_up(client)
 
 
 def check_two_shards(client):
@@ -109,7 +152,9 @@ def check_two_shards(client):
     line, before = back_up(client), counts()
     assert len(before) == 2 and min(before) > 0
     lose_volumes()
-    shell(manual("--yes --force") + manual("user passwd"))
+    shell("! " + manual("# restores"))
+    assert "kvorum shard add kvorum-1:7000 --yes --force" in shell("docker compose logs shard-add")
+    shell(manual("--yes --force"))
     assert counts() == before
     assert_restored()
     assert back_up(client) == line
@@ -127,11 +172,13 @@ def check_file(client):
 
 
 if __name__ == "__main__":
-    for name in [name for name in ENVIRONMENT if name.startswith(("AWS_", "KVORUM_RESTORE_"))]:
-        del ENVIRONMENT[name]
-    # The file .env could name a real bucket.
-    ENVIRONMENT.update(SETTINGS, COMPOSE_ENV_FILES=os.devnull)
-    with bucket(), running() as token:
-        for check in (check_one_shard, check_two_shards, check_file):
-            check(connect(None, token))
+    unset("AWS_", "KVORUM_RESTORE_", "KVORUM_BUCKET_")
+    with tempfile.TemporaryDirectory() as scratch:
+        # The checkout's .env could name a real bucket.
+        pathlib.Path(scratch, ".env").touch()
+        ENVIRONMENT.update(SETTINGS, COMPOSE_ENV_FILES=f"{scratch}/.env")
+        with bucket(), running() as token:
+            for check in (check_one_shard, check_missing_keys, check_keys_in_files, check_two_shards, check_file):
+                check(connect(None, token))
+                print(f"{check.__name__}: ok", flush=True)
     print("backups work")

@@ -22,7 +22,7 @@ def leader(app):
     """Waits for three healthy voters. Docker's restarts must not hide a crash."""
 
     def look():
-        status = app.shell(manual("--data-dir /data/kvorum").strip() + " --json")
+        status = app.shell(manual("DBSIZE").splitlines()[0] + " --json")
         members = json.loads(status)["members"]
         roles = sorted((one["role"], one["name"]) for one in members if one["state"] == "ok")
         return [role for role, _ in roles] == ["leader", "voter", "voter"] and roles[0][1].split(":")[0]

@@ -6,7 +6,9 @@
 import concurrent.futures
 import http.client
 import json
+import pathlib
 import ssl
+import tempfile
 import time
 
 import grpc
@@ -185,6 +187,16 @@ def check_new_addresses(token):
         shell(f"docker rm --force --volumes {' '.join(squatters)}")
 
 
+def check_lost_quorum(token):
+    """Goal: a recreated proxy waits for no container, and one `up --wait` still brings a lost quorum back."""
+    shell("docker compose kill kvorum-1 kvorum-2; docker compose rm --force quorum")
+    eventually("an unhealthy node", lambda: "unhealthy" in shell("docker compose ps kvorum-3"))
+    shell("docker compose up -d --wait --force-recreate proxy")
+    assert not shell("docker compose ps --all --quiet quorum")
+    shell("docker compose up -d --wait")
+    assert_serves(token)
+
+
 def check_throttling(token):
     """Goal: wrong passwords from the host do not throttle a container that uses the same proxy."""
     password = shell("docker compose cp kvorum-1:/secrets/admin - | tar -xO")
@@ -237,8 +249,16 @@ def check_eviction(token):
 def check_tls(token):
     """Goal: with docker/tls.yaml, clients of the proxy verify the certificate, and the nodes see the client."""
     shell("docker compose --profile '*' stop")
-    ENVIRONMENT["COMPOSE_FILE"] = "compose.yaml:docker/tls.yaml"
-    shell("docker compose up -d --wait")
+    with tempfile.TemporaryDirectory() as scratch:
+        pathlib.Path(scratch, ".env").write_text(manual("COMPOSE_FILE=", "tls"))
+        commands = manual("--cacert", "tls").replace(" ca.pem", f" {scratch}/ca.pem").replace("6390", str(REDIS_PORT))
+        try:
+            output = shell(f"export COMPOSE_ENV_FILES={scratch}/.env REDISCLI_AUTH={token}\n{commands}")
+        finally:
+            ENVIRONMENT["COMPOSE_FILE"] = "compose.yaml:docker/tls.yaml"
+    assert output.endswith("PONG"), output
+    files = shell("docker compose cp kvorum-1:/certificates - | tar -t").replace("certificates/", "")
+    assert sorted(files.split()) == ["ca.pem", "cert.pem", "key.pem"]
     authority = shell("docker compose cp kvorum-1:/certificates/ca.pem - | tar -xO")
     context = ssl.create_default_context(cadata=authority)
     assert request("PUT", "/v1/kv/secret", token, "value", context).status == 201
@@ -255,6 +275,7 @@ CHECKS = [
     check_freeze,
     check_graceful_stop,
     check_new_addresses,
+    check_lost_quorum,
     check_throttling,
     check_eviction,
     check_five_nodes,

@@ -1,7 +1,7 @@
 """Checks dashboards and rules against the metrics that a node has, and against the documents.
 
     python check.py dashboards    each panel explains itself, has its place, and asks for metrics that there are
-    python check.py grafana       the version in compose.yaml is known to honour its anonymous role, and needs no plugins
+    python check.py grafana       the version for Compose is known to honour its anonymous role, and needs no plugins
     python check.py rules         each alert has a runbook and test cases
 
 The list of metrics is the table in src/docs/metrics.md, which a test of its own holds equal to the code.
@@ -132,7 +132,7 @@ def check_dashboards():
 
 
 def check_grafana():
-    grafana = yaml.safe_load((ROOT / "compose.yaml").read_text())["services"]["grafana"]
+    grafana = yaml.safe_load((ROOT / "docker/services.yaml").read_text())["services"]["grafana"]
     version = re.search(r":([\d.]+)", grafana["image"])[1]
     if grafana["environment"]["GF_AUTH_ANONYMOUS_ORG_ROLE"] != "Viewer" and version != ANONYMOUS_EDITOR_UNTIL:
         yield (

@@ -7,7 +7,7 @@ datasources:
     uid: prometheus
     type: prometheus
     access: proxy
-    url: http://prometheus:9090
+    url: http://kvorum-prometheus:9090
     isDefault: true
     jsonData:
       httpMethod: POST
@@ -19,7 +19,7 @@ datasources:
     uid: tempo
     type: tempo
     access: proxy
-    url: http://tempo:3200
+    url: http://kvorum-tempo:3200
     jsonData:
       nodeGraph:
         enabled: true

@@ -1,0 +1,222 @@
+# The services that compose.yaml and the files in docker/redis extend. Those add names, volumes and logins.
+
+x-lasting: &lasting
+  restart: unless-stopped
+  security_opt: ["no-new-privileges:true"]
+  logging:
+    driver: json-file
+    options: {max-size: 10m, max-file: "3"}
+
+x-beside: &beside
+  <<: *lasting
+  cap_drop: [ALL]
+
+x-haproxy: &haproxy
+  <<: *beside
+  image: haproxy:3.0.25${KVORUM_HAPROXY_DIGEST:-}
+  read_only: true
+  init: true
+  # The image's own signal waits for the clients to disconnect.
+  stop_signal: SIGTERM
+
+# The image of Kvorum has no shell, so scripts run in that of the proxy.
+x-script: &script
+  <<: *haproxy
+  network_mode: none
+  mem_limit: 64m
+
+x-check: &check
+  interval: 2s
+  timeout: 3s
+  start_period: 60s
+  retries: 5
+
+services:
+  node:
+    <<: *lasting
+    read_only: true
+    # Longer than `shutdown.deadline_ms`.
+    stop_grace_period: 30s
+    # Not every engine preserves the check of an image.
+    healthcheck:
+      <<: *check
+      test: [CMD, /usr/local/bin/kvorum, healthcheck, --url, "http://127.0.0.1:9100"]
+    # An older image ignores the spellings without `__`, so a rollback works. Variables override the flags of Redis, so
+    # limits and policies do not belong here.
+    environment:
+      # With `shared`, Sentinel clients get the leader and its replicas.
+      KVORUM_SENTINEL_MASTER: ${KVORUM_SENTINEL_MASTER:-}
+      # Health checks and Prometheus metrics. This port is not published.
+      KVORUM_OPS__LISTEN: 0.0.0.0:9100
+      # Traces 1 % of requests, if the node has an endpoint.
+      OTEL_TRACES_SAMPLER: parentbased_traceidratio
+      OTEL_TRACES_SAMPLER_ARG: "0.01"
+      OTEL_METRICS_EXPORTER: none
+      KVORUM_PEER__LISTEN: 0.0.0.0:7000
+      # Undo reaches back an hour, if that fits into 2 GiB of disk. The dashboard shows the command.
+      KVORUM_UNDO_WINDOW_S: ${KVORUM_UNDO_WINDOW_S:-3600}
+      KVORUM_UNDO_MAX_BYTES: ${KVORUM_UNDO_MAX_BYTES:-2GiB}
+      KVORUM_UNDO_COMMAND: &undo-command docker compose run --rm undo{shard}
+      # The next three are first values. The rules and prefixes of an admin stay.
+      # A full store evicts queues and locks last: see src/docs/memory.md#queues-and-locks. An empty value sets no rules.
+      KVORUM_EVICTION_RULES: >-
+        ${KVORUM_EVICTION_RULES-last collections,
+        last prefix=bull:,
+        last prefix=rq:,
+        normal prefix=rq:results:,
+        last prefix=celery-taskset-meta-,
+        last prefix=unacked_mutex,
+        last prefix=lock:,
+        last prefix=asynq:,
+        last prefix=laravel_horizon:,
+        last prefix=laravel-database-laravel-cache-laravel,
+        last prefix=laravel_database_laravel_cache_laravel}
+      # A blocking pop whose reply is lost returns to its key, for the queues of Sidekiq and Celery.
+      KVORUM_REDELIVER_PREFIXES: ${KVORUM_REDELIVER_PREFIXES-queue:,celery}
+      # `yes` does that for all keys, and `no` for none.
+      KVORUM_REDELIVER_POPS: ${KVORUM_REDELIVER_POPS:-}
+      # The leader uploads backups to this URL.
+      KVORUM_BACKUP_URL: ${KVORUM_BACKUP_URL:-}
+      KVORUM_BACKUP_INTERVAL_S: ${KVORUM_BACKUP_INTERVAL_S:-3600}
+      KVORUM_BACKUP_KEEP: ${KVORUM_BACKUP_KEEP:-24}
+      KVORUM_BACKUP_KEEP_DAYS: ${KVORUM_BACKUP_KEEP_DAYS:-7}
+      # A new cluster restores the newest backup there. An empty KVORUM_RESTORE_FROM turns that off.
+      KVORUM_CLUSTER__RESTORE_FROM: ${KVORUM_RESTORE_FROM-${KVORUM_BACKUP_URL:-}}
+
+  # `docker compose run --rm undo OPTIONS` brings deleted keys back: see src/docs/undo.md. It reads the volume of a running
+  # node and writes through its admin socket. KVORUM_UNDO_NODE selects node 2 or 3 instead of node 1.
+  undo:
+    # Not even `--profile '*' up` starts it.
+    deploy: {replicas: 0}
+    entrypoint: [/usr/local/bin/kvorum, undo]
+    init: true
+    network_mode: none
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    healthcheck:
+      disable: true
+    environment:
+      KVORUM_UNDO_COMMAND: *undo-command
+
+  beside: *beside
+
+  script: *script
+
+  # Its clients have no service while it is recreated, so it must wait for no other container.
+  proxy:
+    <<: *haproxy
+    command: [bash, /etc/proxy/start]
+    # Docker's DNS server then forwards no query for an absent node to the host's resolver.
+    dns: [127.0.0.1]
+    volumes: ["./proxy:/etc/proxy:ro,z"]
+    # It is healthy while it listens, whatever the state of the nodes.
+    healthcheck:
+      <<: *check
+      test: [CMD, bash, -c, ": </dev/tcp/127.0.0.1/9100"]
+
+  # `up --wait` fails at once on an unhealthy container, such as a node that has lost its quorum. This service delays
+  # that check until the nodes which `up` starts have restored the quorum.
+  quorum:
+    <<: *haproxy
+    command: [bash, /etc/proxy/wait-for-quorum]
+    restart: "no"
+    mem_limit: 64m
+    dns: [127.0.0.1]
+    volumes: ["./proxy:/etc/proxy:ro,z"]
+
+  # Idles. `up` waits for `quorum` only if a running service depends on it.
+  ready:
+    <<: *script
+    command: [sleep, infinity]
+
+  # Fails `up --wait` if the nodes have a bucket but no keys. Nothing depends on it, because the nodes must start anyway.
+  backup-keys:
+    <<: *script
+    deploy:
+      replicas: 0${KVORUM_BACKUP_URL:+1}
+    command: [bash, /etc/check-keys]
+    restart: "no"
+    environment:
+      KVORUM_BACKUP_URL: ${KVORUM_BACKUP_URL:-}
+    volumes: ["./bucket/check-keys:/etc/check-keys:ro,z"]
+    # Without a check, `up --wait` could see it running just before it fails.
+    healthcheck:
+      <<: *check
+      test: [CMD, "true"]
+
+  prometheus:
+    <<: *beside
+    image: prom/prometheus:v3.13.2${KVORUM_PROMETHEUS_DIGEST:-}
+    command:
+      - --config.file=/etc/prometheus/prometheus.yaml
+      - --storage.tsdb.path=/prometheus
+      - --storage.tsdb.retention.time=15d
+      - --storage.tsdb.retention.size=2GB
+    read_only: true
+    mem_limit: 512m
+    ports: ["127.0.0.1:${KVORUM_PROMETHEUS_PORT-9090}:9090"]
+    healthcheck:
+      test: [CMD, /bin/promtool, check, ready]
+      interval: 2s
+      timeout: 3s
+      start_period: 30s
+      retries: 5
+    volumes:
+      - ./monitoring/prometheus.yaml:/etc/prometheus/prometheus.yaml:ro,z
+      - ../helm/kvorum/files/rules.yaml:/etc/prometheus/rules.yaml:ro,z
+
+  collector:
+    <<: *beside
+    image: otel/opentelemetry-collector:0.165.0${KVORUM_COLLECTOR_DIGEST:-}
+    command: [--config=/etc/collector.yaml]
+    read_only: true
+    mem_limit: 256m
+    # The image has no HTTP client. This check makes `up --wait` fail if the configuration cannot be loaded.
+    healthcheck:
+      test: [CMD, /otelcol, validate, --config=/etc/collector.yaml]
+      interval: 10s
+    volumes: ["./monitoring/collector.yaml:/etc/collector.yaml:ro,z"]
+
+  tempo:
+    <<: *beside
+    image: grafana/tempo:2.10.8${KVORUM_TEMPO_DIGEST:-}
+    command: [-config.file=/etc/tempo.yaml]
+    mem_limit: 1g
+    # As for the collector: Tempo loads its configuration before it prints its version.
+    healthcheck:
+      test: [CMD, /tempo, -config.file=/etc/tempo.yaml, -version]
+      interval: 10s
+    volumes: ["./monitoring/tempo.yaml:/etc/tempo.yaml:ro,z"]
+
+  grafana:
+    <<: *beside
+    image: grafana/grafana:13.1.3${KVORUM_GRAFANA_DIGEST:-}
+    mem_limit: 1g
+    environment:
+      # Anonymous access with no admin user. The port is published on loopback only. The Editor role is needed to follow
+      # a panel's links to traces.
+      GF_AUTH_ANONYMOUS_ENABLED: "true"
+      GF_AUTH_ANONYMOUS_ORG_ROLE: Editor
+      GF_AUTH_BASIC_ENABLED: "false"
+      GF_AUTH_DISABLE_LOGIN_FORM: "true"
+      GF_SECURITY_DISABLE_INITIAL_ADMIN_CREATION: "true"
+      GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /etc/grafana/dashboards/kvorum-overview.json
+      GF_ANALYTICS_REPORTING_ENABLED: "false"
+      GF_ANALYTICS_CHECK_FOR_UPDATES: "false"
+      GF_ANALYTICS_CHECK_FOR_PLUGIN_UPDATES: "false"
+      GF_NEWS_NEWS_FEED_ENABLED: "false"
+      # Grafana would download unpinned plugins at its start. This version has both data sources built in; from 13.2 on,
+      # they are plugins.
+      GF_PLUGINS_PREINSTALL_DISABLED: "true"
+    ports: ["127.0.0.1:${KVORUM_GRAFANA_PORT-3000}:3000"]
+    healthcheck:
+      test: [CMD, wget, -q, -O, /dev/null, "http://127.0.0.1:3000/api/health"]
+      interval: 2s
+      timeout: 3s
+      start_period: 60s
+      retries: 10
+    volumes:
+      - ./monitoring/grafana/datasources.yaml:/etc/grafana/provisioning/datasources/kvorum.yaml:ro,z
+      - ./monitoring/grafana/dashboards.yaml:/etc/grafana/provisioning/dashboards/kvorum.yaml:ro,z
+      - ../helm/kvorum/files/dashboards:/etc/grafana/dashboards:ro,z

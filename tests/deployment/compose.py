@@ -1,0 +1,112 @@
+"""compose.yaml and an included docker/redis/cluster.yaml take the same variables, from files or from the shell."""
+
+import json
+import os
+import pathlib
+import subprocess
+import tempfile
+
+ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
+URL = "KVORUM_BACKUP_URL=s3://bucket/prefix\n"
+KEYS = {"AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "a/b+ #c"}
+OWN_SERVICES = {name: {"image": "own"} for name in ("prometheus", "grafana", "tempo", "collector", "proxy", "ready")}
+
+
+def config(directory, variables, shell):
+    own = {key: value for key, value in os.environ.items() if not key.startswith(("KVORUM_", "AWS_", "COMPOSE_"))}
+    with tempfile.NamedTemporaryFile("w") as file:
+        print(variables, file=file, flush=True)
+        command = ["docker", "compose", "--env-file", file.name, "--profile", "*", "config", "--format", "json"]
+        return json.loads(subprocess.check_output(command, cwd=directory, env=own | shell))["services"]
+
+
+def checkout(variables="", **shell):
+    return config(ROOT, variables, shell)
+
+
+def included(variables="", parts=(), **shell):
+    files = [str(ROOT / f"docker/redis/{name}.yaml") for name in ("cluster", *parts)]
+    project = {"name": "shop", "include": [{"path": files}], "services": OWN_SERVICES, "volumes": {"old": {}}}
+    with tempfile.TemporaryDirectory() as directory:
+        pathlib.Path(directory, "compose.yaml").write_text(json.dumps(project))
+        return config(directory, f"REDIS_PASSWORD=\nREDIS_VOLUME=old\n{variables}", shell)
+
+
+def settings(services, *prefixes):
+    return {key: value for key, value in services["kvorum-2"]["environment"].items() if key.startswith(prefixes)}
+
+
+def mounts(service):
+    return {one["target"]: one["source"] for one in service.get("volumes", [])}
+
+
+def check_same_variables():
+    """Goal: both files give a node the same settings. No limit or policy overrides the flags of Redis."""
+    shared = [f"KVORUM_{name}" for name in ("BACKUP", "UNDO", "EVICTION", "REDELIVER", "CLUSTER__RESTORE_FROM")]
+    for variables in ("", f"{URL}KVORUM_UNDO_WINDOW_S=5\nKVORUM_EVICTION_RULES="):
+        services = included(variables, **KEYS)
+        assert settings(services, "AWS_", *shared) == settings(checkout(variables, **KEYS), "AWS_", *shared)
+        assert (settings(services, *KEYS) == KEYS) == bool(variables)
+        assert services["kvorum-backup-keys"]["deploy"]["replicas"] == bool(variables)
+        assert not settings(services, *(f"KVORUM_{name}__" for name in ("STORE", "RESP", "AUTH", "DATA", "HTTP")))
+        assert "mem_limit" not in services["kvorum-2"]
+
+
+def check_bucket_directory():
+    """Goal: the nodes get all variables of the untracked file and its directory, and nothing from the shell."""
+    with tempfile.TemporaryDirectory() as directory:
+        wanted = KEYS | {"AWS_CA_BUNDLE": "/bucket/ca.pem"}
+        pathlib.Path(directory, "aws.env").write_text("".join(f"{key}='{value}'\n" for key, value in wanted.items()))
+        for project in (checkout, included):
+            services = project(f"{URL}KVORUM_BUCKET_DIR={directory}", AWS_ACCESS_KEY_ID="x", AWS_SESSION_TOKEN="x")
+            assert settings(services, "AWS_") == wanted
+            nodes = [one for one in services.values() if "KVORUM_PEER__LISTEN" in one.get("environment", {})]
+            assert {mounts(node)["/bucket"] for node in nodes} == {directory}
+    subprocess.run(["git", "check-ignore", "--quiet", "bucket/aws.env"], cwd=ROOT, check=True)
+
+
+def check_missing_keys():
+    """Goal: only a bucket without any source of credentials fails the service `backup-keys`."""
+    for variables, status in (
+        ({"AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": ""}, 78),
+        (KEYS, 0),
+        ({"AWS_EC2_METADATA_DISABLED": "false"}, 0),
+        ({"AWS_WEB_IDENTITY_TOKEN_FILE": "/bucket/token"}, 0),
+        ({"KVORUM_BACKUP_URL": "file:///backups"}, 0),
+    ):
+        # The script would idle after its check.
+        command = ["bash", "-c", "exec() { :; }; source docker/bucket/check-keys"]
+        done = subprocess.run(command, cwd=ROOT, env={"KVORUM_BACKUP_URL": "s3://b"} | variables, capture_output=True)
+        assert done.returncode == status, variables
+
+
+def check_names():
+    """Goal: no profile opens a port in a user's project. The further files leave the user's names alone."""
+    assert not any("ports" in one for one in included().values())
+    services = included(parts=("dashboard", "monitoring"))
+    assert {name for name in services if not name.startswith("kvorum-")} == {*OWN_SERVICES, "redis", "undo"}
+    assert {name for name, one in services.items() if one["image"] == "own"} == set(OWN_SERVICES)
+    assert [port["host_ip"] for one in services.values() for port in one.get("ports", [])] == ["127.0.0.1"] * 3
+    for one in services.values():
+        for name in [*mounts(one).values(), *one.get("profiles", [])]:
+            assert os.path.exists(name) if os.path.isabs(name) else name.startswith(("kvorum-", "old")), name
+
+
+def check_proxy():
+    """Goal: the proxy waits for no other container to finish or to be healthy."""
+    for proxy in (checkout()["proxy"], included()["redis"]):
+        assert {one["condition"] for one in proxy.get("depends_on", {}).values()} <= {"service_started"}
+
+
+def check_authority():
+    """Goal: no container with a network mounts the volume with the key of the CA."""
+    services = checkout("COMPOSE_FILE=compose.yaml:docker/tls.yaml")
+    volume = mounts(services["certificates"])["/secrets"]
+    assert {one.get("network_mode") for one in services.values() if volume in mounts(one).values()} == {"none"}
+
+
+CHECKS = [check_same_variables, check_bucket_directory, check_missing_keys, check_names, check_proxy, check_authority]
+
+if __name__ == "__main__":
+    for check in CHECKS:
+        check()
