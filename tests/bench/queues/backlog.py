@@ -57,14 +57,18 @@ class Queues:
                 if producer.process.wait(rig.START_TIMEOUT_S) or self.count(name, "added") != self.jobs:
                     raise SystemExit(f"{name} did not add all jobs: {producer.last_error()}")
 
-    def run_jobs(self):
+    def wait_for_jobs(self):
         """Returns how many different jobs each program ran."""
+        counts, progressed = [], time.monotonic()
+        while set(counts) != {self.jobs} and time.monotonic() - progressed < PATIENCE_S:
+            time.sleep(0.5)
+            if (latest := [self.count(name, "ran") for name in WORKERS]) != counts:
+                counts, progressed = latest, time.monotonic()
+        return counts
+
+    def run_jobs(self):
         with self.running(WORKERS) as workers:
-            counts, progressed = [], time.monotonic()
-            while set(counts) != {self.jobs} and time.monotonic() - progressed < PATIENCE_S:
-                time.sleep(0.5)
-                if (latest := [self.count(name, "ran") for name in workers]) != counts:
-                    counts, progressed = latest, time.monotonic()
+            counts = self.wait_for_jobs()
             for name, worker in workers.items():
                 if worker.has_exited():
                     rig.note(f"the worker of {name} has exited: {worker.last_error()}")
