@@ -365,7 +365,7 @@ impl Counts {
         match mutation {
             Mutation::Command(command) => self.add_command(command),
             Mutation::Clear(_) => self.clears += 1,
-            Mutation::Swap(_) | Mutation::Registry(_) | Mutation::Signal(_) => {}
+            Mutation::Evict(_) | Mutation::Swap(_) | Mutation::Registry(_) | Mutation::Signal(_) => {}
             _ => self.sets += 1,
         }
     }

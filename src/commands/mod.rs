@@ -57,7 +57,7 @@ pub(crate) use control::pubsub::check_channel;
 pub(crate) use control::search::ScanOptions;
 pub(crate) use control::server::write_time;
 pub(crate) use control::settings::parse_setting;
-pub(crate) use data::{Conflict, Offer, Verdict, cardinality, hyperloglog_registers};
+pub(crate) use data::{Conflict, Offer, Verdict, VictimRequest, cardinality, hyperloglog_registers};
 pub(crate) use describe::{check_search, describer};
 pub(crate) use evaluate::{Pace, evaluate};
 pub use leader::ScriptConfig;

@@ -59,6 +59,8 @@ fn events(call: &Call<'_>, mutation: &Mutation, now: Timestamp, send: &mut dyn F
             send(from, generic(removal.map_or("rename_from", |(_, name)| name)));
             send(to, generic(addition.map_or("rename_to", |(_, name)| name)));
         }
+        // Apply sends its event.
+        Mutation::Evict(_) => {}
         Mutation::Clear(_) | Mutation::Swap(_) | Mutation::Registry(_) | Mutation::Signal(_) => {}
     }
 }

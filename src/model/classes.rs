@@ -116,6 +116,11 @@ impl EvictionRules {
         self.scoped.find(database, key).or(by_type).unwrap_or_default()
     }
 
+    /// The prefix of the rule that applies to a key. It is empty without one.
+    pub(crate) fn prefix(&self, database: Database, key: &[u8]) -> &[u8] {
+        self.scoped.rule(database, key).map_or(&[], |rule| &rule.scope.prefix)
+    }
+
     /// All rules, in the order in which they apply.
     pub(crate) fn list(&self) -> impl Iterator<Item = (RuleTarget, Class)> {
         let scoped = self.scoped.list().iter().map(|rule| (RuleTarget::Scope(rule.scope.clone()), rule.mode));

@@ -73,7 +73,7 @@ impl Level {
     pub(crate) const TAGS: Level = Level(5);
     /// Adds eviction rules, rounds that overlap, and the hashing of long strings in blocks.
     pub(crate) const CLASSES: Level = Level(6);
-    /// Adds evictions below the store's limit, for a container that is full, and the redelivery of pops by prefix.
+    /// Adds evictions below the store's limit, for a full container or an undo, and the redelivery of pops by prefix.
     pub(crate) const CEILING: Level = Level(7);
     /// This binary's highest level.
     pub const LATEST: Level = Level::CEILING;

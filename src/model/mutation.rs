@@ -73,6 +73,8 @@ pub(crate) enum Mutation {
         from: Key,
         to: Key,
     },
+    /// Evicts a key. Needs feature level 7.
+    Evict(Key),
     /// Removes all keys of a database.
     Clear(Database),
     /// Exchanges the keys of two databases. They keep their versions. Needs feature level 5.
@@ -137,9 +139,10 @@ impl Mutation {
     pub(crate) fn keys(&self) -> impl Iterator<Item = &Key> + Clone {
         let keys = match self {
             Mutation::Command(command) => [command.key(), None],
-            Mutation::Splice { key, .. } | Mutation::Edit { key, .. } | Mutation::Store { key, .. } => {
-                [Some(key), None]
-            }
+            Mutation::Splice { key, .. }
+            | Mutation::Edit { key, .. }
+            | Mutation::Store { key, .. }
+            | Mutation::Evict(key) => [Some(key), None],
             Mutation::Copy { from, to } | Mutation::Move { from, to } => [Some(from), Some(to)],
             Mutation::Clear(_) | Mutation::Swap(_) | Mutation::Registry(_) | Mutation::Signal(_) => {
                 [None, None]
@@ -163,7 +166,11 @@ impl Mutation {
             Mutation::Signal(Signal::Publish(message)) => message.channel.len() + message.payload.len(),
             Mutation::Signal(Signal::Notify { key, event }) => key.as_bytes().len() + event.len(),
             Mutation::Signal(Signal::Origin(_)) | Mutation::Swap(_) => 0,
-            Mutation::Command(_) | Mutation::Copy { .. } | Mutation::Move { .. } | Mutation::Clear(_) => 0,
+            Mutation::Command(_)
+            | Mutation::Copy { .. }
+            | Mutation::Move { .. }
+            | Mutation::Evict(_)
+            | Mutation::Clear(_) => 0,
         };
         MUTATION_BYTES + self.keys().map(|key| key.as_bytes().len()).sum::<usize>() + content
     }

@@ -119,9 +119,13 @@ impl<T: Copy> ScopedRules<T> {
 
     /// The mode of the rule that applies to a key.
     pub(crate) fn find(&self, database: Database, key: &[u8]) -> Option<T> {
+        self.rule(database, key).map(|rule| rule.mode)
+    }
+
+    pub(super) fn rule(&self, database: Database, key: &[u8]) -> Option<&ScopedRule<T>> {
         let before = &self.index[..self.index.partition_point(|entry| entry.rule.scope.prefix <= *key)];
         let mut rules = enclosing(before, key).map(|at| &before[at].rule);
-        rules.find(|rule| rule.scope.has_database(database)).map(|rule| rule.mode)
+        rules.find(|rule| rule.scope.has_database(database))
     }
 
     pub(super) fn in_database(&self, database: Database) -> impl Iterator<Item = &ScopedRule<T>> {

@@ -20,8 +20,8 @@ use super::swap::swapped_keys;
 use super::view::{Entry, Fault, Source, Space, Stored, Value, View, excess};
 use super::write::Target;
 use crate::model::{
-    Base, Class, Database, Edit, Eviction, Key, Kind, Level, Mutation, Patch, Principal, RegistryChange,
-    Round, Timestamp, Touch,
+    Base, Class, Database, Edit, Eviction, Key, Kind, Level, Mutation, Patch, Principal, Reason,
+    RegistryChange, Round, Timestamp, Touch,
 };
 use crate::store::collection::Collection;
 use crate::store::keyspace::{Keyspace, Payload, Record, Totals, cost_of};
@@ -86,6 +86,7 @@ impl Store {
             has_reserve: false,
             limits: None,
             newly_held: 0,
+            newly_recorded: 0,
             targets: Limits::targets(&self.settings),
             last: Totals::default(),
             never: Totals::default(),
@@ -171,6 +172,11 @@ impl Store {
                 }
                 self.forget_pops(to);
                 self.put_entry(to, entry, effects);
+            }
+            Mutation::Evict(key) => {
+                if let Some(place) = self.open(key, effects).found {
+                    self.release(place, Reason::Evicted, effects);
+                }
             }
             Mutation::Clear(database) => _ = self.clear(*database, effects),
             Mutation::Swap(swap) => self.swap(*swap, effects),

@@ -9,7 +9,7 @@ use super::hash::{value_hash, words};
 use crate::model::{Database, Key, RegistryChange, Timestamp, UndoRecord};
 
 /// The accounted bytes of a record.
-pub(super) const RECORD_COST: u64 = 64;
+pub(crate) const RECORD_COST: u64 = 64;
 
 const LIFETIME_MS: u64 = 7 * 24 * 3_600_000;
 

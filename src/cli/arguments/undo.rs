@@ -44,7 +44,7 @@ pub(crate) struct Undo {
     /// Write the old keys to this database
     #[arg(long, value_name = "N", value_parser = database::parse, requires = "moment")]
     pub(crate) into_database: Option<u8>,
-    /// Use all free space, and then evict keys of the class `normal`
+    /// Use all free space, and then evict other keys of the class `normal`
     #[arg(long, requires = "moment")]
     pub(crate) evict: bool,
     /// Only show what would return
@@ -55,6 +55,7 @@ pub(crate) struct Undo {
     pub(crate) yes: bool,
     /// Data directory of a running node
     #[arg(long, value_name = "DIR", env = "KVORUM_DATA__DIR", default_value = "data", value_hint = ValueHint::DirPath)]
+    #[arg(value_parser = super::home::data_dir())]
     pub(crate) data_dir: PathBuf,
 }
 

@@ -20,9 +20,13 @@ pub(super) fn open(data_dir: &Path, moment: Option<Moment>) -> Result<Past, Fail
     Past::open(Arc::new(Real), data_dir, moment).map_err(explain)
 }
 
+pub(super) fn spare_bytes() -> u64 {
+    spare_memory_bytes(&Real)
+}
+
 pub(super) fn rebuild(past: &Past, moment: Moment, mut progress: Progress) -> Result<Rebuilt, Failure> {
     let rebuilt = past
-        .rebuild(moment, &|| spare_memory_bytes(&Real), &mut |done, of| progress.at(done * 100 / of, 100))
+        .rebuild(moment, &spare_bytes, &mut |done, of| progress.at(done * 100 / of, 100))
         .map_err(explain)?;
     drop(progress);
     if let Some(end) = rebuilt.log_end {

@@ -1,5 +1,6 @@
 //! `undo`: lists flushes, or shows what would return and then brings it back.
 
+use std::collections::BTreeSet;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::time::Duration;
 
@@ -16,9 +17,9 @@ use crate::cli::terminal::figures::{Unit, grouped, shown};
 use crate::cli::terminal::input;
 use crate::cli::terminal::output::{self, Table};
 use crate::cli::terminal::progress::Progress;
-use crate::import::undo::{Conflict, Fate, Options, Tally, Undo, Verdict};
+use crate::import::undo::{Conflict, Fate, Limits, Options, Tally, Undo, Verdict};
 use crate::model::Database;
-use crate::raft::{Moment, Past};
+use crate::raft::{Moment, Past, PastError};
 use crate::text::{UndoCommand, shell_quoted};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -28,7 +29,7 @@ const MAX_FLUSHES: usize = 50;
 
 pub(crate) fn undo(arguments: &Arguments) -> Result<Exit, Failure> {
     let moment = arguments.at.map(Moment::At).or(arguments.before_index.map(Moment::BeforeIndex));
-    let past = past::open(&arguments.data_dir, moment)?;
+    let past = past::open(&arguments.data_dir, None)?;
     let get = |path: &str| {
         let call = Call { method: "GET", path: path.to_owned(), ..Call::default() };
         call_socket(&arguments.data_dir, &call, TIMEOUT)?.success()?.json()
@@ -46,6 +47,13 @@ pub(crate) fn undo(arguments: &Arguments) -> Result<Exit, Failure> {
 fn list_flushes(past: &Past, reach: &Value) -> Result<Exit, Failure> {
     let flushes =
         past.flushes(reach["oldest_index"].as_u64().map_or(u64::MAX, |index| index + 1)).map_err(explain)?;
+    let flushes = match past.applied(&flushes, &past::spare_bytes) {
+        Err(error @ PastError::NoMemory) => {
+            output::notice(&format!("warning: {error}, so the list may include flushes that were rejected"));
+            flushes
+        }
+        applied => applied.map_err(explain)?,
+    };
     output::line(&format!("Undo reaches back to {}.", shown(&reach["oldest_at"], Unit::Time)))?;
     if flushes.is_empty() {
         return output::line(
@@ -61,17 +69,19 @@ fn list_flushes(past: &Past, reach: &Value) -> Result<Exit, Failure> {
 }
 
 fn bring_back(arguments: &Arguments, past: Past, moment: Moment, live: &Value) -> Result<Exit, Failure> {
+    let mut flushes = past.flushes_after(moment).map_err(explain)?;
+    // A merge doubles the jobs of a list that a rejected flush has left.
+    if arguments.merge.is_some() {
+        flushes = past.applied(&flushes, &past::spare_bytes).map_err(explain)?;
+    }
     let mut rebuilt = past::rebuild(&past, moment, Progress::of_percent("replay").or_lines())?;
     if let Moment::BeforeIndex(_) = moment {
         past.advance_to_removal(&mut rebuilt, arguments.only.as_deref().map(OsStrExt::as_bytes))
             .map_err(explain)?;
     }
-    let flushes = past.flushes(rebuilt.next_index()).map_err(explain)?;
+
     drop(past);
-    let options = Options {
-        flushed: flushes.into_iter().flat_map(|flush| flush.databases).collect(),
-        ..options(arguments)
-    };
+    let options = options(arguments, live, flushes.into_iter().flat_map(|flush| flush.databases).collect());
     let mut undo = Undo::new(rebuilt.store(), options)?;
     let mut tally = undo.preview(&mut meter("compare"))?;
     if tally.0.is_empty() {
@@ -98,14 +108,17 @@ fn bring_back(arguments: &Arguments, past: Past, moment: Moment, live: &Value) -
         if !arguments.yes && !input::confirmed("Bring these keys back?", otherwise)? {
             return Err(Failure::new(Exit::Negative, "nothing has changed"));
         }
+        undo.remove_copies()?;
         let restored = undo.restore(&mut tally, &mut meter("restore"));
         print(&tally, "Result", Fate::is_left)?;
         restored?;
+    } else {
+        undo.remove_copies()?;
     }
     Ok(if tally.0.keys().any(Fate::is_left) { Exit::Negative } else { Exit::Done })
 }
 
-fn options(arguments: &Arguments) -> Options {
+fn options(arguments: &Arguments, live: &Value, flushed: BTreeSet<Database>) -> Options {
     let database =
         |number: Option<u8>| number.map(|number| Database::new(number).expect("the parser has checked it"));
     Options {
@@ -121,7 +134,11 @@ fn options(arguments: &Arguments) -> Options {
             None => Conflict::Keep,
         },
         evicts: arguments.evict,
-        flushed: Default::default(),
+        limits: Limits {
+            on_bytes: live["max_bytes"].as_u64() > Some(0),
+            on_keys: live["max_keys"].as_u64() > Some(0),
+        },
+        flushed,
     }
 }
 
@@ -171,6 +188,9 @@ fn describe(fate: &Fate) -> (&str, &'static str) {
         Fate::Judged(Verdict::Overlaps) => ("still holding old elements, not merged", BESIDE),
         Fate::Judged(Verdict::UndoneOtherwise) => ("restored from another moment, left alone", BESIDE),
         Fate::NoRoom => ("no room", "; use --evict, or raise the limit with `kvorum cluster settings`"),
+        Fate::HeldBack => {
+            ("held back, because it names a key that is not back", "; make room and repeat, or use --only")
+        }
         Fate::Failed(error) => (error, ""),
     }
 }

@@ -20,4 +20,4 @@ mod undo;
 
 pub(crate) use bits::hyperloglog::{cardinality, hyperloglog_registers};
 pub(super) use families::FAMILIES;
-pub(crate) use undo::{Conflict, Offer, Verdict};
+pub(crate) use undo::{Conflict, Offer, Verdict, VictimRequest};

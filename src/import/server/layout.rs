@@ -10,6 +10,9 @@ use crate::model::{Database, HashSlot, KeyScope, Placement, Rule, Rules};
 /// A part of the name of each such key.
 pub(crate) const MARK: &str = "kvorum-import:";
 
+/// Far more than the number of hash slots.
+const MAX_NAME_ATTEMPTS: u32 = 1 << 20;
+
 /// The placement of keys in the target.
 #[derive(Debug, Default)]
 pub(crate) struct Layout {
@@ -63,6 +66,26 @@ impl Layout {
         self.name(rule.map_or(&[][..], |rule| &rule.scope.prefix), label, self.slot(database, key))
     }
 
+    /// As [`Layout::beside`], and the name begins with this prefix of `key`.
+    pub(crate) fn beside_with_prefix(
+        &self,
+        database: Database,
+        key: &[u8],
+        prefix: &[u8],
+        label: &str,
+    ) -> Vec<u8> {
+        let plain = self.beside(database, key, label);
+        if plain.starts_with(prefix) {
+            return plain;
+        }
+        let slot = self.slot(database, key);
+        // After an open brace in the prefix, the label counts for the slot too.
+        let numbered = (0..MAX_NAME_ATTEMPTS).map(|number| format!("{label}{number:x}"));
+        let mut names =
+            [label.to_owned()].into_iter().chain(numbered).map(|label| self.name(prefix, &label, slot));
+        names.find(|name| self.slot(database, name) == slot).unwrap_or(plain)
+    }
+
     /// A database and a name with `label` in a slot. They depend on nothing but the layout.
     pub(crate) fn in_slot(&self, slot: HashSlot, label: &str) -> (Database, Vec<u8>) {
         self.in_slot_of(&Database::EACH, slot, label)
@@ -95,13 +118,17 @@ pub(crate) fn is_internal(key: &[u8]) -> bool {
     key.windows(MARK.len()).any(|part| part == MARK.as_bytes())
 }
 
+pub(crate) fn from_hex(hex: &str) -> Option<Bytes> {
+    (0..hex.len()).step_by(2).map(|at| u8::from_str_radix(hex.get(at..at + 2)?, 16).ok()).collect()
+}
+
 /// Reads `placement=NAME,database=NUMBER,prefix=HEX`. The number is empty for all databases.
 fn rule(line: &str) -> Option<Rule> {
     let (name, rest) = line.strip_prefix("placement=")?.split_once(",database=")?;
     let (database, hex) = rest.split_once(",prefix=")?;
-    let prefix = (0..hex.len()).step_by(2).map(|at| u8::from_str_radix(hex.get(at..at + 2)?, 16).ok());
+
     Some(Rule {
-        scope: KeyScope { database: Database::parse(database).ok(), prefix: prefix.collect::<Option<_>>()? },
+        scope: KeyScope { database: Database::parse(database).ok(), prefix: from_hex(hex)? },
         mode: Placement::ALL.into_iter().find(|placement| placement.name() == name)?,
     })
 }

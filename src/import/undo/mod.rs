@@ -3,16 +3,25 @@
 //! ```text
 //! select    the keys of the old store: protected classes first, then the most recently used
 //! preview   UNDO without values: the leader judges each key
-//! restore   UNDO with values: the leader judges again, writes the key whole, and records that
+//! stage     in that order, strings and hashes return, and each other key takes its room as a temporary copy
+//! publish   the copies become their keys, so a worker finds every job that a queue names
 //! ```
 //!
-//! Every step may be repeated, so an unknown outcome is only a reason to retry.
+//! The leader judges each key again, writes it whole, and records that. Every step may be repeated, so an unknown outcome is
+//! only a reason to retry.
 
+mod copies;
+mod jobs;
+mod old;
+mod room;
 mod run;
 mod socket;
 mod tally;
+mod writer;
 
-pub(crate) use run::{Options, Undo};
+pub(crate) use old::Options;
+pub(crate) use room::Limits;
+pub(crate) use run::Undo;
 pub(crate) use tally::{Fate, Tally};
 
 pub(crate) use crate::commands::{Conflict, Verdict};

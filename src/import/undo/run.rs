@@ -1,257 +1,150 @@
-//! [`Undo`]: selects the old keys, and offers them to the cluster.
+//! [`Undo`]: the steps of an undo, in their order.
 
-use std::cmp::Reverse;
-use std::collections::BTreeSet;
-use std::hash::{BuildHasher, RandomState};
-use std::path::PathBuf;
-
-use super::socket::{Mode, Socket};
+use super::copies;
+use super::jobs::Jobs;
+use super::old::{Old, Options};
+use super::room::Room;
+use super::socket::{Mode, Socket, retry};
 use super::tally::{Fate, Tally};
-use crate::client::{Cmd, Value, cmd};
-use crate::commands::{Conflict, Offer, glob};
+use super::writer::Writer;
+use crate::client::cmd;
+use crate::commands::Verdict;
 use crate::import::error::Error;
-use crate::import::server::layout::Layout;
+use crate::import::server::layout::{Layout, from_hex};
 use crate::import::server::link::text;
-use crate::import::server::store::{Info, now_ms};
-use crate::model::{Class, Database, Elements, Key, Kind, Slot, StreamId, Timestamp, Victims};
-use crate::rdb::{self, Head, Item, Piece, payload};
-use crate::store::{Store, Stored, Stream, value_hash};
-
-/// The size of a pipeline.
-const BATCH_KEYS: usize = 1_000;
-const BATCH_BYTES: usize = 1 << 20;
-
-/// Within so many keys of the order, those of one database go together.
-const WINDOW_KEYS: usize = 16 * BATCH_KEYS;
-
-/// A larger collection is built under a temporary name.
-const MAX_SMALL_BYTES: u64 = 256 << 10;
-
-/// The TTL of that copy, so that a killed undo leaves nothing behind.
-const COPY_TTL_MS: u64 = 120_000;
-
-pub(crate) struct Options {
-    pub(crate) data_dir: PathBuf,
-    pub(crate) only: Option<Vec<u8>>,
-    pub(crate) pattern: Option<String>,
-    pub(crate) database: Option<Database>,
-    pub(crate) into: Option<Database>,
-    pub(crate) conflict: Conflict,
-    pub(crate) evicts: bool,
-    /// The databases that were flushed after the moment.
-    pub(crate) flushed: BTreeSet<Database>,
-}
+use crate::import::server::store::Info;
+use crate::model::{Database, EvictionRules, Slot};
+use crate::store::Store;
 
 pub(crate) struct Undo<'a> {
     old: Old<'a>,
+    layout: Layout,
     socket: Socket,
-    /// The slots of the keys that are still to be offered, in order.
-    slots: Vec<Slot>,
+    room: Option<Room>,
+    plan: Plan,
 }
 
-struct Old<'a> {
-    store: &'a Store,
-    options: Options,
-}
-
-/// An old key under the name that it gets.
-struct Candidate {
-    key: Key,
-    stored: Stored,
+/// The slots of the old keys.
+#[derive(Default)]
+struct Plan {
+    /// All that are selected, by priority.
+    all: Vec<Slot>,
+    /// Those that take their room in this order.
+    staged: Vec<Slot>,
+    /// Those that appear at the end.
+    queues: Vec<Slot>,
 }
 
 impl<'a> Undo<'a> {
     pub(crate) fn new(store: &'a Store, options: Options) -> Result<Undo<'a>, Error> {
-        let mut databases = BTreeSet::new();
-        let mut ranked = Vec::new();
-        for (database, record) in store.owned() {
-            if options.database.is_none_or(|only| only == database)
-                && options.only.as_ref().is_none_or(|only| only == record.key)
-                && options
-                    .pattern
-                    .as_ref()
-                    .is_none_or(|pattern| glob::matches(pattern.as_bytes(), record.key))
-            {
-                databases.insert(database);
-                ranked.push(Reverse((
-                    Class::of(record.recency),
-                    record.deadline.is_none(),
-                    record.recency.position(),
-                    record.slot.0,
-                )));
-            }
-        }
-        if options.into.is_some() && databases.len() > 1 {
-            return Err(Error::Invalid(
-                "--into-database: the keys are in several databases; choose one with --database".to_owned(),
-            ));
-        }
-        ranked.sort_unstable();
-        for class in ranked.chunk_by_mut(|one, other| one.0.0 == other.0.0) {
-            for window in class.chunks_mut(WINDOW_KEYS) {
-                window.sort_by_key(|Reverse((.., slot))| {
-                    Database::locate(Slot(*slot)).map(|(database, _)| database)
-                });
-            }
-        }
-        let slots = ranked.iter().map(|Reverse((.., slot))| Slot(*slot)).collect();
-        Ok(Undo { socket: Socket::new(options.data_dir.clone()), old: Old { store, options }, slots })
+        let mut socket = Socket::new(options.data_dir.clone());
+        let request = [cmd("INFO").arg("placement").take()];
+        let info =
+            Info::parse(&text(retry(|| socket.require(Mode::of(Database::DEFAULT), &request))?.remove(0)));
+        // A node of an earlier version does not report its rules.
+        let rules = from_hex(info.text("eviction_rules"))
+            .and_then(|bytes| EvictionRules::decode(&bytes))
+            .unwrap_or_else(|| store.registry().eviction_rules().clone());
+        let room = options.evicts.then(|| Room::new(options.limits));
+        let old = Old { store, options, rules };
+        Ok(Undo {
+            plan: Plan { all: old.select()?, ..Plan::default() },
+            old,
+            layout: Layout::new(&info),
+            socket,
+            room,
+        })
     }
 
     /// Judges all keys without a write, and keeps those that would be written.
     pub(crate) fn preview(&mut self, progress: &mut dyn FnMut(u64, u64)) -> Result<Tally, Error> {
+        let Undo { old, socket, room, plan: Plan { all, staged, queues }, .. } = self;
         let mut tally = Tally::default();
-        self.slots = self.offer_all(false, &mut tally, progress)?;
+        for batch in old.batches(all) {
+            let commands = Vec::from_iter(batch.iter().map(|candidate| old.command(candidate, b"")));
+            for (candidate, reply) in batch.iter().zip(retry(|| socket.call(batch[0].mode, &commands))?) {
+                let fate = Fate::of(reply);
+                // Without a flush, the value that it overwrites holds its room. Copies of all would double the store.
+                let has_room = fate == Fate::Judged(Verdict::Overwritten)
+                    && !old.options.flushed.contains(&candidate.key.database());
+                if has_room && candidate.turn().is_some() {
+                    queues.push(candidate.slot);
+                } else if fate.writes() {
+                    staged.push(candidate.slot);
+                }
+                if let Some(room) = room
+                    && !matches!(fate, Fate::Judged(Verdict::Differs | Verdict::Expired))
+                {
+                    room.spare(&candidate.key);
+                }
+                tally.add(fate, &candidate.key, &candidate.entry);
+            }
+            progress(tally.keys(), all.len() as u64);
+        }
         Ok(tally)
     }
 
+    /// Removes the temporary copies of an undo that was killed.
+    pub(crate) fn remove_copies(&mut self) -> Result<(), Error> {
+        copies::remove_all(&mut self.socket)
+    }
+
     /// Writes the keys, and replaces their part of the preview by the results.
-    pub(crate) fn restore(
-        mut self,
-        tally: &mut Tally,
-        progress: &mut dyn FnMut(u64, u64),
-    ) -> Result<(), Error> {
+    pub(crate) fn restore(self, tally: &mut Tally, progress: &mut dyn FnMut(u64, u64)) -> Result<(), Error> {
+        let Undo { old, layout, socket, room, plan } = self;
+        let mut writer = Writer { old: &old, layout, socket, room, copies: Default::default() };
         tally.0.retain(|fate, _| !fate.writes());
-        self.offer_all(true, tally, progress).map(drop)
+        let settled = tally.keys();
+        let total = (plan.staged.len() + plan.queues.len()) as u64;
+        match plan.run(&mut writer, tally, &mut |tally| progress(tally.keys() - settled, total)) {
+            Err(outage @ Error::Unreachable(_)) => Err(outage),
+            // A failure leaves copies, and so does a piece that arrives late after a failover.
+            result => result.and(copies::remove_all(&mut writer.socket)),
+        }
     }
+}
 
-    /// Returns the slots of the keys whose verdict is a write.
-    fn offer_all(
-        &mut self,
-        writes: bool,
+impl Plan {
+    fn run(
+        self,
+        writer: &mut Writer<'_>,
         tally: &mut Tally,
-        progress: &mut dyn FnMut(u64, u64),
-    ) -> Result<Vec<Slot>, Error> {
-        let Undo { old, socket, slots } = self;
-        let mut candidates = slots.iter().map(|slot| old.candidate(*slot)).peekable();
-        let mut written = Vec::new();
-        let mut layout = None;
-        while let Some(first) = candidates.next() {
-            let mode = old.mode(&first);
-            let mut bytes = first.stored.entry.size();
-            let mut batch = vec![first];
-            let replies = if writes && batch[0].is_large() {
-                socket.retry(|socket| old.send_large(socket, &mut layout, &batch[0]))?
-            } else {
-                while batch.len() < BATCH_KEYS
-                    && (!writes || bytes < BATCH_BYTES)
-                    && let Some(next) =
-                        candidates.next_if(|next| old.mode(next) == mode && !(writes && next.is_large()))
-                {
-                    bytes += next.stored.entry.size();
-                    batch.push(next);
+        progress: &mut dyn FnMut(&Tally),
+    ) -> Result<(), Error> {
+        let Plan { mut all, staged, mut queues } = self;
+        let old = writer.old;
+        let find = |slot: &Slot| old.candidate(*slot);
+        let mut jobs = Jobs::new(all.iter().map(find), staged.iter().chain(&queues).map(find));
+        for batch in old.batches(&staged) {
+            for (candidate, fate) in batch.iter().zip(writer.stage(&batch)?) {
+                let Some(fate) = fate else {
+                    queues.push(candidate.slot);
+                    continue;
+                };
+                if !matches!(fate, Fate::Judged(_)) {
+                    jobs.note_missing(candidate);
                 }
-                let commands: Vec<_> = batch.iter().map(|candidate| old.command(candidate, writes)).collect();
-                socket.retry(|socket| socket.call(mode, &commands))?
-            };
-            for (Candidate { key, stored }, fate) in batch.iter().zip(replies.into_iter().map(Fate::of)) {
-                written.extend(fate.writes().then_some(stored.slot));
-                tally.add(fate, key, &stored.entry);
+                tally.add(fate, &candidate.key, &candidate.entry);
             }
-            progress((slots.len() - candidates.len()) as u64, slots.len() as u64);
+            progress(tally);
         }
-        Ok(written)
-    }
-}
 
-impl Candidate {
-    fn is_large(&self) -> bool {
-        self.stored.entry.collection().is_some_and(|collection| collection.cost() > MAX_SMALL_BYTES)
-    }
-}
+        // A cache may have evicted a job since this run or an earlier one has returned it.
+        all.retain(|slot| jobs.expects(&old.candidate(*slot)));
+        for batch in old.batches(&all) {
+            writer.replace_lost(batch)?.iter().for_each(|job| jobs.note_missing(job));
+        }
 
-impl Old<'_> {
-    fn candidate(&self, slot: Slot) -> Candidate {
-        let find = || {
-            let (database, _) = Database::locate(slot)?;
-            let key = Key::new(self.store.entry(slot)?.key.to_vec()).ok()?.in_database(database);
-            let stored = self.store.fetch(&key)?;
-            Some(Candidate { key: key.in_database(self.options.into.unwrap_or(database)), stored })
-        };
-        find().expect("the old store does not change")
-    }
-
-    fn mode(&self, Candidate { key, stored }: &Candidate) -> Mode {
-        let victims = match stored.class {
-            _ if self.options.evicts => Victims::Normal,
-            Class::Normal => Victims::Spare,
-            Class::Last | Class::Never => Victims::None,
-        };
-        Mode { database: key.database(), victims }
-    }
-
-    fn command(
-        &self,
-        Candidate { key, stored: Stored { entry, class, .. } }: &Candidate,
-        has_value: bool,
-    ) -> Cmd {
-        let of_kind = |kind| entry.collection().filter(|collection| collection.kind() == kind);
-        let list = of_kind(Kind::List).filter(|_| !self.options.flushed.contains(&key.database()));
-        let ends = list.into_iter().flat_map(|list| [list.at(0), list.at(list.len() - 1)]).flatten();
-        let lasting =
-            entry.collection().map(|all| all.len() - all.count_expired(Timestamp(now_ms() + COPY_TTL_MS)));
-        let offer = Offer {
-            conflict: self.options.conflict,
-            kind: entry.kind(),
-            // A record for each key of a cache would take too much room.
-            is_recorded: *class != Class::Normal || !matches!(entry.kind(), Kind::String | Kind::Hash),
-            moment: self.store.now(),
-            digest: entry.digest(),
-            deadline: entry.deadline,
-            min_length: lasting.unwrap_or(0) as u64,
-            last_id: of_kind(Kind::Stream)
-                .map_or(StreamId::MIN, |all| Stream::new(all.clone()).header().last_id),
-            ends: ends.map(|(element, _)| value_hash(element)).collect(),
-        };
-        let payload = match entry.collection() {
-            _ if !has_value => Vec::new(),
-            Some(all) => payload::encode_piece(&Piece {
-                kind: all.kind(),
-                elements: Elements::from_pairs(all.iter()),
-                deadlines: Elements::from_pairs(all.deadline_pairs()),
-            }),
-            None => payload::encode(&entry.value),
-        };
-        cmd("UNDO").arg(offer.encode()).arg(payload).arg(key.as_bytes()).take()
-    }
-
-    /// Builds a copy in pieces, and offers that. Returns one reply.
-    fn send_large(
-        &self,
-        socket: &mut Socket,
-        layout: &mut Option<Layout>,
-        candidate: &Candidate,
-    ) -> Result<Vec<Value>, Error> {
-        let Candidate { key, stored } = candidate;
-        let mut call =
-            |command: &mut Cmd| Ok(socket.call(self.mode(candidate), &[command.take()])?.remove(0));
-        let layout = match layout {
-            Some(layout) => layout,
-            None => layout.insert(Layout::new(&Info::parse(&text(call(cmd("INFO").arg("placement"))?)))),
-        };
-        // Each attempt has its own name, because a piece with an unknown outcome may still arrive.
-        let copy = layout.beside(
-            key.database(),
-            key.as_bytes(),
-            &format!("undo:{:016x}", RandomState::new().hash_one(now_ms())),
-        );
-        let mut reply: Result<Value, Error> = Ok(Value::Okay);
-        let sent = rdb::visit_entry(&Head::default(), &stored.entry, &mut |item| {
-            if let Item::Piece(_, piece) | Item::Last(_, piece) = item {
-                reply = call(
-                    cmd("RESTORE")
-                        .arg(&copy)
-                        .arg(COPY_TTL_MS)
-                        .arg(payload::encode_piece(&piece))
-                        .arg("APPEND"),
-                );
+        queues.sort_by_cached_key(|slot| old.candidate(*slot).turn());
+        for batch in old.batches(&queues) {
+            let (ready, held): (Vec<_>, Vec<_>) = batch.into_iter().partition(|queue| jobs.has_all_of(queue));
+            writer.discard(&held)?;
+            held.iter().for_each(|queue| tally.add(Fate::HeldBack, &queue.key, &queue.entry));
+            for (queue, fate) in ready.iter().zip(writer.publish(&ready)?) {
+                tally.add(fate, &queue.key, &queue.entry);
             }
-            if matches!(reply, Ok(Value::Okay)) { Ok(()) } else { Err(rdb::Error::Stopped) }
-        });
-        if sent.is_ok() {
-            reply = call(self.command(candidate, false).arg(&copy));
+            progress(tally);
         }
-        socket.retry(|socket| socket.call(self.mode(candidate), &[cmd("UNLINK").arg(&copy).take()]))?;
-        Ok(vec![reply?])
+        Ok(())
     }
 }

@@ -10,12 +10,16 @@ use crate::client::{Cmd, ErrorKind, ErrorReply, Value, cmd, read_value};
 use crate::clock::Stopwatch;
 use crate::disk::connect_at;
 use crate::import::error::Error;
-use crate::model::{Database, Victims};
+use crate::import::server::link::{text, tuple, words};
+use crate::model::{Database, Key, Victims};
 use crate::raft::ADMIN_SOCKET;
 
 /// The longest outage, and the longest silence of the node.
 const TIMEOUT: Duration = Duration::from_secs(60);
 const RETRY_DELAY: Duration = Duration::from_millis(200);
+
+/// The commands in a pipeline.
+pub(super) const BATCH_KEYS: usize = 1_000;
 
 /// The state of a connection.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -29,27 +33,31 @@ pub(super) struct Socket {
     open: Option<(BufReader<UnixStream>, Mode)>,
 }
 
+/// The position of a scan of all databases of the node's shard.
+pub(super) struct Scan {
+    pattern: String,
+    database: usize,
+    cursor: String,
+}
+
+impl Mode {
+    pub(super) fn of(database: Database) -> Mode {
+        Mode { database, victims: Victims::None }
+    }
+}
+
 impl Socket {
     pub(super) fn new(data_dir: PathBuf) -> Socket {
         Socket { data_dir, open: None }
     }
 
-    /// Runs `step` again after each failure that may pass.
-    pub(super) fn retry<T>(
-        &mut self,
-        mut step: impl FnMut(&mut Socket) -> Result<T, Error>,
-    ) -> Result<T, Error> {
-        let mut outage = None;
-        loop {
-            match step(self) {
-                Err(Error::Unreachable(_))
-                    if outage.get_or_insert_with(Stopwatch::start).elapsed() < TIMEOUT =>
-                {
-                    park_timeout(RETRY_DELAY);
-                }
-                result => return result,
-            }
-        }
+    /// As [`Socket::call`], for commands that must succeed.
+    pub(super) fn require(&mut self, mode: Mode, commands: &[Cmd]) -> Result<Vec<Value>, Error> {
+        let check = |reply| match reply {
+            Value::Error(text) => Err(Error::Rejected(text)),
+            reply => Ok(reply),
+        };
+        self.call(mode, commands)?.into_iter().map(check).collect()
     }
 
     /// A reply for each command. An error among them concerns only its command.
@@ -82,6 +90,45 @@ impl Socket {
         stream.set_read_timeout(Some(TIMEOUT))?;
         stream.set_write_timeout(Some(TIMEOUT))?;
         Ok(BufReader::new(stream))
+    }
+}
+
+impl Scan {
+    pub(super) fn new(pattern: String) -> Scan {
+        Scan { pattern, database: 0, cursor: "0".to_owned() }
+    }
+
+    pub(super) fn all() -> Scan {
+        Scan::new("*".to_owned())
+    }
+
+    /// The next keys, all of one database. `None` at the end.
+    pub(super) fn next_page(&mut self, socket: &mut Socket) -> Result<Option<Vec<Key>>, Error> {
+        let Some(database) = Database::EACH.get(self.database).copied() else { return Ok(None) };
+        let request = [cmd("SCAN")
+            .arg(&self.cursor)
+            .arg("MATCH")
+            .arg(&self.pattern)
+            .arg("COUNT")
+            .arg(BATCH_KEYS)
+            .take()];
+        let [cursor, names] = tuple(retry(|| socket.require(Mode::of(database), &request))?.remove(0));
+        self.cursor = text(cursor);
+        self.database += usize::from(self.cursor == "0");
+        Ok(Some(words(names).into_iter().flat_map(Key::new).map(|key| key.in_database(database)).collect()))
+    }
+}
+
+/// Runs `step` again after each failure that may pass.
+pub(super) fn retry<T>(mut step: impl FnMut() -> Result<T, Error>) -> Result<T, Error> {
+    let mut outage = None;
+    loop {
+        match step() {
+            Err(Error::Unreachable(_)) if outage.get_or_insert_with(Stopwatch::start).elapsed() < TIMEOUT => {
+                park_timeout(RETRY_DELAY);
+            }
+            result => return result,
+        }
     }
 }
 

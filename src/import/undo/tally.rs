@@ -14,6 +14,8 @@ const EXAMPLES: usize = 10;
 pub(crate) enum Fate {
     Judged(Verdict),
     NoRoom,
+    /// It is a queue, and one of its jobs is not back.
+    HeldBack,
     Failed(String),
 }
 
@@ -31,7 +33,7 @@ impl Fate {
     pub(super) fn of(reply: Value) -> Fate {
         match reply {
             Value::Int(code) if let Some(verdict) = Verdict::from_code(code) => Fate::Judged(verdict),
-            Value::Error(text) if ErrorReply::parse(&text).kind == ErrorKind::OutOfMemory => Fate::NoRoom,
+            _ if is_out_of_memory(&reply) => Fate::NoRoom,
             Value::Error(text) => Fate::Failed(text),
             _ => Fate::Failed("invalid reply".to_owned()),
         }
@@ -48,6 +50,10 @@ impl Fate {
 }
 
 impl Tally {
+    pub(super) fn keys(&self) -> u64 {
+        self.0.values().map(|count| count.keys).sum()
+    }
+
     pub(super) fn add(&mut self, fate: Fate, key: &Key, entry: &Entry) {
         let count = self.0.entry(fate).or_default();
         count.keys += 1;
@@ -56,4 +62,8 @@ impl Tally {
             count.examples.push((key.clone(), entry.kind()));
         }
     }
+}
+
+pub(super) fn is_out_of_memory(reply: &Value) -> bool {
+    matches!(reply, Value::Error(text) if ErrorReply::parse(text).kind == ErrorKind::OutOfMemory)
 }

@@ -49,6 +49,9 @@ pub(super) const OP_REMOVE_EQUAL: u8 = 33;
 pub(super) const OP_EXPIRE_FIELDS: u8 = 34;
 pub(super) const OP_SWAP: u8 = 38;
 
+/// From level 7 on.
+pub(super) const OP_EVICT_KEY: u8 = 39;
+
 pub(super) const RECORD_USER: u8 = 1;
 pub(super) const RECORD_CREDENTIAL: u8 = 2;
 

@@ -22,6 +22,7 @@
 //!            [33, key, start, end, element]                      Edit: RemoveEqual, from level 5 on
 //!            [34, key, type, elements]                                 Expire, from level 5 on
 //!            [38, database, database]                            Swap, from level 5 on
+//!            [39, key]                                           Evict, from level 7 on
 //! type       1 list, 2 set, 3 sorted set, 4 hash
 //! elements   binary, as `model::elements` encodes them
 //! ```
@@ -30,8 +31,8 @@ use bytes::Bytes;
 use rmp::Marker;
 
 use super::codes::{
-    FORMAT_ROUND, OP_ADD, OP_CLEAR_DATABASE, OP_COPY, OP_EXPIRE_FIELDS, OP_INSERT, OP_MOVE, OP_NOTIFY,
-    OP_ORIGIN, OP_PUBLISH, OP_PUBLISH_SHARDED, OP_PUT, OP_REGISTRY, OP_REMOVE, OP_REMOVE_EQUAL,
+    FORMAT_ROUND, OP_ADD, OP_CLEAR_DATABASE, OP_COPY, OP_EVICT_KEY, OP_EXPIRE_FIELDS, OP_INSERT, OP_MOVE,
+    OP_NOTIFY, OP_ORIGIN, OP_PUBLISH, OP_PUBLISH_SHARDED, OP_PUT, OP_REGISTRY, OP_REMOVE, OP_REMOVE_EQUAL,
     OP_REMOVE_RANGES, OP_REPLACE, OP_SET, OP_SPLICE, OP_STORE, OP_SWAP,
 };
 use super::decode::{DecodeError, Reader, decode_untagged, unknown};
@@ -118,6 +119,10 @@ impl Writer {
                 self.operation(if matches!(mutation, Mutation::Copy { .. }) { OP_COPY } else { OP_MOVE }, 3);
                 self.key(from);
                 self.key(to);
+            }
+            Mutation::Evict(key) => {
+                self.operation(OP_EVICT_KEY, 2);
+                self.key(key);
             }
             Mutation::Clear(database) => {
                 self.operation(OP_CLEAR_DATABASE, 2);
@@ -223,6 +228,7 @@ impl Reader<'_> {
             (OP_COPY, 3) => Mutation::Copy { from: self.key()?, to: self.key()? },
             (OP_MOVE, 3) => Mutation::Move { from: self.key()?, to: self.key()? },
             (OP_CLEAR_DATABASE, 2) => Mutation::Clear(self.database()?),
+            (OP_EVICT_KEY, 2) if self.level >= Level::CEILING => Mutation::Evict(self.key()?),
             (OP_SWAP, 3) if self.level >= Level::TAGS => {
                 Mutation::Swap(Swap(self.database()?, self.database()?))
             }
@@ -364,6 +370,15 @@ mod tests {
         );
         assert_eq!(decode_any(&at_level(Level::CLASSES)).unwrap().1.as_ref(), Some(&round));
         assert!(decode_any(&at_level(Level::TAGS)).is_err());
+    }
+
+    #[test]
+    fn an_eviction_has_a_fixed_encoding_from_level_7_on() {
+        let round = Round { base: Base::State(7), mutations: vec![Mutation::Evict(Key::new("k").unwrap())] };
+        let at_level = |level| encode_round(&Tags::default(), level, Timestamp(9), &[], &round);
+        assert_eq!(&at_level(Level::CEILING)[..], b"\x02\x95\x07\x09\x90\x07\x91\x92\x27\xc4\x01k");
+        assert_eq!(decode_any(&at_level(Level::CEILING)).unwrap().1.as_ref(), Some(&round));
+        assert!(decode_any(&at_level(Level::CLASSES)).is_err());
     }
 
     fn encoded(round: &Round) -> Bytes {

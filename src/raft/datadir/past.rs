@@ -12,6 +12,7 @@ use openraft::EntryPayload;
 
 use super::identity::{Directory, GROUP};
 use super::replay::{LOG_READ_BYTES, Replay, Staged};
+use crate::allocator;
 use crate::clock::Stopwatch;
 use crate::disk::Disk;
 use crate::model::codec::{self, DecodeError};
@@ -84,15 +85,10 @@ impl Rebuilt {
     pub(crate) fn store(&self) -> &Store {
         &self.replay.store
     }
-
-    /// The index of the first entry that it lacks.
-    pub(crate) fn next_index(&self) -> u64 {
-        self.replay.next_index()
-    }
 }
 
 impl Past {
-    /// Waits for a while until the log's commit position covers `moment`.
+    /// Waits for a while until the log's commit position covers `moment`, or without one the whole log.
     pub(crate) fn open(
         disk: Arc<dyn Disk>,
         data_dir: &Path,
@@ -117,13 +113,49 @@ impl Past {
         find_flushes(|range| self.log.read(GROUP.0, range, LOG_READ_BYTES), &self.directory.wal(), first..end)
     }
 
+    /// The flushes after a moment. It does not check that they have taken effect.
+    pub(crate) fn flushes_after(&self, moment: Moment) -> Result<Vec<Flush>, PastError> {
+        match moment {
+            Moment::BeforeIndex(index) => self.flushes(index),
+            Moment::At(time) => {
+                let first = self.start(moment)?.map_or(0, |found| found.last_log.index + 1);
+                Ok(self.flushes(first)?.into_iter().filter(|flush| flush.at > time).collect())
+            }
+        }
+    }
+
+    /// The flushes that have taken effect. The log also has those of aborted transactions and of users without the
+    /// permission, which only a replay tells apart.
+    pub(crate) fn applied(
+        &self,
+        flushes: &[Flush],
+        spare_bytes: &dyn Fn() -> u64,
+    ) -> Result<Vec<Flush>, PastError> {
+        let mut applied = Vec::new();
+        let mut replay = Replay::default();
+        for flush in flushes {
+            let start = self.start(Moment::BeforeIndex(flush.index))?;
+            if start.as_ref().is_some_and(|found| found.last_log.index >= replay.next_index()) {
+                drop(replay);
+                replay = self.load(start, spare_bytes)?;
+            }
+            match self.advance(&mut replay, flush.index + 1, spare_bytes, &mut |_, _| {}) {
+                Err(PastError::TooLate(_)) => break,
+                result => result?,
+            };
+            let databases = &flush.databases & &replay.cleared;
+            applied.extend((!databases.is_empty()).then_some(Flush { databases, ..*flush }));
+        }
+        Ok(applied)
+    }
+
     /// Adds the writes that share the next entry with a flush, or with a delete of `key`, and precede it.
     pub(crate) fn advance_to_removal(
         &self,
         rebuilt: &mut Rebuilt,
         key: Option<&[u8]>,
     ) -> Result<(), PastError> {
-        let index = rebuilt.next_index();
+        let index = rebuilt.replay.next_index();
         for record in self.log.read(GROUP.0, index..index + 1, LOG_READ_BYTES).map_err(OpenError::from)? {
             if let Some(bytes) = proposal(record, &self.directory.wal())? {
                 rebuilt.replay.apply_until_removal(&bytes, key).map_err(too_new)?;
@@ -145,28 +177,46 @@ impl Past {
         spare_bytes: &dyn Fn() -> u64,
         progress: &mut dyn FnMut(u64, u64),
     ) -> Result<Rebuilt, PastError> {
-        let Past { directory, identity, log, folder, .. } = self;
-        let state = log.state(GROUP.0);
-        let start = choose_start(folder, state.purged.map(|id| id.index), moment)?;
-        let reserve = |bytes: u64| if spare_bytes() > bytes { Ok(()) } else { Err(PastError::NoMemory) };
-        if let Some(found) = &start {
-            let bytes = folder.send(&found.path).map_err(OpenError::from)?.globals().bytes;
-            reserve(resident_store_bytes(bytes))?;
-        }
-        let loaded =
-            start.map(|found| folder.load(&found, identity.cluster)).transpose().map_err(OpenError::from)?;
-        let mut replay = Replay::new(loaded)?;
-        let (first, end) = (replay.next_index(), state.last.map_or(0, |id| id.index + 1));
+        let mut replay = self.load(self.start(moment)?, spare_bytes)?;
         let wanted = match moment {
             Moment::At(time) => {
                 replay.until = Some(time);
-                end
+                self.log.state(GROUP.0).last.map_or(0, |id| id.index + 1)
             }
             Moment::BeforeIndex(index) => index,
         };
+        let has_later_entry = self.advance(&mut replay, wanted, spare_bytes, progress)?;
+        let log_end = (replay.until.is_some() && !has_later_entry).then(|| replay.now());
+        Ok(Rebuilt { replay, log_end })
+    }
+
+    fn start(&self, moment: Moment) -> Result<Option<Found>, PastError> {
+        choose_start(&self.folder, self.log.state(GROUP.0).purged.map(|id| id.index), moment)
+    }
+
+    fn load(&self, start: Option<Found>, spare_bytes: &dyn Fn() -> u64) -> Result<Replay, PastError> {
+        // The store of an earlier replay must not count as used memory.
+        allocator::purge();
+        let Some(found) = start else { return Ok(Replay::default()) };
+        let bytes = self.folder.send(&found.path).map_err(OpenError::from)?.globals().bytes;
+        reserve(resident_store_bytes(bytes), spare_bytes)?;
+        Ok(Replay::new(Some(self.folder.load(&found, self.identity.cluster).map_err(OpenError::from)?))?)
+    }
+
+    /// Applies the entries before `wanted`. Returns whether it has stopped at one that is too late.
+    fn advance(
+        &self,
+        replay: &mut Replay,
+        wanted: u64,
+        spare_bytes: &dyn Fn() -> u64,
+        progress: &mut dyn FnMut(u64, u64),
+    ) -> Result<bool, PastError> {
+        let Past { directory, identity, log, .. } = self;
+        let state = log.state(GROUP.0);
+        let first = replay.next_index();
         let mut has_later_entry = false;
         while replay.next_index() < wanted && !has_later_entry {
-            reserve(STEP_MEMORY_BYTES)?;
+            reserve(STEP_MEMORY_BYTES, spare_bytes)?;
             // Each entry of a sole voter is committed. Another node's last entries may yet be replaced.
             let is_alone = replay.membership.voter_ids().eq([identity.node]);
             let committed = state.committed.map_or(0, |id| id.index + 1);
@@ -183,9 +233,12 @@ impl Past {
             has_later_entry = !replay.push(records, &directory.wal())?;
             progress(replay.next_index() - first, wanted - first);
         }
-        let log_end = (replay.until.is_some() && !has_later_entry).then(|| replay.now());
-        Ok(Rebuilt { replay, log_end })
+        Ok(has_later_entry)
     }
+}
+
+fn reserve(bytes: u64, spare_bytes: &dyn Fn() -> u64) -> Result<(), PastError> {
+    if spare_bytes() > bytes { Ok(()) } else { Err(PastError::NoMemory) }
 }
 
 fn too_new(error: DecodeError) -> OpenError {
@@ -245,10 +298,10 @@ fn open_log(
     moment: Option<Moment>,
 ) -> Result<Frozen, OpenError> {
     let mut log = Frozen::open(disk, dir, identity)?;
-    let Some(moment) = moment else { return Ok(log) };
+
     let needed = match moment {
-        Moment::At(_) => log.state(GROUP.0).last.map(|id| id.index),
-        Moment::BeforeIndex(index) => index.checked_sub(1),
+        None | Some(Moment::At(_)) => log.state(GROUP.0).last.map(|id| id.index),
+        Some(Moment::BeforeIndex(index)) => index.checked_sub(1),
     };
     let waiting = Stopwatch::start();
     while log.state(GROUP.0).committed.map(|id| id.index) < needed && waiting.elapsed() < COMMIT_TIMEOUT {

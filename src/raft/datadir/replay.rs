@@ -1,5 +1,6 @@
 //! Rebuilds a store from a snapshot and the log, outside a node.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -9,7 +10,7 @@ use parking_lot::RwLock;
 
 use super::identity::{Directory, GROUP};
 use crate::model::codec::{self, Assembly, DecodeError, Stage};
-use crate::model::{Command, LogEntry, Mutation, Round, Timestamp};
+use crate::model::{Command, Database, LogEntry, Mutation, Reason, Round, Timestamp};
 use crate::raft::OpenError;
 use crate::raft::log::GroupLog;
 use crate::raft::snapshot::{self, Folder, Loaded, Progress};
@@ -31,6 +32,8 @@ pub(super) struct Replay {
     pub(super) membership: StoredMembership,
     /// The replay ends before the first entry with a later time.
     pub(super) until: Option<Timestamp>,
+    /// The databases that the last entry has cleared.
+    pub(super) cleared: BTreeSet<Database>,
     effects: Effects,
     staged: Staged,
 }
@@ -117,6 +120,7 @@ impl Replay {
     pub(super) fn push(&mut self, records: Vec<wal::Entry>, dir: &Path) -> Result<bool, OpenError> {
         for record in records {
             let id = record.id;
+            self.cleared.clear();
             match from_record(record).map_err(|error| OpenError::io(dir, error))?.payload {
                 EntryPayload::Blank => self.staged = Default::default(),
                 EntryPayload::Membership(changed) => {
@@ -192,7 +196,7 @@ impl Replay {
     }
 
     fn apply_entry(&mut self, index: u64, entry: &LogEntry, round: Option<&Round>) {
-        let Replay { store, effects, .. } = self;
+        let Replay { store, effects, cleared, .. } = self;
         effects.begin(index, false);
         match round {
             Some(round) => {
@@ -201,6 +205,11 @@ impl Replay {
             None => store.open_entry(entry.at, &entry.touches, effects),
         }
         entry.transactions.iter().for_each(|transaction| store.transact(transaction, &[], effects));
+        let removals = effects.removals().zip(effects.databases_after(0));
+        *cleared = removals
+            .filter(|(removal, _)| removal.reason == Reason::Cleared)
+            .map(|(_, database)| database)
+            .collect();
         effects.clear();
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::connection::{checked, ok};
 use crate::commands::{Failure, Output, Request};
-use crate::model::Victims;
+use crate::model::{Level, Principal, Victims};
 use crate::resp::session::{Replies, Session, Unblock};
 use crate::service::{Consistencies, Consistency};
 
@@ -97,7 +97,13 @@ pub(super) async fn eviction(
         Victims::ALL.into_iter().find(|victims| request.is(2, victims.name())).ok_or(Failure::SYNTAX)?;
     if victims != Victims::Any {
         // The leader of an earlier version would ignore the limit.
-        Box::pin(session.shared.gate.kv()?.eviction.check_levels("CLIENT EVICTION")).await?;
+        let kv = session.shared.gate.kv()?;
+        if session.login == Some(Principal::Node) {
+            // An undo covers one shard, also while another is down.
+            Box::pin(kv.levels.require_level(Level::CLASSES, "CLIENT EVICTION")).await?;
+        } else {
+            Box::pin(kv.eviction.check_levels("CLIENT EVICTION")).await?;
+        }
     }
     session.victims = victims;
     ok(output)

@@ -121,9 +121,11 @@ fn sections(request: &Request<'_>) -> Vec<&'static str> {
     wanted.map(|(name, _)| name).collect()
 }
 
-/// The placement rules. `kvorum import` reads them, to keep its own keys in the right hash slots.
+/// The placement rules. `kvorum import` reads them, to keep its own keys in the right hash slots. `kvorum undo` also
+/// needs the eviction rules for its own keys.
 fn placement(kv: &Kv, lines: &mut Lines) {
     lines.add("placement_split", u8::from(kv.shards.is_split()));
+    lines.add("eviction_rules", format!("{:x}", bytes::Bytes::from(kv.eviction.known_rules().encode())));
     for (number, Rule { scope, mode: placement }) in kv.shards.rules().list().iter().enumerate() {
         let database = scope.database.map(|database| database.to_string()).unwrap_or_default();
         let (name, prefix) = (placement.name(), &scope.prefix);

@@ -20,7 +20,9 @@ async fn page(session: &Session, cursor: u64, limit: usize, prefix: &[u8]) -> Re
     let scan =
         KeyScan { database: session.database, cursor, limit, prefix: prefix.to_vec().into(), values: false };
     let kv = session.shared.gate.kv()?;
-    let caller = session.caller();
+    let mut caller = session.caller();
+    // An undo covers one shard, also while another is down.
+    caller.is_own_shard_only |= session.is_undo();
     let list = pin!(kv.keys.list(&caller, &scan, session.consistency));
     Ok(kv.failover.read_with_quorum(Instant::now(), session.consistency, list).await?.0)
 }

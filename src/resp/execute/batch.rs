@@ -117,6 +117,9 @@ impl<'a> Batch<'a> {
 pub(super) fn count(session: &mut Session, calls: &[Call<'_>], replies: &Replies, begun: Instant) {
     // A script can write, and then return any error.
     session.pipeline.has_written |= replies.has_written;
+    if session.is_undo() {
+        session.count_undone(calls, replies);
+    }
     let errors = replies.iter().map(error_code);
     let ended: Vec<_> = calls.iter().map(|call| call.spec).zip(errors).collect();
     session.called(&ended, begun);

@@ -13,6 +13,7 @@ mod sentinel;
 mod slow_log;
 mod state;
 mod subscribing;
+mod undo;
 
 pub(crate) use clients::{Client, Clients, DEFAULT_USER, Labels, Unblock};
 pub(crate) use denials::Denied;

@@ -161,6 +161,8 @@ pub(crate) struct Session {
     pub(crate) consistency: Consistency,
     pub(crate) database: Database,
     pub(crate) victims: Victims,
+    /// The keys that UNDO has brought back.
+    pub(super) undone_keys: usize,
     /// The memory that its next replies are expected to need.
     pub(crate) reply_bytes: usize,
     /// Ends a blocking command.
@@ -211,6 +213,7 @@ impl Session {
             shared,
             database: Database::DEFAULT,
             victims: Victims::Any,
+            undone_keys: 0,
             reply_bytes: 0,
             stopping: Stopping::default(),
             open_pop: None,
@@ -294,9 +297,19 @@ impl Session {
         self.login.is_none() && self.shared.gate.kv().is_ok_and(|kv| kv.door().must_log_in)
     }
 
+    /// Whether this is a connection of `kvorum undo`: one to the admin socket that limits its evictions.
+    pub(crate) fn is_undo(&self) -> bool {
+        self.victims != Victims::Any && self.login == Some(Principal::Node)
+    }
+
     /// Records commands that ran together since `begun`, each with the first word of its error if it failed.
     pub(crate) fn called(&mut self, commands: &[(&'static Spec, Option<&[u8]>)], begun: Instant) {
         self.pipeline.record(commands);
+        if self.is_undo() {
+            // An undo writes until the store is full, and reports the keys that are left.
+            let counted = commands.iter().map(|(spec, error)| (*spec, error.filter(|code| *code != b"OOM")));
+            return self.shared.figures.called(&Vec::from_iter(counted), begun);
+        }
         self.shared.figures.called(commands, begun);
     }
 

@@ -84,6 +84,7 @@ impl Footprint {
             }
             Mutation::Registry(RegistryChange::SettlePops(receipts)) if receipts.returned.is_empty() => {}
             Mutation::Registry(RegistryChange::ForgetPops(_)) | Mutation::Signal(_) => {}
+            Mutation::Evict(_) => return None,
             // The entry does not tell the size of a copy.
             Mutation::Copy { .. } | Mutation::Clear(_) | Mutation::Swap(_) | Mutation::Registry(_) => {
                 return None;

@@ -62,6 +62,8 @@ pub(crate) struct Stored {
     pub(crate) version: Version,
     pub(crate) slot: Slot,
     pub(crate) class: Class,
+    /// Its position in the order of use.
+    pub(crate) recency: u64,
 }
 
 /// A key as it will be once the entries in flight have applied.
@@ -154,6 +156,7 @@ impl Stored {
             version: Version(record.version()),
             slot,
             class: record.class(),
+            recency: record.position(),
         }
     }
 }

@@ -36,6 +36,7 @@ impl<'a> View<'a> {
             version: Version::ABSENT,
             slot: Found::ELSEWHERE,
             class: Class::Normal,
+            recency: 0,
         });
         Forecast { condition: if stored.is_some() { Condition::Present } else { Condition::Absent }, stored }
     }

@@ -66,7 +66,11 @@ impl View<'_> {
                 self.space.newly_held += cost_of_pop(pop);
             }
             RegistryChange::ForgetPops(_) => {}
-            RegistryChange::Undone(records) => self.space.newly_held += records.len() as u64 * RECORD_COST,
+            RegistryChange::Undone(records) => {
+                let bytes = records.len() as u64 * RECORD_COST;
+                self.space.newly_held += bytes;
+                self.space.newly_recorded += bytes;
+            }
             RegistryChange::SettlePops(_) => self.has_pops = true,
             _ => self.registry.iter_mut().for_each(|registry| Arc::make_mut(registry).apply(change)),
         }

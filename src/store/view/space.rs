@@ -20,6 +20,8 @@ pub(crate) struct Space {
     pub(crate) limits: Option<Limits>,
     /// The cost of the pops that `limits` does not allow for yet. It counts from the next unit on, so a pop always fits.
     pub(crate) newly_held: u64,
+    /// The part of that for the records of an undo.
+    pub(crate) newly_recorded: u64,
     /// The limits of the settings. `limits` are higher while the store shrinks to these.
     pub(crate) targets: Limits,
     /// The stored keys of these two classes.
@@ -32,6 +34,7 @@ pub(crate) struct Space {
 impl Space {
     pub(super) fn begin_unit(&mut self) {
         let held = std::mem::take(&mut self.newly_held);
+        self.newly_recorded = 0;
         self.limits = self.limits.map(|limits| limits.less(held));
         self.targets = self.targets.less(held);
     }
@@ -52,20 +55,23 @@ impl Space {
         self.totals.iter().map(|totals| totals.bytes).sum()
     }
 
-    /// Notes the first write to a stored entry, which protects it from eviction.
-    pub(super) fn protect(&mut self, key: &Key, stored: &Stored, now: Timestamp) {
-        let Stored { entry, class, .. } = stored;
-        let was_evictable = match self.eviction {
+    /// Whether apply may remove an entry to make room.
+    pub(super) fn is_evictable(&self, Stored { entry, class, .. }: &Stored, now: Timestamp) -> bool {
+        match self.eviction {
             Eviction::Lru | Eviction::Lfu => *class != Class::Never,
             Eviction::VolatileLru | Eviction::VolatileTtl => {
                 *class != Class::Never && entry.deadline.is_some()
             }
             Eviction::NoEviction => entry.is_expired(now),
-        };
-        if was_evictable {
+        }
+    }
+
+    /// Notes the first write to a stored entry, which protects it from eviction.
+    pub(super) fn protect(&mut self, key: &Key, stored: &Stored, now: Timestamp) {
+        if self.is_evictable(stored, now) {
             // Under `noeviction` only some of the expired entries are counted.
             let evictable = &mut self.evictable[key.database().index()];
-            evictable.bytes = evictable.bytes.saturating_sub(entry.cost(key));
+            evictable.bytes = evictable.bytes.saturating_sub(stored.entry.cost(key));
             evictable.keys = evictable.keys.saturating_sub(1);
         }
     }
@@ -97,7 +103,10 @@ impl Space {
     pub(super) fn evicts_only(&self, victims: Victims, before: Totals, stored: &Space) -> bool {
         let targets = self.targets.less(self.newly_held);
         let limits = if victims == Victims::Spare { targets.with_headroom() } else { targets };
-        if !Need::over(self.all(), limits.at_least(before)).is_some() {
+        // A record lowers the target, so it evicts even if the keys do not grow.
+        let evicts_for_record =
+            self.bytes() > targets.max_bytes.max(before.bytes.saturating_sub(self.newly_recorded));
+        if !evicts_for_record && !Need::over(self.all(), limits.at_least(before)).is_some() {
             return true;
         }
         let unmet = Need::over([self.kept(), self.evictable_last].into_iter().sum(), targets);

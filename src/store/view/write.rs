@@ -2,10 +2,11 @@
 
 use bytes::Bytes;
 
-use super::entry::{Entry, Fault, Value};
+use super::entry::{Entry, Fault, Stored, Value};
 use super::state::{Opened, View, Written, opened};
 use crate::model::{
-    Access, Command, Condition, Database, Edit, Expiry, Key, Kind, Mutation, Outcome, Timestamp, Version,
+    Access, Class, Command, Condition, Database, Edit, Expiry, Key, Kind, Level, Mutation, Outcome,
+    Timestamp, Version,
 };
 use crate::store::pops::deleted_key;
 use crate::store::transaction::{Current, Decision, decide, is_use};
@@ -61,6 +62,25 @@ impl View<'_> {
     pub(crate) fn delete(&mut self, key: &Key) -> Result<bool, Fault> {
         Ok(self.execute(Command::Delete { key: key.clone(), condition: Condition::Always })?
             == Outcome::Deleted)
+    }
+
+    /// The stored key, if it is `normal`, the policy may evict it, and the view has not written it. This is no use of it.
+    pub(crate) fn evictable(&mut self, key: &Key) -> Result<Option<&Stored>, Fault> {
+        self.require_exclusive()?;
+        self.open(Access::Write, key)?;
+        let Opened { stored, written, .. } = opened(&mut self.keys, key);
+        Ok(stored.as_ref().filter(|stored| {
+            written.is_none() && stored.class == Class::Normal && self.space.is_evictable(stored, self.now)
+        }))
+    }
+
+    /// Removes a key that is [evictable](View::evictable). Below level 7, it counts as deleted.
+    pub(crate) fn evict(&mut self, key: &Key) -> Result<(), Fault> {
+        if self.level < Level::CEILING {
+            return self.delete(key).map(drop);
+        }
+        self.mutate(Mutation::Evict(key.clone()));
+        Ok(())
     }
 
     /// Sets the deadline of a key, if it is present.
@@ -132,6 +152,7 @@ impl View<'_> {
                 let entry = self.write(from, |written| written.entry.take());
                 self.write(to, |written| written.entry = entry);
             }
+            Mutation::Evict(key) => self.write(key, |written| written.entry = None),
             Mutation::Clear(database) => {
                 let keys = self.keys.iter_mut().filter(|(key, _)| key.database() == *database);
                 keys.for_each(|(_, opened)| opened.written = Some(Written::ABSENT));

@@ -1,10 +1,10 @@
 //! Judges an old entry, writes it and records that, all in one unit.
 //!
-//! The value is the payload, or for a large collection a second key that RESTORE has built. Without either, the command only
+//! The value is the payload, or a second key that RESTORE has built. Without either, the command only
 //! judges.
 
 use super::merge::{self, overlaps};
-use super::offer::{Conflict, Offer, Verdict};
+use super::offer::{Conflict, Offer, Verdict, VictimRequest};
 use crate::commands::data::dump;
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Family, row};
@@ -23,6 +23,11 @@ const MISMATCH: Failure =
 fn undo(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
     if !matches!(view.rights(), Rights::All) {
         return Err(Failure::NO_ACCESS);
+    }
+    if let Some(wanted) =
+        VictimRequest::ALL.into_iter().find(|wanted| request.len() == 4 && request.is(1, wanted.name()))
+    {
+        return victim(wanted, &request.key(3)?, view, output);
     }
     let offer = Offer::decode(request.word(1)).filter(|_| request.len() <= 5).ok_or(Failure::SYNTAX)?;
     let key = request.key(3)?;
@@ -46,6 +51,21 @@ fn undo(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Resu
         }
     }
     output.integer(verdict as i64);
+    Ok(())
+}
+
+fn victim(wanted: VictimRequest, key: &Key, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
+    let is_returned = view.undo_record(key).is_some();
+    let Some(stored) = view.evictable(key)?.filter(|_| !is_returned) else {
+        output.null();
+        return Ok(());
+    };
+    output.array(2);
+    output.integer(stored.recency as i64);
+    output.integer(stored.entry.cost(key) as i64);
+    if wanted == VictimRequest::Evict {
+        view.evict(key)?;
+    }
     Ok(())
 }
 

@@ -27,7 +27,7 @@ pub(super) fn overlaps(live: &Collection, offer: &Offer) -> bool {
     }
 }
 
-/// `copy` is the temporary key that has `old`, if any. The smaller collection is added to the larger one.
+/// `copy` is the temporary key that has `old`, if any. A large copy takes the elements of a smaller live collection.
 pub(super) fn merge(
     view: &mut View<'_>,
     key: &Key,
@@ -36,7 +36,7 @@ pub(super) fn merge(
     conflict: Conflict,
 ) -> Result<(), Fault> {
     let live = view.collection(key, old.kind())?.clone();
-    match copy.filter(|_| old.cost() > live.cost()) {
+    match copy.filter(|_| old.cost() > live.cost().max(Offer::MAX_SMALL_BYTES)) {
         Some(copy) => {
             let deadline = view.peek(key)?.and_then(|entry| entry.deadline);
             add(view, copy, &live, conflict == Conflict::MergeRight, |_| true)?;

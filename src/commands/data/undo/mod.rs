@@ -5,4 +5,4 @@ mod merge;
 mod offer;
 
 pub(super) use command::COMMANDS;
-pub(crate) use offer::{Conflict, Offer, Verdict};
+pub(crate) use offer::{Conflict, Offer, Verdict, VictimRequest};

@@ -58,6 +58,25 @@ pub(crate) enum Verdict {
     UndoneOtherwise = 9,
 }
 
+/// A request about a live key, in place of an offer. The reply has its recency and its accounted bytes, or is null if an
+/// undo may not evict it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum VictimRequest {
+    Rank,
+    Evict,
+}
+
+impl VictimRequest {
+    pub(super) const ALL: [VictimRequest; 2] = [VictimRequest::Rank, VictimRequest::Evict];
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            VictimRequest::Rank => "RANK",
+            VictimRequest::Evict => "EVICT",
+        }
+    }
+}
+
 impl Verdict {
     pub(crate) fn from_code(code: i64) -> Option<Verdict> {
         use Verdict::*;
@@ -77,6 +96,9 @@ impl Verdict {
 }
 
 impl Offer {
+    /// A larger collection is sent in pieces.
+    pub(crate) const MAX_SMALL_BYTES: u64 = 256 << 10;
+
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut out = vec![self.conflict as u8, self.kind as u8, self.is_recorded.into()];
         for number in [self.moment.0, self.digest, self.deadline.map_or(0, |at| at.0), self.min_length] {

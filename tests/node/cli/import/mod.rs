@@ -14,3 +14,4 @@ mod servers;
 mod sources;
 mod streams;
 mod undo;
+mod undo_queues;

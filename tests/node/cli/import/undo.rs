@@ -10,23 +10,23 @@ use crate::harness::replies::words;
 use crate::harness::{Node, eventually, shards};
 
 /// The command that undoes the newest flush, as the list shows it.
-fn last_flush(workspace: &Workspace) -> String {
+pub(super) fn last_flush(workspace: &Workspace) -> String {
     let list = workspace.run("undo", 0);
     let row = list.lines().rfind(|line| line.contains("--before-index")).expect(&list);
     format!("undo {}", row.rsplit('\t').next().unwrap())
 }
 
-fn beside(node: &Node) -> Workspace {
+pub(super) fn beside(node: &Node) -> Workspace {
     let workspace = Workspace::new();
     std::os::unix::fs::symlink(node.directory(), workspace.path("data")).unwrap();
     workspace
 }
 
-fn next_index(node: &Node) -> u64 {
+pub(super) fn next_index(node: &Node) -> u64 {
     node.get("/v1/stats").json()["wal"]["last_index"].as_u64().unwrap() + 1
 }
 
-fn set_all(link: &mut Link, prefix: &str, count: usize) -> Vec<String> {
+pub(super) fn set_all(link: &mut Link, prefix: &str, count: usize) -> Vec<String> {
     link.calls(&Vec::from_iter((0..count).map(|n| format!("SET {prefix}{n} {n:01000}"))))
 }
 
@@ -196,7 +196,9 @@ fn a_full_store_keeps_its_newer_keys() {
     let bytes = node.get("/v1/stats").json()["store"]["bytes"].as_u64().unwrap();
     assert!((870_000..=900_000).contains(&bytes), "{bytes}");
 
-    workspace.run(&format!("{undo} --evict --yes"), 0);
+    // The old store was full, so the newer jobs leave no room for its coldest keys.
+    workspace.run(&format!("{undo} --evict --yes"), 1);
+    assert_eq!(link.number("EXISTS cache999"), 1);
     assert_eq!(["job:old", "job:new"].map(|prefix| count(&mut link, prefix)), [200, 50]);
     assert!(count(&mut link, "newer") < 300);
 }
