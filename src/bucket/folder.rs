@@ -1,9 +1,10 @@
 //! [`Folder`]: the files directly below one prefix.
 
 use std::io::{self, ErrorKind};
-use std::sync::{Arc, LazyLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 
 use futures_util::stream::{self, StreamExt};
+use object_store::aws::{AmazonS3, Checksum};
 use object_store::local::LocalFileSystem;
 use object_store::path::Path as Key;
 use object_store::{ObjectStore, ObjectStoreExt};
@@ -24,16 +25,18 @@ static RUNTIME: LazyLock<io::Result<Runtime>> = LazyLock::new(|| {
 pub(crate) struct Folder {
     pub(crate) location: Location,
     pub(super) store: Arc<dyn ObjectStore>,
+    /// The client for writes, once the server has demanded checksums. Some other servers reject them.
+    with_checksums: Arc<OnceLock<AmazonS3>>,
 }
 
 impl Folder {
     /// Sends no request. A directory must exist.
     pub(crate) fn open(location: &Location) -> io::Result<Folder> {
         let store: Arc<dyn ObjectStore> = match &location.bucket {
-            Some(bucket) => Arc::new(s3::client(bucket).map_err(io::Error::other)?),
+            Some(bucket) => Arc::new(s3::client(bucket, None).map_err(io::Error::other)?),
             None => Arc::new(LocalFileSystem::new().with_fsync(true)),
         };
-        let folder = Folder { location: location.clone(), store };
+        let folder = Folder { location: location.clone(), store, with_checksums: Arc::default() };
         folder.local_names()?;
         Ok(folder)
     }
@@ -76,6 +79,20 @@ impl Folder {
         Ok(())
     }
 
+    pub(super) fn writer(&self) -> &dyn ObjectStore {
+        self.with_checksums.get().map_or(&*self.store, |client| client)
+    }
+
+    /// Whether a write has failed for lack of a checksum, which Object Lock demands. All further writes then have one.
+    pub(super) fn adopts_checksums(&self, error: &io::Error) -> bool {
+        let reason = error.to_string().to_ascii_lowercase();
+        let is_demand = ["content-md5", "x-amz-checksum"].iter().any(|header| reason.contains(header));
+        let Some(bucket) = self.location.bucket.as_ref().filter(|_| is_demand) else { return false };
+        let Ok(client) = s3::client(bucket, Some(Checksum::SHA256)) else { return false };
+        self.with_checksums.get_or_init(|| client);
+        true
+    }
+
     pub(super) fn key(&self, name: &str) -> io::Result<Key> {
         Key::parse(format!("{}/{name}", self.location.key)).map_err(io::Error::other)
     }
@@ -88,7 +105,7 @@ impl Folder {
     }
 }
 
-/// Waits for a request.
+/// Waits for a request. A failed `If-Match` has the kind `AlreadyExists`.
 pub(super) fn run<T>(request: impl Future<Output = object_store::Result<T>>) -> io::Result<T> {
     let runtime = RUNTIME.as_ref().map_err(io::Error::other)?;
     runtime.block_on(request).map_err(|error| {
@@ -97,6 +114,10 @@ pub(super) fn run<T>(request: impl Future<Output = object_store::Result<T>>) -> 
         let kind = match error {
             object_store::Error::NotFound { .. } if !reason.contains("NoSuchBucket") => ErrorKind::NotFound,
             object_store::Error::NotImplemented { .. } => ErrorKind::Unsupported,
+            object_store::Error::Precondition { .. } => ErrorKind::AlreadyExists,
+            _ if reason.contains("501 Not Implemented") || reason.contains(": NotImplemented") => {
+                ErrorKind::Unsupported
+            }
             _ => ErrorKind::Other,
         };
         io::Error::new(kind, reason.trim_end_matches([':', ' ']))

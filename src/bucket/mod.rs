@@ -4,6 +4,7 @@
 //! PREFIX/kvorum-20261123T031700Z-5f0c8a1e9b7d3c42.backup    a scheduled backup, with the id of its line
 //! PREFIX/kvorum-20261123T094512Z.backup                     from `kvorum backup PREFIX`
 //! PREFIX/owner.json                                         the cluster that continues the line
+//! PREFIX/check-3e1b6f0a92c4d875.tmp                         only during `kvorum config check`
 //! ```
 //!
 //! Invariants:
@@ -20,6 +21,9 @@ mod locate;
 mod location;
 mod name;
 mod owner;
+mod probe;
+mod reason;
+mod replace;
 mod s3;
 mod transport;
 mod upload;

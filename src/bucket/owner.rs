@@ -1,11 +1,11 @@
 //! [`Owner`]: the file that names the one cluster which may add backups to a prefix.
 
-use std::io::{self, ErrorKind};
+use std::io;
 
-use object_store::{ObjectStoreExt, PutMode, PutPayload, UpdateVersion};
+use object_store::UpdateVersion;
 use serde::{Deserialize, Serialize};
 
-use super::folder::{Folder, if_found, run};
+use super::folder::Folder;
 
 const FILE: &str = "owner.json";
 
@@ -38,24 +38,18 @@ pub(crate) struct Saved {
 
 impl Folder {
     pub(crate) fn owner(&self) -> io::Result<Option<Owner>> {
-        let Some(file) = if_found(run(self.store.get(&self.key(FILE)?)))? else { return Ok(None) };
-        let version = Some(UpdateVersion { e_tag: file.meta.e_tag.clone(), version: None });
-        let owner = serde_json::from_slice(&run(file.bytes())?);
+        let Some((content, version)) = self.read(FILE)? else { return Ok(None) };
+        let owner = serde_json::from_slice(&content);
         let owner = owner.map_err(|error| io::Error::other(format!("{FILE} is invalid: {error}")))?;
-        Ok(Some(Owner { version, ..owner }))
+        Ok(Some(Owner { version: Some(version), ..owner }))
     }
 
-    /// Fails if the file has changed since it was read. A directory can check that only for a new file.
+    /// Fails if the file has changed since it was read.
     pub(crate) fn renew(&self, mut owner: Owner) -> io::Result<Owner> {
         owner.renewals = owner.renewals.wrapping_add(1);
-        let key = self.key(FILE)?;
-        let content = PutPayload::from(serde_json::to_vec_pretty(&owner)?);
-        let put = |mode: PutMode| run(self.store.put_opts(&key, content.clone(), mode.into()));
-        let written = match put(owner.version.take().map_or(PutMode::Create, PutMode::Update)) {
-            Err(error) if error.kind() == ErrorKind::Unsupported => put(PutMode::Overwrite),
-            written => written,
-        };
-        Ok(Owner { version: Some(written?.into()), ..owner })
+        let content = serde_json::to_vec_pretty(&owner)?.into();
+        let version = self.replace(FILE, &content, owner.version.take())?;
+        Ok(Owner { version: Some(version), ..owner })
     }
 }
 

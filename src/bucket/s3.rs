@@ -4,14 +4,18 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use hyper::Uri;
-use object_store::RetryConfig;
-use object_store::aws::{AmazonS3, AmazonS3Builder};
+use object_store::aws::{AmazonS3, AmazonS3Builder, Checksum};
+use object_store::{BackoffConfig, RetryConfig};
 
 use super::transport::Transport;
 use crate::http_client::cause;
 
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 const MAX_RETRIES: usize = 4;
+
+/// R2 and Google Cloud Storage allow one write a second to a name.
+const BACKOFF: BackoffConfig =
+    BackoffConfig { init_backoff: Duration::from_secs(1), max_backoff: Duration::from_secs(2), base: 2.0 };
 
 /// Each of these sets of variables is a source of credentials.
 const CREDENTIALS: [&[&str]; 4] = [
@@ -27,7 +31,7 @@ const NO_CREDENTIALS: &str = "no credentials: set AWS_ACCESS_KEY_ID and AWS_SECR
 type Variables = BTreeMap<String, String>;
 
 /// Sends no request.
-pub(super) fn client(bucket: &str) -> Result<AmazonS3, String> {
+pub(super) fn client(bucket: &str, checksum: Option<Checksum>) -> Result<AmazonS3, String> {
     let variables: Variables = std::env::vars_os()
         .filter_map(|(name, value)| {
             Some((name.into_string().ok()?, crate::text::trim(value.to_str()?).to_owned()))
@@ -39,6 +43,9 @@ pub(super) fn client(bucket: &str) -> Result<AmazonS3, String> {
         variables.get("AWS_TIMEOUT").map_or(Ok(DEFAULT_TIMEOUT), |text| humantime::parse_duration(text));
     let timeout = timeout.map_err(|_| "AWS_TIMEOUT: expected a duration, such as 30s")?;
     let mut builder = AmazonS3Builder::new();
+    if let Some(checksum) = checksum {
+        builder = builder.with_checksum_algorithm(checksum);
+    }
     for (name, value) in &variables {
         if let Ok(key) = name.to_ascii_lowercase().parse() {
             builder = builder.with_config(key, value);
@@ -53,7 +60,7 @@ pub(super) fn client(bucket: &str) -> Result<AmazonS3, String> {
         .with_retry(RetryConfig {
             max_retries: MAX_RETRIES,
             retry_timeout: timeout.saturating_mul(2),
-            ..Default::default()
+            backoff: BACKOFF,
         })
         .with_http_connector(Transport { timeout, ca_file: variables.get("AWS_CA_BUNDLE").map(Into::into) })
         .build()

@@ -6,13 +6,14 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use http_body_util::BodyExt;
-use hyper::http::response::Parts;
+use hyper::Method;
 use object_store::client::{
     HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpResponseBody,
     HttpService,
 };
 use object_store::{ClientConfigKey, ClientOptions};
 
+use super::reason::Secrets;
 use crate::disk::Real;
 use crate::http_client::{self, Options, Tls};
 
@@ -75,6 +76,8 @@ impl HttpService for Endpoint {
         }
         let client = self.client.get_or_init(|| self.transport.client(is_encrypted));
         let client = client.as_ref().map_err(|reason| failed(HttpErrorKind::InvalidRequest, reason))?;
+        let secrets = Secrets::of(&request);
+        let is_post = request.method() == Method::POST;
         let response = client.send(request).await.map_err(|error| {
             let kind = match error {
                 http_client::Error::Request(_) => HttpErrorKind::Request,
@@ -84,21 +87,21 @@ impl HttpService for Endpoint {
             failed(kind, &error.to_string())
         })?;
         let (head, body) = response.into_parts();
-        let body = match head.status.is_success() {
-            true => HttpResponseBody::new(body.map_err(|never| match never {})),
-            false => error_code(&head, &body.to_bytes()).into(),
+        let body = if !head.status.is_success() {
+            let reason = secrets.reason(&head, &body.to_bytes());
+            // The library would discard the body of a redirect.
+            if head.status.is_redirection() {
+                let reason = format!("the server responded with {}: {}", head.status, reason.trim());
+                return Err(failed(HttpErrorKind::InvalidRequest, &reason));
+            }
+            reason.into()
+        } else if is_post {
+            // The end of an upload and a deletion may report an error with status 200.
+            let text = String::from_utf8_lossy(&body.to_bytes()).into_owned();
+            if text.contains("</Error>") { secrets.hide(&text).into() } else { text.into() }
+        } else {
+            HttpResponseBody::new(body.map_err(|never| match never {}))
         };
         Ok(HttpResponse::from_parts(head, body))
-    }
-}
-
-/// Reduces the body of an error to its code. The rest repeats the request, with the key's id and the session token.
-fn error_code(head: &Parts, body: &[u8]) -> String {
-    let body = String::from_utf8_lossy(body);
-    let code = body.split_once("<Code>").map_or("", |(_, rest)| rest);
-    let code: String = code.chars().take_while(char::is_ascii_alphanumeric).take(64).collect();
-    match head.headers.get("x-amz-bucket-region").and_then(|region| region.to_str().ok()) {
-        Some(region) => format!("{code} (the region of the bucket is {region})"),
-        None => code,
     }
 }

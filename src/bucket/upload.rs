@@ -3,7 +3,8 @@
 use std::io;
 
 use bytes::Bytes;
-use object_store::{MultipartUpload, ObjectStoreExt, PutPayloadMut};
+use object_store::path::Path as Key;
+use object_store::{MultipartUpload, ObjectStoreExt, PutPayload, PutPayloadMut};
 
 use super::folder::{Folder, run};
 
@@ -13,21 +14,28 @@ const MAX_PARTS: u64 = 10_000;
 
 /// Dropping it before [`Upload::finish`] removes the parts.
 pub(crate) struct Upload {
+    folder: Folder,
+    key: Key,
     parts: Box<dyn MultipartUpload>,
     /// Some servers demand equal parts.
     part_bytes: usize,
     part: PutPayloadMut,
     missing_bytes: u64,
+    has_parts: bool,
     is_finished: bool,
 }
 
 impl Upload {
     pub(crate) fn begin(folder: &Folder, name: &str, length: u64) -> io::Result<Upload> {
+        let key = folder.key(name)?;
         Ok(Upload {
-            parts: run(folder.store.put_multipart(&folder.key(name)?))?,
+            parts: run(folder.writer().put_multipart(&key))?,
+            folder: folder.clone(),
+            key,
             part_bytes: length.div_ceil(MAX_PARTS).max(MIN_PART_BYTES) as usize,
             part: PutPayloadMut::new(),
             missing_bytes: length,
+            has_parts: false,
             is_finished: false,
         })
     }
@@ -38,7 +46,9 @@ impl Upload {
             self.missing_bytes = self.missing_bytes.saturating_sub(fitting.len() as u64);
             self.part.push(fitting);
             if self.part.content_length() == self.part_bytes || self.missing_bytes == 0 {
-                run(async { self.parts.put_part(std::mem::take(&mut self.part).freeze()).await })?;
+                let part = std::mem::take(&mut self.part).freeze();
+                self.send(part)?;
+                self.has_parts = true;
             }
         }
         Ok(())
@@ -52,6 +62,18 @@ impl Upload {
         run(self.parts.complete())?;
         self.is_finished = true;
         Ok(())
+    }
+
+    fn send(&mut self, part: PutPayload) -> io::Result<()> {
+        match run(async { self.parts.put_part(part.clone()).await }) {
+            // An upload declares its checksums when it begins.
+            Err(error) if !self.has_parts && self.folder.adopts_checksums(&error) => {
+                _ = run(self.parts.abort());
+                self.parts = run(self.folder.writer().put_multipart(&self.key))?;
+                run(async { self.parts.put_part(part).await })
+            }
+            sent => sent,
+        }
     }
 }
 
