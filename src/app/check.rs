@@ -1,7 +1,7 @@
 //! Finds the faults of a configuration that loading it does not find, without starting a node.
 //!
-//! Every file is read by the function that reads it at a start. Nothing is bound or written, so the check can run
-//! beside the node.
+//! Every file is read by the function that reads it at a start. Nothing is bound, and only a probe file at
+//! `backup.url` is written, so the check can run beside the node.
 
 use std::io::ErrorKind;
 use std::net::SocketAddr;
@@ -11,7 +11,6 @@ use std::sync::Arc;
 use rustix::fs::{Access, access};
 
 use super::first_admin::FirstAdmin;
-use crate::bucket::Folder;
 use crate::clock::SystemClock;
 use crate::config::{Config, Loaded, read_users};
 use crate::disk::{Disk, Real};
@@ -34,8 +33,11 @@ pub(crate) fn check(loaded: &Loaded) -> Result<(), Rejection> {
         check_restore(&restore.file, config.restore_shard.map(ShardId))?;
     }
     if let Some(schedule) = &extras.backup {
-        let listed = Folder::open(&schedule.location).and_then(|folder| folder.files());
-        listed.map_err(|error| ("backup.url", format!("{}: {error}", schedule.location)))?;
+        let is_first_shard = config.restore_shard.map(ShardId).is_none_or(|shard| shard == ShardId::FIRST);
+        let original = raft::original_cluster(&disk, &config.data_dir).filter(|_| is_first_shard);
+        schedule
+            .check(original)
+            .map_err(|error| ("backup.url", format!("{}: {error}", schedule.location)))?;
     }
     let resp_tls = config.resp.listen.and(config.resp.tls.as_ref());
     for (key, files) in [("http.tls_*", config.http.tls.as_ref()), ("resp.tls_*", resp_tls)] {

@@ -53,8 +53,8 @@ pub use cluster::{Cluster, MemberStatus};
 pub use config::{Config, PeerConfig, SnapshotConfig, TlsFiles};
 pub use datadir::{ADMIN_SOCKET, Restored, check_files, recover, restore};
 pub(crate) use datadir::{
-    Created, Moment, Past, PastError, Rebuilt, Seed, StoppedNode, check_identity, find_backup, recover_shard,
-    restore_shard,
+    Created, Moment, Past, PastError, Rebuilt, Seed, StoppedNode, check_identity, find_backup,
+    original_cluster, recover_shard, restore_shard,
 };
 pub use error::{AdminError, ClusterError, Failure, OpenError, ReadError, Retired, WriteError};
 pub use member::check_address;

@@ -1,4 +1,4 @@
-//! The health line on every page: the leader, and whether a node can fail now.
+//! The health line on every page: the leader, whether a node can fail now, and whether backups fail.
 //!
 //! Behind a proxy each request may reach another node, so the line names its node only if that knows no leader.
 
@@ -44,13 +44,15 @@ pub(super) struct Health {
     pub(super) headline: String,
     /// Names the leader.
     pub(super) detail: String,
+    /// The reason why scheduled backups fail; empty if they do not.
+    pub(super) backups: String,
 }
 
 impl Health {
     /// The line of a node that still starts.
     pub(super) fn starting() -> Health {
         let (headline, detail) = ("Starting".to_owned(), "this node is recovering its data".to_owned());
-        Health { tone: Tone::Warning, headline, detail }
+        Health { tone: Tone::Warning, headline, detail, backups: String::new() }
     }
 
     fn of(view: &ClusterView) -> Health {
@@ -74,7 +76,7 @@ impl Health {
                 }
             }
         };
-        Health { tone, headline, detail }
+        Health { tone, headline, detail, backups: String::new() }
     }
 
     /// Names the shard that the line describes, and the other shards that serve no keys.
@@ -173,13 +175,15 @@ impl Pulse {
                 let own = kv.stats(&Principal::Node).map(|stats| names.of_node(stats.node.node));
                 let detail = own.map_or_else(|_| String::new(), |own| format!("as seen by {own}"));
                 let headline = "The leader does not respond".to_owned();
-                (Health { tone: Tone::Warning, headline, detail }, names)
+                (Health { tone: Tone::Warning, headline, detail, backups: String::new() }, names)
             }
         };
         let health = match kv.resharding.several_shards() {
             Some(all) => health.among(&all),
             None => health,
         };
+        let backups = kv.backups.failure().unwrap_or_default();
+        let health = Health { backups, ..health };
         last.insert(Seen { at: Instant::now(), health, names }).clone()
     }
 }

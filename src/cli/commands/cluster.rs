@@ -69,7 +69,10 @@ fn status(server: &Server) -> Result<Exit, Failure> {
     if server.json {
         return output::line(&cluster.to_string());
     }
-    output::title(&health(&cluster))?;
+    let backup_failure = cluster["backup_failure"].as_str();
+    // Scripts compare the first line.
+    let remark = if backup_failure.is_some() && output::is_terminal() { "; backups are failing" } else { "" };
+    output::title(&(health(&cluster) + remark))?;
     if let Some(scope) = figures::shard_scope(&cluster) {
         output::line(&scope)?;
     }
@@ -92,7 +95,9 @@ fn status(server: &Server) -> Result<Exit, Failure> {
         ("commit index", format!("{} of {}", cluster["commit_index"], cluster["last_log_index"])),
         ("state hash", hash),
     ];
-    output::table(&rows.map(|(name, value)| (name.to_owned(), value)))?;
+    let backups = backup_failure.map(|reason| ("backups", format!("failing: {reason}")));
+    let rows = rows.into_iter().chain(backups).map(|(name, value)| (name.to_owned(), value));
+    output::table(&rows.collect::<Vec<_>>())?;
     if cluster["told_by_leader"] != true {
         output::line("No leader answers: what follows is what the asked node knows by itself.")?;
     }

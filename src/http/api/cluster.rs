@@ -38,7 +38,8 @@ impl Cluster {
         let kv = self.0.kv()?;
         let view = kv.members.cluster(&caller.principal).await?;
         let redis_address = kv.members.redis_address(view.node.node).filter(|address| !address.is_empty());
-        Ok(Encoded(coding, ClusterBody::new(view, kv.resharding.several_shards(), redis_address)))
+        let shards = kv.resharding.several_shards();
+        Ok(Encoded(coding, ClusterBody::new(view, shards, redis_address, kv.backups.failure())))
     }
 
     /// Add a member

@@ -53,6 +53,9 @@ pub(crate) struct ClusterBody {
     /// Present if there are several shards. The other fields describe the shard of the responding node.
     #[oai(skip_serializing_if_is_none)]
     shards: Option<ShardTotals>,
+    /// Reason why scheduled backups fail. Absent if they work, or if there is no schedule.
+    #[oai(skip_serializing_if_is_none)]
+    backup_failure: Option<String>,
 }
 
 /// Hash of the replicated state at a log index.
@@ -100,6 +103,7 @@ impl ClusterBody {
         view: ClusterView,
         shards: Option<ShardsView>,
         redis_address: Option<String>,
+        backup_failure: Option<String>,
     ) -> ClusterBody {
         let ClusterView { node, cluster } = view;
         let leader = node.leader.map(|leader| leader.0);
@@ -122,6 +126,7 @@ impl ClusterBody {
             members: cluster.members.into_iter().map(|member| shown(member, leader, last)).collect(),
             redis_address,
             shards: shards.map(ShardTotals::from),
+            backup_failure,
         }
     }
 }

@@ -27,7 +27,7 @@ pub(crate) use lost_quorum::recover_shard;
 pub(crate) use past::{Moment, Past, PastError, Rebuilt, last_flush};
 pub use recovery::check_files;
 pub(crate) use recovery::{Claimed, Recovered, Recovery, check_identity, claim, recover_node};
-pub(crate) use restore::{Beginning, Created, find_backup, restore_shard};
+pub(crate) use restore::{Beginning, Created, find_backup, original_cluster, restore_shard};
 pub use restore::{Restored, restore};
 pub(crate) use seed::Seed;
 pub(crate) use stopped::StoppedNode;

@@ -44,9 +44,20 @@ pub(crate) struct BackupStatus {
     /// The newest backup has every write up to this time.
     pub(crate) current_at: Option<Timestamp>,
     pub(crate) error: Option<String>,
+    /// The leader's [`BackupStatus::own_report`], if another node leads and responds.
+    pub(super) leader_report: Option<String>,
 }
 
 impl BackupStatus {
+    /// The reason why backups fail on this node. It is empty if they work, and `None` until the node knows.
+    pub(crate) fn own_report(&self) -> Option<String> {
+        match &self.standing {
+            Standing::Rejected(reason) => Some(format!("{reason}: change backup.url")),
+            Standing::Unclaimed => self.error.clone(),
+            Standing::Owner | Standing::Waiting => Some(self.error.clone().unwrap_or_default()),
+        }
+    }
+
     pub(super) fn is_due(&self, now: Timestamp) -> bool {
         // A time far ahead comes from a wrong clock.
         let is_old = |at: Timestamp| u128::from(now.0.abs_diff(at.0)) >= self.interval.as_millis();

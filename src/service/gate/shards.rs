@@ -188,7 +188,9 @@ impl Kv {
     async fn answer_other(&self, context: &Context<'_>, call: ShardCall) -> Result<ShardReply, Error> {
         Ok(match call {
             ShardCall::Status(request) => {
-                ShardReply::Status(self.shards.status_here(request, context.deadline).await?)
+                let mut status = self.shards.status_here(request, context.deadline).await?;
+                status.backup_failure = self.backups.report();
+                ShardReply::Status(status)
             }
             ShardCall::List(request) => {
                 let (principal, scan) = request.decode().ok_or(MALFORMED)?;

@@ -151,6 +151,17 @@ impl Shards {
         Ok(response.reply.ok_or(Error::Internal).and_then(decode).and_then(|reply| reply_of!(reply, Status)))
     }
 
+    /// The status of the leader of this shard. `None` if this node leads, or no leader responds.
+    pub(crate) async fn leader_status(&self, deadline: Instant) -> Option<StatusReply> {
+        let (cluster, own) = self.node.identity();
+        let leader = self.node.contact().leader().filter(|leader| *leader != own)?;
+        let (_, address) = self.node.peer_addresses().into_iter().find(|(node, _)| *node == leader)?;
+        let link = self.peers.link(&self.node, &address).ok()?;
+        let mut request = self.request(cluster, ShardCall::Status(StatusRequest::default()));
+        let reply = exchange(&link, &mut request, false, deadline).await.ok()?.reply?;
+        reply_of!(decode(reply).ok()?, Status).ok()
+    }
+
     fn request(&self, cluster: u128, call: ShardCall) -> ShardRequest {
         let (catalog, version) =
             self.map.read().as_ref().map_or((0, 0), |map| (map.stored.id, map.version()));

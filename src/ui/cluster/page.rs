@@ -80,13 +80,15 @@ pub(super) async fn render(
     let known = SettingsForm::of(&kv.known_settings(&visit.principal)?, kv.eviction_policy());
     let (settings, seen) = typed.unwrap_or_else(|| (known.clone(), known));
     let address = visit.typed("/cluster/add", notice.as_ref()).shown("address").to_owned();
+    let frame = Frame::new(context, visit, Section::Cluster).await;
+    let is_in_header = frame.health.as_ref().is_some_and(|health| !health.backups.is_empty());
     Ok(page_with(
         Notice::error(notice.as_ref()),
         &ClusterPage {
-            frame: Frame::new(context, visit, Section::Cluster).await,
+            frame,
             notice,
             address,
-            backup_notice: backups.and_then(backup_notice),
+            backup_notice: backups.filter(|_| !is_in_header).and_then(backup_notice),
             members: members(&view),
             shards: kv.resharding.several_shards().as_ref().map(Shards::new),
             rules: kv.resharding.known_shards().rules.iter().map(RuleRow::new).collect(),
@@ -110,12 +112,8 @@ fn last_backup(status: Option<&BackupStatus>, now: Timestamp) -> String {
     }
 }
 
+/// The header shows the failure of the leader. That of a follower matters after the next election.
 fn backup_notice(status: BackupStatus) -> Option<Notice> {
-    match status.standing {
-        Standing::Rejected(reason) => Some(Notice::warning(
-            "This cluster gets no backups",
-            format!("{} Change backup.url.", sentence(&reason)),
-        )),
-        _ => status.error.map(|error| Notice::warning("Scheduled backups fail", sentence(&error))),
-    }
+    let reason = status.own_report().filter(|reason| !reason.is_empty())?;
+    Some(Notice::warning("This node cannot upload backups", sentence(&reason)))
 }

@@ -247,6 +247,9 @@ pub(crate) struct StatusReply {
     /// It changes with the content of the store; 0 from a version without scheduled backups.
     #[prost(fixed64, tag = "27")]
     pub(crate) fingerprint: u64,
+    /// The reason why scheduled backups fail. It is empty if they work, and absent if the responder does not know.
+    #[prost(string, optional, tag = "28")]
+    pub(crate) backup_failure: Option<String>,
 }
 
 #[derive(Clone, PartialEq, Message)]

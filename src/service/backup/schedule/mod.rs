@@ -7,7 +7,9 @@
 //! * Only the owner of a prefix adds or deletes backups.
 //! * A backup is deleted only after a newer one of its line has been read back and verified.
 
+mod check;
 mod claim;
+mod failure;
 mod prefix;
 mod run;
 mod save;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use tokio::task::spawn_blocking;
+use tokio::time::Instant;
 
 use crate::bucket::{Folder, Owner};
 use crate::model::Timestamp;
@@ -18,6 +19,7 @@ pub(super) struct Prefix {
     pub(super) turn: Mutex<()>,
     /// Kept for its connections and credentials. An error drops it, so that renewed certificates are read.
     folder: Mutex<Option<Folder>>,
+    pub(super) warned_at: Mutex<Option<Instant>>,
 }
 
 impl Prefix {
@@ -26,7 +28,14 @@ impl Prefix {
         cluster: u128,
         status: Arc<Mutex<Option<BackupStatus>>>,
     ) -> Prefix {
-        Prefix { schedule, cluster, status, turn: Mutex::default(), folder: Mutex::default() }
+        Prefix {
+            schedule,
+            cluster,
+            status,
+            turn: Mutex::default(),
+            folder: Mutex::default(),
+            warned_at: Mutex::default(),
+        }
     }
 
     /// Runs blocking requests off the runtime.

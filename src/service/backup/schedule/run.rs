@@ -28,12 +28,11 @@ impl Backups {
     /// Never returns.
     pub(crate) async fn follow_schedule(&self, schedule: BackupSchedule) {
         let prefix = Arc::new(Prefix::new(schedule, self.node.identity().0, Arc::clone(&self.status)));
-        tokio::join!(self.follow_owner(&prefix), self.save_when_due(&prefix));
+        tokio::join!(self.follow_owner(&prefix), self.save_when_due(&prefix), self.follow_leader());
     }
 
     async fn follow_owner(&self, prefix: &Arc<Prefix>) {
         let mut claim = Claim::default();
-        let mut warnings = Warnings::default();
         let mut logged = Standing::Unclaimed;
         loop {
             if self.node.shard().is_some_and(|state| state.id != ShardId::FIRST || state.is_detached) {
@@ -44,10 +43,11 @@ impl Backups {
             prefix.change_status(|_| {});
             let term = self.node.leading_term();
             claim.is_leader = term.is_some();
+            let leader_report = prefix.status().leader_report;
             if let Err(error) = self.look(prefix, &mut claim).await {
                 // The owner may be cut off from the bucket too.
                 claim.watched_since = None;
-                warnings.report(prefix, &error);
+                report_error(prefix, &error);
             }
             let status = prefix.status();
             if claim.is_leader && status.standing != logged {
@@ -58,13 +58,17 @@ impl Backups {
             let interval = prefix.schedule.renewal_interval();
             let next = Instant::now()
                 + if is_first && status.error.is_none() { interval.min(FIRST_INTERVAL) } else { interval };
-            while Instant::now() < next && self.node.leading_term() == term {
+            let is_unchanged =
+                || self.node.leading_term() == term && prefix.status().leader_report == leader_report;
+            while Instant::now() < next && is_unchanged() {
                 sleep(TICK).await;
             }
         }
     }
 
     async fn look(&self, prefix: &Arc<Prefix>, claim: &mut Claim) -> io::Result<()> {
+        // Missing credentials show before the first election ends.
+        prefix.with(|_, _| Ok(())).await?;
         // A node without the whole store would miss the record. The lack of a quorum has its own warning.
         if self.node.barrier(Consistency::Linearizable, Instant::now() + TIMEOUT).await.is_err() {
             return Ok(());
@@ -79,7 +83,6 @@ impl Backups {
     }
 
     async fn save_when_due(&self, prefix: &Arc<Prefix>) {
-        let mut warnings = Warnings::default();
         let mut delay = TICK;
         loop {
             sleep(delay).await;
@@ -98,15 +101,24 @@ impl Backups {
                 delay = TICK;
                 continue;
             };
-            warnings.report(prefix, &error);
+            report_error(prefix, &error);
             delay = (delay * 2).max(FIRST_INTERVAL).min(prefix.schedule.interval.min(MAX_RETRY_DELAY));
-            // The other members show the reason too, if the bucket takes it.
+            // The next leader knows the reason too, if the bucket takes it.
             _ = prefix
                 .with(move |prefix, folder| {
                     prefix.update(folder, |owner| owner.error = Some(error.to_string()))
                 })
                 .await;
         }
+    }
+}
+
+fn report_error(prefix: &Prefix, error: &io::Error) {
+    prefix.change_status(|status| status.error = Some(error.to_string()));
+    let mut warned_at = prefix.warned_at.lock();
+    if warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
+        *warned_at = Some(Instant::now());
+        tracing::warn!(url = %prefix.schedule.location, %error, "scheduled backups fail; retrying");
     }
 }
 
@@ -120,21 +132,6 @@ fn log_standing(prefix: &Prefix, standing: &Standing) {
         }
         Standing::Rejected(reason) => {
             tracing::error!(%url, reason, "this cluster gets no backups: change backup.url")
-        }
-    }
-}
-
-#[derive(Default)]
-struct Warnings {
-    last: Option<Instant>,
-}
-
-impl Warnings {
-    fn report(&mut self, prefix: &Prefix, error: &io::Error) {
-        prefix.change_status(|status| status.error = Some(error.to_string()));
-        if self.last.is_none_or(|last| last.elapsed() >= WARNING_INTERVAL) {
-            self.last = Some(Instant::now());
-            tracing::warn!(url = %prefix.schedule.location, %error, "scheduled backups fail; retrying");
         }
     }
 }
