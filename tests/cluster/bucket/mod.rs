@@ -4,4 +4,7 @@ mod commands;
 mod credentials;
 mod faults;
 mod line;
+mod mock;
+mod providers;
+mod reports;
 mod rig;

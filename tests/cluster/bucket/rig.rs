@@ -2,6 +2,7 @@
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering::SeqCst};
 use std::sync::{Arc, Weak};
@@ -107,10 +108,28 @@ pub(super) struct Faults {
     pub(super) corrupts: AtomicBool,
 }
 
-/// One prefix.
-pub(super) struct Bucket {
-    server: Arc<Seaweed>,
+/// Access to a prefix without S3. It does not keep the server running.
+#[derive(Clone)]
+pub(super) struct Files {
+    filer: SocketAddr,
     prefix: String,
+}
+
+impl Files {
+    pub(super) fn send(&self, method: &str, name: &str, body: &[u8]) -> Vec<u8> {
+        let path = format!("/buckets/{}/{name}", self.prefix);
+        let response =
+            Connection::open(self.filer).send(method, &path, &[("Accept", "application/json")], body);
+        assert!(response.status < 300, "{response:?}");
+        response.body
+    }
+}
+
+/// One prefix.
+#[derive(Clone)]
+pub(super) struct Bucket {
+    _server: Arc<Seaweed>,
+    pub(super) files: Files,
     pub(super) url: String,
     pub(super) faults: Arc<Faults>,
     /// A later entry overrides an earlier one.
@@ -146,7 +165,8 @@ impl Bucket {
             ("AWS_SECRET_ACCESS_KEY", format!("{SECRET}\n")),
             ("AWS_REGION", String::new()),
         ];
-        Some(Bucket { server, url: format!("s3://{prefix}"), prefix, faults, variables })
+        let url = format!("s3://{prefix}");
+        Some(Bucket { files: Files { filer: server.filer, prefix }, _server: server, url, faults, variables })
     }
 
     pub(super) fn start(&self, places: &Cluster) -> Vec<Node> {
@@ -167,13 +187,15 @@ impl Bucket {
         program(arguments).envs(self.variables.clone()).output().unwrap()
     }
 
+    /// Runs `config check` with the URL as the setting `key`.
+    pub(super) fn check(&self, key: &str, data_dir: &Path) -> Output {
+        let setting = format!("{key}={}", self.url);
+        self.run(&["config", "check", "--set", &setting, "--data-dir", data_dir.to_str().unwrap()])
+    }
+
     /// Changes a file without S3.
     pub(super) fn send(&self, method: &str, name: &str, body: &[u8]) -> Vec<u8> {
-        let path = format!("/buckets/{}/{name}", self.prefix);
-        let response =
-            Connection::open(self.server.filer).send(method, &path, &[("Accept", "application/json")], body);
-        assert!(response.status < 300, "{response:?}");
-        response.body
+        self.files.send(method, name, body)
     }
 
     /// The files but `owner.json`, by name.
