@@ -2,6 +2,7 @@
 //!
 //! RQ, BullMQ, asynq and arq keep a job under `NAMESPACE:...:ID`, and put the ID into a list or a sorted set of that namespace.
 
+use std::collections::BTreeSet;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use super::old::Candidate;
@@ -15,6 +16,8 @@ pub(super) struct Jobs {
     /// Sorted.
     hashes: Vec<u64>,
     states: Vec<State>,
+    /// The names of the queues that lack a job, up to their last colon.
+    held: BTreeSet<Vec<u8>>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -32,7 +35,7 @@ impl Jobs {
         let mut hashes = Vec::from_iter(keys.filter_map(|key| as_job(&key)));
         hashes.sort_unstable();
         hashes.dedup();
-        let mut jobs = Jobs { states: vec![State::Unnamed; hashes.len()], hashes };
+        let mut jobs = Jobs { states: vec![State::Unnamed; hashes.len()], hashes, held: BTreeSet::new() };
         for queue in queues {
             jobs_of(&queue).for_each(|job| jobs.set(job, State::Named));
         }
@@ -50,8 +53,16 @@ impl Jobs {
         }
     }
 
-    pub(super) fn has_all_of(&self, queue: &Candidate) -> bool {
-        !jobs_of(queue).any(|job| self.is(job, State::Missing))
+    /// Whether a queue may appear. A marker waits for the queues beside it, so ask for those first.
+    pub(super) fn admit(&mut self, queue: &Candidate) -> bool {
+        let name = queue.key.as_bytes();
+        let stem = &name[..name.iter().rposition(|byte| *byte == b':').unwrap_or(0)];
+        if queue.is_marker() {
+            return !self.held.contains(stem);
+        }
+        let lacks_job = jobs_of(queue).any(|job| self.is(job, State::Missing));
+        self.held.extend(lacks_job.then(|| stem.to_vec()));
+        !lacks_job
     }
 
     fn is(&self, job: u64, state: State) -> bool {

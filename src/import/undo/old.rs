@@ -185,7 +185,13 @@ impl Candidate {
 
     /// Its turn among the keys that workers take from. `None` for a string or a hash.
     pub(super) fn turn(&self) -> Option<usize> {
-        QUEUE_KINDS.iter().position(|kind| *kind == self.entry.kind())
+        let turn = QUEUE_KINDS.iter().position(|kind| *kind == self.entry.kind())?;
+        Some(if self.is_marker() { QUEUE_KINDS.len() } else { turn })
+    }
+
+    /// Whether it is the key that wakes the workers of BullMQ. They take it once, and then look into the queues beside it.
+    pub(super) fn is_marker(&self) -> bool {
+        self.entry.kind() == Kind::SortedSet && self.key.as_bytes().ends_with(b":marker")
     }
 
     /// The whole value.

@@ -137,7 +137,7 @@ impl Plan {
 
         queues.sort_by_cached_key(|slot| old.candidate(*slot).turn());
         for batch in old.batches(&queues) {
-            let (ready, held): (Vec<_>, Vec<_>) = batch.into_iter().partition(|queue| jobs.has_all_of(queue));
+            let (ready, held): (Vec<_>, Vec<_>) = batch.into_iter().partition(|queue| jobs.admit(queue));
             writer.discard(&held)?;
             held.iter().for_each(|queue| tally.add(Fate::HeldBack, &queue.key, &queue.entry));
             for (queue, fate) in ready.iter().zip(writer.publish(&ready)?) {

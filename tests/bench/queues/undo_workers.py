@@ -68,10 +68,11 @@ def trial(queues, size, token):
             # The first run lacks room, as its output says. The last one must not repeat a job.
             for options in "", "--evict", "--evict":
                 rig.note(undo(f"{flush} --merge right --yes {options}").split("Result")[-1])
-        queues.wait_for_jobs()
+        counts = dict(zip(WORKERS, queues.wait_for_jobs(), strict=True))
+        exits = {name: worker.last_error() for name, worker in workers.items() if worker.has_exited()}
+        assert not exits, exits
         lists = ["bull:bench:wait", "queue:default", "celery", "rq:queue:default"]
-        project.eventually("empty queues", lambda: not store.exists(*lists))
-        assert not [worker.last_error() for worker in workers.values() if worker.has_exited()]
+        project.eventually(f"empty queues after {counts}", lambda: not store.exists(*lists))
 
 
 def main():

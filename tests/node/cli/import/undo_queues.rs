@@ -105,7 +105,15 @@ fn jobs_return_before_their_queues() {
         &mut link,
         &["SET job:1 a EX 3600", &format!("HSET job:2 data {}", "x".repeat(300_000)), "SADD queue:set 1"],
     );
-    succeed(&mut link, &["ZADD queue:delayed 1 1", "XADD queue:stream 1 id 1", "RPUSH queue:list 1"]);
+    succeed(
+        &mut link,
+        &[
+            "ZADD queue:delayed 1 1",
+            "ZADD queue:marker 0 0",
+            "XADD queue:stream 1 id 1",
+            "RPUSH queue:list 1",
+        ],
+    );
     succeed(
         &mut link,
         &[&format!("RPUSH queue:large {}", words(2_000, |n| format!("{n:0200}"))), "FLUSHALL"],
@@ -115,7 +123,16 @@ fn jobs_return_before_their_queues() {
     keys.sort_by_key(|key| key["version"].as_u64().unwrap());
     assert_eq!(
         Vec::from_iter(keys.iter().map(|key| key["key"].as_str().unwrap())),
-        ["job:2", "job:1", "queue:set", "queue:delayed", "queue:stream", "queue:large", "queue:list"]
+        [
+            "job:2",
+            "job:1",
+            "queue:set",
+            "queue:delayed",
+            "queue:stream",
+            "queue:large",
+            "queue:list",
+            "queue:marker"
+        ]
     );
 }
 
@@ -126,18 +143,19 @@ fn a_queue_waits_for_its_jobs() {
     let mut link = Link::to_node(&mut node);
     link.call("CONFIG SET maxmemory 1000000");
     set_all(&mut link, "rq:job:", 300);
+    link.call("ZADD rq:marker 0 wake");
     let ids = words(300, |n| n.to_string());
     succeed(&mut link, &[&format!("RPUSH rq:queue {ids}"), &format!("RPUSH other {ids}"), "FLUSHALL"]);
     set_all(&mut link, "newer", 700);
     let undo = format!("{} --yes", last_flush(&workspace));
     assert!(workspace.run(&undo, 1).contains("held back"));
-    link.check(&[("EXISTS rq:queue", "0"), ("LLEN other", "300"), ("KEYS *kvorum*", "[]")]);
+    link.check(&[("EXISTS rq:queue rq:marker", "0"), ("LLEN other", "300"), ("KEYS *kvorum*", "[]")]);
     workspace.run(&format!("{undo} --evict"), 0);
     assert_eq!([count(&mut link, "rq:job:", 300), link.number("LLEN rq:queue")], [300, 300]);
     link.check(&[("EXISTS newer0", "0"), ("EXISTS newer699", "1")]);
     assert_eq!(link.info("stats", "evicted_keys") as i64, 700 - count(&mut link, "newer", 700));
     assert_eq!(link.info("stats", "total_error_replies"), 0);
-    eventually("the audit trail has each key once", || (audited_keys(&node) == 302).then_some(()));
+    eventually("the audit trail has each key once", || (audited_keys(&node) == 303).then_some(()));
 }
 
 fn audited_keys(node: &Node) -> u64 {
