@@ -152,8 +152,9 @@ def check_two_shards(client):
     line, before = back_up(client), counts()
     assert len(before) == 2 and min(before) > 0
     lose_volumes()
-    shell("! " + manual("# restores"))
-    assert "kvorum shard add kvorum-1:7000 --yes --force" in shell("docker compose logs shard-add")
+    # During an election, the error names that instead.
+    attempt = f"! {manual('# restores')}docker compose logs shard-add"
+    eventually("the command in the log", lambda: "shard add kvorum-1:7000 --yes --force" in shell(attempt))
     shell(manual("--yes --force"))
     assert counts() == before
     assert_restored()
