@@ -17,10 +17,17 @@ use crate::model::Key;
 /// The size of the keys that are ranked against each other, in this process.
 const SAMPLE_BYTES: usize = 8 << 20;
 
-/// A pass over the shard is lean if it evicts less than this fraction of the keys. A busy cache never runs out of victims,
+/// A pass over the shard is lean if less than this fraction of the keys are victims. A busy cache never runs out of victims,
 /// so the search ends after some lean passes.
 const LEAN_DIVISOR: usize = 16;
 const MAX_LEAN_PASSES: usize = 4;
+
+/// The samples for one need. Their victims may all be gone before their turn.
+const MAX_SAMPLES: usize = 8;
+
+/// Other clients take a part of the room that an eviction makes. So it frees up to so many more keys, and as many more KiB.
+const MIN_EXTRA: u64 = 16;
+const MAX_EXTRA: u64 = 16 << 10;
 
 /// The limits that the live store has.
 #[derive(Clone, Copy)]
@@ -46,6 +53,7 @@ pub(super) struct Room {
     pass: Pass,
     is_first_pass: bool,
     lean_passes: usize,
+    extra: u64,
 }
 
 /// The numbers of keys in the present pass.
@@ -53,7 +61,6 @@ pub(super) struct Room {
 struct Pass {
     scanned: usize,
     found: usize,
-    evicted: usize,
 }
 
 struct Victim {
@@ -82,6 +89,7 @@ impl Room {
             pass: Pass::default(),
             is_first_pass: true,
             lean_passes: 0,
+            extra: 0,
         }
     }
 
@@ -93,23 +101,46 @@ impl Room {
         self.spared.hasher().hash_one((key.database().number(), key.as_bytes()))
     }
 
+    /// Notes that the last eviction was not enough. Returns whether the next one frees more.
+    pub(super) fn raise_extra(&mut self) -> bool {
+        let before = self.extra;
+        self.extra = (4 * before).clamp(MIN_EXTRA, MAX_EXTRA);
+        self.extra > before
+    }
+
     /// Evicts until the need is met, or no victim is left. Returns whether it has evicted a key.
     pub(super) fn free(&mut self, socket: &mut Socket, need: Need) -> Result<bool, Error> {
+        let need = Need { bytes: need.bytes + (self.extra << 10), keys: need.keys + self.extra };
         let mut left = need;
-        while !left.is_met(self.limits) && self.find_victims(socket)? {
+        for _ in 0..MAX_SAMPLES {
+            if left.is_met(self.limits) || !self.find_victims(socket)? {
+                break;
+            }
+            left = self.evict(socket, left)?;
+        }
+        Ok(left != need)
+    }
+
+    /// Evicts the victims at hand. Returns the remaining need.
+    fn evict(&mut self, socket: &mut Socket, mut need: Need) -> Result<Need, Error> {
+        let mut skipped = 0;
+        while !need.is_met(self.limits) && !self.victims.is_empty() {
             let mut keys = Vec::new();
-            let mut expected = left;
+            let mut expected = need;
             while !expected.is_met(self.limits)
                 && let Some(victim) = self.victims.pop()
             {
                 expected = expected.less(&victim);
                 keys.push(victim.key);
             }
+            let asked = keys.len();
             let evicted = ask(socket, VictimRequest::Evict, keys)?;
-            self.pass.evicted += evicted.len();
-            left = evicted.iter().fold(left, Need::less);
+            need = evicted.iter().fold(need, Need::less);
+            // A busy cache evicts in the same order, so get ahead of it.
+            skipped = if evicted.is_empty() { 2 * skipped + asked } else { 0 };
+            self.victims.truncate(self.victims.len().saturating_sub(skipped));
         }
-        Ok(left != need)
+        Ok(need)
     }
 
     /// Returns whether a victim is left.
@@ -149,9 +180,9 @@ impl Room {
     }
 
     fn end_pass(&mut self) {
-        let Pass { scanned, found, evicted } = std::mem::take(&mut self.pass);
+        let Pass { scanned, found } = std::mem::take(&mut self.pass);
         self.lean_passes +=
-            if found == 0 { MAX_LEAN_PASSES } else { usize::from(evicted * LEAN_DIVISOR < scanned) };
+            if found == 0 { MAX_LEAN_PASSES } else { usize::from(found * LEAN_DIVISOR < scanned) };
         self.is_first_pass = false;
         self.scan = Scan::all();
     }

@@ -14,10 +14,6 @@ use crate::import::server::layout::Layout;
 use crate::rdb::{self, Head, Item, payload};
 use crate::store::UNDO_RECORD_COST;
 
-/// Other clients take a part of the room that an eviction makes. So each further attempt frees so many more keys, and as
-/// many more KiB.
-const EXTRA_ROOM: [u64; 6] = [0, 16, 64, 256, 1_024, 4_096];
-
 /// A copy is built again this often if an eviction or another undo removes it.
 const MAX_REBUILDS: usize = 2;
 
@@ -168,7 +164,7 @@ impl Writer<'_> {
     fn send(&mut self, mode: Mode, writes: &[Write]) -> Result<Vec<Value>, Error> {
         let mut replies = vec![Value::Nil; writes.len()];
         let mut open = Vec::from_iter(0..writes.len());
-        let mut attempts = EXTRA_ROOM.iter();
+        let mut has_evicted = false;
         loop {
             let commands = Vec::from_iter(open.iter().map(|at| writes[*at].command.clone()));
             for (at, reply) in open.iter().zip(self.socket.call(mode, &commands)?) {
@@ -176,12 +172,10 @@ impl Writer<'_> {
             }
             open.retain(|at| is_out_of_memory(&replies[*at]));
             let Some(room) = self.room.as_mut().filter(|_| !open.is_empty()) else { return Ok(replies) };
-            if open.len() < commands.len() {
-                attempts = EXTRA_ROOM.iter();
-            }
-            let bytes: u64 = open.iter().map(|at| writes[*at].bytes).sum();
-            let need = |extra: &u64| Need { bytes: bytes + (extra << 10), keys: open.len() as u64 + extra };
-            if !attempts.next().map_or(Ok(false), |extra| room.free(&mut self.socket, need(extra)))? {
+            let is_futile = has_evicted && !room.raise_extra() && open.len() == commands.len();
+            let need = Need { bytes: open.iter().map(|at| writes[*at].bytes).sum(), keys: open.len() as u64 };
+            has_evicted = !is_futile && room.free(&mut self.socket, need)?;
+            if !has_evicted {
                 self.room = None;
                 return Ok(replies);
             }

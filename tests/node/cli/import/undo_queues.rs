@@ -215,6 +215,29 @@ fn a_queue_keeps_its_room_beside_a_cache() {
     }
 }
 
+/// Goal: `--evict` makes room for protected jobs beside a cache that takes all free room at once.
+#[test]
+fn jobs_get_room_beside_a_fast_cache() {
+    let (mut node, workspace) = node();
+    let mut link = Link::to_node(&mut node);
+    workspace.run("evict rule --prefix rq: last --data-dir data", 0);
+    link.call("CONFIG SET maxmemory 16000000");
+    each(&mut link, 2_000, |n| format!("HSET rq:job:{n} data {n:0200}"));
+    succeed(&mut link, &[&format!("RPUSH rq:queue {}", words(2_000, |n| n.to_string())), "FLUSHALL"]);
+    let undo = format!("{} --evict --yes", last_flush(&workspace));
+    each(&mut link, 4_000, |n| format!("SET cache{n} {n:04000}"));
+    let mut child = workspace.command(&undo).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    for round in (0..).take_while(|_| child.try_wait().unwrap().is_none()) {
+        each(&mut link, 4, |n| format!("SET cache{round}:{n} {n:04000}"));
+    }
+    let output = child.wait_with_output().unwrap();
+    assert_eq!(
+        [count(&mut link, "rq:job:", 2_000), link.number("LLEN rq:queue")],
+        [2_000, 2_000],
+        "{output:?}"
+    );
+}
+
 /// Goal: a queue does not appear without a job that was evicted after its return, and the next run brings both.
 #[test]
 fn an_evicted_job_holds_its_queue_back() {
