@@ -104,9 +104,12 @@ async fn announce_leaders(shared: &Shared) {
         ticks.tick().await;
         if let Ok(kv) = shared.gate.kv()
             && let Some(leader) = kv.members.leader()
-            && let Some(old) = last.replace(leader).filter(|old| *old != leader)
         {
-            announce(shared, kv, old);
+            // A node that stops may have led and handed over before the first tick with a leader.
+            let stopping = shared.gate.sends_clients_away().then(|| kv.members.own_id());
+            if let Some(old) = last.replace(leader).or(stopping).filter(|old| *old != leader) {
+                announce(shared, kv, old);
+            }
         }
     }
 }
