@@ -3,6 +3,7 @@
 use super::data::write_commands;
 use super::dumps::members;
 use super::server::Server;
+use crate::harness::http::Connection;
 use crate::harness::ports::free_port;
 use crate::harness::program;
 
@@ -16,9 +17,12 @@ fn admin(server: &Server, line: &str) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
+/// A member accepts connections before it has stored its settings, but is not ready until then.
 fn start_ready(server: &mut Server, flags: &[&str]) {
+    let ops = free_port();
+    server.set("KVORUM_OPS__LISTEN", ops);
     server.start(flags);
-    server.wait_until(|server| server.log().contains("Ready to accept"));
+    server.wait_until(|_| Connection::open(ops).send("GET", "/readyz", &[], b"").status == 200);
 }
 
 fn add_defaults(server: &mut Server) {
