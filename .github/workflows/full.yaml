@@ -46,6 +46,7 @@ jobs:
           curl --fail --silent --show-error --location https://micro.mamba.pm/api/micromamba/linux-64/2.9.0 |
             sudo tar -xj -C /usr/local bin/micromamba
       - run: tests/containers/run
+      - run: tests/bench/queues/run undo_workers
 
   bundle:
     runs-on: ubuntu-24.04
