@@ -6,14 +6,18 @@ use super::error::Error;
 use super::layout::SECTOR;
 use crate::sizing::{MAX_CACHE_BYTES, MAX_SEGMENT_BYTES};
 
+/// In interval mode, writes go on for this long while a sync is due or running.
+const MAX_SYNC_DELAY: Duration = Duration::from_secs(1);
+
 /// When the callback of an append is called.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Durability {
     /// After `fdatasync`. Default.
     #[default]
     Always,
-    /// After the write. `fdatasync` follows within [`Config::interval`]. A power cut may lose the writes of
-    /// that time; a killed process loses nothing. Votes and membership changes are always synced first.
+    /// After the write. `fdatasync` begins within [`Config::interval`], and runs beside later writes. A power cut may lose the
+    /// writes of that time and of the sync, which counts for at most a second. A killed process loses nothing. Votes and
+    /// membership changes are always synced first.
     Interval,
 }
 
@@ -34,7 +38,7 @@ pub struct Config {
     pub segment_bytes: u64,
     /// When an append is answered. Default: always.
     pub durability: Durability,
-    /// The longest time between write and sync with [`Durability::Interval`]. Default: 100 ms.
+    /// The time after a write at which its sync is due, with [`Durability::Interval`]. Default: 100 ms.
     pub interval: Duration,
     /// Payload bytes of flushed and applied entries kept in memory. Default: 16 MiB.
     pub cache_bytes: usize,
@@ -56,6 +60,11 @@ impl Config {
     pub const SEGMENT_BYTES_MIN: u64 = 4 << 10;
     /// The longest segment.
     pub const SEGMENT_BYTES_MAX: u64 = 1 << 30;
+
+    /// The longest time of acknowledged writes that a power cut can lose in interval mode.
+    pub(crate) fn loss_window(&self) -> Duration {
+        self.interval + MAX_SYNC_DELAY
+    }
 
     /// Checks the values against each other and their bounds.
     ///

@@ -37,7 +37,7 @@ impl Seal {
 
     /// The checksum of a payload as it is stored, that is, masked.
     pub(super) fn payload_checksum(&self, stored: &[u8]) -> u32 {
-        crc32c::crc32c_append(self.payload_seed, stored)
+        if stored.is_empty() { self.payload_seed } else { crc32c::crc32c_append(self.payload_seed, stored) }
     }
 
     /// Combines a payload with the keystream (xor). A second call restores the payload.

@@ -4,10 +4,11 @@
 //! durable and calls the callback. So a caller can read its own changes at once, and changes take effect in
 //! the order of the calls.
 
+use std::fmt;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::{fmt, thread};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 
@@ -25,7 +26,9 @@ use super::shared::{Callback, Inner, Listed, Op, Shared, Work};
 use super::spares::{Lack, Room, Spares};
 use super::stats::Stats;
 use super::survey::Survey;
+use super::syncer::Syncer;
 use super::tail::Tail;
+use super::threads::Threads;
 use super::values::{Entry, GroupState, Identity, LogId, Vote};
 use super::writer::Writer;
 
@@ -49,12 +52,10 @@ struct Handle {
     dir: PathBuf,
     shared: Arc<Shared>,
     spares: Arc<Spares>,
+    writer: Arc<Mutex<Writer>>,
+    /// See [`Wal::write_inline`].
+    writes_inline: AtomicBool,
     threads: Mutex<Option<Threads>>,
-}
-
-struct Threads {
-    writer: thread::JoinHandle<()>,
-    spares: thread::JoinHandle<()>,
 }
 
 impl Wal {
@@ -63,7 +64,17 @@ impl Wal {
         self.handle.shared.config.durability == Durability::Always
     }
 
-    /// Opens the log in `dir`, or creates one there, and starts its two threads. Everything in the log is
+    /// In interval mode, lets the caller of a small append write it, which saves two switches of thread. It never syncs. But
+    /// the kernel may delay any write, so this is only for a node without heartbeats.
+    pub(crate) fn write_inline(&self) {
+        self.handle.writes_inline.store(!self.syncs_appends(), Ordering::Relaxed);
+    }
+
+    pub(crate) fn writes_inline(&self) -> bool {
+        self.handle.writes_inline.load(Ordering::Relaxed)
+    }
+
+    /// Opens the log in `dir`, or creates one there, and starts its threads. Everything in the log is
     /// durable when this returns.
     ///
     /// # Errors
@@ -103,44 +114,31 @@ impl Wal {
         if torn {
             tracing::warn!(file = %segment.path.display(), offset = end, "removed a torn write from the end of the log");
         }
-        let place = (Arc::clone(&disk), dir.to_path_buf());
         let usual = shared.config.segment_bytes;
-        let spares = Arc::new(Spares::new(disk, dir.to_path_buf(), identity, found.spare, usual));
+        let spares =
+            Arc::new(Spares::new(Arc::clone(&disk), dir.to_path_buf(), identity, found.spare, usual));
         spares.remove(found.survey.obsolete);
-        let tail = Tail::new(segment, end, Vec::new());
-        let writer = Writer::new(Arc::clone(&shared), Arc::clone(&spares), tail, states, contents);
-        Wal::start(place, shared, spares, writer, open)
-    }
-
-    fn start(
-        place: (Arc<dyn Disk>, PathBuf),
-        shared: Arc<Shared>,
-        spares: Arc<Spares>,
-        mut writer: Writer,
-        open: bool,
-    ) -> Result<Wal, Error> {
-        let making = Arc::clone(&spares);
-        let told = Arc::clone(&shared);
-        let maker = spawn("wal-spares", move || making.run(|error| told.poison(&error)))?;
-        let begun = writer.begin(open).and_then(|()| {
-            let guard = PoisonOnPanic(Arc::clone(&shared));
-            spawn("wal-writer", move || {
-                let _guard = guard;
-                writer.run();
-            })
-        });
-        match begun {
-            Ok(writer) => {
-                let threads = Mutex::new(Some(Threads { writer, spares: maker }));
-                let (disk, dir) = place;
-                Ok(Wal { handle: Arc::new(Handle { disk, dir, shared, spares, threads }) })
-            }
-            Err(error) => {
-                spares.end();
-                let _panicked = maker.join();
-                Err(error)
-            }
-        }
+        let syncer = Arc::new(Syncer::new(Arc::clone(&shared), Arc::clone(&spares)));
+        let tail = Tail::new(segment, end, Arc::clone(&syncer));
+        let writer = Arc::new(Mutex::new(Writer::new(
+            Arc::clone(&shared),
+            Arc::clone(&spares),
+            tail,
+            states,
+            contents,
+        )));
+        let mut threads = Threads::new(Arc::clone(&shared), Arc::clone(&spares), syncer);
+        threads.start(Arc::clone(&writer), open)?;
+        let handle = Handle {
+            disk,
+            dir: dir.to_path_buf(),
+            shared,
+            spares,
+            writer,
+            writes_inline: AtomicBool::new(false),
+            threads: Mutex::new(Some(threads)),
+        };
+        Ok(Wal { handle: Arc::new(handle) })
     }
 
     /// The state of a group, with all changes that callers have made.
@@ -148,7 +146,7 @@ impl Wal {
         self.inner(|inner| inner.groups.get(&group).map(|group| group.state).unwrap_or_default())
     }
 
-    /// Appends entries. The first one must follow the last entry of the group. Never blocks, and the entries
+    /// Appends entries. The first one must follow the last entry of the group. Never syncs, and the entries
     /// can be read when this returns. Calls `done` once they are synced, or in interval mode once they are
     /// written.
     ///
@@ -401,7 +399,7 @@ impl Wal {
                 inner.queue.push_back(Op { work, synced, done });
                 let first = inner.queue.len() == 1;
                 drop(inner);
-                if first {
+                if first && !self.handle.try_write_inline() {
                     self.handle.shared.work.notify_one();
                 }
             }
@@ -414,25 +412,22 @@ impl Wal {
 }
 
 impl Handle {
+    /// Returns whether this thread has handled the queue.
+    fn try_write_inline(&self) -> bool {
+        self.writes_inline.load(Ordering::Relaxed)
+            && self.writer.try_lock().is_some_and(|mut writer| writer.try_append())
+    }
+
     fn close(&self) {
         self.shared.inner.lock().closing = true;
         self.shared.work.notify_all();
         self.spares.give_up_waiting();
-        let Some(threads) = self.threads.lock().take() else { return };
-        // A callback may drop the last handle on the writer thread. A thread cannot join itself, and ends by
-        // itself then.
-        if threads.writer.thread().id() != thread::current().id() {
-            let _panicked = threads.writer.join();
+        let Some(mut threads) = self.threads.lock().take() else { return };
+        if threads.join_writer() {
             self.mark_closed();
         }
-        self.spares.end();
-        if threads.spares.thread().id() != thread::current().id() {
-            let _panicked = threads.spares.join();
-        }
     }
-}
 
-impl Handle {
     /// Writes the mark of a closed log, after the writer has ended with everything synced.
     fn mark_closed(&self) {
         let last = {
@@ -454,24 +449,8 @@ impl Drop for Handle {
     }
 }
 
-/// Makes the log refuse operations if the writer thread panics. Otherwise callers would wait for ever.
-struct PoisonOnPanic(Arc<Shared>);
-
-impl Drop for PoisonOnPanic {
-    fn drop(&mut self) {
-        if thread::panicking() {
-            self.0.poison(&Error::invalid("the log writer panicked"));
-        }
-    }
-}
-
 impl fmt::Debug for Wal {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.debug_struct("Wal").field("stats", &self.stats()).finish_non_exhaustive()
     }
-}
-
-fn spawn(name: &str, body: impl FnOnce() + Send + 'static) -> Result<thread::JoinHandle<()>, Error> {
-    let spawned = thread::Builder::new().name(name.to_string()).spawn(body);
-    spawned.map_err(|error| Error::io("start thread", Path::new(name), error))
 }

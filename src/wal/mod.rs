@@ -1,7 +1,7 @@
 //! The write-ahead log: an append-only, segmented log. It holds bytes, positions and votes of several groups
 //! in one stream.
 //!
-//! The log knows neither raft nor commands. Entries and votes share one order, one writer thread and one
+//! The log knows neither raft nor commands. Entries and votes share one order, one writer and one
 //! sync. So they become durable in the order of the calls.
 //!
 //! ```text
@@ -18,7 +18,7 @@
 //! Invariants:
 //!
 //! * **Acknowledged is durable.** A callback gets `Ok` only after `fdatasync` returned
-//!   ([`Durability::Always`]).
+//!   ([`Durability::Always`]). In interval mode, a bounded time of writes is unsynced (`syncer`).
 //! * **Prefix.** Recovery finds the operations up to some point: at least all acknowledged ones, in order,
 //!   and none of them torn.
 //! * **Damage is found.** [`Wal::open`] refuses a flipped bit, a missing or shortened file and a missing
@@ -60,9 +60,11 @@ mod shared;
 mod spares;
 mod stats;
 mod survey;
+mod syncer;
 mod tail;
 #[cfg(test)]
 mod tests;
+mod threads;
 mod values;
 mod window;
 mod writer;

@@ -34,13 +34,9 @@ struct Piece {
 /// A plan for reading entries. It is made under the lock and carried out without it.
 #[derive(Debug, Default)]
 pub(crate) struct Reading {
-    steps: Vec<Step>,
-}
-
-#[derive(Debug)]
-enum Step {
-    Have(Entry),
-    Fetch(Piece),
+    pieces: Vec<Piece>,
+    /// They follow the pieces, because the cache has the newest entries.
+    cached: Vec<Entry>,
 }
 
 impl Reading {
@@ -52,7 +48,7 @@ impl Reading {
         let mut reading = Reading::default();
         for source in sources {
             match source {
-                Source::Cached(entry) => reading.steps.push(Step::Have(entry)),
+                Source::Cached(entry) => reading.cached.push(entry),
                 Source::Stored { id, place, len } => reading.fetch(id, place, len, &segment)?,
             }
         }
@@ -68,13 +64,13 @@ impl Reading {
     ) -> Result<(), Error> {
         let end = u64::from(place.offset) + record::size(len as usize);
         let entry = Stored { id, offset: place.offset, end };
-        match self.steps.last_mut() {
-            Some(Step::Fetch(piece)) if piece.admits(place, end) => piece.entries.push(entry),
+        match self.pieces.last_mut() {
+            Some(piece) if piece.admits(place, end) => piece.entries.push(entry),
             _ => {
                 let segment = segment(place.segment);
                 let segment =
                     segment.ok_or(Error::invalid("the entry's segment was removed concurrently"))?;
-                self.steps.push(Step::Fetch(Piece { segment, entries: vec![entry] }));
+                self.pieces.push(Piece { segment, entries: vec![entry] });
             }
         }
         Ok(())
@@ -82,18 +78,19 @@ impl Reading {
 
     /// Whether no entry has to be read from the disk.
     pub(crate) fn is_in_memory(&self) -> bool {
-        self.steps.iter().all(|step| matches!(step, Step::Have(_)))
+        self.pieces.is_empty()
     }
 
     /// Carries the plan out.
     pub(crate) fn run(self) -> Result<Vec<Entry>, Error> {
-        let mut entries = Vec::new();
-        for step in self.steps {
-            match step {
-                Step::Have(entry) => entries.push(entry),
-                Step::Fetch(piece) => piece.read(&mut entries)?,
-            }
+        if self.is_in_memory() {
+            return Ok(self.cached);
         }
+        let mut entries = Vec::new();
+        for piece in self.pieces {
+            piece.read(&mut entries)?;
+        }
+        entries.extend(self.cached);
         Ok(entries)
     }
 }

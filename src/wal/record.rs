@@ -103,10 +103,11 @@ pub(super) fn encode(
     let payload = if matches!(record, Record::Entry { .. }) { payload } else { own.as_slice() };
     let start = buffer.len();
     let len = u32::try_from(payload.len()).expect("payloads are bounded by Entry::PAYLOAD_BYTES_MAX");
-    buffer.extend(len.to_le_bytes());
+    buffer.reserve(size(payload.len()) as usize);
+    buffer.extend_from_slice(&len.to_le_bytes());
     buffer.push(kind);
-    buffer.extend(group.to_le_bytes());
-    buffer.extend(synced.to_le_bytes());
+    buffer.extend_from_slice(&group.to_le_bytes());
+    buffer.extend_from_slice(&synced.to_le_bytes());
     put_id(buffer, id);
     let body = start + HEADER as usize;
     buffer.resize(body, 0);
@@ -249,9 +250,9 @@ impl Header {
 pub(super) const OWN_PAYLOAD_MAX: usize = 3 + 16 + 3 * 24;
 
 fn put_id(buffer: &mut Vec<u8>, id: LogId) {
-    buffer.extend(id.term.to_le_bytes());
-    buffer.extend(id.leader.to_le_bytes());
-    buffer.extend(id.index.to_le_bytes());
+    buffer.extend_from_slice(&id.term.to_le_bytes());
+    buffer.extend_from_slice(&id.leader.to_le_bytes());
+    buffer.extend_from_slice(&id.index.to_le_bytes());
 }
 
 fn state_payload(state: &GroupState, following: u16) -> Vec<u8> {

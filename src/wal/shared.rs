@@ -20,7 +20,7 @@ use super::values::{Entry, LogId, Vote};
 const MIN_UNAPPLIED_BYTES: usize = 4 << 20;
 
 /// Called once with the result of an operation: `Ok` when it is durable, or in interval mode when it is
-/// written. Runs on the writer thread, so it must be quick and must not wait for the log.
+/// written. The writer calls it, so it must be quick and must not wait for the log.
 pub type Callback = Box<dyn FnOnce(Result<(), Error>) + Send>;
 
 /// A queued operation and its callback.
@@ -100,19 +100,6 @@ pub(super) struct Placed {
     pub(super) place: Place,
 }
 
-/// The reason why the writer woke up.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Wake {
-    /// Operations are queued.
-    Work,
-    /// No operation came within the time limit.
-    Idle,
-    /// The log is being closed, and the queue is empty.
-    Close,
-    /// Another thread has stopped the log after a failure.
-    Poisoned,
-}
-
 impl Shared {
     pub(super) fn new(config: Config, groups: BTreeMap<u16, Group>, torn: bool) -> Shared {
         let inner = Inner {
@@ -134,30 +121,11 @@ impl Shared {
         Shared { config, inner: Mutex::new(inner), work: Condvar::new(), admitted_bytes: Arc::default() }
     }
 
-    /// Takes the whole queue. Waits for operations, at most for `wait_limit`.
-    pub(super) fn take(
-        &self,
-        batch: &mut VecDeque<Op>,
-        committed: &mut BTreeMap<u16, LogId>,
-        wait_limit: Duration,
-    ) -> Wake {
-        let mut inner = self.inner.lock();
-        let mut waited = false;
-        loop {
-            if inner.poisoned.is_some() {
-                return Wake::Poisoned;
-            }
-            if !inner.queue.is_empty() {
-                std::mem::swap(&mut inner.queue, batch);
-                std::mem::swap(&mut inner.committed, committed);
-                return Wake::Work;
-            }
-            if inner.closing || waited {
-                std::mem::swap(&mut inner.committed, committed);
-                return if inner.closing { Wake::Close } else { Wake::Idle };
-            }
-            waited = self.work.wait_for(&mut inner, wait_limit).timed_out();
-        }
+    /// Waits until the writer has work, or must end. Returns `false` after the timeout.
+    pub(super) fn wait_for_work(&self, timeout: Duration) -> bool {
+        let is_idle =
+            |inner: &mut Inner| inner.queue.is_empty() && !inner.closing && inner.poisoned.is_none();
+        !self.work.wait_while_for(&mut self.inner.lock(), is_idle, timeout).timed_out()
     }
 
     /// Stops the log: refuses new operations, and calls the queued callbacks with the error.

@@ -13,14 +13,15 @@ use super::error::Error;
 use super::layout::HEAD;
 use super::record::{self, Record};
 use super::segment::{END_SIZE, Segment};
+use super::syncer::Syncer;
 
 /// A larger buffer, left by a huge record, is freed.
 const MAX_KEPT_BUFFER_BYTES: usize = 2 << 20;
 
 /// The segment that is being written.
-#[derive(Debug)]
 pub(super) struct Tail {
     pub(super) segment: Arc<Segment>,
+    pub(super) syncer: Arc<Syncer>,
     position: u32,
     written: u32,
     synced: u32,
@@ -29,9 +30,9 @@ pub(super) struct Tail {
 
 impl Tail {
     /// Continues at `position`. Everything before it is synced.
-    pub(super) fn new(segment: Arc<Segment>, position: u32, buffer: Vec<u8>) -> Tail {
-        assert!(position >= HEAD && buffer.is_empty(), "a tail begins behind a head with nothing to write");
-        Tail { segment, position, written: position, synced: position, buffer }
+    pub(super) fn new(segment: Arc<Segment>, position: u32, syncer: Arc<Syncer>) -> Tail {
+        assert!(position >= HEAD, "a tail begins behind a head");
+        Tail { segment, syncer, position, written: position, synced: position, buffer: Vec::new() }
     }
 
     /// Offset of the next record.
@@ -54,7 +55,8 @@ impl Tail {
         self.fits_bytes(record::size(payload))
     }
 
-    fn fits_bytes(&self, bytes: u64) -> bool {
+    /// Whether records of this size fit.
+    pub(super) fn fits_bytes(&self, bytes: u64) -> bool {
         u64::from(self.position) + bytes + END_SIZE <= u64::from(self.segment.head.length)
     }
 
@@ -77,6 +79,7 @@ impl Tail {
         let done = self.segment.file.write_at(self.written.into(), &self.buffer);
         done.map_err(|error| Error::fatal("write", &self.segment.path, error))?;
         self.written = self.position;
+        self.syncer.note_write(&self.segment, self.written);
         self.buffer.clear();
         if self.buffer.capacity() > MAX_KEPT_BUFFER_BYTES {
             self.buffer = Vec::new();
@@ -86,15 +89,26 @@ impl Tail {
 
     /// Syncs the written records.
     pub(super) fn sync(&mut self) -> Result<(), Error> {
-        let done = self.segment.file.sync_data();
-        done.map_err(|error| Error::fatal("sync", &self.segment.path, error))?;
+        self.syncer.sync()?;
         self.synced = self.written;
         Ok(())
     }
 
-    /// Returns the buffer, for the next tail.
-    pub(super) fn take_buffer(&mut self) -> Vec<u8> {
+    /// Takes over the progress of the thread that syncs.
+    pub(super) fn follow_syncer(&mut self) {
+        if let Some(synced) =
+            self.syncer.synced().filter(|synced| synced.segment == self.segment.head.sequence)
+        {
+            self.synced = synced.offset;
+        }
+    }
+
+    /// Continues at the start of the next segment.
+    pub(super) fn move_to(&mut self, next: Arc<Segment>) {
         assert!(self.buffer.is_empty(), "a segment is left only when all of it is written");
-        std::mem::take(&mut self.buffer)
+        *self = Tail {
+            buffer: std::mem::take(&mut self.buffer),
+            ..Tail::new(next, HEAD, Arc::clone(&self.syncer))
+        };
     }
 }

@@ -1,20 +1,25 @@
-//! The writer thread: takes the whole queue, writes it at once, syncs once, and calls the callbacks in order.
+//! [`Writer`]: takes the whole queue, writes it at once, syncs once, and calls the callbacks in order.
 //!
 //! ```text
 //!   queue --take all--> encode into the buffer --> pwrite --> fdatasync --> index, callbacks
 //!                            '--segment full--> SegmentEnd, sync, next segment, GroupStates --'
 //! ```
 //!
+//! In interval mode, the [syncer](super::syncer) syncs beside the writes, and a caller may write its own append. The queue is
+//! taken only under the lock of the writer.
+//!
 //! Invariants: operations reach the disk in the order of the calls. A callback gets `Ok` only after the sync
 //! that covers its operation, or in interval mode after the write. After the first failure the thread writes
 //! and syncs nothing more, and all callbacks get an error.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::clock::Stopwatch;
+use parking_lot::Mutex;
 
+use super::admission::append_bytes;
 use super::config::Durability;
 use super::contents::Contents;
 use super::error::Error;
@@ -22,7 +27,7 @@ use super::index::Place;
 use super::layout::HEAD;
 use super::record::{self, Record};
 use super::segment::{Plan, Segment};
-use super::shared::{Callback, Listed, Op, Placed, Shared, Wake, Work};
+use super::shared::{Callback, Inner, Listed, Op, Placed, Shared, Work};
 use super::spares::Spares;
 use super::tail::Tail;
 use super::values::{Entry, GroupState, LogId};
@@ -33,8 +38,29 @@ const IDLE_DELAY: Duration = Duration::from_secs(1);
 /// A write starts once this many bytes are encoded. A longer batch takes several writes, but still one sync.
 const MAX_WRITE_BYTES: usize = 512 << 10;
 
-/// The state of the writer thread.
+/// A larger append is worth a switch of thread.
+const MAX_INLINE_BYTES: u64 = 64 << 10;
+
+/// During a longer sync, callers leave their appends to the thread, because the kernel may delay writes too.
+const SLOW_SYNC: Duration = Duration::from_millis(20);
+
+/// The work that the writer has taken.
+#[derive(Default)]
+struct Batch {
+    ops: VecDeque<Op>,
+    committed: BTreeMap<u16, LogId>,
+}
+
+impl Batch {
+    fn take(&mut self, inner: &mut Inner) {
+        std::mem::swap(&mut inner.queue, &mut self.ops);
+        std::mem::swap(&mut inner.committed, &mut self.committed);
+    }
+}
+
+/// Writes the records of the log.
 pub(super) struct Writer {
+    batch: Batch,
     shared: Arc<Shared>,
     spares: Arc<Spares>,
     tail: Tail,
@@ -45,8 +71,6 @@ pub(super) struct Writer {
     sweep: bool,
     /// Whether the last record marks everything before it as synced.
     is_marked_synced: bool,
-    /// Time since the oldest unsynced write.
-    dirty_since: Option<Stopwatch>,
     /// Whether the writer waits for room for the next segment. During a start, no room is an error.
     waits_for_room: bool,
     /// Positions and callbacks of the present batch.
@@ -72,7 +96,7 @@ impl Writer {
             contents,
             sweep: true,
             is_marked_synced: false,
-            dirty_since: None,
+            batch: Batch::default(),
             waits_for_room: false,
             placed: Vec::new(),
             answers: Vec::new(),
@@ -89,8 +113,7 @@ impl Writer {
         self.request_spare();
         self.put(&Record::Synced, &[])?;
         self.tail.write()?;
-        self.sync()?;
-        self.is_marked_synced = true;
+        self.tail.sync()?;
         self.waits_for_room = true;
         self.list_tail();
         self.sweep();
@@ -98,68 +121,92 @@ impl Writer {
     }
 
     /// Runs the thread.
-    pub(super) fn run(mut self) {
-        let mut batch = VecDeque::new();
-        let mut committed = BTreeMap::new();
+    pub(super) fn run(writer: &Mutex<Writer>, shared: &Shared) {
         loop {
-            let wake = self.shared.take(&mut batch, &mut committed, self.wait_limit());
-            let done = match wake {
-                Wake::Work => self.commit(&mut batch, &mut committed),
-                Wake::Idle => self.idle(&mut committed),
-                Wake::Close => self.mark_synced(&mut committed),
-                Wake::Poisoned => return,
-            };
-            if let Err(error) = done {
-                self.fail(&error, batch);
-                return;
-            }
-            if wake == Wake::Close {
+            let is_idle = !shared.wait_for_work(IDLE_DELAY);
+            if !writer.lock().step(is_idle) {
                 return;
             }
         }
     }
 
-    /// How long to wait for work.
-    fn wait_limit(&self) -> Duration {
-        match self.dirty_since {
-            Some(since) => self.shared.config.interval.saturating_sub(since.elapsed()),
-            None => IDLE_DELAY,
+    /// Handles the queue. Returns whether the log stays open.
+    fn step(&mut self, is_idle: bool) -> bool {
+        let mut inner = self.shared.inner.lock();
+        if inner.poisoned.is_some() {
+            return false;
         }
+        let has_work = !inner.queue.is_empty();
+        let is_last = !has_work && inner.closing;
+        if !has_work && !is_last && !is_idle {
+            // A caller has written its append meanwhile.
+            return true;
+        }
+        self.batch.take(&mut inner);
+        drop(inner);
+        let must_sync = is_last
+            || self.shared.config.durability == Durability::Always
+            || self.tail.syncer.lag() >= self.shared.config.loss_window();
+        self.attempt(|writer| if has_work { writer.commit(must_sync) } else { writer.mark_synced(must_sync) })
+            && !is_last
+    }
+
+    /// Handles the queue of a log in interval mode, if that holds one small append which needs no sync. Returns whether it did.
+    pub(super) fn try_append(&mut self) -> bool {
+        if self.tail.syncer.lag() >= self.shared.config.interval + SLOW_SYNC {
+            return false;
+        }
+        let mut inner = self.shared.inner.lock();
+        let Some(Op { work: Work::Append { entries, .. }, synced: false, .. }) = inner.queue.front() else {
+            return false;
+        };
+        let bytes = append_bytes(
+            entries.len() + inner.committed.len(),
+            entries.iter().map(|entry| entry.payload.len()).sum(),
+        );
+        // The end of a segment needs a sync.
+        if inner.queue.len() > 1 || bytes > MAX_INLINE_BYTES || !self.tail.fits_bytes(bytes) {
+            return false;
+        }
+        self.batch.take(&mut inner);
+        drop(inner);
+        self.attempt(|writer| writer.commit(false));
+        true
+    }
+
+    /// Stops the log if `work` fails or panics. Returns whether it has succeeded.
+    fn attempt(&mut self, work: impl FnOnce(&mut Writer) -> Result<(), Error>) -> bool {
+        let result = catch_unwind(AssertUnwindSafe(|| work(self)))
+            .unwrap_or_else(|_| Err(Error::invalid("the log writer panicked")));
+        result.inspect_err(|error| self.fail(error)).is_ok()
     }
 
     /// Stops the log after a failure, and calls all callbacks with it.
-    fn fail(&mut self, error: &Error, batch: VecDeque<Op>) {
+    fn fail(&mut self, error: &Error) {
         tracing::error!(%error, "the log has failed and accepts no more writes");
         // Set the flag first. A caller that gets the failure must find the log refusing operations.
         self.shared.inner.lock().poisoned.get_or_insert_with(|| error.poisoning());
         let answers = std::mem::take(&mut self.answers).into_iter().chain(self.current.take());
-        for done in answers.chain(batch.into_iter().map(|op| op.done)) {
+        for done in answers.chain(self.batch.ops.drain(..).map(|op| op.done)) {
             done(Err(error.clone()));
         }
         self.shared.poison(error);
     }
 
-    /// Writes a batch, syncs it if the durability mode or an operation wants that, and calls the callbacks.
-    fn commit(
-        &mut self,
-        batch: &mut VecDeque<Op>,
-        committed: &mut BTreeMap<u16, LogId>,
-    ) -> Result<(), Error> {
-        let mut synced = self.shared.config.durability == Durability::Always;
+    /// Writes the batch, syncs it if the caller or an operation wants that, and calls the callbacks.
+    fn commit(&mut self, mut must_sync: bool) -> Result<(), Error> {
+        self.tail.follow_syncer();
         let mut entries = 0;
-        while let Some(Op { work, synced: wanted, done }) = batch.pop_front() {
+        while let Some(Op { work, synced, done }) = self.batch.ops.pop_front() {
             self.current = Some(done);
-            synced |= wanted;
+            must_sync |= synced;
             entries += self.encode(work)?;
             self.answers.extend(self.current.take());
         }
-        self.put_committed(committed)?;
+        self.put_committed()?;
         self.tail.write()?;
-        if self.tail.is_dirty() {
-            self.dirty_since.get_or_insert_with(Stopwatch::start);
-            if synced || self.wait_limit().is_zero() {
-                self.sync()?;
-            }
+        if must_sync {
+            self.tail.sync()?;
         }
         // Delete segments first. A caller that waits for a purge must find them gone.
         self.sweep();
@@ -167,34 +214,27 @@ impl Writer {
         Ok(())
     }
 
-    /// Syncs the rest of interval mode, or marks on disk that everything is synced.
-    fn idle(&mut self, committed: &mut BTreeMap<u16, LogId>) -> Result<(), Error> {
-        if self.tail.is_dirty() && committed.is_empty() {
-            self.sync()?;
-            self.sweep();
-            return Ok(());
-        }
-        self.mark_synced(committed)
-    }
-
     /// Marks on disk that everything is synced. Recovery can then tell damage to acknowledged records from a
     /// torn end.
     ///
     /// Unsynced records need a sync before a Synced record may cover them. Commit positions need none,
     /// because no caller waits for them. They share the write and the sync of the Synced record, which does
-    /// not cover them.
-    fn mark_synced(&mut self, committed: &mut BTreeMap<u16, LogId>) -> Result<(), Error> {
-        if self.tail.is_dirty() {
-            self.sync()?;
+    /// not cover them. Without `must_sync`, this leaves all syncs to their thread, and may take several calls.
+    fn mark_synced(&mut self, must_sync: bool) -> Result<(), Error> {
+        if must_sync {
+            self.tail.sync()?;
         }
-        if !self.is_marked_synced || !committed.is_empty() {
-            self.put_committed(committed)?;
+        self.tail.follow_syncer();
+        let is_clean = !self.tail.is_dirty();
+        self.put_committed()?;
+        if is_clean && !self.is_marked_synced {
             self.put(&Record::Synced, &[])?;
-            self.tail.write()?;
-            self.sync()?;
-            self.is_marked_synced = true;
-            self.list_tail();
         }
+        self.tail.write()?;
+        if must_sync {
+            self.tail.sync()?;
+        }
+        self.list_tail();
         self.sweep();
         Ok(())
     }
@@ -239,8 +279,8 @@ impl Writer {
         self.states.entry(group).or_default()
     }
 
-    fn put_committed(&mut self, committed: &mut BTreeMap<u16, LogId>) -> Result<(), Error> {
-        while let Some((group, id)) = committed.pop_first() {
+    fn put_committed(&mut self) -> Result<(), Error> {
+        while let Some((group, id)) = self.batch.committed.pop_first() {
             self.put(&Record::Committed { group, id }, &[])?;
             self.state(group).committed = Some(id);
         }
@@ -257,6 +297,7 @@ impl Writer {
         if self.tail.buffered() >= MAX_WRITE_BYTES {
             self.tail.write()?;
         }
+        self.is_marked_synced = matches!(record, Record::Synced);
         Ok(self.tail.put(record, payload))
     }
 
@@ -291,9 +332,7 @@ impl Writer {
         if !self.spares.is_ready(plan) {
             // Earlier operations need not wait for the next segment.
             self.tail.write()?;
-            if self.tail.is_dirty() {
-                self.sync()?;
-            }
+            self.tail.sync()?;
             self.publish(0);
         }
         Ok(())
@@ -305,9 +344,10 @@ impl Writer {
         let next_id = next.head.id;
         self.tail.put(&Record::SegmentEnd { length, next_id }, &[]);
         self.tail.write()?;
-        self.sync()?;
+        self.tail.sync()?;
         self.list_tail();
-        self.tail = Tail::new(next, HEAD, self.tail.take_buffer());
+        self.tail.move_to(next);
+        self.is_marked_synced = false;
         self.contents.begin(self.sequence());
         self.put_opening();
         self.list_tail();
@@ -351,15 +391,6 @@ impl Writer {
         }
     }
 
-    fn sync(&mut self) -> Result<(), Error> {
-        let stopwatch = Stopwatch::start();
-        self.tail.sync()?;
-        self.is_marked_synced = false;
-        self.dirty_since = None;
-        self.shared.inner.lock().fsync_us.record_micros(stopwatch.elapsed());
-        Ok(())
-    }
-
     /// Tells readers where the written entries are, and calls the callbacks.
     fn publish(&mut self, entries: u64) {
         let mut inner = self.shared.inner.lock();
@@ -367,9 +398,9 @@ impl Writer {
         if entries > 0 {
             inner.batch_entries.record(entries);
         }
+        self.list_tail_in(&mut inner);
         drop(inner);
         self.placed.clear();
-        self.list_tail();
         for done in self.answers.drain(..) {
             done(Ok(()));
         }
@@ -377,21 +408,21 @@ impl Writer {
 
     /// Updates the present segment in the list of segments.
     fn list_tail(&self) {
-        let segment = Arc::clone(&self.tail.segment);
-        let listed = Listed { segment, end: self.tail.position() };
-        self.shared.inner.lock().segments.insert(self.sequence(), listed);
+        self.list_tail_in(&mut self.shared.inner.lock());
+    }
+
+    fn list_tail_in(&self, inner: &mut Inner) {
+        let new = || Listed { segment: Arc::clone(&self.tail.segment), end: HEAD };
+        inner.segments.entry(self.sequence()).or_insert_with(new).end = self.tail.position();
     }
 
     /// Deletes segments that no group needs. Only after a sync, because the records that replace them must be
     /// durable.
     fn sweep(&mut self) {
-        if self.sweep && !self.tail.is_dirty() && self.tail.buffered() == 0 {
+        if self.sweep && self.tail.buffered() == 0 {
             self.sweep = false;
             let unneeded = self.contents.take_unneeded(self.sequence(), &self.states);
-            let mut inner = self.shared.inner.lock();
-            unneeded.iter().for_each(|sequence| drop(inner.segments.remove(sequence)));
-            drop(inner);
-            self.spares.remove(unneeded);
+            self.tail.syncer.remove_after_sync(unneeded);
         }
     }
 }

@@ -386,8 +386,8 @@ impl Directory {
             Some(mark)
                 if mark.durability == Durability::Interval.name() && !self.is_this_boot(&mark.boot_id) =>
             {
-                let interval_ms = u64::try_from(config.interval.as_millis()).unwrap_or(u64::MAX);
-                Err(OpenError::UncleanBoot(interval_ms, self.root.clone()))
+                let window_ms = u64::try_from(config.loss_window().as_millis()).unwrap_or(u64::MAX);
+                Err(OpenError::UncleanBoot(window_ms, self.root.clone()))
             }
             _ => Ok(()),
         }

@@ -58,9 +58,9 @@ pub(crate) fn claim(options: &Options) -> Result<Claimed, OpenError> {
     let known = if again { None } else { directory.known()? };
     if let Err(error) = directory.check_last_stop(&options.wal) {
         return match (known, &error) {
-            (Some(_), OpenError::UncleanBoot(interval_ms, _)) if directory.is_standalone()? => {
+            (Some(_), OpenError::UncleanBoot(window_ms, _)) if directory.is_standalone()? => {
                 tracing::warn!(
-                    interval_ms,
+                    window_ms,
                     "the machine has restarted: the writes of the last sync interval may be lost"
                 );
                 Ok(Claimed { directory, lock, known, unclean: None })
