@@ -85,7 +85,7 @@ pub(crate) struct Replica {
     pub(crate) refusal: OnceLock<Failure>,
     /// Cancelled once openraft has dropped the state machine. Nothing is applied after that.
     pub(crate) state_machine_gone: CancellationToken,
-    log: GroupLog,
+    pub(super) log: GroupLog,
     /// Held while an entry is applied.
     pub(super) entry_lock: Arc<tokio::sync::Mutex<()>>,
     /// Index of the last entry whose effects may show in the store.

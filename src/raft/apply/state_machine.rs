@@ -3,20 +3,26 @@
 use std::io;
 use std::mem::take;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::{Stream, TryStreamExt};
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend, RaftSnapshotBuilder};
+use tokio::time::Interval;
 use tokio_util::sync::DropGuard;
 
 use super::replica::Replica;
 use super::snapshots::{Snapshot, SnapshotFile, Snapshots};
 use super::throttle::Throttle;
+use crate::clock::ticks;
 use crate::raft::YieldPolicy;
 use crate::raft::member::Member;
 use crate::raft::proposal::Proposal;
 use crate::raft::types::{LogId, SnapshotMeta, StoredMembership, TypeConfig};
 use crate::store::Effects;
+
+/// See [`StateMachine::delay_report`]. A request for a snapshot may wait this long.
+const MAX_REPORT_DELAY: Duration = Duration::from_millis(50);
 
 /// The raft core of a group.
 pub(crate) type Raft = openraft::Raft<TypeConfig, StateMachine>;
@@ -30,6 +36,7 @@ pub(crate) struct StateMachine {
     /// Commands since the last pause.
     commands: usize,
     throttle: Throttle,
+    report_ticks: Interval,
     /// Signals that openraft has dropped the state machine. Openraft does so when its task ends, also after a
     /// panic, and does not report it.
     _on_drop: DropGuard,
@@ -49,6 +56,7 @@ impl StateMachine {
             yield_policy,
             commands: 0,
             throttle: Throttle::default(),
+            report_ticks: ticks(MAX_REPORT_DELAY),
             _on_drop: gone,
         }
     }
@@ -75,6 +83,16 @@ impl StateMachine {
             }
         }
         Ok(())
+    }
+
+    /// openraft reports the end of an apply to its core, which takes a whole turn for that. The clients have their replies
+    /// by then, so the report can wait for the turn of the next entry.
+    async fn delay_report(&mut self) {
+        tokio::select! {
+            biased;
+            () = self.replica.log.wait_for_entry_after(self.replica.applied_index()) => {}
+            _ = self.report_ticks.tick() => {}
+        }
     }
 
     /// Slows apply while old values pile up for a running snapshot. They had `before_bytes` before the last entry.
@@ -131,6 +149,9 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                 self.commands = 0;
                 pause.await;
             }
+        }
+        if self.replica.log.writes_inline() {
+            self.delay_report().await;
         }
         Ok(())
     }

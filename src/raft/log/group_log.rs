@@ -3,6 +3,8 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use tokio::sync::Notify;
+
 use super::entry_traces::EntryTraces;
 use crate::raft::run_long;
 use crate::raft::types::GroupId;
@@ -26,13 +28,14 @@ pub(crate) struct GroupLog {
     wal: Wal,
     group: GroupId,
     traces: Arc<EntryTraces>,
+    appended: Arc<Notify>,
 }
 
 /// Each method calls the method of the same name of [`Wal`]. A read that waits for the disk delays no other
 /// task.
 impl GroupLog {
     pub(crate) fn new(wal: &Wal, group: GroupId) -> GroupLog {
-        GroupLog { wal: wal.clone(), group, traces: Arc::default() }
+        GroupLog { wal: wal.clone(), group, traces: Arc::default(), appended: Arc::default() }
     }
 
     /// The group of this log.
@@ -51,6 +54,18 @@ impl GroupLog {
 
     pub(super) fn entries(&self) -> Option<(u64, u64)> {
         self.wal.entries(self.group.0)
+    }
+
+    pub(crate) fn writes_inline(&self) -> bool {
+        self.wal.writes_inline()
+    }
+
+    /// Waits for the next append, if the entry at `index` is the last one.
+    pub(crate) async fn wait_for_entry_after(&self, index: u64) {
+        let appended = self.appended.notified();
+        if self.entries().is_some_and(|(_, last)| last == index) {
+            appended.await;
+        }
     }
 
     pub(crate) fn disk_bytes(&self) -> u64 {
@@ -86,10 +101,12 @@ impl GroupLog {
 
     pub(super) fn append(&self, entries: Vec<Entry>, done: Callback) {
         self.wal.append(self.group.0, entries, done);
+        self.appended.notify_waiters();
     }
 
     pub(super) fn append_synced(&self, entries: Vec<Entry>, done: Callback) {
         self.wal.append_synced(self.group.0, entries, done);
+        self.appended.notify_waiters();
     }
 
     pub(super) fn save_committed(&self, id: LogId) {

@@ -4,9 +4,11 @@
 //! vote and a truncation are awaited here, because openraft awaits these calls in its core.
 
 use std::fmt::Debug;
+use std::future::poll_fn;
 use std::io;
 use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
+use std::task::Poll;
 
 use futures_util::{Stream, stream};
 use openraft::entry::RaftEntry;
@@ -75,7 +77,11 @@ impl LogStore {
             return Ok(Vec::new());
         }
         let records = self.log.read(start..end, budget_bytes).map_err(io::Error::other)?;
-        records.into_iter().map(from_record).collect()
+        let mut entries = Vec::with_capacity(records.len());
+        for record in records {
+            entries.push(from_record(record)?);
+        }
+        Ok(entries)
     }
 }
 
@@ -151,6 +157,10 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         } else {
             self.log.append(records, done);
         }
+        if self.log.writes_inline() {
+            // A task of openraft reports the write. If that runs now, the core commits the entry in this turn.
+            requeue_task().await;
+        }
         Ok(())
     }
 
@@ -193,7 +203,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
         RB: RangeBounds<u64> + Clone + Debug + OptionalSend,
     {
         let (next, end) = self.present(&range);
-        stream::iter(Parts { log: self.clone(), next, end, part: Vec::new().into_iter() })
+        stream::iter(Parts { log: self, next, end, part: Vec::new().into_iter() })
     }
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
@@ -228,6 +238,18 @@ impl LogStore {
     }
 }
 
+/// Lets the tasks that are ready run first. Unlike `yield_now`, this does not poll the sockets.
+fn requeue_task() -> impl Future<Output = ()> {
+    let mut has_yielded = false;
+    poll_fn(move |context| {
+        if std::mem::replace(&mut has_yielded, true) {
+            return Poll::Ready(());
+        }
+        context.waker().wake_by_ref();
+        Poll::Pending
+    })
+}
+
 /// The index after `part`, which was read from `start` on. The log has no gaps: an empty result means damage.
 fn after(part: &[Entry], start: u64) -> io::Result<u64> {
     match (part.first(), part.last()) {
@@ -242,14 +264,14 @@ fn missing(index: u64) -> io::Error {
 
 /// Iterates over the entries of a range, and reads them in parts, so that a long range never fills the
 /// memory.
-struct Parts {
-    log: LogStore,
+struct Parts<'a> {
+    log: &'a LogStore,
     next: u64,
     end: u64,
     part: std::vec::IntoIter<Entry>,
 }
 
-impl Iterator for Parts {
+impl Iterator for Parts<'_> {
     type Item = io::Result<Entry>;
 
     fn next(&mut self) -> Option<io::Result<Entry>> {

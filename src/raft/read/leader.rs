@@ -207,7 +207,7 @@ impl LeaderTracker {
     /// core has ended: nothing changes after that.
     pub(crate) async fn changed(&self, deadline: Instant) -> Option<()> {
         let mut metrics = self.raft.server_metrics();
-        metrics.borrow_and_update();
+        drop(metrics.borrow_and_update());
         let soon = Instant::now() + LEADER_RETRY_DELAY;
         let has_ended = matches!(timeout_at(soon.min(deadline), metrics.changed()).await, Ok(Err(_)));
         (!has_ended && Instant::now() < deadline).then_some(())

@@ -1,7 +1,9 @@
 //! openraft's type parameters, and the encoding of raft entries for the log and for peers.
 
 pub(crate) mod entry_codec;
+mod runtime;
 pub(crate) mod type_config;
+mod watch;
 
 pub(crate) use entry_codec::{decode_membership, encode_membership, from_record, to_record};
 pub(crate) use type_config::{

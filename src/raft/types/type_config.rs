@@ -7,6 +7,7 @@ use openraft::raft::responder::Responder;
 use openraft::type_config::alias;
 use openraft::vote::RaftLeaderId;
 
+use super::runtime::Runtime;
 use crate::raft::member::Member;
 use crate::raft::proposal::Proposal;
 use crate::wal;
@@ -29,7 +30,7 @@ impl openraft::RaftTypeConfig for TypeConfig {
     type Vote = openraft::impls::Vote<Self::LeaderId>;
     type Payload = openraft::EntryPayload<Proposal, u64, Member>;
     type Entry = openraft::Entry<<Self::LeaderId as RaftLeaderId>::Committed, Self::Payload>;
-    type AsyncRuntime = openraft::impls::TokioRuntime;
+    type AsyncRuntime = Runtime;
     type Responder<T>
         = Reply<T>
     where
