@@ -147,7 +147,7 @@ impl Offline {
         if let Some(reply) = output.contiguous().filter(|reply| error_code(reply).is_some()) {
             return Err(String::from_utf8_lossy(&reply[1..]).trim_end().to_owned());
         }
-        let mut mutations = view.into_mutations();
+        let mut mutations = view.take_mutations();
         for mutation in &mut mutations {
             if let Mutation::Command(Command::Set { expiry, .. } | Command::Expire { expiry, .. }) = mutation
                 && let Expiry::After(ttl) = *expiry

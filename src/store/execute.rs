@@ -94,6 +94,9 @@ impl Store {
     /// Looks ahead at the next transactions, if they are single commands; longer ones do so themselves. Returns after
     /// how many transactions to call again, at least 1. Changes nothing.
     pub fn warm(&self, upcoming: &[Transaction]) -> usize {
+        if upcoming.len() == 1 {
+            return 1;
+        }
         let singles =
             upcoming.iter().take(WINDOW).map_while(|transaction| match transaction.commands.as_slice() {
                 [command] => command.key(),

@@ -8,11 +8,12 @@
 //!
 //! From level 6 on a long string hashes as the sum of its blocks, so a splice rehashes only the blocks that it changes.
 
+use std::borrow::Borrow;
 use std::fmt;
 
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-use crate::model::{Database, Kind, Level, Slot, Timestamp};
+use crate::model::{Database, Key, Kind, Level, Slot, Timestamp};
 
 /// A string of this length is long. Replicas must agree on both sizes.
 pub(super) const LONG_STRING_BYTES: usize = 16 << 10;
@@ -84,6 +85,16 @@ impl Sum {
         let factor = u64::from(database.number()).wrapping_mul(0x9e37_79b9_7f4a_7c16).wrapping_add(1);
         let blocks = if level < Level::CLASSES { 0 } else { self.blocks };
         if level < Level::TAGS { self.bound } else { self.free.wrapping_add(blocks).wrapping_mul(factor) }
+    }
+}
+
+/// A key in a `BTreeMap`. Keys often share long prefixes, so its hash is compared first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Hashed<K>(u64, K);
+
+impl<K: Borrow<Key>> Hashed<K> {
+    pub(super) fn new(key: K) -> Hashed<K> {
+        Hashed(xxh3_64(key.borrow().as_bytes()), key)
     }
 }
 

@@ -83,4 +83,4 @@ pub(crate) use recency::ClassStats;
 pub(crate) use registry::{MAX_PINNED_BYTES, MAX_PINNED_SCRIPTS, Registry};
 pub use state::{Counters, Store};
 pub(crate) use undone::RECORD_COST as UNDO_RECORD_COST;
-pub(crate) use view::{Entry, Fault, Forecaster, Lookups, Reach, Source, Stored, Value, View};
+pub(crate) use view::{Entry, Fault, Forecaster, Lookups, Reach, Stored, Value, View};

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::collection::Collection;
+use super::hash::Hashed;
 use super::state::Store;
 use super::view::HEAVY_ELEMENTS;
 use crate::model::{Command, Edit, Key, Kind, Mutation, RegistryChange, Round};
@@ -36,11 +37,12 @@ pub(super) enum Step<'a> {
 /// The role of each mutation of a round.
 pub(super) fn steps(round: &Round) -> Vec<Step<'_>> {
     let mut steps = Vec::with_capacity(round.mutations.len());
-    let mut open = BTreeMap::<&Key, (usize, Kind)>::new();
+    let mut open = BTreeMap::<Hashed<&Key>, (usize, Kind)>::new();
     for (number, mutation) in round.mutations.iter().enumerate() {
         let step = match mutation {
+            Mutation::Edit { edit, .. } if round.mutations.len() == 1 => Step::First(vec![edit]),
             Mutation::Edit { key, kind, edit } => {
-                let run = open.entry(key).or_insert((number, *kind));
+                let run = open.entry(Hashed::new(key)).or_insert((number, *kind));
                 if run.1 == *kind
                     && let Some(Step::First(edits)) = steps.get_mut(run.0)
                 {
@@ -51,12 +53,13 @@ pub(super) fn steps(round: &Round) -> Vec<Step<'_>> {
                     Step::First(vec![edit])
                 }
             }
+            _ if open.is_empty() => Step::Other,
             _ if changes_unnamed_keys(mutation) => {
                 open.clear();
                 Step::Other
             }
             _ => {
-                mutation.keys().for_each(|key| _ = open.remove(key));
+                mutation.keys().for_each(|key| _ = open.remove(&Hashed::new(key)));
                 Step::Other
             }
         };

@@ -180,7 +180,7 @@ pub(super) fn evaluate(store: &Store, at: Timestamp, units: &[Vec<Step>]) -> (Ro
         }
     }
     let shown = show(&mut view);
-    (Round { base: store.base(), mutations: view.into_mutations() }, shown)
+    (Round { base: store.base(), mutations: view.take_mutations() }, shown)
 }
 
 /// Runs steps that must fit.
@@ -475,7 +475,7 @@ fn a_splice_changes_a_long_string_in_place() {
         run(&mut view, &Step::Splice(key.clone(), offset + 1)).unwrap();
         assert_eq!(view.string_window(&key, offset), [b'0' + offset as u8, b'1' + offset as u8, 0]);
         assert!(view.spent_bytes() < 10_000);
-        let round = Round { base: store.base(), mutations: view.into_mutations() };
+        let round = Round { base: store.base(), mutations: view.take_mutations() };
         effects.events();
         assert!(store.apply_round((store.now(), &[]), &round, Prebuilt::default(), &mut effects));
         all_events.extend(effects.events().take());

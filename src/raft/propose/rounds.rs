@@ -37,7 +37,7 @@ use crate::raft::apply::Replica;
 use crate::raft::peer::message::encode_replies;
 use crate::raft::proposal::{BudgetShare, Held, RoundSender};
 use crate::raft::{WriteError, run_long};
-use crate::store::{Forecaster, KeyScan, Source, Unapplied, View};
+use crate::store::{Forecaster, KeyScan, Store, Unapplied, View};
 use crate::telemetry::trace::Stages;
 
 /// A round begins no further command after this time, or at one of these sizes.
@@ -129,15 +129,15 @@ pub(super) async fn run(plan: Plan, waiting: &mut VecDeque<Waiting>, scripts: &S
     waiting.retain(|waiting| !waiting.sender.is_closed());
     let jobs: Vec<_> = waiting.iter().map(Waiting::job).collect();
     let config = scripts.config.lock().with_millis(plan.replica.readings.parameter(Parameter::ScriptMillis));
-    let current = Arc::<AtomicUsize>::default();
     if !jobs.iter().any(|job| job.batch.has_script()) {
         let is_short =
             jobs.iter().map(|job| job.batch.requests.spans.len()).sum::<usize>() <= LONG_ROUND_WORDS;
         let calls = if is_short { look_up(&jobs) } else { run_long(|| look_up(&jobs)) };
         let is_quick = is_short && calls.iter().flatten().flatten().all(Call::is_quick);
-        let work = || plan.evaluate((&jobs, &calls), (config, &Watchdog::default()), &current);
+        let work = || plan.evaluate((&jobs, &calls), (config, &Watchdog::default()), &AtomicUsize::new(0));
         return settle(if is_quick { work() } else { run_long(work) }, waiting);
     }
+    let current = Arc::<AtomicUsize>::default();
     let progress = Arc::clone(&current);
     let work =
         move |watchdog: &Watchdog| plan.evaluate((&jobs, &look_up(&jobs)), (config, watchdog), &progress);
@@ -205,7 +205,10 @@ impl Plan {
         };
         let copies = || replica.applied.lock().membership.voter_ids().count() / 2;
         let forecaster = |key: &Key| replica.store.read().forecast(key, in_flight, replica.now().max(*at));
-        let (mut view, base) = self.view(&source, &forecaster);
+        let store = replica.store.read();
+        let mut view = store.round_view(*at, &source);
+        let base = self.prepare(&mut view, &store, &forecaster);
+        drop(store);
         let (end, mut results) = (Instant::now() + ROUND_TIME, Vec::with_capacity(jobs.len()));
         let (mut reply_bytes, called) = (0, ScriptCalls::default());
         for (next, calls) in jobs.iter().zip(calls) {
@@ -254,13 +257,11 @@ impl Plan {
             }
             results.push(Ok((replies, has_written)));
         }
-        Outcome { touches: view.take_touches(), round: self.round(view, base), results }
+        Outcome { touches: view.take_touches(), round: self.round(&mut view, base), results }
     }
 
-    /// The view of the round, and its base unless it overlaps.
-    fn view<'a>(&self, source: Source<'a>, forecaster: Forecaster<'a>) -> (View<'a>, Base) {
-        let store = self.replica.store.read();
-        let mut view = store.round_view(self.at, source);
+    /// Sets the limits of a new view. Returns its base, which counts unless it overlaps.
+    fn prepare<'a>(&self, view: &mut View<'a>, store: &Store, forecaster: Forecaster<'a>) -> Base {
         view.spare_bytes = self.spare_bytes;
         if let Some(ceiling) = self.ceiling_bytes {
             view.lower_limit(store.settings().max_bytes.saturating_sub(ceiling));
@@ -268,18 +269,18 @@ impl Plan {
         if !self.in_flight.is_empty() {
             view.overlap(forecaster, self.in_flight.iter().any(|entry| entry.footprint.holds_pop));
         }
-        (view, store.base())
+        store.base()
     }
 
     /// The result of a view; `None` if it needs no entry.
-    fn round(&self, mut view: View<'_>, base: Base) -> Option<Round> {
+    fn round(&self, view: &mut View<'_>, base: Base) -> Option<Round> {
         let premises = view.take_premises(self.number);
         let is_unconfirmed = |premises| !self.replica.store.read().confirms(premises, &self.in_flight);
         let needs_entry = !view.mutations().is_empty()
             || view.passed_deadline().is_some()
             || premises.as_ref().is_some_and(is_unconfirmed);
         needs_entry
-            .then(|| Round { base: premises.map_or(base, Base::Premises), mutations: view.into_mutations() })
+            .then(|| Round { base: premises.map_or(base, Base::Premises), mutations: view.take_mutations() })
     }
 }
 

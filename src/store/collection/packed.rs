@@ -11,6 +11,8 @@ use super::tree::Tree;
 use super::value::Collection;
 use crate::model::Kind;
 
+const HEADER_BYTES: usize = 9;
+
 /// A view of bytes from [`Collection::pack`].
 #[derive(Clone, Copy)]
 pub(crate) struct Packed<'a> {
@@ -23,7 +25,8 @@ pub(crate) struct Packed<'a> {
 impl<'a> Packed<'a> {
     /// `bytes` must come from [`Collection::pack`] of a collection of this type. They are not checked.
     pub(crate) fn new(kind: Kind, bytes: &'a [u8]) -> Packed<'a> {
-        let (&[hash @ .., count], leaf) = bytes.split_first_chunk::<9>().expect("`pack` writes a header");
+        let (&[hash @ .., count], leaf) =
+            bytes.split_first_chunk::<HEADER_BYTES>().expect("`pack` writes a header");
         Packed { kind, hash: u64::from_le_bytes(hash), count, leaf }
     }
 
@@ -54,6 +57,10 @@ impl Collection {
     pub(crate) fn pack(&self) -> Option<Vec<u8>> {
         let leaf = self.small_leaf().filter(|_| !self.has_deadlines())?;
         let count = u8::try_from(self.len()).expect("a leaf has at most 128 elements");
-        Some([&self.hash().to_le_bytes()[..], &[count], leaf].concat())
+        let mut packed = Vec::with_capacity(HEADER_BYTES + leaf.len());
+        packed.extend_from_slice(&self.hash().to_le_bytes());
+        packed.push(count);
+        packed.extend_from_slice(leaf);
+        Some(packed)
     }
 }

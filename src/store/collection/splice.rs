@@ -7,7 +7,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use super::tree::{Child, FAN_OUT, LEAF_ELEMENTS, Node, Tree, locate, skip, summary};
-use crate::model::{Pairs, encode_element};
+use crate::model::{Pairs, element_bytes, encode_element};
 
 /// Encoded elements to insert.
 #[derive(Default)]
@@ -18,7 +18,8 @@ pub(super) struct Run {
 
 impl Run {
     pub(super) fn one(name: &[&[u8]], value: &[u8]) -> Run {
-        let mut run = Run::default();
+        let size = element_bytes(name.iter().map(|part| part.len()).sum(), value.len());
+        let mut run = Run { bytes: Vec::with_capacity(size), count: 0 };
         run.push(name, value);
         run
     }

@@ -27,7 +27,7 @@ fn evaluate(store: &Store, at: Timestamp, steps: &[Step], in_flight: Option<&[Un
     steps.iter().for_each(|step| _ = run(&mut view, step));
     view.check().and_then(|()| view.check_space(u64::MAX, false)).ok()?;
     let premises = view.take_premises(store.registry.rounds + in_flight.map_or(0, <[_]>::len) as u64);
-    Some(Round { base: premises.map_or(store.base(), Base::Premises), mutations: view.into_mutations() })
+    Some(Round { base: premises.map_or(store.base(), Base::Premises), mutations: view.take_mutations() })
 }
 
 fn set(number: usize, length: usize) -> Command {

@@ -51,7 +51,7 @@ fn round_at(store: &mut Store, at: u64, steps: &[Step<'_>]) {
         view.begin();
         step(&mut view).and_then(|()| view.check_space(u64::MAX, true)).unwrap();
     }
-    let round = Round { base: store.base(), mutations: view.into_mutations() };
+    let round = Round { base: store.base(), mutations: view.take_mutations() };
     let round = decode_any(&encode_round(&Tags::default(), Level::TAGS, Timestamp(at), &[], &round))
         .unwrap()
         .1

@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, btree_map};
 use std::ops::Range;
 
 use super::entry::{Entry, Fault, Value};
-use super::pending::{Growth, Values};
+use super::pending::Growth;
 use super::state::{View, opened};
 use crate::model::limits::{MAX_FIELD_BYTES, MAX_RESULT_BYTES};
 use crate::model::{Access, Command, Condition, Edit, Elements, Key, Kind, Mutation, element_bytes};
@@ -82,10 +82,30 @@ impl View<'_> {
             return self.edit(key, kind, Edit::Put(Elements::from_pairs(pairs))).map(|()| (changed, new));
         }
         let mut growth = Growth::default();
-        let elements = Elements::from_pairs(pairs.filter(|(name, value)| {
-            let is_allowed = |old: Option<&[u8]>| old != Some(value.as_ref()) && allows(old, value);
-            put(&mut values, (collection, kind), (name, value.as_ref()), is_allowed, &mut growth)
-        }));
+        let is_single = values.is_empty() && pairs.len() == 1;
+        let first_bytes =
+            pairs.clone().next().map_or(0, |(name, value)| element_bytes(name.len(), value.as_ref().len()));
+        let elements = Elements::with_size(
+            first_bytes,
+            pairs.filter(|(name, value)| {
+                let place =
+                    (!is_single).then(|| values.entry((Collection::member_hash(name), name.to_vec())));
+                let old = match &place {
+                    Some(btree_map::Entry::Occupied(earlier)) => Some(&earlier.get()[..]),
+                    _ => collection.and_then(|collection| collection.get(name)),
+                };
+                if old == Some(value.as_ref()) || !allows(old, value) {
+                    return false;
+                }
+                let cost = |value: &[u8]| element_cost(kind, (name, value)) as i64;
+                growth.bytes += cost(value.as_ref()) - old.map_or(0, cost);
+                growth.elements += usize::from(old.is_none());
+                if let Some(place) = place {
+                    value.as_ref().clone_into(place.or_default());
+                }
+                true
+            }),
+        );
         let changed = elements.len();
         if changed > 0 {
             let edit = Edit::Put(elements);
@@ -207,29 +227,6 @@ impl View<'_> {
     }
 }
 
-/// Sets a name in `values` if `is_allowed` accepts its present value. Returns whether it did.
-fn put(
-    values: &mut Values,
-    (collection, kind): (Option<&Collection>, Kind),
-    (name, value): (&[u8], &[u8]),
-    is_allowed: impl Fn(Option<&[u8]>) -> bool,
-    growth: &mut Growth,
-) -> bool {
-    let place = values.entry((Collection::member_hash(name), name.to_vec()));
-    let old = match &place {
-        btree_map::Entry::Occupied(earlier) => Some(&earlier.get()[..]),
-        btree_map::Entry::Vacant(_) => collection.and_then(|collection| collection.get(name)),
-    };
-    if !is_allowed(old) {
-        return false;
-    }
-    let cost = |value: &[u8]| element_cost(kind, (name, value)) as i64;
-    growth.bytes += cost(value) - old.map_or(0, cost);
-    growth.elements += usize::from(old.is_none());
-    value.clone_into(place.or_default());
-    true
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -255,7 +252,7 @@ mod tests {
             next.iter().for_each(|step| run(&mut view, step).unwrap());
             let bytes = view.space.bytes();
             assert_eq!(view.collection(&name, kind).unwrap().len(), length);
-            let round = Round { base: store.base(), mutations: view.into_mutations() };
+            let round = Round { base: store.base(), mutations: view.take_mutations() };
             assert!(store.apply_round((store.now(), &[]), &round, Prebuilt::default(), &mut Effects::new()));
             assert_eq!(store.bytes(), bytes);
         }

@@ -15,6 +15,7 @@
 
 mod edit;
 mod entry;
+mod key_map;
 mod memory;
 mod overlap;
 mod pending;

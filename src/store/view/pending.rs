@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use super::entry::Value;
 use crate::model::{Edit, Patch};
+use crate::store::collection::Collection;
 
 /// The new value of each name, by the member hash and the name.
 pub(super) type Values = BTreeMap<(u32, Vec<u8>), Vec<u8>>;
@@ -22,6 +23,17 @@ pub(super) struct Pending {
 }
 
 impl Pending {
+    /// Takes [`Pending::values`]. Most keys get one element in a round, so a single one enters the map only here.
+    pub(super) fn take_values(&mut self) -> Values {
+        match self.edits.as_slice() {
+            [Edit::Put(elements)] if elements.len() == 1 => elements
+                .iter()
+                .map(|(name, value)| ((Collection::member_hash(name), name.to_vec()), value.to_vec()))
+                .collect(),
+            _ => std::mem::take(&mut self.values),
+        }
+    }
+
     pub(super) fn apply(self, value: &mut Value) {
         match value {
             Value::Collection(collection) => collection.apply_all(&self.edits),

@@ -1,5 +1,7 @@
 //! Reads of a view.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
 
 use super::entry::{Entry, Fault, Stored, Value};
@@ -23,7 +25,7 @@ impl View<'_> {
 
     /// As [`View::get`], for one of very many keys: the view does not keep it.
     pub(crate) fn get_once(&mut self, key: &Key) -> Result<Option<Entry>, Fault> {
-        let is_stored = !self.keys.contains_key(key) && !self.cleared[key.database().index()];
+        let is_stored = self.keys.get(key).is_none() && !self.cleared[key.database().index()];
         let Some(source) = self.source.filter(|_| is_stored && self.overlap.is_none()) else {
             let entry = self.get(key)?.cloned();
             // The results of a view that lacks a key are void, so the command need not go on.
@@ -134,6 +136,8 @@ impl View<'_> {
             .iter()
             .filter(move |(key, opened)| key.database() == database && is_new(opened))
             .map(|(key, _)| key)
+            .collect::<BTreeSet<_>>()
+            .into_iter()
     }
 
     /// Answers a query about single keys as the store would, but without versions and slots.

@@ -1,9 +1,9 @@
 //! The state of a view, and how it opens keys.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::entry::{Entry, Fault, Forecast, Stored};
+use super::key_map::KeyMap;
 use super::pending::{Pending, Values};
 use super::reads::Reads;
 use super::space::Space;
@@ -98,7 +98,7 @@ pub(crate) struct View<'a> {
     pub(super) max_value_bytes: u64,
     pub(super) source: Option<Source<'a>>,
     pub(super) overlap: Option<Overlap<'a>>,
-    pub(super) keys: BTreeMap<Key, Opened>,
+    pub(super) keys: KeyMap<Opened>,
     pub(super) cleared: [bool; Database::COUNT],
     /// For each database, the database of the store that has its keys.
     pub(super) stored_databases: [Database; Database::COUNT],
@@ -171,7 +171,7 @@ impl Opened {
 
     /// Takes the values that the entry does not show yet.
     pub(super) fn take_values(&mut self) -> Values {
-        let values = self.pending().map(|pending| std::mem::take(&mut pending.values)).unwrap_or_default();
+        let values = self.pending().map(|pending| pending.take_values()).unwrap_or_default();
         if values.is_empty() {
             self.apply_pending();
         }
@@ -194,7 +194,7 @@ impl<'a> View<'a> {
             max_value_bytes,
             source,
             overlap: None,
-            keys: BTreeMap::new(),
+            keys: KeyMap::new(),
             cleared: Default::default(),
             stored_databases: Database::EACH,
             stored_space: space.clone(),
@@ -248,11 +248,16 @@ impl<'a> View<'a> {
 
     /// Makes a key known, unless it is already.
     pub(crate) fn load(&mut self, key: Key, fetch: impl FnOnce(&Key) -> Option<Stored>) {
-        if !self.keys.contains_key(&key) {
+        if self.keys.get_mut(&key).is_none() {
             let stored = fetch(&key);
-            self.note_fetch(stored.as_ref());
-            self.keys.insert(key, Opened { stored, written: None, is_used: false, is_protected: false });
+            self.insert(key, stored);
         }
+    }
+
+    fn insert(&mut self, key: Key, stored: Option<Stored>) {
+        self.note_fetch(stored.as_ref());
+        self.keys
+            .insert(key, Box::new(Opened { stored, written: None, is_used: false, is_protected: false }));
     }
 
     /// Records the deadline and the work of an entry that was copied out of the store.
@@ -336,11 +341,11 @@ impl<'a> View<'a> {
     /// As [`View::open`], but edits stay pending.
     pub(super) fn open_as_is(&mut self, access: Access, key: &Key) -> Result<(), Fault> {
         self.admit(access, key)?;
-        if self.keys.contains_key(key) {
+        if self.keys.get_mut(key).is_some() {
             return Ok(());
         }
         if !Key::is_valid(key.as_bytes()) {
-            self.load(key.clone(), |_| None);
+            self.insert(key.clone(), None);
             return Ok(());
         }
         if self.overlap.is_some() {
@@ -350,9 +355,8 @@ impl<'a> View<'a> {
         if self.source.is_none() {
             self.missing.push(key.clone());
         }
-        let source = self.source;
-        let stored_key = self.stored_key(key);
-        self.load(key.clone(), |key| source?(stored_key.as_ref().unwrap_or(key)));
+        let stored = self.source.and_then(|source| source(self.stored_key(key).as_ref().unwrap_or(key)));
+        self.insert(key.clone(), stored);
         if is_cleared {
             opened(&mut self.keys, key).written = Some(Written::ABSENT);
         }
@@ -366,6 +370,6 @@ impl Written {
 }
 
 /// A key after [`View::open`].
-pub(super) fn opened<'k>(keys: &'k mut BTreeMap<Key, Opened>, key: &Key) -> &'k mut Opened {
+pub(super) fn opened<'k>(keys: &'k mut KeyMap<Opened>, key: &Key) -> &'k mut Opened {
     keys.get_mut(key).expect("the key was opened")
 }

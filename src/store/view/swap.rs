@@ -72,10 +72,9 @@ impl View<'_> {
     }
 
     fn rename_databases(&mut self, rename: impl Fn(Database) -> Database) {
-        let keys = std::mem::take(&mut self.keys).into_iter().map(|(key, opened)| {
+        self.keys.rename(|key| {
             let database = rename(key.database());
-            (key.in_database(database), opened)
+            key.in_database(database)
         });
-        self.keys = keys.collect();
     }
 }

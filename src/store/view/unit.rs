@@ -60,7 +60,7 @@ impl View<'_> {
         let mut mutations = std::mem::take(&mut self.mutations);
         mutations.truncate(self.mark.mutations);
         self.undo_swaps();
-        for opened in self.keys.values_mut() {
+        for (_, opened) in self.keys.iter_mut() {
             (opened.written, opened.is_protected) = (None, false);
         }
         (self.cleared, self.space, self.log_bytes) = (Default::default(), self.stored_space.clone(), 0);
@@ -83,7 +83,7 @@ impl View<'_> {
     /// The memory of the strings that the view holds.
     pub(crate) fn held_bytes(&self) -> usize {
         let size = |entry: Option<&Entry>| entry.and_then(Entry::string).map_or(0, |string| string.len());
-        let sizes = self.keys.values().map(|opened| {
+        let sizes = self.keys.iter().map(|(_, opened)| {
             let stored = opened.stored.as_ref().map(|stored| &stored.entry);
             size_of_val(opened)
                 + size(stored)
@@ -92,12 +92,16 @@ impl View<'_> {
         sizes.sum()
     }
 
-    /// The mutations for the log. Splices of one string are joined while no other mutation names it.
-    pub(crate) fn into_mutations(mut self) -> Vec<Mutation> {
+    /// Ends the view, and returns its mutations for the log. Splices of one string are joined while no other mutation names it.
+    pub(crate) fn take_mutations(&mut self) -> Vec<Mutation> {
         self.put_settlements_last();
-        let mut joined = Vec::with_capacity(self.mutations.len());
+        let mutations = std::mem::take(&mut self.mutations);
+        if !mutations.iter().any(|mutation| matches!(mutation, Mutation::Splice { .. })) {
+            return mutations;
+        }
+        let mut joined = Vec::with_capacity(mutations.len());
         let mut splices = BTreeMap::<Key, usize>::new();
-        for mutation in self.mutations {
+        for mutation in mutations {
             match mutation {
                 Mutation::Splice { key, patches } => {
                     let at = *splices.entry(key.clone()).or_insert(joined.len());
@@ -123,19 +127,20 @@ impl View<'_> {
     /// The changes to strings in a form that every feature level has: the versions that the keys must still have, and
     /// one command for each changed key.
     pub(crate) fn into_commands(self) -> (Vec<Check>, Vec<Command>) {
+        let opened = |key: &Key| self.keys.get(key).expect("the key was opened");
         let version = |key: &Key| {
-            let stored = self.keys[key].stored.as_ref().filter(|stored| !stored.entry.is_expired(self.now));
+            let stored = opened(key).stored.as_ref().filter(|stored| !stored.entry.is_expired(self.now));
             stored.map_or(Version::ABSENT, |stored| stored.version)
         };
         let checks = self
             .keys
-            .keys()
-            .map(|key| Check { key: key.clone(), condition: Condition::Version(version(key)) });
+            .iter()
+            .map(|(key, _)| Check { key: key.clone(), condition: Condition::Version(version(key)) });
         let is_cleared = self.cleared[Database::DEFAULT.index()];
         let mut commands = Vec::from_iter(is_cleared.then_some(Command::Clear));
         let mut seen = BTreeSet::new();
         for key in self.mutations.iter().flat_map(Mutation::keys).filter(|key| seen.insert(*key)) {
-            let Some(written) = &self.keys[key].written else { continue };
+            let Some(written) = &opened(key).written else { continue };
             let was_there = version(key) != Version::ABSENT && !is_cleared;
             let (key, condition) = (key.clone(), Condition::Always);
             let deadline = written.entry.as_ref().and_then(|entry| entry.deadline);
