@@ -17,6 +17,9 @@ pub(super) const PRELUDE_NAME: &str = "=[sandbox]";
 /// A C function has this many stack slots for its arguments and results.
 pub(super) const MAX_RESULTS: usize = 8000;
 
+/// A table of this many values takes less memory than a large string.
+const SMALL_LIST_WORDS: usize = 1_024;
+
 /// Lua's message for a failed allocation.
 const MEMORY_ERROR: &[u8] = b"not enough memory";
 
@@ -107,9 +110,15 @@ impl<'a> Call<'a> {
 
     /// Makes an array of Lua strings.
     pub(super) fn list(&self, words: &[&[u8]]) -> Fallible<Table> {
-        let table = self.lua.create_table_with_capacity(words.len(), 0)?;
+        let create = || self.lua.create_table_with_capacity(words.len(), 0);
+        let table = if words.len() <= SMALL_LIST_WORDS {
+            self.context.allocate_little(self.lua, create)
+        } else {
+            create()
+        }?;
         for (at, word) in words.iter().enumerate() {
-            table.raw_seti(at + 1, self.string(word)?)?;
+            let word = self.string(word)?;
+            self.context.allocate_little(self.lua, || table.raw_seti(at + 1, word))?;
         }
         Ok(table)
     }

@@ -109,6 +109,23 @@ impl Context {
         lua.set_memory_limit(self.limit_bytes.get()).map(drop)
     }
 
+    /// Runs `body`, which allocates less than a large string and runs no code of the user. Under a limit on the heap, mlua
+    /// wraps each allocation in a protected call, which costs several times as much. So a distant limit is lifted meanwhile.
+    pub(super) fn allocate_little<T>(
+        &self,
+        lua: &Lua,
+        body: impl FnOnce() -> mlua::Result<T>,
+    ) -> mlua::Result<T> {
+        // Lua may double its table of strings.
+        if 2 * (lua.used_memory() + LARGE_STRING_BYTES) >= self.limit_bytes.get() {
+            return body();
+        }
+        let limit_bytes = lua.set_memory_limit(0)?;
+        let result = body();
+        lua.set_memory_limit(limit_bytes)?;
+        result
+    }
+
     /// Runs `body` with a gate to `host`.
     pub(super) fn with_host<T>(
         &self,
@@ -117,11 +134,13 @@ impl Context {
         body: impl FnOnce() -> Fallible<T>,
     ) -> Fallible<T> {
         lua.scope(|scope| {
-            let gate = scope.create_function_mut(|_, ()| {
-                if let Err(stop) = contain(|| self.serve(host)) {
-                    self.halt(stop);
-                }
-                Ok(())
+            let gate = self.allocate_little(lua, || {
+                scope.create_function_mut(|_, ()| {
+                    if let Err(stop) = contain(|| self.serve(host)) {
+                        self.halt(stop);
+                    }
+                    Ok(())
+                })
             })?;
             self.gate.replace(Some(gate));
             let result = body();
@@ -204,9 +223,10 @@ impl Context {
     /// Makes a Lua string.
     pub(super) fn string(&self, lua: &Lua, bytes: &[u8]) -> Fallible<LuaString> {
         self.spend(lua, VALUE_STEPS + bytes.len() / 8)?;
-        if bytes.len() >= LARGE_STRING_BYTES {
-            self.make_room(lua, bytes.len())?;
+        if bytes.len() < LARGE_STRING_BYTES {
+            return Ok(self.allocate_little(lua, || lua.create_string(bytes))?);
         }
+        self.make_room(lua, bytes.len())?;
         Ok(lua.create_string(bytes)?)
     }
 
