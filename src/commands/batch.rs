@@ -8,7 +8,7 @@ use bytes::{Buf, Bytes};
 use super::leader::{ScriptCall, Turn};
 use super::protocol::{Failure, Output, Protocol, Request, Requests, Tail, Token, Tokens};
 use super::spec::{Flags, Keys, Spec};
-use super::table::{Lookup, find};
+use super::table::Lookup;
 use crate::model::code::Code;
 use crate::model::{
     Access, Command, Database, HashSlot, Key, KeyScope, Mutation, PopId, Principal, Receipts, Version,
@@ -197,7 +197,8 @@ impl Batch {
     /// Shares the words of calls that all come from one [`Requests`].
     pub(crate) fn new(calls: &[Call<'_>], terms: Terms) -> Batch {
         let bytes = calls.first().map(|call| call.request.bytes.clone()).unwrap_or_default();
-        let (mut spans, mut ends) = (Vec::new(), Vec::with_capacity(calls.len()));
+        let mut spans = Vec::with_capacity(calls.iter().map(|call| call.request.len()).sum());
+        let mut ends = Vec::with_capacity(calls.len());
         for Call { request, .. } in calls {
             assert!(request.bytes.as_ptr() == bytes.as_ptr(), "the calls share one buffer");
             spans.extend_from_slice(request.spans);
@@ -215,12 +216,17 @@ impl Batch {
     /// The calls. `None` if this version does not know one of them.
     pub(crate) fn calls(&self) -> Option<Vec<Call<'_>>> {
         let mut lookup = Lookup::default();
-        self.iter().map(|request| Some(Call { spec: lookup.find(&request).ok()?, request })).collect()
+        let mut calls = Vec::with_capacity(self.len());
+        for request in self.iter() {
+            calls.push(Call { spec: lookup.find(&request).ok()?, request });
+        }
+        Some(calls)
     }
 
     /// Whether it may need the interpreter. Cheaper than [`Batch::calls`].
     pub(crate) fn has_script(&self) -> bool {
-        self.requests.iter().any(|request| find(&request).is_ok_and(|spec| spec.scripting.is_some()))
+        let mut lookup = Lookup::default();
+        self.requests.iter().any(|request| lookup.find(&request).is_ok_and(|spec| spec.scripting.is_some()))
     }
 
     pub(crate) fn len(&self) -> usize {

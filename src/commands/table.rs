@@ -80,7 +80,7 @@ pub(crate) fn named(name: &[u8]) -> Option<&'static Spec> {
     let table = &*TABLE;
     for place in probe(name) {
         let spec = table.specs.get(usize::from(*table.places.get(place)?))?;
-        if spec.name.as_bytes().eq_ignore_ascii_case(name) {
+        if has_name(spec, name) {
             return Some(spec);
         }
     }
@@ -113,18 +113,23 @@ impl Lookup {
     /// The command that the request names, if it has the right number of words.
     pub(crate) fn find(&mut self, request: &Request<'_>) -> Result<&'static Spec, Failure> {
         let name = request.word(0);
-        let is_last = |last: &&Spec| last.name.as_bytes().eq_ignore_ascii_case(name) && !name.contains(&b'|');
-        let spec = match self.last.filter(is_last) {
+        let spec = match self.last.filter(|last| has_name(last, name)) {
             Some(last) => last,
-            None => find(request)?,
+            None => {
+                let spec = find(request)?;
+                // The first word alone does not tell a command from its subcommands.
+                self.last = Some(spec).filter(|spec| !spec.has_subcommands && spec.name.len() == name.len());
+                spec
+            }
         };
-        if !spec.takes(request.len()) {
-            return Err(Failure::arity(spec.name));
-        }
-        // The first word alone does not tell a command from its subcommands.
-        self.last = Some(spec).filter(|spec| !spec.has_subcommands);
-        Ok(spec)
+        if spec.takes(request.len()) { Ok(spec) } else { Err(Failure::arity(spec.name)) }
     }
+}
+
+/// The names in the table are in lower case.
+fn has_name(spec: &Spec, name: &[u8]) -> bool {
+    spec.name.len() == name.len()
+        && spec.name.bytes().zip(name).all(|(own, byte)| own == byte.to_ascii_lowercase())
 }
 
 /// The command or subcommand that a request names.

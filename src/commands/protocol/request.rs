@@ -41,6 +41,17 @@ impl Requests {
         Requests { bytes: bytes.into(), spans, ends }
     }
 
+    /// No requests, with the memory for positions if that is small.
+    pub(crate) fn recycled(mut self) -> Requests {
+        const MAX_KEPT_SPANS: usize = 16;
+        if self.spans.capacity() > MAX_KEPT_SPANS {
+            return Requests::default();
+        }
+        self.spans.clear();
+        self.ends.clear();
+        Requests { bytes: Bytes::new(), ..self }
+    }
+
     /// Whether there are no requests.
     pub fn is_empty(&self) -> bool {
         self.ends.is_empty()

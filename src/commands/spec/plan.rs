@@ -56,7 +56,8 @@ impl Plan {
 
     /// Runs the plan on a view.
     pub(crate) fn run(self, view: &mut View<'_>) -> Result<Results, Fault> {
-        let (mut answers, mut outcomes) = (Vec::new(), Vec::new());
+        let mut answers = Vec::with_capacity(self.queries.len());
+        let mut outcomes = Vec::with_capacity(self.commands.len());
         let mut queries = self.before.into_iter().zip(self.queries).peekable();
         for (n, command) in self.commands.into_iter().enumerate() {
             while let Some((_, query)) = queries.next_if(|(before, _)| *before <= n) {

@@ -44,8 +44,7 @@ pub(super) fn decode_untagged(bytes: &Bytes) -> Result<LogEntry, DecodeError> {
     input.level = level;
     let at = Timestamp(input.uint("a time")?);
     let touches = input.touches()?;
-    let count = input.array("transactions")?;
-    let transactions = (0..count).map(|_| input.transaction()).collect::<Result<Vec<_>, _>>()?;
+    let transactions = input.items("transactions", Reader::transaction)?;
     if input.offset != bytes.len() {
         return Err(input.malformed("the end"));
     }
@@ -61,11 +60,13 @@ pub(super) struct Reader<'a> {
 }
 
 impl Reader<'_> {
+    #[cold]
     pub(super) fn malformed(&self, what: &'static str) -> DecodeError {
         DecodeError::Malformed { offset: self.offset, what }
     }
 
     /// Runs a decoder of rmp on the remaining input and skips the decoded bytes.
+    #[inline(never)]
     fn take<T>(
         &mut self,
         what: &'static str,
@@ -92,18 +93,44 @@ impl Reader<'_> {
     /// Length of an array. Each item takes at least a byte, so a length beyond the input is refused here,
     /// before anybody allocates for it.
     pub(super) fn array(&mut self, what: &'static str) -> Result<usize, DecodeError> {
-        let length = self.take(what, |rest| msgpack::read_array_len(rest).ok())? as usize;
+        let length = match self.bytes.get(self.offset) {
+            Some(&marker @ 0x90..0xa0) => {
+                self.offset += 1;
+                usize::from(marker & 0x0f)
+            }
+            _ => self.take(what, |rest| msgpack::read_array_len(rest).ok())? as usize,
+        };
         if length > self.bytes.len() - self.offset {
             return Err(self.malformed(what));
         }
         Ok(length)
     }
 
+    /// The items of an array.
+    pub(super) fn items<T>(
+        &mut self,
+        what: &'static str,
+        item: impl Fn(&mut Self) -> Result<T, DecodeError>,
+    ) -> Result<Vec<T>, DecodeError> {
+        const MAX_RESERVED_ITEMS: usize = 4_096;
+        let count = self.array(what)?;
+        let mut items = Vec::with_capacity(count.min(MAX_RESERVED_ITEMS));
+        for _ in 0..count {
+            items.push(item(self)?);
+        }
+        Ok(items)
+    }
+
     pub(super) fn array_of(&mut self, expected: usize, what: &'static str) -> Result<(), DecodeError> {
         if self.array(what)? == expected { Ok(()) } else { Err(self.malformed(what)) }
     }
 
+    #[inline]
     pub(super) fn uint(&mut self, what: &'static str) -> Result<u64, DecodeError> {
+        if let Some(&number @ 0..0x80) = self.bytes.get(self.offset) {
+            self.offset += 1;
+            return Ok(number.into());
+        }
         self.take(what, |rest| msgpack::read_int(rest).ok())
     }
 
@@ -153,6 +180,9 @@ impl Reader<'_> {
 
     pub(super) fn touches(&mut self) -> Result<Vec<Touch>, DecodeError> {
         let numbers = self.array("touches")?;
+        if numbers == 0 {
+            return Ok(Vec::new());
+        }
         if numbers % 2 != 0 {
             return Err(self.malformed("touches in pairs"));
         }
@@ -174,10 +204,8 @@ impl Reader<'_> {
             code => return Err(unknown("mode", code)),
         };
         let principal = self.principal()?;
-        let count = self.array("checks")?;
-        let checks = (0..count).map(|_| self.check()).collect::<Result<Vec<_>, _>>()?;
-        let count = self.array("commands")?;
-        let commands = (0..count).map(|_| self.command()).collect::<Result<Vec<_>, _>>()?;
+        let checks = self.items("checks", Reader::check)?;
+        let commands = self.items("commands", Reader::command)?;
         Ok(Transaction { mode, principal, checks, commands })
     }
 
@@ -296,6 +324,7 @@ impl Reader<'_> {
         if value == 0 { Ok(condition) } else { Err(self.malformed("a condition without a version")) }
     }
 
+    #[inline]
     pub(super) fn code(&mut self, what: &'static str) -> Result<u8, DecodeError> {
         let code = self.uint(what)?;
         u8::try_from(code).map_err(|_| DecodeError::Unknown { what: "code", code })

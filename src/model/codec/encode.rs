@@ -52,12 +52,20 @@ fn size_hint<T: Borrow<Transaction>>(entry: &LogEntry<T>) -> usize {
 pub(super) struct Writer(pub(super) Vec<u8>, pub(super) Level);
 
 impl Writer {
+    #[inline]
     pub(super) fn array(&mut self, length: usize) {
+        if length < 0x10 {
+            return self.0.push(0x90 | length as u8);
+        }
         let length = u32::try_from(length).expect("a transaction is far below 2^32 items");
         msgpack::write_array_len(&mut self.0, length).expect(INFALLIBLE);
     }
 
+    #[inline]
     pub(super) fn uint(&mut self, value: u64) {
+        if value < 0x80 {
+            return self.0.push(value as u8);
+        }
         msgpack::write_uint(&mut self.0, value).expect(INFALLIBLE);
     }
 

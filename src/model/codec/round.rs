@@ -79,8 +79,7 @@ pub(crate) fn decode_any(bytes: &Bytes) -> Result<(LogEntry, Option<Round>), Dec
     let at = Timestamp(input.uint("a time")?);
     let touches = input.touches()?;
     let base = input.base()?;
-    let count = input.array("mutations")?;
-    let mutations = (0..count).map(|_| input.mutation()).collect::<Result<_, _>>()?;
+    let mutations = input.items("mutations", Reader::mutation)?;
     if input.offset != bytes.len() {
         return Err(input.malformed("the end"));
     }

@@ -66,7 +66,8 @@ impl Node {
                         self.group.barrier.evaluate(batch, options, Stages::begin("queue")).await
                     }
                     Route::There(id, handle) => {
-                        self.group.batch_forwarder.write((id, *handle), batch, options).await
+                        // Boxed, so that the leader moves a smaller future.
+                        Box::pin(self.group.batch_forwarder.write((id, *handle), batch, options)).await
                     }
                 }
             }

@@ -150,7 +150,7 @@ impl Node {
                 }
             }
         };
-        self.at_leader(&reads, options, attempt).await
+        Box::pin(self.at_leader(&reads, options, attempt)).await
     }
 
     /// Answers a query, as far as `principal` may read in the state that answers it. Notes the use of its keys.

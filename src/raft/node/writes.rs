@@ -83,6 +83,8 @@ impl Node {
                 let (term, is_remote) = (leader.term(), matches!(route, Route::There(..)));
                 let is_tagged = replica.level() >= Level::TAGS && !leader.is_alone();
                 let tagged = is_tagged.then(|| replica.settlements.tag(term, reads.to_vec()));
+                // A sole voter has no failover, and so needs no timer.
+                let failover_deadline = failover_deadline.filter(|_| !leader.is_alone());
                 let response = pin!(attempt(route, tagged.as_ref().map(|tagged| tagged.tag)));
                 let result = tokio::select! {
                     biased;

@@ -15,7 +15,7 @@
 //! that wait at the same time have no order among them.
 
 use std::collections::VecDeque;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
@@ -228,6 +228,8 @@ struct UnderWay {
     stalls_at: Mutex<Option<Instant>>,
     /// Callers of the parcel that was answered last.
     answered: AtomicUsize,
+    /// Whether the sender has nothing to do after the next response.
+    is_unawaited: AtomicBool,
 }
 
 impl UnderWay {
@@ -243,8 +245,8 @@ impl InFlight {
 
     /// Whether a parcel of this kind may go. If not, the next answered parcel wakes the sender.
     pub(crate) fn is_open(&self, next_kind: ParcelKind) -> bool {
-        let large = self.under_way.large.load(Ordering::Acquire);
-        let all = self.under_way.all.load(Ordering::Acquire);
+        let large = self.under_way.large.load(Ordering::SeqCst);
+        let all = self.under_way.all.load(Ordering::SeqCst);
         // Large parcels take long. A lone small one does not wait for them.
         let has_few = all.saturating_sub(large) < MAX_PARTIAL;
         match next_kind {
@@ -257,6 +259,12 @@ impl InFlight {
         }
     }
 
+    /// Sets whether work is queued. If not, the response to a single caller does not wake the sender. Call this under the
+    /// lock of the queue, before the look at the parcels in flight.
+    pub(crate) fn set_awaited(&self, is_awaited: bool) {
+        self.under_way.is_unawaited.store(!is_awaited, Ordering::SeqCst);
+    }
+
     /// The number of callers of the parcel that was answered last; 0 if none was since the last call.
     pub(crate) fn take_answered(&self) -> usize {
         self.under_way.answered.swap(0, Ordering::Relaxed)
@@ -264,7 +272,7 @@ impl InFlight {
 
     /// Whether nothing is in flight. If something is, its response wakes the sender.
     pub(crate) fn is_idle(&self) -> bool {
-        self.under_way.all.load(Ordering::Acquire) == 0
+        self.under_way.all.load(Ordering::SeqCst) == 0
     }
 
     /// Counts a parcel as under way, if it may go.
@@ -317,9 +325,11 @@ impl Drop for InFlightSlot {
     fn drop(&mut self) {
         self.under_way.note_progress();
         self.under_way.answered.store(self.callers, Ordering::Relaxed);
-        self.under_way.large.fetch_sub(usize::from(self.is_large), Ordering::AcqRel);
-        self.under_way.all.fetch_sub(1, Ordering::AcqRel);
-        self.changed.notify_one();
+        self.under_way.large.fetch_sub(usize::from(self.is_large), Ordering::SeqCst);
+        self.under_way.all.fetch_sub(1, Ordering::SeqCst);
+        if self.callers > 1 || !self.under_way.is_unawaited.load(Ordering::SeqCst) {
+            self.changed.notify_one();
+        }
     }
 }
 
@@ -403,5 +413,17 @@ mod tests {
             packing.push("small", MAX_PARCEL_COMMANDS, 1);
         }
         assert_eq!(packing.take(&flight).map(|(parcel, _)| parcel), Some(vec!["large"]));
+    }
+
+    #[test]
+    fn a_lone_response_wakes_the_sender_only_if_work_is_queued() {
+        let changed = Arc::<Notify>::default();
+        let flight = InFlight::new(Arc::clone(&changed));
+        for is_awaited in [false, true] {
+            let slot = flight.enter(ParcelKind::Part);
+            flight.set_awaited(is_awaited);
+            drop(slot);
+            assert_eq!(futures_util::FutureExt::now_or_never(changed.notified()).is_some(), is_awaited);
+        }
     }
 }

@@ -20,6 +20,9 @@ use tokio::time::{Duration, timeout};
 /// Steady arrivals delay the first one by at most this many turns.
 const MAX_TURNS: usize = 8;
 
+/// After this many lone transactions in a row, the next one does not look for others.
+const LONE_STREAK: usize = 16;
+
 /// The longest time for which the sender waits for a front-end.
 const MAX_FRONT_TIME: Duration = Duration::from_millis(2);
 
@@ -30,6 +33,8 @@ pub(crate) struct Wakeup {
     gatherers: Gatherers,
     /// The number of transactions so far.
     arrivals: Arc<AtomicUsize>,
+    /// The transactions since the last one that met another.
+    lone_arrivals: AtomicUsize,
     /// The runtime of a recent transaction.
     front: Mutex<Option<Handle>>,
 }
@@ -37,7 +42,27 @@ pub(crate) struct Wakeup {
 impl Wakeup {
     /// `changed` wakes the sender. Call this on the raft runtime.
     pub(crate) fn new(changed: Arc<Notify>) -> Wakeup {
-        Wakeup { changed, gatherers: Gatherers::new(), arrivals: Arc::default(), front: Mutex::default() }
+        Wakeup {
+            changed,
+            gatherers: Gatherers::new(),
+            arrivals: Arc::default(),
+            lone_arrivals: AtomicUsize::new(0),
+            front: Mutex::default(),
+        }
+    }
+
+    /// Wakes the sender at once if there seems to be a single writer. Otherwise it returns `false`, and the caller goes on
+    /// with [`Wakeup::arrived`]. `is_lone`: no other transaction is queued or in flight.
+    pub(crate) fn wake_for_lone_writer(&self, is_lone: bool) -> bool {
+        if !is_lone {
+            self.lone_arrivals.store(0, Ordering::Relaxed);
+            return false;
+        }
+        let is_streak = self.lone_arrivals.fetch_add(1, Ordering::Relaxed) >= LONE_STREAK;
+        if is_streak {
+            self.changed.notify_one();
+        }
+        is_streak
     }
 
     /// Notes a queued transaction. If it `may_go`, wakes the sender soon, which then finds everything that was queued

@@ -135,12 +135,15 @@ impl Batcher {
         let may_go = {
             let mut queue = self.queue.lock();
             queue.check(false)?;
+            self.flight.set_awaited(true);
             queue.batches.push_back(waiting);
             // The caller of the first batch may be on a busy thread, and may not have woken the batcher yet.
             queue.batches.len() == 1 || self.flight.is_idle()
         };
         let _pending = Counted::one_of(&self.pending);
-        self.wakeup.arrived(may_go).await;
+        if !self.wakeup.wake_for_lone_writer(self.pending() == 1) {
+            self.wakeup.arrived(may_go).await;
+        }
         wait_or_withdraw(receiver, options, || !is_claimed.swap(true, Ordering::AcqRel)).await
     }
 
@@ -164,7 +167,9 @@ impl Batcher {
             self.enqueue(QueuedTransaction { transaction, tag: options.tag, caller }, bytes)?;
         let _pending = Counted::one_of(&self.pending);
         let mut waiting = Withdrawal(self, Some(ticket));
-        self.wakeup.arrived(may_go).await;
+        if !self.wakeup.wake_for_lone_writer(self.pending() == 1) {
+            self.wakeup.arrived(may_go).await;
+        }
         let result =
             wait_or_withdraw(receiver, options, || self.withdraw(ticket) == WriteError::Overloaded).await;
         waiting.1 = None;
@@ -240,6 +245,7 @@ impl Batcher {
         );
         let mut queue = self.queue.lock();
         queue.check(is_seed)?;
+        self.flight.set_awaited(true);
         let commands = queued.transaction.commands.len();
         let ticket = queue.packing.push(queued, commands, bytes);
         Ok((ticket, queue.packing.may_go(&self.flight)))
@@ -253,6 +259,7 @@ impl Batcher {
     ) -> Result<(Vec<Ticket>, bool), WriteError> {
         let mut queue = self.queue.lock();
         queue.check(false)?;
+        self.flight.set_awaited(true);
         let tickets = transactions.zip(sizes).map(|(queued, bytes)| {
             let commands = queued.transaction.commands.len();
             queue.packing.push(queued, commands, *bytes)

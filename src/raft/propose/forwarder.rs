@@ -108,6 +108,7 @@ impl<W: Forwardable> Forwarder<W> {
         options: &WriteOptions<'_>,
     ) -> Result<W::Reply, WriteError> {
         let (commands, bytes) = work.measure().ok_or(WriteError::TooLarge)?;
+        let is_lone = self.budget.used_bytes() == 0;
         let budget = self.budget.admit(bytes, options).await?;
         let (sender, receiver) = oneshot::channel();
 
@@ -116,7 +117,9 @@ impl<W: Forwardable> Forwarder<W> {
             QueuedForward { work, tag: options.tag, deadline: options.deadline, sender, budget, span };
         let (ticket, may_go) = self.enqueue(to, waiting, commands, bytes)?;
         self.forwarded.fetch_add(1, Ordering::Relaxed);
-        self.wakeup.arrived(may_go).await;
+        if !self.wakeup.wake_for_lone_writer(is_lone) {
+            self.wakeup.arrived(may_go).await;
+        }
         wait_or_withdraw(receiver, options, || self.queue.lock().packing.withdraw(ticket)).await
     }
 
@@ -144,6 +147,7 @@ impl<W: Forwardable> Forwarder<W> {
         let target =
             target.get_or_insert_with(|| Target { leader, handle: handle.clone(), flight: flight() });
         target.handle = handle;
+        target.flight.set_awaited(true);
         let may_go = packing.may_go(&target.flight);
         drop(queue);
         refuse(returned, WriteError::NoLeader);
@@ -197,6 +201,7 @@ impl<W: Forwardable> Forwarder<W> {
                 if let Some(target) = target
                     && let Some((parcel, place)) = packing.take(&target.flight)
                 {
+                    target.flight.set_awaited(!packing.is_empty());
                     return Some((target.handle.clone(), parcel, place));
                 }
             }

@@ -148,7 +148,9 @@ impl Proposer<'_> {
         let Evaluation { round, held, mut stages, touches } =
             rounds::run(plan, &mut batches, &batcher.scripts).await;
         self.pipeline.must_drain = overlaps && !batches.is_empty() || is_bulk;
-        self.requeue(batches);
+        if !batches.is_empty() {
+            self.requeue(batches);
+        }
         touches.into_iter().for_each(|touch| batcher.touches.note(touch));
         let Some(round) = round else {
             held.into_iter().for_each(|held| held.release(Some(term)));
@@ -236,9 +238,9 @@ impl Proposer<'_> {
             let must_wait = disks.state() == Disks::MakeRoom;
             // Apply judges the space of an overlapping round, and knows no ceiling.
             let may_overlap = !flight.is_idle()
+                && !queue.lock().batches.is_empty()
                 && self.batcher.memory.held_bytes().is_none()
-                && flight.is_open(ParcelKind::Part)
-                && !queue.lock().batches.is_empty();
+                && flight.is_open(ParcelKind::Part);
             // After the look at the queue, so that a waiting batch overlaps no entry whose reply its client has seen.
             self.pipeline.advance(&self.replica);
             let in_flight = may_overlap.then(|| self.pipeline.unapplied(&self.replica)).flatten();

@@ -75,7 +75,9 @@ impl Queue {
         must_wait: bool,
         in_flight: Option<Vec<Unapplied>>,
     ) -> Option<Next> {
-        let term = self.phase.term()?;
+        let has_work = self.tick || !self.packing.is_empty() || !self.batches.is_empty();
+        flight.set_awaited(has_work);
+        let term = self.phase.term().filter(|_| has_work)?;
         let is_round_due = !must_wait && !self.batches.is_empty();
         if (!is_round_due || self.turns > 0)
             && let Some((parcel, place)) = self.pack(flight, must_wait, term)
@@ -96,7 +98,7 @@ impl Queue {
         let place = flight.enter(ParcelKind::Part)?.with_callers(self.batches.len());
         self.turns = PARCELS_A_TURN;
         let mut batches = VecDeque::with_capacity(self.batches.len());
-        for waiting in std::mem::take(&mut self.batches) {
+        for waiting in self.batches.drain(..) {
             if self.fences.admits(waiting.tag, term) {
                 batches.push_back(waiting);
             } else {

@@ -72,6 +72,8 @@ pub(super) struct Connection<S: Stream> {
     watch: Arc<Watch>,
     input: Input,
     parser: Parser,
+    /// Empty. The parser reuses its memory.
+    used: Requests,
     output: Output,
     /// Whether the client has got a protocol error, and may still be sending the request.
     is_rejected: bool,
@@ -87,6 +89,7 @@ impl<S: Stream> Connection<S> {
             watch,
             input,
             parser: Parser::default(),
+            used: Requests::default(),
             output: Output::default(),
             is_rejected: false,
         }
@@ -218,7 +221,7 @@ impl<S: Stream> Connection<S> {
 
     /// Answers the complete requests in the buffer. `false`: the connection is to end.
     async fn answer_buffer(&mut self) -> io::Result<bool> {
-        let Connection { stream, session, watch, input, parser, output, is_rejected } = self;
+        let Connection { stream, session, watch, input, parser, used, output, is_rejected } = self;
         let result = loop {
             parser.is_strict = session.is_stranger();
             let before = input.buffer.len();
@@ -227,10 +230,10 @@ impl<S: Stream> Connection<S> {
             if !parser.has_whole() {
                 break result;
             }
-            let requests = parser.take(&mut input.buffer, Requests::default());
+            let requests = parser.take(&mut input.buffer, std::mem::take(used));
             session.shared.figures.received_bytes.fetch_add((before - input.buffer.len()) as u64, Relaxed);
             Box::pin(execute(session, &requests, output, &mut Outlet { stream, watch, input })).await?;
-            drop(requests);
+            *used = requests.recycled();
             input.release(session_bytes(session))?;
             if session.is_closing {
                 break result;

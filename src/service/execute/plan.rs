@@ -144,8 +144,12 @@ impl Executor {
         }
         let (mut plan, mut shapes) =
             (Plan::new(max_value_bytes(&self.node), self.node.level()), Vec::with_capacity(calls.len()));
-        plan.queries.reserve(calls.len());
-        plan.before.reserve(calls.len());
+        if calls.first().is_some_and(|call| call.spec.writes()) {
+            plan.commands.reserve(calls.len());
+        } else {
+            plan.queries.reserve(calls.len());
+            plan.before.reserve(calls.len());
+        }
         for call in calls {
             let shape = call.spec.planner?(&call.request, &mut plan).transpose()?;
             if shape.is_err() && call.with_invalid_keys().is_some() {
@@ -252,8 +256,10 @@ impl Executor {
             let reply = self.write_here(context, Arc::new(transaction), own_reads).await;
             // After an error of a later transaction, the first ones have run.
             let mut reply = reply.map_err(|error| if start > 0 { Error::UnknownOutcome } else { error })?;
-            reply.answers.splice(..0, total.answers);
-            reply.outcomes.splice(..0, total.outcomes);
+            if start > 0 {
+                reply.answers.splice(..0, total.answers);
+                reply.outcomes.splice(..0, total.outcomes);
+            }
             (total, commands) = (reply, rest);
         }
         if is_counted {
