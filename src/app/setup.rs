@@ -29,8 +29,12 @@ impl Setup {
         self.extras.raft.sizing
     }
 
-    /// The cores for which the node starts threads.
+    /// The cores for which the node starts threads. In place of one Redis it has one thread, as Redis does: a write then
+    /// wakes no other.
     pub(super) fn cores(&self) -> usize {
+        if self.is_single_redis() && self.config.threads.front.is_none_or(|threads| threads.get() == 1) {
+            return 1;
+        }
         self.sizing().cores(available_cores(), self.config.seed.max_bytes)
     }
 

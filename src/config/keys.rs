@@ -304,7 +304,7 @@ const AFTER_STORE: &[Key] = &[
     key(
         "wal.durability",
         "always",
-        "`always` syncs the WAL before acknowledging a write; `interval` syncs every `wal.interval_ms`, so a power failure can lose that interval's writes",
+        "`always` syncs the WAL before acknowledging a write; `interval` syncs every `wal.interval_ms`, so a power failure can lose the writes of that interval and of up to one more second",
     ),
     key("wal.interval_ms", "100", "Sync interval when `wal.durability = interval`"),
     key("wal.segment_bytes", "64MiB", "WAL segment size; by default smaller for a small store"),
@@ -350,12 +350,12 @@ const AFTER_STORE: &[Key] = &[
     key(
         "runtime.front_threads",
         "0",
-        "Threads that serve clients; 0 uses one per CPU core, but only one on two cores, and fewer on a small node",
+        "Threads that serve clients; 0 uses one per CPU core up to 8, fewer on a small node, and one on two cores or in a single `redis-server`",
     ),
     key(
         "runtime.raft_threads",
         "0",
-        "Threads for Raft, the WAL and the store; 0 uses half the CPU cores, or the clients' thread in a standalone node on up to two cores",
+        "Threads for Raft, the WAL and the store; 0 uses half the CPU cores up to 2, or the clients' thread in a single `redis-server` with one such thread and in a standalone node on up to two cores",
     ),
     key("history.sample_s", "10", "Sampling interval of the node's stats history"),
     key(

@@ -9,6 +9,10 @@ const MAX_THREADS: usize = 1_024;
 /// mostly wake each other.
 const FEW_CORES: usize = 2;
 
+/// The most threads that the process chooses. All clients share one store and one log, and raft has few busy tasks.
+const MAX_CHOSEN_FRONT_THREADS: usize = 8;
+const MAX_CHOSEN_RAFT_THREADS: usize = 2;
+
 /// Threads of the two runtimes. `None`: the process chooses by its cores.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Threads {
@@ -21,7 +25,10 @@ pub struct Threads {
 impl Threads {
     /// Threads of the runtime that serves clients, in a process that may use `cores` cores.
     pub fn front_on(&self, cores: usize) -> usize {
-        self.front.map_or(if cores <= FEW_CORES { 1 } else { cores }, NonZeroUsize::get)
+        self.front.map_or(
+            if cores <= FEW_CORES { 1 } else { cores.min(MAX_CHOSEN_FRONT_THREADS) },
+            NonZeroUsize::get,
+        )
     }
 
     /// Whether a node without peers runs consensus on the runtime of its clients. A member does not: a long read
@@ -33,7 +40,7 @@ impl Threads {
     /// Threads of the runtime for consensus. One is enough: work that takes long leaves its thread to the
     /// heartbeats.
     pub fn raft_on(&self, cores: usize) -> usize {
-        self.raft.map_or((cores / 2).max(1), NonZeroUsize::get)
+        self.raft.map_or((cores / 2).clamp(1, MAX_CHOSEN_RAFT_THREADS), NonZeroUsize::get)
     }
 }
 
@@ -53,7 +60,7 @@ mod tests {
     fn threads_follow_the_cores_unless_they_are_configured() {
         let chosen = |threads: Threads, cores| (threads.front_on(cores), threads.raft_on(cores));
         let by_cores: Vec<_> = [1, 2, 4, 16].map(|cores| chosen(Threads::default(), cores)).into();
-        assert_eq!(by_cores, [(1, 1), (1, 1), (4, 2), (16, 8)]);
+        assert_eq!(by_cores, [(1, 1), (1, 1), (4, 2), (8, 2)]);
         let configured = Threads { front: NonZeroUsize::new(3), raft: NonZeroUsize::new(5) };
         assert_eq!(chosen(configured, 1), (3, 5));
     }

@@ -120,6 +120,7 @@ impl RedisServer {
             );
             // No other node could take its clients.
             server.set("shutdown.drain_ms", 0, Origin::Default);
+            server.read_threads(&given);
         }
         let loaded = server.load(sources, disk)?;
         server.follow(&loaded)?;
@@ -214,6 +215,14 @@ impl RedisServer {
                 .extend(consequence(name, value).map(|text| format!("`{name} {value}` is ignored: {text}")));
         }
         Ok(())
+    }
+
+    /// A server without peers has one thread for its clients, unless `io-threads` asks for more.
+    fn read_threads(&mut self, given: &Directives) {
+        if let Some(Ok(threads @ 2..)) = given.ignored.get("io-threads").map(|value| value.parse::<u8>()) {
+            self.set("runtime.front_threads", threads, given.origin("io-threads"));
+            self.ignored.retain(|name| name != "io-threads");
+        }
     }
 
     fn read_listeners(&mut self, given: &Directives) -> Result<(), Error> {

@@ -46,6 +46,16 @@ fn directives_apply_at_every_start() {
     server.start(&flags).check(&[("CONFIG GET maxmemory", "[maxmemory 1048576]")]);
 }
 
+#[test]
+fn io_threads_start_threads() {
+    let mut server = Server::new();
+    for (flags, has_many) in [(["--io-threads", "1"], false), (["--io-threads", "40"], true)] {
+        server.start(&flags).check(&[("SET key value", "OK"), ("GET key", "value")]);
+        let threads = fs::read_dir(format!("/proc/{}/task", server.pid().as_raw_nonzero())).unwrap().count();
+        assert_eq!(threads >= 40, has_many, "{threads} threads");
+    }
+}
+
 /// Goal: a directive that cannot hold ends the start before any write, and its error shows no password.
 #[test]
 fn no_restriction_is_ignored() {
