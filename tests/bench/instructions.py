@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
 """Counts the instructions of a request in two release builds, and fails if the new one takes more than 3 % more.
 
-One client sends requests to one node under callgrind. Unlike a time, the count hardly depends on the machine's load.
+One client sends requests to one node under callgrind, and then to three, whose counts are added up. Unlike a time, the
+count hardly depends on the machine's load.
 """
 
 import argparse
+import functools
 import itertools
 import pathlib
 import re
@@ -13,6 +15,7 @@ import sys
 import tempfile
 
 import rig
+from cluster import kvorums
 from resp import KvorumForRedisClients
 
 MAX_RATIO = 1.03
@@ -21,6 +24,12 @@ BATCHES = 128
 SAMPLES = 9
 VALUE = b"v" * rig.VALUE_BYTES
 SCRIPT = b"local n = redis.call('INCR', KEYS[1]) redis.call('EXPIRE', KEYS[1], 600) return n"
+# Under callgrind, a node is about fifty times slower, and heartbeats would outweigh the requests.
+SLOW_RAFT = {
+    "KVORUM_RAFT__HEARTBEAT_MS": "500",
+    "KVORUM_RAFT__ELECTION_MIN_MS": "2500",
+    "KVORUM_RAFT__ELECTION_MAX_MS": "5000",
+}
 NUMBERS = itertools.count(100_000)
 COMMANDS = {
     "SET": lambda n: [b"SET", b"string:%d" % (n % KEYS), VALUE],
@@ -33,9 +42,10 @@ COMMANDS = {
 
 class Counted(KvorumForRedisClients):
     def command(self):
-        _, environment = super().command()
-        flags = ["--tool=callgrind", "--callgrind-out-file=counts", "--dump-before=accept4"]
-        return ["valgrind", *flags, "./kvorum", "serve"], environment
+        command, environment = super().command()
+        # Without fair turns, a spin lock of sled can starve all other threads.
+        flags = ["--tool=callgrind", "--fair-sched=yes", "--callgrind-out-file=counts", "--dump-before=accept4"]
+        return ["valgrind", *flags, *command], environment
 
     def take_count(self):
         """The instructions since the last call. Each new connection makes callgrind write them."""
@@ -59,6 +69,15 @@ class Counted(KvorumForRedisClients):
                         replies.readline()
 
 
+def least_count(servers, entry, command, pipeline):
+    """The instructions of all servers for a request to `entry`. Their timers add to some of the samples."""
+    samples = []
+    for _ in range(SAMPLES):
+        entry.run(command, pipeline, BATCHES * pipeline)
+        samples.append(sum(server.take_count() for server in servers))
+    return min(samples) / (BATCHES * pipeline)
+
+
 def counts(binary, directory):
     # rustix asks the kernel for the auxiliary vector with the code "AUXV", and would then call a vDSO that valgrind
     # has unmapped. With an unknown code, it reads valgrind's vector from /proc.
@@ -69,12 +88,12 @@ def counts(binary, directory):
         for name, command in COMMANDS.items():
             server.run(command, 16, 2 * KEYS)
             for pipeline in (1, 16):
-                # The node's timers add to some of the samples.
-                samples = []
-                for _ in range(SAMPLES):
-                    server.run(command, pipeline, BATCHES * pipeline)
-                    samples.append(server.take_count())
-                yield f"`{name}`, pipeline {pipeline}", min(samples) / (BATCHES * pipeline)
+                yield f"`{name}`, pipeline {pipeline}", least_count([server], server, command, pipeline)
+    with kvorums(directory, functools.partial(Counted, **SLOW_RAFT)) as members:
+        leader = members.leader()
+        for name in ("SET", "GET", "HSET"):
+            for role, entry in (("leader", members.servers[leader]), ("follower", members.servers[leader - 1])):
+                yield f"`{name}`, three nodes, {role}", least_count(members.servers, entry, COMMANDS[name], 1)
 
 
 def main():
