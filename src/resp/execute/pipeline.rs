@@ -48,8 +48,8 @@ pub(crate) async fn execute(
         let checked = typed.as_mut().and_then(Iterator::next).map_or(Ok(()), |typed| renames::check(&typed));
         let found = checked.and_then(|()| session.lookup.find(&request)).map(|spec| Call { spec, request });
         if let Ok(call @ Call { spec, .. }) = &found {
-            if subscriptions::affect(session, spec) {
-                Box::pin(subscriptions::keep_order(session, spec)).await;
+            if subscriptions::affect(session, spec) || has_written && session.tracking().is_some() {
+                Box::pin(keep_order_of_pushes(session, spec)).await;
             }
             if session.queue.is_none() && precedence.must_yield(session, call) {
                 batch.finish(session, output, outlet).await?;
@@ -92,6 +92,16 @@ pub(crate) async fn execute(
         return outlet.send(session, output).await;
     }
     Box::pin(conclude(session, last, has_written, output, outlet)).await
+}
+
+/// Finishes the work on subscriptions and invalidations that must precede a command.
+async fn keep_order_of_pushes(session: &mut Session, spec: &Spec) {
+    if subscriptions::affect(session, spec) {
+        subscriptions::keep_order(session, spec).await;
+    }
+    if session.tracking().is_some() {
+        session.queue_invalidations().await;
+    }
 }
 
 /// Whether [`conclude`] would only send the replies.

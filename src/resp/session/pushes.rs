@@ -61,6 +61,13 @@ impl Session {
         }
     }
 
+    /// Queues the invalidations for the writes that this node has applied. A late one would end the tracking of the next read.
+    pub(crate) async fn queue_invalidations(&self) {
+        if let Some(own) = &self.listening {
+            own.listener.catch_up().await;
+        }
+    }
+
     /// Makes the connection a Sentinel subscriber.
     pub(crate) fn follow_sentinel(&mut self) {
         self.sentinel.get_or_insert_with(|| Box::new(Sentinel::new(self.client.watch.begin(false))));
