@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::entry::{Entry, Fault, Value};
+use super::key_map::KeyMap;
 use super::state::{Mark, Reach, View};
 use crate::model::{Check, Command, Condition, Database, Eviction, Expiry, Key, Mutation, Version, Victims};
 
@@ -95,6 +96,8 @@ impl View<'_> {
     /// Ends the view, and returns its mutations for the log. Splices of one string are joined while no other mutation names it.
     pub(crate) fn take_mutations(&mut self) -> Vec<Mutation> {
         self.put_settlements_last();
+        // Apply changes a value in place only if nothing else holds it.
+        self.keys = KeyMap::new();
         let mutations = std::mem::take(&mut self.mutations);
         if !mutations.iter().any(|mutation| matches!(mutation, Mutation::Splice { .. })) {
             return mutations;
