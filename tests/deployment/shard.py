@@ -18,7 +18,7 @@ def eventually(what, look):
 
 
 class Shard(Cluster):
-    def __init__(self, directory, size, settings):
+    def __init__(self, directory, size, settings, variables=None):
         super().__init__(directory, size, SETTINGS | settings)
         self.size = size
         # Prometheus scrapes the ops listeners. A scrape of the HTTP API would count as a command.
@@ -26,7 +26,7 @@ class Shard(Cluster):
         self.killed = []
         directory.mkdir()
         for node, target in enumerate(self.targets):
-            self.start(node, {"ops.listen": target})
+            self.start(node, {"ops.listen": target}, variables)
 
     def running(self):
         return [node for node in range(self.size) if node not in self.killed]

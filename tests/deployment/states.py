@@ -30,6 +30,9 @@ NODE_TILES = ("Uptime", "CPU", "Memory", "Disk free", "Open files")
 # The nodes of this test have no certificates.
 WITHOUT_DATA = {"kvorum-node: Certificate expires in, A"}
 
+# A node with these variables dates its backups three hours back, which is three default intervals.
+LATE_CLOCK = {"LD_PRELOAD": "/usr/$LIB/faketime/libfaketime.so.1", "FAKETIME": "-3h", "DONT_FAKE_MONOTONIC": "1"}
+
 faults = []
 # For each query and recording rule, whether it has returned a measured value in some state.
 has_data = {}
@@ -261,10 +264,10 @@ class Scenario:
 
 
 def check_schedules(directory, stack):
-    """Goal: the tile tells apart the owner of a prefix, a second cluster there, and one that cannot write."""
+    """Goal: the tile tells apart the owner of a prefix, a second cluster there, a failing and a late schedule."""
 
-    def start(name, prefix):
-        shard = Shard(directory / name, 1, {"backup.url": prefix.as_uri()})
+    def start(name, prefix, variables=None):
+        shard = Shard(directory / name, 1, {"backup.url": prefix.as_uri()}, variables)
         stack.callback(shard.stop)
         return shard
 
@@ -272,18 +275,23 @@ def check_schedules(directory, stack):
     owner = start("owner", prefix)
     eventually("a backup", lambda: list(prefix.glob("*.backup")))
     rival, failing = start("rival", prefix), start("failing", prefix / "owner.json/below")
-    prometheus = Prometheus(directory, owner.targets + rival.targets + failing.targets, {"namespace": "shop"})
+    (late_prefix := directory / "late-prefix").mkdir()
+    late = start("late", late_prefix, LATE_CLOCK)
+    shards = (owner, rival, failing, late)
+    prometheus = Prometheus(directory, [shard.targets[0] for shard in shards], {"namespace": "shop"})
     stack.callback(prometheus.stop)
     eventually("Prometheus", prometheus.is_ready)
     scenario = Scenario(prometheus, owner, None)
-    outcomes = [owner.metric("kvorum_backup_last_success_timestamp_seconds"), "kvorum_backup_rejected == 1"]
-    scenario.reach("schedules", owner.is_led() + rival.is_led() + failing.is_led() + outcomes)
-    for shard in (owner, rival, failing):
+    conditions = [condition for shard in shards for condition in shard.is_led()]
+    conditions += [shard.metric("kvorum_backup_last_success_timestamp_seconds") for shard in (owner, late)]
+    scenario.reach("schedules", [*conditions, "kvorum_backup_rejected == 1"])
+    for shard in shards:
         shard.identify(prometheus, scenario.now)
     view = scenario.view(owner)
     view.expect("the green tiles lack", {"Last backup"} - view.titles("green".__eq__), set())
     scenario.view(rival).expect_tiles({"Last backup": Shown("rejected", "red")})
     scenario.view(failing).expect_tiles({"Last backup": Shown("never", "red")})
+    scenario.view(late).expect_tiles({"Last backup": Shown("overdue", "orange")})
 
 
 def main():
