@@ -1,7 +1,10 @@
 //! Goal: the leader carries out the requests of operators, whichever node gets them. It refuses a harmful one
 //! and gives the reason.
 
+use std::time::Duration;
+
 use crate::harness::cluster::{Cluster, cluster, id, leader_of, members, removed, serves, settled};
+use crate::harness::shim::{self, SlowDisk};
 use crate::harness::{Node, eventually, program};
 
 fn ids(nodes: &[Node]) -> Vec<u64> {
@@ -150,6 +153,41 @@ fn a_node_drains_before_it_leaves() {
     refused(&alone, &["cluster", "leave"], "last voter");
     assert!(connection.read(false).is_none(), "it ended");
     assert_eq!(alone.get("/readyz").status, 200);
+}
+
+/// Goal: a scale-down takes several nodes away at once. The leader finishes the removal of another member before it
+/// transfers leadership, so the node that stays takes over.
+#[test]
+fn the_leader_leaves_during_a_removal() {
+    let places = Cluster::of(3, 3)
+        .with("shutdown.drain_ms", "0")
+        .with("http.request_timeout_ms", "30000")
+        .with("raft.election_min_ms", "2000")
+        .with("raft.election_max_ms", "3000");
+    let disk = SlowDisk::at(places.directory_of("slow"));
+    let starting = [0, 1, 2].map(|n| places.try_begin_with(n, &shim::variables(Some(&disk), &[])));
+    let mut nodes = starting.map(|node| node.join().expect("no panic").expect("it starts"));
+    settled(&nodes[0], 3, 3);
+    let leader_index = leader_of(&nodes);
+    nodes.swap(0, leader_index);
+    let [leader, follower, survivor] = &nodes;
+    assert_eq!(leader.put("/v1/kv/k", b"v").status, 201);
+    let last_index = || cluster(leader)["last_log_index"].as_u64().expect("an index");
+    let before = last_index();
+    let mut connection = leader.connect();
+    let mut removal = program(&["cluster", "leave"]);
+
+    disk.take(Duration::from_millis(500));
+    let mut removal = removal.env("KVORUM_URL", follower.url()).spawn().expect("the program runs");
+    eventually("the removal has begun", || (last_index() > before).then_some(()));
+    let leaving = std::thread::spawn(move || connection.send("POST", "/v1/cluster/leave", &[], b""));
+    assert!(removal.wait().expect("it ends").success(), "the transfer interrupted the removal");
+    disk.take(Duration::ZERO);
+
+    let left = leaving.join().expect("no panic");
+    assert_eq!(left.status, 200, "{left:?}");
+    settled(survivor, 1, 1);
+    assert_eq!(survivor.get("/v1/kv/k").body, b"v");
 }
 
 /// The table that a person reads, and the document for programs.

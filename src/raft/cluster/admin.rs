@@ -12,7 +12,7 @@ use std::sync::atomic::Ordering;
 use futures_util::future::join_all;
 use openraft::async_runtime::WatchReceiver;
 use openraft::{ChangeMembers, RaftMetrics};
-use tokio::time::{Duration, Instant};
+use tokio::time::{Duration, Instant, timeout};
 
 use super::membership::{Members, has_caught_up};
 use crate::model::{Command, Level, Principal, Transaction};
@@ -235,6 +235,10 @@ impl Members {
         if !self.leader.is_alone() {
             self.wait_for_answers(deadline, || self.pick_successor(to).is_some()).await;
         }
+        // A change of the membership may remove the successor, and then nobody leads until an election. A change that
+        // hangs must leave time for the transfer.
+        let max_wait = deadline.saturating_duration_since(Instant::now()) / 2;
+        let _turn = timeout(max_wait, self.change_lock.lock()).await;
         self.check_leads()?;
         let target = self.pick_successor(to).ok_or_else(|| self.transfer_refusal(to))?;
         tracing::info!(to = target, "this leader transfers leadership");
@@ -270,7 +274,7 @@ impl Members {
     }
 
     /// Fails if this node no longer leads. It then knows too little about the others to refuse a request.
-    fn check_leads(&self) -> Result<(), ClusterError> {
+    pub(super) fn check_leads(&self) -> Result<(), ClusterError> {
         if self.raft.is_leader() { Ok(()) } else { Err(ClusterError::NoLeader) }
     }
 

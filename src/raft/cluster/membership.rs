@@ -230,6 +230,8 @@ impl Members {
         change: ChangeMembers<u64, Member>,
         retain: bool,
     ) -> Result<(), ClusterError> {
+        // A transfer may have held the lock. Nothing has changed yet, so the next leader can do it.
+        self.check_leads()?;
         let _suspension = self.hard_state.grants.suspend().await;
         // From here on another voter may exist, so reads need a confirmation.
         self.alone().store(false, Ordering::Release);
