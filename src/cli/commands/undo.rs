@@ -99,7 +99,8 @@ fn bring_back(arguments: &Arguments, past: Past, moment: Moment, live: &Value) -
         ("keys now".to_owned(), totals(&live["keys"], &live["bytes"])),
         ("limit".to_owned(), shown(&live["max_bytes"], Unit::BytesLimit)),
     ])?;
-    print(&tally, "Plan", |fate| fate.writes() || fate.is_left())?;
+    print(&tally, "Plan", arguments, |fate| fate.writes() || fate.is_left())?;
+    warn_if_over_limit(&tally, arguments, live);
     if arguments.dry_run {
         return Ok(Exit::Done);
     }
@@ -110,7 +111,7 @@ fn bring_back(arguments: &Arguments, past: Past, moment: Moment, live: &Value) -
         }
         undo.remove_copies()?;
         let restored = undo.restore(&mut tally, &mut meter("restore"));
-        print(&tally, "Result", Fate::is_left)?;
+        print(&tally, "Result", arguments, Fate::is_left)?;
         restored?;
     } else {
         undo.remove_copies()?;
@@ -147,11 +148,31 @@ fn meter(step: &'static str) -> impl FnMut(u64, u64) {
     move |done, total| progress.at(done, total)
 }
 
-fn print(tally: &Tally, title: &str, names_keys: fn(&Fate) -> bool) -> Result<(), Failure> {
+/// The plan ignores the store's limits, because the room changes while clients write.
+fn warn_if_over_limit(plan: &Tally, arguments: &Arguments, live: &Value) {
+    let written = || plan.0.iter().filter(|(fate, _)| fate.writes()).map(|(_, count)| count);
+    let exceeds = |figure: &str, added: u64| {
+        let limit = live[format!("max_{figure}")].as_u64().unwrap_or(0);
+        limit > 0 && added > limit.saturating_sub(live[figure].as_u64().unwrap_or(0))
+    };
+    let bytes = written().map(|count| count.bytes).sum();
+    let keys = written().map(|count| count.keys).sum();
+    if !arguments.evict && (exceeds("bytes", bytes) || exceeds("keys", keys)) {
+        let (_, advice) = describe(&Fate::NoRoom, arguments);
+        output::notice(&format!("warning: these keys may not all fit into the store{advice}"));
+    }
+}
+
+fn print(
+    tally: &Tally,
+    title: &str,
+    arguments: &Arguments,
+    names_keys: fn(&Fate) -> bool,
+) -> Result<(), Failure> {
     output::line("")?;
     output::title(title)?;
     for (fate, count) in &tally.0 {
-        let (name, advice) = describe(fate);
+        let (name, advice) = describe(fate, arguments);
         let size = shown(&count.bytes.into(), Unit::Bytes);
         output::line(&format!("{name}: {} ({size}){advice}", grouped(count.keys)))?;
         if names_keys(fate) {
@@ -172,7 +193,7 @@ fn print(tally: &Tally, title: &str, names_keys: fn(&Fate) -> bool) -> Result<()
 }
 
 /// The name of a fate, and its remedy.
-fn describe(fate: &Fate) -> (&str, &'static str) {
+fn describe<'a>(fate: &'a Fate, arguments: &Arguments) -> (&'a str, &'static str) {
     const BESIDE: &str = "; use --into-database or --overwrite";
     match fate {
         Fate::Judged(Verdict::Restored) => ("restored", ""),
@@ -187,6 +208,7 @@ fn describe(fate: &Fate) -> (&str, &'static str) {
         }
         Fate::Judged(Verdict::Overlaps) => ("still holding old elements, not merged", BESIDE),
         Fate::Judged(Verdict::UndoneOtherwise) => ("restored from another moment, left alone", BESIDE),
+        Fate::NoRoom if arguments.evict => ("no room", "; raise the limit with `kvorum cluster settings`"),
         Fate::NoRoom => ("no room", "; use --evict, or raise the limit with `kvorum cluster settings`"),
         Fate::HeldBack => {
             ("held back, because it names a key that is not back", "; make room and repeat, or use --only")

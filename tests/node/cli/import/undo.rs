@@ -190,6 +190,8 @@ fn a_full_store_keeps_its_newer_keys() {
         link.number(&format!("EXISTS {}", words(1_000, |n| format!("{prefix}{n}"))))
     };
     let undo = last_flush(&workspace);
+    assert!(workspace.run(&format!("{undo} --dry-run"), 0).contains("may not all fit"));
+    assert!(!workspace.run(&format!("{undo} --dry-run --match job:*"), 0).contains("may not all fit"));
     assert!(workspace.run(&format!("{undo} --yes"), 1).contains("no room"));
     assert_eq!(["job:old", "job:new", "newer"].map(|prefix| count(&mut link, prefix)), [200, 50, 300]);
     assert_eq!(link.number("EXISTS cache999"), 1);
@@ -197,7 +199,8 @@ fn a_full_store_keeps_its_newer_keys() {
     assert!((870_000..=900_000).contains(&bytes), "{bytes}");
 
     // The old store was full, so the newer jobs leave no room for its coldest keys.
-    workspace.run(&format!("{undo} --evict --yes"), 1);
+    let printed = workspace.run(&format!("{undo} --evict --yes"), 1);
+    assert!(printed.contains("no room") && !printed.contains("use --evict"), "{printed}");
     assert_eq!(link.number("EXISTS cache999"), 1);
     assert_eq!(["job:old", "job:new"].map(|prefix| count(&mut link, prefix)), [200, 50]);
     assert!(count(&mut link, "newer") < 300);
