@@ -26,6 +26,11 @@ fn built_strings_are_charged() {
     };
     let replies = link.calls(&set_last_bits("seen", 30));
     assert!(replies[31].contains("OOM"), "{replies:?}");
+    // These strings take memory, although the store does not grow.
+    let mut transient = set_last_bits("seen", 30);
+    transient.splice(31..31, (0..30).map(|n| format!("DEL seen:{n}")));
+    let replies = link.calls(&transient);
+    assert!(replies[61].contains("OOM"), "{replies:?}");
     let references = "local s, t = ('x'):rep(2^20), {} for i = 1, ARGV[1] do t[i] = s end return redis.call('RPUSH', 'list', unpack(t))";
     let copies =
         "redis.call('SETBIT', 'a', 2^25 - 1, 1) for i = 1, ARGV[1] do redis.call('COPY', 'a', i) end";
