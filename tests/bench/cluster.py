@@ -24,11 +24,15 @@ class Members:
         self.servers = servers
 
     def __enter__(self):
-        # None is ready before a majority is there.
-        for server in self.servers:
-            server.launch()
-        for server in self.servers:
-            server.wait_until_ready()
+        try:
+            # None is ready before a majority is there.
+            for server in self.servers:
+                server.launch()
+            for server in self.servers:
+                server.wait_until_ready()
+        except BaseException:
+            self.__exit__()
+            raise
         return self
 
     def __exit__(self, *_):
