@@ -166,26 +166,28 @@ fn the_leader_leaves_during_a_removal() {
         .with("raft.election_max_ms", "3000");
     let disk = SlowDisk::at(places.directory_of("slow"));
     let starting = [0, 1, 2].map(|n| places.try_begin_with(n, &shim::variables(Some(&disk), &[])));
-    let mut nodes = starting.map(|node| node.join().expect("no panic").expect("it starts"));
+    let nodes = starting.map(|node| node.join().expect("no panic").expect("it starts"));
     settled(&nodes[0], 3, 3);
     let leader_index = leader_of(&nodes);
-    nodes.swap(0, leader_index);
-    let [leader, follower, survivor] = &nodes;
+    let leader = &nodes[leader_index];
+    let survivor = &nodes[(leader_index + 1) % 3];
     assert_eq!(leader.put("/v1/kv/k", b"v").status, 201);
     let last_index = || cluster(leader)["last_log_index"].as_u64().expect("an index");
     let before = last_index();
-    let mut connection = leader.connect();
-    let mut removal = program(&["cluster", "leave"]);
+    // `leave` would first sync a marker file, and so miss the other removal.
+    let remove = |n: usize| {
+        let mut command = program(&["cluster", "remove", &id(&nodes[n]).to_string()]);
+        command.env("KVORUM_URL", survivor.url()).spawn().expect("the program runs")
+    };
 
     disk.take(Duration::from_millis(500));
-    let mut removal = removal.env("KVORUM_URL", follower.url()).spawn().expect("the program runs");
+    let mut removal = remove((leader_index + 2) % 3);
     eventually("the removal has begun", || (last_index() > before).then_some(()));
-    let leaving = std::thread::spawn(move || connection.send("POST", "/v1/cluster/leave", &[], b""));
+    let mut leaving = remove(leader_index);
     assert!(removal.wait().expect("it ends").success(), "the transfer interrupted the removal");
     disk.take(Duration::ZERO);
 
-    let left = leaving.join().expect("no panic");
-    assert_eq!(left.status, 200, "{left:?}");
+    assert!(leaving.wait().expect("it ends").success());
     settled(survivor, 1, 1);
     assert_eq!(survivor.get("/v1/kv/k").body, b"v");
 }
