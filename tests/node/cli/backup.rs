@@ -9,7 +9,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::harness::stop::SetOnDrop;
-use crate::harness::{Node, PATIENCE, PROGRAM, program};
+use crate::harness::{Node, PATIENCE, PROGRAM, eventually, program};
 use serde_json::Value;
 
 fn directory() -> tempfile::TempDir {
@@ -92,6 +92,7 @@ fn a_backup_under_load_becomes_a_cluster() {
             }
             count
         });
+        eventually("the first write", || (node.get("/v1/kv/during0").status == 200).then_some(()));
         let output = node.client(&["backup", text(&file), "--json"]);
         assert_eq!(said(&output).1, 0, "{}", complaint(&output));
         drop(stop);

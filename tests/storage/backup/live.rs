@@ -83,6 +83,8 @@ fn a_backup_under_load_is_the_state_at_its_log_index() {
             .collect();
         let mut backups = Vec::new();
         for _ in 0..5 {
+            let changes = step_count(&node);
+            eventually("a change since the last backup", || step_count(&node) > changes).await;
             let before = node.status().applied_index;
             let backup = node.backup().await.expect("a backup");
             let taken = *backup.taken();

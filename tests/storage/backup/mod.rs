@@ -7,4 +7,4 @@ mod live;
 mod lost_quorum;
 mod restored;
 mod seeds;
-mod support;
+pub(crate) mod support;

@@ -62,6 +62,15 @@ pub(crate) fn soon() -> Instant {
     Instant::now() + Duration::from_secs(60)
 }
 
+pub(crate) async fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
+    let deadline = soon();
+    let mut ticks = tokio::time::interval(Duration::from_millis(5));
+    while !holds() {
+        assert!(Instant::now() < deadline, "not in time: {what}");
+        ticks.tick().await;
+    }
+}
+
 pub(crate) fn key(name: &str) -> Key {
     Key::new(name.to_owned()).expect("a short key")
 }

@@ -18,6 +18,8 @@ use kvorum::wal::Durability;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
+use crate::backup::support::eventually;
+
 const PATIENCE: Duration = Duration::from_secs(60);
 const SEGMENT_BYTES: u64 = 64 << 10;
 const ENOSPC: i32 = 28;
@@ -56,16 +58,6 @@ async fn is_there(node: &Node, name: &str) -> bool {
         .await
         .expect("a read");
     matches!(read.answer, Answer::Value(Some(_)))
-}
-
-/// Waits for a condition that the node brings about by itself.
-async fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
-    let deadline = soon();
-    let mut ticks = tokio::time::interval(Duration::from_millis(5));
-    while !holds() {
-        assert!(Instant::now() < deadline, "not in time: {what}");
-        ticks.tick().await;
-    }
 }
 
 /// Goal: without room for the next segment, writes are refused as not applied before they reach the log,
