@@ -1,18 +1,21 @@
 #!/usr/bin/env python3
 """Counts the instructions of a request in two release builds, and fails if the new one takes more than 3 % more.
 
-One client sends requests to one node under callgrind, and then to three, whose counts are added up. Unlike a time, the
-count hardly depends on the machine's load.
+One client sends requests to one node under callgrind, and then to three, whose counts are added up. Timers cost
+instructions by the second, so all samples last equally long, and the count of an idle sample is subtracted.
 """
 
 import argparse
 import functools
 import itertools
+import math
 import pathlib
 import re
 import socket
+import statistics
 import sys
 import tempfile
+import time
 
 import rig
 from cluster import kvorums
@@ -20,8 +23,8 @@ from resp import KvorumForRedisClients
 
 MAX_RATIO = 1.03
 KEYS = 1_024
-BATCHES = 128
-SAMPLES = 9
+SAMPLES = 5
+SAMPLE_S = 2
 VALUE = b"v" * rig.VALUE_BYTES
 SCRIPT = b"local n = redis.call('INCR', KEYS[1]) redis.call('EXPIRE', KEYS[1], 600) return n"
 # Under callgrind, a node is about fifty times slower, and heartbeats would outweigh the requests.
@@ -41,6 +44,9 @@ COMMANDS = {
 
 
 class Counted(KvorumForRedisClients):
+    # Each poll makes callgrind write its counts, which stops the node.
+    poll_interval_s = 2
+
     def command(self):
         command, environment = super().command()
         # Without fair turns, a spin lock of sled can starve all other threads.
@@ -57,9 +63,13 @@ class Counted(KvorumForRedisClients):
                 path.unlink()
         return count
 
-    def run(self, command, pipeline, requests):
+    def run(self, command, pipeline, requests=sys.maxsize, seconds=math.inf):
+        """Returns the number of requests that it has sent."""
+        deadline = time.monotonic() + seconds
         with socket.create_connection(("127.0.0.1", self.redis_port)) as link, link.makefile("rb") as replies:
             for first in range(0, requests, pipeline):
+                if time.monotonic() > deadline:
+                    return first
                 link.sendall(b"".join(rig.resp(*command(first + n)) for n in range(pipeline)))
                 for _ in range(pipeline):
                     reply = replies.readline()
@@ -67,15 +77,30 @@ class Counted(KvorumForRedisClients):
                         raise SystemExit(f"{command(first)}: {reply}")
                     if reply.startswith(b"$"):
                         replies.readline()
+        return requests
 
 
-def least_count(servers, entry, command, pipeline):
-    """The instructions of all servers for a request to `entry`. Their timers add to some of the samples."""
-    samples = []
-    for _ in range(SAMPLES):
-        entry.run(command, pipeline, BATCHES * pipeline)
-        samples.append(sum(server.take_count() for server in servers))
-    return min(samples) / (BATCHES * pipeline)
+class Meter:
+    """Counts the instructions of some servers together. It must be created while they are idle."""
+
+    def __init__(self, servers):
+        self.servers = servers
+        self.take_count()
+        self.idle = statistics.median(self.idle_sample() for _ in range(SAMPLES))
+
+    def take_count(self):
+        return sum(server.take_count() for server in self.servers)
+
+    def idle_sample(self):
+        time.sleep(SAMPLE_S)
+        return self.take_count()
+
+    def per_request(self, entry, command, pipeline):
+        samples = []
+        for _ in range(SAMPLES):
+            requests = entry.run(command, pipeline, seconds=SAMPLE_S)
+            samples.append((self.take_count() - self.idle) / requests)
+        return statistics.median(samples)
 
 
 def counts(binary, directory):
@@ -85,15 +110,19 @@ def counts(binary, directory):
     copy.write_bytes(binary.read_bytes().replace(b"VXUA", b"VXUB"))
     copy.chmod(0o700)
     with Counted(directory, KVORUM_WAL__DURABILITY="interval") as server:
+        meter = Meter([server])
         for name, command in COMMANDS.items():
             server.run(command, 16, 2 * KEYS)
             for pipeline in (1, 16):
-                yield f"`{name}`, pipeline {pipeline}", least_count([server], server, command, pipeline)
+                yield f"`{name}`, pipeline {pipeline}", meter.per_request(server, command, pipeline)
     with kvorums(directory, functools.partial(Counted, **SLOW_RAFT)) as members:
         leader = members.leader()
+        meter = Meter(members.servers)
+        members.servers[leader].run(COMMANDS["SET"], 16, KEYS)
+        members.servers[leader].run(COMMANDS["HSET"], 16, KEYS)
         for name in ("SET", "GET", "HSET"):
             for role, entry in (("leader", members.servers[leader]), ("follower", members.servers[leader - 1])):
-                yield f"`{name}`, three nodes, {role}", least_count(members.servers, entry, COMMANDS[name], 1)
+                yield f"`{name}`, three nodes, {role}", meter.per_request(entry, COMMANDS[name], 1)
 
 
 def main():

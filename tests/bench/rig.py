@@ -62,6 +62,7 @@ class Server:
     """A process with a port of 127.0.0.1 and a directory of its own, ended with the `with` block."""
 
     name = ""
+    poll_interval_s = 0.005
 
     def settle(self):
         """Lets the server's memory settle before it is measured."""
@@ -91,7 +92,7 @@ class Server:
     def wait_until_ready(self):
         """Returns how many seconds passed."""
         started = time.monotonic()
-        self.process.wait_until_ready(self.is_ready, timeout_s=START_TIMEOUT_S, interval_s=0.005)
+        self.process.wait_until_ready(self.is_ready, timeout_s=START_TIMEOUT_S, interval_s=self.poll_interval_s)
         return time.monotonic() - started
 
     def stop(self):
