@@ -79,27 +79,25 @@ fn a_backup_under_load_becomes_a_cluster() {
     let old_tag = node.get("/v1/kv/before7").header("etag").expect("an ETag").to_owned();
     let file = place.path().join("the.snap");
     let is_over = AtomicBool::new(false);
-    let (about, written) = thread::scope(|scope| {
+    let about = thread::scope(|scope| {
         let stop = SetOnDrop(&is_over);
         let mut connection = node.connect();
         let is_over = &is_over;
-        let writer = scope.spawn(move || {
+        scope.spawn(move || {
             let mut count = 0;
             while !is_over.load(Ordering::Relaxed) {
                 let path = format!("/v1/kv/during{}", count % 500);
                 assert!(connection.send("PUT", &path, &[], b"x").status < 300);
                 count += 1;
             }
-            count
         });
         eventually("the first write", || (node.get("/v1/kv/during0").status == 200).then_some(()));
         let output = node.client(&["backup", text(&file), "--json"]);
         assert_eq!(said(&output).1, 0, "{}", complaint(&output));
         drop(stop);
-        (parsed(&output), writer.join().expect("the writer"))
+        parsed(&output)
     });
-    assert!(written > 0, "writes went on");
-    assert!(about["keys"].as_u64() >= Some(300), "{about}");
+    assert!(about["keys"].as_u64() > Some(300), "the backup has a key of the writer: {about}");
     let verified = parsed(&run(&["snapshot", "verify", text(&file), "--json"]));
     assert_eq!(verified, about);
     let index = node.get("/v1/stats").json()["raft"]["applied_index"].as_u64();

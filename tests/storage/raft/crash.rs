@@ -18,6 +18,8 @@ use kvorum::raft::{AdminError, Config, Consistency, Node, OpenError, Options, Sn
 use kvorum::wal;
 use tokio::time::Instant;
 
+use crate::backup::support::eventually;
+
 const KEYS: u64 = 5;
 const WRITES: u64 = 60;
 const COMPACT_EVERY: u64 = 20;
@@ -367,11 +369,7 @@ fn a_compaction_on_a_full_disk_makes_room() {
         };
         // The node reserves the space for the snapshot in the background, and the small disk has no room for that.
         let reserve = kvorum::disk::Ballast::new(Arc::new(disk.clone()), Path::new("/data"));
-        let deadline = soon();
-        while reserve.bytes().expect("its size") == 0 {
-            assert!(Instant::now() < deadline, "the node reserves space");
-            tokio::time::sleep(Duration::from_millis(1)).await;
-        }
+        eventually("the node reserves space", || reserve.bytes().expect("its size") > 0).await;
         let space = kvorum::disk::Disk::space(&disk, Path::new("/data")).expect("its space");
         disk.set_capacity(Some(space.size_bytes - space.free_bytes + (96 << 10)));
         // The node itself cannot make room as long as it cannot take a snapshot. The error is not ENOSPC: the node
