@@ -25,6 +25,9 @@ const REPLY_TIME: Duration = Duration::from_millis(200);
 /// writes again.
 const SCRIPT_OVERRUN_BYTES: usize = 16 << 20;
 
+/// The buffer for replies starts with this much for each command, because growing it costs more than a short reply does.
+const SHORT_REPLY_BYTES: usize = 16;
+
 /// Whether more commands may run on a view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Pace {
@@ -125,6 +128,7 @@ fn evaluate_calls(
         view.settle_pops(Receipts::clone(receipts));
     }
     let mut output = Output::bounded(terms.protocol, terms.reply_bytes);
+    output.reserve(calls.len() * SHORT_REPLY_BYTES);
     output.may_stream = terms.takes_tail && !terms.is_atomic && leader.is_none();
     let ends = Vec::with_capacity(calls.len());
     let mut evaluation = Evaluation {

@@ -74,6 +74,10 @@ impl Output {
         Output { max_bytes: Some(max_bytes), ..Output::new(protocol) }
     }
 
+    pub(crate) fn reserve(&mut self, bytes: usize) {
+        self.buffer.reserve(bytes);
+    }
+
     /// Changes the maximum of a bounded output.
     pub(crate) fn set_max_bytes(&mut self, max_bytes: usize) {
         self.max_bytes = Some(max_bytes);

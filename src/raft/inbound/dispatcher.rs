@@ -103,7 +103,7 @@ impl Dispatcher {
         Ok(handles)
     }
 
-    /// Answers a call.
+    /// Answers a call. The large futures of rare requests are boxed, because each read of a cluster moves this one.
     pub(super) async fn answer(
         &self,
         envelope: &Envelope,
@@ -123,14 +123,16 @@ impl Dispatcher {
                 let promised = tokio::task::spawn_blocking(move || bootstrap.promise(&asked)).await;
                 promised.map(PeerResponse::Promised).map_err(|_| Rejection::Forming)
             }
-            PeerRequest::Join(join) => Ok(PeerResponse::Joined(self.member()?.members.join(join).await)),
+            PeerRequest::Join(join) => {
+                Ok(PeerResponse::Joined(Box::pin(self.member()?.members.join(join)).await))
+            }
             PeerRequest::Invite(invite) => {
                 self.bootstrap.invited(invite.member);
                 Ok(PeerResponse::Received(message::Received {}))
             }
             // A removed member must get this answer, though all its other messages are refused.
             PeerRequest::MembershipQuery(asked) => Ok(PeerResponse::MembershipReply(
-                overview::answer_membership_query(&self.member()?.barrier, asked).await,
+                Box::pin(overview::answer_membership_query(&self.member()?.barrier, asked)).await,
             )),
             ask => self.admit(envelope)?.answer(envelope.from.node, ask).await,
         }
@@ -233,9 +235,13 @@ impl Dispatcher {
 impl MemberHandles {
     async fn answer(&self, from: u64, ask: PeerRequest) -> Result<PeerResponse, Rejection> {
         Ok(match ask {
-            PeerRequest::Vote(ballot) => PeerResponse::VoteReply(self.vote(from, ballot, false).await?),
-            PeerRequest::PreVote(ballot) => PeerResponse::VoteReply(self.vote(from, ballot, true).await?),
-            PeerRequest::Append(append) => PeerResponse::Appended(self.heartbeat(append).await?),
+            PeerRequest::Vote(ballot) => {
+                PeerResponse::VoteReply(Box::pin(self.vote(from, ballot, false)).await?)
+            }
+            PeerRequest::PreVote(ballot) => {
+                PeerResponse::VoteReply(Box::pin(self.vote(from, ballot, true)).await?)
+            }
+            PeerRequest::Append(append) => PeerResponse::Appended(Box::pin(self.heartbeat(append)).await?),
             PeerRequest::Confirm(confirm) => {
                 let vote = convert::from_vote(confirm.vote);
                 let confirmed =
@@ -246,7 +252,8 @@ impl MemberHandles {
                 })
             }
             PeerRequest::Transfer(transfer) => {
-                let answer = self.raft.handle_transfer_leader(convert::transfer_request(transfer)).await;
+                let answer =
+                    Box::pin(self.raft.handle_transfer_leader(convert::transfer_request(transfer))).await;
                 PeerResponse::Transferred(convert::transferred(&answer.map_err(|_| Rejection::Forming)?))
             }
             PeerRequest::ReadIndex(read) => PeerResponse::ReadableFrom(self.read_index(from, read).await),
@@ -258,13 +265,13 @@ impl MemberHandles {
                 PeerResponse::Received(message::Received {})
             }
             PeerRequest::AdminRequest(asked) => {
-                PeerResponse::AdminReply(self.members.administer_as_leader(asked).await)
+                PeerResponse::AdminReply(Box::pin(self.members.administer_as_leader(asked)).await)
             }
             PeerRequest::OverviewRequest(_) => {
-                PeerResponse::OverviewReply(self.members.local_overview().await)
+                PeerResponse::OverviewReply(Box::pin(self.members.local_overview()).await)
             }
             PeerRequest::StatsRequest(request) => {
-                PeerResponse::StatsReply(self.members.local_stats(request).await)
+                PeerResponse::StatsReply(Box::pin(self.members.local_stats(request)).await)
             }
             PeerRequest::Subscribers(counts) => {
                 let from = if counts.reporter == 0 { from } else { counts.reporter };
@@ -327,7 +334,7 @@ impl MemberHandles {
         let response = self.raft.append_entries(request).await.map_err(|_| Rejection::Forming)?;
         let clocks = Some(clocks_message(self.barrier.time.clocks()));
         use openraft::raft::AppendEntriesResponse as Response;
-        let report = Some(self.members.report());
+        let report = Some(Box::new(self.members.report()));
         let blank = message::Appended { clocks, report, ..message::Appended::default() };
         Ok(match response {
             Response::Success => blank,

@@ -300,7 +300,7 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
         let sent = Instant::now();
         let answer = self.heartbeat(PeerRequest::Append(append), option.hard_ttl()).await.map_err(failed)?;
         let PeerResponse::Appended(appended) = answer else { return Err(unexpected_answer()) };
-        self.roster.answered(self.id, appended.report.clone().unwrap_or_default());
+        self.roster.answered(self.id, appended.report.as_deref().cloned().unwrap_or_default());
         if let Some(clocks) = appended.clocks {
             self.time.note_clocks(self.id, clocks_from(clocks));
         }

@@ -6,6 +6,7 @@
 
 use std::collections::HashMap;
 use std::io;
+use std::pin::pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
@@ -142,7 +143,7 @@ impl Link {
             request: Some(message::Request { body: Some(ask) }),
             ..StreamedRequest::default()
         };
-        let answering = async {
+        let answering = pin!(async {
             let open = |questions| self.stream(&self.0.quick, CONVERSE_PATH, *envelope, questions);
             let mut answers = self.questions().ask(envelope, open, question).await?;
             let answer =
@@ -152,7 +153,7 @@ impl Link {
             }
             let body = answer.response.and_then(|response| response.body);
             body.ok_or_else(|| CallError::Lost("unknown response from a newer version".into()))
-        };
+        });
         let said = tokio::time::timeout(patience, answering).await;
         said.unwrap_or_else(|_| Err(CallError::Lost("timed out".into())))
     }

@@ -37,7 +37,7 @@
 //! log.
 
 use std::collections::{BTreeSet, HashMap};
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 
@@ -284,7 +284,9 @@ impl ReadBarrier {
                 let left_ms = ROUND_TIMEOUT.as_millis() as u64;
                 let promised = self.hard_state.promised().map(|vote| convert::vote(&vote));
                 let request = PeerRequest::ReadIndex(ReadIndex { lease: false, left_ms, promised });
-                match self.leader.unless_deposed(handle.ask(request, ROUND_TIMEOUT)).await? {
+                // Pinned, so that this future holds one copy of it.
+                let response = pin!(handle.ask(request, ROUND_TIMEOUT));
+                match self.leader.unless_deposed(response).await? {
                     Ok(PeerResponse::ReadableFrom(from)) if from.index > 0 => {
                         Some(ReadPoint { index: from.index, stamp: Some(Timestamp(from.stamp_ms)) })
                     }

@@ -124,9 +124,9 @@ pub(crate) struct Appended {
     /// Only the entries up to `matching` are stored.
     #[prost(bool, tag = "5")]
     pub(crate) partial: bool,
-    /// The follower's report, in answers to heartbeats.
+    /// The follower's report, in responses to heartbeats. It is boxed, because it would double the size of every response.
     #[prost(message, optional, tag = "6")]
-    pub(crate) report: Option<Report>,
+    pub(crate) report: Option<Box<Report>>,
     /// Makes this a receipt: the follower's reads allow for the entries up to this index. The response follows later.
     #[prost(uint64, optional, tag = "7")]
     pub(crate) received: Option<u64>,
