@@ -45,7 +45,9 @@ impl Requests {
     pub(crate) fn recycled(mut self) -> Requests {
         const MAX_KEPT_SPANS: usize = 16;
         if self.spans.capacity() > MAX_KEPT_SPANS {
-            return Requests::default();
+            // The next pipeline is probably long too, and each step of growth costs as much as parsing a request.
+            self.spans = Vec::with_capacity(MAX_KEPT_SPANS);
+            self.ends = Vec::with_capacity(MAX_KEPT_SPANS);
         }
         self.spans.clear();
         self.ends.clear();
