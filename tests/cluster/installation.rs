@@ -231,6 +231,7 @@ fn a_node_that_is_killed_while_it_takes_in_a_snapshot_catches_up() {
 /// Goal: a damaged snapshot keeps no member away. The leader notices the damage and takes a new snapshot by
 /// itself, though nothing has changed since.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn a_member_that_needs_a_damaged_snapshot_gets_a_new_one() {
     let cluster = Away::begin();
     let write = || cluster.nodes[0].send("PUT", "/v1/kv/missed", &[], b"v").status;
@@ -256,6 +257,7 @@ fn a_member_that_needs_a_damaged_snapshot_gets_a_new_one() {
 
 /// Goal: connections to a member that waits for a snapshot are limited by time, whatever the rate of writes.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn a_pending_snapshot_causes_no_connection_per_write() {
     const WRITES: usize = 400;
     let places = Cluster::of(3, 3).with("wal.keep_bytes", "0");

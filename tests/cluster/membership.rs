@@ -158,6 +158,7 @@ fn a_node_drains_before_it_leaves() {
 /// Goal: a scale-down takes several nodes away at once. The leader finishes the removal of another member before it
 /// transfers leadership, so the node that stays takes over.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn the_leader_leaves_during_a_removal() {
     let places = Cluster::of(3, 3)
         .with("shutdown.drain_ms", "0")

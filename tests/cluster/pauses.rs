@@ -26,6 +26,7 @@ fn pause(node: &Node) {
 /// Goal: no old request undoes a later write, on any protocol, on an open or on a new connection. A client that has stayed
 /// gets its reply.
 #[tokio::test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 async fn old_requests_undo_no_later_write() {
     let places = Cluster::of(3, 3).with("resp.listen", "127.0.0.1:0").with("resp.quorum_timeout_ms", "30000");
     let mut nodes = places.start_all();

@@ -163,6 +163,7 @@ fn a_cut_off_follower_sends_clients_away() {
 
 /// Goal: the quorum timeout does not fail commands that are merely slow.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn slow_writes_outlast_the_quorum_timeout() {
     let places = places(1).with("resp.quorum_timeout_ms", "10");
     let disk = SlowDisk::at(places.directory_of("slow"));
@@ -194,6 +195,7 @@ fn a_starting_node_is_loading() {
 
 /// Goal: a joining node hears its leader before the log or a snapshot brings data. Readiness waits for the data.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn a_ready_node_is_not_loading() {
     for compactions in [0, 2] {
         let places = Cluster::of(2, 1).with("resp.listen", "127.0.0.1:0").with("wal.keep_bytes", "0");

@@ -100,6 +100,7 @@ fn endure(disk: &SlowDisk, check: impl Fn()) {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn a_slow_disk_of_a_follower_changes_no_term_and_slows_nobody() {
     let Slow { places: _places, disks, nodes } = start();
     let follower = (leader_of(&nodes) + 1) % 3;
@@ -135,6 +136,7 @@ fn stood(nodes: &mut [Node]) -> usize {
 /// Goal: the leader may transfer its role to a node with a better disk, which takes one term. No node starts
 /// an election because it misses heartbeats.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn a_slow_disk_of_the_leader_makes_nobody_stand() {
     let Slow { places: _places, disks, mut nodes } = start();
     let leader = leader_of(&nodes);
@@ -161,6 +163,7 @@ fn a_slow_disk_of_the_leader_makes_nobody_stand() {
 
 /// Goal: if a leader dies with an uncommitted write, its client gets the result, and the write is applied once.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn a_write_outlives_its_leader_and_runs_once() {
     // The election waits for the slow syncs that have begun.
     let Slow { places: _places, disks, mut nodes } =

@@ -54,6 +54,7 @@ fn next_but_progress(events: &mut Events) -> Event {
 
 /// Goal: silence means that nothing has changed. So a node that is cut off ends its watches.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn a_node_that_falls_behind_ends_its_watches() {
     let places = places().with("auth.max_stale_ms", "2000");
     let network = Network::between(&places);
@@ -74,6 +75,7 @@ fn a_node_that_falls_behind_ends_its_watches() {
 
 /// Goal: a snapshot brings changes without events, so it ends the watches of its node.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn a_snapshot_install_ends_a_watch() {
     let places = places().with("auth.max_stale_ms", "60000");
     let network = Network::between(&places);
@@ -198,6 +200,7 @@ fn write(address: SocketAddr, random: &mut SmallRng) -> bool {
 
 /// Goal: under leader kills, partitions and snapshot installs, a watcher that hops between nodes rebuilds the store.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn a_hopping_watcher_rebuilds_the_store() {
     let places = places().with("store.max_keys", "20").with("auth.max_stale_ms", "2000");
     let network = Network::between(&places);

@@ -33,10 +33,8 @@ impl Drop for Cluster {
     /// Ends the nodes that still wait for others. The test has no handle on them.
     fn drop(&mut self) {
         let own = self.directory.path().as_os_str().as_encoded_bytes();
-        for process in std::fs::read_dir("/proc").expect("Linux").flatten() {
-            let line = std::fs::read(process.path().join("cmdline")).unwrap_or_default();
-            let id = process.file_name().to_str().and_then(|id| id.parse().ok()).and_then(Pid::from_raw);
-            if let Some(id) = id.filter(|_| line.windows(own.len()).any(|part| part == own)) {
+        for (id, line) in command_lines() {
+            if line.windows(own.len()).any(|part| part == own) {
                 // It may have ended meanwhile.
                 let _ = rustix::process::kill_process(id, Signal::KILL);
             }
@@ -278,4 +276,20 @@ pub(crate) fn one_history(nodes: &[Node]) {
     for node in nodes {
         assert_eq!(cluster(node)["state_hash_mismatches"], 0);
     }
+}
+
+/// The command line of each process. A Linux container may lack `ps`, and other systems lack `/proc`.
+fn command_lines() -> Vec<(Pid, Vec<u8>)> {
+    let parse = |id: &str| id.parse().ok().and_then(Pid::from_raw);
+    if cfg!(target_os = "linux") {
+        let read = |process: std::fs::DirEntry| {
+            let id = parse(process.file_name().to_str()?)?;
+            Some((id, std::fs::read(process.path().join("cmdline")).ok()?))
+        };
+        return std::fs::read_dir("/proc").expect("Linux").flatten().filter_map(read).collect();
+    }
+    let listed = Command::new("ps").args(["-Aww", "-o", "pid=", "-o", "args="]).output().expect("ps runs");
+    let listed = String::from_utf8_lossy(&listed.stdout);
+    let rows = listed.lines().filter_map(|row| row.trim_start().split_once(' '));
+    rows.filter_map(|(id, line)| Some((parse(id)?, line.as_bytes().to_vec()))).collect()
 }

@@ -155,11 +155,19 @@ impl Node {
             .expect("the process can be signalled");
         if signal == rustix::process::Signal::STOP {
             // The other threads run on until the one that takes the signal gets a core.
-            eventually("the process stops", || {
-                let stat = std::fs::read_to_string(format!("/proc/{}/stat", self.id())).ok()?;
-                stat.rsplit_once(") ")?.1.starts_with(['T', 't', 'Z']).then_some(())
-            });
+            eventually("the process stops", || matches!(self.state()?, 'T' | 't' | 'Z').then_some(()));
         }
+    }
+
+    /// The kernel's letter for the state of the process.
+    fn state(&self) -> Option<char> {
+        let id = self.id().to_string();
+        if cfg!(target_os = "linux") {
+            let stat = std::fs::read_to_string(format!("/proc/{id}/stat")).ok()?;
+            return stat.rsplit_once(") ")?.1.chars().next();
+        }
+        let listed = Command::new("ps").args(["-o", "state=", "-p", &id]).output().expect("ps runs");
+        listed.stdout.trim_ascii().first().copied().map(char::from)
     }
 
     /// Asks the process to end and waits for it.

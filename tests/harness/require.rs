@@ -21,6 +21,20 @@ pub fn require(program: &str) -> bool {
     is_installed
 }
 
+/// Whether this is Linux. Reports a skip of `what` if not.
+pub fn require_linux(what: &str) -> bool {
+    let is_linux = cfg!(target_os = "linux");
+    if !is_linux {
+        skip(&format!("{what} needs Linux"));
+    }
+    is_linux
+}
+
+/// Whether util-linux's `script` is installed: that of BSD has other options. Reports a skip if not.
+pub fn require_script() -> bool {
+    require_linux("script -c") && require("script")
+}
+
 /// The path of libfaketime, for `LD_PRELOAD`. Reports a skip if it is missing.
 pub fn require_faketime() -> Option<String> {
     let library = format!("/usr/lib/{}-linux-gnu/faketime/libfaketime.so.1", std::env::consts::ARCH);

@@ -1,7 +1,7 @@
 //! The shim between a node and the system: `shim.c`, built for the tests by the C compiler that links Rust.
 //!
 //! A test can slow down the disk of a node behind the shim while it runs, and redirect its connections to
-//! other nodes.
+//! other nodes. The shim needs Linux, so other systems must ignore such a test.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

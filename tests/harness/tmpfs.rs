@@ -5,7 +5,7 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use super::require::skip;
+use super::require::{require_linux, skip};
 
 /// A mounted tmpfs. Dropping it unmounts it.
 pub struct Tmpfs(PathBuf);
@@ -13,6 +13,9 @@ pub struct Tmpfs(PathBuf);
 impl Tmpfs {
     /// Mounts one at `path`. Reports a skip without the privilege to do so.
     pub fn mount(path: &Path, bytes: u64) -> Option<Tmpfs> {
+        if !require_linux("a tmpfs") {
+            return None;
+        }
         fs::create_dir_all(path).expect("a directory");
         let options = format!("size={bytes}");
         let mounted = Command::new("mount").args(["-t", "tmpfs", "-o", &options, "tmpfs"]).arg(path).output();

@@ -14,6 +14,8 @@
 //! wakes. So a failing seed usually fails again, but not always: replay it several times
 //! (`KVORUM_SIM_TIMES=20`).
 
+// `quiet` reads the state of threads from `/proc`.
+#![cfg(target_os = "linux")]
 #![allow(
     clippy::disallowed_methods,
     clippy::print_stdout,

@@ -20,6 +20,7 @@ impl Group {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn a_member_that_is_dead_or_stopped_disturbs_nobody() {
     let mut group = Group::at(Cluster::of(4, 3));
     group.start_all(0..3);

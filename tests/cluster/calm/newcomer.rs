@@ -11,6 +11,7 @@ use crate::harness::shim::{self, SlowDisk};
 /// Goal: a node that is admitted gets time to create its log before the leader warns about it. The warning
 /// still comes if the node never starts.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn a_new_member_gets_time_to_start() {
     let mut group = Group::at(Cluster::of(2, 1));
     group.start_all([0]);

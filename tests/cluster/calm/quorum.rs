@@ -11,6 +11,7 @@ use crate::harness::cluster::Cluster;
 const LEADERLESS: Duration = Duration::from_secs(12);
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn the_last_of_three_members_is_calm_and_says_that_nobody_leads() {
     let places = Cluster::of(3, 3).with_default_timeouts().with("http.request_timeout_ms", "1000");
     let mut group = Group::at(places);

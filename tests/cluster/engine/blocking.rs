@@ -232,6 +232,7 @@ fn an_absent_worker_keeps_no_job_from_the_others() {
 
 /// Goal: a client gets the element that was popped for it, although its timeout passes during the commit.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn a_timeout_hides_no_pop() {
     let places = Cluster::of(1, 1).with("resp.listen", "127.0.0.1:0");
     let disk = SlowDisk::at(places.directory_of("slow"));

@@ -15,6 +15,7 @@ const SLOW_SYNC_TIME: Duration = Duration::from_secs(1);
 /// Goal: a leader without a quorum evaluates rounds on a state that may be outdated. No such reply leaves it, whether
 /// the round has an entry or not.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn a_cut_off_leader_answers_no_round() {
     let places = places();
     let network = Network::between(&places);
@@ -79,6 +80,7 @@ fn blocked_pop(link: &mut Link, node: &mut Node, slow_down: &dyn Fn()) {
 
 /// Goal: a push that the last leader has replicated gets its reply, and is not sent to the next one.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn a_push_outlasts_its_leader() {
     lose_the_response(places(), 1, push, |link| {
         assert_eq!(link.text(), "1");
@@ -88,6 +90,7 @@ fn a_push_outlasts_its_leader() {
 
 /// Goal: a blocked client gets the element that the last leader has popped for it, and pops no second one.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn a_blocked_pop_outlasts_its_leader() {
     lose_the_response(places(), 2, blocked_pop, |link| {
         assert_eq!(link.text(), "[q a]");
@@ -97,6 +100,7 @@ fn a_blocked_pop_outlasts_its_leader() {
 
 /// Goal: below feature level 5, a follower does not send a push to the next leader if the last one may have applied it.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn a_push_with_an_unknown_outcome_is_not_repeated() {
     lose_the_response(places().with("cluster.max_level", "4"), 1, push, |link| {
         let reply = link.text();
@@ -107,6 +111,7 @@ fn a_push_with_an_unknown_outcome_is_not_repeated() {
 
 /// Goal: below feature level 5, a blocked client whose pop may have been applied learns that, and pops no second element.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn a_blocked_pop_with_an_unknown_outcome_ends_the_wait() {
     lose_the_response(places().with("cluster.max_level", "4"), 2, blocked_pop, |link| {
         let reply = link.text();
@@ -117,6 +122,7 @@ fn a_blocked_pop_with_an_unknown_outcome_ends_the_wait() {
 
 /// Goal: the replies of a transaction are those that the leader has computed, also random ones and the time in a script.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn a_transaction_gets_the_replies_of_its_leader() {
     let begin = |link: &mut Link, _: &mut Node, slow_down: &dyn Fn()| {
         link.check(&[("MULTI", "OK"), ("SPOP set", "QUEUED")]);
@@ -135,6 +141,7 @@ fn a_transaction_gets_the_replies_of_its_leader() {
 
 /// Goal: the reads between plain writes are answered at their places.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn a_pipeline_gets_the_replies_of_its_reads() {
     let begin = |link: &mut Link, _: &mut Node, slow_down: &dyn Fn()| {
         slow_down();
@@ -148,6 +155,7 @@ fn a_pipeline_gets_the_replies_of_its_reads() {
 
 /// Goal: a batch whose replies are too long for the log has an unknown outcome, and does not run again.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn a_write_with_a_very_long_reply_is_not_repeated() {
     let begin = |link: &mut Link, _: &mut Node, slow_down: &dyn Fn()| {
         slow_down();

@@ -87,6 +87,7 @@ fn a_repeated_round_keeps_the_write_of_a_closed_connection() {
 
 /// Goal: under interval syncs, WAITAOF counts a member only after its disk has synced.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn waitaof_waits_for_the_sync() {
     let places = places().with("wal.durability", "interval").with("wal.interval_ms", "60000");
     let disks = [0, 1, 2].map(|n| SlowDisk::at(places.directory_of(&format!("delay-{n}"))));

@@ -75,6 +75,7 @@ fn no_invalidation_is_lost_or_overtakes_its_read() {
 
 /// Goal: a node that cannot know of new messages closes its subscribers, so silence means that there are none.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn a_cut_off_node_closes_its_listeners() {
     // The quorum timeout would close them too.
     let places = places().with("auth.max_stale_ms", "3000").with("resp.quorum_timeout_ms", "600000");

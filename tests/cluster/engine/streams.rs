@@ -43,6 +43,7 @@ fn an_entry_wakes_all_readers() {
 
 /// Goal: `$` is the last id when XREAD arrives, although its node learns that id only after later entries.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn a_reader_that_is_cut_off_for_a_while_misses_no_entry() {
     let places = places();
     let network = Network::between(&places);

@@ -113,8 +113,6 @@ fn an_unknown_outcome_can_close_the_connection() {
     });
     let (mut plain, mut atomic) = (Link::to_node(&mut near), Link::to_node(&mut near));
     far.signal(Signal::STOP);
-    let state = format!("/proc/{}/stat", far.id());
-    eventually("it is paused", || std::fs::read_to_string(&state).unwrap().contains(") T ").then_some(()));
     plain.begin(&["PING", increment, "MULTI", later, "EXEC"]);
     atomic.begin(&["MULTI", increment, "EXEC", later]);
     assert_eq!(String::from_utf8_lossy(&plain.rest()), "+PONG\r\n");

@@ -72,6 +72,7 @@ fn a_subscriber_that_misses_a_removed_shard_is_closed() {
 /// Goal: the subscribers of all nodes get each acknowledged message once, while a shard comes and goes and one follower
 /// after the other is cut off.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn no_message_is_lost_in_moves_under_partitions() {
     let places = [places(3).with("auth.max_stale_ms", "60000"), places(1)];
     let network = Network::between(&places[0]);

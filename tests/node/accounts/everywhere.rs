@@ -61,6 +61,7 @@ fn accounts_hold_on_every_node() {
 
 /// Goal: a follower accepts the first user's token before it has applied that user.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn a_lagging_follower_accepts_the_first_token() {
     let places = Cluster::of(3, 3).with("resp.listen", "127.0.0.1:0").with("auth.max_stale_ms", "60000");
     let network = Network::between(&places);
@@ -95,6 +96,7 @@ fn a_lagging_follower_accepts_the_first_token() {
 
 /// Goal: a node that the others cannot reach does not go on taking a token that they have revoked.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn a_node_alone_does_not_trust_what_it_knows() {
     let places = Cluster::of(3, 3).with("auth.max_stale_ms", "1000").with("http.request_timeout_ms", "1000");
     let network = Network::between(&places);

@@ -42,6 +42,7 @@ fn has(bytes: &[u8], text: &str) -> bool {
 /// Goal: no password, session or token stands in the log of the process, its arguments, its files, the replicated log or
 /// the output of `config show`.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn secrets_are_written_nowhere() {
     let home = tempfile::tempdir().expect("a directory");
     let (data, file) = (home.path().join("data"), home.path().join("password"));

@@ -11,6 +11,7 @@ fn run_json(home: &Workspace, line: &str) -> Value {
 
 /// Goal: a token that does not reach its user does not stay valid.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /dev/full")]
 fn a_token_that_cannot_be_saved_is_revoked() {
     let home = Workspace::new();
     let node = home.node_with_admin();

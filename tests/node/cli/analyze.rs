@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::workspace::Workspace;
 use crate::harness::layout::alone;
-use crate::harness::require::require;
+use crate::harness::require::require_script;
 use crate::harness::{Node, PROGRAM, clean, wait};
 use crate::watch::support::{Running, put, run};
 
@@ -91,7 +91,7 @@ fn tables_are_for_programs_and_for_people() {
     assert!(cli("analyze --prefix base64:G1sySjo=", 0).contains("total\t\t1\t70\n"));
     assert!(cli("analyze --database 1", 0).ends_with("total\t\t0\t0\n"));
     assert!(cli("analyze --delimiter=", 5).contains("the delimiter must have 1 to 16 characters"));
-    if require("script") {
+    if require_script() {
         let mut terminal = clean(Command::new("script"));
         terminal.args([
             "-qec",

@@ -317,6 +317,7 @@ fn config_check_looks_for_files() {
 
 /// Goal: a client command takes a pipe for a file, to its end; where positions are needed it says so, and calls nothing damaged.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn pipes_are_read_to_their_end() {
     let directory = tempfile::tempdir().expect("a directory");
     let node = Node::start(&directory.path().join("data"));

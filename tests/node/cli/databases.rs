@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::workspace::Workspace;
 use crate::harness::layout::alone;
-use crate::harness::require::require;
+use crate::harness::require::require_script;
 use crate::harness::{PROGRAM, clean};
 use crate::watch::support::{Running, put, run};
 
@@ -70,7 +70,7 @@ fn keys_shows_and_filters_types() {
     assert_eq!(cli("keys --type set --limit 1"), "s1\n");
     assert_eq!(cli("keys --long --type string"), "KEY\tSIZE\tVERSION\tTTL MS\ntext\t1\t1\t-\n");
     assert_eq!(serde_json::from_str::<Value>(&cli("keys --prefix s1 --json")).expect("JSON")["type"], "set");
-    if require("script") {
+    if require_script() {
         let mut terminal = clean(Command::new("script"));
         terminal.args(["-qec", &format!("{PROGRAM} keys --url {}", node.url()), "/dev/null"]);
         let shown = terminal.stdin(Stdio::null()).output().expect("it runs").stdout;

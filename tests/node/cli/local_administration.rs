@@ -84,6 +84,7 @@ fn a_socket_that_was_left_behind_is_in_nobodys_way() {
 
 /// Goal: the path of a data directory may be longer than that of a socket.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn a_long_path_is_reached() {
     let home = tempfile::tempdir().expect("a directory");
     let directory = home.path().join("d".repeat(120)).join("e".repeat(40));

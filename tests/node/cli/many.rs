@@ -4,7 +4,7 @@
 use std::io::Write;
 use std::process::{Command, Output, Stdio};
 
-use crate::harness::require::require;
+use crate::harness::require::{require, require_script};
 use crate::harness::{Node, PROGRAM, clean, program};
 use serde_json::Value;
 
@@ -205,7 +205,7 @@ fn completions_and_manual() {
 /// Goal: on a terminal there are tables and colours, unless somebody does not want them; in a pipe there are none.
 #[test]
 fn terminals_get_tables_and_colours() {
-    if !require("script") {
+    if !require_script() {
         return;
     }
     let (_directory, node) = node();

@@ -164,6 +164,7 @@ fn peak_kib(node: &Node) -> u64 {
 
 /// Goal: a restart takes no more memory than a first start, however large segments are: they are read in pieces, zeros included.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn a_restart_gives_memory_back() {
     let directory = directory();
     let settings = [("wal.segment_bytes", "256MiB")];

@@ -8,7 +8,6 @@ use std::time::{Duration, Instant};
 use crate::harness::http::Connection;
 use crate::harness::require::{require_faketime, skip};
 use crate::harness::{Node, PROGRAM, eventually};
-use rustix::process::{Pid, Resource, Rlimit, prlimit};
 
 /// Short limits, so that the tests take seconds.
 const SHORT: [(&str, &str); 3] =
@@ -253,6 +252,7 @@ fn idle_clients_make_room() {
 
 /// Goal: ten thousand clients that do nothing useful do not keep others from being served, and cost no memory to speak of.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn ten_thousand_useless_clients_disturb_nobody() {
     let hard = rustix::process::getrlimit(rustix::process::Resource::Nofile).maximum.unwrap_or(u64::MAX);
     let count = usize::try_from(hard).unwrap_or(usize::MAX).saturating_sub(1_000).min(10_000);
@@ -399,8 +399,11 @@ fn a_client_that_takes_nothing_is_let_go() {
 }
 
 /// Goal: without free descriptors the node waits for some instead of spinning, and serves as before once there are.
+#[cfg(target_os = "linux")]
 #[test]
 fn a_lack_of_descriptors_is_waited_out() {
+    use rustix::process::{Pid, Resource, Rlimit, prlimit};
+
     let directory = tempfile::tempdir().expect("a directory");
     let mut node = Node::start(directory.path());
     // Lowered under way: at a start the node takes no more connections than it has descriptors for.

@@ -21,6 +21,7 @@ fn await_release(node: &Node) {
 
 /// Goal: requests that each need more memory halfway all finish, in far less memory than their sum of 720 MiB.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn half_read_requests_do_not_deadlock() {
     let (_directory, mut node, _link) = start();
     let address = node.redis_address();

@@ -67,6 +67,7 @@ fn rounds_in_flight_are_charged() {
 
 /// Goal: the JSON of a bitmap is not built at six times its size.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn zero_bytes_are_escaped_as_the_client_reads() {
     let (_directory, node, mut link) = start();
     link.number("SETBIT seen 67108863 1");
@@ -90,6 +91,7 @@ fn snapshot_beside(node: &Node, mut write: impl FnMut()) {
 
 /// Goal: a snapshot keeps the changed bits, and no copies of their strings.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn a_snapshot_ends_beside_set_bits() {
     let (directory, node, mut link) = start();
     for n in 0..100 {
@@ -109,6 +111,7 @@ fn a_snapshot_ends_beside_set_bits() {
 
 /// Goal: writers that replace values faster than a slow disk takes the old ones neither end the snapshot nor double the store.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn writers_slow_down_for_a_snapshot() {
     let directory = tempfile::tempdir().unwrap();
     let disk = SlowDisk::at(directory.path().join("delay"));

@@ -80,18 +80,21 @@ fn is_answer(reply: &str) -> bool {
 
 /// Goal: no number makes a command on packed collections allocate for it, hang or panic.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn huge_numbers_on_small_collections() {
     numbers_cost_no_memory(3);
 }
 
 /// Goal: the same holds for collections that are trees.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn huge_numbers_on_large_collections() {
     numbers_cost_no_memory(200);
 }
 
 /// Goal: a moderate count of long elements, 10 GiB in all, stops at the limit of 128 MiB for a reply.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn repeated_elements_stop_at_the_reply_limit() {
     let (_directory, node, mut link) = start();
     let long = "x".repeat(MIB);

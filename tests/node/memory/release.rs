@@ -43,16 +43,19 @@ fn memory_follows_deletes(length: usize) {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn pages_of_tiny_values_are_returned() {
     memory_follows_deletes(100);
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn pages_of_small_values_are_returned() {
     memory_follows_deletes(1_000);
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn pages_of_medium_values_are_returned() {
     memory_follows_deletes(4_000);
 }

@@ -47,6 +47,7 @@ fn directives_apply_at_every_start() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn io_threads_start_threads() {
     let mut server = Server::new();
     for (flags, has_many) in [(["--io-threads", "1"], false), (["--io-threads", "40"], true)] {

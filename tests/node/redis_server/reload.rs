@@ -22,6 +22,7 @@ fn backup() -> Vec<u8> {
 
 /// Goal: a restore replaces keys and functions and nothing else, outlasts a kill, and can be undone.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn a_replaced_dump_is_loaded() {
     let mut server = Server::new();
     let http = free_port();

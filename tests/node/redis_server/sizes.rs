@@ -105,6 +105,7 @@ fn a_cache_fits_its_tmpfs() {
 
 /// Goal: the first start holds the keys of an append-only file once, a large list too.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn an_append_only_file_is_loaded_once() {
     let mut server = Server::new();
     let mut file = Vec::new();

@@ -150,6 +150,7 @@ fn a_long_pipeline_is_written_before_it_is_read() {
 
 /// Goal: a short request cannot have a node hold gigabytes. It is refused, and changes nothing.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn a_short_request_takes_bounded_memory() {
     for mut node in layouts(&[]) {
         let mut link = Link::to_node(&mut node);

@@ -78,6 +78,7 @@ fn a_write_behind_a_slow_command_gets_its_whole_ttl() {
 
 /// Goal: with a slow disk, plain writes are always in flight. Rounds still get their turn, and see all of them.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn steady_writes_neither_starve_a_round_nor_get_lost_in_it() {
     const ROUNDS: usize = 20;
     let directory = tempfile::tempdir().expect("a directory");

@@ -39,6 +39,7 @@ fn a_store_without_a_limit_reports_noeviction_unless_a_policy_was_chosen() {
 
 /// Goal: the ratio is small for an empty store too, the peak is that of `used_memory`, and TTLs have their mean.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn memory_and_keyspace_have_the_units_of_redis() {
     let (_directory, mut node) = alone(&[]);
     let mut link = Link::to_node(&mut node);

@@ -111,6 +111,7 @@ fn a_crash_of_the_creator_at_any_operation_comes_to_the_same_end() {
 
 /// Goal: a restore that was begun and not finished leaves nothing behind where the node joins a cluster that is there.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs all of 127.0.0.0/8")]
 fn a_restore_that_was_begun_is_given_up_where_a_cluster_is_there() {
     runtime().block_on(async {
         let (bytes, _) = backup().await;
