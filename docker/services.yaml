@@ -86,7 +86,9 @@ services:
   # `docker compose run --rm undo OPTIONS` brings deleted keys back: see src/docs/undo.md. It reads the volume of a running
   # node and writes through its admin socket. KVORUM_UNDO_NODE selects node 2 or 3 instead of node 1.
   undo:
-    # Not even `--profile '*' up` starts it.
+    # Not even `--profile '*' up` starts it. Compose 5.3 forgets `replicas` before it waits, and early versions of
+    # Compose 2 ignore `scale`.
+    scale: 0
     deploy: {replicas: 0}
     entrypoint: [/usr/local/bin/kvorum, undo]
     init: true
@@ -133,8 +135,10 @@ services:
   # Fails `up --wait` if the nodes have a bucket but no keys. Nothing depends on it, because the nodes must start anyway.
   backup-keys:
     <<: *script
+    # It needs both keys, as `undo` does.
+    scale: &with-bucket 0${KVORUM_BACKUP_URL:+1}
     deploy:
-      replicas: 0${KVORUM_BACKUP_URL:+1}
+      replicas: *with-bucket
     command: [bash, /etc/check-keys]
     restart: "no"
     environment:

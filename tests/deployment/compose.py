@@ -105,7 +105,23 @@ def check_authority():
     assert {one.get("network_mode") for one in services.values() if volume in mounts(one).values()} == {"none"}
 
 
-CHECKS = [check_same_variables, check_bucket_directory, check_missing_keys, check_names, check_proxy, check_authority]
+def check_scale():
+    """Goal: each service has the same number of containers if Compose forgets `deploy.replicas`, as 5.3 does."""
+    for variables in ("", URL):
+        for services in (checkout(variables), included(variables, parts=("dashboard", "monitoring"))):
+            for name, one in services.items():
+                assert one.get("scale", 1) == one.get("deploy", {}).get("replicas", 1), name
+
+
+CHECKS = [
+    check_same_variables,
+    check_bucket_directory,
+    check_missing_keys,
+    check_names,
+    check_proxy,
+    check_authority,
+    check_scale,
+]
 
 if __name__ == "__main__":
     for check in CHECKS:
