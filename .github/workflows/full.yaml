@@ -24,6 +24,7 @@ jobs:
       matrix:
         steps:
           - release install million portability
+          - advisories
           - instructions
           - upgrade calm faults simulate linearize fuzz
           - contract browser
