@@ -7,7 +7,9 @@
 # The bases are named by tag alone and no frontend is named, so that the build runs unchanged where stand-ins bear those
 # names: docker/airgap.
 
-FROM --platform=$BUILDPLATFORM rust:1.95-slim-bookworm AS build
+# The default lets a builder without BuildKit reach docker/build/check, which tells the user what to install.
+# hadolint ignore=DL3029
+FROM --platform=${BUILDPLATFORM:-linux} rust:1.95-slim-bookworm AS build
 WORKDIR /src
 # The compiler runs on this machine and is never emulated. If the image is for another processor, it gets what it needs for
 # that. BuildKit sets both arguments.
@@ -30,12 +32,14 @@ RUN if [ "$TARGETARCH" != "$BUILDARCH" ]; then \
 # `quick` compiles much faster, and makes a slow node.
 ARG PROFILE=release
 COPY . .
+RUN sh docker/build/check /proc/meminfo
 # What was compiled before is kept outside of the image's layers. Cargo goes by the time of a file, and that of another
 # checkout may be older than what is kept: so the sources count as changed, and only the dependencies are taken from there.
 # Each job adds to the compiler's memory. A Docker VM may have many cores and only 4 GiB, which is enough for two jobs.
 RUN --mount=type=cache,id=kvorum-registry,target=/usr/local/cargo/registry \
     --mount=type=cache,id=kvorum-target,target=/src/target,sharing=locked \
-    find src -name '*.rs' -exec touch {} + \
+    mkdir /out && bash docker/build/notices >/out/NOTICES.txt \
+    && find src -name '*.rs' -exec touch {} + \
     && if [ "$(awk '/^MemTotal:/ { print $2 }' /proc/meminfo)" -lt 5500000 ]; then export CARGO_BUILD_JOBS=2; fi \
     && cargo install --locked --path . --profile "$PROFILE" --root /out --no-track \
     && install -d -m 0700 /out/volumes/data /out/volumes/secrets
@@ -68,6 +72,7 @@ LABEL org.opencontainers.image.title="Kvorum" \
       org.opencontainers.image.revision="$REVISION" \
       org.opencontainers.image.source="$SOURCE"
 COPY --chmod=755 docker/redis/docker-entrypoint.sh /usr/local/bin/
+COPY --from=build /out/NOTICES.txt /usr/share/doc/kvorum/NOTICES.txt
 COPY --from=build /out/bin/kvorum /usr/local/bin/kvorum
 ENV KVORUM_PROTECTED_MODE=no
 WORKDIR /data
@@ -89,6 +94,7 @@ LABEL org.opencontainers.image.title="Kvorum" \
       org.opencontainers.image.source="$SOURCE"
 # A new named volume takes the owner of what it is mounted over: /data, and /secrets for a generated cluster secret.
 COPY --from=build --chown=65532:65532 /out/volumes/ /
+COPY --from=build /out/NOTICES.txt /usr/share/doc/kvorum/NOTICES.txt
 COPY --from=build /out/bin/kvorum /usr/local/bin/kvorum
 USER 65532:65532
 ENV KVORUM_DATA__DIR=/data

@@ -67,11 +67,12 @@ jobs:
             docker load --input "$archive"
             tests/containers/store-key "$image"
           done
-      - name: Take the program out of the image
+      - name: Take the program and its notices out of the image
         run: |
           container=$(docker create kvorum:candidate)
           docker cp "$container:/usr/local/bin/kvorum" kvorum
-          tar -czf "files/kvorum-${GITHUB_REF_NAME#v}-linux-$ARCHITECTURE.tar.gz" kvorum LICENSE README.md
+          docker cp "$container:/usr/share/doc/kvorum/NOTICES.txt" NOTICES.txt
+          tar -czf "files/kvorum-${GITHUB_REF_NAME#v}-linux-$ARCHITECTURE.tar.gz" kvorum LICENSE NOTICES.txt README.md
       - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with:
           name: ${{ matrix.architecture }}
