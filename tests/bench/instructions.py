@@ -10,11 +10,9 @@ import functools
 import itertools
 import math
 import pathlib
-import platform
 import re
 import socket
 import statistics
-import subprocess
 import sys
 import tempfile
 import time
@@ -35,7 +33,6 @@ SLOW_RAFT = {
     "KVORUM_RAFT__ELECTION_MIN_MS": "2500",
     "KVORUM_RAFT__ELECTION_MAX_MS": "5000",
 }
-RETURN = {"x86_64": b"\xc3", "aarch64": b"\xc0\x03\x5f\xd6"}
 NUMBERS = itertools.count(100_000)
 COMMANDS = {
     "SET": lambda n: [b"SET", b"string:%d" % (n % KEYS), VALUE],
@@ -107,18 +104,10 @@ class Meter:
 
 
 def countable(binary):
-    """The bytes of a binary that runs under callgrind, and whose timers cost the same in each sample."""
+    """The bytes of a binary that runs under callgrind."""
     # rustix asks the kernel for the auxiliary vector with the code "AUXV", and would then call a vDSO that valgrind
     # has unmapped. With an unknown code, it reads valgrind's vector from /proc.
-    code = binary.read_bytes().replace(b"VXUA", b"VXUB")
-    # Every two seconds, version 0.3 allocates in a loop to purge its heap. That costs as much as all writes of a sample
-    # on three nodes, and varies with the heap, so the function is made to return at once.
-    purge = "kvorum::app::memory::collect_on"
-    listing = subprocess.check_output(["objdump", "-CF", f"--disassemble={purge}", binary], text=True)
-    if found := re.search(rf"<{purge}> \(File Offset: (\w+)\):", listing):
-        start, instruction = int(found[1], 16), RETURN[platform.machine()]
-        return code[:start] + instruction + code[start + len(instruction) :]
-    return code
+    return binary.read_bytes().replace(b"VXUA", b"VXUB")
 
 
 def counts(binary, directory):

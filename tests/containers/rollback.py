@@ -18,9 +18,7 @@ LOOP = manual("docker compose build", "guide/upgrade").replace(BUILD, "").replac
 
 
 def status():
-    # In place of Redis, version 0.3 finds its socket only in the directory of the store.
-    directory = "/data/kvorum" if "REDIS_VOLUME" in ENVIRONMENT else "/data"
-    return json.loads(shell(f"docker compose exec -T kvorum-1 kvorum cluster status --json --data-dir {directory}"))
+    return json.loads(admin("cluster status --json"))
 
 
 def is_whole():
