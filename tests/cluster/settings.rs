@@ -48,20 +48,22 @@ fn read_keys_outlast_a_scan() {
     link.check(&[("CONFIG SET maxmemory-policy allkeys-lfu", "OK")]);
     assert_eq!(settings(&nodes[0])["eviction"], "lfu");
     let lines = |count, line: &dyn Fn(usize) -> String| (0..count).map(line).collect::<Vec<_>>();
-    let hot = format!("EXISTS {}", words(50, |n| format!("hot{n}")));
     let mut attempt = 0;
     // Members notice the new policy within two seconds. So the first attempt that passes may have counted only its last reads.
     let mut passes = 0;
-    eventually("the reads count", || {
+    let hot = eventually("the reads count", || {
+        // Each attempt has its own keys. The return of keys that were evicted without uses would turn `lfu` into `lru`.
         attempt += 1;
-        link.calls(&lines(50, &|n| format!("SET hot{n} v NX")));
+        link.check(&[("FLUSHALL", "OK")]);
+        link.calls(&lines(50, &|n| format!("SET hot{attempt}:{n} v")));
         for _ in 0..10 {
-            link.calls(&lines(50, &|n| format!("GET hot{n}")));
-            link.calls(&lines(10, &|_| "SET other v".into()));
+            link.calls(&lines(50, &|n| format!("GET hot{attempt}:{n}")));
+            link.calls(&lines(10, &|_| format!("SET other{attempt} v")));
         }
         link.calls(&lines(400, &|n| format!("SET scan{attempt}:{n} v")));
+        let hot = format!("EXISTS {}", words(50, |n| format!("hot{attempt}:{n}")));
         passes = if link.call(&hot) == "50" { passes + 1 } else { 0 };
-        (passes == 2).then_some(())
+        (passes == 2).then_some(hot)
     });
 
     let other = (follower + 1) % 3;
