@@ -1,13 +1,28 @@
 //! The history of a real node: it is kept over restarts, and nothing that happens to it disturbs the node.
 
 use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
 
-use crate::harness::tmpfs::Tmpfs;
-use crate::harness::{Node, eventually};
 use serde_json::Value;
+use tempfile::TempDir;
 
-/// A sample a second, and every request is a slow one.
+use crate::harness::shim::{self, SlowDisk};
+use crate::harness::tmpfs::Tmpfs;
+use crate::harness::{Node, PROGRAM, eventually};
+
+/// A sample a second, and the lowest threshold for slow requests.
 const OFTEN: [(&str, &str); 2] = [("history.sample_s", "1"), ("history.slow_ms", "1")];
+
+/// A node on which every write is a slow request. A real sync may take less than the threshold.
+fn start_with_slow_writes(directory: &Path) -> (TempDir, Node) {
+    let control = tempfile::tempdir().expect("a directory");
+    let disk = SlowDisk::at(control.path().join("delay"));
+    disk.take(Duration::from_millis(2));
+    let mut command = Command::new(PROGRAM);
+    command.envs(shim::variables(Some(&disk), &[]));
+    (control, Node::try_start(command, directory, &OFTEN).expect("the node starts"))
+}
 
 fn history(node: &Node) -> Option<Value> {
     let answer = node.get("/v1/stats/history?step=1");
@@ -34,9 +49,10 @@ fn serves(node: &Node) {
 
 /// Goal: figures and slow requests are kept, over a restart too, and say neither key nor value.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn figures_and_slow_requests_are_kept() {
     let directory = tempfile::tempdir().expect("a directory");
-    let node = Node::start_with(directory.path(), &OFTEN);
+    let (_control, node) = start_with_slow_writes(directory.path());
     node.put("/v1/kv/secretkey", b"secretvalue");
     let slow = eventually("the write is noted as slow", || {
         let items = node.get("/v1/stats/slow?limit=5").json()["items"].as_array().cloned()?;
@@ -144,8 +160,7 @@ fn a_history_without_space_disturbs_nobody() {
     let directory = tempfile::tempdir().expect("a directory");
     let home = directory.path().join("history");
     let Some(_small) = Tmpfs::mount(&home, 16 << 10) else { return };
-    let mut node = Node::start_with(directory.path(), &OFTEN);
-    // Each takes its fdatasync, so each is a slow request.
+    let (_control, mut node) = start_with_slow_writes(directory.path());
     (0..200).for_each(|_| serves(&node));
     node.wait_for("the history is closed until there is free space");
     node.get("/v1/stats/history").problem(503, "unavailable");
