@@ -134,6 +134,12 @@ fn the_server_goes_away() {
     let settings = [("http.listen", address.as_str())];
     let command = std::process::Command::new(crate::harness::PROGRAM);
     let node = Node::try_start(command, directory.path(), &settings).expect("the node starts again");
+    // Each worker backs off by itself, so one can do all the writes below before another is back.
+    let mut observer = node.connect();
+    crate::harness::eventually("four workers are connected beside the observer", || {
+        let page = String::from_utf8(observer.send("GET", "/metrics", &[], b"").body).expect("text");
+        page.lines().any(|line| line.starts_with("kvorum_connections{") && line.ends_with(" 5")).then_some(())
+    });
     let before = revision(&node);
     crate::harness::eventually("writes again", || (revision(&node) > before + 100).then_some(()));
     let report = interrupted(run);
