@@ -1,4 +1,4 @@
-//! The public items of b1642af. `generate.py` writes this file; do not edit it.
+//! The public items of 75ef1ffc. `generate.py` writes this file; do not edit it.
 
 #[rustfmt::skip]
 use kvorum::{app, auth, cli, clock, config, disk, docs, history, http, kubernetes, model, net, raft, resp, service, shutdown, store, telemetry, ui, wal};
@@ -150,7 +150,9 @@ call! { disk::listen_at, (&std::path::Path, &str) -> std::io::Result<(tokio::net
 call! { disk::publish, (&std::path::Path, &str, &[u8]) -> std::io::Result<()> }
 call! { disk::replace, (&dyn disk::Disk, &std::path::Path, &str, &[u8]) -> std::io::Result<()> }
 
-compiles! { { use kvorum::docs::{architecture, backup, benchmarks, cluster, command_line, configuration, dashboard, data_types, docker, grpc, guarantees, http, kubernetes, kubernetes_shards, memory, metrics, migration, opentelemetry, operations, proxies, pubsub, redis, redis_cluster, redis_commands, redis_server, redis_tools, runbooks, scripts, security, sharding, testing, tls, tuning, undo, upgrade, watch}; } }
+compiles! { { use kvorum::docs::{architecture, backup, benchmarks, cluster, command_line, configuration, connect, dashboard, data_types, docker, grpc, guarantees, guide, hosts, http, kubernetes, kubernetes_shards, memory, metrics, migration, opentelemetry, operations, proxies, pubsub, redis, redis_cluster, redis_commands, redis_files, redis_server, redis_tools, runbooks, scripts, security, sharding, testing, tls, tuning, undo, upgrade, watch}; } }
+
+compiles! { { use kvorum::docs::guide::{backup, connect, kubernetes, monitor, queues, replace_redis, size, start, three_nodes, undo, upgrade}; } }
 
 compiles! { { use kvorum::history::{Ask, Audit, Config, Durations, FIGURES, Figure, History, Kind, Sample, Slow}; } }
 literal! { history::Ask:  }
@@ -417,6 +419,8 @@ call! { where [T: net::Stream] <T as net::Stream>::try_send, (&mut T, &[u8]) -> 
 call! { where [T: net::Stream] <T as net::Stream>::local, (&T) -> Option<std::net::SocketAddr> }
 call! { where [T: net::Stream] <T as net::Stream>::is_encrypted, (&T) -> bool }
 call! { where [T: net::Stream] <T as net::Stream>::has_hung_up, (&T) -> Option<bool> }
+call! { where [T: net::Stream] <T as net::Stream>::peer, (&T) -> Option<std::net::SocketAddr> }
+call! { where [T: net::Stream] <T as net::Stream>::cork, (&T) -> () }
 call! { where [T: net::Stream] <T as net::Stream>::peek_byte, (&T) -> Option<u8> }
 call! { where [T: net::Stream] <T as net::Stream>::poll_readable, (&mut T, &mut std::task::Context<'_>) -> std::task::Poll<std::io::Result<()>> }
 literal! { net::Timeouts: head: std::time::Duration, idle: std::time::Duration, send: std::time::Duration }
@@ -978,6 +982,10 @@ call! { store::Store::warm, (&store::Store, &[model::Transaction]) -> usize }
 call! { store::Store::read, (&store::Store, model::Timestamp, &model::Query) -> model::Answer }
 call! { store::Store::read_for, (&store::Store, &model::Principal, model::Timestamp, &model::Query) -> model::Answer }
 call! { store::Store::read_all, (&store::Store, model::Timestamp, &[model::Query], &mut Vec<model::Answer>) -> () }
+call! { store::Store::begin_cut, (&mut store::Store, usize) -> Result<store::Globals, store::CutActive> }
+call! { store::Store::walk, (&store::Store, usize, usize, &mut dyn FnMut(store::RecordRef<'_>)) -> store::Walk }
+call! { store::Store::drain_side, (&mut store::Store) -> Option<store::Side> }
+call! { store::Store::end_cut, (&mut store::Store, &mut store::Effects) -> Option<store::Side> }
 call! { store::Store::new, () -> store::Store }
 call! { store::Store::load, (store::Loader) -> Result<store::Store, store::Invalid> }
 call! { store::Store::open_entry, (&mut store::Store, model::Timestamp, &[model::Touch], &mut store::Effects) -> () }
@@ -996,10 +1004,6 @@ call! { store::Store::counters, (&store::Store) -> store::Counters }
 call! { store::Store::next_deadline, (&store::Store) -> Option<model::Timestamp> }
 call! { store::Store::state_hash, (&store::Store) -> store::StateHash }
 call! { store::Store::globals, (&store::Store) -> store::Globals }
-call! { store::Store::begin_cut, (&mut store::Store, usize) -> Result<store::Globals, store::CutActive> }
-call! { store::Store::walk, (&store::Store, usize, usize, &mut dyn FnMut(store::RecordRef<'_>)) -> store::Walk }
-call! { store::Store::drain_side, (&mut store::Store) -> Option<store::Side> }
-call! { store::Store::end_cut, (&mut store::Store, &mut store::Effects) -> Option<store::Side> }
 call! { store::Store::abandon_cut, (&mut store::Store, &mut store::Effects) -> () }
 call! { store::Store::is_fragmented, (&store::Store) -> bool }
 call! { store::Store::defragment, (&mut store::Store) -> () }
@@ -1028,7 +1032,7 @@ call! { telemetry::dropped, (telemetry::Signal) -> u64 }
 call! { telemetry::set_level, (&str) -> Result<String, String> }
 call! { telemetry::start, (&telemetry::Config) -> Result<(), String> }
 
-compiles! { { use kvorum::telemetry::metrics::{BACKUP_INTERVAL, BACKUP_LAST_SUCCESS, BACKUP_REJECTED, BLOCKED_CLIENTS, BUILD, CERTIFICATE_EXPIRY, CLASS_BYTES, CLASS_EVICTIONS, CLASS_KEYS, CLIENT_MEMORY, CLIENT_MEMORY_WAITING, CLOCK_OFFSET, COMMANDS, COMMAND_DURATION, CONNECTIONS, CROSS_SLOT_REQUESTS, DISK_FREE, DISK_SIZE, DURATION_BOUNDS_US, Distribution, EVICTIONS, EVICTION_POLICY, EXPIRATIONS, FORWARDED, HISTORY_DROPPED, HITS, Histogram, KEYS, Kind, LEVEL, LOGINS, METRICS, MISSES, Metric, NODE, PUSHES, RAFT_APPLIED_INDEX, RAFT_BARRIER_ROUNDS, RAFT_COMMIT_INDEX, RAFT_ELECTIONS, RAFT_HAS_LEADER, RAFT_IS_LEADER, RAFT_LEADER_CHANGES, RAFT_MISMATCHES, RAFT_PEER_LAG, RAFT_PROPOSALS_PENDING, RAFT_REFUSED_PEERS, RAFT_TERM, RAFT_VOTERS, RAFT_VOTERS_REACHABLE, READY, SCRIPTS, SCRIPTS_STOPPED, SHARDS, SHARD_DETACHED, SHARD_ID, SHARD_MOVES_PENDING, SHARD_MOVE_FAILED, SHARD_MOVE_REMAINING, SHARD_REQUESTS, SHARD_SERVED_DURATION, SHARD_SLOTS, SHARD_UP, SLOW_SUBSCRIBERS, SNAPSHOT_DURATION, STORE_BYTES, STORE_LIMIT_BYTES, STORE_LIMIT_KEYS, SUBSCRIBERS, Scope, Sheet, TELEMETRY_DROPPED, TRACKING_CLIENTS, TURNED_AWAY, UPTIME, WAL_APPENDED, WAL_BATCH_ENTRIES, WAL_BYTES, WAL_FSYNC_DURATION, WAL_POISONED, WAL_SEGMENTS, WAL_TORN_ENDS, WAL_TRUNCATIONS, WATCHERS, WATCH_BUFFER}; } }
+compiles! { { use kvorum::telemetry::metrics::{BACKUP_INTERVAL, BACKUP_LAST_SUCCESS, BACKUP_REJECTED, BLOCKED_CLIENTS, BUILD, CERTIFICATE_EXPIRY, CLASS_BYTES, CLASS_EVICTIONS, CLASS_KEYS, CLIENT_MEMORY, CLIENT_MEMORY_WAITING, CLOCK_OFFSET, COMMANDS, COMMAND_DURATION, CONNECTIONS, CROSS_SLOT_REQUESTS, DISK_FREE, DISK_SIZE, DURATION_BOUNDS_US, Distribution, EVICTIONS, EVICTION_POLICY, EXPIRATIONS, FORWARDED, HISTORY_DROPPED, HITS, Histogram, KEYS, Kind, LEVEL, LOGINS, METRICS, MISSES, Metric, NODE, PUSHES, RAFT_APPLIED_INDEX, RAFT_BARRIER_ROUNDS, RAFT_COMMIT_INDEX, RAFT_ELECTIONS, RAFT_HAS_LEADER, RAFT_IS_LEADER, RAFT_LEADER_CHANGES, RAFT_MISMATCHES, RAFT_PEER_LAG, RAFT_PROPOSALS_PENDING, RAFT_REFUSED_PEERS, RAFT_TERM, RAFT_VOTERS, RAFT_VOTERS_REACHABLE, READY, SCRIPTS, SCRIPTS_STOPPED, SHARDS, SHARD_DETACHED, SHARD_ID, SHARD_MOVES_PENDING, SHARD_MOVE_FAILED, SHARD_MOVE_REMAINING, SHARD_REQUESTS, SHARD_SERVED_DURATION, SHARD_SLOTS, SHARD_UP, SLOW_SUBSCRIBERS, SNAPSHOT_DURATION, STORE_BYTES, STORE_HELD, STORE_LIMIT_BYTES, STORE_LIMIT_KEYS, SUBSCRIBERS, Scope, Sheet, TELEMETRY_DROPPED, TRACKING_CLIENTS, TURNED_AWAY, UPTIME, WAL_APPENDED, WAL_BATCH_ENTRIES, WAL_BYTES, WAL_FSYNC_DURATION, WAL_POISONED, WAL_SEGMENTS, WAL_TORN_ENDS, WAL_TRUNCATIONS, WATCHERS, WATCH_BUFFER}; } }
 constant! { telemetry::metrics::BACKUP_INTERVAL: telemetry::metrics::Metric }
 constant! { telemetry::metrics::BACKUP_LAST_SUCCESS: telemetry::metrics::Metric }
 constant! { telemetry::metrics::BACKUP_REJECTED: telemetry::metrics::Metric }
@@ -1105,6 +1109,7 @@ constant! { telemetry::metrics::SHARD_UP: telemetry::metrics::Metric }
 constant! { telemetry::metrics::SLOW_SUBSCRIBERS: telemetry::metrics::Metric }
 constant! { telemetry::metrics::SNAPSHOT_DURATION: telemetry::metrics::Metric }
 constant! { telemetry::metrics::STORE_BYTES: telemetry::metrics::Metric }
+constant! { telemetry::metrics::STORE_HELD: telemetry::metrics::Metric }
 constant! { telemetry::metrics::STORE_LIMIT_BYTES: telemetry::metrics::Metric }
 constant! { telemetry::metrics::STORE_LIMIT_KEYS: telemetry::metrics::Metric }
 constant! { telemetry::metrics::SUBSCRIBERS: telemetry::metrics::Metric }
