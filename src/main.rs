@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 
 /// Keeps resident memory close to the data when values of mixed lengths come and go.
+#[cfg(jemalloc)]
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 

@@ -77,13 +77,13 @@ fn dependencies(manifest: &str) -> impl Iterator<Item = (usize, String)> {
     let mut inside = false;
     let in_section = manifest.lines().enumerate().filter(move |(_, line)| {
         if line.starts_with('[') {
-            inside = *line == "[dependencies]";
+            inside = *line == "[dependencies]" || line.ends_with(".dependencies]");
         }
         inside
     });
     let named =
         in_section.filter_map(|(i, line)| Some((i + 1, line.split_once('=')?.0.trim().replace('-', "_"))));
-    named.filter(|(_, name)| !name.starts_with('#'))
+    named.filter(|(_, name)| !name.starts_with(['#', '[']))
 }
 
 /// Runs a judge over everything foreign that the crate names outside of tests.

@@ -22,6 +22,7 @@ use kvorum::disk::Real;
 use kvorum::model::{Command, Condition, Expiry, Key, Mode, Principal, Transaction};
 use kvorum::raft::{Node, Options};
 
+#[cfg(jemalloc)]
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 

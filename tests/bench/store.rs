@@ -15,6 +15,7 @@ use kvorum::model::{
 use kvorum::raft::{Noted, Removals};
 use kvorum::store::{Effects, Loader, Store, Walk};
 
+#[cfg(jemalloc)]
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 

@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use super::cluster::glide;
 use super::cluster::topology::{Other, member_id, others, replicas};
 use super::version::{REDIS, WITHOUT_FIELD_TTLS};
+use crate::allocator;
 use crate::clock::{Clock, SystemClock};
 use crate::commands::{Failure, Output, Request, all};
 use crate::model::{Database, Level, NodeId, Principal, Rule};
@@ -258,7 +259,7 @@ fn memory(shared: &Shared, kv: &Kv, database: Database, stats: &Stats, lines: &m
     let needed = shared.startup_bytes + store.bytes + script_bytes as u64;
     lines.add("mem_fragmentation_ratio", format!("{:.2}", resident as f64 / needed.max(1) as f64));
     lines.add("mem_fragmentation_bytes", resident as i64 - needed as i64);
-    lines.add("mem_allocator", "jemalloc");
+    lines.add("mem_allocator", allocator::NAME);
     lines.add("number_of_cached_scripts", scripts);
     let (libraries, functions) = kv.libraries();
     lines.add("number_of_functions", functions);

@@ -4,10 +4,7 @@
 //! page resident. The allocator does not report that, so this compares each class with its peak.
 
 /// A longer value has its own pages, which leave no hole.
-const MAX_PAGED_BYTES: usize = 16 << 10;
-
-/// Four classes for each doubling, as in jemalloc.
-const CLASSES: usize = 4 * MAX_PAGED_BYTES.ilog2() as usize;
+const MAX_SHARED_PAGES: usize = 4;
 
 #[derive(Clone, Copy, Default)]
 struct Class {
@@ -20,14 +17,16 @@ struct Class {
 
 /// The bytes of values outside the cells.
 pub(super) struct Heap {
-    by_size: [Class; CLASSES],
+    by_size: Box<[Class]>,
     /// The accounted bytes of large collections. Their nodes have any size.
     nodes: Class,
 }
 
 impl Heap {
-    pub(super) fn new() -> Heap {
-        Heap { by_size: [Class::default(); CLASSES], nodes: Class::default() }
+    /// For an allocator with pages of this size: 4 KiB on amd64, and up to 64 KiB on arm64.
+    pub(super) fn new(page_bytes: usize) -> Heap {
+        let classes = class_of(MAX_SHARED_PAGES * page_bytes) + 1;
+        Heap { by_size: vec![Class::default(); classes].into(), nodes: Class::default() }
     }
 
     pub(super) fn add(&mut self, length: usize) {
@@ -85,8 +84,32 @@ impl Class {
     }
 }
 
+/// Four classes for each doubling, as in jemalloc.
 fn class_of(length: usize) -> usize {
     let last = length.max(8) - 1;
     let power = last.ilog2() as usize;
     4 * power + (last >> (power - 2)) % 4
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn is_moved_after_deletes(page_bytes: usize, length: usize) -> bool {
+        let mut heap = Heap::new(page_bytes);
+        heap.add(length);
+        heap.add(length);
+        heap.remove(length);
+        heap.begin_pass();
+        heap.is_sparse(length)
+    }
+
+    /// Goal: a pass moves the longest values that share a slab of jemalloc, whatever the size of a page.
+    #[test]
+    fn larger_pages_move_longer_values() {
+        assert!(is_moved_after_deletes(4 << 10, 14 << 10));
+        assert!(!is_moved_after_deletes(4 << 10, 20 << 10));
+        assert!(is_moved_after_deletes(64 << 10, 224 << 10));
+        assert!(!is_moved_after_deletes(64 << 10, 320 << 10));
+    }
 }

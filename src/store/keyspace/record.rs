@@ -11,6 +11,7 @@ use super::layout::{
 use super::long::Long;
 use super::paged::Paged;
 use super::payload::{Payload, Shared};
+use crate::allocator;
 use crate::model::{Kind, Patch, Recency, Slot, Timestamp};
 use crate::store::collection::{Collection, Packed};
 use crate::store::hash::{collection_hash, value_hash};
@@ -224,7 +225,7 @@ impl Records {
             cells: Cells::new(),
             outers: Paged::new(),
             free_outer: NONE,
-            heap: Heap::new(),
+            heap: Heap::new(allocator::page_bytes()),
             moving: Vec::new(),
         }
     }

@@ -1,5 +1,6 @@
 //! The memory of a node: the budget for clients, defragmentation, and the limit of its control group.
 
+mod allocator;
 mod budget;
 mod ceiling;
 mod charges;

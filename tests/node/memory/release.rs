@@ -59,3 +59,10 @@ fn pages_of_small_values_are_returned() {
 fn pages_of_medium_values_are_returned() {
     memory_follows_deletes(4_000);
 }
+
+/// Such values share their slabs only if jemalloc has the large pages of arm64.
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
+fn pages_of_long_values_are_returned() {
+    memory_follows_deletes(20_000);
+}
