@@ -10,6 +10,7 @@ mod allocator;
 pub mod app;
 pub mod auth;
 mod bench;
+mod boxed;
 mod bucket;
 mod certificate;
 pub mod cli;

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::auth::{Hidden, Password};
+use crate::boxed::spawn_blocking;
 use crate::config::{Config, Extras};
 use crate::disk::Real;
 use crate::model::UserName;
@@ -79,7 +80,7 @@ impl FirstAdmin {
 
     async fn attempt(&self, kv: &Kv) -> Result<(), String> {
         let admin = self.clone();
-        let read = tokio::task::spawn_blocking(move || admin.password());
+        let read = spawn_blocking(move || admin.password());
         let password = read.await.map_err(|panic| panic.to_string())??;
         kv.accounts.begin_with_admin(&self.name, password).await.map_err(|error| error.to_string())
     }

@@ -11,6 +11,7 @@ use super::error::Error;
 use super::first_admin::FirstAdmin;
 use super::redis::{Process, TemporaryDir};
 use super::setup::Setup;
+use crate::boxed::{boxed, spawn_blocking};
 use crate::bucket::Location;
 use crate::clock::SystemClock;
 use crate::commands::offline::Offline;
@@ -109,28 +110,29 @@ async fn blocking<T: Send + 'static>(
     work: impl FnOnce(&Setup) -> Result<T, Error> + Send + 'static,
 ) -> Result<T, Error> {
     let setup = setup.clone();
-    tokio::task::spawn_blocking(move || work(&setup))
-        .await
-        .map_err(|panic| Error::Broken(panic.to_string()))?
+    spawn_blocking(move || work(&setup)).await.map_err(|panic| Error::Broken(panic.to_string()))?
 }
 
 async fn open_node(setup: &Setup, seed: Option<Restore>) -> Result<Node, OpenError> {
-    let config = &setup.config;
-    let restore_from = seed.or_else(|| config.restore_from.clone());
-    let options = Options {
-        raft: config.raft,
-        wal: config.wal,
-        wal_keep_bytes: config.wal_keep_bytes,
-        snapshot: config.snapshot,
-        peer: config.peer.clone(),
-        max_level: config.max_level,
-        state_hash_every: config.state_hash_every,
-        seed: config.seed,
-        restore_from,
-        restore_shard: config.restore_shard,
-        ..Options::new(&config.data_dir, Arc::new(Real), Arc::new(SystemClock))
-    };
-    Node::open_with(options, None, setup.extras.raft.clone()).await
+    boxed(async move {
+        let config = &setup.config;
+        let restore_from = seed.or_else(|| config.restore_from.clone());
+        let options = Options {
+            raft: config.raft,
+            wal: config.wal,
+            wal_keep_bytes: config.wal_keep_bytes,
+            snapshot: config.snapshot,
+            peer: config.peer.clone(),
+            max_level: config.max_level,
+            state_hash_every: config.state_hash_every,
+            seed: config.seed,
+            restore_from,
+            restore_shard: config.restore_shard,
+            ..Options::new(&config.data_dir, Arc::new(Real), Arc::new(SystemClock))
+        };
+        Node::open_with(options, None, setup.extras.raft.clone()).await
+    })
+    .await
 }
 
 fn is_first_start(setup: &Setup) -> bool {

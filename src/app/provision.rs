@@ -12,6 +12,7 @@ use tokio::time::sleep;
 
 use super::first_admin::FirstAdmin;
 use super::setup::Setup;
+use crate::boxed::spawn_blocking;
 use crate::config::read_users;
 use crate::disk::Real;
 use crate::model::{Assignment, RegistryChange};
@@ -131,7 +132,7 @@ impl Provision {
     /// Returns the errors. An invalid user does not hold up the others.
     async fn declare_users(&mut self, kv: &Kv, directory: &Path) -> Vec<String> {
         let directory = directory.to_owned();
-        let read = tokio::task::spawn_blocking(move || read_users(&Real, &directory)).await;
+        let read = spawn_blocking(move || read_users(&Real, &directory)).await;
         let users = match read.unwrap_or_else(|panic| Err(panic.to_string())) {
             Ok(users) => users,
             Err(error) => return vec![error],

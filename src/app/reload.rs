@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
+use crate::boxed::spawn_blocking;
 use crate::config::Loaded;
 use crate::shutdown::HangUps;
 use crate::telemetry;
@@ -33,7 +34,7 @@ pub(super) async fn follow_hang_ups(
             () = hang_ups.next() => {}
         }
         let again = Arc::clone(&reread);
-        match tokio::task::spawn_blocking(move || again()).await {
+        match spawn_blocking(move || again()).await {
             Ok(Ok(new)) => {
                 change(&loaded, &new);
                 loaded = new;

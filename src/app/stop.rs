@@ -7,6 +7,7 @@ use tokio::time::Instant;
 
 use super::error::Error;
 use super::open::Opened;
+use crate::boxed::spawn_blocking;
 
 use crate::disk::SocketName;
 use crate::history::History;
@@ -52,13 +53,13 @@ pub(super) async fn stop(
     }
     if let Some(exporter) = exporter {
         // The exporter's last report needs the node.
-        let _ = tokio::task::spawn_blocking(move || exporter.stop(LAST_TELEMETRY)).await;
+        let _ = spawn_blocking(move || exporter.stop(LAST_TELEMETRY)).await;
     }
     // Remove the socket while the directory is locked: afterwards another process may own it.
     drop(socket);
     tokio::time::timeout_at(deadline, opened.node.clone().close()).await.map_err(|_| Error::Deadline)??;
     // The history is not worth a late end.
-    let _ = tokio::time::timeout_at(deadline, tokio::task::spawn_blocking(move || history.close())).await;
+    let _ = tokio::time::timeout_at(deadline, spawn_blocking(move || history.close())).await;
     saved.map_err(|reason| {
         io::Error::other(format!("{reason}. The store is whole, but Redis would load older data"))
     })?;

@@ -16,6 +16,7 @@ use tokio_rustls::client::TlsStream;
 
 use super::answer::{Answer, MAX_HEAD_BYTES, Malformed, Parser};
 use super::redis;
+use crate::boxed::spawn_blocking;
 use crate::client::Scanner;
 use crate::disk::connect_at;
 use crate::raft::ADMIN_SOCKET;
@@ -88,7 +89,7 @@ impl Link {
     /// Connects to the socket in a data directory.
     pub(super) async fn local(directory: &Path) -> io::Result<Link> {
         let directory = directory.to_owned();
-        let connecting = tokio::task::spawn_blocking(move || connect_at(&directory, ADMIN_SOCKET));
+        let connecting = spawn_blocking(move || connect_at(&directory, ADMIN_SOCKET));
         let stream = timeout(CONNECT_TIMEOUT, connecting).await???;
         stream.set_nonblocking(true)?;
         Ok(Link::new(Wire::Unix(UnixStream::from_std(stream)?), Protocol::Http))

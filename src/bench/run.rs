@@ -13,6 +13,7 @@ use super::schedule::Schedule;
 use super::tally::{Gap, Tally};
 use super::target::{retry_lost, urls};
 use super::worker::{Phase, Source, Worker};
+use crate::boxed::boxed;
 use crate::clock::Stopwatch;
 
 /// How long the run waits for answers after its end.
@@ -114,7 +115,7 @@ async fn phase(
     });
     let mut running = JoinSet::new();
     workers.into_iter().for_each(|worker| {
-        running.spawn(worker.run(started));
+        running.spawn(boxed(worker.run(started)));
     });
     let mut progress = start_progress();
     let mut cut_short = watch(&phase, &mut running, interrupt, &mut progress, end.time(), started).await;
@@ -139,7 +140,7 @@ async fn phase(
 async fn open(phase: &Arc<Phase>, connections: usize) -> Result<Vec<Worker>, Error> {
     let mut opening = JoinSet::new();
     for number in 0..connections {
-        opening.spawn(Worker::open(Arc::clone(phase), number));
+        opening.spawn(boxed(Worker::open(Arc::clone(phase), number)));
     }
     let mut workers = Vec::with_capacity(connections);
     while let Some(opened) = opening.join_next().await {

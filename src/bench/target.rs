@@ -7,13 +7,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use rustls::ClientConfig;
 use tokio::time::sleep;
 use ureq::http::Uri;
 
 use super::link::{Link, Protocol};
 use crate::auth::Hidden;
+use crate::boxed::join_all;
 use crate::client::{Cmd, InvalidTls, REDIS_PORT, TlsFiles, cmd};
 use crate::raft::ADMIN_SOCKET;
 use crate::text::redact;

@@ -14,6 +14,7 @@ use super::health::Health;
 use super::operations::{Operation, Operations};
 use super::reflection::{Reflection, Version};
 use super::response::failed;
+use crate::boxed::boxed;
 use crate::service::{Bodies, Code, Consistency, Gate, Traffic};
 use crate::telemetry::trace;
 
@@ -93,7 +94,7 @@ impl Endpoint for Grpc {
         });
         let result = match &span {
             None => self.serve(method, request, begun).await,
-            Some(span) => Box::pin(span.cover(self.serve(method, request, begun))).await,
+            Some(span) => boxed(span.cover(self.serve(method, request, begun))).await,
         };
         let failure = result.as_ref().err().and_then(Failure::counted);
         self.traffic.count(command, failure, begun.elapsed());

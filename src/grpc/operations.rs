@@ -11,6 +11,7 @@ use super::failure::Failure;
 use super::response::{in_parts, streaming, unary};
 use super::stats::StatsRequest;
 use super::{messages as pb, replies, requests};
+use crate::boxed::boxed;
 use crate::model::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS};
 use crate::service::{Bodies, Consistency, Error, Gate, Kv, Part, Requester, Step};
 
@@ -84,14 +85,14 @@ impl Operations {
                 Ok(unary(&replies::countdown(kv.keys.expire(caller, expire).await?)))
             }
             // Boxed, so that the future of a Get or a Put stays small.
-            Operation::Batch => Box::pin(self.batch(kv, caller, call)).await,
+            Operation::Batch => boxed(self.batch(kv, caller, call)).await,
             Operation::Scan => {
                 let scan = requests::scan(self.message(call).await?, self.default_consistency)?;
-                Ok(unary(&replies::page(Box::pin(kv.watches.scan_with_position(caller, scan)).await?)))
+                Ok(unary(&replies::page(boxed(kv.watches.scan_with_position(caller, scan)).await?)))
             }
             Operation::Watch => {
                 let watch = requests::watch(self.message(call).await?)?;
-                let updates = Box::pin(self.gate.watch(caller, watch)).await?.into_stream();
+                let updates = boxed(self.gate.watch(caller, watch)).await?.into_stream();
                 Ok(streaming(updates.map(|update| Ok(replies::updates(update?))), call.deadline))
             }
             Operation::Stats => {

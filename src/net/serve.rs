@@ -14,6 +14,7 @@ use tokio_util::task::TaskTracker;
 
 use super::connection_watch::{Timeouts, Watch, Watches};
 use super::listener::{Arrival, Listener, Stream};
+use crate::boxed::boxed;
 
 /// First and longest delay after a failed accept.
 const BACK_OFF: (Duration, Duration) = (Duration::from_millis(5), Duration::from_secs(1));
@@ -137,7 +138,7 @@ async fn accept_all<L: Listener, P: Protocol>(
             }
             if let Some(farewell) = limits.farewell {
                 protocol.turned_away();
-                tracker.spawn(timeout(BACK_OFF.1, turn_away(opening, farewell)));
+                tracker.spawn(boxed(timeout(BACK_OFF.1, turn_away(opening, farewell))));
                 continue 'accept;
             }
             if watches.make_room() {
@@ -150,7 +151,7 @@ async fn accept_all<L: Listener, P: Protocol>(
         let watched = watches.add();
         let protocol = Arc::clone(protocol);
         let stopping = stopping.clone();
-        tracker.spawn(async move {
+        tracker.spawn(boxed(async move {
             let opened = tokio::select! {
                 biased;
                 // An error in a handshake concerns only the client, who sees it.
@@ -162,7 +163,7 @@ async fn accept_all<L: Listener, P: Protocol>(
                 protocol.converse(stream, remote, Arc::clone(&watched.watch), stopping).await;
             }
             drop((watched, place));
-        });
+        }));
     }
 }
 

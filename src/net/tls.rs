@@ -13,6 +13,7 @@ use rustls::ServerConfig;
 use rustls::server::WebPkiClientVerifier;
 use tokio::time::{MissedTickBehavior, interval};
 
+use crate::boxed::spawn_blocking;
 use crate::certificate::{Certificate, Pem, date};
 use crate::clock::Clock;
 use crate::disk::Disk;
@@ -89,7 +90,7 @@ impl ServerTls {
                 _ = ticks.tick() => {}
             }
             let tls = Arc::clone(&self);
-            let reloaded = tokio::task::spawn_blocking(move || {
+            let reloaded = spawn_blocking(move || {
                 if reload.is_multiple_of(RELOADS_PER_WARNING) {
                     tls.warn();
                 }

@@ -24,6 +24,7 @@ use tokio::time::{Instant, sleep};
 
 use super::error::OpenError;
 use super::member::Member;
+use crate::boxed::{join_all, spawn_blocking};
 use crate::model::Level;
 use crate::raft::Transport;
 use crate::raft::datadir::{Beginning, Directory, GivenPromise};
@@ -349,7 +350,7 @@ impl Formation {
             });
             self.call(link, ask, SEED_TIMEOUT)
         });
-        let results = futures_util::future::join_all(meeting).await;
+        let results = join_all(meeting).await;
         let has_wrong_secret =
             results.iter().any(|result| matches!(result, Err(CallError::Refused(Rejection::Secret))));
         let mut seeds = BTreeMap::new();
@@ -477,6 +478,6 @@ impl Formation {
 
 /// Runs `work`, which waits for a disk, on a thread for blocking work.
 pub(crate) async fn off_runtime<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
-    let done = tokio::task::spawn_blocking(work).await;
+    let done = spawn_blocking(work).await;
     done.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()))
 }

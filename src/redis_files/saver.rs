@@ -12,6 +12,7 @@ use tokio_util::sync::CancellationToken;
 use super::folder::Folder;
 use super::publish::Drafts;
 use super::record::{FileSet, Record, State};
+use crate::boxed::boxed;
 use crate::clock::{Clock, Stopwatch, SystemClock};
 use crate::config::SavePoint;
 use crate::disk::{Disk, Real, is_same_device, modified_s, parent};
@@ -86,11 +87,11 @@ impl Saver {
     ) -> impl Future<Output = Result<(), String>> + use<> {
         self.status(kind).lock().running += 1;
         let saver = Arc::clone(self);
-        let task = tokio::spawn(async move {
+        let task = tokio::spawn(boxed(async move {
             let result = saver.run(Job { kind, is_append_only, is_last: false }).await;
             saver.status(kind).lock().running -= 1;
             result
-        });
+        }));
         async { task.await.unwrap_or_else(|panic| Err(panic.to_string())) }
     }
 

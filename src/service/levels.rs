@@ -2,6 +2,7 @@
 
 use super::config::Config;
 use super::error::Error;
+use crate::boxed::boxed;
 use crate::model::{Database, Level};
 use crate::raft::{Consistency, Node};
 
@@ -34,6 +35,6 @@ impl Levels {
             return Ok(());
         }
         // Boxed, so that the future of every read stays small.
-        Box::pin(self.require_types("a database other than 0")).await
+        boxed(self.require_types("a database other than 0")).await
     }
 }

@@ -11,6 +11,7 @@ use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::visit::Visit;
+use crate::boxed::boxed;
 use crate::model::{Bookmark, Key, Principal};
 use crate::service::{Error, Gate, Watch, WatchKeys};
 
@@ -66,14 +67,14 @@ impl Changes {
 /// Starts a task that ends at the first change after the watch's position, or when it cannot rule one out.
 fn follow(gate: &Arc<Gate>, principal: Principal, watch: &Watch) -> AbortOnDropHandle<()> {
     let (gate, watch) = (Arc::clone(gate), watch.clone());
-    AbortOnDropHandle::new(tokio::spawn(async move {
+    AbortOnDropHandle::new(tokio::spawn(boxed(async move {
         while first_change(&gate, principal, watch.clone())
             .await
             .is_err_and(|error| error != Error::Compacted)
         {
             sleep(RETRY_DELAY).await;
         }
-    }))
+    })))
 }
 
 async fn first_change(gate: &Arc<Gate>, principal: Principal, watch: Watch) -> Result<(), Error> {

@@ -12,6 +12,7 @@ use super::frame::{nowhere, own_path, see_other, trouble, wants_page};
 use super::health::Pulse;
 use super::visit::{THEME_COOKIE, Theme, Visit};
 use super::{accounts, analysis, assets, cluster, console, events, keys, live, slow, stats};
+use crate::boxed::boxed;
 use crate::service::{Error, Gate};
 use crate::text::UndoCommand;
 
@@ -149,36 +150,37 @@ impl Pages {
 
     async fn write(&self, path: &str, visit: &Visit) -> Result<Response, Error> {
         let context = &self.context;
-        match path {
-            "/account/password" => accounts::change_password(context, visit).await,
-            "/account/revoke" => accounts::revoke(context, visit).await,
-            "/account/revoke-others" => accounts::revoke_others(context, visit).await,
-            "/account/token" => accounts::create_token(context, visit).await,
-            "/analysis/rule" => analysis::set_rule(context, visit).await,
-            "/cluster/add" => cluster::add(context, visit).await,
-            "/cluster/promote" => cluster::promote(context, visit).await,
-            "/cluster/remove" => cluster::remove(context, visit).await,
-            "/cluster/settings" => cluster::configure(context, visit).await,
-            "/cluster/transfer" => cluster::transfer(context, visit).await,
-            "/console" => console::submit(context, visit).await,
-            "/keys/clear" => keys::clear(context, visit).await,
-            "/keys/collection/delete" => keys::delete_collection(context, visit).await,
-            "/keys/collection/expire" => keys::expire(context, visit).await,
-            "/keys/delete" => keys::delete(context, visit).await,
-            "/keys/element/find" => keys::find_element(context, visit).await,
-            "/keys/element/remove" => keys::remove_element(context, visit).await,
-            "/keys/element/save" => keys::save_element(context, visit).await,
-            "/keys/element/view" => keys::view_element(context, visit).await,
-            "/keys/save" => keys::save(context, visit).await,
-            "/keys/view" => keys::view(context, visit).await,
-            "/login" => accounts::log_in(context, visit).await,
-            "/logout" => accounts::log_out(context, visit).await,
-            "/register" => accounts::sign_up(context, visit).await,
-            "/users/add" => accounts::add(context, visit).await,
-            "/users/change" => accounts::change(context, visit).await,
-            "/users/remove" => accounts::remove(context, visit).await,
-            _ => Ok(remember_theme(visit)),
-        }
+        let response = match path {
+            "/account/password" => boxed(accounts::change_password(context, visit)),
+            "/account/revoke" => boxed(accounts::revoke(context, visit)),
+            "/account/revoke-others" => boxed(accounts::revoke_others(context, visit)),
+            "/account/token" => boxed(accounts::create_token(context, visit)),
+            "/analysis/rule" => boxed(analysis::set_rule(context, visit)),
+            "/cluster/add" => boxed(cluster::add(context, visit)),
+            "/cluster/promote" => boxed(cluster::promote(context, visit)),
+            "/cluster/remove" => boxed(cluster::remove(context, visit)),
+            "/cluster/settings" => boxed(cluster::configure(context, visit)),
+            "/cluster/transfer" => boxed(cluster::transfer(context, visit)),
+            "/console" => boxed(console::submit(context, visit)),
+            "/keys/clear" => boxed(keys::clear(context, visit)),
+            "/keys/collection/delete" => boxed(keys::delete_collection(context, visit)),
+            "/keys/collection/expire" => boxed(keys::expire(context, visit)),
+            "/keys/delete" => boxed(keys::delete(context, visit)),
+            "/keys/element/find" => boxed(keys::find_element(context, visit)),
+            "/keys/element/remove" => boxed(keys::remove_element(context, visit)),
+            "/keys/element/save" => boxed(keys::save_element(context, visit)),
+            "/keys/element/view" => boxed(keys::view_element(context, visit)),
+            "/keys/save" => boxed(keys::save(context, visit)),
+            "/keys/view" => boxed(keys::view(context, visit)),
+            "/login" => boxed(accounts::log_in(context, visit)),
+            "/logout" => boxed(accounts::log_out(context, visit)),
+            "/register" => boxed(accounts::sign_up(context, visit)),
+            "/users/add" => boxed(accounts::add(context, visit)),
+            "/users/change" => boxed(accounts::change(context, visit)),
+            "/users/remove" => boxed(accounts::remove(context, visit)),
+            _ => return Ok(remember_theme(visit)),
+        };
+        response.await
     }
 
     async fn answer(&self, request: &mut Request, visit: &mut Visit) -> Result<Response, Error> {

@@ -16,38 +16,38 @@ pub(crate) const LAYERS: &[Layer] = &[
     ),
     (
         "app",
-        "redis_files import config http bucket resp ui grpc kubernetes net service raft commands store wal history certificate sizing allocator clock model text disk auth telemetry shutdown",
+        "redis_files import config http bucket resp ui grpc kubernetes net service raft commands store wal history certificate sizing allocator clock model text disk auth telemetry shutdown boxed",
     ),
     // The dump and the append-only files of `redis-server`.
-    ("redis_files", "import config service raft commands rdb store wal clock model disk"),
+    ("redis_files", "import config service raft commands rdb store wal clock model disk boxed"),
     // Tools that talk to servers. They take options and return reports: only `cli` prints.
     ("import", "client raft bucket commands rdb store clock model disk"),
-    ("bench", "client raft clock text disk auth"),
+    ("bench", "client raft clock text disk auth boxed"),
     ("client", "certificate disk"),
     (
         "config",
         "http resp ui grpc kubernetes net service raft commands bucket store wal history sizing model text disk auth telemetry shutdown",
     ),
     // Front-ends translate between a protocol and the service, and do not know each other.
-    ("http", "net service commands clock model text auth telemetry shutdown"),
-    ("resp", "net service commands clock model auth telemetry shutdown"),
-    ("ui", "net service commands clock model text auth telemetry shutdown"),
-    ("grpc", "net service clock model auth telemetry shutdown"),
+    ("http", "net service commands clock model text auth telemetry shutdown boxed"),
+    ("resp", "net service commands allocator clock model auth telemetry shutdown boxed"),
+    ("ui", "net service commands clock model text auth telemetry shutdown boxed"),
+    ("grpc", "net service clock model auth telemetry shutdown boxed"),
     // Queries to the orchestrator, and the tasks that a node performs for it.
     ("kubernetes", "service http_client model text disk"),
     // Connections, whatever they speak: neither a protocol nor an operation.
-    ("net", "certificate clock model disk telemetry shutdown"),
-    ("service", "raft bucket commands rdb history sizing clock model auth telemetry shutdown"),
+    ("net", "certificate clock model disk telemetry shutdown boxed"),
+    ("service", "raft bucket commands rdb history sizing clock model auth telemetry shutdown boxed"),
     (
         "raft",
-        "commands bucket store wal certificate sizing allocator clock model text disk telemetry shutdown",
+        "commands bucket store wal certificate sizing allocator clock model text disk telemetry shutdown boxed",
     ),
     // The Redis commands, as functions of a view of the keys.
     ("commands", "rdb store model"),
     // The file and payload format of Redis.
     ("rdb", "store model"),
-    // The deterministic core: values in, outcomes out.
-    ("store", "model"),
+    // The deterministic core: values in, outcomes out. The allocator steers only defragmentation.
+    ("store", "allocator model"),
     // Bytes and indexes: neither raft nor commands.
     ("wal", "sizing clock disk telemetry"),
     // Object stores and directories, as places for backups.
@@ -65,6 +65,7 @@ pub(crate) const LAYERS: &[Layer] = &[
     ("text", "disk"),
     ("disk", ""),
     ("shutdown", ""),
+    ("boxed", ""),
     ("docs", ""),
 ];
 

@@ -6,6 +6,7 @@ use poem_openapi::OpenApi;
 
 use super::context::{ApiContext, Group};
 use super::operations::{Failure, GetEviction, PutEvictionRule};
+use crate::boxed::boxed;
 use crate::http::codec::{Coding, Document, Encoded, Refusal, SMALL_BYTES};
 use crate::http::documents::{EvictionBody, EvictionChangeBody, protect};
 use crate::model::{Key, Reason};
@@ -67,7 +68,7 @@ pub(super) async fn explain(kv: &Kv, caller: &Requester, key: &Key, error: Error
     match error {
         Error::NotFound(Some(removal)) if removal.gone.reason == Reason::Evicted => Refusal::Evicted {
             removal,
-            class: Box::pin(kv.keys.evicted_class(caller, key)).await,
+            class: boxed(kv.keys.evicted_class(caller, key)).await,
             protect: protect(key.database(), key.as_bytes()),
         },
         other => other.into(),

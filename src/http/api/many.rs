@@ -196,7 +196,7 @@ impl Many {
         }
         let words: Vec<_> = words.iter().map(Vec::as_slice).collect();
         if let Some(assignment) = setting_command(&words)? {
-            Box::pin(kv.settings.change(&caller, vec![assignment])).await?;
+            kv.settings.change(&caller, vec![assignment]).await?;
             return Ok(CommandResult::new(coding, "+OK\r\n".into()));
         }
         let run = kv.keys.command(&caller, database, &words, self.0.consistency(consistency.0));

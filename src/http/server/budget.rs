@@ -13,6 +13,7 @@ use poem::{Endpoint, Request, Response};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::response_body::{Content, size_with};
+use crate::boxed::boxed;
 use crate::net::Watch;
 use crate::service::{EventStream, FREE_BYTES, FREE_STREAM_BYTES, MemoryBudget, Part, Share};
 
@@ -76,10 +77,10 @@ pub(super) fn keep_counted(response: &mut hyper::Response<Content>, watch: &Arc<
 /// Closes the connection if its client stalls. The task keeps `share` counted until its handle is dropped.
 fn close_on_stall(share: Arc<Share>, watch: Arc<Watch>) -> Arc<AbortOnDropHandle<()>> {
     // hyper does not poll the body of a stalled client, so this needs a task.
-    Arc::new(AbortOnDropHandle::new(tokio::spawn(async move {
+    Arc::new(AbortOnDropHandle::new(tokio::spawn(boxed(async move {
         share.stalled().await;
         watch.close();
-    })))
+    }))))
 }
 
 /// The body of an [`EventStream`]. Each frame has a share of its own, so an idle stream holds no memory.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use poem::http::{HeaderValue, Method, header};
 use poem::{Request, Response};
 
+use crate::boxed::spawn_blocking;
 use crate::http::codec::Refusal;
 use crate::service::{Error, Gate};
 
@@ -21,7 +22,7 @@ pub(super) async fn answer(gate: &Arc<Gate>, request: &Request) -> Result<Respon
     }
     let gate = Arc::clone(gate);
     // This also asks the file system, which may block.
-    let text = tokio::task::spawn_blocking(move || gate.metrics().text()).await;
+    let text = spawn_blocking(move || gate.metrics().text()).await;
     let text = text.map_err(|_| Refusal::Service(Error::Internal))?;
     Ok(Response::builder().header(header::CONTENT_TYPE, HeaderValue::from_static(FORMAT)).body(text))
 }

@@ -17,6 +17,7 @@ use super::identification::{caller, identify};
 use super::proxy::{Proxies, client_address, forwarded, relocate};
 use super::routes::{GET, OTHER, Operation, Routes, SET, command_name, commands};
 use super::site_policy::SitePolicy;
+use crate::boxed::boxed;
 use crate::http::api::{self, Api, api};
 use crate::http::codec::{Bodies, Coding, Form, Incoming, JSON, KEYS, Refusal, is_secure, key, set_session};
 use crate::http::document;
@@ -218,19 +219,22 @@ impl Router {
         principal: Principal,
         mut request: Request,
     ) -> Result<Response, Refusal> {
-        if let Some(answer) = self.documents(&request) {
-            return answer;
-        }
-        if request.uri().path() == METRICS {
-            self.gate.kv().map_or(Ok(()), |kv| kv.knows(&principal))?;
-            return exposition::answer(&self.gate, &request).await;
-        }
-        operation.map_or(Ok(()), |operation| operation.check(&request))?;
-        let (uri, caller) = (request.uri().clone(), caller(principal, &request));
-        request.extensions_mut().insert(caller);
-        let is_of_api = operation.is_some() || self.routes.allow(uri.path()).is_some();
-        let endpoint = self.pages.as_ref().filter(|_| !is_of_api).unwrap_or(&self.api);
-        endpoint.call(request).await.map_err(|error| self.refusal(error, &uri))
+        boxed(async move {
+            if let Some(answer) = self.documents(&request) {
+                return answer;
+            }
+            if request.uri().path() == METRICS {
+                self.gate.kv().map_or(Ok(()), |kv| kv.knows(&principal))?;
+                return exposition::answer(&self.gate, &request).await;
+            }
+            operation.map_or(Ok(()), |operation| operation.check(&request))?;
+            let (uri, caller) = (request.uri().clone(), caller(principal, &request));
+            request.extensions_mut().insert(caller);
+            let is_of_api = operation.is_some() || self.routes.allow(uri.path()).is_some();
+            let endpoint = self.pages.as_ref().filter(|_| !is_of_api).unwrap_or(&self.api);
+            endpoint.call(request).await.map_err(|error| self.refusal(error, &uri))
+        })
+        .await
     }
 
     /// The OpenAPI document and its page. Each is made when it is first requested.
@@ -301,7 +305,7 @@ impl Endpoint for Router {
         let ((mut answer, change), span) = match (resolved, span) {
             (Err(refusal), span) => ((Err(refusal), None), span),
             (Ok(()), None) => (self.serve(&asked, request).await, None),
-            (Ok(()), Some(span)) => (Box::pin(span.cover(self.serve(&asked, request))).await, Some(span)),
+            (Ok(()), Some(span)) => (boxed(span.cover(self.serve(&asked, request))).await, Some(span)),
         };
         let shown = answer.as_mut().ok().and_then(|page| page.extensions_mut().remove::<Error>());
         let shown = shown.map(Refusal::from);

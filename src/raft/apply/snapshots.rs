@@ -15,6 +15,7 @@ use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit, Semaphore, TryAcquireEr
 use super::replica::Replica;
 use super::retention::{Base, Retention};
 use super::take_error::TakeError;
+use crate::boxed::spawn_blocking;
 use crate::clock::{Clock, Stopwatch, SystemClock};
 use crate::raft::snapshot::{self, Folder, Found, LiveContents, Meta, Progress, Receiving, Sending};
 use crate::raft::status::Saves;
@@ -142,7 +143,7 @@ impl Snapshots {
     /// Removes the snapshots that are no longer needed. Returns the index up to which the log may be purged.
     pub(crate) async fn trim(&self) -> Result<Option<u64>, snapshot::Error> {
         let snapshots = self.clone();
-        let trimmed = tokio::task::spawn_blocking(move || snapshots.trim_now()).await;
+        let trimmed = spawn_blocking(move || snapshots.trim_now()).await;
         trimmed.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()))
     }
 
@@ -294,7 +295,7 @@ impl Snapshots {
         let entry_lock = replica.between_entries().await.ok_or(TakeError::Stopping)?;
         let snapshots = self.clone();
         let replica = Arc::clone(replica);
-        let task = tokio::task::spawn_blocking(move || {
+        let task = spawn_blocking(move || {
             let _turn = permit;
             snapshots.0.folder.set_hurry(false);
             work(&snapshots, &replica, entry_lock)
@@ -401,7 +402,7 @@ impl Snapshots {
     pub(crate) async fn send(&self, file: &SnapshotFile) -> Result<Sending, String> {
         let folder = self.0.folder.clone();
         let path = file.path.clone();
-        let opened = tokio::task::spawn_blocking(move || folder.send(&path)).await;
+        let opened = spawn_blocking(move || folder.send(&path)).await;
         opened.map_err(|panic| panic.to_string())?.map_err(|error| error.to_string())
     }
 
@@ -455,7 +456,7 @@ impl Snapshots {
         let free_bytes = self.0.free_memory_bytes.load(Ordering::Relaxed);
         self.0.is_installing.store(true, Ordering::Relaxed);
         let outdated = Arc::clone(replica);
-        let loading = tokio::task::spawn_blocking(move || {
+        let loading = spawn_blocking(move || {
             // Resident memory exceeds the accounted bytes, and clients go on allocating.
             if folder.send(&found.path)?.globals().bytes > free_bytes / 2 {
                 outdated.unload();
@@ -465,13 +466,13 @@ impl Snapshots {
         let loaded = loading.await.map_err(io::Error::other)?.map_err(io::Error::other)?;
         let old = replica.install(loaded.store, Some(last), meta.last_membership.clone());
         let snapshots = self.clone();
-        tokio::task::spawn_blocking(move || {
+        drop(spawn_blocking(move || {
             drop(old);
             snapshots.0.is_installing.store(false, Ordering::Relaxed);
-        });
+        }));
         self.set_current(Snapshot { meta: meta.clone(), snapshot: file });
         let snapshots = self.clone();
-        let retained = tokio::task::spawn_blocking(move || snapshots.trim_now()).await;
+        let retained = spawn_blocking(move || snapshots.trim_now()).await;
         if let Err(error) = retained.map_err(io::Error::other)? {
             tracing::warn!(%error, "older snapshots could not be removed");
         }

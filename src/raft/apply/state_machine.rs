@@ -14,6 +14,7 @@ use tokio_util::sync::DropGuard;
 use super::replica::Replica;
 use super::snapshots::{Snapshot, SnapshotFile, Snapshots};
 use super::throttle::Throttle;
+use crate::boxed::{boxed, spawn_blocking};
 use crate::clock::ticks;
 use crate::raft::YieldPolicy;
 use crate::raft::member::Member;
@@ -78,7 +79,7 @@ impl StateMachine {
                 self.replica.apply(id, proposal, &mut self.effects, yield_policy).await?;
                 self.drop_garbage();
                 if self.replica.readings.side_bytes() > side_bytes {
-                    Box::pin(self.yield_to_snapshot(side_bytes)).await;
+                    boxed(self.yield_to_snapshot(side_bytes)).await;
                 }
             }
         }
@@ -121,9 +122,9 @@ impl StateMachine {
         let removals = Arc::clone(&self.replica.removals);
         let index = self.effects.position();
         let at = self.replica.now();
-        tokio::task::spawn_blocking(move || {
+        drop(spawn_blocking(move || {
             garbage.iter().for_each(|garbage| removals.note_cleared(garbage, index, at));
-        });
+        }));
     }
 }
 

@@ -4,6 +4,7 @@
 //! leader. If most members move at the same time, they find one another through their seeds.
 
 use super::membership::{Members, PRESENCE_TIMEOUT};
+use crate::boxed::join_all;
 use crate::raft::ClusterError;
 use crate::raft::peer::message::{Join, Joined, PeerRequest, PeerResponse};
 use crate::raft::types::StoredMembership;
@@ -35,7 +36,7 @@ impl Members {
     pub(super) async fn find_members(&self) {
         let own = &self.config.advertise;
         let seeds = self.config.seeds.iter().filter(|seed| *seed != own);
-        futures_util::future::join_all(seeds.map(|seed| self.find_member(seed))).await;
+        join_all(seeds.map(|seed| self.find_member(seed))).await;
     }
 
     /// Asks the node at `address` who it is. If it is a member with another known address, uses `address`

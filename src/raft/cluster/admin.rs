@@ -9,12 +9,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use futures_util::future::join_all;
 use openraft::async_runtime::WatchReceiver;
 use openraft::{ChangeMembers, RaftMetrics};
 use tokio::time::{Duration, Instant, timeout};
 
 use super::membership::{Members, has_caught_up};
+use crate::boxed::{boxed, join_all};
 use crate::model::{Command, Level, Principal, Transaction};
 use crate::raft::ClusterError;
 use crate::raft::member::Member;
@@ -83,18 +83,23 @@ impl Members {
     }
 
     async fn execute(&self, task: AdminTask, deadline: Instant) -> Result<u64, ClusterError> {
-        match task {
-            AdminTask::Add(address) => self.add(&address).await,
-            AdminTask::Remove(node) => self.remove(node, deadline).await,
-            AdminTask::Promote(node) => self.promote(node, deadline).await,
-            AdminTask::Transfer(to) => self.transfer_leader(Some(to).filter(|to| *to > 0), deadline).await,
-            AdminTask::Raise(level) => {
-                let level = u16::try_from(level).map(Level).unwrap_or(Level(u16::MAX));
-                let _turn = self.change_lock.lock().await;
-                self.raise(level, deadline).await.map(|()| 0)
+        boxed(async move {
+            match task {
+                AdminTask::Add(address) => self.add(&address).await,
+                AdminTask::Remove(node) => self.remove(node, deadline).await,
+                AdminTask::Promote(node) => self.promote(node, deadline).await,
+                AdminTask::Transfer(to) => {
+                    self.transfer_leader(Some(to).filter(|to| *to > 0), deadline).await
+                }
+                AdminTask::Raise(level) => {
+                    let level = u16::try_from(level).map(Level).unwrap_or(Level(u16::MAX));
+                    let _turn = self.change_lock.lock().await;
+                    self.raise(level, deadline).await.map(|()| 0)
+                }
+                AdminTask::Stop(node) => self.grant_stop(node).await,
             }
-            AdminTask::Stop(node) => self.grant_stop(node).await,
-        }
+        })
+        .await
     }
 
     /// Adds a node that waits for a cluster, and sends it the address of a member.
@@ -223,35 +228,38 @@ impl Members {
         to: Option<u64>,
         deadline: Instant,
     ) -> Result<u64, ClusterError> {
-        let own = self.leader.node;
-        if let Some(to) = to {
-            if self.effective().await?.get_node(&to).is_none() {
-                return Err(ClusterError::NoSuchMember);
+        boxed(async move {
+            let own = self.leader.node;
+            if let Some(to) = to {
+                if self.effective().await?.get_node(&to).is_none() {
+                    return Err(ClusterError::NoSuchMember);
+                }
+                if to == own {
+                    return Ok(own);
+                }
             }
-            if to == own {
-                return Ok(own);
+            if !self.leader.is_alone() {
+                self.wait_for_answers(deadline, || self.pick_successor(to).is_some()).await;
             }
-        }
-        if !self.leader.is_alone() {
-            self.wait_for_answers(deadline, || self.pick_successor(to).is_some()).await;
-        }
-        // A change of the membership may remove the successor, and then nobody leads until an election. A change that
-        // hangs must leave time for the transfer.
-        let max_wait = deadline.saturating_duration_since(Instant::now()) / 2;
-        let _turn = timeout(max_wait, self.change_lock.lock()).await;
-        self.check_leads()?;
-        let target = self.pick_successor(to).ok_or_else(|| self.transfer_refusal(to))?;
-        tracing::info!(to = target, "this leader transfers leadership");
-        let suspension = self.hard_state.grants.suspend().await;
-        self.leader.transfer_term.fetch_max(self.leader.term(), Ordering::SeqCst);
-        drop(suspension);
-        let leader = self.transfer_and_wait(own, target).await?;
-        match to {
-            Some(to) if to != leader => {
-                Err(ClusterError::Refused(format!("member {leader} won the election instead")))
+            // A change of the membership may remove the successor, and then nobody leads until an election. A change that
+            // hangs must leave time for the transfer.
+            let max_wait = deadline.saturating_duration_since(Instant::now()) / 2;
+            let _turn = timeout(max_wait, self.change_lock.lock()).await;
+            self.check_leads()?;
+            let target = self.pick_successor(to).ok_or_else(|| self.transfer_refusal(to))?;
+            tracing::info!(to = target, "this leader transfers leadership");
+            let suspension = self.hard_state.grants.suspend().await;
+            self.leader.transfer_term.fetch_max(self.leader.term(), Ordering::SeqCst);
+            drop(suspension);
+            let leader = self.transfer_and_wait(own, target).await?;
+            match to {
+                Some(to) if to != leader => {
+                    Err(ClusterError::Refused(format!("member {leader} won the election instead")))
+                }
+                _ => Ok(leader),
             }
-            _ => Ok(leader),
-        }
+        })
+        .await
     }
 
     /// The reason why leadership cannot move to `to`, or to any other voter.

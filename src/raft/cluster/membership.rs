@@ -18,6 +18,7 @@ use tokio::time::{Duration, Instant, timeout};
 
 use super::stop_grants::{StopGrants, StopRequest};
 use super::sync_latency::SyncLatency;
+use crate::boxed::boxed;
 use crate::model::Level;
 use crate::raft::ClusterError;
 use crate::raft::apply::{HashComparison, Raft, Replica};
@@ -126,8 +127,11 @@ impl Members {
 
     /// The membership in force, which may not be committed yet.
     pub(super) async fn effective(&self) -> Result<Arc<StoredMembership>, ClusterError> {
-        let effective = self.raft.with_raft_state(|state| Arc::clone(state.membership_state.effective()));
-        effective.await.map_err(|_| ClusterError::Unavailable)
+        boxed(async move {
+            let effective = self.raft.with_raft_state(|state| Arc::clone(state.membership_state.effective()));
+            effective.await.map_err(|_| ClusterError::Unavailable)
+        })
+        .await
     }
 
     /// Whether the membership of `node` is committed. Only then may the node use its id and give up its
@@ -177,46 +181,50 @@ impl Members {
 
     /// Adds a member, or updates its address. Returns its id.
     pub(super) async fn admit(&self, join: Join) -> Result<u64, ClusterError> {
-        let _turn = self.change_lock.lock().await;
-        let incarnation = u128::from(join.incarnation);
-        let level = self.replica.level();
-        if join.max_level < u32::from(level.0) {
-            let what = format!(
-                "it supports feature levels up to {}, but the cluster is at level {level}",
-                join.max_level
-            );
-            return Err(ClusterError::Refused(what));
-        }
-        let member = Member { incarnation, advertise: join.name, learner: join.learner };
-        if member.advertise.is_empty() {
-            return Err(ClusterError::Refused("it advertises no address".into()));
-        }
-        let effective = self.effective().await?;
-        if let Some((node, known)) = member_of(&effective, incarnation) {
-            if known.advertise != member.advertise {
-                if self.unanswered_for(node) < PRESENCE_TIMEOUT {
-                    let what = "another process with the same data directory responds at its known address";
-                    return Err(ClusterError::Refused(what.into()));
-                }
-                self.check_address(&effective, Some(node), &member.advertise)?;
-                self.set(node, Member { learner: known.learner, ..member }).await?;
+        boxed(async move {
+            let _turn = self.change_lock.lock().await;
+            let incarnation = u128::from(join.incarnation);
+            let level = self.replica.level();
+            if join.max_level < u32::from(level.0) {
+                let what = format!(
+                    "it supports feature levels up to {}, but the cluster is at level {level}",
+                    join.max_level
+                );
+                return Err(ClusterError::Refused(what));
             }
-            let unknown = || ClusterError::Unknown("its admission is not committed yet".into());
-            return self.is_certain(node).await?.then_some(node).ok_or_else(unknown);
-        }
-        if join.known {
-            // The node was removed, and does not know it yet.
-            return Err(ClusterError::NoSuchMember);
-        }
-        self.check_address(&effective, None, &member.advertise)?;
-        let mut node = 0;
-        while node <= FOUNDERS_MAX {
-            let written = self.raft.write_blank().await;
-            node = written.map_err(|_| ClusterError::NoLeader)?.log_id.index;
-        }
-        tracing::info!(node, advertise = member.advertise, "a node joins the cluster");
-        self.change(ChangeMembers::AddNodes(BTreeMap::from([(node, member)])), true).await?;
-        Ok(node)
+            let member = Member { incarnation, advertise: join.name, learner: join.learner };
+            if member.advertise.is_empty() {
+                return Err(ClusterError::Refused("it advertises no address".into()));
+            }
+            let effective = self.effective().await?;
+            if let Some((node, known)) = member_of(&effective, incarnation) {
+                if known.advertise != member.advertise {
+                    if self.unanswered_for(node) < PRESENCE_TIMEOUT {
+                        let what =
+                            "another process with the same data directory responds at its known address";
+                        return Err(ClusterError::Refused(what.into()));
+                    }
+                    self.check_address(&effective, Some(node), &member.advertise)?;
+                    self.set(node, Member { learner: known.learner, ..member }).await?;
+                }
+                let unknown = || ClusterError::Unknown("its admission is not committed yet".into());
+                return self.is_certain(node).await?.then_some(node).ok_or_else(unknown);
+            }
+            if join.known {
+                // The node was removed, and does not know it yet.
+                return Err(ClusterError::NoSuchMember);
+            }
+            self.check_address(&effective, None, &member.advertise)?;
+            let mut node = 0;
+            while node <= FOUNDERS_MAX {
+                let written = self.raft.write_blank().await;
+                node = written.map_err(|_| ClusterError::NoLeader)?.log_id.index;
+            }
+            tracing::info!(node, advertise = member.advertise, "a node joins the cluster");
+            self.change(ChangeMembers::AddNodes(BTreeMap::from([(node, member)])), true).await?;
+            Ok(node)
+        })
+        .await
     }
 
     async fn set(&self, node: u64, member: Member) -> Result<(), ClusterError> {
@@ -230,25 +238,30 @@ impl Members {
         change: ChangeMembers<u64, Member>,
         retain: bool,
     ) -> Result<(), ClusterError> {
-        // A transfer may have held the lock. Nothing has changed yet, so the next leader can do it.
-        self.check_leads()?;
-        let _suspension = self.hard_state.grants.suspend().await;
-        // From here on another voter may exist, so reads need a confirmation.
-        self.alone().store(false, Ordering::Release);
-        let changed = timeout(CHANGE_TIMEOUT, self.raft.change_membership(change, retain)).await;
-        self.refresh().await?;
-        match changed {
-            Ok(Ok(_)) => Ok(()),
-            Ok(Err(RaftError::APIError(ClientWriteError::ChangeMembershipError(error)))) => {
-                Err(ClusterError::Refused(error.to_string()))
+        boxed(async move {
+            // A transfer may have held the lock. Nothing has changed yet, so the next leader can do it.
+            self.check_leads()?;
+            let _suspension = self.hard_state.grants.suspend().await;
+            // From here on another voter may exist, so reads need a confirmation.
+            self.alone().store(false, Ordering::Release);
+            let changed = timeout(CHANGE_TIMEOUT, self.raft.change_membership(change, retain)).await;
+            self.refresh().await?;
+            match changed {
+                Ok(Ok(_)) => Ok(()),
+                Ok(Err(RaftError::APIError(ClientWriteError::ChangeMembershipError(error)))) => {
+                    Err(ClusterError::Refused(error.to_string()))
+                }
+                Ok(Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_)))) => {
+                    Err(ClusterError::Unknown(
+                        "this node is no longer the leader, or too few voters respond".into(),
+                    ))
+                }
+                // A change has two steps. The first one may be done.
+                Ok(Err(error)) => Err(ClusterError::Unknown(error.to_string())),
+                Err(_) => Err(ClusterError::Unknown("timed out: too few voters respond".into())),
             }
-            Ok(Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_)))) => Err(ClusterError::Unknown(
-                "this node is no longer the leader, or too few voters respond".into(),
-            )),
-            // A change has two steps. The first one may be done.
-            Ok(Err(error)) => Err(ClusterError::Unknown(error.to_string())),
-            Err(_) => Err(ClusterError::Unknown("timed out: too few voters respond".into())),
-        }
+        })
+        .await
     }
 
     fn alone(&self) -> &AtomicBool {

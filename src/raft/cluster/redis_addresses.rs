@@ -6,11 +6,11 @@
 
 use std::collections::BTreeSet;
 
-use futures_util::future::join_all;
 use openraft::async_runtime::WatchReceiver;
 use tokio::time::{Duration, timeout};
 
 use super::membership::{Members, PRESENCE_TIMEOUT};
+use crate::boxed::join_all;
 use crate::raft::member::{Member, check_address};
 use crate::raft::peer::message::{MemberId, PeerResponse};
 

@@ -3,10 +3,10 @@
 //! Raft only carries the samples: the service layer produces and decodes them. No leader is needed. A member of an
 //! older version rejects the request, and counts as not responding.
 
-use futures_util::future::join_all;
 use tokio::time::Duration;
 
 use super::membership::Members;
+use crate::boxed::join_all;
 use crate::model::NodeId;
 use crate::raft::peer::message::{PeerRequest, PeerResponse, StatsReply, StatsRequest};
 

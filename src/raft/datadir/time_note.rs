@@ -25,6 +25,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::MissedTickBehavior;
 
 use super::identity::{Directory, FORMAT};
+use crate::boxed::spawn_blocking;
 use crate::model::Timestamp;
 use crate::raft::apply::Replica;
 use crate::raft::member::hex;
@@ -86,7 +87,7 @@ impl TimeNote {
             }
             let note = Arc::clone(&self);
             // `write` logs its errors.
-            let _ = tokio::task::spawn_blocking(move || note.write(NOTE_INTERVAL)).await;
+            let _ = spawn_blocking(move || note.write(NOTE_INTERVAL)).await;
         }
     }
 

@@ -15,6 +15,7 @@ use tokio::time::{Duration, Instant, timeout};
 use tonic::{Status, Streaming};
 
 use super::shards::{self, ShardHandler};
+use crate::boxed::{boxed, spawn_blocking};
 use crate::model::{LogEntry, Slot, Timestamp, Touch, Version, codec};
 use crate::raft::apply::{LruSample, Raft, Snapshots};
 use crate::raft::bootstrap::BootstrapState;
@@ -120,11 +121,11 @@ impl Dispatcher {
             }
             PeerRequest::Promise(asked) => {
                 let bootstrap = Arc::clone(&self.bootstrap);
-                let promised = tokio::task::spawn_blocking(move || bootstrap.promise(&asked)).await;
+                let promised = spawn_blocking(move || bootstrap.promise(&asked)).await;
                 promised.map(PeerResponse::Promised).map_err(|_| Rejection::Forming)
             }
             PeerRequest::Join(join) => {
-                Ok(PeerResponse::Joined(Box::pin(self.member()?.members.join(join)).await))
+                Ok(PeerResponse::Joined(boxed(self.member()?.members.join(join)).await))
             }
             PeerRequest::Invite(invite) => {
                 self.bootstrap.invited(invite.member);
@@ -132,7 +133,7 @@ impl Dispatcher {
             }
             // A removed member must get this answer, though all its other messages are refused.
             PeerRequest::MembershipQuery(asked) => Ok(PeerResponse::MembershipReply(
-                Box::pin(overview::answer_membership_query(&self.member()?.barrier, asked)).await,
+                boxed(overview::answer_membership_query(&self.member()?.barrier, asked)).await,
             )),
             ask => self.admit(envelope)?.answer(envelope.from.node, ask).await,
         }
@@ -236,12 +237,12 @@ impl MemberHandles {
     async fn answer(&self, from: u64, ask: PeerRequest) -> Result<PeerResponse, Rejection> {
         Ok(match ask {
             PeerRequest::Vote(ballot) => {
-                PeerResponse::VoteReply(Box::pin(self.vote(from, ballot, false)).await?)
+                PeerResponse::VoteReply(boxed(self.vote(from, ballot, false)).await?)
             }
             PeerRequest::PreVote(ballot) => {
-                PeerResponse::VoteReply(Box::pin(self.vote(from, ballot, true)).await?)
+                PeerResponse::VoteReply(boxed(self.vote(from, ballot, true)).await?)
             }
-            PeerRequest::Append(append) => PeerResponse::Appended(Box::pin(self.heartbeat(append)).await?),
+            PeerRequest::Append(append) => PeerResponse::Appended(boxed(self.heartbeat(append)).await?),
             PeerRequest::Confirm(confirm) => {
                 let vote = convert::from_vote(confirm.vote);
                 let confirmed =
@@ -253,7 +254,7 @@ impl MemberHandles {
             }
             PeerRequest::Transfer(transfer) => {
                 let answer =
-                    Box::pin(self.raft.handle_transfer_leader(convert::transfer_request(transfer))).await;
+                    boxed(self.raft.handle_transfer_leader(convert::transfer_request(transfer))).await;
                 PeerResponse::Transferred(convert::transferred(&answer.map_err(|_| Rejection::Forming)?))
             }
             PeerRequest::ReadIndex(read) => PeerResponse::ReadableFrom(self.read_index(from, read).await),
@@ -265,13 +266,13 @@ impl MemberHandles {
                 PeerResponse::Received(message::Received {})
             }
             PeerRequest::AdminRequest(asked) => {
-                PeerResponse::AdminReply(Box::pin(self.members.administer_as_leader(asked)).await)
+                PeerResponse::AdminReply(boxed(self.members.administer_as_leader(asked)).await)
             }
             PeerRequest::OverviewRequest(_) => {
-                PeerResponse::OverviewReply(Box::pin(self.members.local_overview()).await)
+                PeerResponse::OverviewReply(boxed(self.members.local_overview()).await)
             }
             PeerRequest::StatsRequest(request) => {
-                PeerResponse::StatsReply(Box::pin(self.members.local_stats(request)).await)
+                PeerResponse::StatsReply(boxed(self.members.local_stats(request)).await)
             }
             PeerRequest::Subscribers(counts) => {
                 let from = if counts.reporter == 0 { from } else { counts.reporter };
@@ -489,6 +490,6 @@ pub(super) fn note(barrier: &ReadBarrier, append: &message::Append) {
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, crate::raft::snapshot::Error> + Send + 'static,
 ) -> Result<T, String> {
-    let done = tokio::task::spawn_blocking(work).await;
+    let done = spawn_blocking(work).await;
     done.map_err(|panic| panic.to_string())?.map_err(|error| error.to_string())
 }

@@ -8,6 +8,7 @@ use futures_util::{StreamExt, TryStreamExt};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 
 use super::dispatcher::Dispatcher;
+use crate::boxed::boxed;
 use crate::raft::Connection;
 use crate::raft::peer::message::{Opening, StreamedRequest};
 use crate::raft::peer::{APPEND_PATH, CONVERSE_PATH, FRAMED, Framed, Guarded, Proof, Rejection, Secret};
@@ -25,7 +26,7 @@ pub(super) async fn divert<IO: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     }
     let proof = connection.proof();
     // The client reports a failure.
-    tokio::spawn(serve(Framed::new(Connection::new(connection)), proof, dispatcher, secret));
+    tokio::spawn(boxed(serve(Framed::new(Connection::new(connection)), proof, dispatcher, secret)));
     None
 }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use tokio::time::Instant;
 
 use super::handle::{Consistency, Node};
+use crate::boxed::boxed;
 use crate::commands::{Batch, Replies};
 use crate::model::{Demand, Key, Principal, Timestamp, Touch};
 use crate::raft::apply::{StreamMarks, Waiter};
@@ -38,7 +39,7 @@ impl Node {
                     _ => return Ok(view),
                 }
             };
-            Box::pin(self.wait_for_expiry(passed, deadline)).await?;
+            boxed(self.wait_for_expiry(passed, deadline)).await?;
         }
     }
 
@@ -67,7 +68,7 @@ impl Node {
                     }
                     Route::There(id, handle) => {
                         // Boxed, so that the leader moves a smaller future.
-                        Box::pin(self.group.batch_forwarder.write((id, *handle), batch, options)).await
+                        boxed(self.group.batch_forwarder.write((id, *handle), batch, options)).await
                     }
                 }
             }

@@ -10,6 +10,7 @@ use tokio::time::{Instant, timeout_at};
 use super::backup::Backup;
 use super::group::Group;
 use super::maintenance::SECOND;
+use crate::boxed::spawn_blocking;
 use crate::clock::Stopwatch;
 use crate::raft::AdminError;
 use crate::raft::apply::{Snapshot, SnapshotPermit};
@@ -88,14 +89,14 @@ impl Group {
         let taken = self.take_snapshot().await;
         let Err(AdminError::OutOfDisk) = taken else { return taken };
         let snapshots = self.snapshots.clone();
-        let given = tokio::task::spawn_blocking(move || snapshots.use_ballast());
+        let given = spawn_blocking(move || snapshots.use_ballast());
         if let Ok(Err(error)) = given.await {
             tracing::warn!(%error, "the node cannot use the space that it reserved for a full disk");
         }
         let taken = self.take_snapshot().await;
         let Err(AdminError::OutOfDisk) = taken else { return taken };
         let snapshots = self.snapshots.clone();
-        let dropped = tokio::task::spawn_blocking(move || snapshots.drop_older());
+        let dropped = spawn_blocking(move || snapshots.drop_older());
         if let Ok(Err(error)) = dropped.await {
             tracing::warn!(%error, "the node cannot remove the older snapshot");
         }

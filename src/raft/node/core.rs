@@ -9,6 +9,7 @@ use tokio::time::Duration;
 use super::health::core_failure;
 use super::host::Host;
 use super::peer_setup::PeerSetup;
+use crate::boxed::boxed;
 use crate::raft::apply::{Raft, Replica, Retention, Snapshots, StateMachine};
 use crate::raft::datadir::{FIRST_NODE, Recovery, noted};
 use crate::raft::log::{GroupLog, HardState, LogStore};
@@ -43,41 +44,45 @@ impl Core {
         peers: &PeerSetup,
         &Extras { undo_window, sizing, .. }: &Extras,
     ) -> Result<Core, OpenError> {
-        let cluster = host.identity.cluster;
-        let Recovery { store, applied, current } = recovery;
-        let membership = applied.membership.clone();
-        let pending = Arc::new(Pending::default());
-        let bounds = (options.max_level, options.state_hash_every);
-        let replica = Arc::new(Replica::new(store, applied, Arc::clone(&pending), log.clone(), bounds));
-        // The replay of the log fills these.
-        let sizes = sizing.memory_sizes(&Load { max_bytes: options.seed.max_bytes, ..Load::default() });
-        replica.feed.resize(sizes.feed_bytes, sizes.unread_feed_bytes);
-        replica.removals.fit(sizing.removals_bytes(options.seed.max_bytes));
-        let retention = Retention::new(folder, log.clone(), undo_window, sizing);
-        let snapshots = Snapshots::new(retention, cluster, current)
-            .map_err(|error| OpenError::io(host.directory.snapshots(), error))?;
-        let roster = roster(options, host, &log, &replica, peers);
-        roster.learn(&membership);
-        let noted = noted(&host.directory, cluster);
-        let time = Arc::new(ClusterTime::new(Arc::clone(&options.clock), noted));
-        let store = LogStore::new(log.clone(), pending);
-        let purged = store.watch_purged();
-        let hard_state = store.hard_state();
-        let machine =
-            StateMachine::new(Arc::clone(&replica), snapshots.clone(), Arc::clone(&options.yield_policy));
-        let network = NetworkFactory {
-            roster: roster.clone(),
-            time: Arc::clone(&time),
-            hard_state: Arc::clone(&hard_state),
-            snapshots: snapshots.clone(),
-            traces: Arc::clone(log.traces()),
-            window_bytes: sizing.replication_bytes(),
-        };
-        let settings = Arc::new(config::openraft(&options.raft).validate().map_err(core_error)?);
-        let raft = openraft::Raft::build(host.identity.node, settings, network, store, machine).await;
-        let raft = raft.map_err(|error| replica.refusal.get().cloned().map_or(core_error(error), died))?;
-        raft.run();
-        Ok(Core { raft, log, purged, hard_state, replica, snapshots, time, roster })
+        boxed(async move {
+            let cluster = host.identity.cluster;
+            let Recovery { store, applied, current } = recovery;
+            let membership = applied.membership.clone();
+            let pending = Arc::new(Pending::default());
+            let bounds = (options.max_level, options.state_hash_every);
+            let replica = Arc::new(Replica::new(store, applied, Arc::clone(&pending), log.clone(), bounds));
+            // The replay of the log fills these.
+            let sizes = sizing.memory_sizes(&Load { max_bytes: options.seed.max_bytes, ..Load::default() });
+            replica.feed.resize(sizes.feed_bytes, sizes.unread_feed_bytes);
+            replica.removals.fit(sizing.removals_bytes(options.seed.max_bytes));
+            let retention = Retention::new(folder, log.clone(), undo_window, sizing);
+            let snapshots = Snapshots::new(retention, cluster, current)
+                .map_err(|error| OpenError::io(host.directory.snapshots(), error))?;
+            let roster = roster(options, host, &log, &replica, peers);
+            roster.learn(&membership);
+            let noted = noted(&host.directory, cluster);
+            let time = Arc::new(ClusterTime::new(Arc::clone(&options.clock), noted));
+            let store = LogStore::new(log.clone(), pending);
+            let purged = store.watch_purged();
+            let hard_state = store.hard_state();
+            let machine =
+                StateMachine::new(Arc::clone(&replica), snapshots.clone(), Arc::clone(&options.yield_policy));
+            let network = NetworkFactory {
+                roster: roster.clone(),
+                time: Arc::clone(&time),
+                hard_state: Arc::clone(&hard_state),
+                snapshots: snapshots.clone(),
+                traces: Arc::clone(log.traces()),
+                window_bytes: sizing.replication_bytes(),
+            };
+            let settings = Arc::new(config::openraft(&options.raft).validate().map_err(core_error)?);
+            let raft = openraft::Raft::build(host.identity.node, settings, network, store, machine).await;
+            let raft =
+                raft.map_err(|error| replica.refusal.get().cloned().map_or(core_error(error), died))?;
+            raft.run();
+            Ok(Core { raft, log, purged, hard_state, replica, snapshots, time, roster })
+        })
+        .await
     }
 
     /// Initializes the cluster if this node creates it. Returns whether this node is the only voter; it then

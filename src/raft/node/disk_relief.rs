@@ -15,6 +15,7 @@ use std::collections::BTreeSet;
 use tokio::time::{Duration, Instant, timeout_at};
 
 use super::group::Group;
+use crate::boxed::spawn_blocking;
 use crate::clock::ticks;
 use crate::disk::Ballast;
 use crate::raft::AdminError;
@@ -111,7 +112,7 @@ impl Group {
 
     async fn measure_disk(&self) {
         let directory = self.host.directory.clone();
-        let space = tokio::task::spawn_blocking(move || directory.space().ok()).await;
+        let space = spawn_blocking(move || directory.space().ok()).await;
         *self.members.free_disk_bytes.lock() = space.ok().flatten().map(|space| space.free_bytes);
     }
 
@@ -193,7 +194,7 @@ impl Group {
         let least = Ballast::MARKS_BYTES + reserve.min_bytes;
         let wanted = Ballast::MARKS_BYTES + reserve.wanted_bytes;
         let ballast = self.host.ballast.clone();
-        let fitted = tokio::task::spawn_blocking(move || {
+        let fitted = spawn_blocking(move || {
             let kept = ballast.bytes()?;
             // A ballast that is slightly too large stays as it is. It grows ahead of the store, because each
             // step costs a sync.

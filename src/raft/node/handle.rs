@@ -9,6 +9,7 @@ use tokio::time::{Instant, timeout_at};
 use super::backup::Backup;
 use super::group::Group;
 use super::host::Host;
+use crate::boxed::boxed;
 use crate::model::Class;
 use crate::model::{Answer, Found, Key, Outcome, Principal, Query, Settings, Timestamp, Touch, Transaction};
 use crate::raft::apply::Gone;
@@ -150,7 +151,7 @@ impl Node {
                 }
             }
         };
-        Box::pin(self.at_leader(&reads, options, attempt)).await
+        boxed(self.at_leader(&reads, options, attempt)).await
     }
 
     /// Answers a query, as far as `principal` may read in the state that answers it. Notes the use of its keys.
@@ -180,7 +181,7 @@ impl Node {
     ) -> Result<Read, ReadError> {
         if let Some(scan) = KeyScan::from_query(query) {
             // Rare paths are boxed: callers move this future for every GET, and it is as large as its largest path.
-            let (page, now) = Box::pin(self.list(principal, &scan, consistency, deadline)).await?;
+            let (page, now) = boxed(self.list(principal, &scan, consistency, deadline)).await?;
             return Ok(Read {
                 answer: page.map_or_else(Answer::Denied, |page| Answer::Page(page.into())),
                 now,
@@ -246,7 +247,7 @@ impl Node {
         while consistency != Consistency::Stale
             && let Some(passed) = passed_deadline(&read.answer, read.now).max(passed_end)
         {
-            Box::pin(self.wait_for_expiry(passed, deadline)).await?;
+            boxed(self.wait_for_expiry(passed, deadline)).await?;
             (read, passed_end) = self.read_store(asked, consistency, stamp)?;
         }
         Ok(read)

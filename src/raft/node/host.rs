@@ -11,6 +11,7 @@ use tokio::time::{Duration, Instant, Interval};
 use super::backup::BackupSlots;
 use super::health::Health;
 use super::peer_setup::PeerSetup;
+use crate::boxed::spawn_blocking;
 use crate::disk::{Ballast, Lock};
 use crate::raft::datadir::Directory;
 use crate::raft::inbound::Dispatcher;
@@ -92,7 +93,7 @@ impl Host {
     pub(super) async fn reload_secrets(&self, logged: &mut Option<String>) {
         let secret = Arc::clone(&self.secret);
         let tls = self.tls.clone();
-        let reloaded = tokio::task::spawn_blocking(move || {
+        let reloaded = spawn_blocking(move || {
             // Both files are tried: a wrong secret does not keep new certificates from being used.
             let secret = secret.reload();
             let tls = tls.map_or(Ok(()), |tls| tls.reload());
@@ -120,7 +121,7 @@ impl Host {
     /// [`Failure::Log`] if the log did not close cleanly. Writes that were not synced may be lost.
     pub(super) async fn close(&self, before: impl FnOnce() + Send + 'static) -> Result<(), Failure> {
         let wal = self.wal.clone();
-        let closed = tokio::task::spawn_blocking(move || {
+        let closed = spawn_blocking(move || {
             before();
             wal.close()
         });

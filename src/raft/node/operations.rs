@@ -9,6 +9,7 @@ use tokio::time::Instant;
 
 use super::handle::Node;
 use super::removal_watch::retire;
+use crate::boxed::{boxed, spawn_blocking};
 use crate::model::{Level, NodeId};
 use crate::raft::cluster::{Cluster, Members};
 use crate::raft::datadir::Directory;
@@ -61,7 +62,7 @@ impl Node {
     pub(crate) async fn drain(&self, time: Duration) {
         let end = Instant::now() + time;
         if !time.is_zero() {
-            _ = tokio::time::timeout_at(end, Box::pin(self.transfer_before_close())).await;
+            _ = tokio::time::timeout_at(end, boxed(self.transfer_before_close())).await;
         }
         tokio::time::sleep_until(end).await;
     }
@@ -169,7 +170,7 @@ impl Node {
     async fn run_admin_task(&self, task: AdminTask, deadline: Instant) -> Result<NodeId, ClusterError> {
         let members: Arc<Members> = Arc::clone(&self.group.members);
         // Boxed: else the futures of callers nest deeper than the compiler allows in an optimised build.
-        let work = Box::pin(async move { members.administer(task, deadline).await });
+        let work = boxed(async move { members.administer(task, deadline).await });
         self.run_cluster_task(work).await.map(NodeId)
     }
 
@@ -191,7 +192,7 @@ async fn on_disk(
     work: impl FnOnce(&Directory) -> Result<(), OpenError> + Send + 'static,
 ) -> Result<(), ClusterError> {
     let directory = directory.clone();
-    let done = tokio::task::spawn_blocking(move || work(&directory)).await;
+    let done = spawn_blocking(move || work(&directory)).await;
     let done = done.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()));
     done.map_err(|error| {
         tracing::error!(%error, "cannot write the node's marker file to the data directory");

@@ -8,6 +8,7 @@ use openraft::async_runtime::WatchReceiver;
 use tokio::time::Duration;
 
 use super::host::Host;
+use crate::boxed::{join_all, spawn_blocking};
 use crate::raft::cluster::Members;
 use crate::raft::peer::message::{MembershipQuery, MembershipReply, PeerRequest, PeerResponse};
 use crate::raft::read::LeaderTracker;
@@ -38,7 +39,7 @@ pub(super) async fn watch(members: &Members, host: &Host) {
 /// Marks the data directory with the reason, and ends the node.
 pub(super) async fn retire(host: &Host, reason: Retired) {
     let directory = host.directory.clone();
-    let marked = tokio::task::spawn_blocking(move || -> Result<Retired, OpenError> {
+    let marked = spawn_blocking(move || -> Result<Retired, OpenError> {
         // This node asked to leave, and the answer was lost. So it has left.
         let reason = if directory.is_leaving()? { Retired::Left } else { reason };
         directory.retire(reason)?;
@@ -85,5 +86,5 @@ async fn ask_members(members: &Members) -> Option<Retired> {
             _ => None,
         }
     });
-    futures_util::future::join_all(asking).await.into_iter().flatten().next()
+    join_all(asking).await.into_iter().flatten().next()
 }

@@ -6,6 +6,7 @@ use tokio::time::sleep;
 
 use super::handle::Node;
 use super::maintenance::SECOND;
+use crate::boxed::boxed;
 use crate::raft::{AdminError, Base, Saves};
 
 impl Node {
@@ -31,7 +32,7 @@ impl Node {
             permit => Some(permit?),
         };
         let group = Arc::clone(&self.group);
-        drop(self.host.runtime.spawn(async move {
+        drop(self.host.runtime.spawn(boxed(async move {
             let Some(permit) = (if permit.is_some() { permit } else { group.snapshots.permit().await.ok() })
             else {
                 return;
@@ -39,7 +40,7 @@ impl Node {
             if let Err(error) = group.snapshot_with(permit).await {
                 tracing::warn!(%error, "the background snapshot failed");
             }
-        }));
+        })));
         Ok(())
     }
 
@@ -52,7 +53,7 @@ impl Node {
             return Err(AdminError::Busy);
         }
         let group = Arc::clone(&self.group);
-        drop(self.host.runtime.spawn(async move {
+        drop(self.host.runtime.spawn(boxed(async move {
             let result = loop {
                 drop(group.snapshots.permit().await);
                 match group.compact().await {
@@ -67,7 +68,7 @@ impl Node {
                 saves.is_compacting = false;
                 saves.has_compaction_failed = result.is_err();
             });
-        }));
+        })));
         Ok(())
     }
 }

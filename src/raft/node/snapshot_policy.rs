@@ -6,6 +6,7 @@ use tokio::time::{Duration, Instant, timeout};
 
 use super::group::Group;
 use super::maintenance::SECOND;
+use crate::boxed::spawn_blocking;
 use crate::clock::ticks;
 use crate::raft::AdminError;
 use crate::raft::datadir::last_flush;
@@ -86,8 +87,7 @@ impl Group {
         }
         let log = self.log.clone();
         let root = self.host.directory.wal();
-        match tokio::task::spawn_blocking(move || last_flush(&log, &root, oldest.index + 1..newest + 1)).await
-        {
+        match spawn_blocking(move || last_flush(&log, &root, oldest.index + 1..newest + 1)).await {
             Ok(Ok(index)) => _ = self.replica.readings.flush_index.fetch_max(index.unwrap_or(0), Relaxed),
             Ok(Err(error)) => tracing::warn!(%error, "cannot search the log for a flush"),
             Err(_) => {}

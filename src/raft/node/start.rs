@@ -8,6 +8,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use futures_util::future::BoxFuture;
 use tokio::time::{Duration, Instant};
 
 use super::core::{Core, died};
@@ -15,6 +16,7 @@ use super::group::Group;
 use super::host::Host;
 use super::peer_setup::PeerSetup;
 use super::{removal_watch, succession};
+use crate::boxed::{boxed, spawn_blocking};
 use crate::raft::apply::Raft;
 use crate::raft::datadir::Recovery;
 use crate::raft::log::GroupLog;
@@ -125,7 +127,10 @@ impl Group {
     where
         F: Future<Output = ()> + Send + 'static,
     {
-        let work = work(Arc::clone(self));
+        self.spawn_boxed(name, boxed(work(Arc::clone(self))));
+    }
+
+    fn spawn_boxed(&self, name: &'static str, work: BoxFuture<'static, ()>) {
         let stopped = self.host.tasks.stopped();
         self.host.tasks.spawn(name, async move {
             work.await;
@@ -187,5 +192,5 @@ async fn stop_early(raft: &Raft, host: &Host) {
     }
     let wal = host.wal.clone();
     // The log has reported its error already. No write was acknowledged, so nothing is lost.
-    let _ = tokio::task::spawn_blocking(move || wal.close()).await;
+    let _ = spawn_blocking(move || wal.close()).await;
 }

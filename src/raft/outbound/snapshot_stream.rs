@@ -7,6 +7,7 @@ use tokio::time::sleep;
 
 use super::convert;
 use super::network::PeerNetwork;
+use crate::boxed::spawn_blocking;
 use crate::raft::peer::{CallError, message};
 use crate::raft::snapshot::Sending;
 use crate::raft::types::Vote;
@@ -75,7 +76,7 @@ impl PeerNetwork {
         };
         let pieces = stream::unfold(Some(sending), |sending| async move {
             let mut sending = sending?;
-            let read = tokio::task::spawn_blocking(move || (sending.next(CHUNK_BYTES), sending)).await;
+            let read = spawn_blocking(move || (sending.next(CHUNK_BYTES), sending)).await;
             match read {
                 Ok((Ok(bytes), _)) if bytes.is_empty() => None,
                 Ok((Ok(bytes), sending)) => Some((

@@ -34,6 +34,7 @@ use super::guard::Rejection;
 use super::multiplex::{Answers, MultiplexedStream};
 use super::secret::Secret;
 use super::transport::{Connection, Transport};
+use crate::boxed::boxed;
 use crate::model::Level;
 use crate::raft::peer::message::{self, Envelope, Forward, Opening, StreamedRequest};
 use bytes::Bytes;
@@ -139,23 +140,26 @@ impl Link {
         ask: message::PeerRequest,
         patience: Duration,
     ) -> Result<message::PeerResponse, CallError> {
-        let question = StreamedRequest {
-            request: Some(message::Request { body: Some(ask) }),
-            ..StreamedRequest::default()
-        };
-        let answering = pin!(async {
-            let open = |questions| self.stream(&self.0.quick, CONVERSE_PATH, *envelope, questions);
-            let mut answers = self.questions().ask(envelope, open, question).await?;
-            let answer =
-                answers.next().await.ok_or_else(|| CallError::Lost("the connection broke".into()))?;
-            if let Some(refusal) = Rejection::named(&answer.refused) {
-                return Err(CallError::Refused(refusal));
-            }
-            let body = answer.response.and_then(|response| response.body);
-            body.ok_or_else(|| CallError::Lost("unknown response from a newer version".into()))
-        });
-        let said = tokio::time::timeout(patience, answering).await;
-        said.unwrap_or_else(|_| Err(CallError::Lost("timed out".into())))
+        boxed(async move {
+            let question = StreamedRequest {
+                request: Some(message::Request { body: Some(ask) }),
+                ..StreamedRequest::default()
+            };
+            let answering = pin!(async {
+                let open = |questions| self.stream(&self.0.quick, CONVERSE_PATH, *envelope, questions);
+                let mut answers = self.questions().ask(envelope, open, question).await?;
+                let answer =
+                    answers.next().await.ok_or_else(|| CallError::Lost("the connection broke".into()))?;
+                if let Some(refusal) = Rejection::named(&answer.refused) {
+                    return Err(CallError::Refused(refusal));
+                }
+                let body = answer.response.and_then(|response| response.body);
+                body.ok_or_else(|| CallError::Lost("unknown response from a newer version".into()))
+            });
+            let said = tokio::time::timeout(patience, answering).await;
+            said.unwrap_or_else(|_| Err(CallError::Lost("timed out".into())))
+        })
+        .await
     }
 
     /// Opens the stream of [`Link::forward`], unless it is open. A stream whose peer is silent ends by itself.
@@ -268,16 +272,19 @@ impl Link {
         ask: message::PeerRequest,
         patience: Duration,
     ) -> Result<message::PeerResponse, CallError> {
-        let request = self.request(envelope, message::Request { body: Some(ask) });
-        let answering = async {
-            let mut grpc = ready(&self.0.quick).await?;
-            let codec = ProstCodec::<message::Request, message::Response>::default();
-            grpc.unary(request, PathAndQuery::from_static(CALL_PATH), codec).await
-        };
-        let answer = tokio::time::timeout(patience, answering).await;
-        let answer = answer.map_err(|_| CallError::Lost("timed out".into()))?;
-        let response = answer.map_err(|status| CallError::of(&status))?.into_inner();
-        response.body.ok_or_else(|| CallError::Lost("unknown response from a newer version".into()))
+        boxed(async move {
+            let request = self.request(envelope, message::Request { body: Some(ask) });
+            let answering = async {
+                let mut grpc = ready(&self.0.quick).await?;
+                let codec = ProstCodec::<message::Request, message::Response>::default();
+                grpc.unary(request, PathAndQuery::from_static(CALL_PATH), codec).await
+            };
+            let answer = tokio::time::timeout(patience, answering).await;
+            let answer = answer.map_err(|_| CallError::Lost("timed out".into()))?;
+            let response = answer.map_err(|status| CallError::of(&status))?.into_inner();
+            response.body.ok_or_else(|| CallError::Lost("unknown response from a newer version".into()))
+        })
+        .await
     }
 
     /// Opens a stream of entries. Its answers come in order.

@@ -22,6 +22,7 @@ use tokio::task::JoinHandle;
 
 use super::error::CallError;
 use super::framed::Messages;
+use crate::boxed::boxed;
 use crate::raft::peer::message::{Envelope, StreamedRequest, StreamedResponse};
 
 /// Most requests that wait to be sent. Further callers wait.
@@ -110,11 +111,11 @@ impl MultiplexedStream {
         let (requests, mut receiver) = mpsc::channel(MAX_UNSENT);
         let connecting = open(poll_fn(move |context| receiver.poll_recv(context)).boxed());
         let envelope = *envelope;
-        *opening = Some(tokio::spawn(async move {
+        *opening = Some(tokio::spawn(boxed(async move {
             let pending: PendingResponses = Arc::new(Mutex::new(Some(BTreeMap::new())));
-            tokio::spawn(read(connecting.await?, Arc::clone(&pending)));
+            tokio::spawn(boxed(read(connecting.await?, Arc::clone(&pending))));
             Ok(Arc::new(Open { envelope, requests, next: AtomicU64::new(1), pending }))
-        }));
+        })));
         Ok(Arc::clone(current.insert(finish(opening).await?)))
     }
 }

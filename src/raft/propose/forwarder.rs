@@ -16,6 +16,7 @@ use tokio::sync::{Notify, oneshot};
 use tokio::time::{Duration, Instant, sleep, timeout, timeout_at};
 
 use super::forwardable::Forwardable;
+use crate::boxed::boxed;
 use crate::model::limits::MAX_UNCHECKED_DELAY;
 use crate::model::{Level, Tag};
 use crate::raft::WriteError;
@@ -170,10 +171,10 @@ impl<W: Forwardable> Forwarder<W> {
     pub(crate) async fn run(&self) {
         while let Some((handle, parcel, place)) = self.next().await {
             let level = Level(self.level.load(Ordering::Acquire));
-            self.runtime.spawn(async move {
+            self.runtime.spawn(boxed(async move {
                 send(handle, parcel, level).await;
                 drop(place);
-            });
+            }));
         }
     }
 

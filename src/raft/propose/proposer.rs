@@ -13,6 +13,7 @@ use super::pipeline::Pipeline;
 use super::queue::{Content, Next, Parcel};
 use super::rounds::{self, Evaluation, Plan, Waiting};
 use super::staging;
+use crate::boxed::boxed;
 use crate::model::{LogEntry, Touch, codec};
 use crate::raft::WriteError;
 use crate::raft::apply::{Raft, Replica, Throttle};
@@ -165,7 +166,7 @@ impl Proposer<'_> {
         let staged = tokio::select! {
             biased;
             () = sleep_until(staging::deadline(&batch.held)) => Err(WriteError::Overloaded),
-            staged = Box::pin(staging::stage(bytes, term, (&self.raft, &batcher.disks, &self.replica))) => staged,
+            staged = boxed(staging::stage(bytes, term, (&self.raft, &batcher.disks, &self.replica))) => staged,
             () = self.lead_ended(term) => Err(WriteError::NoLeader),
         };
         match staged {

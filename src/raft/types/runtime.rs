@@ -10,6 +10,7 @@ use tokio::time::error::Elapsed;
 use tokio::time::{Sleep, Timeout};
 
 use super::watch::Watch;
+use crate::boxed::boxed;
 
 #[derive(Debug)]
 pub(crate) struct Runtime(TokioRuntime);
@@ -32,7 +33,7 @@ impl AsyncRuntime for Runtime {
         T: Future + OptionalSend + 'static,
         T::Output: OptionalSend + 'static,
     {
-        TokioRuntime::spawn(future)
+        TokioRuntime::spawn(boxed(future))
     }
 
     fn sleep(duration: Duration) -> Sleep {

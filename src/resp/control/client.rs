@@ -4,6 +4,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use super::connection::{checked, ok};
+use crate::boxed::boxed;
 use crate::commands::{Failure, Output, Request};
 use crate::model::{Level, Principal, Victims};
 use crate::resp::session::{Replies, Session, Unblock};
@@ -100,9 +101,9 @@ pub(super) async fn eviction(
         let kv = session.shared.gate.kv()?;
         if session.login == Some(Principal::Node) {
             // An undo covers one shard, also while another is down.
-            Box::pin(kv.levels.require_level(Level::CLASSES, "CLIENT EVICTION")).await?;
+            boxed(kv.levels.require_level(Level::CLASSES, "CLIENT EVICTION")).await?;
         } else {
-            Box::pin(kv.eviction.check_levels("CLIENT EVICTION")).await?;
+            boxed(kv.eviction.check_levels("CLIENT EVICTION")).await?;
         }
     }
     session.victims = victims;

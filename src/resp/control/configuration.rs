@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::connection::ok;
 use super::info::reported_policy;
+use crate::boxed::boxed;
 use crate::commands::{Failure, Output, Request, glob, parse_setting};
 use crate::model::{Database, Level, Parameter, Setting, SettingValue, Storage};
 use crate::net::KEEP_ALIVE;
@@ -114,10 +115,10 @@ pub(super) async fn set(
         seen.push(name);
     }
     if !assignments.is_empty() {
-        Box::pin(kv.settings.change(&session.caller(), assignments)).await?;
+        kv.settings.change(&session.caller(), assignments).await?;
     }
     let login = match directives.remove("requirepass") {
-        Some(password) => Box::pin(kv.accounts.set_requirepass(&session.caller(), password)).await?,
+        Some(password) => boxed(kv.accounts.set_requirepass(&session.caller(), password)).await?,
         None => None,
     };
     if let Some(redis) = &kv.redis {

@@ -2,6 +2,7 @@
 //! files of `redis-server`.
 
 use super::connection::ok;
+use crate::boxed::boxed;
 use crate::commands::{Failure, Output, Request};
 use crate::resp::session::Session;
 use crate::service::{Error, RedisFile, Shutdown};
@@ -38,9 +39,9 @@ pub(super) async fn save(session: &Session, output: &mut Output) -> Result<(), F
     let caller = session.caller();
     if let Some(redis) = &kv.redis {
         let save = async { redis.save(RedisFile::Dump).await };
-        Box::pin(kv.audit.as_admin(&caller, "snapshot", "", save)).await?;
+        boxed(kv.audit.as_admin(&caller, "snapshot", "", save)).await?;
     } else {
-        Box::pin(kv.backups.snapshot(&caller)).await.map_err(|error| failure(error, SAVING))?;
+        boxed(kv.backups.snapshot(&caller)).await.map_err(|error| failure(error, SAVING))?;
     }
     ok(output)
 }
@@ -53,13 +54,13 @@ pub(super) async fn save_in_background(
     if request.len() > 2 || request.len() == 2 && !request.is(1, "SCHEDULE") {
         return Err(Failure::SYNTAX);
     }
-    Box::pin(begin(session, RedisFile::Dump)).await.map_err(|error| failure(error, SAVING))?;
+    boxed(begin(session, RedisFile::Dump)).await.map_err(|error| failure(error, SAVING))?;
     output.simple("Background saving started");
     Ok(())
 }
 
 pub(super) async fn rewrite_log(session: &Session, output: &mut Output) -> Result<(), Failure> {
-    Box::pin(begin(session, RedisFile::AppendOnly)).await.map_err(|error| failure(error, REWRITING))?;
+    boxed(begin(session, RedisFile::AppendOnly)).await.map_err(|error| failure(error, REWRITING))?;
     output.simple("Background append only file rewriting started");
     Ok(())
 }

@@ -5,6 +5,7 @@ use super::operator::{connections, monitor};
 use super::{
     acl, client, configuration, connection, info, keyspace, login, persistence, pubsub, server, tracking,
 };
+use crate::boxed::boxed;
 use crate::commands::{Control, Failure, Output, Request, check_search, describer};
 use crate::resp::session::Session;
 
@@ -15,27 +16,32 @@ pub(crate) async fn run(
     request: Request<'_>,
     output: &mut Output,
 ) -> Result<(), Failure> {
-    match control {
-        Control::AclSetuser => return acl::users::set(session, &request, output).await,
-        Control::ConfigSet => return Box::pin(configuration::set(session, &request, output)).await,
-        Control::Shutdown => return Box::pin(persistence::shut_down(session, &request)).await,
-        Control::Monitor => return monitor::start(session, output).await,
-        Control::Auth => return login::auth(session, &request, output).await,
-        Control::Select => return connection::select(session, &request, output).await,
-        Control::Hello => return login::hello(session, &request, output).await,
-        Control::Subscribe(scope) => return pubsub::subscribe(session, scope, &request, output).await,
-        Control::Unsubscribe(scope) => return pubsub::unsubscribe(session, scope, &request, output).await,
-        Control::ClientEviction => return client::eviction(session, &request, output).await,
-        Control::ClientTracking => return tracking::switch(session, &request, output).await,
-        Control::ClusterShards => return members::shards(session, output).await,
-        Control::ClusterSlots => return members::slots(session, output).await,
-        Control::Keys | Control::Scan | Control::ConfigGet => check_search(&request)?,
-        _ => {}
-    }
-    match on_connection(control, session, &request, output) {
-        Some(done) => done,
-        None => on_node(control, session, &request, output).await,
-    }
+    boxed(async move {
+        match control {
+            Control::AclSetuser => return acl::users::set(session, &request, output).await,
+            Control::ConfigSet => return boxed(configuration::set(session, &request, output)).await,
+            Control::Shutdown => return boxed(persistence::shut_down(session, &request)).await,
+            Control::Monitor => return monitor::start(session, output).await,
+            Control::Auth => return login::auth(session, &request, output).await,
+            Control::Select => return connection::select(session, &request, output).await,
+            Control::Hello => return login::hello(session, &request, output).await,
+            Control::Subscribe(scope) => return pubsub::subscribe(session, scope, &request, output).await,
+            Control::Unsubscribe(scope) => {
+                return pubsub::unsubscribe(session, scope, &request, output).await;
+            }
+            Control::ClientEviction => return client::eviction(session, &request, output).await,
+            Control::ClientTracking => return tracking::switch(session, &request, output).await,
+            Control::ClusterShards => return members::shards(session, output).await,
+            Control::ClusterSlots => return members::slots(session, output).await,
+            Control::Keys | Control::Scan | Control::ConfigGet => check_search(&request)?,
+            _ => {}
+        }
+        match on_connection(control, session, &request, output) {
+            Some(done) => done,
+            None => on_node(control, session, &request, output).await,
+        }
+    })
+    .await
 }
 
 /// Runs a command that the connection answers by itself. `None`: the command is about the node.
@@ -95,8 +101,8 @@ async fn on_node(
         Control::AclDryrun => acl::users::dry_run(session, request, output).await,
         Control::AclGetuser => acl::users::get(session, request, output).await,
         Control::AclList => acl::users::list(session, output).await,
-        Control::AclLoad => Box::pin(acl::users::load(session, output)).await,
-        Control::AclSave => Box::pin(acl::users::save(session, output)).await,
+        Control::AclLoad => boxed(acl::users::load(session, output)).await,
+        Control::AclSave => boxed(acl::users::save(session, output)).await,
         Control::AclUsers => acl::users::names(session, output).await,
         Control::Keys => keyspace::keys(session, request, output).await,
         Control::Scan => keyspace::scan(session, request, output).await,

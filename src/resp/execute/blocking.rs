@@ -24,6 +24,7 @@ use tokio::time::{Duration, Instant, sleep, sleep_until};
 
 use super::outlet::Outlet;
 use super::{evaluate, handover};
+use crate::boxed::boxed;
 use crate::commands::{Call, Failure, Output, Protocol, Replies, Requests, Terms, Turn, Wait};
 use crate::model::{Access, Level};
 use crate::resp::session::{Session, Unblock};
@@ -216,7 +217,7 @@ impl<'a> Blocked<'a> {
             return Ok(());
         }
         // This node may not have applied a new grant yet. Without a leader, its own accounts decide.
-        _ = Box::pin(kv.access.settle(&session.principal(), Consistency::Linearizable)).await;
+        _ = boxed(kv.access.settle(&session.principal(), Consistency::Linearizable)).await;
         check()
     }
 
@@ -286,7 +287,7 @@ impl<'a> Blocked<'a> {
         let terms =
             Terms { turn, pop_id: pop.as_ref().map(|pop| pop.id), ..evaluate::terms(session, self.protocol) };
         let result =
-            Box::pin(evaluate::pipeline_with(session, &[call], terms)).await.map(Executed::into_replies);
+            boxed(evaluate::pipeline_with(session, &[call], terms)).await.map(Executed::into_replies);
         match (pop, result) {
             (Some(pop), Ok(replies)) if !replies.is_null() => {
                 session.open_pop = Some(pop);

@@ -13,6 +13,7 @@ use tokio::time::{Instant, timeout};
 
 use super::input::Input;
 use super::retries;
+use crate::boxed::boxed;
 use crate::commands::Output;
 use crate::net::{Stream, Watch};
 use crate::resp::session::Session;
@@ -43,13 +44,13 @@ impl Outlet<'_> {
             output.cut(at);
         }
         if !output.failures().is_empty() {
-            Box::pin(retries::guard(session, output, self.has_more_input())).await;
+            boxed(retries::guard(session, output, self.has_more_input())).await;
         }
         session.pipeline.has_written &= session.pipeline.is_running || self.input.has_more();
         if !output.is_empty() {
             self.send_written(session, output).await?;
             if output.tail.is_some() {
-                Box::pin(self.send_tail(session, output)).await?;
+                boxed(self.send_tail(session, output)).await?;
             }
             output.clear(KEPT_BYTES);
         }

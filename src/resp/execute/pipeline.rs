@@ -13,6 +13,7 @@ use super::blocking::{self, End};
 use super::outlet::Outlet;
 use super::precedence::{self, Precedence};
 use super::{handover, retries, subscriptions, sync, transaction};
+use crate::boxed::boxed;
 use crate::commands::{Call, Control, Failure, Flags, Output, Request, Requests, Spec, named, renames};
 use crate::model::Principal;
 use crate::resp::control;
@@ -42,18 +43,18 @@ pub(crate) async fn execute(
     session.pipeline.begin();
     for request in requests.iter() {
         if session.open_pop.is_some() {
-            Box::pin(outlet.deliver_pop(session, output)).await?;
+            boxed(outlet.deliver_pop(session, output)).await?;
         }
         let request = request.in_database(session.database);
         let checked = typed.as_mut().and_then(Iterator::next).map_or(Ok(()), |typed| renames::check(&typed));
         let found = checked.and_then(|()| session.lookup.find(&request)).map(|spec| Call { spec, request });
         if let Ok(call @ Call { spec, .. }) = &found {
             if subscriptions::affect(session, spec) || has_written && session.tracking().is_some() {
-                Box::pin(keep_order_of_pushes(session, spec)).await;
+                boxed(keep_order_of_pushes(session, spec)).await;
             }
             if session.queue.is_none() && precedence.must_yield(session, call) {
                 batch.finish(session, output, outlet).await?;
-                Box::pin(precedence::yield_to_waiters(session, &[*call])).await;
+                boxed(precedence::yield_to_waiters(session, &[*call])).await;
             }
             has_written |= spec.may_write() || spec.control == Some(Control::Exec);
             if is_monitored {
@@ -68,7 +69,7 @@ pub(crate) async fn execute(
             }
             Ok(call) if runs_alone(session, call.spec) || call.spec.may_block(&request) => {
                 batch.finish(session, output, outlet).await?;
-                Box::pin(alone(session, call, output, outlet)).await?;
+                boxed(alone(session, call, output, outlet)).await?;
             }
             Ok(call) => {
                 session.track(&call);
@@ -91,7 +92,7 @@ pub(crate) async fn execute(
     if has_only_replies(session) {
         return outlet.send(session, output).await;
     }
-    Box::pin(conclude(session, last, has_written, output, outlet)).await
+    boxed(conclude(session, last, has_written, output, outlet)).await
 }
 
 /// Finishes the work on subscriptions and invalidations that must precede a command.
@@ -193,16 +194,16 @@ impl Batch<'_> {
             return Ok(());
         }
         if outlet.has_given_up() && self.may_write() {
-            return Box::pin(outlet.abort(session, output)).await;
+            return boxed(outlet.abort(session, output)).await;
         }
         let rest = outlet.attend(session.begin_command(), pin!(self.run(session, output))).await;
         match rest {
             Rest::None => {}
-            rest => Box::pin(in_parts(rest, session, output, outlet)).await?,
+            rest => boxed(in_parts(rest, session, output, outlet)).await?,
         }
         // No further command runs on a connection that is to be closed, and no reply may pass a tail.
         if retries::unknown_outcome(session, output).is_some() || output.tail.is_some() {
-            Box::pin(outlet.send(session, output)).await?;
+            boxed(outlet.send(session, output)).await?;
         }
         Ok(())
     }
@@ -231,7 +232,7 @@ async fn in_parts(
         let taken = length.clamp(1, calls.len());
         let mut batch = Batch::of(calls.get(..taken).unwrap_or_default());
         if outlet.has_given_up() && batch.may_write() {
-            return Box::pin(outlet.abort(session, output)).await;
+            return boxed(outlet.abort(session, output)).await;
         }
         let rest = outlet.attend(session.begin_command(), pin!(batch.run(session, output))).await;
         let done;

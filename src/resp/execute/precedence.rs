@@ -2,6 +2,7 @@
 //!
 //! Redis serves a blocked client right after the push. Here the waiter runs its own command, so a pop has to wait for it.
 
+use crate::boxed::boxed;
 use crate::commands::Call;
 use crate::model::Key;
 use crate::resp::session::Session;
@@ -36,6 +37,6 @@ pub(super) async fn yield_to_waiters(session: &Session, calls: &[Call<'_>]) {
     let popped = calls.iter().filter(|call| call.spec.pops()).flat_map(Call::keys);
     let awaited: Vec<_> = popped.filter(|key| kv.blocked.has_waiters(key)).collect();
     if !awaited.is_empty() {
-        Box::pin(kv.blocked.serve_waiters(&session.principal(), &awaited)).await;
+        boxed(kv.blocked.serve_waiters(&session.principal(), &awaited)).await;
     }
 }

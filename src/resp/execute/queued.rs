@@ -20,6 +20,7 @@ use tokio::time::Instant;
 use super::batch::count;
 use super::evaluate;
 use super::savepoint::Savepoint;
+use crate::boxed::boxed;
 use crate::commands::{Call, Control, Failure, Flags, Output, Protocol, Replies, Terms, error_code};
 use crate::model::{Database, Level, Principal};
 use crate::resp::control;
@@ -247,7 +248,7 @@ impl<'a> Queued<'a> {
                 .await?;
             control::run(call.spec.control.ok_or(Failure::NOT_HERE)?, session, call.request, &mut reply).await
         };
-        let done = Box::pin(done).await;
+        let done = boxed(done).await;
         session.shared.figures.called(&[(call.spec, done.as_ref().err().map(Failure::word))], begun);
         session.note_slow(call.spec.name, &[call], begun);
         match done {

@@ -114,9 +114,7 @@ async fn end_other_subscriptions(session: &mut Session, kept: &[BTreeSet<Bytes>]
         let others = session.subscriptions(scope).filter(|name| !kept.contains(*name)).map(Bytes::as_ref);
         let requests = Requests::of(&[&b"unsubscribe"[..]].into_iter().chain(others).collect::<Vec<_>>());
         let Some(request) = requests.iter().next().filter(|request| request.len() > 1) else { continue };
-        let ended =
-            Box::pin(control::run(Control::Unsubscribe(scope), session, request, &mut Output::default()))
-                .await;
+        let ended = control::run(Control::Unsubscribe(scope), session, request, &mut Output::default()).await;
         session.is_closing |= ended.is_err();
     }
     if !session.client.is_subscribed() {

@@ -9,6 +9,7 @@ use tokio::time::Instant;
 use super::evaluate;
 use super::precedence::yield_to_waiters;
 use super::queued::Queued;
+use crate::boxed::boxed;
 use crate::commands::{Call, Control, Failure, Output, Request, Spec, Status, Terms};
 use crate::model::limits::{MAX_MULTI_COMMANDS, MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS};
 use crate::model::{Answer, Key, Query, Version};
@@ -142,7 +143,7 @@ pub(super) async fn commit(session: &mut Session, output: &mut Output) -> Result
     let calls = specs.into_iter().zip(requests.iter()).map(|(spec, request)| Call { spec, request });
     let mut calls: Vec<_> = calls.collect();
     session.pipeline.is_in_exec = true;
-    let result = Box::pin(run(session, &mut calls, watched.versions.into_iter().collect(), output)).await;
+    let result = boxed(run(session, &mut calls, watched.versions.into_iter().collect(), output)).await;
     session.pipeline.is_in_exec = false;
     result
 }

@@ -19,6 +19,7 @@ use futures_util::stream::FuturesUnordered;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::time::{Duration, timeout};
 
+use crate::boxed::boxed;
 use crate::commands::{Output, Requests};
 use crate::net::{Stopping, Stream, Watch};
 use crate::resp::execute::{Input, Outlet, execute, session_bytes};
@@ -133,7 +134,7 @@ impl<S: Stream> Connection<S> {
                 None => {
                     tokio::select! {
                         biased;
-                        sent = Box::pin(self.push()) => sent?,
+                        sent = boxed(self.push()) => sent?,
                         () = ends.now() => return Ok(()),
                     }
                     // Requests that arrived while the pushes waited are no longer in the socket.
@@ -150,7 +151,7 @@ impl<S: Stream> Connection<S> {
             };
             drop(busy);
             if !answered {
-                return Box::pin(self.close(ends)).await;
+                return boxed(self.close(ends)).await;
             }
         }
     }
@@ -232,7 +233,7 @@ impl<S: Stream> Connection<S> {
             }
             let requests = parser.take(&mut input.buffer, std::mem::take(used));
             session.shared.figures.received_bytes.fetch_add((before - input.buffer.len()) as u64, Relaxed);
-            Box::pin(execute(session, &requests, output, &mut Outlet { stream, watch, input })).await?;
+            boxed(execute(session, &requests, output, &mut Outlet { stream, watch, input })).await?;
             *used = requests.recycled();
             input.release(session_bytes(session))?;
             if session.is_closing {

@@ -4,6 +4,7 @@ use std::future::Future;
 use std::sync::Arc;
 
 use super::authorizer::Authorizer;
+use crate::boxed::boxed;
 use crate::history::Audit;
 use crate::model::{Principal, Timestamp};
 use crate::service::caller::Origin;
@@ -46,7 +47,7 @@ impl AuditTrail {
         caller: &Requester,
         action: &str,
         about: &str,
-        work: impl Future<Output = Result<T, impl Into<Error>>>,
+        work: impl Future<Output = Result<T, impl Into<Error>>> + Send,
     ) -> Result<T, Error> {
         self.access.administers(&caller.principal).await?;
         self.audited(caller, action, about, work).await
@@ -59,7 +60,7 @@ impl AuditTrail {
         caller: &Requester,
         action: &str,
         about: &str,
-        work: impl Future<Output = Result<T, impl Into<Error>>>,
+        work: impl Future<Output = Result<T, impl Into<Error>>> + Send,
     ) -> Result<T, Error> {
         self.audited_as(&self.author(&caller.principal), &caller.origin, action, about, work).await
     }
@@ -71,10 +72,10 @@ impl AuditTrail {
         origin: &Origin,
         action: &str,
         about: &str,
-        work: impl Future<Output = Result<T, impl Into<Error>>>,
+        work: impl Future<Output = Result<T, impl Into<Error>>> + Send,
     ) -> Result<T, Error> {
         self.note_of(user, action, about, origin);
-        work.await.map_err(Into::into).inspect_err(|error| {
+        boxed(work).await.map_err(Into::into).inspect_err(|error| {
             let about = format!("{about} ({})", error.code().name());
             self.note_of(user, &format!("{action}-failed"), about.trim_start(), origin);
         })
@@ -84,7 +85,7 @@ impl AuditTrail {
     pub(crate) async fn audited_clear<T>(
         &self,
         context: &Context<'_>,
-        write: impl Future<Output = Result<T, impl Into<Error>>>,
+        write: impl Future<Output = Result<T, impl Into<Error>>> + Send,
         has_cleared: fn(&T) -> bool,
     ) -> Result<T, Error> {
         let caller = Requester { principal: *context.principal, ..context.requester.clone() };

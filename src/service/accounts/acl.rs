@@ -3,11 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use futures_util::future::try_join_all;
-
 use super::acl_passwords::{NO_SUCH_PASSWORD, PasswordRules};
 use super::acl_rules::AclUser;
 use super::login::{Accounts, LAST_ADMIN, new_password, user_name};
+use crate::boxed::try_join_all;
 use crate::commands::{Call, Refusal, refusal};
 use crate::model::{
     AccountChange, Level, PasswordHash, Permissions, Principal, Role, ShardId, User, UserId, UserName,

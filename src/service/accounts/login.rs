@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::views::Me;
 use crate::auth::{Hidden, Password, Presented, Secret};
+use crate::boxed::boxed;
 use crate::model::limits::MAX_LABEL_BYTES;
 use crate::model::{
     AccountChange, Accounted, Command, CredentialId, CredentialKind, Level, Mode, NewCredential, Outcome,
@@ -76,7 +77,7 @@ impl Accounts {
         if !self.door().must_log_in && self.node.has_heard_leader(self.config.accounts.max_stale) {
             // They may belong to a first user whom this node has not applied yet. Without a leader, the client
             // stays anonymous. Boxed, so that the future of every request stays small.
-            let _ = Box::pin(self.node.barrier(Consistency::Linearizable, self.config.deadline())).await;
+            let _ = boxed(self.node.barrier(Consistency::Linearizable, self.config.deadline())).await;
         }
         self.door().must_log_in
     }
@@ -217,35 +218,40 @@ impl Accounts {
         name: &str,
         password: Password,
     ) -> Result<Arc<User>, Error> {
-        let known_as = name.to_ascii_lowercase();
-        self.logins.check_throttle(&known_as, origin.address)?;
-        let find = |accounts: &crate::raft::Accounts, _| {
-            let user = UserName::new(name).ok().and_then(|name| accounts.find_user(&name).cloned());
-            (user, accounts.is_empty())
-        };
-        let (user, is_unused) =
-            self.node.accounts(Consistency::Linearizable, self.config.deadline(), find).await?;
-        if let Some(reason) = self.lockout() {
-            return Err(Error::Conflict(reason.into()));
-        }
-        if is_unused {
-            // There is nothing to guess, and clients of Redis may send a password out of habit.
-            return Err(Error::WrongPassword);
-        }
-        let kept =
-            user.as_ref().filter(|user| !user.permissions.is_off()).and_then(|user| self.password_of(user));
-        let verdict = self.logins.verify(known_as, origin.address, password, kept).await?;
-        if verdict == Verdict::Right {
-            return user.ok_or(Error::WrongPassword);
-        }
-        // An unknown name may be a password in the wrong field.
-        let name = user.as_ref().map_or("", |user| user.name.as_str());
-        // The throttle bounds the entries of new guesses, but not those of repeated ones.
-        match verdict {
-            Verdict::Repeated => self.audit.note_once(name, "login-failed", "repeated", origin),
-            _ => self.audit.note_of(name, "login-failed", "", origin),
-        }
-        Err(Error::WrongPassword)
+        boxed(async move {
+            let known_as = name.to_ascii_lowercase();
+            self.logins.check_throttle(&known_as, origin.address)?;
+            let find = |accounts: &crate::raft::Accounts, _| {
+                let user = UserName::new(name).ok().and_then(|name| accounts.find_user(&name).cloned());
+                (user, accounts.is_empty())
+            };
+            let (user, is_unused) =
+                self.node.accounts(Consistency::Linearizable, self.config.deadline(), find).await?;
+            if let Some(reason) = self.lockout() {
+                return Err(Error::Conflict(reason.into()));
+            }
+            if is_unused {
+                // There is nothing to guess, and clients of Redis may send a password out of habit.
+                return Err(Error::WrongPassword);
+            }
+            let kept = user
+                .as_ref()
+                .filter(|user| !user.permissions.is_off())
+                .and_then(|user| self.password_of(user));
+            let verdict = self.logins.verify(known_as, origin.address, password, kept).await?;
+            if verdict == Verdict::Right {
+                return user.ok_or(Error::WrongPassword);
+            }
+            // An unknown name may be a password in the wrong field.
+            let name = user.as_ref().map_or("", |user| user.name.as_str());
+            // The throttle bounds the entries of new guesses, but not those of repeated ones.
+            match verdict {
+                Verdict::Repeated => self.audit.note_once(name, "login-failed", "repeated", origin),
+                _ => self.audit.note_of(name, "login-failed", "", origin),
+            }
+            Err(Error::WrongPassword)
+        })
+        .await
     }
 
     async fn open_session(
@@ -288,33 +294,39 @@ impl Accounts {
         caller: &Requester,
         changes: Vec<AccountChange>,
     ) -> Result<u64, Error> {
-        if self.node.level() < Level::ACCOUNTS {
-            let what = "accounts need feature level 3: run `kvorum cluster level raise` first";
-            return Err(Error::Conflict(what.into()));
-        }
-        let mode = if changes.len() > 1 { Mode::Multi } else { Mode::Each };
-        let commands = changes.into_iter().map(|change| Command::Account(self.keep_mark(change))).collect();
-        let transaction = Transaction { mode, principal: caller.principal, checks: Vec::new(), commands };
-        let context = &Context::new(caller, self.config.request_timeout);
-        let reply = self.router.write(context, transaction, Vec::new()).await?;
-        let conflict = |what: &'static str| Err(Error::Conflict(what.into()));
-        let is_done = |outcome: &Outcome| matches!(outcome, Outcome::Accounted(Accounted::Done { .. }));
-        if reply.outcomes.iter().any(is_done) && !reply.outcomes.iter().all(is_done) {
-            let what = "the accounts changed concurrently, so only a part of this change took effect";
-            return Err(Error::Unconfirmed(what.to_owned()));
-        }
-        match reply.outcomes.as_slice() {
-            [Outcome::Accounted(accounted), ..] => match accounted {
-                Accounted::Done { id } => Ok(*id),
-                Accounted::NoSuch => Err(Error::NoSuchAccount),
-                Accounted::NameTaken => conflict("a user with this name already exists"),
-                Accounted::Changed => conflict("the account was changed concurrently: reload and try again"),
-                Accounted::LastAdmin => conflict(LAST_ADMIN),
-                Accounted::TooMany => conflict("too many users, sessions or tokens: remove some first"),
-            },
-            [Outcome::Denied(denial), ..] => Err((*denial).into()),
-            _ => Err(Error::unexpected("the outcome of a change of accounts")),
-        }
+        boxed(async move {
+            if self.node.level() < Level::ACCOUNTS {
+                let what = "accounts need feature level 3: run `kvorum cluster level raise` first";
+                return Err(Error::Conflict(what.into()));
+            }
+            let mode = if changes.len() > 1 { Mode::Multi } else { Mode::Each };
+            let commands =
+                changes.into_iter().map(|change| Command::Account(self.keep_mark(change))).collect();
+            let transaction = Transaction { mode, principal: caller.principal, checks: Vec::new(), commands };
+            let context = &Context::new(caller, self.config.request_timeout);
+            let reply = self.router.write(context, transaction, Vec::new()).await?;
+            let conflict = |what: &'static str| Err(Error::Conflict(what.into()));
+            let is_done = |outcome: &Outcome| matches!(outcome, Outcome::Accounted(Accounted::Done { .. }));
+            if reply.outcomes.iter().any(is_done) && !reply.outcomes.iter().all(is_done) {
+                let what = "the accounts changed concurrently, so only a part of this change took effect";
+                return Err(Error::Unconfirmed(what.to_owned()));
+            }
+            match reply.outcomes.as_slice() {
+                [Outcome::Accounted(accounted), ..] => match accounted {
+                    Accounted::Done { id } => Ok(*id),
+                    Accounted::NoSuch => Err(Error::NoSuchAccount),
+                    Accounted::NameTaken => conflict("a user with this name already exists"),
+                    Accounted::Changed => {
+                        conflict("the account was changed concurrently: reload and try again")
+                    }
+                    Accounted::LastAdmin => conflict(LAST_ADMIN),
+                    Accounted::TooMany => conflict("too many users, sessions or tokens: remove some first"),
+                },
+                [Outcome::Denied(denial), ..] => Err((*denial).into()),
+                _ => Err(Error::unexpected("the outcome of a change of accounts")),
+            }
+        })
+        .await
     }
 }
 

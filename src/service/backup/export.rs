@@ -5,6 +5,7 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 
 use super::stream::{Backup, PIECE_BYTES, send};
+use crate::boxed::spawn_blocking;
 use crate::raft::snapshot::{self, Content, stream_contents};
 use crate::rdb::{Dialect, Writer};
 
@@ -16,13 +17,13 @@ impl Backup {
     pub(crate) fn into_rdb(self, spare_memory_bytes: u64) -> mpsc::Receiver<Bytes> {
         let (sender, pieces) = mpsc::channel(1);
         // The task ends by itself: with the backup, with its reader, or when the reader stalls.
-        tokio::task::spawn_blocking(move || match convert(self, spare_memory_bytes, &sender) {
+        drop(spawn_blocking(move || match convert(self, spare_memory_bytes, &sender) {
             Ok(()) | Err(snapshot::Error::Cancelled) => {}
             Err(snapshot::Error::NoSpace { .. }) => tracing::warn!(
                 "an RDB export was aborted: a collection does not fit into the free memory; use `kvorum export`"
             ),
             Err(error) => tracing::warn!(%error, "an RDB export was aborted"),
-        });
+        }));
         pieces
     }
 }

@@ -4,9 +4,9 @@ use std::cmp::Reverse;
 use std::io;
 
 use tokio::sync::Semaphore;
-use tokio::task::spawn_blocking;
 
 use super::whole::Backups;
+use crate::boxed::spawn_blocking;
 use crate::bucket::{Folder, Name};
 use crate::model::Timestamp;
 

@@ -6,9 +6,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
-use tokio::task::spawn_blocking;
 use tokio::time::{Instant, timeout};
 
+use crate::boxed::{boxed, spawn_blocking};
 use crate::model::codec::encode_shard_state;
 use crate::raft::message::{BackupRequest, BackupStep, HeldBackup, TakenMessage};
 use crate::raft::{self, AdminError, Consistency, Node, snapshot};
@@ -67,7 +67,7 @@ impl Lender {
         let id = getrandom::u64().map_err(|_| Error::Internal)?;
         let taken = TakenMessage::encode_taken(backup.taken());
         let (sender, requests) = mpsc::channel(1);
-        tokio::spawn(hold(backup, requests));
+        tokio::spawn(boxed(hold(backup, requests)));
         let mut held = self.held.lock();
         held.retain(|_, sender| !sender.is_closed());
         held.insert(id, sender);

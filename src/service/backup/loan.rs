@@ -9,6 +9,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::lender::{IDLE_TIMEOUT, Lender};
+use crate::boxed::boxed;
 use crate::model::codec::decode_shard_state;
 use crate::model::{Address, Shard, ShardId, ShardState};
 use crate::raft::Taken;
@@ -53,7 +54,7 @@ impl Loan {
     pub(super) async fn take(lender: Arc<Lender>, shards: Arc<Shards>, shard: Shard) -> Result<Loan, Error> {
         let id = shard.id;
         // A task of its own, so that the snapshot is closed even if the client goes away meanwhile.
-        let loan = tokio::spawn(Loan::borrow(lender, shards, shard)).await;
+        let loan = tokio::spawn(boxed(Loan::borrow(lender, shards, shard))).await;
         loan.unwrap_or(Err(Error::Internal)).map_err(|error| name_shard(id, error))
     }
 
@@ -70,7 +71,7 @@ impl Loan {
             (held, Holder::Elsewhere(shards, Shard { members, ..shard }))
         };
         let (close, closed) = oneshot::channel();
-        let renewal = tokio::spawn(holder.clone().renew(held.id, closed));
+        let renewal = tokio::spawn(boxed(holder.clone().renew(held.id, closed)));
         let state = decode_shard_state(&held.state).map_err(|_| Error::unexpected("the state of a shard"))?;
         let taken = held.taken.decode_taken(started.elapsed());
         Ok(Loan { taken, state, holder, id: held.id, close, renewal })

@@ -12,7 +12,7 @@ use crate::service::error::{Error, administration};
 impl Backups {
     /// A backup of this node's own state, which may lack acknowledged writes.
     pub(crate) async fn local_backup(&self, caller: &Requester) -> Result<Backup, Error> {
-        self.audit.as_admin(caller, "backup", "local", Box::pin(self.take_local())).await
+        self.audit.as_admin(caller, "backup", "local", self.take_local()).await
     }
 
     /// An RDB file of all shards, in pieces. An empty piece follows the last one.
@@ -50,6 +50,6 @@ impl Backups {
     /// Takes a snapshot of every shard to be read, while writes go on. Not bound to the request's deadline.
     pub(crate) async fn backup(&self, caller: &Requester) -> Result<Backup, Error> {
         // A backup has all keys, and hashes of passwords and tokens.
-        self.audit.as_admin(caller, "backup", "", Box::pin(self.take())).await
+        self.audit.as_admin(caller, "backup", "", self.take()).await
     }
 }

@@ -14,6 +14,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::sync::mpsc;
 
+use crate::boxed::{boxed, spawn_blocking};
 use crate::raft::{self, Taken};
 
 /// Length of a piece.
@@ -35,7 +36,7 @@ impl Backup {
     pub(super) fn begin(backup: raft::Backup) -> Backup {
         let (stream, sender) = Backup::channel(*backup.taken());
         // The task ends by itself: with the backup, with its reader, or when the reader stalls.
-        tokio::spawn(hand_out(backup, sender));
+        tokio::spawn(boxed(hand_out(backup, sender)));
         stream
     }
 
@@ -70,7 +71,7 @@ impl Backup {
 /// Sends piece after piece, until the end or a failed send.
 async fn hand_out(mut backup: raft::Backup, sender: mpsc::Sender<Bytes>) {
     loop {
-        let read = tokio::task::spawn_blocking(move || backup.next(PIECE_BYTES).map(|piece| (backup, piece)));
+        let read = spawn_blocking(move || backup.next(PIECE_BYTES).map(|piece| (backup, piece)));
         let piece = match read.await {
             Ok(Ok((back, piece))) => {
                 backup = back;

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::future::join_all;
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tokio::time::sleep;
@@ -13,6 +12,7 @@ use super::lender::Lender;
 use super::loan::Loan;
 use super::status::BackupStatus;
 use super::stream::{Backup, send};
+use crate::boxed::{boxed, join_all};
 use crate::model::Phase;
 use crate::raft::snapshot::{Listing, archive_header, is_partition};
 use crate::raft::{Node, Taken};
@@ -113,11 +113,11 @@ fn begin_archive(loans: Vec<Loan>) -> Backup {
     let bytes = header.len() as u64 + loans.iter().map(|loan| loan.taken.bytes).sum::<u64>();
     let (backup, sender) = Backup::channel(Taken { bytes, ..loans[0].taken });
     // The task ends by itself: with the archive, with its reader, or when the reader stalls.
-    tokio::spawn(async move {
+    tokio::spawn(boxed(async move {
         let is_complete = send(&sender, header).await && hand_out(&loans, &sender).await;
         drop(sender);
         close_all(loans, is_complete).await;
-    });
+    }));
     backup
 }
 

@@ -16,11 +16,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use futures_util::future::join_all;
 use tokio::time::{Duration, Instant, sleep};
 
 use super::own_pops::{Fate, MAX_REPORTED, OpenPop};
 use super::waiter::BlockedClients;
+use crate::boxed::join_all;
 use crate::clock::ticks;
 use crate::commands::{Batch, Call, Terms};
 use crate::model::{HeldPop, PopId, Principal, Receipts, Shard};

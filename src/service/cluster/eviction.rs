@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::try_join_all;
 use tokio::time::{Instant, sleep};
 
+use crate::boxed::{boxed, try_join_all};
 use crate::model::{Class, EvictionRules, Level, Principal, RuleTarget, Shard};
 use crate::raft::message::StatusRequest;
 use crate::raft::{ClassStats, Node};
@@ -78,7 +78,7 @@ impl EvictionAdmin {
         target: &RuleTarget,
         class: Option<Class>,
     ) -> Result<EvictionView, Error> {
-        let change = Box::pin(async {
+        let change = boxed(async {
             self.check_levels("an eviction rule").await?;
             self.store_rule(target, class).await?;
             self.wait_for_shards().await.map_err(|error| Error::Unconfirmed(format!("the rule is stored, but may not hold for all keys yet; repeat the request to wait for that: {error}")))

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use tokio::time::Instant;
 
 use super::probes::Probes;
+use crate::boxed::boxed;
 use crate::model::{Level, NodeId, Principal};
 use crate::raft::{Cluster, Node, Status, check_address};
 use crate::service::access::{AuditTrail, Authorizer};
@@ -39,9 +40,12 @@ pub(crate) struct Members {
 impl Members {
     /// The leader's view of the cluster; this node's view if no leader answers.
     pub(crate) async fn cluster(&self, principal: &Principal) -> Result<ClusterView, Error> {
-        self.access.knows(principal)?;
-        let cluster = self.node.cluster().await;
-        Ok(ClusterView { node: self.node.status(), cluster })
+        boxed(async move {
+            self.access.knows(principal)?;
+            let cluster = self.node.cluster().await;
+            Ok(ClusterView { node: self.node.status(), cluster })
+        })
+        .await
     }
 
     /// The leader's view of the cluster, for a task of the node itself. `None` if no leader responds.

@@ -9,10 +9,10 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use futures_util::FutureExt;
-use futures_util::future::join_all;
 use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, sleep};
 
+use crate::boxed::join_all;
 use crate::model::{Level, NodeId};
 use crate::raft::Node;
 use crate::raft::message::Probe;

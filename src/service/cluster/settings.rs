@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use crate::boxed::boxed;
 use crate::commands::{Batch, Call, Lookup, Requests, Terms};
 use crate::model::{
     Assignment, Command, Level, Mode, Outcome, Parameter, Policy, Prefixes, Principal, SETTINGS, Setting,
@@ -67,37 +68,40 @@ impl ClusterSettings {
         caller: &Requester,
         mut assignments: Vec<Assignment>,
     ) -> Result<(), Error> {
-        // This node's copy of the level may be old.
-        self.node.barrier(Consistency::Linearizable, self.config.deadline()).await?;
-        let level = self.node.level();
-        // Frameworks set the notifications at each start, which needs no entry in the log or the audit trail.
-        let may_skip = |setting: &Setting| {
-            setting.kind == SettingType::Events || setting.is_in_registry() && setting.since > level
-        };
-        assignments.retain(|(setting, value)| !may_skip(setting) || self.value(setting) != *value);
-        for (setting, value) in &assignments {
-            setting
-                .check(value)
-                .map_err(|why| Error::InvalidArgument(format!("{} {why}", setting.label())))?;
-            setting.check_level(value, level).map_err(|why| Error::Conflict(why.into()))?;
-        }
-        self.access.administers(&caller.principal).await?;
-        // Prefixes come last, because `redeliver-pops` clears them.
-        assignments.sort_by_key(|(setting, _)| setting.kind == SettingType::Prefixes);
-        let (in_registry, in_shard): (Vec<_>, Vec<_>) =
-            assignments.into_iter().partition(|(setting, _)| setting.is_in_registry());
-        if !in_shard.is_empty() {
-            self.audit
-                .audited(caller, "settings", &describe(&in_shard), self.set_in_shard(caller, &in_shard))
-                .await?;
-        }
-        for assignment in in_registry {
-            let write = Box::pin(self.set_in_registry(caller, assignment.clone()));
-            self.audit.audited(caller, "settings", &describe(&[assignment]), write).await?;
-        }
-        // The change is made even if this node learns of it later.
-        _ = self.node.barrier(Consistency::Linearizable, self.config.deadline()).await;
-        Ok(())
+        boxed(async move {
+            // This node's copy of the level may be old.
+            self.node.barrier(Consistency::Linearizable, self.config.deadline()).await?;
+            let level = self.node.level();
+            // Frameworks set the notifications at each start, which needs no entry in the log or the audit trail.
+            let may_skip = |setting: &Setting| {
+                setting.kind == SettingType::Events || setting.is_in_registry() && setting.since > level
+            };
+            assignments.retain(|(setting, value)| !may_skip(setting) || self.value(setting) != *value);
+            for (setting, value) in &assignments {
+                setting
+                    .check(value)
+                    .map_err(|why| Error::InvalidArgument(format!("{} {why}", setting.label())))?;
+                setting.check_level(value, level).map_err(|why| Error::Conflict(why.into()))?;
+            }
+            self.access.administers(&caller.principal).await?;
+            // Prefixes come last, because `redeliver-pops` clears them.
+            assignments.sort_by_key(|(setting, _)| setting.kind == SettingType::Prefixes);
+            let (in_registry, in_shard): (Vec<_>, Vec<_>) =
+                assignments.into_iter().partition(|(setting, _)| setting.is_in_registry());
+            if !in_shard.is_empty() {
+                self.audit
+                    .audited(caller, "settings", &describe(&in_shard), self.set_in_shard(caller, &in_shard))
+                    .await?;
+            }
+            for assignment in in_registry {
+                let write = boxed(self.set_in_registry(caller, assignment.clone()));
+                self.audit.audited(caller, "settings", &describe(&[assignment]), write).await?;
+            }
+            // The change is made even if this node learns of it later.
+            _ = self.node.barrier(Consistency::Linearizable, self.config.deadline()).await;
+            Ok(())
+        })
+        .await
     }
 
     /// Stores those settings of this node's configuration that differ from the cluster's.
@@ -152,7 +156,7 @@ impl ClusterSettings {
             _ => return Err(Error::unexpected("the outcome of a configure")),
         }
         if policy == Some(Policy::Lru) {
-            Box::pin(self.note_chosen_lru(context)).await;
+            boxed(self.note_chosen_lru(context)).await;
         }
         Ok(())
     }

@@ -3,6 +3,7 @@
 use std::future::Future;
 use std::sync::Arc;
 
+use crate::boxed::boxed;
 use crate::model::{KeyScope, Placement, Principal, Rule, ShardId};
 use crate::raft::{Node, check_address};
 use crate::service::access::{AuditTrail, Authorizer};
@@ -101,9 +102,9 @@ impl Resharding {
         action: &str,
         about: &str,
         is_dry_run: bool,
-        change: impl Future<Output = Result<T, Error>>,
+        change: impl Future<Output = Result<T, Error>> + Send,
     ) -> Result<T, Error> {
-        let change = Box::pin(change);
+        let change = boxed(change);
         if is_dry_run {
             self.access.administers(&caller.principal).await?;
             return change.await;

@@ -16,6 +16,7 @@ use super::executor::Executor;
 use super::job::{Job, keys, pace};
 use super::plan::{Executed, READ_REPLY_BYTES};
 use super::read_limit;
+use crate::boxed::boxed;
 use crate::commands::{Batch, Call, Flags, Replies, Terms, evaluate};
 use crate::model::Level;
 use crate::raft::Consistency;
@@ -32,7 +33,7 @@ impl Executor {
         let copied = Terms { takes_tail: false, ..job.terms.clone() };
         match self.execute_plan(calls, Job { terms: &copied, ..job }, false).await? {
             Some(executed) => Ok(executed.into_replies()),
-            None => Box::pin(self.evaluate(calls, job)).await,
+            None => boxed(self.evaluate(calls, job)).await,
         }
     }
 
@@ -41,7 +42,7 @@ impl Executor {
         match self.execute_plan(calls, job, true).await? {
             Some(executed) => Ok(executed),
             // Boxed, so that a plan does not move this far larger future.
-            None => Box::pin(self.evaluate(calls, job)).await.map(Executed::Evaluated),
+            None => boxed(self.evaluate(calls, job)).await.map(Executed::Evaluated),
         }
     }
 
@@ -56,7 +57,7 @@ impl Executor {
             let replies = match is_local {
                 true => self.read_locally(context, calls, &mut terms, consistency).await?,
                 // Boxed, so that a read does not move the far larger future of a write.
-                false => Some(Box::pin(self.write_commands(context, calls, &mut terms)).await?),
+                false => Some(boxed(self.write_commands(context, calls, &mut terms)).await?),
             };
             match replies {
                 None => is_local = false,
@@ -116,12 +117,12 @@ impl Executor {
         // A leader of an earlier version does not know such a command, and would reject the whole batch as unavailable.
         let level = self.node.level().max(Level::TYPES);
         if let Some(Call { spec, .. }) = calls.iter().find(|call| call.spec.level > level) {
-            Box::pin(self.levels.require_level(spec.level, &format!("the '{}' command", spec.name))).await?;
+            boxed(self.levels.require_level(spec.level, &format!("the '{}' command", spec.name))).await?;
         }
         terms.takes_tail = false;
         terms.free_bytes = self.node.free_bytes();
         if self.node.level() < Level::TYPES
-            && let Some(replies) = Box::pin(self.write_with_checks(context, calls, terms)).await?
+            && let Some(replies) = boxed(self.write_with_checks(context, calls, terms)).await?
         {
             return Ok(replies);
         }
@@ -132,7 +133,7 @@ impl Executor {
             )
         };
         if calls.iter().any(|call| call.spec.flags.has(Flags::FLUSHES)) {
-            return Box::pin(self.audit.audited_clear(context, write, |replies| replies.counts.clears > 0))
+            return boxed(self.audit.audited_clear(context, write, |replies| replies.counts.clears > 0))
                 .await;
         }
         write.await.inspect(|replies| {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::edit_locks::EditLocks;
+use crate::boxed::boxed;
 use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{
     Answer, Command, Database, Denial, Level, Listing, Outcome, Principal, Query, Timestamp, Transaction,
@@ -54,33 +55,36 @@ impl Executor {
         transaction: Arc<Transaction>,
         reads: Vec<(usize, Query)>,
     ) -> Result<Reply, Error> {
-        if self.node.level() < Level::TYPES && transaction.has_other_database() {
-            Box::pin(self.levels.require_types("a database other than 0")).await?;
-        }
-        let needs_look = transaction.principal != Principal::Anonymous || self.node.has_users();
-        if needs_look && self.refusal(&transaction, &reads).is_some() {
-            self.node.barrier(Consistency::Linearizable, context.deadline).await?;
-            self.refusal(&transaction, &reads).map_or(Ok(()), |denial| Err(Error::from(denial)))?;
-        }
-        context.reserve(self.limit_write(&transaction, &reads)?).await?;
-        let has_commands = !transaction.commands.is_empty();
-        let options = &context.write_options();
-        let reply = if transaction.commands.iter().any(|command| matches!(command, Command::Clear)) {
-            let principal = transaction.principal;
-            let has_cleared = |reply: &Reply| {
-                reply.outcomes.iter().any(|outcome| matches!(outcome, Outcome::Cleared { .. }))
+        boxed(async move {
+            if self.node.level() < Level::TYPES && transaction.has_other_database() {
+                boxed(self.levels.require_types("a database other than 0")).await?;
+            }
+            let needs_look = transaction.principal != Principal::Anonymous || self.node.has_users();
+            if needs_look && self.refusal(&transaction, &reads).is_some() {
+                self.node.barrier(Consistency::Linearizable, context.deadline).await?;
+                self.refusal(&transaction, &reads).map_or(Ok(()), |denial| Err(Error::from(denial)))?;
+            }
+            context.reserve(self.limit_write(&transaction, &reads)?).await?;
+            let has_commands = !transaction.commands.is_empty();
+            let options = &context.write_options();
+            let reply = if transaction.commands.iter().any(|command| matches!(command, Command::Clear)) {
+                let principal = transaction.principal;
+                let has_cleared = |reply: &Reply| {
+                    reply.outcomes.iter().any(|outcome| matches!(outcome, Outcome::Cleared { .. }))
+                };
+                // Boxed, so that the future of every other write stays small.
+                boxed(self.audit.audited_clear(
+                    &context.acting_as(&principal),
+                    self.node.transact_shared(transaction, reads, options),
+                    has_cleared,
+                ))
+                .await?
+            } else {
+                self.node.transact_shared(transaction, reads, options).await?
             };
-            // Boxed, so that the future of every other write stays small.
-            Box::pin(self.audit.audited_clear(
-                &context.acting_as(&principal),
-                self.node.transact_shared(transaction, reads, options),
-                has_cleared,
-            ))
-            .await?
-        } else {
-            self.node.transact_shared(transaction, reads, options).await?
-        };
-        check_reply(reply, has_commands)
+            check_reply(reply, has_commands)
+        })
+        .await
     }
 
     fn refusal(&self, transaction: &Transaction, reads: &[(usize, Query)]) -> Option<Denial> {

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use super::executor::{Executor, max_value_bytes};
 use super::job::Job;
 use super::read_limit::value_bytes;
+use crate::boxed::boxed;
 use crate::commands::{Call, Counts, Failure, Output, Plan, Protocol, Replies, Results, Shape, Terms};
 use crate::model::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS};
 use crate::model::{
@@ -109,7 +110,7 @@ impl Executor {
             self.read_plan(plan.queries, job, is_counted).await
         } else {
             // Boxed, so that a read does not move the far larger future of a write.
-            Box::pin(self.write_plan(plan, job, is_counted)).await.map(Some)
+            boxed(self.write_plan(plan, job, is_counted)).await.map(Some)
         };
         match result {
             Err(Error::Misrouted) => Ok(None),

@@ -9,6 +9,7 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use crate::boxed::boxed;
 use crate::commands::InfoSource;
 use crate::history::{Durations, FullSample, Sample};
 use crate::model::{NodeId, Timestamp};
@@ -182,7 +183,7 @@ impl Gate {
         self.kv()?.access.administers(&caller.principal).await?;
         let gate = Arc::clone(self);
         // A task of its own: a caller that goes away must not leave it half done.
-        let leaving = tokio::spawn(async move {
+        let leaving = tokio::spawn(boxed(async move {
             let kv = gate.kv()?;
             gate.leaving.store(true, Ordering::Relaxed);
             kv.node.drain(kv.config.drain).await;
@@ -191,7 +192,7 @@ impl Gate {
             let left = kv.members.leave(&Requester::from(&caller)).await;
             gate.leaving.store(left.is_ok(), Ordering::Relaxed);
             left
-        });
+        }));
         leaving.await.unwrap_or_else(|_| Err(Error::unexpected("the end of a task")))
     }
 

@@ -8,10 +8,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use futures_util::future::join_all;
 use tokio::time::Instant;
 
 use super::phase::Gate;
+use crate::boxed::join_all;
 use crate::history::{Durations, FIGURES, FullSample, Sample};
 use crate::model::{Level, NodeId, Principal, Shard, ShardId, Timestamp};
 use crate::raft::message::{HistoryEntry, ShardCall, ShardStats};

@@ -4,6 +4,7 @@ use std::future::{Future, pending};
 use std::sync::Arc;
 
 use super::phase::Gate;
+use crate::boxed::boxed;
 use crate::service::backup::BackupSchedule;
 use crate::service::context::Requester;
 use crate::service::error::Error;
@@ -18,7 +19,7 @@ impl Gate {
             let work = async {
                 if let Ok(kv) = self.kv() {
                     kv.shards.sharded().await;
-                    Box::pin(async {
+                    boxed(async {
                         tokio::join!(kv.resharding.moves.run(), kv.subscriptions.hub.follow_shards(&kv.node))
                     })
                     .await;
@@ -49,7 +50,7 @@ impl Gate {
     ) {
         let Ok(kv) = self.kv() else { return stopped.await };
         tokio::select! {
-            () = Box::pin(kv.backups.follow_schedule(schedule)) => {}
+            () = boxed(kv.backups.follow_schedule(schedule)) => {}
             () = stopped => {}
         }
     }

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 
 use super::strings::Keys;
+use crate::boxed::boxed;
 use crate::commands::{Call, Crossing, Protocol, Replies, Requests, Terms, Token, Tokens, renames};
 use crate::model::Database;
 use crate::raft::Consistency;
@@ -46,7 +47,7 @@ impl Keys {
         }
         if self.node.is_sharded() {
             let context = &Context::new(caller, self.config.request_timeout);
-            return Box::pin(self.router.clear_shards(context, database)).await;
+            return boxed(self.router.clear_shards(context, database)).await;
         }
         let requests = Requests { ends: vec![1, 2], ..Requests::of(&[b"dbsize", b"flushdb"]) };
         let replies = self.run(caller, database, &requests, Consistency::Linearizable).await?;
@@ -120,7 +121,7 @@ impl Keys {
             .filter(|local| !matches!(local, Ok(Executed::Evaluated(replies)) if is_misrouted(replies)))
         {
             Some(result) => result,
-            None => Box::pin(self.router.route(context)?.execute(calls, job)).await.map(Executed::Evaluated),
+            None => boxed(self.router.route(context)?.execute(calls, job)).await.map(Executed::Evaluated),
         };
         self.count_crossings(calls, &terms, result.as_ref().map_or(1, Executed::len));
         if let Ok(Executed::Evaluated(replies)) = &result {

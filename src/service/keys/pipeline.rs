@@ -6,6 +6,7 @@
 use std::pin::pin;
 
 use super::strings::Keys;
+use crate::boxed::boxed;
 use crate::model::{Database, Listing, Query, Timestamp, Transaction};
 use crate::raft::{Consistency, KeyScan, Read, Reply};
 use crate::service::context::{Context, Requester};
@@ -44,14 +45,17 @@ impl Keys {
         scan: &KeyScan,
         consistency: Consistency,
     ) -> Result<(Listing, Timestamp), Error> {
-        let timed = self.time("scan", caller, None);
-        let context = &timed.context;
-        self.levels.require_database(scan.database).await?;
-        Counters::bump(&self.counters.scan);
-        match self.node.is_sharded() {
-            true => Box::pin(self.router.route(context)?.list(scan, consistency)).await,
-            false => self.executor.list_here(context, scan, consistency).await,
-        }
+        boxed(async move {
+            let timed = self.time("scan", caller, None);
+            let context = &timed.context;
+            self.levels.require_database(scan.database).await?;
+            Counters::bump(&self.counters.scan);
+            match self.node.is_sharded() {
+                true => boxed(self.router.route(context)?.list(scan, consistency)).await,
+                false => self.executor.list_here(context, scan, consistency).await,
+            }
+        })
+        .await
     }
 
     /// A cursor at about a random key of a database.

@@ -1,9 +1,9 @@
 //! The sources of stored scripts and functions, and SCRIPT KILL.
 
 use bytes::Bytes;
-use futures_util::future::join_all;
 
 use super::strings::Keys;
+use crate::boxed::join_all;
 use crate::raft::Consistency;
 use crate::raft::message::ShardCall;
 use crate::service::context::{Context, Requester};

@@ -5,6 +5,7 @@ use std::sync::atomic::AtomicU64;
 
 use bytes::Bytes;
 
+use crate::boxed::boxed;
 use crate::model::{
     Answer, Check, Command, Condition, Database, Expiry, Key, Mode, Outcome, Principal, Query, Transaction,
     Version,
@@ -180,7 +181,7 @@ impl Keys {
         let timed = self.begin(&self.counters.clear, "clear", caller, None);
         let context = &timed.context;
         if self.node.is_sharded() {
-            return Box::pin(self.router.clear_shards(context, Database::DEFAULT)).await;
+            return boxed(self.router.clear_shards(context, Database::DEFAULT)).await;
         }
         let reply = self.transact(context, single(&caller.principal, Command::Clear)).await?;
         match only(reply.outcomes)? {

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use tokio::sync::Semaphore;
 
 use crate::auth::Password;
+use crate::boxed::spawn_blocking;
 use crate::model::PasswordHash;
 use crate::service::Error;
 
@@ -49,7 +50,7 @@ impl Passwords {
         let waiting = Waiting::begin(&self.waiting).ok_or(Error::Overloaded)?;
         let turn = Arc::clone(&self.turns).acquire_owned().await.map_err(|_| Error::Internal)?;
         drop(waiting);
-        let done = tokio::task::spawn_blocking(move || {
+        let done = spawn_blocking(move || {
             // Held until the work is done, also if nobody waits for it any more.
             let _turn = turn;
             work()

@@ -7,6 +7,7 @@ use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, sleep, timeout_at};
 
 use super::budget::{Claim, Grant, MemoryBudget};
+use crate::boxed::boxed;
 use crate::service::error::Error;
 
 /// Bytes of a share that do not count. The limit on connections bounds their sum.
@@ -72,7 +73,7 @@ impl Share {
     /// As [`Share::try_grow`], but waits. Fails with [`Error::Overloaded`] at the deadline.
     pub(crate) async fn grow(&self, part: Part, bytes: usize, deadline: Instant) -> Result<(), Error> {
         if !self.try_grow(part, bytes) {
-            Box::pin(timeout_at(deadline, self.hold(part, bytes))).await.map_err(|_| Error::Overloaded)?;
+            boxed(timeout_at(deadline, self.hold(part, bytes))).await.map_err(|_| Error::Overloaded)?;
         }
         Ok(())
     }
@@ -92,7 +93,7 @@ impl Share {
         if !self.try_hold(part, bytes) {
             let parts = [(part, bytes)];
             let wanted = counted(self.total_with(&parts));
-            Box::pin(self.budget.wait(wanted, || self.set(&parts, Claim::First))).await;
+            boxed(self.budget.wait(wanted, || self.set(&parts, Claim::First))).await;
         }
     }
 

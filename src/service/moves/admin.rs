@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use futures_util::future::try_join_all;
-
 use super::catalog::{Moves, check_rules_at_rest, conflict};
 use super::sender::CANCELLED;
 use super::view::MoveView;
+use crate::boxed::try_join_all;
 use crate::model::{Catalog, HashSlot, Phase, ShardId};
 use crate::service::error::Error;
 use crate::service::shards::{Load, plan};

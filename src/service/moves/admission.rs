@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use tokio::time::{Instant, sleep};
 
 use super::catalog::{DETAILS, Moves, addresses, check_rules_at_rest, conflict, state_of};
+use crate::boxed::join_all;
 use crate::model::{
     Catalog, Level, Operation, Outcome, Phase, RegistryChange, Rule, Shard, ShardId, ShardState, SlotSet,
 };

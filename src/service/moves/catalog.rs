@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use tokio::time::Instant;
 
+use crate::boxed::join_all;
 use crate::model::codec::decode_shard_state;
 use crate::model::{Address, Catalog, Operation, Outcome, Shard, ShardId, ShardState};
 use crate::raft::message::{StatusReply, StatusRequest};

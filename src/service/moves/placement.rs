@@ -12,10 +12,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::{join_all, try_join_all};
 use tokio::time::{Instant, sleep};
 
 use super::catalog::{Moves, check_rules_at_rest, conflict, state_of};
+use crate::boxed::{join_all, try_join_all};
 use crate::model::{Catalog, KeyScope, Level, Operation, Outcome, Phase, Placement, Rule, Rules, Shard};
 use crate::raft::message::StatusRequest;
 use crate::service::error::Error;

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::catalog::Moves;
+use crate::boxed::join_all;
 use crate::model::{Address, Catalog, Level, Phase, ShardId};
 use crate::service::error::Error;
 

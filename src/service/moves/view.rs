@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use tokio::time::Instant;
 
 use super::catalog::Moves;
+use crate::boxed::join_all;
 use crate::model::{Address, Move, NodeId, Phase, Rule, Shard, ShardId, SlotRange};
 use crate::raft::message::{StatusReply, StatusRequest};
 

@@ -10,6 +10,7 @@ use tokio::time::{Duration, Instant, sleep, timeout_at};
 use super::lines::Lines;
 use super::routes::{Client, PubSubStats, Routes};
 use super::streams::Streams;
+use crate::boxed::boxed;
 use crate::commands::{REPORT_INTERVAL, Report};
 use crate::model::{Channels, Role, Scope};
 use crate::raft::message::Subscribers;
@@ -90,7 +91,7 @@ impl Hub {
         let mut state = self.state.lock();
         if state.next_index.is_none() {
             state.next_index = Some(node.feed_end().index);
-            tokio::spawn(Arc::clone(self).run(node.clone(), monitor()));
+            tokio::spawn(boxed(Arc::clone(self).run(node.clone(), monitor())));
         }
         state.last_id += 1;
         let id = state.last_id;

@@ -13,13 +13,13 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::StreamExt;
-use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use tokio::time::{Instant, sleep};
 
 use super::hub::{Hub, State};
 use super::lines::Place;
 use super::streams::{Interest, Next, Stream, Streams};
+use crate::boxed::join_all;
 use crate::model::{Demand, HashSlot, Key, Message, Phase, Shard, ShardId, Timestamp};
 use crate::raft::Node;
 use crate::raft::message::{FollowReply, FollowRequest, FollowedMessage, ShardCall, ShardReply, Subscribers};

@@ -5,10 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use futures_util::future::join_all;
-
 use super::retry::{Attempt, Routed};
 use super::route::Route;
+use crate::boxed::{boxed, join_all};
 use crate::commands::{Batch, Call, Replies, Spread, Target, Terms};
 use crate::model::limits::{MAX_READ_BYTES, MAX_ROUND_BYTES};
 use crate::model::{HashSlot, Shard, ShardId};
@@ -45,7 +44,7 @@ impl Route<'_> {
     /// Runs a transaction, or at least the first command of a pipeline.
     pub(crate) async fn execute(mut self, calls: &[Call<'_>], job: Job<'_>) -> Result<Replies, Error> {
         if job.terms.is_atomic && calls.iter().any(|call| call.spec.changes_libraries()) {
-            return Box::pin(self.change_libraries(calls, job)).await;
+            return boxed(self.change_libraries(calls, job)).await;
         }
         if job.terms.is_atomic || calls.is_empty() {
             return self.execute_unit(calls, job).await;
@@ -57,12 +56,12 @@ impl Route<'_> {
         let slots = calls.iter().take_while(is_alike).map_while(|call| self.slot_of(call, job.terms));
         let slots: Vec<_> = slots.map(Some).collect();
         let replies = if first.spec.changes_libraries() {
-            Box::pin(self.change_libraries(&calls[..1], job)).await
+            boxed(self.change_libraries(&calls[..1], job)).await
         } else if matches!(first.spec.spread, Spread::Keyspace | Spread::Shards) {
-            Box::pin(self.fan_out(first, job)).await
+            boxed(self.fan_out(first, job)).await
         // A blocked client needs its error as such, so a blocking command is not batched.
         } else if slots.is_empty() || calls.len() == 1 && first.spec.may_block(&first.request) {
-            Box::pin(self.execute_unit(&calls[..1], job)).await
+            boxed(self.execute_unit(&calls[..1], job)).await
         } else {
             Ok(self.scatter(&calls[..slots.len()], slots, job).await)
         };
@@ -77,7 +76,7 @@ impl Route<'_> {
     async fn execute_unit(&mut self, calls: &[Call<'_>], job: Job<'_>) -> Result<Replies, Error> {
         match self.run(&mut Unit { calls, job, needed: None }).await? {
             Some(replies) => Ok(replies),
-            None => Box::pin(self.divide(calls, job)).await,
+            None => boxed(self.divide(calls, job)).await,
         }
     }
 
@@ -114,8 +113,7 @@ impl Route<'_> {
                 return Err(Error::NoLeader);
             }
         }
-        // Boxed, so that the usual way does not move this far larger future.
-        Box::pin(self.execute_at(shard, &calls, job)).await
+        self.execute_at(shard, &calls, job).await
     }
 
     /// Runs commands on this very shard.
@@ -125,19 +123,22 @@ impl Route<'_> {
         calls: &[Call<'_>],
         job: Job<'_>,
     ) -> Result<Replies, Error> {
-        let mut terms = job.terms.clone();
-        if !terms.is_atomic {
-            terms.watched.retain(|(key, _)| self.map.owner_of(key).id == shard.id);
-        }
-        if self.router.shards.is_own(shard) {
-            return self.router.executor.execute_part(calls, Job { terms: &terms, ..job }).await;
-        }
-        let may_write = calls.iter().any(|call| call.spec.may_write());
-        let batch = Batch::new(calls, terms);
-        if batch.size() > MAX_ROUND_BYTES {
-            return Err(WriteError::TooLarge.into());
-        }
-        self.router.shards.execute(job.context, shard, &batch, may_write, job.consistency).await
+        boxed(async move {
+            let mut terms = job.terms.clone();
+            if !terms.is_atomic {
+                terms.watched.retain(|(key, _)| self.map.owner_of(key).id == shard.id);
+            }
+            if self.router.shards.is_own(shard) {
+                return self.router.executor.execute_part(calls, Job { terms: &terms, ..job }).await;
+            }
+            let may_write = calls.iter().any(|call| call.spec.may_write());
+            let batch = Batch::new(calls, terms);
+            if batch.size() > MAX_ROUND_BYTES {
+                return Err(WriteError::TooLarge.into());
+            }
+            self.router.shards.execute(job.context, shard, &batch, may_write, job.consistency).await
+        })
+        .await
     }
 }
 

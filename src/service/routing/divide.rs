@@ -6,11 +6,11 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use futures_util::future::join_all;
 
 use super::fan_out::joined;
 use super::retry::{Attempt, Routed};
 use super::route::Route;
+use crate::boxed::join_all;
 use crate::commands::{Call, Failure, Output, Plan, Replies, Requests, Spread, Status, Token, Tokens};
 use crate::model::Shard;
 use crate::service::error::{Applied, Error};

@@ -2,10 +2,9 @@
 //!
 //! Invariant: a write runs at most once on each hash slot.
 
-use futures_util::future::join_all;
-
 use super::retry::{Attempt, Routed, failure};
 use super::route::{Route, Router};
+use crate::boxed::join_all;
 use crate::commands::{Call, Flags, Output, Replies, Requests, Spread, Terms, Token, Tokens};
 use crate::model::{Database, Phase, Principal, Shard, ShardId, SlotSet};
 use crate::raft::Consistency;

@@ -3,10 +3,9 @@
 use std::future::Future;
 use std::sync::Arc;
 
-use futures_util::future::join_all;
-
 use super::retry::{Attempt, Routed};
 use super::route::{Route, Router};
+use crate::boxed::{boxed, join_all};
 use crate::model::{AccountChange, Answer, Command, Found, Key, Outcome, Phase, Query, ShardId, Transaction};
 use crate::raft::message::{ShardCall, ShardReply, Work};
 use crate::raft::{Consistency, KeyScan, Read, Reply};
@@ -72,7 +71,7 @@ impl Router {
         is_use: bool,
     ) -> Result<Read, Error> {
         if let Some(scan) = KeyScan::from_query(query).filter(|_| self.node.is_sharded()) {
-            let (page, now) = Box::pin(self.route(context)?.list(&scan, consistency)).await?;
+            let (page, now) = boxed(self.route(context)?.list(&scan, consistency)).await?;
             return Ok(Read { answer: Answer::Page(page.into()), now });
         }
         let call = || {
@@ -94,23 +93,26 @@ impl Router {
         mut transaction: Transaction,
         reads: Vec<(usize, Query)>,
     ) -> Result<Reply, Error> {
-        if self.node.is_sharded() {
-            match transaction.commands.first() {
-                Some(Command::Account(_)) => {
-                    return Box::pin(self.write_account(context, transaction)).await;
+        boxed(async move {
+            if self.node.is_sharded() {
+                match transaction.commands.first() {
+                    Some(Command::Account(_)) => {
+                        return boxed(self.write_account(context, transaction)).await;
+                    }
+                    Some(Command::Configure(_)) => {
+                        return self.executor.write_here(context, Arc::new(transaction), reads).await;
+                    }
+                    _ => {}
                 }
-                Some(Command::Configure(_)) => {
-                    return Box::pin(self.executor.write_here(context, Arc::new(transaction), reads)).await;
-                }
-                _ => {}
+                cover_reads(&mut transaction, &reads, &self.shards.rules());
+                self.shards.check_transaction(&transaction)?;
             }
-            cover_reads(&mut transaction, &reads, &self.shards.rules());
-            self.shards.check_transaction(&transaction)?;
-        }
-        let transaction = Arc::new(transaction);
-        let here = || self.executor.write_here(context, Arc::clone(&transaction), reads.clone());
-        let call = || ShardCall::Write(Work::encode(&transaction, &reads));
-        self.on_owner(context, || transaction.keys().collect(), here, call, decode).await
+            let transaction = Arc::new(transaction);
+            let here = || self.executor.write_here(context, Arc::clone(&transaction), reads.clone());
+            let call = || ShardCall::Write(Work::encode(&transaction, &reads));
+            self.on_owner(context, || transaction.keys().collect(), here, call, decode).await
+        })
+        .await
     }
 
     /// Accounts change in the log of shard 0. A change that takes rights away succeeds only when every shard has it.

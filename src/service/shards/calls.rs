@@ -14,12 +14,12 @@ use std::future::pending;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::directory::Shards;
 use super::peers::DOWN_AFTER;
 use super::wire::{consistency_code, decode_error, reply_of};
+use crate::boxed::{boxed, join_all};
 use crate::commands::{Batch, Replies};
 use crate::model::code::Code;
 use crate::model::codec::decode_catalog;
@@ -63,53 +63,56 @@ impl Shards {
         shard: &Shard,
         call: ShardCall,
     ) -> Result<ShardReply, Error> {
-        let deadline = context.deadline;
-        let started = Instant::now();
-        let is_write = is_write(&call);
-        let mut request = self.request(shard.cluster, call);
-        let mut give_up = started + DOWN_AFTER;
-        let mut rejected_term = None;
-        self.sent.fetch_add(1, Ordering::Relaxed);
-        for attempt in 1.. {
-            if self.peers.is_down(shard) || (attempt > 1 && Instant::now() >= give_up.min(deadline)) {
-                break;
-            }
-            // A removed shard is not expected back, so each member is asked only once.
-            if attempt > shard.members.len() && !self.is_listed(shard) {
-                break;
-            }
-            let is_same_term = rejected_term
-                .take()
-                .is_some_and(|term| self.peers.tag_base(shard).is_some_and(|(now, _)| now == term));
-            let is_unchecked = is_same_term && context.write_options().may_repeat_unchecked(started);
-            if is_write && attempt > 1 && !is_unchecked && context.has_client_left().await {
-                return Err(Error::NoLeader);
-            }
-            request.tag = is_write.then(|| self.tag(shard)).flatten();
-            let result = self.attempt(shard, &mut request, deadline).await;
-            let is_unknown = match &result {
-                Ok(reply) => is_error(reply, Code::UnknownOutcome),
-                Err(miss) => !matches!(miss, Miss::Unsent),
-            };
-            match result {
-                _ if is_unknown && request.tag.is_some() => {
-                    match Box::pin(self.settle(shard, &mut request, started, deadline)).await? {
-                        Some(reply) => return Ok(reply),
-                        None => give_up = Instant::now() + DOWN_AFTER,
+        boxed(async move {
+            let deadline = context.deadline;
+            let started = Instant::now();
+            let is_write = is_write(&call);
+            let mut request = self.request(shard.cluster, call);
+            let mut give_up = started + DOWN_AFTER;
+            let mut rejected_term = None;
+            self.sent.fetch_add(1, Ordering::Relaxed);
+            for attempt in 1.. {
+                if self.peers.is_down(shard) || (attempt > 1 && Instant::now() >= give_up.min(deadline)) {
+                    break;
+                }
+                // A removed shard is not expected back, so each member is asked only once.
+                if attempt > shard.members.len() && !self.is_listed(shard) {
+                    break;
+                }
+                let is_same_term = rejected_term
+                    .take()
+                    .is_some_and(|term| self.peers.tag_base(shard).is_some_and(|(now, _)| now == term));
+                let is_unchecked = is_same_term && context.write_options().may_repeat_unchecked(started);
+                if is_write && attempt > 1 && !is_unchecked && context.has_client_left().await {
+                    return Err(Error::NoLeader);
+                }
+                request.tag = is_write.then(|| self.tag(shard)).flatten();
+                let result = self.attempt(shard, &mut request, deadline).await;
+                let is_unknown = match &result {
+                    Ok(reply) => is_error(reply, Code::UnknownOutcome),
+                    Err(miss) => !matches!(miss, Miss::Unsent),
+                };
+                match result {
+                    _ if is_unknown && request.tag.is_some() => {
+                        match boxed(self.settle(shard, &mut request, started, deadline)).await? {
+                            Some(reply) => return Ok(reply),
+                            None => give_up = Instant::now() + DOWN_AFTER,
+                        }
                     }
+                    // The term of the tag is over, or its round did not apply.
+                    Ok(reply) if request.tag.is_some() && is_error(&reply, Code::NoLeader) => {
+                        rejected_term = request.tag.map(|tag| tag.term);
+                        pause(shard, attempt).await
+                    }
+                    Ok(reply) => return decode(reply),
+                    Err(_) if is_unknown && is_write => return Err(Error::UnknownOutcome),
+                    Err(Miss::PassedOver) => give_up = Instant::now() + DOWN_AFTER,
+                    Err(_) => pause(shard, attempt).await,
                 }
-                // The term of the tag is over, or its round did not apply.
-                Ok(reply) if request.tag.is_some() && is_error(&reply, Code::NoLeader) => {
-                    rejected_term = request.tag.map(|tag| tag.term);
-                    pause(shard, attempt).await
-                }
-                Ok(reply) => return decode(reply),
-                Err(_) if is_unknown && is_write => return Err(Error::UnknownOutcome),
-                Err(Miss::PassedOver) => give_up = Instant::now() + DOWN_AFTER,
-                Err(_) => pause(shard, attempt).await,
             }
-        }
-        Err(Error::ShardDown(shard.id.0))
+            Err(Error::ShardDown(shard.id.0))
+        })
+        .await
     }
 
     /// Runs commands on another shard.
@@ -245,20 +248,24 @@ impl Shards {
         request: &mut ShardRequest,
         deadline: Instant,
     ) -> Result<ShardReply, CallError> {
-        let link = self.peers.link(&self.node, &member.peer)?;
-        let mut response = exchange(&link, request, self.peers.tag_base(shard).is_some(), deadline).await?;
-        if let Some(Ok(catalog)) = response.catalog.as_ref().map(decode_catalog) {
-            self.learn(&catalog, response.is_move_done, false);
-        }
-        match response.reply.take().ok_or_else(|| CallError::Lost("unknown reply".into()))? {
-            ShardReply::Error(error) if response.leader == 0 && error.code == Code::NoLeader.name() => {
-                Err(CallError::Unsent(error.text))
+        boxed(async move {
+            let link = self.peers.link(&self.node, &member.peer)?;
+            let mut response =
+                exchange(&link, request, self.peers.tag_base(shard).is_some(), deadline).await?;
+            if let Some(Ok(catalog)) = response.catalog.as_ref().map(decode_catalog) {
+                self.learn(&catalog, response.is_move_done, false);
             }
-            reply => {
-                self.peers.succeeded(shard, &response);
-                Ok(reply)
+            match response.reply.take().ok_or_else(|| CallError::Lost("unknown reply".into()))? {
+                ShardReply::Error(error) if response.leader == 0 && error.code == Code::NoLeader.name() => {
+                    Err(CallError::Unsent(error.text))
+                }
+                reply => {
+                    self.peers.succeeded(shard, &response);
+                    Ok(reply)
+                }
             }
-        }
+        })
+        .await
     }
 
     /// Returns once the shard has a new leader, or serves without the member `node`. A poll is silent by design, so it
@@ -272,7 +279,7 @@ impl Shards {
             loop {
                 sleep(SURVEY_INTERVAL).await;
                 if self.peers.claim_survey(shard, SURVEY_INTERVAL) {
-                    Box::pin(self.survey(shard, node)).await;
+                    boxed(self.survey(shard, node)).await;
                 }
             }
         };

@@ -3,11 +3,11 @@
 //! The status of a shard has the hash of its libraries. A shard copies when it is told to, and when its hash differs
 //! from that of shard 0. So shards without functions send nothing.
 
-use futures_util::future::join_all;
 use tokio::time::Instant;
 
 use super::directory::Shards;
 use super::wire::reply_of;
+use crate::boxed::join_all;
 use crate::model::{Level, Operation, Outcome, Phase, RegistryChange, Shard, ShardId};
 use crate::raft::Consistency;
 use crate::raft::message::{LibrariesRequest, RecordsReply, ShardCall, StatusRequest};

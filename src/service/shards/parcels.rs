@@ -13,6 +13,7 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::directory::Shards;
+use crate::boxed::boxed;
 use crate::commands::{Batch, Call, Protocol, Replies, Requests, Terms};
 use crate::model::{Database, Principal, Shard};
 use crate::raft::{Consistency, Liveness, gather};
@@ -107,7 +108,7 @@ impl Parcels {
         let (sender, receiver) = oneshot::channel();
         if let Some(opened) = self.add(lane, calls, Caller { commands: calls.len(), deadline, sender }) {
             // A task of its own, because any of the callers may go away.
-            tokio::spawn(Arc::clone(self).send(shard.clone(), opened));
+            tokio::spawn(boxed(Arc::clone(self).send(shard.clone(), opened)));
         }
         receiver.await.unwrap_or(Some(Err(Error::UnknownOutcome)))
     }

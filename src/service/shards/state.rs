@@ -7,6 +7,7 @@ use tokio::time::{Instant, sleep};
 
 use super::directory::Shards;
 use super::wire::reply_of;
+use crate::boxed::boxed;
 use crate::model::codec::{encode_catalog, encode_shard_state};
 use crate::model::{Catalog, Operation, Outcome, Principal, Shard, Slot, Transaction};
 use crate::raft::Consistency;
@@ -25,10 +26,16 @@ impl Shards {
         request: StatusRequest,
         deadline: Instant,
     ) -> Result<StatusReply, Error> {
-        if self.is_own(shard) {
-            return self.status_here(request, deadline).await;
-        }
-        reply_of!(self.call(&Context::of_node(deadline), shard, ShardCall::Status(request)).await?, Status)
+        boxed(async move {
+            if self.is_own(shard) {
+                return self.status_here(request, deadline).await;
+            }
+            reply_of!(
+                self.call(&Context::of_node(deadline), shard, ShardCall::Status(request)).await?,
+                Status
+            )
+        })
+        .await
     }
 
     pub(crate) async fn status_here(
@@ -85,12 +92,16 @@ impl Shards {
         operation: Operation,
         deadline: Instant,
     ) -> Result<Outcome, Error> {
-        if self.is_own(shard) {
-            return self.change_here(operation, deadline).await;
-        }
-        let call = ShardCall::Write(Work::encode(&transaction(operation), &[]));
-        let reply = reply_of!(self.call(&Context::of_node(deadline), shard, call).await?, Reply)?.decode();
-        reply.and_then(|reply| reply.outcomes.first().copied()).ok_or(Error::UnknownOutcome)
+        boxed(async move {
+            if self.is_own(shard) {
+                return self.change_here(operation, deadline).await;
+            }
+            let call = ShardCall::Write(Work::encode(&transaction(operation), &[]));
+            let reply =
+                reply_of!(self.call(&Context::of_node(deadline), shard, call).await?, Reply)?.decode();
+            reply.and_then(|reply| reply.outcomes.first().copied()).ok_or(Error::UnknownOutcome)
+        })
+        .await
     }
 
     pub(crate) async fn change_here(
@@ -98,8 +109,11 @@ impl Shards {
         operation: Operation,
         deadline: Instant,
     ) -> Result<Outcome, Error> {
-        let outcomes = self.node.write(transaction(operation), deadline).await?;
-        outcomes.first().copied().ok_or(Error::Internal)
+        boxed(async move {
+            let outcomes = self.node.write(transaction(operation), deadline).await?;
+            outcomes.first().copied().ok_or(Error::Internal)
+        })
+        .await
     }
 
     /// The number of keys of a shard that the proposal of `catalog` gives to other shards. Needs level 5.

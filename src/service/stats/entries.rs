@@ -1,6 +1,7 @@
 //! One node's part of the audit trail and the slow log of the cluster.
 
 use super::history::StatsHistory;
+use crate::boxed::spawn_blocking;
 use crate::history::{Audit, Slow, SlowDetails};
 use crate::model::Timestamp;
 use crate::raft::StatsRequest;
@@ -26,7 +27,7 @@ impl StatsHistory {
         let filter = request.filter.clone();
         let matches = entries.into_iter().filter(move |entry| entry.contains(&filter)).take(LOG_PAGE_ENTRIES);
         // A search of the whole trail would delay the clients of this thread.
-        tokio::task::spawn_blocking(move || matches.collect()).await.ok()
+        spawn_blocking(move || matches.collect()).await.ok()
     }
 }
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use tokio::time::Instant;
 
+use crate::boxed::boxed;
 use crate::commands::Request;
 use crate::model::{Access, Principal, Scope};
 use crate::raft::{Consistency, Node};
@@ -30,12 +31,15 @@ pub(crate) struct Subscriptions {
 impl Subscriptions {
     /// Passes a read barrier of every shard. A subscription that follows gets no message that was acknowledged before.
     pub(crate) async fn prepare_listening(&self, principal: &Principal) -> Result<(), Error> {
-        let barrier = pin!(self.access.settle(principal, Consistency::Linearizable));
-        self.failover.read_with_quorum(Instant::now(), Consistency::Linearizable, barrier).await?;
-        if self.node.is_sharded() {
-            Box::pin(self.hub.catch_up_shards(self.config.deadline())).await?;
-        }
-        Ok(())
+        boxed(async move {
+            let barrier = pin!(self.access.settle(principal, Consistency::Linearizable));
+            self.failover.read_with_quorum(Instant::now(), Consistency::Linearizable, barrier).await?;
+            if self.node.is_sharded() {
+                boxed(self.hub.catch_up_shards(self.config.deadline())).await?;
+            }
+            Ok(())
+        })
+        .await
     }
 
     /// Adds a connection to the hub, after [`Subscriptions::prepare_listening`]. All pushes together may take half as much memory as

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use futures_util::future::try_join_all;
 use tokio::time::Instant;
 
+use crate::boxed::{boxed, try_join_all};
 use crate::model::{Bookmark, Listing, Position, Shard};
 use crate::raft::message::StatusRequest;
 use crate::raft::{Consistency, Node};
@@ -50,7 +50,7 @@ impl Watches {
             self.node.barrier(consistency, deadline).await?;
         }
         let position = match scan.cursor == 0 && self.node.is_sharded() {
-            true => Box::pin(self.fresh_bookmark(consistency, deadline)).await?,
+            true => boxed(self.fresh_bookmark(consistency, deadline)).await?,
             false => self.position(),
         };
         let caller = &Requester { deadline: Some(deadline), ..caller.clone() };

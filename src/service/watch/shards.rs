@@ -5,13 +5,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::{BoxFuture, try_join_all};
+use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use tokio::time::{Instant, timeout_at};
 
 use super::events::{Event, Watch, WatchKeys};
 use super::positions::Watches;
+use crate::boxed::try_join_all;
 use crate::model::{Bookmark, Cause, Database, Kind, Position, Query, Shard, Timestamp, Version};
 use crate::raft::Consistency;
 use crate::raft::message::{EventMessage, KeyMessage, ShardCall, WatchReply, WatchRequest, Work};

@@ -27,6 +27,7 @@ use tokio_util::sync::CancellationToken;
 use super::events::{Event, Update, Watch, WatchKeys};
 use super::positions::Watches;
 use super::shards::Polls;
+use crate::boxed::boxed;
 use crate::model::limits::MAX_KEY_BYTES;
 use crate::model::{Principal, Query, SlotSet};
 use crate::raft::{Consistency, FeedReader};
@@ -86,7 +87,7 @@ impl Watcher {
         watches.router.peek(context, &query, Consistency::Linearizable, false).await?;
         watches.levels.require_database(request.database).await?;
         let source = if watches.node.is_sharded() {
-            Source::Shards(Box::new(Box::pin(Polls::start(&watches, context, &request)).await?))
+            Source::Shards(Box::new(boxed(Polls::start(&watches, context, &request)).await?))
         } else {
             let end = watches.node.feed_end();
             let start = request.after.clone().unwrap_or(end.into());

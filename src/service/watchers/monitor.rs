@@ -9,6 +9,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{Duration, Instant, sleep};
 
 use super::config::WatchConfig;
+use crate::boxed::boxed;
 use crate::model::{Principal, Query};
 use crate::raft::{Consistency, Node};
 use crate::service::Error;
@@ -60,7 +61,7 @@ impl Watchers {
         let signal = current.upgrade().filter(|signal| !*signal.borrow()).unwrap_or_else(|| {
             let signal = Arc::new(Signal::new(false));
             *current = Arc::downgrade(&signal);
-            tokio::spawn(monitor(node.clone(), max_stale.max(MIN_STALE), Weak::clone(&current)));
+            tokio::spawn(boxed(monitor(node.clone(), max_stale.max(MIN_STALE), Weak::clone(&current))));
             signal
         });
         Registration { is_behind: signal.subscribe(), _signal: signal, _slot: None }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use tokio::time::timeout;
 
+use crate::boxed::boxed;
 use crate::model::{ShardId, Timestamp};
 use crate::service::{BackupStatus, Consistency, Error, Kv, Standing};
 use crate::ui::context::Context;
@@ -115,7 +116,7 @@ async fn flushes(context: &Context, visit: &Visit) -> Listing {
     if context.consistency() == Consistency::Stale {
         return Listing::note("the flushes cannot be listed without a leader");
     }
-    let trail = Box::pin(context.gate.cluster_audit(&visit.principal, None, "clear"));
+    let trail = boxed(context.gate.cluster_audit(&visit.principal, None, "clear"));
     let Ok(Ok((stats, next_page))) = timeout(LIST_TIMEOUT, trail).await else {
         return Listing::note("the flushes cannot be listed now");
     };

@@ -8,6 +8,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::row::Batch;
 use super::source::{Filter, Source};
+use crate::boxed::boxed;
 use crate::model::{Bookmark, Principal};
 use crate::service::{Error, Gate};
 
@@ -63,14 +64,17 @@ impl Follower {
     }
 
     async fn open(&mut self) -> Result<Source, Error> {
-        sleep(self.delay).await;
-        let mut source =
-            Source::open(&self.gate, self.principal, &self.filter, self.position.clone()).await?;
-        if let Source::Keys(_) = source {
-            // The first update has no events, but the position from which a lost stream resumes.
-            self.position = source.next().await?.1;
-        }
-        Ok(source)
+        boxed(async move {
+            sleep(self.delay).await;
+            let mut source =
+                Source::open(&self.gate, self.principal, &self.filter, self.position.clone()).await?;
+            if let Source::Keys(_) = source {
+                // The first update has no events, but the position from which a lost stream resumes.
+                self.position = source.next().await?.1;
+            }
+            Ok(source)
+        })
+        .await
     }
 
     async fn collect(

@@ -1,5 +1,6 @@
 //! The ACL subcommands that read and change users. Hashes of passwords are not shown.
 
+use crate::boxed::boxed;
 use crate::commands::{Call, Failure, Output, Refusal, Request, Requests, find};
 use crate::model::{Permissions, UserName};
 use crate::resp::control::connection::ok;
@@ -25,7 +26,7 @@ pub(crate) async fn set(
     let rules: Vec<_> = request.words(3).collect();
     let (kv, caller) = (session.shared.gate.kv()?, session.caller());
     // Boxed, so that the future of every other command stays small.
-    let login = Box::pin(kv.accounts.set_user(&caller, &name, &rules)).await?;
+    let login = boxed(kv.accounts.set_user(&caller, &name, &rules)).await?;
     if let Some(principal) = login {
         session.log_in(principal);
     }
@@ -41,7 +42,7 @@ pub(crate) async fn remove(
     if names.iter().any(|name| name.eq_ignore_ascii_case(DEFAULT_USER.as_bytes())) {
         return Err(Failure::of("ERR The 'default' user cannot be removed"));
     }
-    output.count(Box::pin(session.shared.gate.kv()?.accounts.remove_users(&session.caller(), &names)).await?);
+    output.count(boxed(session.shared.gate.kv()?.accounts.remove_users(&session.caller(), &names)).await?);
     Ok(())
 }
 

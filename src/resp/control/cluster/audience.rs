@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use crate::boxed::boxed;
 use crate::commands::Request;
 use crate::resp::session::{Labels, Session};
 
@@ -94,7 +95,7 @@ pub(super) fn detect_redisson(session: &Session, request: &Request<'_>) {
 pub(super) async fn detect_proxy(session: &mut Session) {
     let is_needed = !session.is_proxied && is_rueidis(&session.client.labels.lock());
     if let Some(remote) = session.client.remote.filter(|_| is_needed) {
-        session.is_proxied = Box::pin(session.shared.proxies.resolves_to(remote.ip())).await;
+        session.is_proxied = boxed(session.shared.proxies.resolves_to(remote.ip())).await;
     }
 }
 

@@ -1,6 +1,7 @@
 //! The role of this node for Valkey GLIDE, which refuses to start if several of its addresses are masters.
 
 use super::audience::Topology;
+use crate::boxed::boxed;
 use crate::commands::Request;
 use crate::model::NodeId;
 use crate::resp::session::Session;
@@ -10,5 +11,5 @@ pub(in crate::resp::control) async fn master(session: &Session, request: &Reques
     let is_probe =
         request.len() == 2 && request.is(1, "REPLICATION") && Topology::FollowerIsReplica.applies(session);
     let client = session.client.remote.filter(|_| is_probe)?;
-    Box::pin(session.shared.gate.kv().ok()?.members.leader_for_probe(client.ip())).await
+    boxed(session.shared.gate.kv().ok()?.members.leader_for_probe(client.ip())).await
 }

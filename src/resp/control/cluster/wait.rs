@@ -7,6 +7,7 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
+use crate::boxed::boxed;
 use crate::commands::{Failure, Output, Request, wait_timeout};
 use crate::model::Level;
 use crate::resp::session::Session;
@@ -82,7 +83,7 @@ pub(in crate::resp::control) async fn wait_for_disks(
     } else if !can_sync(session, kv) {
         Synced { local: 0, replicas: 0 }
     } else {
-        Box::pin(sync(session, Synced { local, replicas: wanted }, deadline(timeout))).await?
+        boxed(sync(session, Synced { local, replicas: wanted }, deadline(timeout))).await?
     };
     output.array(2);
     output.integer(synced.local);

@@ -4,9 +4,9 @@ use std::io;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use tokio::task::spawn_blocking;
 use tokio::time::Instant;
 
+use crate::boxed::spawn_blocking;
 use crate::bucket::{Folder, Owner};
 use crate::model::Timestamp;
 use crate::service::backup::status::{BackupSchedule, BackupStatus, Standing};

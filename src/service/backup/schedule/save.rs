@@ -9,11 +9,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::future::try_join_all;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use super::prefix::Prefix;
+use crate::boxed::try_join_all;
 use crate::bucket::{Folder, Name, Saved, Upload};
 use crate::model::{BackupLine, Level, Operation, Phase, RegistryChange};
 use crate::raft::message::StatusRequest;
