@@ -8,6 +8,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::error::Error;
 use super::setup::Setup;
+use super::welcome::Welcome;
 use crate::clock::SystemClock;
 use crate::config::{Config, usage};
 use crate::disk::{Real, SocketName, listen_at, listen_on};
@@ -24,13 +25,14 @@ use crate::{resp, ui};
 /// server that is ready.
 const MAX_START_WAIT: Duration = Duration::from_secs(2);
 
-/// The parts of the Redis front-end that the node needs once it has opened.
+/// The parts of the front-ends that the node needs once it has opened.
 pub(super) struct Listening {
     pub(super) redis_address: Option<String>,
     pub(super) cluster_port: Option<resp::ClusterPort>,
     pub(super) loopback: Arc<resp::Loopback>,
     /// Dropping this ends the wait of the first clients.
     pub(super) starting: DropGuard,
+    pub(super) welcome: Welcome,
 }
 
 /// Binds the listeners; they answer from now on.
@@ -44,6 +46,7 @@ pub(super) async fn listen(setup: &Setup, gate: &Arc<Gate>, tasks: &Tasks) -> Re
     let started = CancellationToken::new();
     // The pages offer commands for Redis clients only if this node has the port.
     let (redis, cluster_port) = listen_to_redis_clients(setup, started.clone(), gate, tasks)?;
+    let welcome = Welcome { http: server.as_ref().map(Server::address), redis };
     let bound = redis.as_ref().map(|redis| redis.address.to_string());
     let loopback = Arc::new(resp::Loopback::new(Arc::clone(gate), cluster_port.as_ref(), || usage(&Real)));
     let commands = node_commands(Arc::clone(&loopback));
@@ -58,7 +61,7 @@ pub(super) async fn listen(setup: &Setup, gate: &Arc<Gate>, tasks: &Tasks) -> Re
         tasks.spawn("http", server.serve(gate, stopped, patience));
     }
     let redis_address = bound.map(|bound| config.resp.advertise.clone().unwrap_or(bound));
-    Ok(Listening { redis_address, cluster_port, loopback, starting: started.drop_guard() })
+    Ok(Listening { redis_address, cluster_port, loopback, starting: started.drop_guard(), welcome })
 }
 
 async fn bind_http(config: &Config, gate: &Gate, tasks: &Tasks) -> Result<Server, Error> {

@@ -27,6 +27,7 @@ mod serve;
 mod setup;
 mod stop;
 mod warnings;
+mod welcome;
 
 pub(crate) use check::check;
 pub use error::Error;

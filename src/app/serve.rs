@@ -17,6 +17,7 @@ use super::reload::{Reread, end_of_maintenance, follow_hang_ups};
 use super::setup::Setup;
 use super::stop::{Resources, stop};
 use super::warnings::{report, report_container};
+use crate::boxed::boxed;
 use crate::clock::SystemClock;
 use crate::config::{Config, Loaded, RedisServer};
 use crate::disk::{Disk, PidFile, Real, restrict_umask};
@@ -54,7 +55,8 @@ pub(crate) fn serve_as(redis: Option<RedisServer>, loaded: Loaded, reread: Rerea
     let front = runtime("front", config.threads.front_on(cores))?;
     let is_shared = config.peer.listen.is_none() && config.threads.are_shared_alone(cores);
     let raft = (!is_shared).then(|| runtime("raft", config.threads.raft_on(cores))).transpose()?;
-    let ended = front.block_on(run(loaded, reread, &setup, raft.as_ref().unwrap_or(&front).handle().clone()));
+    let ended =
+        front.block_on(boxed(run(loaded, reread, &setup, raft.as_ref().unwrap_or(&front).handle().clone())));
     // All that must be waited for has ended. A recovery that was called off may still run, and is cut off here.
     front.shutdown_background();
     raft.into_iter().for_each(Runtime::shutdown_background);
@@ -100,8 +102,9 @@ async fn run(loaded: Loaded, reread: Reread, setup: &Setup, raft: Handle) -> Res
     let gate = Arc::new(Gate::new());
     let tasks = Tasks::new();
     tasks.spawn("hang-ups", follow_hang_ups(HangUps::listen()?, loaded, reread, tasks.stopped()));
-    let Listening { redis_address, cluster_port, loopback, starting } = listen(setup, &gate, &tasks).await?;
-    let opening = raft.spawn(open(setup.clone()));
+    let Listening { redis_address, cluster_port, loopback, starting, welcome } =
+        listen(setup, &gate, &tasks).await?;
+    let opening = raft.spawn(boxed(open(setup.clone())));
     let abort = opening.abort_handle();
     let assembled = async {
         let opened = opening.await.map_err(|panic| Error::Broken(panic.to_string()))??;
@@ -125,6 +128,7 @@ async fn run(loaded: Loaded, reread: Reread, setup: &Setup, raft: Handle) -> Res
     if let Some(sampler) = MemorySampler::start(&gate, node, setup.sizing()) {
         tasks.spawn("memory", sampler.run(tasks.stopped()));
     }
+    let user = kv.door().must_log_in.then_some(setup.extras.admin_name.as_str());
     gate.open(kv);
     gate.share_stats();
     if let Some(port) = cluster_port {
@@ -136,8 +140,9 @@ async fn run(loaded: Loaded, reread: Reread, setup: &Setup, raft: Handle) -> Res
     let socket = administer(config, loopback, &gate, &tasks);
     drop(starting);
     tracing::info!(data_dir = %config.data_dir.display(), "serving");
-    if let Some(server) = &setup.redis {
-        announce_ready(server);
+    match &setup.redis {
+        Some(server) => announce_ready(server),
+        None => welcome.print(config, user),
     }
     let ended = tokio::select! {
         signal = signals.next() => Ok(signal),

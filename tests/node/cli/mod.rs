@@ -15,4 +15,5 @@ mod runbook;
 mod terminal;
 mod typed_input;
 mod watch;
+mod welcome;
 mod workspace;
