@@ -80,10 +80,9 @@ fn reads_show_as_the_frequency_of_a_key() {
 fn slow_requests_are_shown_and_left_out() {
     let (_directory, mut node) = alone(&[("history.slow_ms", "1")]);
     let mut link = Link::to_node(&mut node);
-    eventually("a write is slower than a millisecond", || {
-        link.ask(&["SET", "a", "1"]);
-        (link.ask(&["SLOWLOG", "LEN"]) != b":0\r\n").then_some(())
-    });
+    // A small write may take less than a millisecond. No machine receives, hashes and logs this one so fast.
+    assert_eq!(link.ask(&["SET", "a", &"1".repeat(8_000_000)]), b"+OK\r\n");
+    eventually("the write is in the slow log", || (link.ask(&["SLOWLOG", "LEN"]) != b":0\r\n").then_some(()));
     let histogram = text(&mut link, &["LATENCY", "HISTOGRAM", "set"]);
     assert!(histogram.contains("histogram_usec") && !histogram.contains("calls\r\n:0"), "{histogram}");
     // On a busy machine the reset itself may be slow.
