@@ -25,6 +25,8 @@ jobs:
         steps:
           - release install million portability
           - advisories
+          - repeat
+          - debug pages
           - instructions
           - upgrade calm faults simulate linearize fuzz
           - contract browser

@@ -38,5 +38,5 @@ jobs:
         with:
           persist-credentials: false
       - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
-      - run: cargo test --workspace --no-run --test architecture
+      - run: cargo build --release --locked
       - run: tests/containers/run smoke

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::load::{Load, nothing_is_lost};
 use crate::harness::cluster::{Cluster, cluster, leader_of, serves, settled};
+use crate::harness::series::series;
 use crate::harness::{Node, eventually};
 
 fn one_cluster(nodes: &[Node]) {
@@ -24,7 +25,7 @@ fn three_seeds_form_one_cluster_and_any_node_serves() {
 /// Each order in which three seeds can start, one after the other.
 #[test]
 fn every_starting_order_leads_to_one_cluster() {
-    for order in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]] {
+    for order in series([[2, 1, 0], [0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1]]) {
         let places = Cluster::of(3, 3);
         let starting = order.map(|n| {
             let node = places.begin(n);

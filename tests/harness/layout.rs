@@ -9,8 +9,9 @@
 //! The nodes of `follower` have several threads in each runtime and those of `shards` have one, whatever the machine.
 //!
 //! A test of commands or of an API loops over [`layouts`]. A test whose subject is one process calls [`alone`].
-//! `KVORUM_LAYOUT=shards` leaves out the other layouts.
+//! The layouts are a [`series`]. `KVORUM_LAYOUT=shards` selects one.
 
+use std::collections::VecDeque;
 use std::ops::{Deref, DerefMut};
 
 use serde_json::{Value, json};
@@ -19,6 +20,7 @@ use tempfile::TempDir;
 use crate::harness::Node;
 use crate::harness::cluster::{Cluster, leader_of, settled};
 use crate::harness::link::Link;
+use crate::harness::series::series;
 use crate::harness::shards::{add, apart, places, plan, rebalance};
 
 /// No request of these tests is too slow for a busy machine.
@@ -47,7 +49,7 @@ pub(crate) enum Layout {
 
 /// Starts one layout after the other.
 pub(crate) struct Layouts<'a> {
-    remaining: Vec<Layout>,
+    remaining: VecDeque<Layout>,
     settings: Vec<(&'a str, &'a str)>,
 }
 
@@ -63,7 +65,7 @@ pub(crate) struct Deployment {
 pub(crate) fn layouts<'a>(settings: &[(&'a str, &'a str)]) -> Layouts<'a> {
     let chosen = std::env::var("KVORUM_LAYOUT").ok();
     let wanted = LAYOUTS.iter().filter(|(name, _)| chosen.as_ref().is_none_or(|chosen| chosen == name));
-    let remaining: Vec<_> = wanted.rev().map(|(_, layout)| *layout).collect();
+    let remaining: VecDeque<_> = series(wanted).map(|(_, layout)| *layout).collect();
     assert!(!remaining.is_empty(), "KVORUM_LAYOUT must be single, follower or shards");
     Layouts { remaining, settings: settings.to_vec() }
 }
@@ -87,7 +89,7 @@ impl Iterator for Layouts<'_> {
     type Item = Deployment;
 
     fn next(&mut self) -> Option<Deployment> {
-        self.remaining.pop().map(|layout| layout.start(&self.settings))
+        self.remaining.pop_front().map(|layout| layout.start(&self.settings))
     }
 }
 

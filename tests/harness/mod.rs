@@ -18,6 +18,7 @@ pub mod redis;
 pub mod replies;
 pub mod reply;
 pub mod require;
+pub mod series;
 pub mod shards;
 pub mod shim;
 pub mod stop;

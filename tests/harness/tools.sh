@@ -51,8 +51,7 @@ target_directory() {
 # Builds the program and sets KVORUM_BIN, unless that names a program already.
 build_kvorum() {
     [[ -z ${KVORUM_BIN:-} ]] || return 0
-    # `cargo build` selects other features than the tests, and would compile most dependencies again.
-    (cd "$root" && cargo test --quiet --workspace --no-run --test architecture)
-    KVORUM_BIN=$(target_directory)/debug/kvorum
+    (cd "$root" && cargo build --quiet --release)
+    KVORUM_BIN=$(target_directory)/release/kvorum
     export KVORUM_BIN
 }

@@ -31,9 +31,10 @@ def read_sources():
     return {path: path.read_text() for path in (ROOT / "src").rglob("*.rs")}
 
 
-def build(bugs, tree, **environment):
+def build(bugs, tree, profile, **environment):
     """Returns the path of each test binary that the bugs name."""
-    command = ["cargo", "test", "--workspace", "--locked", "--no-run", "--message-format=json-render-diagnostics"]
+    command = ["cargo", "test", "--locked", "--no-run", "--message-format=json-render-diagnostics"]
+    command += ["--profile", profile]
     command += {"--lib" if bug["binary"] == "lib" else f"--test={bug['binary']}" for bug in bugs.values()}
     messages = map(json.loads, subprocess.check_output(command, cwd=tree, env=os.environ | environment).splitlines())
     tests = [message for message in messages if message.get("executable") and message["profile"]["test"]]
@@ -61,7 +62,7 @@ def test_passes(binary, test, bug_name=""):
     command = ["timeout", "--kill-after=10", str(TEST_TIMEOUT_S), binary, "--exact", test]
     # A failure that proptest has saved would reach the runs of other bugs.
     environment = {"CI": "true", "CARGO_MANIFEST_DIR": str(TREE), "PROPTEST_DISABLE_FAILURE_PERSISTENCE": "1"}
-    environment |= os.environ | {VARIABLE: bug_name}
+    environment |= os.environ | {VARIABLE: bug_name, "TEST_SERIES": "all"}
     log = LOGS / (bug_name or test)
     with log.open("w") as output:
         status = subprocess.call(command, cwd=TREE, env=environment, stdout=output, stderr=output)
@@ -91,7 +92,8 @@ def try_each(bugs, step, success=None):
 
 def check(bugs):
     sources = read_sources()
-    tests = {name: subprocess.check_output([path, "--list"], text=True) for name, path in build(bugs, ROOT).items()}
+    binaries = build(bugs, ROOT, "release")
+    tests = {name: subprocess.check_output([path, "--list"], text=True) for name, path in binaries.items()}
 
     def matches(name, bug):
         patches(name, bug, sources)
@@ -119,7 +121,7 @@ def plant(bugs):
         fcntl.flock(lock, fcntl.LOCK_EX)
         # The build has all bugs, so that another selection needs no new one.
         copy_tree(read_bugs("*"))
-        binaries = build(bugs, TREE, CARGO_TARGET_DIR=str(CACHE / "target"), CARGO_INCREMENTAL="1")
+        binaries = build(bugs, TREE, "dev", CARGO_TARGET_DIR=str(CACHE / "target"), CARGO_INCREMENTAL="1")
         print(f"The output of the tests is in {LOGS}", flush=True)
         return try_each(bugs, is_caught, "caught")
 

@@ -181,7 +181,7 @@ async fn inflict(trio: &Trio, fault: Fault, [leader, a, b]: [usize; 3], random: 
 /// their writes runs once.
 #[test]
 fn every_failure_of_the_leader_is_a_pause() {
-    for seed in 1..=crate::variable("KVORUM_SIM_SEEDS").unwrap_or(SEEDS) {
+    for seed in 1..=crate::seed_count(SEEDS) {
         with_trio(seed, async |trio, mut random| {
             for round in 0..FAULTS_A_SEED {
                 let (roles, stop) = (trio.roles().await, CancellationToken::new());

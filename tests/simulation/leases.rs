@@ -310,7 +310,7 @@ fn an_unapplied_entry_holds_back_the_reads_that_it_changes() {
 /// election timeouts, and clocks that drift within the margin.
 #[test]
 fn no_fault_makes_a_lease_read_stale() {
-    for seed in 1..=crate::variable("KVORUM_SIM_SEEDS").unwrap_or(3) {
+    for seed in 1..=crate::seed_count(3) {
         let mut random = Random::new(seed);
         with_rig(seed, [(); HOSTS].map(|()| 72 + random.below(50) as u32), async |rig, mut random| {
             for round in 0..14 {

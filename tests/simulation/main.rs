@@ -6,7 +6,7 @@
 //! tokio's paused clock, which jumps to the next timer when no task can run. `quiet` holds the clock while a
 //! thread of the log works.
 //!
-//! Replay: `KVORUM_SIM_SEED=17 cargo test --workspace --test simulation` runs one seed and prints its events.
+//! Replay: `KVORUM_SIM_SEED=17 cargo test --release --test simulation` runs one seed and prints its events.
 //! `KVORUM_SIM_SEEDS=200` sets the number of seeds, from `KVORUM_SIM_FIRST` (default 1) on.
 //!
 //! A seed determines faults, clients, delays and disks, but not everything. Raft draws its election timeouts
@@ -53,6 +53,7 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, mpsc};
 use std::time::{Duration, Instant};
 
+use crate::harness::series::series;
 use run::{Report, Summary, Workload, run};
 
 /// Default number of seeds.
@@ -63,6 +64,11 @@ const SEED_TIMEOUT: Duration = Duration::from_secs(180);
 
 fn variable(name: &str) -> Option<u64> {
     std::env::var(name).ok().map(|text| text.parse().expect("a number"))
+}
+
+/// How many seeds to run of a series with `all` of them.
+fn seed_count(all: u64) -> u64 {
+    variable("KVORUM_SIM_SEEDS").unwrap_or_else(|| series(0..all).count() as u64)
 }
 
 /// The number of seeds with users. They need not look for the bugs that the other seeds find.
@@ -106,7 +112,7 @@ fn run_all(
 fn run_seeds(test: &str, count: u64, workload: Workload) -> Summary {
     let one = variable("KVORUM_SIM_SEED");
     let first = one.or(variable("KVORUM_SIM_FIRST")).unwrap_or(1);
-    let count = variable("KVORUM_SIM_SEEDS").unwrap_or(count);
+    let count = seed_count(count);
     let times = variable("KVORUM_SIM_TIMES").unwrap_or(1);
     let seeds = match one {
         Some(seed) => vec![seed; times as usize],
@@ -128,7 +134,7 @@ fn run_seeds(test: &str, count: u64, workload: Workload) -> Summary {
         for wrong in wrongs.iter().take(1) {
             let at = wrong.at.as_secs_f64();
             failed.push(format!(
-                "seed {seed}, at {at:.3} s: {}: {} (and {} more)\n  replay: KVORUM_SIM_SEED={seed} cargo test --workspace --test simulation {test}",
+                "seed {seed}, at {at:.3} s: {}: {} (and {} more)\n  replay: KVORUM_SIM_SEED={seed} cargo test --release --test simulation {test}",
                 wrong.what,
                 wrong.seen,
                 wrongs.len() - 1

@@ -283,9 +283,8 @@ async fn move_under_faults(world: World, mut random: Random, victim: Victim) {
 /// Goal: every move ends, no acknowledged write is lost or applied twice, no deleted key comes back, and no version falls.
 #[test]
 fn moves_survive_a_fault_at_every_step() {
-    let (first, count) =
-        (crate::variable("KVORUM_SIM_FIRST").unwrap_or(1), crate::variable("KVORUM_SIM_SEEDS"));
-    for seed in first..first + count.unwrap_or(3) {
+    let first = crate::variable("KVORUM_SIM_FIRST").unwrap_or(1);
+    for seed in first..first + crate::seed_count(3) {
         let victim = [Victim::Source, Victim::Target, Victim::Catalog][seed as usize % 3];
         println!("seed {seed}: {victim:?}");
         in_simulated_time(seed, |world, random| move_under_faults(world, random, victim));

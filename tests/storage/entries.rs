@@ -1,7 +1,7 @@
 //! Golden files of the log's commands: the bytes that every version must write and read.
 //!
 //! Goal: a change of the encoding is seen as a diff of `tests/golden/entry/*.txt` and never by accident.
-//! `UPDATE_GOLDEN=1 cargo test --workspace --test storage entries::` writes those of a new level; released ones never change.
+//! `UPDATE_GOLDEN=1 cargo test --release --test storage entries::` writes those of a new level; released ones never change.
 
 use std::fmt::Write as _;
 use std::path::PathBuf;

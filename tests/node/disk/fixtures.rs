@@ -12,11 +12,12 @@ use tempfile::TempDir;
 use crate::harness::http::Connection;
 use crate::harness::link::Link;
 use crate::harness::ports::reserve;
+use crate::harness::series::series;
 use crate::harness::{Node, eventually, program, wait_for_value};
 use crate::redis_server::server::Server;
 
 /// Each archive, and its feature level.
-const ARCHIVES: [(&str, u16); 9] = [
+const ARCHIVES: [(&str, u16); 10] = [
     ("level-1", 1),
     ("level-2", 2),
     ("level-3", 3),
@@ -26,14 +27,21 @@ const ARCHIVES: [(&str, u16); 9] = [
     ("level-6-0.3.0", 6),
     ("level-6-b1642af", 6),
     ("level-7-0.4.0", 7),
+    ("level-7-75ef1ffc", 7),
 ];
 
 /// The archives that also have two shards.
-const SHARDED_ARCHIVES: [&str; 5] =
-    ["level-4-097e722", "level-5-fbadf58", "level-6-0.3.0", "level-6-b1642af", "level-7-0.4.0"];
+const SHARDED_ARCHIVES: [&str; 6] = [
+    "level-4-097e722",
+    "level-5-fbadf58",
+    "level-6-0.3.0",
+    "level-6-b1642af",
+    "level-7-0.4.0",
+    "level-7-75ef1ffc",
+];
 
 /// The archives that also have volumes of `redis-server` and a line of backups.
-const DEPLOYED_ARCHIVES: [&str; 2] = ["level-6-b1642af", "level-7-0.4.0"];
+const DEPLOYED_ARCHIVES: [&str; 3] = ["level-6-b1642af", "level-7-0.4.0", "level-7-75ef1ffc"];
 
 /// The amount that a restore adds to every version.
 const RESTORE_OFFSET: u64 = 1 << 32;
@@ -95,6 +103,10 @@ impl Fixture {
     }
 }
 
+fn newest_first<T, const N: usize>(archives: [T; N]) -> impl Iterator<Item = T> {
+    series(archives.into_iter().rev())
+}
+
 fn read_json(path: &Path) -> Value {
     serde_json::from_slice(&std::fs::read(path).expect("a file of the archive")).expect("JSON")
 }
@@ -120,7 +132,7 @@ fn raise_level(data: &Path) {
 fn data_directories_of_every_level_open_and_upgrade() {
     // Only the latest level may be unreleased.
     assert!((1..Level::LATEST.0).all(|level| ARCHIVES.iter().any(|archive| archive.1 == level)));
-    for (archive, level) in ARCHIVES {
+    for (archive, level) in series(ARCHIVES) {
         let fixture = Fixture::unpack(archive);
         for name in ["killed", "stopped"] {
             let data = fixture.directory.path().join(name);
@@ -141,7 +153,7 @@ fn data_directories_of_every_level_open_and_upgrade() {
 
 #[test]
 fn backups_of_every_level_restore() {
-    for (archive, _) in ARCHIVES {
+    for (archive, _) in newest_first(ARCHIVES) {
         let fixture = Fixture::unpack(archive);
         let restored =
             program(&["restore", "backup", "--data-dir", "new"]).current_dir(&fixture.directory).output();
@@ -153,7 +165,7 @@ fn backups_of_every_level_restore() {
 /// Goal: two shards open with their hash slots and keys. After the level is raised, they can still move keys.
 #[test]
 fn shards_of_a_release_open_and_upgrade() {
-    for archive in SHARDED_ARCHIVES {
+    for archive in newest_first(SHARDED_ARCHIVES) {
         let fixture = Fixture::unpack(archive);
         let directory = fixture.directory.path().join("shards");
         let expected = read_json(&directory.join("expected.json"));
@@ -203,7 +215,7 @@ fn check_shards(nodes: &mut [Node; 2], expected: &Value) {
 /// Goal: a volume in which Kvorum has replaced Redis opens with its later writes, although the files of Redis are older.
 #[test]
 fn volumes_of_redis_server_open() {
-    for archive in DEPLOYED_ARCHIVES {
+    for archive in newest_first(DEPLOYED_ARCHIVES) {
         let fixture = Fixture::unpack(archive);
         let directory = fixture.directory.path().join("redis");
         let volumes = read_json(&directory.join("expected.json"));
@@ -225,7 +237,7 @@ fn volumes_of_redis_server_open() {
 #[test]
 fn lines_of_backups_continue() {
     for (archive, data) in
-        DEPLOYED_ARCHIVES.into_iter().flat_map(|archive| [(archive, "owner"), (archive, "new")])
+        newest_first(DEPLOYED_ARCHIVES).flat_map(|archive| [(archive, "owner"), (archive, "new")])
     {
         let fixture = Fixture::unpack(archive);
         let directory = fixture.directory.path().join("line");

@@ -13,6 +13,7 @@ use crate::harness::link::Link;
 use crate::harness::ports::free_port;
 use crate::harness::redis::Redis;
 use crate::harness::require::{require, skip};
+use crate::harness::series::series;
 use crate::harness::tmpfs::Tmpfs;
 use crate::harness::{eventually, program};
 
@@ -33,7 +34,7 @@ pub(super) fn wait_for_saves(link: &mut Link) {
 #[test]
 fn redis_and_kvorum_take_turns() {
     for (product, version, has_field_ttls) in
-        [("Redis", "7.2", false), ("Redis", "8.8", true), ("Valkey", "9.1", true)]
+        series([("Redis", "8.8", true), ("Redis", "7.2", false), ("Valkey", "9.1", true)])
     {
         let Some(real) = Redis::find_product(product, version) else { return skip("no Redis or Valkey") };
         for flag in KINDS {

@@ -128,8 +128,10 @@ pub(crate) fn fill(link: &mut Link, has_field_ttls: bool) {
 
 /// Each key with its deadline and its value, read with ordinary commands. Names and values have no spaces.
 pub(crate) fn contents(link: &mut Link) -> BTreeMap<String, String> {
+    // Unoptimised code searches quickly only for a single character.
     let items = |reply: String| {
-        reply.replace(['[', ']'], "").split_whitespace().map(String::from).collect::<Vec<_>>()
+        let text = reply.split('[').flat_map(|part| part.split(']')).collect::<String>();
+        text.split(' ').filter(|word| !word.is_empty()).map(String::from).collect::<Vec<_>>()
     };
     let mut all = BTreeMap::new();
     for database in (0..16).rev() {

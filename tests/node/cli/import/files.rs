@@ -14,12 +14,13 @@ use crate::harness::cluster::leader_of;
 use crate::harness::link::Link;
 use crate::harness::redis::Redis;
 use crate::harness::require::skip;
+use crate::harness::series::series;
 use crate::harness::{eventually, shards};
 
 /// Goal: the file of each server arrives whole, a second run changes nothing, and the server loads the export.
 #[test]
 fn files_move_in_and_out() {
-    for (product, option) in [(REDIS_7, ""), (REDIS_8, " --for redis"), (VALKEY_9, " --for valkey")] {
+    for (product, option) in series([(REDIS_8, " --for redis"), (REDIS_7, ""), (VALKEY_9, " --for valkey")]) {
         let Some(mut real) = Real::start(product, &[]) else { return };
         let (mut node, _directory) = node();
         fill(&mut real.link, product != REDIS_7);

@@ -1,7 +1,7 @@
 //! Golden scripts of the store: stories in `tests/golden/store/*.txt`, with the store's answers.
 //!
 //! Goal: a change in the store's behaviour shows as a diff that reads as a story, and never happens by
-//! accident. `UPDATE_GOLDEN=1 cargo test --workspace --test storage store::golden::` writes the answers anew. A story is a row of
+//! accident. `UPDATE_GOLDEN=1 cargo test --release --test storage store::golden::` writes the answers anew. A story is a row of
 //! blocks with an empty line between them: commands, `---`, their output. Its blocks share one store. The
 //! commands stand in `script`.
 
