@@ -308,15 +308,24 @@ fn a_write_that_is_ruled_out_says_so() {
         trio.cut(&[(a, leader)]);
         let added = tokio::spawn(add(trio.node(a), Duration::from_secs(3)));
         sleep(MOMENT).await;
-        let applied = trio.node(a).status().applied_index;
-        trio.break_links();
-        let has_fence = async {
-            while trio.node(a).status().applied_index == applied {
-                sleep(Duration::from_millis(1)).await;
-            }
+        let applied = |at| trio.node(at).status().applied_index;
+        // Breaks all connections, lets `at` open none to `other`, and waits until it has applied `index`.
+        let apply = async |at, other, index| {
+            trio.break_links();
+            trio.net.set(at, other, FILTERED);
+            let has_fence = async {
+                while applied(at) < index {
+                    sleep(Duration::from_millis(1)).await;
+                }
+            };
+            timeout(Duration::from_secs(1), has_fence).await.expect("the fence is applied");
+            sleep(MOMENT).await;
         };
-        timeout(Duration::from_secs(1), has_fence).await.expect("the fence is applied");
+        // The follower repeats the write as soon as it sees the fence. If that left it, the outcome would be unknown again.
+        apply(leader, a, applied(leader) + 1).await;
+        apply(a, leader, applied(leader)).await;
         [leader, b].into_iter().for_each(|at| trio.hosts[at].crash(Crash::Kill));
+        trio.net.heal();
         assert_eq!(added.await.expect("no panic"), Err(WriteError::NoLeader));
         [leader, b].into_iter().for_each(|at| trio.hosts[at].start());
         trio.roles().await;
