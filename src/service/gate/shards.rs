@@ -49,8 +49,10 @@ impl Gate {
         let is_foreign = own.is_some_and(|own| !own.owned.is_empty());
         let leader = || kv.node.contact().leader().filter(|_| is_meant && !is_foreign);
         let timeout = MAX_REQUEST_TIME.min(Duration::from_millis(request.left_ms));
-        // A write that is in flight when this node ends has an unknown outcome.
+        // A write that is in flight when this node ends has an unknown outcome. A question about an earlier write
+        // changes nothing, and no other member may be left to respond to it.
         let is_leaving = self.is_draining()
+            && !request.tag.is_some_and(|tag| tag.is_repeat)
             && request.call.as_ref().is_some_and(is_for_keys)
             && kv.node.peer_addresses().len() > 1;
         let reply = match request.call {
