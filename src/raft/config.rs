@@ -189,9 +189,10 @@ pub(crate) fn openraft(config: &Config) -> openraft::Config {
         heartbeat_interval: config.heartbeat_ms,
         election_timeout_min: config.election_min_ms,
         election_timeout_max: config.election_max_ms,
-        enable_pre_vote: Some(true),
-        // Longer than a lease (election_max) and an election, so that a healthy leader is never probed.
-        quorum_loss_probe_interval: Some(2 * config.election_max_ms),
+        // openraft's timers count the time of a sync or of a pause as silence. `elections` has timers that do not.
+        enable_tick: false,
+        enable_elect: false,
+        quorum_loss_probe_interval: None,
         // A restarted leader must be elected again. The read barrier relies on this.
         enable_leader_restore: Some(false),
         max_payload_entries: 64,
@@ -200,7 +201,7 @@ pub(crate) fn openraft(config: &Config) -> openraft::Config {
         max_in_snapshot_log_to_keep: u64::MAX,
         purge_batch_size: 1_024,
         replication_lag_threshold: 200_000,
-        // The time within which a whole snapshot must be sent.
+        // `snapshot_stream` adds the time of the transfer.
         install_snapshot_timeout: 600_000,
         api_channel_size: Some(4_096),
         // If the channel to the state machine is full, the core stops, with heartbeats and votes.

@@ -50,6 +50,7 @@ mod types;
 pub(crate) use apply::{Base, Compacted, FeedReader, Settlement, Waiter};
 pub use apply::{Gone, Noted, Removals};
 pub use cluster::{Cluster, MemberStatus};
+pub(crate) use cluster::{Latencies, Latency};
 pub use config::{Config, PeerConfig, SnapshotConfig, TlsFiles};
 pub use datadir::{ADMIN_SOCKET, Restored, check_files, recover, restore};
 pub(crate) use datadir::{

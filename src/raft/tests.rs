@@ -4,11 +4,11 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::FutureExt;
+use futures_util::{FutureExt, TryStreamExt};
 use openraft::storage::{IOFlushed, RaftLogStorage};
 use openraft::testing::log::{StoreBuilder, Suite};
 use openraft::type_config::TypeConfigExt;
-use openraft::{EntryPayload, StorageError};
+use openraft::{EntryPayload, RaftLogReader, StorageError};
 use tempfile::TempDir;
 use tokio::time::Instant;
 
@@ -21,10 +21,10 @@ use crate::model::{
 };
 use crate::raft::Node;
 use crate::raft::apply::{Applied, Replica, Snapshots, StateMachine};
-use crate::raft::log::{GroupLog, LogStore};
+use crate::raft::log::{GroupLog, LogStore, PayloadReader};
 use crate::raft::node::Consistency;
 use crate::raft::proposal::{Batch, InFlight, ParcelKind, Pending, Proposal};
-use crate::raft::types::{Entry, GroupId, TypeConfig, from_wal, vote_from_wal};
+use crate::raft::types::{Entry, GroupId, TypeConfig, from_wal, to_record, vote_from_wal};
 use crate::store::Store;
 use crate::wal::{self, Admission, Urgency, Wal};
 
@@ -114,6 +114,28 @@ async fn the_room_for_an_append_is_held_until_it_is_on_disk() {
     on_disk.await.expect("an answer").expect("it is on disk");
     assert!(admit().is_some(), "the room is free again");
     assert!(pending.applied(1).is_some(), "the entry was never applied");
+}
+
+/// Goal: the entries that openraft collects for apply hold no payload, and apply still gets each one.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn entries_wait_for_apply_without_their_payloads() {
+    let identity = wal::Identity { cluster: CLUSTER, node: 1, incarnation: 1 };
+    let config = wal::Config { segment_bytes: 8 << 20, ..wal::Config::default() };
+    let wal = Wal::open(Arc::new(Faulty::new()), Path::new("wal"), identity, config).expect("a new log");
+    let log = GroupLog::new(&wal, GroupId(0));
+    let mut store = LogStore::new(log.clone(), Arc::default());
+    let entry = |index: u64| Entry {
+        log_id: from_wal(wal::LogId { term: 1, leader: 0, index }),
+        payload: EntryPayload::Normal(Proposal::replicated(vec![index as u8; 400 << 10].into())),
+    };
+    store.append((1..9).map(entry), IOFlushed::noop()).await.expect("they are taken");
+    let waiting: Vec<_> = store.entries_stream(1..9).await.try_collect().await.expect("they are there");
+    assert_eq!(waiting.iter().map(|entry| to_record(entry).payload.len()).collect::<Vec<_>>(), [0; 8]);
+    let mut reader = PayloadReader::default();
+    for (index, placeholder) in (1..).zip(waiting) {
+        let filled = reader.fill(&log, placeholder, 8).expect("it is in the log");
+        assert!(to_record(&filled).payload == to_record(&entry(index)).payload, "entry {index}");
+    }
 }
 
 /// openraft's storage suite on the real log store and state machine.

@@ -140,6 +140,11 @@ impl ClusterTime {
         ClusterTime { clock, noted, state: Mutex::default() }
     }
 
+    /// The boot clock of this machine.
+    pub(crate) fn boot(&self) -> Duration {
+        self.clock.boot()
+    }
+
     /// Cluster time now, if this node has an estimate. While it leads, the result never goes back.
     pub(crate) fn estimate(&self) -> Option<Timestamp> {
         let state = self.state.lock();

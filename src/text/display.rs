@@ -66,6 +66,12 @@ impl UndoCommand {
     }
 }
 
+/// A short time for people, such as `0.4 ms` or `120 ms`.
+pub(crate) fn latency(time_us: u64) -> String {
+    let decimals = usize::from(time_us < 10_000);
+    format!("{:.decimals$} ms", time_us as f64 / 1_000.0)
+}
+
 /// Quotes text unless it has only letters, digits and the characters of `plain`.
 fn quoted(text: &str, plain: &str) -> String {
     let is_plain = text.chars().all(|c| c.is_ascii_alphanumeric() || plain.contains(c));

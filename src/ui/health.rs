@@ -10,13 +10,13 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 
 use crate::model::{NodeId, Principal};
-use crate::service::{Cluster, ClusterView, Kv, Quorum, ShardsView};
+use crate::service::{Cluster, ClusterView, Kv, Latencies, Quorum, ShardsView};
 
 /// Longest age of the health line. Many open pages share it, because each question costs the leader an answer.
 const FRESH: Duration = Duration::from_millis(900);
 
 /// Longest wait of a page for the leader's answer.
-const PATIENCE: Duration = Duration::from_millis(300);
+const PATIENCE: Duration = Duration::from_millis(900);
 
 /// How good a message is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,6 +77,15 @@ impl Health {
             }
         };
         Health { tone, headline, detail, backups: String::new() }
+    }
+
+    fn with_slow_nodes(self, latencies: &Latencies) -> Health {
+        let slow = latencies.values().filter(|latency| latency.warning.is_some()).count();
+        if slow == 0 {
+            return self;
+        }
+        let tone = if self.tone == Tone::Good { Tone::Warning } else { self.tone };
+        Health { tone, headline: format!("{} · {slow} slow", self.headline), ..self }
     }
 
     /// Names the shard that the line describes, and the other shards that serve no keys.
@@ -167,17 +176,20 @@ impl Pulse {
         if let Some(seen) = last.as_ref().filter(|seen| seen.at.elapsed() < FRESH) {
             return seen.clone();
         }
-        let (health, names) = match timeout(PATIENCE, kv.members.cluster(&Principal::Node)).await {
-            Ok(Ok(view)) => (Health::of(&view), Names::of(&view.cluster)),
-            // The leader has just gone, and the others have not noticed yet.
-            _ => {
-                let names = last.as_ref().map(|seen| seen.names.clone()).unwrap_or_default();
-                let own = kv.stats(&Principal::Node).map(|stats| names.of_node(stats.node.node));
-                let detail = own.map_or_else(|_| String::new(), |own| format!("as seen by {own}"));
-                let headline = "The leader does not respond".to_owned();
-                (Health { tone: Tone::Warning, headline, detail, backups: String::new() }, names)
-            }
-        };
+        let (health, names) =
+            match timeout(PATIENCE, kv.members.cluster_with_latencies(&Principal::Node)).await {
+                Ok(Ok((view, latencies))) => {
+                    (Health::of(&view).with_slow_nodes(&latencies), Names::of(&view.cluster))
+                }
+                // The leader has just gone, and the others have not noticed yet.
+                _ => {
+                    let names = last.as_ref().map(|seen| seen.names.clone()).unwrap_or_default();
+                    let own = kv.stats(&Principal::Node).map(|stats| names.of_node(stats.node.node));
+                    let detail = own.map_or_else(|_| String::new(), |own| format!("as seen by {own}"));
+                    let headline = "The leader does not respond".to_owned();
+                    (Health { tone: Tone::Warning, headline, detail, backups: String::new() }, names)
+                }
+            };
         let health = match kv.resharding.several_shards() {
             Some(all) => health.among(&all),
             None => health,

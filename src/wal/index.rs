@@ -146,6 +146,12 @@ impl Group {
         }
     }
 
+    /// The index of the oldest entry that is not placed.
+    pub(super) fn first_unwritten(&self) -> Option<u64> {
+        let written = self.slots.partition_point(|slot| slot.segment != 0);
+        (written < self.slots.len()).then(|| self.first + written as u64)
+    }
+
     /// Records the position of a written entry, unless a truncation has removed it since.
     pub(super) fn set_place(&mut self, index: u64, generation: u32, place: Place) {
         let at = index.checked_sub(self.first).and_then(|at| usize::try_from(at).ok());

@@ -190,6 +190,19 @@ impl Wal {
         });
     }
 
+    /// Saves a vote that may be lost in a crash. It shares the sync of the next write, or is written after an idle second.
+    pub(crate) fn defer_vote(&self, group: u16, vote: Vote) {
+        self.inner(|inner| {
+            inner.groups.entry(group).or_default().state.vote = Some(vote);
+            inner.queue.push_back(Op {
+                work: Work::Vote { group, vote },
+                synced: false,
+                done: Box::new(drop),
+            });
+            inner.has_deferred = true;
+        });
+    }
+
     /// Notes the commit position of a group. It travels with the next write, or is written after an idle
     /// second.
     pub fn save_committed(&self, group: u16, id: LogId) {
@@ -242,6 +255,11 @@ impl Wal {
     /// The position of the entry with this index. The purged position counts too.
     pub fn log_id(&self, group: u16, index: u64) -> Option<LogId> {
         self.inner(|inner| inner.groups.get(&group).and_then(|group| group.log_id(index)))
+    }
+
+    /// The index of the oldest entry that waits for the disk.
+    pub(crate) fn first_unwritten(&self, group: u16) -> Option<u64> {
+        self.inner(|inner| inner.groups.get(&group)?.first_unwritten())
     }
 
     /// The last index of a group that may be purged while segments with at least `keep_bytes` of records
@@ -397,7 +415,7 @@ impl Wal {
         match work {
             Ok(work) => {
                 inner.queue.push_back(Op { work, synced, done });
-                let first = inner.queue.len() == 1;
+                let first = std::mem::take(&mut inner.has_deferred) || inner.queue.len() == 1;
                 drop(inner);
                 if first && !self.handle.try_write_inline() {
                     self.handle.shared.work.notify_one();

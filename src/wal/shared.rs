@@ -68,6 +68,8 @@ pub(super) struct Shared {
 pub(super) struct Inner {
     pub(super) groups: BTreeMap<u16, Group>,
     pub(super) queue: VecDeque<Op>,
+    /// Whether an operation was queued without waking the writer.
+    pub(super) has_deferred: bool,
     /// Commit positions for the next write.
     pub(super) committed: BTreeMap<u16, LogId>,
     pub(super) segments: BTreeMap<u32, Listed>,
@@ -105,6 +107,7 @@ impl Shared {
         let inner = Inner {
             groups,
             queue: VecDeque::new(),
+            has_deferred: false,
             committed: BTreeMap::new(),
             segments: BTreeMap::new(),
             segment_bytes: config.segment_bytes,

@@ -7,7 +7,7 @@ use rustix::process::Signal;
 use tokio::net::TcpStream;
 use tokio::time::sleep;
 
-use crate::harness::cluster::{Cluster, leader_of, settled};
+use crate::harness::cluster::{Cluster, leader_of, settled, term};
 use crate::harness::link::Link;
 use crate::harness::{Node, eventually};
 
@@ -70,4 +70,25 @@ async fn old_requests_undo_no_later_write() {
     // A reset stream that starts only races with its cancellation, so its key alone would not show that.
     let deletes = follower.get("/v1/stats").json()["ops"]["delete"].as_u64().unwrap();
     assert!(deletes <= 4, "{deletes} deletes have started");
+}
+
+/// Goal: a pause of all nodes, longer than a lease and an election timeout, is no silence of the leader.
+#[tokio::test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
+async fn a_pause_of_all_nodes_costs_no_term() {
+    let places = Cluster::of(3, 3);
+    let mut nodes = places.start_all();
+    settled(&nodes[0], 3, 3);
+    let leader = leader_of(&nodes);
+    let before = term(&nodes[leader]);
+    // The leader pauses and resumes last.
+    nodes.swap(leader, 2);
+    nodes.iter().for_each(pause);
+    sleep(3 * PAUSE).await;
+    for node in &nodes {
+        node.signal(Signal::CONT);
+        sleep(Duration::from_millis(30)).await;
+    }
+    sleep(3 * PAUSE).await;
+    assert_eq!(nodes.iter().map(term).collect::<Vec<_>>(), [before; 3]);
 }

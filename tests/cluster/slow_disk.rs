@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use super::load::{Load, nothing_is_lost};
-use crate::harness::cluster::{Cluster, leader_of, one_history, settled, term};
+use crate::harness::cluster::{Cluster, cluster, id, leader_of, one_history, settled, term};
 use crate::harness::http::Connection;
 use crate::harness::shim::{self, SlowDisk};
 use crate::harness::stop::SetOnDrop;
@@ -41,7 +41,7 @@ fn start_on(places: Cluster) -> Slow {
     let places = places
         .with("raft.election_min_ms", "500")
         .with("raft.election_max_ms", "1000")
-        .with("log.level", "info,openraft::core=info")
+        .with("log.level", "info,kvorum::raft::node::elections=debug")
         .with("cluster.state_hash_every", "10");
     let disks: Vec<_> = (0..3).map(|n| SlowDisk::at(places.directory_of(&format!("disk{n}")))).collect();
     let starting: Vec<_> =
@@ -130,7 +130,7 @@ fn a_slow_disk_of_a_follower_changes_no_term_and_slows_nobody() {
 
 /// Number of elections that nodes have started or probed because they missed their leader.
 fn stood(nodes: &mut [Node]) -> usize {
-    nodes.iter_mut().map(|node| node.said().matches("trigger pre-vote").count()).sum()
+    nodes.iter_mut().map(|node| node.said().matches("this node asks for pre-votes").count()).sum()
 }
 
 /// Goal: the leader may transfer its role to a node with a better disk, which takes one term. No node starts
@@ -187,4 +187,25 @@ fn a_write_outlives_its_leader_and_runs_once() {
         (found.status < 500).then_some(found)
     });
     assert_eq!(found.body, b"1", "{found:?}");
+}
+
+/// Goal: the API, the command line, the dashboard and the log name the slow disk, and only that one.
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
+fn the_operator_learns_which_disk_is_slow() {
+    let Slow { places: _places, disks, mut nodes } = start();
+    let leader = leader_of(&nodes);
+    let [slow, other] = [1, 2].map(|n| (leader + n) % 3);
+    let slow_id = id(&nodes[slow]);
+    let _load = Load::paced(&[&nodes[leader]]);
+    disks[slow].take(Duration::from_millis(700));
+    assert_eq!(nodes[leader].wait_for("a member is too slow: requests may time out")["member"], slow_id);
+    for member in cluster(&nodes[other])["members"].as_array().unwrap() {
+        assert_eq!(member["sync_us"].as_u64().unwrap() >= 700_000, member["node"] == slow_id, "{member}");
+        assert_eq!(member["round_trip_us"].is_null(), member["role"] == "leader", "{member}");
+    }
+    let status = String::from_utf8(nodes[other].client(&["cluster", "status"]).stdout).unwrap();
+    assert!(status.contains(&format!("member {slow_id}, slow disk: a sync takes")), "{status}");
+    let page = String::from_utf8(nodes[other].get("/cluster").body).unwrap();
+    assert_eq!(page.matches("slow disk: a sync takes").count(), 1, "{page}");
 }

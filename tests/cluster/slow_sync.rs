@@ -140,7 +140,7 @@ async fn a_leader_with_a_slow_disk_hands_over_where_that_helps() {
     cluster.stop().await;
 }
 
-/// Goal: a follower that is always in a sync answers no heartbeat in time. Its last report does not make it the leader.
+/// Goal: a follower whose disk has turned slow does not become the leader by an earlier report.
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn an_old_report_of_a_fast_disk_does_not_count() {
     let cluster = Cluster::start(Some(Duration::from_secs(4))).await;

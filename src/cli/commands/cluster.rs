@@ -8,6 +8,7 @@ use crate::cli::client::http::document;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::figures;
 use crate::cli::terminal::output::{self, Table};
+use crate::text::latency;
 
 /// Runs a `cluster` command.
 pub(crate) fn run(command: &Cluster) -> Result<Exit, Failure> {
@@ -96,7 +97,11 @@ fn status(server: &Server) -> Result<Exit, Failure> {
         ("state hash", hash),
     ];
     let backups = backup_failure.map(|reason| ("backups", format!("failing: {reason}")));
-    let rows = rows.into_iter().chain(backups).map(|(name, value)| (name.to_owned(), value));
+    let members = cluster["members"].as_array().into_iter().flatten();
+    let warnings = members.filter_map(|member| {
+        Some(("warning", format!("member {}, {}", member["node"], member["warning"].as_str()?)))
+    });
+    let rows = rows.into_iter().chain(backups).chain(warnings).map(|(name, value)| (name.to_owned(), value));
     output::table(&rows.collect::<Vec<_>>())?;
     if cluster["told_by_leader"] != true {
         output::line("No leader answers: what follows is what the asked node knows by itself.")?;
@@ -140,17 +145,64 @@ fn members(server: &Server) -> Result<Exit, Failure> {
 
 fn rows_of(cluster: &Value) -> Result<Exit, Failure> {
     let members = cluster["members"].as_array().cloned().unwrap_or_default();
-    let row = |member: &Value| {
-        ["node", "name", "role", "state", "silent_ms", "matched_index", "lag_entries", "max_level", "reason"]
-            .map(|field| match member[field].as_u64() {
-                Some(silent_ms) if field == "silent_ms" => output::time(silent_ms),
-                _ => text(&member[field]),
-            })
+    let cell = |member: &Value, field: &str| match (field, member[field].as_u64()) {
+        ("silent_ms", Some(silent_ms)) => output::time(silent_ms),
+        ("sync_us" | "round_trip_us", Some(time_us)) => latency(time_us),
+        _ => text(&member[field]),
     };
-    let rows: Vec<_> = members.iter().map(row).collect();
-    let contact = if output::is_terminal() { "LAST CONTACT" } else { "LAST CONTACT MS" };
-    Table::new(["ID", "NAME", "ROLE", "STATE", contact, "MATCH INDEX", "LAG", "MAX LEVEL", "REASON"])
-        .rows(&rows)
+    // Scripts count the columns.
+    if !output::is_terminal() {
+        let fields = [
+            "node",
+            "name",
+            "role",
+            "state",
+            "silent_ms",
+            "matched_index",
+            "lag_entries",
+            "max_level",
+            "reason",
+        ];
+        let rows: Vec<_> = members.iter().map(|member| fields.map(|field| cell(member, field))).collect();
+        return Table::new([
+            "ID",
+            "NAME",
+            "ROLE",
+            "STATE",
+            "LAST CONTACT MS",
+            "MATCH INDEX",
+            "LAG",
+            "MAX LEVEL",
+            "REASON",
+        ])
+        .rows(&rows);
+    }
+    let fields = [
+        "node",
+        "name",
+        "role",
+        "state",
+        "silent_ms",
+        "sync_us",
+        "round_trip_us",
+        "lag_entries",
+        "max_level",
+        "reason",
+    ];
+    let rows: Vec<_> = members.iter().map(|member| fields.map(|field| cell(member, field))).collect();
+    Table::new([
+        "ID",
+        "NAME",
+        "ROLE",
+        "STATE",
+        "LAST CONTACT",
+        "SYNC",
+        "ROUND TRIP",
+        "LAG",
+        "MAX LEVEL",
+        "REASON",
+    ])
+    .rows(&rows)
 }
 
 fn text(value: &Value) -> String {

@@ -36,10 +36,10 @@ impl Cluster {
         coding: Coding,
     ) -> Result<Encoded<ClusterBody>, Failure<GetCluster>> {
         let kv = self.0.kv()?;
-        let view = kv.members.cluster(&caller.principal).await?;
+        let (view, latencies) = kv.members.cluster_with_latencies(&caller.principal).await?;
         let redis_address = kv.members.redis_address(view.node.node).filter(|address| !address.is_empty());
         let shards = kv.resharding.several_shards();
-        Ok(Encoded(coding, ClusterBody::new(view, shards, redis_address, kv.backups.failure())))
+        Ok(Encoded(coding, ClusterBody::new(view, &latencies, shards, redis_address, kv.backups.failure())))
     }
 
     /// Add a member

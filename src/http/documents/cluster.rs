@@ -8,7 +8,7 @@ use super::shards::ShardTotals;
 use crate::http::codec::{Parameter, Refusal, number};
 use crate::model::NodeId;
 use crate::model::limits::MAX_DEADLINE_MS;
-use crate::service::{ClusterView, MemberState, MemberStatus, ShardsView};
+use crate::service::{ClusterView, Latencies, Latency, MemberState, MemberStatus, ShardsView};
 
 /// Where the paths of single members begin.
 const MEMBERS: &str = "/v1/cluster/members/";
@@ -96,11 +96,19 @@ struct Member {
     agreed_index: Option<u64>,
     /// Free space on the member's data disk, in bytes.
     free_disk_bytes: Option<u64>,
+    /// Usual time of a sync of the member's log, in microseconds. While its disk hangs, the wait so far.
+    sync_us: Option<u64>,
+    /// Round trip of the leader's last heartbeat, in microseconds. Null for the leader.
+    round_trip_us: Option<u64>,
+    /// Names a disk or a link that is slower than the cluster tolerates. Absent otherwise.
+    #[oai(skip_serializing_if_is_none)]
+    warning: Option<String>,
 }
 
 impl ClusterBody {
     pub(crate) fn new(
         view: ClusterView,
+        latencies: &Latencies,
         shards: Option<ShardsView>,
         redis_address: Option<String>,
         backup_failure: Option<String>,
@@ -123,7 +131,11 @@ impl ClusterBody {
             applied_index: node.applied_index,
             state_hash: cluster.checkpoint.map(|(index, hash)| StateHash { index, hash: hash.to_string() }),
             state_hash_mismatches: cluster.mismatches,
-            members: cluster.members.into_iter().map(|member| shown(member, leader, last)).collect(),
+            members: cluster
+                .members
+                .into_iter()
+                .map(|member| shown(member, latencies, leader, last))
+                .collect(),
             redis_address,
             shards: shards.map(ShardTotals::from),
             backup_failure,
@@ -131,7 +143,9 @@ impl ClusterBody {
     }
 }
 
-fn shown(member: MemberStatus, leader: Option<u64>, last: u64) -> Member {
+fn shown(member: MemberStatus, latencies: &Latencies, leader: Option<u64>, last: u64) -> Member {
+    let Latency { sync_us, round_trip_us, warning } =
+        latencies.get(&member.node).cloned().unwrap_or_default();
     let silent_ms = member.silent.map(|silent| u64::try_from(silent.as_millis()).unwrap_or(u64::MAX));
     let lag_entries = member.matched_index.map(|matched| last.saturating_sub(matched));
     let state = MemberState::of(&member, last);
@@ -158,6 +172,9 @@ fn shown(member: MemberStatus, leader: Option<u64>, last: u64) -> Member {
         max_level: member.max_level.map(|level| level.0),
         agreed_index: member.agreed_index,
         free_disk_bytes: member.free_disk_bytes,
+        sync_us,
+        round_trip_us,
+        warning,
     }
 }
 

@@ -248,6 +248,8 @@ fn cluster() -> Value {
             "max_level": 2,
             "agreed_index": 999_424,
             "free_disk_bytes": 41_205_891_072_u64,
+            "sync_us": 1_840,
+            "round_trip_us": (role != "leader").then_some(410),
         })
     };
     json!({

@@ -8,7 +8,7 @@ use crate::model::limits::{MAX_DEADLINE_MS, MAX_RULE_PREFIX_BYTES};
 use crate::model::{Database, Policy, Setting, SettingType, SettingValue};
 
 /// Fields of answers that may be null.
-const NULLABLE: [(&str, &str); 32] = [
+const NULLABLE: [(&str, &str); 34] = [
     ("Analysis", "cursor"),
     ("CommandResult", "result"),
     ("Credential", "ends_at"),
@@ -34,6 +34,8 @@ const NULLABLE: [(&str, &str); 32] = [
     ("Member", "max_level"),
     ("Member", "agreed_index"),
     ("Member", "free_disk_bytes"),
+    ("Member", "sync_us"),
+    ("Member", "round_trip_us"),
     ("Shards", "failure"),
     ("Shard", "leader"),
     ("Shard", "keys"),

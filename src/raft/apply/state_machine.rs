@@ -17,9 +17,8 @@ use super::throttle::Throttle;
 use crate::boxed::{boxed, spawn_blocking};
 use crate::clock::ticks;
 use crate::raft::YieldPolicy;
-use crate::raft::member::Member;
-use crate::raft::proposal::Proposal;
-use crate::raft::types::{LogId, SnapshotMeta, StoredMembership, TypeConfig};
+use crate::raft::log::PayloadReader;
+use crate::raft::types::{LogId, Payload, SnapshotMeta, StoredMembership, TypeConfig};
 use crate::store::Effects;
 
 /// See [`StateMachine::delay_report`]. A request for a snapshot may wait this long.
@@ -62,11 +61,7 @@ impl StateMachine {
         }
     }
 
-    async fn apply_one(
-        &mut self,
-        id: &LogId,
-        payload: &EntryPayload<Proposal, u64, Member>,
-    ) -> io::Result<()> {
+    async fn apply_one(&mut self, id: &LogId, payload: &Payload) -> io::Result<()> {
         match payload {
             EntryPayload::Blank => self.replica.apply_other(id, None),
             EntryPayload::Membership(membership) => {
@@ -141,7 +136,9 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     where
         S: Stream<Item = io::Result<EntryResponder<TypeConfig>>> + Unpin + OptionalSend,
     {
+        let mut payloads = PayloadReader::default();
         while let Some((entry, responder)) = entries.try_next().await? {
+            let entry = payloads.fill(&self.replica.log, entry, entries.size_hint().0)?;
             self.apply_one(&entry.log_id, &entry.payload).await?;
             if let Some(responder) = responder {
                 responder.send(());

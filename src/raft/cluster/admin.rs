@@ -13,7 +13,8 @@ use openraft::async_runtime::WatchReceiver;
 use openraft::{ChangeMembers, RaftMetrics};
 use tokio::time::{Duration, Instant, timeout};
 
-use super::membership::{Members, has_caught_up};
+use super::latency::HUNG_DISK;
+use super::membership::Members;
 use crate::boxed::{boxed, join_all};
 use crate::model::{Command, Level, Principal, Transaction};
 use crate::raft::ClusterError;
@@ -26,7 +27,7 @@ use crate::raft::proposal::WriteOptions;
 use crate::raft::read::Route;
 use crate::raft::types::{StoredMembership, TypeConfig};
 
-/// How long a leader waits for another node to take over.
+/// How long a leader waits for another node to take over, unless its request has a later deadline.
 pub(crate) const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How long a node may take to introduce itself.
@@ -202,7 +203,8 @@ impl Members {
         if member.learner {
             return refused("it is configured as a learner (cluster.role)");
         }
-        let can_vote = || self.is_present(node) && has_caught_up(&self.raft.metrics().borrow_watched(), node);
+        let can_vote =
+            || self.is_present(node) && self.has_caught_up(&self.raft.metrics().borrow_watched(), node);
         self.wait_for_answers(deadline, can_vote).await;
         self.check_leads()?;
         if !self.is_present(node) {
@@ -251,7 +253,7 @@ impl Members {
             let suspension = self.hard_state.grants.suspend().await;
             self.leader.transfer_term.fetch_max(self.leader.term(), Ordering::SeqCst);
             drop(suspension);
-            let leader = self.transfer_and_wait(own, target).await?;
+            let leader = self.transfer_and_wait(own, target, deadline).await?;
             match to {
                 Some(to) if to != leader => {
                     Err(ClusterError::Refused(format!("member {leader} won the election instead")))
@@ -272,6 +274,7 @@ impl Members {
         match to {
             Some(to) if !voters().any(|voter| voter == to) => refused("it is not a voter"),
             Some(to) if !self.is_present(to) => unreachable("it is unreachable"),
+            Some(to) if self.has_hung_disk(to) => refused(HUNG_DISK),
             Some(_) => refused("it has not caught up yet"),
             None if voters().next().is_none() => refused("there is no other voter"),
             None if !voters().any(|voter| self.is_present(voter)) => {
@@ -297,19 +300,20 @@ impl Members {
             *node != self.leader.node
                 && only.is_none_or(|only| only == *node)
                 && self.is_present(*node)
-                && has_caught_up(&metrics, *node)
+                && self.has_caught_up(&metrics, *node)
         });
         candidates.max_by_key(|node| {
             (!self.asks_to_stop(*node), self.has_just_answered(*node), matched(&metrics, *node))
         })
     }
 
-    async fn transfer_and_wait(&self, own: u64, target: u64) -> Result<u64, ClusterError> {
+    async fn transfer_and_wait(&self, own: u64, target: u64, deadline: Instant) -> Result<u64, ClusterError> {
         self.raft.trigger().transfer_leader(target).await.map_err(|_| ClusterError::Unavailable)?;
         let taken = |metrics: &RaftMetrics<TypeConfig>| {
             metrics.current_leader.is_some_and(|leader| leader != own) || metrics.running_state.is_err()
         };
-        let waited = self.raft.wait(Some(TRANSFER_TIMEOUT)).metrics(taken, "another node leads").await;
+        let timeout = TRANSFER_TIMEOUT.max(deadline.saturating_duration_since(Instant::now()));
+        let waited = self.raft.wait(Some(timeout)).metrics(taken, "another node leads").await;
         let leader = waited.ok().and_then(|metrics| metrics.current_leader);
         leader.ok_or_else(|| ClusterError::Unknown("no node has taken over yet".into()))
     }

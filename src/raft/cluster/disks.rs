@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 use openraft::async_runtime::WatchReceiver;
 use tokio::time::Instant;
 
-use super::membership::{Members, PRESENCE_TIMEOUT, has_caught_up};
+use super::membership::{Members, PRESENCE_TIMEOUT};
 use super::sync_latency::FAST_US;
 use crate::raft::log::{HardState, is_quorum};
 use crate::raft::outbound::Roster;
@@ -64,12 +64,12 @@ impl Members {
     async fn fast_voter(&self) -> Option<u64> {
         let effective = self.effective().await.ok()?;
         let metrics = self.raft.metrics().borrow_watched().clone();
-        // Reports come with heartbeats. A member whose disk has turned slow misses those, and stays present.
+        // Reports come with heartbeats. A member of an older version misses those on a slow disk, and stays present.
         let reporting = self.leader.roster.followers(metrics.current_term, PRESENCE_TIMEOUT);
         let speed = |node: u64| {
             let report = self.leader.roster.report(node).filter(|_| reporting.contains(&node))?;
             let p99_us = report.fsync_p99_us.filter(|us| *us <= FAST_US)?;
-            let stays = !report.asks_to_stop && !report.may_stop && has_caught_up(&metrics, node);
+            let stays = !report.asks_to_stop && !report.may_stop && self.has_caught_up(&metrics, node);
             stays.then_some((p99_us, node))
         };
         let others = effective.voter_ids().filter(|node| *node != self.leader.node);

@@ -11,7 +11,7 @@ use std::sync::atomic::Ordering;
 use openraft::async_runtime::WatchReceiver;
 use tokio::time::{Duration, Instant};
 
-use super::membership::{Members, has_caught_up};
+use super::membership::Members;
 use super::stop_grants::StopGrant;
 use crate::raft::ClusterError;
 
@@ -44,7 +44,7 @@ impl Members {
         let own = self.leader.node;
         let is_back = |id: u64, boot: u128| {
             let report = self.leader.roster.report(id).filter(|_| self.is_present(id));
-            report.is_some_and(|report| u128::from(report.boot) != boot && has_caught_up(&metrics, id))
+            report.is_some_and(|report| u128::from(report.boot) != boot && self.has_caught_up(&metrics, id))
         };
         let mut absent = self.absent.0.lock();
         absent.retain(|id, gone| gone.at.elapsed() < GRANT_LIFETIME && !is_back(*id, gone.boot));
@@ -63,7 +63,9 @@ impl Members {
                 "member {other} was allowed to stop and is not back yet"
             )));
         }
-        let stays = |id: u64| id == own || self.is_present(id) && has_caught_up(&metrics, id);
+        let stays = |id: u64| {
+            id == own && !self.has_hung_disk(own) || self.is_present(id) && self.has_caught_up(&metrics, id)
+        };
         let left = voters.iter().filter(|id| **id != node && stays(**id)).count();
         let quorum = voters.len() / 2 + 1;
         if voters.contains(&node) && left < quorum {

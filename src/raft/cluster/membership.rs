@@ -18,7 +18,7 @@ use tokio::time::{Duration, Instant, timeout};
 
 use super::stop_grants::{StopGrants, StopRequest};
 use super::sync_latency::SyncLatency;
-use crate::boxed::boxed;
+use crate::boxed::{boxed, try_join_all};
 use crate::model::Level;
 use crate::raft::ClusterError;
 use crate::raft::apply::{HashComparison, Raft, Replica};
@@ -45,7 +45,7 @@ const ANSWER_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 const JOIN_RELAY_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// How long the leader waits for a change of the membership.
-const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
+pub(super) const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Settings of the membership.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -215,16 +215,19 @@ impl Members {
                 return Err(ClusterError::NoSuchMember);
             }
             self.check_address(&effective, None, &member.advertise)?;
-            let mut node = 0;
-            while node <= FOUNDERS_MAX {
-                let written = self.raft.write_blank().await;
-                node = written.map_err(|_| ClusterError::NoLeader)?.log_id.index;
-            }
+            let node = self.new_id().await?;
             tracing::info!(node, advertise = member.advertise, "a node joins the cluster");
             self.change(ChangeMembers::AddNodes(BTreeMap::from([(node, member)])), true).await?;
             Ok(node)
         })
         .await
+    }
+
+    /// Writes entries until one has an index that is no founder's id. They go together, so that they share their syncs.
+    async fn new_id(&self) -> Result<u64, ClusterError> {
+        let count = FOUNDERS_MAX.saturating_sub(self.replica.applied_index()) + 1;
+        let written = try_join_all((0..count).map(|_| self.raft.write_blank())).await;
+        written.into_iter().flatten().map(|entry| entry.log_id.index).max().ok_or(ClusterError::NoLeader)
     }
 
     async fn set(&self, node: u64, member: Member) -> Result<(), ClusterError> {
@@ -359,7 +362,7 @@ impl Members {
         let newcomers: Vec<(u64, &Member)> = effective
             .nodes()
             .filter(|(id, member)| !voters.contains(id) && !member.learner)
-            .filter(|(id, _)| self.is_present(**id) && has_caught_up(&metrics, **id))
+            .filter(|(id, _)| self.is_present(**id) && self.has_caught_up(&metrics, **id))
             .map(|(id, member)| (*id, member))
             .collect();
         let is_named = |id: u64, name: &str| effective.get_node(&id).is_some_and(|m| m.advertise == name);
@@ -421,6 +424,13 @@ impl Members {
         node == self.leader.node || answered.is_some_and(|at| at.elapsed() < PRESENCE_TIMEOUT)
     }
 
+    /// Whether a member has nearly all entries, and goes on storing them.
+    pub(super) fn has_caught_up(&self, metrics: &RaftMetrics<TypeConfig>, node: u64) -> bool {
+        let replicated = metrics.replication.as_ref().and_then(|all| all.get(&node)).cloned().flatten();
+        let last = metrics.last_log_index.unwrap_or(0);
+        replicated.is_some_and(|id| id.index + CAUGHT_UP_ENTRIES >= last) && !self.has_hung_disk(node)
+    }
+
     /// Whether a member has answered one of the last few heartbeats, at their usual pace.
     pub(super) fn has_just_answered(&self, node: u64) -> bool {
         self.leader.roster.last_answer(node).is_some_and(|at| at.elapsed() < RECENT_ANSWER)
@@ -457,10 +467,4 @@ impl Members {
 fn member_of(membership: &StoredMembership, incarnation: u128) -> Option<(u64, Member)> {
     let mut members = membership.nodes();
     members.find(|(_, member)| member.incarnation == incarnation).map(|(id, member)| (*id, member.clone()))
-}
-
-pub(super) fn has_caught_up(metrics: &RaftMetrics<TypeConfig>, node: u64) -> bool {
-    let replicated = metrics.replication.as_ref().and_then(|all| all.get(&node)).cloned().flatten();
-    let last = metrics.last_log_index.unwrap_or(0);
-    replicated.is_some_and(|id| id.index + CAUGHT_UP_ENTRIES >= last)
 }

@@ -7,6 +7,7 @@ mod addresses;
 mod admin;
 mod disks;
 mod drain;
+mod latency;
 mod membership;
 mod notices;
 pub(crate) mod overview;
@@ -18,6 +19,7 @@ mod sync_latency;
 
 pub(crate) use admin::{TRANSFER_TIMEOUT, matched};
 pub(crate) use disks::full_disks;
+pub(crate) use latency::{Latencies, Latency};
 pub(crate) use membership::{Members, MembersConfig};
 pub(crate) use notices::Notices;
 pub use overview::{Cluster, MemberStatus};

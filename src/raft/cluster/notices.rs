@@ -17,6 +17,9 @@ const REMINDER_INTERVAL: Duration = Duration::from_secs(60);
 /// again sooner.
 const STREAM_TROUBLE_DELAY: Duration = Duration::from_secs(5);
 
+/// A slow disk or link is logged after this time.
+const SLOWNESS_DELAY: Duration = Duration::from_secs(3);
+
 /// A member that joins has this time to create its log and respond for the first time.
 const JOIN_GRACE: Duration = Duration::from_secs(5);
 
@@ -30,6 +33,8 @@ pub(crate) struct Notices {
     leaderless: Option<Trouble>,
     /// Members in trouble, as seen by this node as the leader.
     members: BTreeMap<u64, Trouble>,
+    /// Members whose disk or link is too slow.
+    slow: BTreeMap<u64, Trouble>,
     /// When this leader first saw each member; `None` for those that were members before it led.
     joined: BTreeMap<u64, Option<Instant>>,
 }
@@ -66,8 +71,30 @@ impl Trouble {
 impl Notices {
     /// Logs the changes since the last call.
     pub(crate) fn log_changes(&mut self, members: &Members) {
+        self.log_slowness(members);
         self.log_leader(members);
         self.log_members(members);
+    }
+
+    fn log_slowness(&mut self, members: &Members) {
+        let membership = members.leader.membership();
+        // A figure that wavers around its limit is logged no more often than one that stays above it.
+        self.slow.retain(|id, trouble| {
+            members.latency(*id).warning.is_some()
+                || trouble.logged_at.is_some_and(|at| at.elapsed() < REMINDER_INTERVAL)
+        });
+        for (id, member) in membership.nodes() {
+            let Some(reason) = members.latency(*id).warning else { continue };
+            let trouble = self.slow.entry(*id).or_insert_with(Trouble::begin);
+            if trouble.is_due(SLOWNESS_DELAY) {
+                tracing::warn!(
+                    member = id,
+                    address = member.advertise,
+                    reason,
+                    "a member is too slow: requests may time out"
+                );
+            }
+        }
     }
 
     fn log_leader(&mut self, members: &Members) {
@@ -78,7 +105,8 @@ impl Notices {
                 } else {
                     "this node has no contact with a leader: writes and linearizable reads wait"
                 };
-                let reasons: Vec<_> = members.vote_troubles().into_iter().collect();
+                let slow_disk = members.latency(members.leader.node).warning;
+                let reasons: Vec<_> = slow_disk.into_iter().chain(members.vote_troubles()).collect();
                 let reasons = (!reasons.is_empty()).then(|| reasons.join("; "));
                 tracing::warn!(last_leader = self.leader, reasons, "{what}");
             }

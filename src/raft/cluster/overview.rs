@@ -8,7 +8,8 @@ use openraft::async_runtime::WatchReceiver;
 use tokio::time::{Duration, Instant};
 
 use super::admin::matched;
-use super::membership::Members;
+use super::latency::{HUNG_DISK, Latencies, Latency};
+use super::membership::{CHANGE_TIMEOUT, Members};
 use crate::model::{Level, NodeId};
 use crate::raft::apply::{Checkpoint, Difference};
 use crate::raft::outbound::convert;
@@ -98,6 +99,8 @@ impl Members {
         let members = effective.nodes().map(|(id, member)| {
             let (id, is_own) = (*id, *id == own);
             let report = self.leader.roster.report(id).filter(|_| leads);
+            let Latency { sync_us, round_trip_us, .. } = self.latency(id);
+            let hung_disk = (leads && self.has_hung_disk(id)).then(|| HUNG_DISK.to_owned());
             MemberOverview {
                 node: id,
                 name: member.advertise.clone(),
@@ -117,7 +120,9 @@ impl Members {
                 diverged: tally.is_wrong(id)
                     || self.leader.roster.rolled_back(id).is_some()
                     || is_own && self.replica.diverged.load(Ordering::Relaxed),
-                trouble: troubles.remove(&id).filter(|_| leads && !is_own),
+                trouble: troubles.remove(&id).filter(|_| leads && !is_own).or(hung_disk),
+                sync_us,
+                round_trip_us,
                 out_of_disk: match is_own {
                     true => self.leader.batcher.disks.is_out_of_disk(),
                     false => report.as_ref().is_some_and(|report| report.out_of_disk),
@@ -170,6 +175,8 @@ impl Members {
             checkpoint: self.replica.checkpoints.newest().map(convert::from_checkpoint),
             asks_to_stop: self.stopping.has_asked.load(Ordering::Relaxed),
             may_stop: self.stopping.is_granted.load(Ordering::Relaxed),
+            sync_us: self.sync_latency.sync_us(),
+            has_hung_disk: self.sync_latency.is_hung(),
             fsync_p99_us: self.sync_latency.p99_us(),
             out_of_disk: self.leader.batcher.disks.is_out_of_disk(),
             free_disk_bytes: *self.free_disk_bytes.lock(),
@@ -180,7 +187,7 @@ impl Members {
     }
 
     /// The cluster as the leader sees it. If the leader does not answer, the cluster as this node sees it.
-    pub(crate) async fn cluster(&self) -> Cluster {
+    pub(crate) async fn cluster(&self) -> (Cluster, Latencies) {
         let reply = match self.leader.route() {
             Some(Route::There(_, handle)) => {
                 let call = handle.call(PeerRequest::OverviewRequest(OverviewRequest {}), OVERVIEW_TIMEOUT);
@@ -196,7 +203,11 @@ impl Members {
             None => self.local_overview().await,
         };
         let checkpoint = self.replica.checkpoints.newest();
-        Cluster {
+        let latency = |member: &MemberOverview| {
+            (NodeId(member.node), self.check_latency(member.sync_us, member.round_trip_us))
+        };
+        let latencies = overview.members.iter().map(latency).collect();
+        let cluster = Cluster {
             is_of_leader: overview.leads && self.leader.live_leader().is_some(),
             last_log_index: overview.last_index,
             commit_index: overview.commit_index,
@@ -204,7 +215,8 @@ impl Members {
             checkpoint: checkpoint.map(|Checkpoint { index, hash }| (index, hash)),
             mismatches: self.mismatches.load(Ordering::Relaxed),
             members: overview.members.into_iter().map(MemberStatus::from).collect(),
-        }
+        };
+        (cluster, latencies)
     }
 
     /// As the leader: compares the states of the members by their hashes, and takes wrong members out of
@@ -258,7 +270,6 @@ impl Members {
         if self.replica.diverged.swap(true, Ordering::SeqCst) {
             return;
         }
-        self.raft.runtime_config().elect(false);
         let reason = match what.rolled_back {
             true => "the data directory was rolled back: acknowledged entries are missing",
             false => "the state of this node differs from the majority",
@@ -289,7 +300,7 @@ impl Members {
         };
         if since.elapsed() >= after {
             let _turn = self.change_lock.lock().await;
-            if let Err(error) = self.raise(level, Instant::now() + OVERVIEW_TIMEOUT).await {
+            if let Err(error) = self.raise(level, Instant::now() + CHANGE_TIMEOUT).await {
                 tracing::warn!(%error, %level, "the leader cannot raise the feature level");
             }
         }

@@ -6,7 +6,6 @@
 
 use std::collections::BTreeSet;
 
-use openraft::async_runtime::WatchReceiver;
 use tokio::time::{Duration, timeout};
 
 use super::membership::{Members, PRESENCE_TIMEOUT};
@@ -42,7 +41,7 @@ impl Members {
         let own = self.leader.node;
         self.redis_addresses.lock().insert(own, address);
         let mut greeted = BTreeSet::from([own]);
-        let mut metrics = self.raft.server_metrics();
+        let mut roles = self.leader.roles.subscribe();
         loop {
             let membership = self.leader.membership();
             let is_member = |node: &u64| *node == own || membership.get_node(node).is_some();
@@ -51,7 +50,7 @@ impl Members {
             let missing = membership.nodes().filter(|(node, _)| !greeted.contains(*node));
             let greetings: Vec<_> = missing.map(|(node, member)| self.greet(*node, member)).collect();
             greeted.extend(join_all(greetings).await.into_iter().flatten());
-            if let Ok(Err(_)) = timeout(RETRY_DELAY, metrics.changed()).await {
+            if timeout(RETRY_DELAY, roles.changed()).await == Ok(false) {
                 return;
             }
         }

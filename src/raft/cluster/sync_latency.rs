@@ -1,6 +1,7 @@
 //! Measures how long this node's disk takes to sync, and for how long it has been slow while the node leads.
 //!
-//! The measure is the 99th percentile of the last seconds: the upper bound of its histogram bucket.
+//! A transfer of leadership goes by the 99th percentile of the last seconds: the upper bound of its histogram bucket.
+//! Operators see the usual time of a sync, or the wait for one that does not end.
 
 use std::collections::VecDeque;
 
@@ -18,6 +19,12 @@ pub(super) const FAST_US: u64 = 50_000;
 /// Number of seconds that count.
 const WINDOW_SECONDS: usize = 30;
 
+/// The usual time of a sync is the median of this many seconds that had syncs.
+const MEDIAN_SECONDS: usize = 5;
+
+/// A disk hangs if it has stored nothing for this long while an entry waits.
+const HANG_TIME: Duration = Duration::from_secs(2);
+
 /// Stands for a sync above all bounds.
 const BEYOND_US: u64 = u64::MAX;
 
@@ -34,6 +41,14 @@ struct Last {
     /// The counts of each second.
     seconds: VecDeque<Counts>,
     p99_us: Option<u64>,
+    /// The time of all syncs in `known`.
+    known_us: u64,
+    /// The mean of each of the last seconds that had syncs.
+    means_us: VecDeque<u64>,
+    /// The oldest entry that waits for the disk.
+    waiting: Option<u64>,
+    /// How long that entry has been the oldest.
+    waited: Duration,
     /// The term in which this node leads with a slow disk, and since when it is slow.
     slow: Option<(u64, Instant)>,
 }
@@ -46,6 +61,11 @@ impl SyncLatency {
         let known = last.known.replace(histogram.counts).unwrap_or_default();
         let mut second = histogram.counts;
         second.iter_mut().zip(known).for_each(|(now, before)| *now = now.saturating_sub(before));
+        let second_us = histogram.sum - std::mem::replace(&mut last.known_us, histogram.sum);
+        if let Some(mean_us) = second_us.checked_div(second.iter().sum()) {
+            last.means_us.push_front(mean_us);
+            last.means_us.truncate(MEDIAN_SECONDS);
+        }
         last.seconds.push_back(second);
         if last.seconds.len() > WINDOW_SECONDS {
             last.seconds.pop_front();
@@ -55,6 +75,26 @@ impl SyncLatency {
             Some(term) => last.slow.filter(|(since, _)| *since == term).or(Some((term, Instant::now()))),
             None => None,
         };
+    }
+
+    /// Takes the oldest entry that waits for the disk. Call this after each `interval`.
+    pub(crate) fn note_waiting(&self, index: Option<u64>, interval: Duration) {
+        let mut last = self.0.lock();
+        let is_same = std::mem::replace(&mut last.waiting, index) == index && index.is_some();
+        last.waited = if is_same { last.waited + interval } else { Duration::ZERO };
+    }
+
+    pub(super) fn is_hung(&self) -> bool {
+        self.0.lock().waited >= HANG_TIME
+    }
+
+    /// The usual time of a sync in microseconds, or the wait so far if the disk hangs.
+    pub(super) fn sync_us(&self) -> Option<u64> {
+        let last = self.0.lock();
+        let mut means_us = Vec::from(last.means_us.clone());
+        means_us.sort_unstable();
+        let hang_us = (last.waited >= HANG_TIME).then_some(last.waited.as_micros() as u64);
+        means_us.get(means_us.len() / 2).copied().max(hang_us)
     }
 
     /// The 99th percentile in microseconds; `None` without syncs.
@@ -99,6 +139,7 @@ mod tests {
     fn add(histogram: &mut Histogram, count: u64, us: u64) {
         let bucket = FSYNC_BOUNDS_US.partition_point(|bound| *bound < us);
         histogram.counts[bucket] += count;
+        histogram.sum += count * us;
     }
 
     fn none() -> Histogram {
@@ -128,6 +169,23 @@ mod tests {
         add(&mut histogram, 1, 6_000_000);
         sync_latency.note(&histogram, None);
         assert_eq!(sync_latency.p99_us(), Some(BEYOND_US));
+    }
+
+    /// Goal: one stall does not make an idle disk slow for good, and a disk that makes progress does not hang.
+    #[test]
+    fn a_stall_shows_only_while_it_lasts() {
+        let (latency, mut histogram) = (SyncLatency::default(), none());
+        for (count, us) in [(10, 900), (1, 1_100), (1, 3_000_000), (0, 0)] {
+            add(&mut histogram, count, us);
+            latency.note(&histogram, None);
+        }
+        let after = |waiting: [Option<u64>; 3]| {
+            waiting.into_iter().for_each(|index| latency.note_waiting(index, HANG_TIME / 2));
+            (latency.is_hung(), latency.sync_us())
+        };
+        assert_eq!(after([Some(1), Some(1), Some(2)]), (false, Some(1_100)));
+        assert_eq!(after([Some(2); 3]), (true, Some(3_000_000)));
+        assert_eq!(after([None; 3]), (false, Some(1_100)));
     }
 
     /// Goal: slow time counts only for a leader. It starts anew with each term, after a pause, and after an

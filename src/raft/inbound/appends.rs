@@ -12,7 +12,7 @@ use futures_util::stream::BoxStream;
 use futures_util::{StreamExt, stream};
 use openraft::EntryPayload;
 use openraft::errors::Fatal;
-use openraft::raft::{AppendEntriesRequest, StreamAppendResult};
+use openraft::raft::{AppendEntriesRequest, AppendResult};
 use tokio::sync::mpsc;
 use tokio::time::Duration;
 use tonic::{Code, Status};
@@ -49,6 +49,7 @@ impl MemberHandles {
         let barrier = Arc::clone(&self.barrier);
         let wal = self.wal.clone();
         let was_refused = Arc::clone(&self.refuses_entries);
+        let closing = Arc::clone(&self.closing);
         let (receipts, mut received) = mpsc::channel(MAX_STREAM_APPENDS);
         let requests = appends
             // The stream ends with a broken connection, an entry that cannot be read, or a full disk.
@@ -58,11 +59,13 @@ impl MemberHandles {
                 let barrier = Arc::clone(&barrier);
                 let wal = wal.clone();
                 let was_refused = Arc::clone(&was_refused);
+                let closing = Arc::clone(&closing);
                 async move {
                     let append = append.ok()?;
                     note(&barrier, &append);
                     let grant = reserve_space(&wal, &append).await;
-                    let is_refused = grant.is_none();
+                    // A log that closes has no space either.
+                    let is_refused = grant.is_none() && !closing.load(Ordering::Relaxed);
                     if is_refused && !was_refused.swap(true, Ordering::Relaxed) {
                         tracing::warn!("this node rejects entries from the leader: its disk is full");
                     }
@@ -141,7 +144,7 @@ fn receipt(hard_state: &HardState, append: &message::Append) -> Option<message::
 }
 
 type Appends = BoxStream<'static, AppendEntriesRequest<TypeConfig>>;
-type Results = BoxStream<'static, Result<StreamAppendResult<TypeConfig>, Fatal<TypeConfig>>>;
+type Results = BoxStream<'static, Result<AppendResult<TypeConfig>, Fatal<TypeConfig>>>;
 
 /// Passes appends to the core in order, without waiting until earlier ones are on disk. The appends carry
 /// commits, and reads wait for those.

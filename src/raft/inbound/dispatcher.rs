@@ -9,7 +9,6 @@ use std::sync::{Arc, OnceLock};
 
 use futures_util::StreamExt;
 use futures_util::stream::{self, BoxStream, FuturesUnordered};
-use openraft::raft::VoteResponse;
 use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, timeout};
 use tonic::{Status, Streaming};
@@ -21,7 +20,7 @@ use crate::raft::apply::{LruSample, Raft, Snapshots};
 use crate::raft::bootstrap::BootstrapState;
 use crate::raft::cluster::{Members, overview};
 use crate::raft::log::sync_wal;
-use crate::raft::outbound::{Roster, clocks_message, convert};
+use crate::raft::outbound::{HEARTBEAT_TIMEOUT, Roster, clocks_message, convert};
 use crate::raft::peer::message::{
     self, Envelope, Forward, Forwarded, PeerRequest, PeerResponse, ReadAt, StreamedRequest, StreamedResponse,
     TransactionTrace, frames, reply_frames, together,
@@ -35,9 +34,6 @@ use crate::wal::Wal;
 
 /// Most requests of one stream that are answered at the same time. Further ones wait.
 const MAX_CONCURRENT_REQUESTS: usize = 1_024;
-
-/// Heartbeats wait for the disk. While that hangs, they must not fill their stream.
-const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Most frames in one message, if they are ready at the same time.
 const MAX_FRAMES_PER_MESSAGE: usize = 512;
@@ -253,9 +249,7 @@ impl MemberHandles {
                 })
             }
             PeerRequest::Transfer(transfer) => {
-                let answer =
-                    boxed(self.raft.handle_transfer_leader(convert::transfer_request(transfer))).await;
-                PeerResponse::Transferred(convert::transferred(&answer.map_err(|_| Rejection::Forming)?))
+                PeerResponse::Transferred(boxed(self.transfer(transfer)).await?)
             }
             PeerRequest::ReadIndex(read) => PeerResponse::ReadableFrom(self.read_index(from, read).await),
             PeerRequest::LeaseRequest(_) => {
@@ -305,47 +299,13 @@ impl MemberHandles {
         })
     }
 
-    async fn vote(
-        &self,
-        from: u64,
-        ballot: message::VoteRequest,
-        is_trial: bool,
-    ) -> Result<message::VoteReply, Rejection> {
-        let clocks = clocks_message(self.barrier.time.clocks());
-        let out_of_disk = self.barrier.leader.batcher.disks.is_out_of_disk();
-        let is_quiet = self.quiet_until.is_some_and(|until| Instant::now() < until);
-        if is_quiet
-            && !ballot.transfer
-            && let Some(promised) = self.barrier.hard_state.promised()
-        {
-            tracing::info!(candidate = from, "this node does not vote so soon after its restart");
-            return Ok(convert::vote_reply(&VoteResponse::new(promised, None, false), clocks, out_of_disk));
-        }
-        let request = convert::vote_request(ballot);
-        let response =
-            if is_trial { self.raft.pre_vote(request).await } else { self.raft.vote(request).await };
-        // The core is dead, and the process is about to end.
-        let response = response.map_err(|_| Rejection::Forming)?;
-        Ok(convert::vote_reply(&response, clocks, out_of_disk))
-    }
-
     async fn heartbeat(&self, append: message::Append) -> Result<message::Appended, Rejection> {
         note(&self.barrier, &append);
         let request = convert::append_request(append).map_err(|_| Rejection::Malformed)?;
-        let response = self.raft.append_entries(request).await.map_err(|_| Rejection::Forming)?;
+        let response = self.raft.append_entries(request).await.map_err(|_| Rejection::Stopping)?;
         let clocks = Some(clocks_message(self.barrier.time.clocks()));
-        use openraft::raft::AppendEntriesResponse as Response;
         let report = Some(Box::new(self.members.report()));
-        let blank = message::Appended { clocks, report, ..message::Appended::default() };
-        Ok(match response {
-            Response::Success => blank,
-            Response::PartialSuccess(matching) => {
-                message::Appended { matching: matching.as_ref().map(convert::log_id), partial: true, ..blank }
-            }
-            // The sender knows which entry it asked for.
-            Response::Conflict => message::Appended { conflict: Some(message::LogId::default()), ..blank },
-            Response::HigherVote(vote) => message::Appended { higher: Some(convert::vote(&vote)), ..blank },
-        })
+        Ok(message::Appended { report, ..convert::appended(&response, clocks) })
     }
 
     async fn install(
@@ -474,7 +434,7 @@ pub(super) fn note(barrier: &ReadBarrier, append: &message::Append) {
     if !barrier.hard_state.confirms(&convert::from_vote(append.vote)) {
         return;
     }
-    barrier.hard_state.note_append();
+    barrier.hard_state.election_timer.note_leader();
     if let Some(stamp_ms) = append.stamp_ms {
         barrier.time.note_leader_stamp(Timestamp(stamp_ms));
     }

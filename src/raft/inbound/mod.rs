@@ -5,6 +5,7 @@ mod dispatcher;
 mod framed;
 mod server;
 mod shards;
+mod votes;
 
 pub(crate) use dispatcher::{Dispatcher, MemberHandles};
 pub(crate) use server::Listener;

@@ -56,6 +56,14 @@ impl GroupLog {
         self.wal.entries(self.group.0)
     }
 
+    pub(super) fn log_id(&self, index: u64) -> Option<LogId> {
+        self.wal.log_id(self.group.0, index)
+    }
+
+    pub(crate) fn first_unwritten(&self) -> Option<u64> {
+        self.wal.first_unwritten(self.group.0)
+    }
+
     pub(crate) fn writes_inline(&self) -> bool {
         self.wal.writes_inline()
     }
@@ -93,6 +101,10 @@ impl GroupLog {
 
     pub(crate) fn save_vote(&self, vote: Vote, done: Callback) {
         self.wal.save_vote(self.group.0, vote, done);
+    }
+
+    pub(super) fn defer_vote(&self, vote: Vote) {
+        self.wal.defer_vote(self.group.0, vote);
     }
 
     pub(crate) fn purge_upto(&self, upto: LogId, done: Callback) {

@@ -10,8 +10,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use openraft::Membership;
 use openraft::vote::RaftLeaderId;
 use parking_lot::Mutex;
-use tokio::time::Instant;
 
+use super::election_timer::ElectionTimer;
 use super::grants::Grants;
 use crate::raft::member::Member;
 use crate::raft::types::{LogId, StoredMembership, Vote};
@@ -27,8 +27,7 @@ pub(crate) struct HardState {
     committed: AtomicU64,
     /// The last entry that this node may have acknowledged to a leader.
     acknowledged: Mutex<Option<LogId>>,
-    /// The arrival of the last append or heartbeat of a leader that this node accepts.
-    last_append: Mutex<Option<Instant>>,
+    pub(crate) election_timer: ElectionTimer,
     pub(crate) grants: Grants,
 }
 
@@ -104,14 +103,6 @@ impl HardState {
         *self.acknowledged.lock()
     }
 
-    pub(crate) fn note_append(&self) {
-        *self.last_append.lock() = Some(Instant::now());
-    }
-
-    pub(crate) fn last_append(&self) -> Option<Instant> {
-        *self.last_append.lock()
-    }
-
     /// Notes a membership that is appended at `index`. It is in force from now on.
     pub(super) fn appended(&self, index: u64, membership: &Membership<u64, Member>) {
         *self.membership.lock() = Some((index, Arc::new(membership.clone())));
@@ -130,6 +121,11 @@ impl HardState {
         if membership.as_ref().is_none_or(|(at, _)| *at <= index) {
             *membership = Some((index, Arc::new(stored.membership().clone())));
         }
+    }
+
+    /// The index of the entry with the membership in force.
+    pub(super) fn membership_index(&self) -> Option<u64> {
+        self.membership.lock().as_ref().map(|(index, _)| *index)
     }
 
     /// The membership in force, if it is known. A leader always knows it.

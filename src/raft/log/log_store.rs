@@ -18,15 +18,13 @@ use tokio::sync::{oneshot, watch};
 
 use super::group_log::GroupLog;
 use super::hard_state::HardState;
+use super::placeholders::{APPLY_READ_BYTES, PayloadReader, missing, placeholder};
 use crate::raft::proposal::Pending;
 use crate::raft::types::{
     Entry, LogId, TypeConfig, Vote, from_record, from_wal, to_record, to_wal, vote_from_wal, vote_to_wal,
 };
 use crate::telemetry::trace::Span;
 use crate::wal;
-
-/// Most bytes of entries that are read at a time for apply.
-const APPLY_READ_BYTES: usize = 1 << 20;
 
 /// Most bytes of entries in one message to a follower. A single entry may be larger.
 const REPLICATE_READ_BYTES: usize = 1 << 20;
@@ -99,11 +97,19 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 
     async fn save_vote(&mut self, vote: &Vote) -> io::Result<()> {
+        let is_promised = self.hard_state.promised().is_some_and(|last| last.leader_id == vote.leader_id);
         self.hard_state.vote(*vote);
+        self.hard_state.election_timer.begin_vote();
         // A leader that has stepped down must not help to elect another one while its read leases run.
         let _no_leases = self.hard_state.grants.suspend().await;
-        let vote = vote_to_wal(vote);
-        self.durable(|log, done| log.save_vote(vote, done)).await
+        if is_promised {
+            // The promise is on disk, and only the candidate's victory is new. A wait would delay the first heartbeats.
+            self.log.defer_vote(vote_to_wal(vote));
+        } else {
+            self.durable(|log, done| log.save_vote(vote_to_wal(vote), done)).await?;
+        }
+        self.hard_state.election_timer.end_vote(vote);
+        Ok(())
     }
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {
@@ -202,8 +208,17 @@ impl RaftLogReader<TypeConfig> for LogStore {
     where
         RB: RangeBounds<u64> + Clone + Debug + OptionalSend,
     {
-        let (next, end) = self.present(&range);
-        stream::iter(Parts { log: self, next, end, part: Vec::new().into_iter() })
+        let (start, end) = self.present(&range);
+        // openraft takes the result of a change of the membership from its entry.
+        let membership_index = self.hard_state.membership_index();
+        stream::iter((start..end).map(move |index| {
+            let entry = placeholder(&self.log, index)?;
+            if Some(index) == membership_index {
+                PayloadReader::default().fill(&self.log, entry, 0)
+            } else {
+                Ok(entry)
+            }
+        }))
     }
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
@@ -255,43 +270,5 @@ fn after(part: &[Entry], start: u64) -> io::Result<u64> {
     match (part.first(), part.last()) {
         (Some(first), Some(last)) if first.index() == start => Ok(last.index() + 1),
         _ => Err(missing(start)),
-    }
-}
-
-fn missing(index: u64) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, format!("log entry {index} is missing"))
-}
-
-/// Iterates over the entries of a range, and reads them in parts, so that a long range never fills the
-/// memory.
-struct Parts<'a> {
-    log: &'a LogStore,
-    next: u64,
-    end: u64,
-    part: std::vec::IntoIter<Entry>,
-}
-
-impl Iterator for Parts<'_> {
-    type Item = io::Result<Entry>;
-
-    fn next(&mut self) -> Option<io::Result<Entry>> {
-        if let Some(entry) = self.part.next() {
-            return Some(Ok(entry));
-        }
-        if self.next >= self.end {
-            return None;
-        }
-        let read = self.log.read(self.next, self.end, APPLY_READ_BYTES);
-        match read.and_then(|part| Ok((after(&part, self.next)?, part))) {
-            Ok((next, part)) => {
-                self.next = next;
-                self.part = part.into_iter();
-                self.part.next().map(Ok)
-            }
-            Err(error) => {
-                self.next = self.end;
-                Some(Err(error))
-            }
-        }
     }
 }

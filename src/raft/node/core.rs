@@ -19,12 +19,14 @@ use crate::raft::peer::{Guard, LocalIdentity};
 use crate::raft::proposal::Pending;
 use crate::raft::snapshot::Folder;
 use crate::raft::time::ClusterTime;
+use crate::raft::types::RoleChanges;
 use crate::raft::{Extras, Failure, OpenError, Options, config};
 use crate::sizing::Load;
 
 /// A running raft core.
 pub(super) struct Core {
     pub(super) raft: Raft,
+    pub(super) roles: RoleChanges,
     pub(super) log: GroupLog,
     /// Index up to which the log is purged durably; `None` once the log has failed.
     pub(super) purged: watch::Receiver<Option<u64>>,
@@ -74,13 +76,15 @@ impl Core {
                 snapshots: snapshots.clone(),
                 traces: Arc::clone(log.traces()),
                 window_bytes: sizing.replication_bytes(),
+                lease: Duration::from_millis(options.raft.election_max_ms),
             };
             let settings = Arc::new(config::openraft(&options.raft).validate().map_err(core_error)?);
             let raft = openraft::Raft::build(host.identity.node, settings, network, store, machine).await;
             let raft =
                 raft.map_err(|error| replica.refusal.get().cloned().map_or(core_error(error), died))?;
+            let roles = RoleChanges::start(raft.server_metrics());
             raft.run();
-            Ok(Core { raft, log, purged, hard_state, replica, snapshots, time, roster })
+            Ok(Core { raft, roles, log, purged, hard_state, replica, snapshots, time, roster })
         })
         .await
     }
@@ -90,7 +94,7 @@ impl Core {
     pub(super) async fn begin(&self, host: &Host, advertise: &str) -> Result<bool, OpenError> {
         tokio::select! {
             biased;
-            failure = core_failure(&self.raft, &self.replica) => Err(died(failure)),
+            failure = core_failure(&self.raft, &self.roles, &self.replica) => Err(died(failure)),
             begun = begin(&self.raft, host, advertise) => begun,
         }
     }

@@ -90,10 +90,16 @@ impl Group {
         let batcher = Arc::new(Batcher::new(Arc::clone(&touches), host.wal.clone(), memory));
         let leadership =
             Leadership::new(&core, host, Arc::clone(&batcher), options.seed, extras, first_level);
-        let Core { raft, log, purged, hard_state, replica, snapshots, time, roster } = core;
+        let Core { raft, roles, log, purged, hard_state, replica, snapshots, time, roster } = core;
         let node = host.identity.node;
-        let leader =
-            LeaderTracker::new(raft.clone(), node, Arc::clone(&batcher), roster, Arc::clone(&hard_state));
+        let leader = LeaderTracker::new(
+            raft.clone(),
+            roles,
+            node,
+            Arc::clone(&batcher),
+            roster,
+            Arc::clone(&hard_state),
+        );
         let leader = Arc::new(leader.silent_after(election));
         let barrier = Arc::new(ReadBarrier::new(
             Arc::clone(&leader),

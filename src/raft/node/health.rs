@@ -7,14 +7,14 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use openraft::async_runtime::WatchReceiver;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
 use crate::clock::ticks;
 use crate::raft::Failure;
 use crate::raft::apply::{Raft, Replica};
-use crate::raft::propose::Batcher;
+use crate::raft::read::LeaderTracker;
+use crate::raft::types::RoleChanges;
 use crate::shutdown::Tasks;
 use crate::wal::Wal;
 
@@ -60,23 +60,16 @@ impl Health {
     }
 
     /// Watches until a part fails or the node stops.
-    pub(super) async fn watch(
-        &self,
-        raft: &Raft,
-        wal: &Wal,
-        replica: &Replica,
-        batcher: &Batcher,
-        tasks: &Tasks,
-    ) {
+    pub(super) async fn watch(&self, leader: &LeaderTracker, wal: &Wal, replica: &Replica, tasks: &Tasks) {
         let failure = tokio::select! {
             () = tasks.stopped() => return,
             () = tasks.broken() => Failure::Task,
             error = poisoned(wal) => Failure::Log(error),
-            failure = core_failure(raft, replica) => failure,
+            failure = core_failure(&leader.raft, &leader.roles, replica) => failure,
             failure = self.failed() => failure,
         };
         self.fail(failure);
-        batcher.close();
+        leader.batcher.close();
         replica.abandon();
         // A task that ends before the stop would count as broken.
         tasks.stopped().await;
@@ -84,13 +77,13 @@ impl Health {
 }
 
 /// Waits until the raft core or the state machine is dead, and returns the reason.
-pub(super) async fn core_failure(raft: &Raft, replica: &Replica) -> Failure {
+pub(super) async fn core_failure(raft: &Raft, roles: &RoleChanges, replica: &Replica) -> Failure {
     let wait = raft.wait(None);
     // A core that panicked closes its metrics. That is an error here and means the same.
     let core = async {
-        // These change seldom, and close with the core. The others change several times for each write.
-        let mut roles = raft.server_metrics();
-        while roles.changed().await.is_ok() {}
+        // These change seldom, and close with the core. The metrics change several times for each write.
+        let mut roles = roles.subscribe();
+        while roles.changed().await {}
         wait.metrics(|metrics| metrics.running_state.is_err(), "the raft core stopped").await
     };
     tokio::pin!(core);

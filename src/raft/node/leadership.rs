@@ -25,6 +25,7 @@ use crate::raft::outbound::Roster;
 use crate::raft::proposal::WriteOptions;
 use crate::raft::propose::Batcher;
 use crate::raft::time::ClusterTime;
+use crate::raft::types::RoleChanges;
 use crate::raft::{Extras, Failure, WriteError};
 
 /// How long one attempt to write the settings of a new cluster may take.
@@ -36,6 +37,7 @@ const SEED_RETRY_DELAY: Duration = Duration::from_millis(500);
 /// Follows the raft core, and switches the batcher and cluster time between leading and following.
 pub(super) struct Leadership {
     raft: Raft,
+    roles: RoleChanges,
     pub(super) node: u64,
     replica: Arc<Replica>,
     batcher: Arc<Batcher>,
@@ -64,6 +66,7 @@ impl Leadership {
     ) -> Leadership {
         Leadership {
             raft: core.raft.clone(),
+            roles: core.roles.subscribe(),
             node: host.identity.node,
             replica: Arc::clone(&core.replica),
             batcher,
@@ -89,7 +92,7 @@ impl Leadership {
 
     /// Runs until the raft core is gone.
     pub(super) async fn run(&self) {
-        let mut metrics = self.raft.server_metrics();
+        let mut roles = self.roles.subscribe();
         let mut leading = None;
         loop {
             let led = self.led();
@@ -109,7 +112,7 @@ impl Leadership {
             };
             let core_lives = async {
                 loop {
-                    if metrics.changed().await.is_err() {
+                    if !roles.changed().await {
                         return false;
                     }
                     // Other changes of the metrics do not interrupt `begin`.

@@ -4,8 +4,6 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use openraft::ServerState;
-use openraft::async_runtime::WatchReceiver;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::group::Group;
@@ -136,31 +134,12 @@ impl Group {
         self.contact.last_seen().is_some_and(|seen| seen.elapsed() < READY_WITHOUT_LEADER)
     }
 
-    /// Sends the heartbeats of a leader, and runs openraft's timer only while no leader is heard. That timer fires five
-    /// times in each heartbeat interval, which would be most of the CPU time of an idle node.
-    pub(super) async fn keep_pace(&self, heartbeat: Duration) {
-        let mut heartbeats = ticks(heartbeat);
-        let mut checks = ticks(self.barrier.lease / 5);
-        let mut roles = self.raft.server_metrics();
-        loop {
-            let leads = roles.borrow_and_update().state == ServerState::Leader;
-            // No election begins within the lease.
-            let is_led =
-                self.hard_state.last_append().is_some_and(|at| at.elapsed() < self.barrier.lease / 2);
-            self.raft.runtime_config().tick(!leads && !is_led);
-            tokio::select! {
-                _ = heartbeats.tick(), if leads => drop(self.raft.trigger().heartbeat().await),
-                _ = checks.tick(), if !leads => {}
-                changed = roles.changed() => if changed.is_err() { return },
-            }
-        }
-    }
-
-    /// Keeps the contact with the leader up to date.
+    /// Measures how long this node has waited for its leader and for its disk.
     pub(super) async fn sample_contact(&self) {
         let mut ticks = ticks(CONTACT_INTERVAL);
         while self.host.next_tick(&mut ticks).await {
             self.contact.tick();
+            self.members.sync_latency.note_waiting(self.log.first_unwritten(), CONTACT_INTERVAL);
         }
     }
 

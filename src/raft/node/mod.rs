@@ -6,6 +6,7 @@
 //!
 //! open -> peer_setup -> start -> core                 the start, step by step
 //! maintenance, compaction, disk_relief, leadership    background work of a group
+//! elections                                           the timers of heartbeats and campaigns
 //! removal_watch                                       ends a node that is no longer a member
 //! ```
 
@@ -16,6 +17,7 @@ mod compaction;
 mod core;
 mod disk_relief;
 mod dumps;
+mod elections;
 mod feed;
 mod group;
 mod handle;
@@ -37,7 +39,6 @@ mod sizer;
 mod snapshot_policy;
 mod start;
 mod status;
-mod succession;
 mod writes;
 
 pub use backup::Backup;

@@ -11,7 +11,7 @@ use super::handle::Node;
 use super::removal_watch::retire;
 use crate::boxed::{boxed, spawn_blocking};
 use crate::model::{Level, NodeId};
-use crate::raft::cluster::{Cluster, Members};
+use crate::raft::cluster::{Cluster, Latencies, Members};
 use crate::raft::datadir::Directory;
 use crate::raft::log::sync_wal;
 use crate::raft::peer::message::{
@@ -22,7 +22,11 @@ use crate::raft::{ClusterError, OpenError, Retired};
 impl Node {
     /// The cluster as its leader sees it. If the leader does not answer, the cluster as this node sees it.
     pub async fn cluster(&self) -> Cluster {
-        self.group.members.cluster().await
+        self.cluster_with_latencies().await.0
+    }
+
+    pub(crate) async fn cluster_with_latencies(&self) -> (Cluster, Latencies) {
+        boxed(self.group.members.cluster()).await
     }
 
     /// Starts to exchange addresses for Redis clients with the other members. `None`: this node serves no such

@@ -6,7 +6,6 @@
 //! ```
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use futures_util::future::BoxFuture;
 use tokio::time::{Duration, Instant};
@@ -15,7 +14,7 @@ use super::core::{Core, died};
 use super::group::Group;
 use super::host::Host;
 use super::peer_setup::PeerSetup;
-use super::{removal_watch, succession};
+use super::removal_watch;
 use crate::boxed::{boxed, spawn_blocking};
 use crate::raft::apply::Raft;
 use crate::raft::datadir::Recovery;
@@ -53,9 +52,6 @@ impl Group {
             Arc::new(Group::new(options, host, core, extras, (&peers.advertise, first_level, is_alone)));
         peers.dispatcher.open(group.member_handles());
         group.spawn_tasks();
-        let heartbeat = Duration::from_millis(options.raft.heartbeat_ms);
-        group
-            .spawn("raft-pace", |group| async move { group.until_stopped(group.keep_pace(heartbeat)).await });
         group.spawn(
             "raft-read-lease",
             |group| async move { group.until_stopped(group.read_lease.renew()).await },
@@ -85,18 +81,14 @@ impl Group {
             group.until_stopped(group.batch_forwarder.run()).await
         });
         self.spawn("raft-fences", |group| async move { group.until_stopped(group.request_fences()).await });
-        if let Some(until) = self.quiet_until {
-            // A lease may rest on a promise from before the restart. So this node neither votes nor stands
-            // for election yet.
-            self.raft.runtime_config().elect(false);
-            self.spawn("raft-quiet", move |group| async move { group.stand_for_election_at(until).await });
-        }
         self.spawn("raft-removal-watch", |group| async move {
             group.until_stopped(removal_watch::watch(&group.members, &group.host)).await;
         });
-        self.spawn("raft-succession", |group| async move {
-            group.until_stopped(succession::watch(&group.barrier)).await;
-        });
+        self.spawn(
+            "raft-heartbeats",
+            |group| async move { group.until_stopped(group.send_heartbeats()).await },
+        );
+        self.spawn("raft-elections", |group| async move { group.until_stopped(group.watch_leader()).await });
         let time_note = Arc::clone(&self.time_note);
         self.host.tasks.spawn("raft-time-note", time_note.keep(self.host.tasks.stopped()));
         self.spawn("raft-expiry", |group| async move { group.propose_due_removals().await });
@@ -117,7 +109,7 @@ impl Group {
         self.spawn("raft-snapshots", |group| async move { group.keep_snapshots().await });
         self.spawn("raft-health", |group| async move {
             let Host { health, wal, tasks, .. } = &*group.host;
-            health.watch(&group.raft, wal, &group.replica, &group.batcher, tasks).await;
+            health.watch(&group.leader, wal, &group.replica, tasks).await;
         });
     }
 
@@ -142,15 +134,6 @@ impl Group {
         tokio::select! {
             () = work => {}
             () = self.host.tasks.stopped() => {}
-        }
-    }
-
-    async fn stand_for_election_at(&self, at: Instant) {
-        tokio::time::sleep_until(at).await;
-        self.raft.runtime_config().elect(true);
-        // A node whose state differs from the majority never stands for election.
-        if self.replica.diverged.load(Ordering::SeqCst) {
-            self.raft.runtime_config().elect(false);
         }
     }
 

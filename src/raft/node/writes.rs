@@ -103,11 +103,15 @@ impl Node {
             }
             // Under the same leader, the likely cause is a round that did not apply. So the first repeat needs no pause.
             let is_first_repeat = rejected_term.is_some() && !std::mem::replace(&mut has_repeated, true);
-            if !is_new_term && !is_first_repeat {
-                leader.changed(wait_until).await.ok_or(WriteError::NoLeader)?;
+            if !is_new_term && !is_first_repeat && leader.changed(wait_until).await.is_none() {
+                let has_core_ended = Instant::now() < wait_until;
+                return Err(if has_core_ended { WriteError::Unavailable } else { WriteError::NoLeader });
             }
-            let is_unchecked = rejected_term == Some(leader.term()) && options.may_repeat_unchecked(started);
-            if !is_unchecked && options.has_client_gone().await || Instant::now() >= wait_until {
+            let is_same_term = rejected_term == Some(leader.term());
+            let is_unchecked = is_same_term && options.may_repeat_unchecked(started);
+            // That round may have waited for slow disks, which is no failover.
+            let limit = if is_first_repeat && is_same_term { deadline } else { wait_until };
+            if !is_unchecked && options.has_client_gone().await || Instant::now() >= limit {
                 return Err(WriteError::NoLeader);
             }
         }

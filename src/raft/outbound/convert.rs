@@ -4,13 +4,15 @@
 use std::io;
 
 use openraft::raft::{
-    AppendEntriesRequest, StreamAppendError, StreamAppendResult, TransferLeaderError, TransferLeaderRequest,
-    TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, ConflictHint, TransferLeaderError,
+    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 
+use crate::model::Timestamp;
 use crate::raft::apply::Checkpoint;
 use crate::raft::log::HardState;
 use crate::raft::peer::message;
+use crate::raft::time::Clocks;
 use crate::raft::types::{
     LogId, TypeConfig, Vote, from_record, from_wal, to_record, to_wal, type_config, vote_from_wal,
     vote_to_wal,
@@ -49,18 +51,31 @@ pub(crate) fn from_checkpoint(Checkpoint { index, hash }: Checkpoint) -> message
     message::Checkpoint { index, contents: hash.contents, order: hash.order, globals: hash.globals }
 }
 
+/// Reads a member's report of its clocks.
+pub(crate) fn clocks_from(reported: message::Clocks) -> Clocks {
+    Clocks { estimate: reported.estimate_ms.map(Timestamp), wall: Timestamp(reported.wall_ms) }
+}
+
+/// The message with this node's report of its clocks.
+pub(crate) fn clocks_message(clocks: Clocks) -> message::Clocks {
+    message::Clocks { estimate_ms: clocks.estimate.map(|at| at.0), wall_ms: clocks.wall.0 }
+}
+
 /// A request for a vote.
 pub(crate) fn vote_message(request: &VoteRequest<TypeConfig>) -> message::VoteRequest {
     message::VoteRequest {
         vote: vote(&request.vote),
         last: request.last_log_id.as_ref().map(log_id),
-        transfer: request.leadership_transfer,
+        transfer: request.leadership_transfer_from.is_some(),
     }
 }
 
-pub(crate) fn vote_request(ballot: message::VoteRequest) -> VoteRequest<TypeConfig> {
+/// A transfer ends the lease of the leader that has begun it. The message does not name that leader, but only the leader of
+/// the term before can be meant. `promised` is this node's vote.
+pub(crate) fn vote_request(ballot: message::VoteRequest, promised: Option<Vote>) -> VoteRequest<TypeConfig> {
     let mut request = VoteRequest::new(from_vote(ballot.vote), ballot.last.map(from_log_id));
-    request.leadership_transfer = ballot.transfer;
+    request.leadership_transfer_from = promised
+        .filter(|vote| ballot.transfer && vote.committed && vote.leader_id.term + 1 == ballot.vote.term);
     request
 }
 
@@ -126,22 +141,29 @@ pub(crate) fn append_request(append: message::Append) -> io::Result<AppendEntrie
 }
 
 pub(crate) fn appended(
-    result: &StreamAppendResult<TypeConfig>,
+    result: &AppendResult<TypeConfig>,
     clocks: Option<message::Clocks>,
 ) -> message::Appended {
     let mut appended = message::Appended { clocks, ..message::Appended::default() };
     match result {
         Ok(matching) => appended.matching = matching.as_ref().map(log_id),
-        Err(StreamAppendError::Conflict(id)) => appended.conflict = Some(log_id(id)),
-        Err(StreamAppendError::HigherVote(higher)) => appended.higher = Some(vote(higher)),
+        Err(AppendError::Conflict { log_id: id, hint }) => {
+            appended.conflict = Some(log_id(id));
+            let ids = hint.as_ref().map(|hint| hint.log_ids.iter().map(log_id).collect());
+            appended.hint = ids.map(|ids| Box::new(message::ConflictHint { ids }));
+        }
+        Err(AppendError::HigherVote(higher)) => appended.higher = Some(vote(higher)),
     }
     appended
 }
 
-pub(crate) fn append_result(appended: &message::Appended) -> StreamAppendResult<TypeConfig> {
+pub(crate) fn append_result(appended: &message::Appended) -> AppendResult<TypeConfig> {
     match (appended.higher, appended.conflict) {
-        (Some(higher), _) => Err(StreamAppendError::HigherVote(from_vote(higher))),
-        (None, Some(id)) => Err(StreamAppendError::Conflict(from_log_id(id))),
+        (Some(higher), _) => Err(AppendError::HigherVote(from_vote(higher))),
+        (None, Some(id)) => {
+            let ids = appended.hint.as_ref().map(|hint| hint.ids.iter().copied().map(from_log_id).collect());
+            Err(AppendError::Conflict { log_id: from_log_id(id), hint: ids.map(ConflictHint::new) })
+        }
         (None, None) => Ok(appended.matching.map(from_log_id)),
     }
 }
@@ -152,10 +174,6 @@ pub(crate) fn transfer(request: &TransferLeaderRequest<TypeConfig>) -> message::
         to: *request.to_node_id(),
         last: request.last_log_id().map(log_id),
     }
-}
-
-pub(crate) fn transfer_request(transfer: message::Transfer) -> TransferLeaderRequest<TypeConfig> {
-    TransferLeaderRequest::new(from_vote(transfer.from), transfer.to, transfer.last.map(from_log_id))
 }
 
 pub(crate) fn transferred(response: &TransferLeaderResponse<TypeConfig>) -> message::Transferred {

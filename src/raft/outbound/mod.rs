@@ -2,6 +2,7 @@
 
 mod commits;
 pub(crate) mod convert;
+mod heartbeat;
 mod network;
 mod replication_spans;
 mod rollback;
@@ -9,5 +10,7 @@ mod roster;
 mod snapshot_stream;
 mod spare;
 
-pub(crate) use network::{NetworkFactory, clocks_from, clocks_message};
+pub(crate) use convert::{clocks_from, clocks_message};
+pub(crate) use heartbeat::HEARTBEAT_TIMEOUT;
+pub(crate) use network::NetworkFactory;
 pub(crate) use roster::{PeerHandle, Roster};

@@ -1,9 +1,10 @@
 //! openraft's connections to other members.
 //!
-//! After a failure the next attempt must wait, or it would fail again at once. openraft has a back-off of its
-//! own, but it is part of the stream of requests, which openraft does not read while there is no connection.
-//! So each connection waits here, in [`PeerBackoff`], and openraft's back-off is zero. The wait is part of
-//! the stream of answers, which openraft drops when it needs the connection no more.
+//! After a failure the next attempt must wait, or it would fail again at once. Each connection waits in [`PeerBackoff`],
+//! which also keeps the reason for the operator, and openraft's own back-off is zero.
+//!
+//! openraft reads a stream that it has closed to its end. So acknowledgements can arrive after their term, and the roster
+//! and the grants check the term of each.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -17,26 +18,30 @@ use openraft::base::BoxFuture;
 use openraft::error::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{Backoff, RPCOption, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendError, StreamAppendResult,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::type_config::alias::SnapshotOf;
 use openraft::{OptionalSend, RaftNetworkFactory, RaftNetworkV2};
 use tokio::time::Instant;
 
+use super::heartbeat::HeartbeatSender;
 use super::replication_spans::ReplicationSpans;
 use super::rollback::RollbackDetector;
-use super::roster::{Heartbeat, PeerHandle, Roster};
+use super::roster::{PeerHandle, Roster};
 use super::spare::Spare;
 use super::{commits, convert};
-use crate::model::{Level, Timestamp};
+use crate::model::Level;
 use crate::raft::apply::{SnapshotFile, Snapshots};
 use crate::raft::log::{EntryTraces, HardState};
 use crate::raft::member::Member;
 use crate::raft::peer::message::{self, PeerRequest, PeerResponse};
 use crate::raft::peer::{CallError, Messages, PeerBackoff, Purpose, Rejection, Window};
-use crate::raft::time::{Clocks, ClusterTime};
+use crate::raft::time::ClusterTime;
 use crate::raft::types::{TypeConfig, Vote};
+
+/// A voter syncs its vote before it responds. A late response still counts, unless a new campaign has begun.
+const VOTE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Makes connections to members.
 pub(crate) struct NetworkFactory {
@@ -47,6 +52,8 @@ pub(crate) struct NetworkFactory {
     pub(crate) traces: Arc<EntryTraces>,
     /// Most bytes of entries under way to a follower.
     pub(crate) window_bytes: u32,
+    /// After a heartbeat, a member votes for no other candidate for this time.
+    pub(crate) lease: Duration,
 }
 
 /// openraft's connection to one member, for one purpose.
@@ -59,6 +66,7 @@ pub(crate) struct PeerNetwork {
     pub(super) snapshots: Snapshots,
     traces: Arc<EntryTraces>,
     window_bytes: u32,
+    lease: Duration,
 }
 
 impl NetworkFactory {
@@ -79,6 +87,7 @@ impl NetworkFactory {
             snapshots,
             traces,
             window_bytes: self.window_bytes,
+            lease: self.lease,
         }
     }
 }
@@ -99,21 +108,7 @@ impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
     }
 }
 
-/// Reads a member's report of its clocks.
-pub(crate) fn clocks_from(reported: message::Clocks) -> Clocks {
-    Clocks { estimate: reported.estimate_ms.map(Timestamp), wall: Timestamp(reported.wall_ms) }
-}
-
-/// The message with this node's report of its clocks.
-pub(crate) fn clocks_message(clocks: Clocks) -> message::Clocks {
-    message::Clocks { estimate_ms: clocks.estimate.map(|at| at.0), wall_ms: clocks.wall.0 }
-}
-
 impl PeerNetwork {
-    fn detector(&self, term: u64) -> RollbackDetector {
-        RollbackDetector { roster: self.roster.clone(), id: self.id, term: AtomicU64::new(term) }
-    }
-
     pub(super) fn handle(&self) -> Result<PeerHandle, CallError> {
         self.roster.handle(self.id).ok_or_else(|| CallError::Unsent("no address is known".into()))
     }
@@ -122,41 +117,17 @@ impl PeerNetwork {
         self.roster.backoff(self.id, self.purpose)
     }
 
-    async fn ask(&self, ask: PeerRequest, patience: Duration) -> Result<PeerResponse, CallError> {
-        self.handle()?.call(ask, patience).await
+    async fn ask(&self, ask: PeerRequest) -> Result<PeerResponse, CallError> {
+        self.handle()?.call(ask, VOTE_TIMEOUT).await
     }
 
-    /// Sends a heartbeat, unless the last one failed a moment ago.
-    async fn heartbeat(&self, ask: PeerRequest, patience: Duration) -> Result<PeerResponse, CallError> {
-        let backoff = self.backoff();
-        if !backoff.is_ready() {
-            return Err(CallError::Unsent("it was unreachable a moment ago".into()));
-        }
-        let mut heartbeat = HeartbeatAttempt { backoff, is_answered: false };
-        let answer = match self.handle() {
-            Ok(handle) => handle.link().heartbeat(&handle.envelope, ask, patience).await,
-            Err(error) => Err(error),
-        };
-        heartbeat.is_answered = !matches!(answer, Err(CallError::Lost(_)));
-        match &answer {
-            Ok(_) => heartbeat.backoff.succeeded(),
-            Err(CallError::Lost(_)) => {}
-            Err(error) => heartbeat.backoff.failed(error),
-        }
-        answer
-    }
-
-    async fn request_vote(
-        &self,
-        ask: PeerRequest,
-        option: &RPCOption,
-    ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
+    async fn request_vote(&self, ask: PeerRequest) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
         // Records only the reason of a failure. Elections have their own timing.
         let backoff = self.roster.backoff(self.id, Purpose::Votes);
-        match self.ask(ask, option.hard_ttl()).await.inspect_err(|e| backoff.failed(e)).map_err(failed)? {
+        match self.ask(ask).await.inspect_err(|e| backoff.failed(e)).map_err(failed)? {
             PeerResponse::VoteReply(verdict) => {
                 backoff.succeeded();
-                self.time.note_clocks(self.id, clocks_from(verdict.clocks));
+                self.time.note_clocks(self.id, convert::clocks_from(verdict.clocks));
                 self.roster.note_disk(self.id, verdict.out_of_disk);
                 Ok(convert::vote_response(verdict))
             }
@@ -179,7 +150,7 @@ impl PeerNetwork {
         let window = Window::new(self.window_bytes);
         let time = Arc::clone(&self.time);
         let sent = window.clone();
-        let peer = Arc::new(self.detector(0));
+        let peer = Arc::new(RollbackDetector::new(&self.roster, self.id, 0));
         let spare = Spare::new(self.id, self.roster.clone(), Arc::clone(&self.hard_state));
         let detector = Arc::clone(&peer);
         let hard_state = Arc::clone(&self.hard_state);
@@ -214,8 +185,8 @@ impl PeerNetwork {
                 let result = convert::append_result(&appended);
                 match &result {
                     Ok(matching) => peer.acknowledged(matching.as_ref().map_or(0, |id| id.index), &spare),
-                    Err(StreamAppendError::Conflict(conflict)) => peer.check(conflict.index)?,
-                    Err(StreamAppendError::HigherVote(_)) => {}
+                    Err(AppendError::Conflict { log_id, .. }) => peer.check(log_id.index)?,
+                    Err(AppendError::HigherVote(_)) => {}
                 }
                 Ok(result)
             });
@@ -290,35 +261,14 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
     async fn append_entries(
         &mut self,
         request: AppendEntriesRequest<TypeConfig>,
-        option: RPCOption,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, RPCError<TypeConfig>> {
+        _: RPCOption,
+    ) -> Result<AppendResult<TypeConfig>, RPCError<TypeConfig>> {
         let stamp_ms = self.time.stamp().map(|at| at.0);
         let quorum_lost = self.roster.quorum_lost();
         let append = message::Append { quorum_lost, ..convert::append(&request, stamp_ms, &self.hard_state) };
-        let (term, known) =
-            (request.vote.leader_id.term, request.prev_log_id.as_ref().map_or(0, |id| id.index));
-        let sent = Instant::now();
-        let answer = self.heartbeat(PeerRequest::Append(append), option.hard_ttl()).await.map_err(failed)?;
-        let PeerResponse::Appended(appended) = answer else { return Err(unexpected_answer()) };
-        self.roster.answered(self.id, appended.report.as_deref().cloned().unwrap_or_default());
-        if let Some(clocks) = appended.clocks {
-            self.time.note_clocks(self.id, clocks_from(clocks));
-        }
-        Ok(match convert::append_result(&appended) {
-            Err(StreamAppendError::HigherVote(vote)) => AppendEntriesResponse::HigherVote(vote),
-            // A heartbeat names the last entry that the member has acknowledged.
-            Err(StreamAppendError::Conflict(_)) => {
-                self.detector(term).check(known).map_err(failed)?;
-                AppendEntriesResponse::Conflict
-            }
-            Ok(matching) if appended.partial => AppendEntriesResponse::PartialSuccess(matching),
-            Ok(_) => {
-                let timeout =
-                    appended.report.and_then(|report| report.election_max_ms).map(Duration::from_millis);
-                self.roster.follows(self.id, Heartbeat { term, sent, timeout });
-                AppendEntriesResponse::Success
-            }
-        })
+        let sender =
+            HeartbeatSender { id: self.id, roster: self.roster.clone(), time: Arc::clone(&self.time) };
+        sender.send(append, self.lease).await.map_err(failed)
     }
 
     fn stream_append<'s, S>(
@@ -327,10 +277,7 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
         option: RPCOption,
     ) -> BoxFuture<
         's,
-        Result<
-            BoxStream<'s, Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>>,
-            RPCError<TypeConfig>,
-        >,
+        Result<BoxStream<'s, Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>>, RPCError<TypeConfig>>,
     >
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
@@ -355,17 +302,20 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
     async fn vote(
         &mut self,
         request: VoteRequest<TypeConfig>,
-        option: RPCOption,
+        _: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
-        self.request_vote(PeerRequest::Vote(convert::vote_message(&request)), &option).await
+        self.request_vote(PeerRequest::Vote(convert::vote_message(&request))).await
     }
 
     async fn pre_vote(
         &mut self,
         request: VoteRequest<TypeConfig>,
-        option: RPCOption,
+        _: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
-        self.request_vote(PeerRequest::PreVote(convert::vote_message(&request)), &option).await
+        let sent = Instant::now();
+        let mut response = self.request_vote(PeerRequest::PreVote(convert::vote_message(&request))).await?;
+        response.vote_granted &= !self.hard_state.election_timer.has_yielded_since(sent);
+        Ok(response)
     }
 
     async fn full_snapshot(
@@ -413,10 +363,10 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
     async fn transfer_leader(
         &mut self,
         request: TransferLeaderRequest<TypeConfig>,
-        option: RPCOption,
+        _: RPCOption,
     ) -> Result<TransferLeaderResponse<TypeConfig>, RPCError<TypeConfig>> {
         let transfer = PeerRequest::Transfer(convert::transfer(&request));
-        match self.ask(transfer, option.hard_ttl()).await.map_err(failed)? {
+        match self.ask(transfer).await.map_err(failed)? {
             PeerResponse::Transferred(answer) => Ok(convert::transfer_response(answer, &request)),
             _ => Err(unexpected_answer()),
         }
@@ -429,21 +379,7 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
 }
 
 /// The answers to a stream of entries, as openraft takes them.
-type Results = BoxStream<'static, Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>>;
-
-/// A heartbeat that waits for its answer. openraft drops it after its time-out.
-struct HeartbeatAttempt {
-    backoff: Arc<PeerBackoff>,
-    is_answered: bool,
-}
-
-impl Drop for HeartbeatAttempt {
-    fn drop(&mut self) {
-        if !self.is_answered {
-            self.backoff.unanswered(&CallError::Lost("timed out".into()));
-        }
-    }
-}
+type Results = BoxStream<'static, Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>>;
 
 /// The progress of a stream of entries.
 #[derive(Default)]

@@ -9,13 +9,17 @@ use crate::raft::peer::{CallError, Rejection};
 /// Detects a member that has lost entries which it had acknowledged. openraft would take it for a member that
 /// lags.
 pub(super) struct RollbackDetector {
-    pub(super) roster: Roster,
+    roster: Roster,
     pub(super) id: u64,
     /// The term of the requests that are answered. A stream ends with the term that opened it.
     pub(super) term: AtomicU64,
 }
 
 impl RollbackDetector {
+    pub(super) fn new(roster: &Roster, id: u64, term: u64) -> RollbackDetector {
+        RollbackDetector { roster: roster.clone(), id, term: AtomicU64::new(term) }
+    }
+
     pub(super) fn acknowledged(&self, index: u64, spare: &Spare) {
         let term = self.term.load(Ordering::Relaxed);
         spare.note(term, index);

@@ -40,6 +40,7 @@ struct Inner {
     acknowledged: Mutex<BTreeMap<u64, Acknowledged>>,
     /// The present leader, this node or another one, has lost its quorum.
     quorum_lost: AtomicBool,
+    are_heartbeats_paused: AtomicBool,
     /// The back-off of each connection.
     backoff: Mutex<BTreeMap<(u64, Purpose), Arc<PeerBackoff>>>,
 }
@@ -58,6 +59,9 @@ struct Acknowledged {
 pub(super) struct Heartbeat {
     pub(super) term: u64,
     pub(super) sent: Instant,
+    /// The same moment on the boot clock, which also runs while the machine sleeps.
+    pub(super) sent_boot: Duration,
+    pub(super) round_trip: Duration,
     /// The election timeout of the member, if it has reported one.
     pub(super) timeout: Option<Duration>,
 }
@@ -122,6 +126,7 @@ impl Roster {
             followed,
             acknowledged,
             quorum_lost: AtomicBool::new(false),
+            are_heartbeats_paused: AtomicBool::new(false),
             backoff,
         }))
     }
@@ -135,6 +140,15 @@ impl Roster {
     /// Whether the leader has lost its quorum.
     pub(crate) fn quorum_lost(&self) -> bool {
         self.0.quorum_lost.load(Ordering::Relaxed)
+    }
+
+    /// Holds back all heartbeats, so that the members can elect another leader.
+    pub(crate) fn pause_heartbeats(&self, is_paused: bool) {
+        self.0.are_heartbeats_paused.store(is_paused, Ordering::Relaxed);
+    }
+
+    pub(super) fn are_heartbeats_paused(&self) -> bool {
+        self.0.are_heartbeats_paused.load(Ordering::Relaxed)
     }
 
     /// The identity of this node.
@@ -205,18 +219,23 @@ impl Roster {
         lately.map(|(id, _)| *id).collect()
     }
 
-    /// The time until which a quorum follows this node as the leader of `term`. `lease` tells how long a heartbeat binds a
-    /// voter with that election timeout.
+    /// The round trip of the last heartbeat that a member has accepted.
+    pub(crate) fn round_trip(&self, id: u64) -> Option<Duration> {
+        self.0.followed.lock().get(&id).map(|last| last.round_trip)
+    }
+
+    /// The time on the boot clock until which a quorum follows this node as the leader of `term`. `lease` tells how long a
+    /// heartbeat binds a voter with that election timeout.
     pub(crate) fn followed_until(
         &self,
         term: u64,
         configs: &[BTreeSet<u64>],
         lease: impl Fn(Option<Duration>) -> Duration,
-    ) -> Option<Instant> {
+    ) -> Option<Duration> {
         let followed = self.0.followed.lock();
         let end = |id: &u64| match followed.get(id) {
-            _ if *id == self.0.me.node => Some(Instant::now() + lease(None)),
-            last => last.filter(|last| last.term == term).map(|last| last.sent + lease(last.timeout)),
+            _ if *id == self.0.me.node => Some(Duration::MAX),
+            last => last.filter(|last| last.term == term).map(|last| last.sent_boot + lease(last.timeout)),
         };
         let of_majority = |voters: &BTreeSet<u64>| {
             let mut times: Vec<_> = voters.iter().map(end).collect();
@@ -236,7 +255,7 @@ impl Roster {
             known.index = known.index.max(index);
         }
         drop(acknowledged);
-        // This counts as an answer. A member with a slow disk answers heartbeats too late.
+        // This counts as an answer. Version 0.4 and earlier answer heartbeats only after their syncs.
         if let Some((at, _)) = self.0.answers.lock().get_mut(&id) {
             *at = Instant::now();
         }
@@ -393,17 +412,19 @@ mod tests {
         let guard = Guard::new(me, Duration::from_secs(1));
         let roster = Roster::new(me, (Level::LATEST, Arc::default()), (secret, None), guard);
         let (age, step) = (Duration::from_millis(100), Duration::from_millis(60));
+        let heartbeat =
+            |term, sent| Heartbeat { term, sent, sent_boot: Duration::ZERO, round_trip: step, timeout: None };
         let sent = Instant::now();
         tokio::time::advance(step).await;
-        roster.follows(2, Heartbeat { term: 5, sent, timeout: None });
+        roster.follows(2, heartbeat(5, sent));
         assert_eq!(roster.followers(5, age), BTreeSet::from([2]));
         assert_eq!((roster.followers(4, age), roster.followers(6, age)), Default::default());
         tokio::time::advance(step).await;
         assert_eq!(roster.followers(5, age), BTreeSet::new(), "the answer was late, not the heartbeat");
         let later = Instant::now();
-        roster.follows(2, Heartbeat { term: 6, sent: later, timeout: None });
-        roster.follows(2, Heartbeat { term: 5, sent: later, timeout: None });
-        roster.follows(2, Heartbeat { term: 6, sent, timeout: None });
+        roster.follows(2, heartbeat(6, later));
+        roster.follows(2, heartbeat(5, later));
+        roster.follows(2, heartbeat(6, sent));
         assert_eq!(roster.followers(6, age), BTreeSet::from([2]), "answers out of order take nothing back");
         assert_eq!(roster.followers(5, age), BTreeSet::new());
     }

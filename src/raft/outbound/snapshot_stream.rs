@@ -15,6 +15,9 @@ use crate::raft::types::Vote;
 /// Bytes of a snapshot in one message.
 const CHUNK_BYTES: usize = 1 << 20;
 
+/// The timeout of a snapshot allows for a link as slow as this.
+const MIN_BYTES_PER_SECOND: u64 = 1 << 20;
+
 /// How often the leader checks whether the member answers.
 const PRESENCE_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -60,7 +63,8 @@ impl PeerNetwork {
         });
         let installing =
             handle.link().install(&handle.envelope, pieces.filter_map(|piece| async { piece.ok() }));
-        let installed = tokio::time::timeout(patience, installing).await;
+        let transfer_time = Duration::from_secs(bytes / MIN_BYTES_PER_SECOND);
+        let installed = tokio::time::timeout(patience + transfer_time, installing).await;
         installed.unwrap_or_else(|_| Err(CallError::Lost("timed out".into())))
     }
 

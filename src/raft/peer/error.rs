@@ -52,7 +52,7 @@ fn root_cause(mut error: &dyn std::error::Error) -> &dyn std::error::Error {
 pub(crate) fn refused(refusal: Rejection) -> Status {
     let code = match refusal {
         Rejection::Secret => Code::Unauthenticated,
-        Rejection::Forming | Rejection::Starting => Code::Unavailable,
+        Rejection::Forming | Rejection::Starting | Rejection::Stopping => Code::Unavailable,
         _ => Code::FailedPrecondition,
     };
     let mut status = Status::new(code, refusal.to_string());

@@ -67,13 +67,15 @@ pub(crate) enum Rejection {
     Forming,
     #[error("the node is starting")]
     Starting,
+    #[error("the node is stopping")]
+    Stopping,
     #[error("the member has lost acknowledged entries")]
     RolledBack,
 }
 
 impl Rejection {
     /// All reasons.
-    const ALL: [Rejection; 12] = [
+    const ALL: [Rejection; 13] = [
         Rejection::Secret,
         Rejection::Malformed,
         Rejection::Cluster,
@@ -85,6 +87,7 @@ impl Rejection {
         Rejection::Level,
         Rejection::Forming,
         Rejection::Starting,
+        Rejection::Stopping,
         Rejection::RolledBack,
     ];
 
@@ -102,6 +105,7 @@ impl Rejection {
             Rejection::Level => "level",
             Rejection::Forming => "forming",
             Rejection::Starting => "starting",
+            Rejection::Stopping => "stopping",
             Rejection::RolledBack => "rolled-back",
         }
     }

@@ -6,15 +6,17 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+use openraft::Membership;
 use openraft::async_runtime::WatchReceiver;
 use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, timeout_at};
 
 use crate::raft::apply::Raft;
 use crate::raft::log::{HardState, is_quorum};
+use crate::raft::member::Member;
 use crate::raft::outbound::{PeerHandle, Roster};
 use crate::raft::propose::Batcher;
-use crate::raft::types::StoredMembership;
+use crate::raft::types::{RoleChanges, StoredMembership};
 
 /// Delay before the next look for a leader.
 const LEADER_RETRY_DELAY: Duration = Duration::from_millis(20);
@@ -35,12 +37,13 @@ pub(crate) enum Route {
 /// Knows the leader, and the way to it.
 pub(crate) struct LeaderTracker {
     pub(crate) raft: Raft,
+    pub(crate) roles: RoleChanges,
     pub(crate) node: u64,
     pub(crate) batcher: Arc<Batcher>,
     pub(crate) roster: Roster,
     pub(super) hard_state: Arc<HardState>,
     /// A leader that has been silent for this long no longer counts.
-    pub(super) silent_after: Duration,
+    pub(crate) silent_after: Duration,
     /// The longest time after which a follower stands for election.
     election: Duration,
     /// The term in which this node leads, and when the tracker first noticed.
@@ -58,6 +61,7 @@ pub(crate) struct LeaderTracker {
 impl LeaderTracker {
     pub(crate) fn new(
         raft: Raft,
+        roles: RoleChanges,
         node: u64,
         batcher: Arc<Batcher>,
         roster: Roster,
@@ -65,6 +69,7 @@ impl LeaderTracker {
     ) -> LeaderTracker {
         LeaderTracker {
             raft,
+            roles,
             node,
             batcher,
             roster,
@@ -140,18 +145,20 @@ impl LeaderTracker {
             let leader = self.raft.server_metrics().borrow_watched().current_leader?;
             return self.roster.last_heard(leader).filter(|_| self.can_leader_serve());
         };
-        let membership = self.hard_state.membership()?;
+        self.majority_heard(&*self.hard_state.membership()?).max(Some(self.leads_since(term)))
+    }
+
+    /// The latest time since which a majority has responded to this node.
+    pub(crate) fn majority_heard(&self, membership: &Membership<u64, Member>) -> Option<Instant> {
         let heard = |id| if id == self.node { Some(Instant::now()) } else { self.roster.last_answer(id) };
         let times: Vec<_> = membership.voter_ids().filter_map(|id| Some((id, heard(id)?))).collect();
         let heard_since = |since| times.iter().filter(|(_, at)| *at >= since).map(|(id, _)| *id).collect();
-        let of_quorum =
-            times.iter().map(|(_, at)| *at).filter(|at| is_quorum(&membership, &heard_since(*at)));
-        of_quorum.chain([self.leads_since(term)]).max()
+        times.iter().map(|(_, at)| *at).filter(|at| is_quorum(membership, &heard_since(*at))).max()
     }
 
     /// A leader that no majority has responded to for this long sends its clients elsewhere: 0.9 s with the default
     /// timeouts. By then the others are about to replace it.
-    pub(super) fn majority_timeout(&self) -> Duration {
+    pub(crate) fn majority_timeout(&self) -> Duration {
         MIN_MAJORITY_TIMEOUT.max(self.election * 9 / 5)
     }
 
@@ -162,12 +169,10 @@ impl LeaderTracker {
 
     /// Waits for the leader's response to a call. `None` as soon as this node knows a later term.
     pub(crate) async fn unless_deposed<T>(&self, call: impl Future<Output = T>) -> Option<T> {
-        let mut metrics = self.raft.server_metrics();
-        let term = metrics.borrow_and_update().vote.leader_id.term;
-        let deposed = async {
-            while metrics.changed().await.is_ok() && metrics.borrow_and_update().vote.leader_id.term == term {
-            }
-        };
+        let mut roles = self.roles.subscribe();
+        let current_term = || self.raft.server_metrics().borrow_watched().vote.leader_id.term;
+        let term = current_term();
+        let deposed = async { while roles.changed().await && current_term() == term {} };
         tokio::select! {
             biased;
             response = call => Some(response),
@@ -206,10 +211,9 @@ impl LeaderTracker {
     /// Waits until the leader has changed, or for a short moment. `None` at the deadline, and once the raft
     /// core has ended: nothing changes after that.
     pub(crate) async fn changed(&self, deadline: Instant) -> Option<()> {
-        let mut metrics = self.raft.server_metrics();
-        drop(metrics.borrow_and_update());
+        let mut roles = self.roles.subscribe();
         let soon = Instant::now() + LEADER_RETRY_DELAY;
-        let has_ended = matches!(timeout_at(soon.min(deadline), metrics.changed()).await, Ok(Err(_)));
+        let has_ended = timeout_at(soon.min(deadline), roles.changed()).await == Ok(false);
         (!has_ended && Instant::now() < deadline).then_some(())
     }
 

@@ -63,8 +63,9 @@ use crate::raft::time::{ClusterTime, MIN_CLOCK_RATE_PERCENT};
 use crate::raft::types::{Vote, vote_from_wal};
 use crate::wal;
 
-/// How long a round may take. A reader whose deadline is later joins the next round.
-const ROUND_TIMEOUT: Duration = Duration::from_millis(300);
+/// How long a round may take: a follower of five voters needs two round trips. A reader whose deadline is later joins the next
+/// round.
+const ROUND_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A round begins beside the running ones while those have fewer readers. More readers gain more from sharing the next round.
 const MAX_OVERLAPPED_READERS: usize = 4;
@@ -179,13 +180,13 @@ impl ReadBarrier {
     fn leased_point(&self) -> Option<ReadPoint> {
         let term = self.leader.batcher.term()?;
         let point = self.current_point();
-        (self.lease_end(term)? > Instant::now()).then_some(point)
+        (self.lease_end(term)? > self.time.boot()).then_some(point)
     }
 
-    /// The end of this leader's lease, which counts from the heartbeats that a quorum has accepted. (openraft's own
-    /// measure is too generous. Where an answer to earlier entries comes late, it counts from the time at
+    /// The end of this leader's lease on the boot clock. It counts from the heartbeats that a quorum has accepted. (openraft's
+    /// own measure is too generous. Where an answer to earlier entries comes late, it counts from the time at
     /// which the next commit was due.)
-    fn lease_end(&self, term: u64) -> Option<Instant> {
+    fn lease_end(&self, term: u64) -> Option<Duration> {
         if term <= self.leader.transfer_term.load(Ordering::SeqCst)
             || !self.hard_state.confirms(&self.vote(term))
         {
@@ -203,7 +204,7 @@ impl ReadBarrier {
     pub(crate) fn grant(&self, member: u64) -> Option<LeaseGrant> {
         let term = self.leader.batcher.term()?;
         let now = Instant::now();
-        let end = self.lease_end(term)?.min(now + MAX_READ_LEASE);
+        let end = now + self.lease_end(term)?.saturating_sub(self.time.boot()).min(MAX_READ_LEASE);
         // A sole voter commits without an acknowledgement, and a joint membership may lead to one.
         let needs_followers = |membership: Arc<Membership<u64, Member>>| matches!(&membership.get_joint_config()[..], [voters] if voters.len() > 1 && voters.contains(&self.leader.node));
         let leads =
@@ -277,7 +278,7 @@ impl ReadBarrier {
                 // Taken before any member is asked. Writes that are acknowledged later do not concern the
                 // readers of this round.
                 let point = self.current_point();
-                let confirmed = self.confirm(term, deadline, timer).await;
+                let confirmed = self.leader.unless_deposed(pin!(self.confirm(term, deadline, timer))).await?;
                 (confirmed && self.leader.batcher.term() == Some(term)).then_some(point)
             }
             Route::There(_, handle) => {

@@ -17,15 +17,13 @@ use openraft::entry::RaftPayload;
 use openraft::{EntryPayload, Membership};
 use rmp::{decode, encode};
 
-use super::type_config::{Entry, LogId, StoredMembership, TypeConfig, from_wal, to_wal};
+use super::type_config::{Entry, LogId, Payload, StoredMembership, from_wal, to_wal};
 use crate::raft::member::Member;
 use crate::raft::proposal::Proposal;
 use crate::wal;
 
 const BLANK: u8 = 0x80;
 const MEMBERSHIP: u8 = 0x81;
-
-type Payload = EntryPayload<Proposal, u64, Member>;
 
 /// Converts an entry to a record of the log. A proposal shares its bytes; they are not copied.
 pub(crate) fn to_record(entry: &Entry) -> wal::Entry {
@@ -148,11 +146,6 @@ fn read_member(input: &mut &[u8]) -> Option<(u64, Member)> {
 fn malformed(what: &str) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, format!("malformed {what}"))
 }
-
-const _: fn() = || {
-    fn is_the_payload<C: openraft::RaftTypeConfig<Payload = Payload>>() {}
-    is_the_payload::<TypeConfig>();
-};
 
 #[cfg(test)]
 mod tests {

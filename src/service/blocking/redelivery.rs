@@ -40,7 +40,8 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// The pause after a report, so that a busy queue needs few log entries for them.
 const REPORT_PAUSE: Duration = Duration::from_millis(10);
 
-const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
+/// A report is a write, which waits for several syncs. After a lost one, the lease leaves time for another.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl BlockedClients {
     /// Reports this node's pops, and returns those of silent nodes. Never returns.

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use super::probes::Probes;
 use crate::boxed::boxed;
 use crate::model::{Level, NodeId, Principal};
-use crate::raft::{Cluster, Node, Status, check_address};
+use crate::raft::{Cluster, Latencies, Node, Status, check_address};
 use crate::service::access::{AuditTrail, Authorizer};
 use crate::service::config::Config;
 use crate::service::context::Requester;
@@ -40,10 +40,17 @@ pub(crate) struct Members {
 impl Members {
     /// The leader's view of the cluster; this node's view if no leader answers.
     pub(crate) async fn cluster(&self, principal: &Principal) -> Result<ClusterView, Error> {
+        Ok(self.cluster_with_latencies(principal).await?.0)
+    }
+
+    pub(crate) async fn cluster_with_latencies(
+        &self,
+        principal: &Principal,
+    ) -> Result<(ClusterView, Latencies), Error> {
         boxed(async move {
             self.access.knows(principal)?;
-            let cluster = self.node.cluster().await;
-            Ok(ClusterView { node: self.node.status(), cluster })
+            let (cluster, latencies) = self.node.cluster_with_latencies().await;
+            Ok((ClusterView { node: self.node.status(), cluster }, latencies))
         })
         .await
     }

@@ -72,16 +72,18 @@ impl Shards {
             let mut rejected_term = None;
             self.sent.fetch_add(1, Ordering::Relaxed);
             for attempt in 1.. {
-                if self.peers.is_down(shard) || (attempt > 1 && Instant::now() >= give_up.min(deadline)) {
+                let is_same_term = rejected_term
+                    .take()
+                    .is_some_and(|term| self.peers.tag_base(shard).is_some_and(|(now, _)| now == term));
+                // A round that did not apply may have waited for slow disks, which is no failover.
+                let limit = if attempt == 2 && is_same_term { deadline } else { give_up.min(deadline) };
+                if self.peers.is_down(shard) || (attempt > 1 && Instant::now() >= limit) {
                     break;
                 }
                 // A removed shard is not expected back, so each member is asked only once.
                 if attempt > shard.members.len() && !self.is_listed(shard) {
                     break;
                 }
-                let is_same_term = rejected_term
-                    .take()
-                    .is_some_and(|term| self.peers.tag_base(shard).is_some_and(|(now, _)| now == term));
                 let is_unchecked = is_same_term && context.write_options().may_repeat_unchecked(started);
                 if is_write && attempt > 1 && !is_unchecked && context.has_client_left().await {
                     return Err(Error::NoLeader);

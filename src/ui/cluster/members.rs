@@ -1,7 +1,8 @@
 //! The table of members.
 
 use crate::model::NodeId;
-use crate::service::{ClusterView, MemberState, MemberStatus};
+use crate::service::{ClusterView, Latencies, Latency, MemberState, MemberStatus};
+use crate::text::latency;
 use crate::ui::health::{Names, Tone};
 use crate::ui::words::{count, number, size};
 
@@ -22,17 +23,21 @@ pub(super) struct Member {
     pub(super) agreed: String,
     /// Free space of its disk.
     pub(super) disk: String,
+    pub(super) sync: String,
+    pub(super) round_trip: String,
     pub(super) may_lead: bool,
     pub(super) may_vote: bool,
 }
 
 /// All members, by their numbers.
-pub(super) fn members(view: &ClusterView) -> Vec<Member> {
+pub(super) fn members(view: &ClusterView, latencies: &Latencies) -> Vec<Member> {
     let names = Names::of(&view.cluster);
-    view.cluster.members.iter().map(|member| shown(member, view, &names)).collect()
+    view.cluster.members.iter().map(|member| shown(member, view, latencies, &names)).collect()
 }
 
-fn shown(member: &MemberStatus, view: &ClusterView, names: &Names) -> Member {
+fn shown(member: &MemberStatus, view: &ClusterView, latencies: &Latencies, names: &Names) -> Member {
+    let Latency { sync_us, round_trip_us, warning } =
+        latencies.get(&member.node).cloned().unwrap_or_default();
     let (last, leader) = (view.cluster.last_log_index, view.node.leader);
     let state = MemberState::of(member, last);
     let (leads, is_ok) = (leader == Some(member.node), state == MemberState::Ok);
@@ -48,11 +53,12 @@ fn shown(member: &MemberStatus, view: &ClusterView, names: &Names) -> Member {
             (false, false, false) => "joining",
         },
         tone: match state {
-            MemberState::Ok => Tone::Good,
-            MemberState::Behind | MemberState::Unknown => Tone::Warning,
+            MemberState::Ok if warning.is_none() => Tone::Good,
+            MemberState::Ok | MemberState::Behind | MemberState::Unknown => Tone::Warning,
             _ => Tone::Bad,
         },
         state: match state {
+            MemberState::Ok if warning.is_some() => "slow",
             MemberState::Ok => "ok",
             MemberState::Silent => "not responding",
             MemberState::Full => "disk full",
@@ -61,7 +67,7 @@ fn shown(member: &MemberStatus, view: &ClusterView, names: &Names) -> Member {
             MemberState::Diverged => "out of service: state diverged",
             MemberState::Unknown => "unknown",
         },
-        reason: member.trouble.clone().filter(|_| !is_ok),
+        reason: member.trouble.clone().filter(|_| !is_ok).or(warning),
         lag: member.matched_index.map_or_else(unknown, |matched| match last.saturating_sub(matched) {
             0 => "none".to_owned(),
             1 => "1 entry".to_owned(),
@@ -70,6 +76,8 @@ fn shown(member: &MemberStatus, view: &ClusterView, names: &Names) -> Member {
         level: member.max_level.map_or_else(unknown, |level| level.0.to_string()),
         agreed: member.agreed_index.map_or_else(unknown, |index| format!("index {}", number(index))),
         disk: member.free_disk_bytes.map_or_else(unknown, |bytes| format!("{} free", size(bytes))),
+        sync: sync_us.map_or_else(unknown, latency),
+        round_trip: round_trip_us.map_or_else(unknown, latency),
         may_lead: member.is_voter && !leads && is_ok,
         may_vote: !member.is_voter && !member.is_learner_by_role && is_ok,
     }

@@ -49,7 +49,7 @@ pub(super) async fn render(
     typed: Option<SettingsForm>,
 ) -> Result<Response, Error> {
     let kv = context.kv()?;
-    let view = kv.members.cluster(&visit.principal).await?;
+    let (view, latencies) = kv.members.cluster_with_latencies(&visit.principal).await?;
     let node = &view.node;
     let hash = view.cluster.checkpoint.as_ref();
     let facts = vec![
@@ -76,7 +76,7 @@ pub(super) async fn render(
             notice,
             address,
             backup_notice: backups.filter(|_| !is_in_header).and_then(backup_notice),
-            members: members(&view),
+            members: members(&view, &latencies),
             shards: kv.resharding.several_shards().as_ref().map(Shards::new),
             rules: kv.resharding.known_shards().rules.iter().map(RuleRow::new).collect(),
             is_told: view.cluster.is_of_leader && node.leader.is_some(),

@@ -237,7 +237,7 @@ async fn a_vote_waits_for_the_read_leases() {
     hard_state.grants.release(2, term, last.index).await;
     assert_eq!(hard_state.grants.grant(2, term, end, || true), Some(last.index));
     let mut request = openraft::raft::VoteRequest::new(openraft::Vote::new(term + 1, 3), Some(last));
-    request.leadership_transfer = true;
+    request.leadership_transfer_from = hard_state.promised();
     assert!(raft.vote(request).await.expect("a response").vote_granted);
     assert!(Instant::now() >= end);
     ends(node).await;

@@ -241,6 +241,10 @@ pub(crate) struct MemberOverview {
     /// Free bytes of its disk; missing if unknown.
     #[prost(uint64, optional, tag = "13")]
     pub(crate) free_disk_bytes: Option<u64>,
+    #[prost(uint64, optional, tag = "14")]
+    pub(crate) sync_us: Option<u64>,
+    #[prost(uint64, optional, tag = "15")]
+    pub(crate) round_trip_us: Option<u64>,
 }
 
 /// The leader tells the receiver that its state is wrong.

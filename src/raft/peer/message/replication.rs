@@ -121,7 +121,7 @@ pub(crate) struct Appended {
     pub(crate) higher: Option<Vote>,
     #[prost(message, optional, tag = "4")]
     pub(crate) clocks: Option<Clocks>,
-    /// Only the entries up to `matching` are stored.
+    /// No version sets this.
     #[prost(bool, tag = "5")]
     pub(crate) partial: bool,
     /// The follower's report, in responses to heartbeats. It is boxed, because it would double the size of every response.
@@ -130,6 +130,16 @@ pub(crate) struct Appended {
     /// Makes this a receipt: the follower's reads allow for the entries up to this index. The response follows later.
     #[prost(uint64, optional, tag = "7")]
     pub(crate) received: Option<u64>,
+    /// Comes with a conflict. Without it, the leader needs a connection for each step of a binary search.
+    #[prost(message, optional, tag = "8")]
+    pub(crate) hint: Option<Box<ConflictHint>>,
+}
+
+/// Some positions in a follower's log, up to its end.
+#[derive(Clone, PartialEq, prost::Message)]
+pub(crate) struct ConflictHint {
+    #[prost(message, repeated, tag = "1")]
+    pub(crate) ids: Vec<LogId>,
 }
 
 /// A member's report, which travels with each answer to a heartbeat.
@@ -171,6 +181,11 @@ pub(crate) struct Report {
     /// The accounted bytes that fit into its container; missing without a bound.
     #[prost(uint64, optional, tag = "12")]
     pub(crate) capacity_bytes: Option<u64>,
+    /// How long its syncs take, in microseconds; missing before the first one.
+    #[prost(uint64, optional, tag = "13")]
+    pub(crate) sync_us: Option<u64>,
+    #[prost(bool, tag = "14")]
+    pub(crate) has_hung_disk: bool,
 }
 
 /// The hash of a member's state after an entry.

@@ -1,0 +1,64 @@
+//! [`Latency`]: how long a member's disk and its link to the leader take, and whether a cluster tolerates that.
+
+use std::collections::BTreeMap;
+
+use super::membership::Members;
+use crate::model::NodeId;
+
+/// The longest sync that `guarantees.md` allows.
+const MAX_SYNC_MS: u64 = 500;
+
+/// The longest round trip that it allows, in percent of `raft.election_max_ms`.
+const MAX_ROUND_TRIP_PERCENT: u64 = 40;
+
+/// The reason why a member that responds stores no entries.
+pub(super) const HUNG_DISK: &str = "its disk hangs";
+
+pub(crate) type Latencies = BTreeMap<NodeId, Latency>;
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Latency {
+    pub(crate) sync_us: Option<u64>,
+    /// `None` for the leader itself.
+    pub(crate) round_trip_us: Option<u64>,
+    /// Names the disk or the link that is too slow.
+    pub(crate) warning: Option<String>,
+}
+
+impl Members {
+    /// The latency of a member. Only the leader knows that of the others, and only while they respond.
+    pub(super) fn latency(&self, node: u64) -> Latency {
+        let roster = &self.leader.roster;
+        if node == self.leader.node {
+            return self.check_latency(self.sync_latency.sync_us(), None);
+        }
+        if !self.is_present(node) {
+            return Latency::default();
+        }
+        let round_trip_us = roster.round_trip(node).map(|time| time.as_micros() as u64);
+        self.check_latency(roster.report(node).and_then(|report| report.sync_us), round_trip_us)
+    }
+
+    /// Compares the figures of a member with the limits.
+    pub(super) fn check_latency(&self, sync_us: Option<u64>, round_trip_us: Option<u64>) -> Latency {
+        let check = |cause: &str, time_us: Option<u64>, max_ms: u64| {
+            let time_ms = time_us? / 1_000;
+            (time_ms > max_ms).then(|| format!("{cause} takes {time_ms} ms, more than {max_ms} ms"))
+        };
+        let max_round_trip_ms = self.raft.config().election_timeout_max * MAX_ROUND_TRIP_PERCENT / 100;
+        let warnings = [
+            check("slow disk: a sync", sync_us, MAX_SYNC_MS),
+            check("slow link: a round trip to the leader", round_trip_us, max_round_trip_ms),
+        ];
+        let warning = warnings.into_iter().flatten().reduce(|disk, link| format!("{disk}; {link}"));
+        Latency { sync_us, round_trip_us, warning }
+    }
+
+    /// Whether a member stores no entries because of its disk. It still responds to heartbeats.
+    pub(super) fn has_hung_disk(&self, node: u64) -> bool {
+        match node == self.leader.node {
+            true => self.sync_latency.is_hung(),
+            false => self.leader.roster.report(node).is_some_and(|report| report.has_hung_disk),
+        }
+    }
+}
