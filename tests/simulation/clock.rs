@@ -24,6 +24,8 @@ struct Inner {
     up: Duration,
     /// The latest simulated time, for threads outside the runtime.
     last_ns: AtomicU64,
+    /// How long the machine has been suspended.
+    suspended_ms: AtomicU64,
     /// The rate of the boot clock.
     rate_percent: AtomicU32,
 }
@@ -35,6 +37,7 @@ impl SimClock {
             wrong_ms: AtomicI64::new(0),
             up,
             last_ns: AtomicU64::new(0),
+            suspended_ms: AtomicU64::new(0),
             rate_percent: 100.into(),
         }))
     }
@@ -47,6 +50,11 @@ impl SimClock {
     /// Sets the rate of the boot clock. Call this before the host starts.
     pub(crate) fn set_rate(&self, percent: u32) {
         self.0.rate_percent.store(percent, Ordering::SeqCst);
+    }
+
+    /// Lets time pass on the boot clock alone, as in a suspended machine, whose timers stand still.
+    pub(crate) fn suspend(&self, time_ms: u64) {
+        self.0.suspended_ms.fetch_add(time_ms, Ordering::SeqCst);
     }
 
     fn elapsed(&self) -> Duration {
@@ -66,6 +74,7 @@ impl Clock for SimClock {
     }
 
     fn boot(&self) -> Duration {
-        self.0.up + self.elapsed() * self.0.rate_percent.load(Ordering::SeqCst) / 100
+        let suspended = Duration::from_millis(self.0.suspended_ms.load(Ordering::SeqCst));
+        self.0.up + suspended + self.elapsed() * self.0.rate_percent.load(Ordering::SeqCst) / 100
     }
 }

@@ -6,7 +6,7 @@
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use kvorum::disk::{Disk, Faulty, File, Lock, LockError, Space};
 use parking_lot::Mutex;
@@ -35,8 +35,8 @@ struct Arm {
     threads: Threads,
     waiting: mpsc::UnboundedSender<Waiting>,
     random: Mutex<Random>,
-    /// Longest time of a sync, in microseconds.
-    latency_us: Arc<AtomicU64>,
+    /// Shortest and longest time of a sync, in microseconds.
+    latency_us: Arc<Mutex<(u64, u64)>>,
     instant: AtomicBool,
     /// Releases all waiting syncs.
     free: CancellationToken,
@@ -48,7 +48,7 @@ impl SlowDisk {
         faulty: Faulty,
         threads: Threads,
         random: Random,
-        latency_us: Arc<AtomicU64>,
+        latency_us: Arc<Mutex<(u64, u64)>>,
     ) -> SlowDisk {
         let (waiting, mut waits) = mpsc::unbounded_channel::<Waiting>();
         let free = CancellationToken::new();
@@ -95,8 +95,8 @@ impl Arm {
         if !self.threads.here() || self.instant.load(Ordering::SeqCst) {
             return;
         }
-        let most = self.latency_us.load(Ordering::SeqCst);
-        let latency = self.random.lock().micros(most / 4, most);
+        let (least, most) = *self.latency_us.lock();
+        let latency = self.random.lock().micros(least, most);
         let (done, wait) = std::sync::mpsc::channel();
         if self.waiting.send(Waiting { latency, done }).is_ok() {
             self.threads.wait(&wait);

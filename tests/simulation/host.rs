@@ -3,7 +3,6 @@
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 
 use kvorum::disk::{Disk, Faulty};
 use kvorum::raft::{Failure, Node, OpenError, Options, PeerConfig, Retired, SnapshotConfig, YieldPolicy};
@@ -53,7 +52,7 @@ pub(crate) struct Host {
     pub(crate) number: usize,
     pub(crate) clock: SimClock,
     pub(crate) processor: Arc<Processor>,
-    pub(crate) latency_us: Arc<AtomicU64>,
+    latency_us: Arc<Mutex<(u64, u64)>>,
     pub(crate) seeds: Vec<String>,
     pub(crate) learner: bool,
     /// The timeouts of its next process.
@@ -98,7 +97,7 @@ impl Host {
             number,
             clock,
             processor: Arc::new(Processor::new(random.fork(2))),
-            latency_us: Arc::new(AtomicU64::new(SYNC_US)),
+            latency_us: Arc::new(Mutex::new((SYNC_US / 4, SYNC_US))),
             seeds: seeds.iter().map(|seed| address(*seed).to_string()).collect(),
             learner,
             raft: Mutex::default(),
@@ -260,7 +259,12 @@ impl Host {
     }
 
     pub(crate) fn set_latency(&self, most_us: u64) {
-        self.latency_us.store(most_us, Ordering::SeqCst);
+        *self.latency_us.lock() = (most_us / 4, most_us);
+    }
+
+    /// Lets every sync take exactly this long.
+    pub(crate) fn set_sync_ms(&self, time_ms: u64) {
+        *self.latency_us.lock() = (time_ms * 1_000, time_ms * 1_000);
     }
 
     /// Fills the disk with another file.

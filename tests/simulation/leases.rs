@@ -11,7 +11,7 @@ use kvorum::service::{Config, Error, Get, Kv};
 use tokio::time::{Duration, Instant, sleep, timeout};
 
 use crate::host::{Crash, Host};
-use crate::net::{FILTERED, Net, WHOLE, Way};
+use crate::net::{FILTERED, Net, WHOLE, Way, distant};
 use crate::random::Random;
 use crate::redis::{Connection, Reply};
 use crate::run::{eventually, in_simulated_time};
@@ -202,6 +202,42 @@ fn a_read_lease_ends_with_the_leaders() {
         rig.isolate(&[leader, REPLICA]);
         let write = async || rig.write((leader + 1) % 3).await.is_some();
         eventually("the others elect a leader", write).await;
+    });
+}
+
+/// Goal: the time of a suspended machine counts against every lease.
+#[test]
+fn no_lease_outlasts_a_suspension() {
+    with_rig(1, [100; HOSTS], async |rig, _| {
+        rig.hosts.iter().for_each(|host| host.clock.suspend(1_000));
+        assert_eq!(rig.read_everywhere(), 0);
+    });
+}
+
+/// Goal: responses that come later than a lease lasts keep the leader, but give it no lease.
+#[test]
+fn a_late_response_renews_no_lease() {
+    with_rig(1, [100; HOSTS], async |rig, _| {
+        let (leader, _) = rig.leader();
+        rig.net.set_all(HOSTS, distant(400));
+        sleep(SECOND).await;
+        for _ in 0..200 {
+            assert_eq!((rig.read_everywhere(), rig.leader().0), (0, leader));
+            sleep(MOMENT).await;
+        }
+    });
+}
+
+/// Goal: a leader that restarts at once commits nothing while a lease of its last process runs. Voters would grant it
+/// their votes during that lease.
+#[test]
+fn a_restarted_leader_waits_for_its_read_leases() {
+    with_rig(1, [100; HOSTS], async |rig, _| {
+        let (leader, _) = rig.leader();
+        rig.isolate(&[REPLICA]);
+        rig.restart(leader, 20);
+        rig.under_load(sleep(3 * SECOND)).await;
+        assert!(rig.shown.get() > 0);
     });
 }
 

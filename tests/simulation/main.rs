@@ -48,6 +48,7 @@ mod reading;
 mod redis;
 mod run;
 mod shards;
+mod slowness;
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, mpsc};

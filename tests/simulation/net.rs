@@ -43,6 +43,11 @@ pub(crate) const FILTERED: Way = Way { is_filtered: true, ..WHOLE };
 /// A way between neighbours. It is shorter than any timeout of the product.
 pub(crate) const SHORT: Way = Way { delay_us: (0, 0), ..WHOLE };
 
+/// One direction of a link with this round trip.
+pub(crate) fn distant(round_trip_ms: u64) -> Way {
+    Way { delay_us: (round_trip_ms * 500, round_trip_ms * 500), ..WHOLE }
+}
+
 /// The network. Cheap to clone.
 #[derive(Clone)]
 pub(crate) struct Net(Arc<Mutex<State>>);
@@ -204,7 +209,7 @@ impl Transport for Socket {
         };
         let (net, from, life, to) = (self.net.clone(), self.host, self.life, (self.of)(address));
         Box::pin(async move {
-            let round = net.arrival(from, to).max(net.arrival(to, from));
+            let round = net.arrival(from, to) + (net.arrival(to, from) - Instant::now());
             tokio::time::sleep_until(round).await;
             // Only the caller gives up.
             while net.way(from, to).cut

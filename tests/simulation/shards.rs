@@ -13,7 +13,7 @@ use tokio::time::{Duration, Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::host::{Crash, Host, World, address};
-use crate::net::{WHOLE, Way};
+use crate::net::{WHOLE, Way, distant};
 use crate::random::Random;
 use crate::redis::{Connection, Reply};
 use crate::run::{eventually, in_simulated_time};
@@ -357,6 +357,43 @@ fn a_silent_connection_between_shards_is_a_pause() {
                 timeout(Duration::from_millis(2_500), client.call(command)).await,
                 Ok(Reply::Number(2))
             );
+        }
+    });
+}
+
+/// Goal: members that are stopping still report the outcome of a write whose response was lost.
+#[test]
+fn a_stopping_shard_settles_a_lost_response() {
+    with_an_empty_shard(async |shards| {
+        let mut client = shards.connect(0);
+        assert_eq!(client.call("INCR d").await, Reply::Number(1));
+        (3..6).for_each(|host| shards.world.net.set(host, 0, Way { cut: true, ..WHOLE }));
+        let reply = tokio::spawn(async move { client.call("INCR d").await });
+        sleep(Duration::from_millis(50)).await;
+        (3..6).for_each(|host| shards.service(host).expect("it serves").0.drain());
+        shards.world.net.break_some(100);
+        shards.world.net.heal();
+        assert_eq!(reply.await.expect("no panic"), Reply::Number(2));
+    });
+}
+
+/// Goal: on slow disks and links, every node serves the keys of both shards without an error.
+#[test]
+fn slow_shards_serve_without_an_error() {
+    with_an_empty_shard(async |shards| {
+        for (sync_ms, round_trip_ms) in [(500, 1), (1, 200)] {
+            shards.hosts.iter().for_each(|host| host.set_sync_ms(sync_ms));
+            shards.world.net.set_all(HOSTS, distant(round_trip_ms));
+            let client = async |n: usize| {
+                let mut connection = shards.connect(n / 2);
+                let key = format!("{{{}}}{n}-{sync_ms}", ["c", "d"][n % 2]);
+                for count in 1..8 {
+                    for command in [format!("RPUSH {key} 1"), format!("LLEN {key}")] {
+                        assert_eq!(connection.call(&command).await, Reply::Number(count), "{command}");
+                    }
+                }
+            };
+            futures_util::future::join_all((0..12).map(client)).await;
         }
     });
 }

@@ -1,0 +1,307 @@
+//! Steady slowness is no fault: at the limits of `guarantees.md`, a cluster makes progress and returns no error.
+
+use std::cell::Cell;
+use std::sync::Arc;
+
+use futures_util::future::join_all;
+use kvorum::raft::{ClusterError, Node};
+use tokio::time::{Duration, Instant, sleep};
+
+use crate::host::{Crash, Host};
+use crate::net::{Net, WHOLE, Way, distant};
+use crate::random::Random;
+use crate::redis::{Connection, Reply};
+use crate::run::{eventually, in_simulated_time};
+
+const SECOND: Duration = Duration::from_secs(1);
+
+/// The default timeout of a request.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+
+#[derive(Clone, Copy, Debug)]
+struct Hosting {
+    voters: usize,
+    sync_ms: u64,
+    round_trip_ms: u64,
+}
+
+const FAST: Hosting = Hosting { voters: 3, sync_ms: 1, round_trip_ms: 1 };
+const SLOW_DISKS: Hosting = Hosting { sync_ms: 500, ..FAST };
+const SLOW_LINKS: Hosting = Hosting { round_trip_ms: 200, ..FAST };
+const LIMITS: [Hosting; 4] =
+    [SLOW_DISKS, SLOW_LINKS, Hosting { voters: 5, ..SLOW_DISKS }, Hosting { voters: 5, ..SLOW_LINKS }];
+
+struct Cluster {
+    hosts: Vec<Arc<Host>>,
+    net: Net,
+    last_key: Cell<u64>,
+}
+
+impl Drop for Cluster {
+    fn drop(&mut self) {
+        self.hosts.iter().for_each(|host| host.crash(Crash::Kill));
+    }
+}
+
+fn with_each(hostings: &[Hosting], test: impl AsyncFn(&Cluster, Random)) {
+    for seed in 0..crate::seed_count(2) {
+        for hosting in hostings {
+            println!("seed {seed}: {hosting:?}");
+            in_simulated_time(seed, async |world, mut random| {
+                let all: Vec<_> = (0..hosting.voters).collect();
+                let hosts = all.iter().map(|n| Host::new(*n, &all, false, &world, random.fork(*n as u64)));
+                let cluster =
+                    Cluster { hosts: hosts.collect(), net: world.net.clone(), last_key: Cell::new(0) };
+                cluster.slow_down(hosting);
+                cluster.hosts.iter().for_each(Host::start);
+                cluster.settle().await;
+                test(&cluster, random).await;
+            });
+        }
+    }
+}
+
+impl Cluster {
+    fn slow_down(&self, hosting: &Hosting) {
+        self.hosts.iter().for_each(|host| host.set_sync_ms(hosting.sync_ms));
+        self.net.set_all(self.hosts.len(), distant(hosting.round_trip_ms));
+    }
+
+    fn node(&self, at: usize) -> Node {
+        self.hosts[at].node().expect("it serves").0
+    }
+
+    fn leader(&self) -> usize {
+        let leads = |host: &Arc<Host>| host.node().is_some_and(|(node, _)| node.status().role == "leader");
+        self.hosts.iter().position(leads).expect("a leader")
+    }
+
+    fn term(&self) -> u64 {
+        self.node(self.leader()).status().term
+    }
+
+    async fn settle(&self) {
+        eventually("all serve", async || self.hosts.iter().all(|host| host.is_ready())).await;
+        sleep(2 * SECOND).await;
+    }
+
+    /// Returns the time until a write at that host succeeds.
+    async fn time_to_write(&self, at: usize) -> Duration {
+        let began = Instant::now();
+        let write = async || Connection::open(&self.hosts[at]).expect("it serves").call("SET k 1").await;
+        eventually("a write succeeds", async || write().await == Reply::Null).await;
+        began.elapsed()
+    }
+
+    /// Runs `work` while clients at all hosts but `spared` get only right replies.
+    async fn under_load(&self, spared: Option<usize>, work: impl Future<Output = ()>) {
+        let is_done = Cell::new(false);
+        let client = async |(at, [write, read, consistency]): (usize, [&str; 3])| {
+            let key = self.last_key.replace(self.last_key.get() + 1);
+            let mut connection = Connection::open(&self.hosts[at]).expect("it serves");
+            assert_eq!(connection.call(&format!("CLIENT CONSISTENCY {consistency}")).await, Reply::Null);
+            for count in (1..).take_while(|_| !is_done.get()) {
+                for command in [write, read] {
+                    let began = Instant::now();
+                    let reply = connection.call(&command.replace("{}", &key.to_string())).await;
+                    assert_eq!(reply, Reply::Number(count), "{command} at {at}, after {:?}", began.elapsed());
+                }
+                sleep(Duration::from_millis(30 + key % 10 * 7)).await;
+            }
+        };
+        let kinds = [["INCR {}", "GET {}", "LEASE"], ["RPUSH {} 1", "LLEN {}", "LINEARIZABLE"]];
+        let hosts = (0..self.hosts.len()).filter(|at| Some(*at) != spared);
+        tokio::join!(join_all(hosts.flat_map(|at| kinds.map(|kind| (at, kind))).map(client)), async {
+            work.await;
+            is_done.set(true);
+        });
+    }
+}
+
+#[test]
+fn a_slow_cluster_forms_and_serves_without_an_election() {
+    with_each(&LIMITS, async |cluster, _| {
+        let term = cluster.term();
+        assert!(term <= 3, "{term} elections");
+        cluster.under_load(None, sleep(10 * SECOND)).await;
+        sleep(3 * SECOND).await;
+        assert_eq!(cluster.term(), term);
+    });
+}
+
+/// Goal: the vote is not split either, which would cost a second election.
+#[test]
+fn a_slow_failover_ends_within_ten_seconds() {
+    with_each(&LIMITS, async |cluster, mut random| {
+        for crash in [Crash::Kill, Crash::Power] {
+            cluster.under_load(None, sleep(random.millis(500, 1_500))).await;
+            let (leader, term) = (cluster.leader(), cluster.term());
+            cluster.hosts[leader].crash(crash);
+            let time = cluster.time_to_write((leader + 1) % 3).await;
+            println!("{crash:?}: {time:?}, {} elections", cluster.term() - term);
+            assert!(time < 10 * SECOND);
+            assert!(cluster.hosts.len() > 3 || cluster.term() == term + 1);
+            cluster.hosts[leader].start();
+            cluster.settle().await;
+        }
+    });
+}
+
+/// Goal: the new leader finds the end of a lagging log in few round trips, however long that log is.
+#[test]
+fn a_distant_follower_that_lags_soon_makes_a_quorum() {
+    with_each(&[FAST], async |cluster, _| {
+        let leader = cluster.leader();
+        let [lagging, current] = [1, 2].map(|n| (leader + n) % 3);
+        for _ in 0..2_000 {
+            cluster.time_to_write(leader).await;
+        }
+        cluster.net.set(leader, lagging, Way { cut: true, ..WHOLE });
+        cluster.time_to_write(leader).await;
+        cluster.hosts[leader].crash(Crash::Kill);
+        cluster.slow_down(&SLOW_LINKS);
+        let time = cluster.time_to_write(current).await;
+        assert!(time < 5 * SECOND, "{time:?}");
+    });
+}
+
+#[test]
+fn a_slow_cluster_restarts_node_by_node() {
+    with_each(&LIMITS[..2], async |cluster, mut random| {
+        for (at, host) in cluster.hosts.iter().enumerate() {
+            let term = cluster.term() + u64::from(cluster.leader() == at);
+            let restart = async {
+                sleep(random.millis(2_000, 3_000)).await;
+                cluster.node(at).ask_to_stop(Instant::now() + REQUEST_TIMEOUT).await.expect("it may stop");
+                host.stop().await;
+                host.start();
+                cluster.settle().await;
+            };
+            cluster.under_load(Some(at), restart).await;
+            assert_eq!(cluster.term(), term);
+        }
+    });
+}
+
+#[test]
+fn a_slow_cluster_replaces_a_member() {
+    with_each(&LIMITS[..2], async |cluster, _| {
+        let (leader, term) = (cluster.leader(), cluster.term());
+        let host = &cluster.hosts[(leader + 1) % 3];
+        let old = cluster.node(host.number).status().node;
+        host.crash(Crash::Power);
+        host.wipe();
+        host.start();
+        let is_replaced = async || {
+            let members = cluster.node(leader).cluster().await.members;
+            members.len() == 3 && members.iter().all(|member| member.is_voter && member.node != old)
+        };
+        cluster.under_load(Some(host.number), eventually("it is replaced", is_replaced)).await;
+        assert_eq!(cluster.term(), term);
+    });
+}
+
+#[test]
+fn a_stall_of_all_disks_fails_no_request() {
+    with_each(&[FAST], async |cluster, _| {
+        let term = cluster.term();
+        let stall = async {
+            for sync_ms in [1, 4_000, 1] {
+                cluster.slow_down(&Hosting { sync_ms, ..FAST });
+                sleep(2 * SECOND).await;
+            }
+        };
+        cluster.under_load(None, stall).await;
+        assert_eq!(cluster.term(), term);
+    });
+}
+
+/// Goal: campaigns back off until one outlasts the syncs of its votes.
+#[test]
+fn disks_far_beyond_the_limit_still_elect_a_leader() {
+    with_each(&[Hosting { sync_ms: 1_800, ..FAST }], async |cluster, _| {
+        let leader = cluster.leader();
+        cluster.hosts[leader].crash(Crash::Kill);
+        cluster.time_to_write((leader + 1) % 3).await;
+    });
+}
+
+/// Goal: responses that come after the next heartbeat still count as signs of life.
+#[test]
+fn links_far_beyond_the_limit_keep_their_leader() {
+    with_each(&[FAST], async |cluster, _| {
+        let before = (cluster.leader(), cluster.term());
+        cluster.slow_down(&Hosting { round_trip_ms: 700, ..FAST });
+        sleep(10 * SECOND).await;
+        assert_eq!((cluster.leader(), cluster.term()), before);
+    });
+}
+
+/// Goal: a member whose disk hangs still responds, but is no successor and justifies nobody's stop.
+#[test]
+fn a_hung_disk_does_not_count() {
+    with_each(&[FAST], async |cluster, _| {
+        let leader = cluster.leader();
+        let [follower, other] = [1, 2].map(|n| (leader + n) % 3);
+        for hung in [follower, leader] {
+            cluster.hosts[hung].set_sync_ms(6_000);
+            cluster.time_to_write(leader).await;
+            sleep(3 * SECOND).await;
+            let stop = cluster.node(other).ask_to_stop(Instant::now() + SECOND).await;
+            assert!(matches!(stop, Err(ClusterError::Refused(_))), "{stop:?}");
+            if hung == follower {
+                let to = Some(cluster.node(hung).status().node);
+                let transfer = cluster.node(leader).transfer_leadership(to, Instant::now() + SECOND).await;
+                assert_eq!(transfer, Err(ClusterError::Refused("its disk hangs".into())));
+            }
+            cluster.slow_down(&FAST);
+            sleep(4 * SECOND).await;
+        }
+        cluster.node(other).ask_to_stop(Instant::now() + SECOND).await.expect("all disks work");
+    });
+}
+
+/// Goal: a leader that reaches only one of four followers lets that one vote for another leader.
+#[test]
+fn a_leader_without_a_majority_releases_its_follower() {
+    with_each(&[Hosting { voters: 5, ..FAST }], async |cluster, _| {
+        let leader = cluster.leader();
+        let [dead, a, b] = [1, 2, 3].map(|n| (leader + n) % 5);
+        cluster.hosts[dead].crash(Crash::Kill);
+        for (from, to) in [(leader, a), (a, leader), (leader, b), (b, leader)] {
+            cluster.net.set(from, to, Way { cut: true, ..WHOLE });
+        }
+        let time = cluster.time_to_write(a).await;
+        assert!(time < 3 * SECOND, "{time:?}");
+    });
+}
+
+/// Goal: a leader whose successor has just died does not take its role back, because it may be stopping.
+#[test]
+fn a_failed_transfer_ends_with_the_third_voter() {
+    with_each(&[FAST, SLOW_DISKS], async |cluster, _| {
+        let leader = cluster.leader();
+        let [dead, third] = [1, 2].map(|n| (leader + n) % 3);
+        let to = Some(cluster.node(dead).status().node);
+        cluster.hosts[dead].crash(Crash::Power);
+        let transfer = cluster.node(leader).transfer_leadership(to, Instant::now() + REQUEST_TIMEOUT).await;
+        let winner = cluster.node(third).status().node.0;
+        assert_eq!(transfer, Err(ClusterError::Refused(format!("member {winner} won the election instead"))));
+    });
+}
+
+/// Goal: a quorum returns although it needs a member whose snapshot takes longer than a lease.
+#[test]
+fn a_quorum_waits_for_a_slow_snapshot() {
+    with_each(&LIMITS[..2], async |cluster, _| {
+        let leader = cluster.leader();
+        let [behind, other] = [1, 2].map(|n| &cluster.hosts[(leader + n) % 3]);
+        behind.crash(Crash::Kill);
+        cluster.under_load(Some(behind.number), sleep(3 * SECOND)).await;
+        cluster.node(leader).compact().await.expect("the log is purged");
+        other.crash(Crash::Kill);
+        behind.start();
+        cluster.time_to_write(leader).await;
+        assert!(cluster.node(behind.number).status().snapshot_index > 0);
+    });
+}
