@@ -42,7 +42,7 @@ impl Members {
     /// Compares the figures of a member with the limits.
     pub(super) fn check_latency(&self, sync_us: Option<u64>, round_trip_us: Option<u64>) -> Latency {
         let check = |cause: &str, time_us: Option<u64>, max_ms: u64| {
-            let time_ms = time_us? / 1_000;
+            let time_ms = (time_us? + 500) / 1_000;
             (time_ms > max_ms).then(|| format!("{cause} takes {time_ms} ms, more than {max_ms} ms"))
         };
         let max_round_trip_ms = self.raft.config().election_timeout_max * MAX_ROUND_TRIP_PERCENT / 100;
