@@ -41,4 +41,5 @@ def _lines(text):
 
 def _masked(line):
     line = re.sub(r"[0-9a-f]{16,}|\d[\d.,]*(?: ?(?:[KMG]?i?B|bytes|m?s)\b)?", "0", line)
+    line = re.sub(r"(?<=0 )-(?= 0)", "0", line)  # the leader has no round trip
     return re.sub(r"\bleader\b", "voter", line)

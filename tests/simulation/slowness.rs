@@ -261,6 +261,48 @@ fn a_hung_disk_does_not_count() {
     });
 }
 
+/// Goal: a proxy sends no clients to a follower whose reads would wait for its disk, but keeps nodes that share a stall.
+#[test]
+fn a_hung_follower_is_not_ready_once_it_falls_behind() {
+    with_each(&[FAST], async |cluster, _| {
+        let leader = cluster.leader();
+        cluster.slow_down(&Hosting { sync_ms: 4_000, ..FAST });
+        tokio::join!(cluster.time_to_write(leader), async {
+            sleep(3 * SECOND).await;
+            assert!(cluster.hosts.iter().all(|host| host.is_ready()));
+            cluster.slow_down(&FAST);
+        });
+        let hung = &cluster.hosts[(leader + 1) % 3];
+        hung.set_sync_ms(12_000);
+        cluster.under_load(Some(hung.number), sleep(5 * SECOND)).await;
+        let lag =
+            cluster.node(leader).status().commit_index - cluster.node(hung.number).status().applied_index;
+        assert!((1..1_000).contains(&lag), "a lag of {lag} entries proves nothing");
+        assert!(!hung.is_ready());
+        cluster.slow_down(&FAST);
+        cluster.settle().await;
+    });
+}
+
+/// Goal: a vote is on disk although the victory that follows it is not, so no term gets two leaders.
+#[test]
+fn a_power_cut_right_after_an_election_keeps_the_term() {
+    with_each(&[SLOW_DISKS], async |cluster, _| {
+        let leader = cluster.leader();
+        cluster.time_to_write(leader).await;
+        cluster.hosts[leader].crash(Crash::Kill);
+        let leads = |n| cluster.node((leader + n) % 3).status().role == "leader";
+        eventually("another node leads", async || leads(1) || leads(2)).await;
+        let term = cluster.term();
+        cluster.hosts.iter().for_each(|host| host.crash(Crash::Power));
+        cluster.hosts.iter().for_each(Host::start);
+        cluster.settle().await;
+        assert!(cluster.term() > term);
+        let mut connection = Connection::open(&cluster.hosts[leader]).expect("it serves");
+        assert_eq!(connection.call("GET k").await, Reply::Number(1));
+    });
+}
+
 /// Goal: a leader that reaches only one of four followers lets that one vote for another leader.
 #[test]
 fn a_leader_without_a_majority_releases_its_follower() {

@@ -144,65 +144,31 @@ fn members(server: &Server) -> Result<Exit, Failure> {
 }
 
 fn rows_of(cluster: &Value) -> Result<Exit, Failure> {
-    let members = cluster["members"].as_array().cloned().unwrap_or_default();
+    let [id, name, role, state] = [("ID", "node"), ("NAME", "name"), ("ROLE", "role"), ("STATE", "state")];
+    let [lag, level, reason] = [("LAG", "lag_entries"), ("MAX LEVEL", "max_level"), ("REASON", "reason")];
+    // Scripts count the columns.
+    if !output::is_terminal() {
+        let [contact, matched] = [("LAST CONTACT MS", "silent_ms"), ("MATCH INDEX", "matched_index")];
+        return print_members(cluster, [id, name, role, state, contact, matched, lag, level, reason]);
+    }
+    let [contact, sync, round_trip] =
+        [("LAST CONTACT", "silent_ms"), ("SYNC", "sync_us"), ("ROUND TRIP", "round_trip_us")];
+    print_members(cluster, [id, name, role, state, contact, sync, round_trip, lag, level, reason])
+}
+
+/// Each column is a heading and a field of the members.
+fn print_members<const N: usize>(
+    cluster: &Value,
+    columns: [(&'static str, &str); N],
+) -> Result<Exit, Failure> {
     let cell = |member: &Value, field: &str| match (field, member[field].as_u64()) {
         ("silent_ms", Some(silent_ms)) => output::time(silent_ms),
         ("sync_us" | "round_trip_us", Some(time_us)) => latency(time_us),
         _ => text(&member[field]),
     };
-    // Scripts count the columns.
-    if !output::is_terminal() {
-        let fields = [
-            "node",
-            "name",
-            "role",
-            "state",
-            "silent_ms",
-            "matched_index",
-            "lag_entries",
-            "max_level",
-            "reason",
-        ];
-        let rows: Vec<_> = members.iter().map(|member| fields.map(|field| cell(member, field))).collect();
-        return Table::new([
-            "ID",
-            "NAME",
-            "ROLE",
-            "STATE",
-            "LAST CONTACT MS",
-            "MATCH INDEX",
-            "LAG",
-            "MAX LEVEL",
-            "REASON",
-        ])
-        .rows(&rows);
-    }
-    let fields = [
-        "node",
-        "name",
-        "role",
-        "state",
-        "silent_ms",
-        "sync_us",
-        "round_trip_us",
-        "lag_entries",
-        "max_level",
-        "reason",
-    ];
-    let rows: Vec<_> = members.iter().map(|member| fields.map(|field| cell(member, field))).collect();
-    Table::new([
-        "ID",
-        "NAME",
-        "ROLE",
-        "STATE",
-        "LAST CONTACT",
-        "SYNC",
-        "ROUND TRIP",
-        "LAG",
-        "MAX LEVEL",
-        "REASON",
-    ])
-    .rows(&rows)
+    let members = cluster["members"].as_array().into_iter().flatten();
+    let rows: Vec<_> = members.map(|member| columns.map(|(_, field)| cell(member, field))).collect();
+    Table::new(columns.map(|(heading, _)| heading)).rows(&rows)
 }
 
 fn text(value: &Value) -> String {

@@ -11,6 +11,9 @@ const MAX_SYNC_MS: u64 = 500;
 /// The longest round trip that it allows, in percent of `raft.election_max_ms`.
 const MAX_ROUND_TRIP_PERCENT: u64 = 40;
 
+/// The longest round trip with any settings. A read at a follower may need two, and has a second for them.
+const MAX_ROUND_TRIP_MS: u64 = 400;
+
 /// The reason why a member that responds stores no entries.
 pub(super) const HUNG_DISK: &str = "its disk hangs";
 
@@ -48,7 +51,11 @@ impl Members {
         let max_round_trip_ms = self.raft.config().election_timeout_max * MAX_ROUND_TRIP_PERCENT / 100;
         let warnings = [
             check("slow disk: a sync", sync_us, MAX_SYNC_MS),
-            check("slow link: a round trip to the leader", round_trip_us, max_round_trip_ms),
+            check(
+                "slow link: a round trip to the leader",
+                round_trip_us,
+                max_round_trip_ms.min(MAX_ROUND_TRIP_MS),
+            ),
         ];
         let warning = warnings.into_iter().flatten().reduce(|disk, link| format!("{disk}; {link}"));
         Latency { sync_us, round_trip_us, warning }

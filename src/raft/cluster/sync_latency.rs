@@ -84,7 +84,7 @@ impl SyncLatency {
         last.waited = if is_same { last.waited + interval } else { Duration::ZERO };
     }
 
-    pub(super) fn is_hung(&self) -> bool {
+    pub(crate) fn is_hung(&self) -> bool {
         self.0.lock().waited >= HANG_TIME
     }
 

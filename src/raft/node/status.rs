@@ -23,6 +23,10 @@ impl Node {
         let heard = self.group.contact.sample();
         // A small lag is no proof of data: the store may be waiting for its first entry or for a snapshot.
         let has_data = self.group.replica.readable().is_some_and(|store| store.is_initialized());
+        let last_log_index = state.last.map_or(0, |id| id.index);
+        // Its reads would wait for the disk. If all disks hang, nothing commits, and all nodes stay ready.
+        let is_stuck =
+            self.group.members.sync_latency.is_hung() && last_log_index < self.group.hard_state.committed();
         Status {
             node: NodeId(self.host.identity.node),
             cluster: self.host.identity.cluster,
@@ -37,7 +41,7 @@ impl Node {
             },
             term: metrics.current_term,
             leader: heard.map(NodeId),
-            last_log_index: state.last.map_or(0, |id| id.index),
+            last_log_index,
             commit_index: index(metrics.local_committed),
             applied_index: self.group.replica.applied_index(),
             snapshot_index: index(metrics.snapshot),
@@ -48,6 +52,7 @@ impl Node {
             ready: self.group.has_leader()
                 && !self.group.leader.is_blocked()
                 && has_data
+                && !is_stuck
                 && self.group.replica.applied_index() + READY_MAX_LAG_ENTRIES
                     >= self.group.hard_state.committed()
                 && !self.group.replica.diverged.load(Ordering::Relaxed)
