@@ -102,6 +102,7 @@ x-shard-settings: &shard-settings
   KVORUM_EVICTION_RULES: ""
   KVORUM_REDELIVER_PREFIXES: ""
   KVORUM_REDELIVER_POPS: ""
+  KVORUM_ANNOUNCE_CLUSTER: ""
   # The first shard uploads for both. This one would claim the prefix before it is added.
   KVORUM_BACKUP_URL: ""
   KVORUM_CLUSTER__RESTORE_SHARD: "1"

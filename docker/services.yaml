@@ -75,6 +75,8 @@ services:
       KVORUM_REDELIVER_PREFIXES: ${KVORUM_REDELIVER_PREFIXES-queue:,celery}
       # `yes` does that for all keys, and `no` for none.
       KVORUM_REDELIVER_POPS: ${KVORUM_REDELIVER_POPS:-}
+      # With `no`, a new cluster rejects CLUSTER as a standalone Redis does.
+      KVORUM_ANNOUNCE_CLUSTER: ${KVORUM_ANNOUNCE_CLUSTER:-}
       # The leader uploads backups to this URL.
       KVORUM_BACKUP_URL: ${KVORUM_BACKUP_URL:-}
       KVORUM_BACKUP_INTERVAL_S: ${KVORUM_BACKUP_INTERVAL_S:-3600}

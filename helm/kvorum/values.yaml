@@ -94,6 +94,9 @@ store:
   # Redeliver for all keys or for none, in place of the prefixes. null: keep the cluster's setting
   # @schema {"type": ["boolean", "null"]}
   redeliverPops: null
+  # false: reject `CLUSTER` as a standalone Redis does; needs feature level 8. null: keep the cluster's setting
+  # @schema {"type": ["boolean", "null"]}
+  announceCluster: null
   # Maximum value size, at most `8MiB`
   # @schema {"type": ["string", "integer"]}
   maxValueBytes: 8MiB

@@ -125,10 +125,11 @@ fn listen_to_redis_clients(
     let redis = ports.first().map(|port| ui::Redis { address: port.address(), is_encrypted: tls.is_some() });
     let is_protected = setup.redis.as_ref().is_some_and(|redis| redis.is_protected);
     let starts_with_login = setup.redis.as_ref().is_some_and(|redis| redis.needs_login());
+    let has_peers = config.peer.listen.is_some();
     let (plain, cluster_port) =
         resp::Server::on(ports, socket, config.resp.clone(), tls, Box::new(|| usage(&Real)))
             .with_neighbours(Neighbours::read(&Real))
-            .with_extras(resp::Extras { is_protected, starts_with_login, ..extras.resp })
+            .with_extras(resp::Extras { is_protected, starts_with_login, has_peers, ..extras.resp })
             .behind(extras.proxies.clone())
             .split(Arc::clone(gate), tasks.stopped(), config.shutdown.deadline);
     let waits = setup.is_single_redis();

@@ -18,6 +18,7 @@ use crate::commands::offline::Offline;
 use crate::config::{RedisServer, place_sizing};
 use crate::disk::{Disk, Real};
 use crate::import;
+use crate::model::{Level, RegistryChange};
 use crate::raft::{Node, OpenError, Options, Restore, Seed, find_backup};
 use crate::redis_files::{Folder, Saver, note_first_load, reload, report_older_files, report_unknown_files};
 
@@ -187,7 +188,10 @@ fn convert_old_files(setup: &Setup, folder: &Folder) -> Result<Option<Converted>
         }
         // A missing permission has an error of its own, with advice.
         Real.open_read(file).map_err(|error| OpenError::io(file, error))?;
-        let mut store = Offline::default();
+        let mut store = Offline::at_level(setup.config.max_level.max(Level::CEILING));
+        if folder.is_of_standalone(file) && !setup.config.resp.cluster_mode {
+            store.register(&[RegistryChange::announce_cluster(false)]);
+        }
         store.register(&setup.extras.raft.registry);
         import::into_store(file, store, folder.unsupported).map_err(|error| failed(error.to_string()))
     })?;

@@ -41,18 +41,22 @@ pub(crate) struct Offline {
 
 impl Default for Offline {
     fn default() -> Offline {
-        let (mut store, mut effects) = (Store::new(), Effects::default());
-        let settings =
-            Settings { max_bytes: 0, max_keys: 0, max_value_bytes: MAX_VALUE_BYTES, ..Settings::default() };
-        store.open_entry(NOW, &[], &mut effects);
-        for command in [Command::Initialize { hash_seed: 1, settings }, Command::Raise(Level::LATEST)] {
-            store.transact(&Transaction::single(command), &[], &mut effects);
-        }
-        Offline { store, effects }
+        Offline::at_level(Level::LATEST)
     }
 }
 
 impl Offline {
+    pub(crate) fn at_level(level: Level) -> Offline {
+        let (mut store, mut effects) = (Store::new(), Effects::default());
+        let settings =
+            Settings { max_bytes: 0, max_keys: 0, max_value_bytes: MAX_VALUE_BYTES, ..Settings::default() };
+        store.open_entry(NOW, &[], &mut effects);
+        for command in [Command::Initialize { hash_seed: 1, settings }, Command::Raise(level)] {
+            store.transact(&Transaction::single(command), &[], &mut effects);
+        }
+        Offline { store, effects }
+    }
+
     /// Removes the keys, the libraries and the limits of a store. All else stays, and so does its time.
     pub(crate) fn emptied(store: Store) -> Result<Offline, String> {
         let mut offline = Offline { store, effects: Effects::default() };
@@ -108,8 +112,10 @@ impl Offline {
         Ok(())
     }
 
+    /// Applies those of the changes that its level has.
     pub(crate) fn register(&mut self, changes: &[RegistryChange]) {
-        for change in changes {
+        let level = self.store.level();
+        for change in changes.iter().filter(|change| change.seed_level() <= level) {
             let command = Operation::Registry(change.clone()).into();
             self.store.transact(&Transaction::single(command), &[], &mut self.effects);
         }

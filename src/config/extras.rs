@@ -47,6 +47,7 @@ impl Extras {
             resp: resp::Extras {
                 is_protected: false,
                 starts_with_login: false,
+                has_peers: false,
                 close_on_unknown_outcome: raw.resp.close_on_unknown_outcome,
                 glide_replicas: raw.resp.glide_replicas && !has_balancer,
                 notifies_by_shard: match raw.resp.cluster_notifications.as_str() {

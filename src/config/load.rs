@@ -259,6 +259,7 @@ fn setting_of(variable: &str) -> Option<(&str, &str)> {
         "KVORUM_EVICTION_RULES" => return Some(("store", "eviction_rules")),
         "KVORUM_REDELIVER_POPS" => return Some(("store", "redeliver_pops")),
         "KVORUM_REDELIVER_PREFIXES" => return Some(("store", "redeliver_prefixes")),
+        "KVORUM_ANNOUNCE_CLUSTER" => return Some(("store", "announce_cluster")),
         "KVORUM_SENTINEL_MASTER" => return Some(("resp", "sentinel_master")),
         "KVORUM_UNDO_WINDOW_S" => return Some(("snapshot", "undo_window_s")),
         "KVORUM_UNDO_MAX_BYTES" => return Some(("snapshot", "undo_max_bytes")),

@@ -50,13 +50,15 @@ impl<'de> Visitor<'de> for StoreVisitor {
         }
         let (change, policy) = SettingsChange::of(&assignments);
         let settings = change.applied_to(Settings::default());
-        // Redelivery is off in a new cluster anyway.
-        let off = [SettingValue::Switch(false), SettingValue::Prefixes(Prefixes::default())];
-        assignments.retain(|(_, value)| !off.contains(value));
+        assignments.retain(|(_, value)| *value != SettingValue::Unset);
         let mut registry: Vec<_> = assignments
             .iter()
             .filter_map(|(setting, value)| setting.registry_change(value.clone()))
             .collect();
+        // Redelivery is off in a new cluster anyway.
+        let off =
+            [RegistryChange::Redelivery(false), RegistryChange::RedeliveryPrefixes(Prefixes::default())];
+        registry.retain(|change| !off.contains(change));
         if rules != EvictionRules::default() {
             registry.push(RegistryChange::EvictionRules { base: 0, rules: Box::new(rules) });
         }
@@ -85,6 +87,7 @@ impl<'de> DeserializeSeed<'de> for ValueOf {
                 Policy::parse(&String::deserialize(deserializer)?).map_err(Error::custom)?,
             ),
             SettingType::Switch => match String::deserialize(deserializer)?.to_lowercase().as_str() {
+                "" if self.0.seed.is_some_and(|seed| seed.default.is_empty()) => SettingValue::Unset,
                 // The words of CONFIG SET work too.
                 "true" | "yes" => SettingValue::Switch(true),
                 "false" | "no" => SettingValue::Switch(false),

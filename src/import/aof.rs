@@ -91,6 +91,9 @@ pub(super) fn read(
         let mut offset = 0;
         if rdb::is_rdb(&start) {
             offset = rdb::read(&mut input, &mut |item| {
+                if matches!(item, Item::Aux(..)) {
+                    return visit(item);
+                }
                 replay.load(item);
                 Ok(())
             })

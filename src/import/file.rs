@@ -8,10 +8,11 @@ use super::load::Loader;
 use super::options::Options;
 use super::reader::Reader;
 use super::report::Report;
-use super::server::connect;
 use super::server::layout::Layout;
+use super::server::{connect, sources};
 use crate::bucket::Location;
 use crate::disk::{Disk, Real};
+use crate::rdb::Origin;
 
 pub(crate) fn from_file(options: &Options) -> Result<Report, Error> {
     let path = Path::new(&options.source);
@@ -24,8 +25,16 @@ pub(crate) fn from_file(options: &Options) -> Result<Report, Error> {
     let mut target = connect::target(options, None)?;
     let layout = Layout::read(&mut target)?;
     let mut warnings = Vec::new();
-    let mut report =
-        Loader::new(&mut target, &layout, options)?.run(|visit| reader.read(&mut warnings, visit))?;
+    let mut origin = Origin::default();
+    let mut report = Loader::new(&mut target, &layout, options)?.run(|visit| {
+        reader.read(&mut warnings, &mut |item| {
+            origin.note(&item);
+            visit(item)
+        })
+    })?;
+    if origin.is_standalone() {
+        warnings.extend(sources::standalone_warning(&mut target));
+    }
     if options.only.is_some() && report.verified == 0 && report.omissions.is_empty() {
         report.omit("the file does not have the key, or its TTL has run out".to_owned());
     }

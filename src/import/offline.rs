@@ -8,8 +8,8 @@ use super::reader::Reader;
 use super::server::store::now_ms;
 use super::server::write::no_database;
 use crate::commands::offline::{Offline, library_name};
-use crate::model::{Database, Timestamp};
-use crate::rdb::{Head, Item};
+use crate::model::{Database, RegistryChange, Timestamp};
+use crate::rdb::{Head, Item, Origin};
 use crate::store::Store;
 
 const SKIP_ADVICE: &str = "KVORUM_SKIP_UNSUPPORTED_KEYS=yes loads the rest";
@@ -38,10 +38,11 @@ pub(crate) fn into_store(path: &Path, mut store: Offline, unsupported: Unsupport
     let now = Timestamp(now_ms());
     let mut warnings = Vec::new();
     let mut failures = Failures::default();
+    let mut origin = Origin::default();
     let replay =
         Reader::open(path, |_, _| Box::new(|_, _| {}))?.read_or_replay(&mut warnings, &mut |item| {
             match item {
-                Item::Aux(..) => {}
+                Item::Aux(..) => origin.note(&item),
                 Item::Library(source) => {
                     if let Err(reason) = store.add_library(source) {
                         failures
@@ -68,6 +69,7 @@ pub(crate) fn into_store(path: &Path, mut store: Offline, unsupported: Unsupport
             store.insert(&key, entry);
         }
     }
+    store.register(origin.announces_cluster.map(RegistryChange::announce_cluster).as_slice());
     warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
     match unsupported {
         _ if failures.count == 0 => {}

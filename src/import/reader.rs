@@ -130,6 +130,9 @@ fn has_commands(path: &Path, mut input: Box<dyn BufRead>, offset: u64) -> Result
 fn read_backup(path: &Path, mut meter: Meter, visit: &mut Visit<'_>) -> Result<(), Error> {
     let read = snapshot::read_contents(&Real, path, &mut meter, &mut |content| {
         let visited = match content {
+            Content::AnnounceCluster(is_on) => {
+                visit(Item::Aux(rdb::ANNOUNCE_FIELD, rdb::announcement(is_on)))
+            }
             Content::Library(source) => visit(Item::Library(source)),
             Content::Entry(database, key, entry) => {
                 let head =

@@ -20,7 +20,7 @@ pub(crate) struct Servers {
     pub(super) source: Store,
     pub(super) target: Store,
     pub(super) is_cluster: bool,
-    pub(super) warning: Option<String>,
+    pub(super) warnings: Vec<String>,
 }
 
 impl Servers {
@@ -35,13 +35,16 @@ impl Servers {
             source.link.require(&cmd("READONLY"))?;
         }
         source.select(address.database.unwrap_or(0)).map_err(KeyError::into_fatal)?;
-        let warning = (evicts(&ours) && !evicts(&theirs)).then(|| MAY_EVICT.to_owned());
-        Ok(Servers { options, address, source, target, is_cluster, warning })
+        let mut warnings = Vec::from_iter((evicts(&ours) && !evicts(&theirs)).then(|| MAY_EVICT.to_owned()));
+        if !is_cluster && theirs.text("server_name") != "kvorum" {
+            warnings.extend(sources::standalone_warning(&mut target));
+        }
+        Ok(Servers { options, address, source, target, is_cluster, warnings })
     }
 
     /// Copies the keys once, and compares both sides.
     pub(crate) fn copy(self) -> Result<Report, Error> {
-        let Servers { options, address, mut source, target, is_cluster, warning } = self;
+        let Servers { options, address, mut source, target, is_cluster, warnings } = self;
         let mut report = if is_cluster && !options.shard {
             let primaries = sources::primaries(&mut source)?;
             let open = |(primary, _): &(String, String)| sources::open_primary(&options, &address, primary);
@@ -55,7 +58,7 @@ impl Servers {
         } else {
             copy_and_compare(Copy::new(&options, vec![source], target, address.database)?)?
         };
-        report.warnings.extend(warning);
+        report.warnings.extend(warnings);
         Ok(report)
     }
 }

@@ -75,8 +75,10 @@ impl Level {
     pub(crate) const CLASSES: Level = Level(6);
     /// Adds evictions below the store's limit, for a full container or an undo, and the redelivery of pops by prefix.
     pub(crate) const CEILING: Level = Level(7);
+    /// Adds the setting `announce-cluster`.
+    pub(crate) const ANNOUNCE: Level = Level(8);
     /// This binary's highest level.
-    pub const LATEST: Level = Level::CEILING;
+    pub const LATEST: Level = Level::ANNOUNCE;
 
     /// The error text for a `subject` that needs this level in a cluster that is below it.
     pub(crate) fn requirement(self, subject: &str) -> String {

@@ -15,21 +15,25 @@ pub(crate) enum Parameter {
     ScriptMillis = 3,
     /// Has a value once an admin has chosen the policy `lru`, which is also the default.
     LruChosen = 4,
+    /// 0 if plain ports reject CLUSTER. From level 8 on.
+    AnnounceCluster = 5,
 }
 
 impl Parameter {
-    pub(crate) const ALL: [Parameter; 5] = [
+    pub(crate) const ALL: [Parameter; 6] = [
         Parameter::SlowMicros,
         Parameter::SlowEntries,
         Parameter::IdleSeconds,
         Parameter::ScriptMillis,
         Parameter::LruChosen,
+        Parameter::AnnounceCluster,
     ];
 
     /// The values that Redis accepts.
     pub(crate) const fn range(self) -> std::ops::RangeInclusive<i64> {
         match self {
             Parameter::SlowMicros => -1..=i64::MAX,
+            Parameter::AnnounceCluster => 0..=1,
             Parameter::IdleSeconds => 0..=i32::MAX as i64,
             Parameter::SlowEntries | Parameter::ScriptMillis | Parameter::LruChosen => 0..=i64::MAX,
         }
@@ -60,19 +64,20 @@ mod tests {
     /// Goal: the encoding never changes, and neither an unknown code nor a value out of range decodes.
     #[test]
     fn parameters_keep_their_encoding() {
-        let cases: [(_, &[u8]); 3] = [
+        let cases: [(_, &[u8]); 4] = [
             (
                 RegistryChange::Parameter(Parameter::SlowMicros, Some(-1)),
                 b"\x10\0\xff\xff\xff\xff\xff\xff\xff\xff",
             ),
             (RegistryChange::Parameter(Parameter::IdleSeconds, Some(258)), b"\x10\x02\x02\x01\0\0\0\0\0\0"),
+            (RegistryChange::announce_cluster(true), b"\x10\x05\x01\0\0\0\0\0\0\0"),
             (RegistryChange::Parameter(Parameter::ScriptMillis, None), b"\x10\x03"),
         ];
         for (change, bytes) in cases {
             assert_eq!(change.encode(), bytes);
             assert_eq!(RegistryChange::decode(bytes), Some(change));
         }
-        for bytes in [&b"\x10"[..], b"\x10\x05", b"\x10\x02\x01", b"\x10\x02\xff\xff\xff\xff\xff\xff\xff\xff"]
+        for bytes in [&b"\x10"[..], b"\x10\x06", b"\x10\x02\x01", b"\x10\x02\xff\xff\xff\xff\xff\xff\xff\xff"]
         {
             assert_eq!(RegistryChange::decode(bytes), None);
         }

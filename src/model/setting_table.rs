@@ -74,6 +74,14 @@ pub(crate) const SETTINGS: &[Setting] = &[
         is_http_command: true,
         ..row(SettingType::Prefixes, Level::CEILING, Storage::RedeliveryPrefixes)
     },
+    Setting {
+        redis_names: &["announce-cluster"],
+        seed: Some(Seed { key: "store.announce_cluster", default: "" }),
+        help: "Whether plain Redis ports serve `CLUSTER`; by default they do, unless the store begins with the files of a \
+               standalone Redis",
+        is_http_command: true,
+        ..row(SettingType::Switch, Level::ANNOUNCE, Storage::Parameter(Parameter::AnnounceCluster))
+    },
     parameter(&["slowlog-log-slower-than"], Level::TAGS, Parameter::SlowMicros),
     parameter(&["slowlog-max-len"], Level::TAGS, Parameter::SlowEntries),
     parameter(&["timeout"], Level::TAGS, Parameter::IdleSeconds),
@@ -172,6 +180,9 @@ impl Setting {
         Some(match (self.storage, value) {
             (Storage::Parameter(parameter), SettingValue::Number(number)) => {
                 RegistryChange::Parameter(parameter, number.try_into().ok())
+            }
+            (Storage::Parameter(parameter), SettingValue::Switch(is_on)) => {
+                RegistryChange::Parameter(parameter, Some(is_on.into()))
             }
             (Storage::Parameter(parameter), SettingValue::Unset) => {
                 RegistryChange::Parameter(parameter, None)
@@ -284,7 +295,12 @@ mod tests {
     fn every_row_is_complete() {
         for setting in SETTINGS {
             assert_ne!(setting.label(), "");
-            assert_eq!(setting.name.is_some(), !setting.help.is_empty(), "{}", setting.label());
+            assert_eq!(
+                setting.name.is_some() || setting.seed.is_some(),
+                !setting.help.is_empty(),
+                "{}",
+                setting.label()
+            );
             for name in setting.redis_names {
                 assert_eq!(Setting::in_redis(name.as_bytes()).unwrap().label(), setting.label());
             }

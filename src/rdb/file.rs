@@ -14,6 +14,9 @@ use crate::model::limits::MAX_DEADLINE_MS;
 /// The length of the mark that follows a snapshot of unknown size in a replication stream.
 pub(crate) const MARK_BYTES: usize = 40;
 
+/// The auxiliary field of a cluster node in Valkey. Redis has a record instead, which is reported under the same name.
+pub(super) const SLOT_INFO_FIELD: &[u8] = b"slot-info";
+
 /// Earlier versions end without a checksum.
 const FIRST_CHECKED_VERSION: u16 = 5;
 
@@ -43,9 +46,8 @@ pub(crate) fn read(source: &mut dyn Read, visit: &mut Visit<'_>) -> Result<u64, 
             }
             TEMPLATE if version < VERSION_VALKEY => template::register(input)?,
             LIBRARY => visit(Item::Library(&input.string()?))?,
-            code @ (IDLE | FREQUENCY | RESIZE | SLOT_INFO | MODULE_AUX | EXTENSION) => {
-                skip(input, code, version)?
-            }
+            SLOT_INFO => input.skip_lengths(3).and_then(|()| visit(Item::Aux(SLOT_INFO_FIELD, b"")))?,
+            code @ (IDLE | FREQUENCY | RESIZE | MODULE_AUX | EXTENSION) => skip(input, code, version)?,
             code => {
                 input.oversized = None;
                 head.key = input.string()?;
@@ -67,7 +69,6 @@ fn skip(input: &mut Input<'_>, code: u8, version: u16) -> Result<(), Error> {
         FREQUENCY => input.byte().map(drop),
         IDLE => input.skip_lengths(1),
         RESIZE => input.skip_lengths(2),
-        SLOT_INFO => input.skip_lengths(3),
         MODULE_AUX => input.skip_lengths(3).and_then(|()| skip_module_data(input)),
         _ if version >= VERSION_VALKEY => {
             input.string()?;

@@ -5,6 +5,7 @@ use crc::{Digest, Table};
 use super::code::*;
 use super::dialect::Dialect;
 use super::encode::{put_string, put_value, type_of};
+use super::origin::{ANNOUNCE_FIELD, announcement};
 use super::packed::has_two_forms;
 use crate::model::{Database, Kind};
 use crate::store::{Entry, Stream};
@@ -31,6 +32,14 @@ impl<'a, E> Writer<'a, E> {
     pub(crate) fn new(dialect: Dialect, write: Write<'a, E>) -> Writer<'a, E> {
         let sink = Sink { write, checksum: CHECKSUM.digest() };
         Writer { dialect, out: dialect.header().into_bytes(), sink, database: None }
+    }
+
+    /// Records the setting `announce-cluster`.
+    pub(crate) fn announce_cluster(&mut self, is_on: bool) -> Result<(), E> {
+        self.out.push(AUX);
+        put_string(&mut self.out, ANNOUNCE_FIELD);
+        put_string(&mut self.out, announcement(is_on));
+        self.sink.flush_if_full(&mut self.out)
     }
 
     pub(crate) fn library(&mut self, source: &[u8]) -> Result<(), E> {

@@ -9,7 +9,7 @@ use super::record::{Fingerprint, Record, file_name};
 use crate::config::{RedisPaths, RedisServer};
 use crate::disk::{Disk, Real, is_same_device, parent};
 use crate::import::{self, Unsupported};
-use crate::rdb::Dialect;
+use crate::rdb::{Dialect, Origin};
 use crate::service::RedisFile;
 
 /// A server names itself within this many bytes.
@@ -118,6 +118,12 @@ impl Folder {
         let start = self.start(head);
         let is_before_7 = head == self.paths.single_aof && start.starts_with(b"*");
         Dialect::of_writer(&start).or(is_before_7.then_some(Dialect::Redis5))
+    }
+
+    /// Whether a server that rejects CLUSTER has written a set.
+    pub(crate) fn is_of_standalone(&self, head: &Path) -> bool {
+        Origin::of_start(&self.start(head)).is_standalone()
+            && !exists(&self.paths.dump.with_file_name("nodes.conf"))
     }
 
     /// The record. If it names no server yet, the files may.

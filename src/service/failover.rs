@@ -95,6 +95,17 @@ impl Failover {
         Ok(())
     }
 
+    /// Waits for a leader for the whole quorum timeout, even if this node is cut off. A subscriber that fails is disconnected,
+    /// and returns at once.
+    pub(crate) async fn wait_for_quorum(&self) -> Result<(), Error> {
+        let started = Instant::now();
+        while !self.has_leader() || self.check_quorum().is_err() {
+            self.may_wait_for_leader(started)?;
+            sleep(CHECK_INTERVAL).await;
+        }
+        Ok(())
+    }
+
     fn may_wait_for_leader(&self, started: Instant) -> Result<(), Error> {
         if started.elapsed() < self.quorum_timeout.min(self.config.request_timeout) {
             return Ok(());

@@ -54,7 +54,7 @@ pub use accounts::{
 };
 pub(crate) use analysis::{
     Analysis, Analyze, DEFAULT_DELIMITER, LargeKey, MAX_DELIMITER_CHARS, MAX_PREFIXES, MAX_STEP_KEYS,
-    TTL_RANGES, Usage, protect_command,
+    TTL_RANGES, Usage, protect, protect_command,
 };
 pub use backup::Backup;
 pub(crate) use backup::{BackupSchedule, BackupStatus, Standing};

@@ -30,14 +30,14 @@ pub(crate) const LAYERS: &[Layer] = &[
     ),
     // Front-ends translate between a protocol and the service, and do not know each other.
     ("http", "net service commands clock model text auth telemetry shutdown boxed"),
-    ("resp", "net service commands allocator clock model auth telemetry shutdown boxed"),
+    ("resp", "net service commands allocator clock model text auth telemetry shutdown boxed"),
     ("ui", "net service commands clock model text auth telemetry shutdown boxed"),
     ("grpc", "net service clock model auth telemetry shutdown boxed"),
     // Queries to the orchestrator, and the tasks that a node performs for it.
     ("kubernetes", "service http_client model text disk"),
     // Connections, whatever they speak: neither a protocol nor an operation.
     ("net", "certificate clock model disk telemetry shutdown boxed"),
-    ("service", "raft bucket commands rdb history sizing clock model auth telemetry shutdown boxed"),
+    ("service", "raft bucket commands rdb history sizing clock model text auth telemetry shutdown boxed"),
     (
         "raft",
         "commands bucket store wal certificate sizing allocator clock model text disk telemetry shutdown boxed",
@@ -116,7 +116,7 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "askama", places: &["ui/"] },
     Home { name: "async_trait", places: &["bucket/"] },
     Home { name: "axum", places: &[] },
-    Home { name: "base64", places: &["auth/", "cli/", "http/", "telemetry/", "ui/"] },
+    Home { name: "base64", places: &["auth/", "cli/", "http/", "service/analysis/", "telemetry/", "ui/"] },
     Home { name: "bytes", places: ANYWHERE },
     Home { name: "chrono", places: &["app/", "bucket/", "cli/", "ui/"] },
     Home { name: "clap", places: &["cli/"] },

@@ -15,6 +15,7 @@ from chart import CHART, ROOT, SOUND, containers_of, pods_of, render
 
 RULES, REDELIVER = "KVORUM_EVICTION_RULES", "KVORUM_REDELIVER_POPS"
 PREFIXES = "KVORUM_REDELIVER_PREFIXES"
+ANNOUNCE = "KVORUM_ANNOUNCE_CLUSTER"
 DEFAULTS = yaml.safe_load((CHART / "values.yaml").read_text())["store"]["evictionRules"]
 
 
@@ -60,6 +61,14 @@ def check_redelivery():
         assert found == ([f"command config set redeliver-pops {word}"] if word else [])
 
 
+def check_announcement():
+    """Goal: the value seeds shard 0, and an upgrade applies it only if it is set."""
+    for value, word in ((None, ""), (True, "yes"), (False, "no")):
+        objects = release("--is-upgrade", announceCluster=value)
+        assert [variable(objects, ANNOUNCE, nodes) for nodes in ("kvorum", "kvorum-shard-1")] == [word, ""]
+        assert (f"command config set announce-cluster {word or 'yes'}" in commands(objects)) == bool(word)
+
+
 def check_prefixes():
     """Goal: the queues of Sidekiq and Celery seed shard 0, and can be replaced or left out."""
     assert variable(release(), PREFIXES) == "queue:,celery"
@@ -94,11 +103,14 @@ def check_compose():
     further = composed({REDELIVER: "yes"}, "shard1-1")
     assert plain[PREFIXES] == "queue:,celery"
     assert further[RULES] == further[PREFIXES] == further[REDELIVER] == ""
-    for variables in ({RULES: "", PREFIXES: ""}, {RULES: "never database=0", REDELIVER: "yes"}):
+    for variables in ({RULES: "", PREFIXES: ""}, {RULES: "never database=0", REDELIVER: "yes", ANNOUNCE: "no"}):
         assert composed(variables) == plain | variables
 
 
-CHECKS = {"chart": [check_rules, check_redelivery, check_prefixes, check_running_nodes], "compose": [check_compose]}
+CHECKS = {
+    "chart": [check_rules, check_redelivery, check_announcement, check_prefixes, check_running_nodes],
+    "compose": [check_compose],
+}
 
 if __name__ == "__main__":
     for check in CHECKS[sys.argv[1]]:

@@ -128,7 +128,7 @@ and the process itself. With default buffers that is 448Mi. A smaller store may 
 
 {{/* Refuses settings in `config` that the chart sets too: the chart would silently override them. */}}
 {{- define "kvorum.checkConfig" -}}
-{{- $taken := merge (include "kvorum.settings" . | fromYaml) (include "kvorum.firstSettings" . | fromYaml) (dict "cluster" (dict "role" "") "peer" (dict "advertise" "") "resp" (dict "cluster_listen" "") "store" (dict "eviction_rules" "" "redeliver_pops" "" "redeliver_prefixes" "")) -}}
+{{- $taken := merge (include "kvorum.settings" . | fromYaml) (include "kvorum.firstSettings" . | fromYaml) (dict "cluster" (dict "role" "") "peer" (dict "advertise" "") "resp" (dict "cluster_listen" "") "store" (dict "announce_cluster" "" "eviction_rules" "" "redeliver_pops" "" "redeliver_prefixes" "")) -}}
 {{- $_ := set $taken "backup" (dict "url" "" "interval_s" "" "keep" "" "keep_days" "") -}}
 {{- range $section, $keys := .Values.config -}}
 {{- range $key, $_ := $keys -}}

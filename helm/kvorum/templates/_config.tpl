@@ -103,8 +103,8 @@ store:
 {{- end -}}
 
 {{/* `yes`, `no`, or nothing if the value is unset. */}}
-{{- define "kvorum.redeliverPops" -}}
-{{- if kindIs "bool" .Values.store.redeliverPops }}{{ ternary "yes" "no" .Values.store.redeliverPops }}{{ end -}}
+{{- define "kvorum.yesOrNo" -}}
+{{- if kindIs "bool" . }}{{ ternary "yes" "no" . }}{{ end -}}
 {{- end -}}
 
 {{- define "kvorum.seeds" -}}

@@ -100,6 +100,8 @@ spec:
               valueFrom: {configMapKeyRef: {name: {{ include "kvorum.shardName" $root }}, key: redeliver-prefixes, optional: true}}
             - name: KVORUM_REDELIVER_POPS
               valueFrom: {configMapKeyRef: {name: {{ include "kvorum.shardName" $root }}, key: redeliver-pops, optional: true}}
+            - name: KVORUM_ANNOUNCE_CLUSTER
+              valueFrom: {configMapKeyRef: {name: {{ include "kvorum.shardName" $root }}, key: announce-cluster, optional: true}}
             {{- include "kvorum.undoCommandVariable" $root | nindent 12 }}
             {{- include "kvorum.undoWindow" $root | nindent 12 }}
             {{- include "kvorum.bucketVariables" $root | nindent 12 }}

@@ -12,6 +12,7 @@ data:
   {{- if not .Shard }}
   eviction-rules: {{ .Values.store.evictionRules | default list | compact | join "," | toJson }}
   redeliver-prefixes: {{ .Values.store.redeliverPrefixes | default list | compact | join "," | toJson }}
-  redeliver-pops: {{ include "kvorum.redeliverPops" . | toJson }}
+  redeliver-pops: {{ include "kvorum.yesOrNo" .Values.store.redeliverPops | toJson }}
+  announce-cluster: {{ include "kvorum.yesOrNo" .Values.store.announceCluster | toJson }}
   {{- end }}
 {{- end }}

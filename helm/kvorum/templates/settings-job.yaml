@@ -20,9 +20,11 @@ and a finished job expires.
 {{- $name := eq $id 0 | ternary "settings" (print "settings-" $id) }}
 {{- $steps = append $steps (dict "name" $name "url" (include "kvorum.inShard" (list $ $id "kvorum.shardUrl")) "args" $args) }}
 {{- end }}
-{{- /* This setting covers all shards. An older image has this command, but no flag of `cluster settings` for it. */}}
-{{- with include "kvorum.redeliverPops" . }}
-{{- $steps = append $steps (dict "name" "redeliver-pops" "url" (first $steps).url "args" (list "command" "config" "set" "redeliver-pops" .)) }}
+{{- /* These settings cover all shards. An older image has this command, but no flag of `cluster settings` for them. */}}
+{{- range $name, $value := dict "redeliver-pops" .Values.store.redeliverPops "announce-cluster" .Values.store.announceCluster }}
+{{- with include "kvorum.yesOrNo" $value }}
+{{- $steps = append $steps (dict "name" $name "url" (first $steps).url "args" (list "command" "config" "set" $name .)) }}
+{{- end }}
 {{- end }}
 apiVersion: batch/v1
 kind: Job

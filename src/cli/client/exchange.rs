@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::cli::exit::{Exit, Failure};
+use crate::cli::terminal::output;
 use crate::cli::time;
 
 /// How servers of all versions begin to report a wrong path. It has the code of a missing key, but a script must not
@@ -94,5 +95,8 @@ fn gone(gone: &Value) -> Option<String> {
     let reason = gone["reason"].as_str()?;
     let ago = gone["ago_ms"].as_u64().map(|ago_ms| format!(" {} ago", time::shown(ago_ms)));
     let ago = ago.unwrap_or_default();
+    if output::is_terminal() {
+        return Some(format!(" (it {}{reason}{ago})", if reason == "expired" { "" } else { "was " }));
+    }
     Some(format!(" (it was {reason}{ago}, by log entry {} at {} ms)", gone["index"], gone["at"]))
 }

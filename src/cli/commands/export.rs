@@ -90,6 +90,7 @@ fn convert(
             Content::Library(_) if dialect != dialect.with_functions() => {
                 Err(Failure::new(Exit::Usage, NO_FUNCTIONS))
             }
+            Content::AnnounceCluster(is_on) => writer.announce_cluster(is_on),
             Content::Library(source) => writer.library(source),
             Content::Entry(_, _, entry)
                 if dialect != dialect.with_field_deadlines()

@@ -24,7 +24,7 @@ const ABSENT: &[(&str, &str)] = &[
     ("graph. ai. rg. module|load module|loadex module|unload", "Kvorum has no modules: use scripts or functions"),
     (ARRAYS, "Kvorum has no arrays: use a list, or a hash with the indexes as fields"),
     (VECTOR_SETS, "Kvorum has no vector sets: use a vector database"),
-    ("replicaof slaveof psync", "Kvorum replicates only among its members: use `kvorum cluster add` for a member, `kvorum import` to copy from Redis, and `kvorum export` for an RDB file"),
+    ("psync", "Kvorum replicates only among its members: use `kvorum cluster add` for a member, `kvorum import` to copy from Redis, and `kvorum export` for an RDB file"),
     ("migrate restore-asking", "Kvorum does not connect to other servers: use DUMP and RESTORE, or `kvorum export`"),
     ("failover cluster|failover sentinel|failover", "Kvorum fails over by itself: use `kvorum cluster transfer` to move the leadership"),
     ("shutdown", "Kvorum stops on a signal: send SIGTERM to the process"),

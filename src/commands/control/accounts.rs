@@ -31,6 +31,6 @@ pub(crate) const COMMANDS: Family = Family::new("server", &[
     row("acl|users", 2, "", "6.0.0", "admin noscript loading stale").summary("Lists all user names").control(Control::AclUsers),
     row("acl|whoami", 2, "", "6.0.0", "noscript loading stale")
         .summary("Returns the user name of this connection").control(Control::AclWhoami),
-    row("monitor", 1, "", "1.0.0", ADMIN)
+    row("monitor", 1, "", "1.0.0", "admin noscript loading stale sets_up")
         .summary("Streams the commands of this node's Redis clients").control(Control::Monitor),
 ]);

@@ -5,7 +5,7 @@ use crate::commands::spec::{Control, Family, row};
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("cluster", &[
     row("asking", 1, "", "3.0.0", "fast connection").summary("Has no effect: no node replies with ASK").control(Control::Ok),
-    row("cluster", -2, "", "3.0.0", "").summary("Reports the cluster topology").control(Control::Container),
+    row("cluster", -2, "", "3.0.0", "never_waits").summary("Reports the cluster topology").control(Control::Container),
     row("cluster|countkeysinslot", 3, "slot", "3.0.0", "stale")
         .summary("Returns the number of keys in a hash slot").control(Control::ClusterCountkeysinslot),
     row("cluster|getkeysinslot", 4, "slot count", "3.0.0", "stale random")
@@ -26,8 +26,8 @@ pub(crate) const COMMANDS: Family = Family::new("cluster", &[
         .summary("The old name of REPLICAS").control(Control::ClusterReplicas),
     row("cluster|slots", 2, "", "3.0.0", "stale random loading")
         .summary("Returns the mapping of hash slots to members").control(Control::ClusterSlots),
-    row("readonly", 1, "", "3.0.0", "loading stale fast connection")
+    row("readonly", 1, "", "3.0.0", "loading stale fast connection sets_up")
         .summary("Allows stale reads from this node").control(Control::Readonly),
-    row("readwrite", 1, "", "3.0.0", "loading stale fast connection")
+    row("readwrite", 1, "", "3.0.0", "loading stale fast connection sets_up")
         .summary("Disables stale reads for this connection").control(Control::Readwrite),
 ]);

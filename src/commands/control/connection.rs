@@ -7,9 +7,9 @@ use crate::store::View;
 
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("connection", &[
-    row("auth", -2, "[username] password", "1.0.0", "noscript loading stale fast no_auth allow_busy connection")
+    row("auth", -2, "[username] password", "1.0.0", "noscript loading stale fast no_auth allow_busy connection sets_up")
         .summary("Authenticates the connection").control(Control::Auth),
-    row("client", -2, "", "2.4.0", "keeps_caching").summary("Manages client connections").control(Control::Container),
+    row("client", -2, "", "2.4.0", "keeps_caching sets_up").summary("Manages client connections").control(Control::Container),
     row("client|caching", 3, "<YES | NO>", "6.0.0", "noscript loading stale connection")
         .summary("Controls whether the keys of the next command are tracked").control(Control::ClientCaching),
     row("client|capa", -3, "capability [capability ...]", "8.0.0", "noscript loading stale connection")
@@ -40,9 +40,9 @@ pub(crate) const COMMANDS: Family = Family::new("connection", &[
         .summary("Suspends command processing on this node").control(Control::ClientPause),
     row("client|reply", 3, "<ON | OFF | SKIP>", "3.2.0", "noscript loading stale connection")
         .summary("Turns replies on or off").control(Control::ClientReply),
-    row("client|setinfo", 4, "<LIB-NAME libname | LIB-VER libver>", "7.2.0", "noscript loading stale connection")
+    row("client|setinfo", 4, "<LIB-NAME libname | LIB-VER libver>", "7.2.0", "noscript loading stale connection never_waits")
         .summary("Sets the client library name or version").routed("all_nodes", "all_succeeded").control(Control::ClientSetinfo),
-    row("client|setname", 3, "connection-name", "2.6.9", "noscript loading stale connection")
+    row("client|setname", 3, "connection-name", "2.6.9", "noscript loading stale connection never_waits")
         .summary("Sets the name of this connection").routed("all_nodes", "all_succeeded").control(Control::ClientSetname),
     row("client|tracking", -3, "<ON | OFF> [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]", "6.0.0", "noscript loading stale connection")
         .summary("Turns invalidations for client-side caching on or off").needs(Level::TYPES).control(Control::ClientTracking),
@@ -52,17 +52,17 @@ pub(crate) const COMMANDS: Family = Family::new("connection", &[
         .summary("Ends the wait of a blocked client of this node").control(Control::ClientUnblock),
     row("client|unpause", 2, "", "6.2.0", "admin noscript loading stale connection")
         .summary("Resumes command processing after CLIENT PAUSE").control(Control::ClientUnpause),
-    row("echo", 2, "message", "1.0.0", "loading stale fast connection")
+    row("echo", 2, "message", "1.0.0", "loading stale fast connection never_waits")
         .summary("Returns its argument").control(Control::Echo).run(echo),
-    row("hello", -1, "[protover [AUTH username password] [SETNAME clientname]]", "6.0.0", "noscript loading stale fast no_auth allow_busy connection")
+    row("hello", -1, "[protover [AUTH username password] [SETNAME clientname]]", "6.0.0", "noscript loading stale fast no_auth allow_busy connection sets_up never_waits")
         .summary("Selects the protocol version, authenticates and returns server information").control(Control::Hello).run(hello),
     row("ping", -1, "[message]", "1.0.0", "fast connection")
         .summary("Returns PONG or the given message").routed("all_shards", "all_succeeded").control(Control::Ping).run(ping),
-    row("quit", -1, "", "1.0.0", "noscript loading stale fast no_auth allow_busy connection")
+    row("quit", -1, "", "1.0.0", "noscript loading stale fast no_auth allow_busy connection never_waits")
         .summary("Closes the connection").control(Control::Quit),
-    row("reset", 1, "", "6.2.0", "noscript loading stale fast no_auth allow_busy connection")
+    row("reset", 1, "", "6.2.0", "noscript loading stale fast no_auth allow_busy connection never_waits")
         .summary("Resets the connection state").control(Control::Reset),
-    row("select", 2, "index", "1.0.0", "loading stale fast connection")
+    row("select", 2, "index", "1.0.0", "loading stale fast connection sets_up")
         .summary("Selects a database").control(Control::Select),
 ]);
 

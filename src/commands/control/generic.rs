@@ -23,6 +23,8 @@ pub(crate) const COMMANDS: Family = Family::new("generic", &[
         .summary("Returns the number of other members that have persisted the last write").routed("all_shards", "agg_min").control(Control::Wait).on_leader(wait),
     row("waitaof", 4, "numlocal numreplicas timeout", "7.2.0", "noscript connection")
         .summary("Returns the local and replica counts that have persisted the last write").routed("all_shards", "agg_min").control(Control::Waitaof),
+    row("why", 2, "key", "7.2.0", "readonly noscript keyspace random")
+        .summary("Returns why and when a key was removed").key(1, "RO").control(Control::Why),
 ]);
 
 /// WAIT inside a script does not block. It returns the copies that every acknowledged write has.

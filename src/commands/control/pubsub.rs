@@ -10,7 +10,7 @@ use crate::model::limits::MAX_CHANNEL_BYTES;
 use crate::model::{Access, Level, Message, Scope};
 use crate::store::{Fault, View};
 
-const SUBSCRIPTION: &str = "pubsub noscript loading stale";
+const SUBSCRIPTION: &str = "pubsub noscript loading stale sets_up";
 
 /// The work of looking at a name beside its bytes.
 const NAME_BYTES: usize = 64;

@@ -4,7 +4,7 @@ use crate::commands::spec::{Control, Family, row};
 
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("sentinel", &[
-    row("sentinel", -2, "", "2.8.4", "").summary("Reports the nodes as Sentinel does").control(Control::Container),
+    row("sentinel", -2, "", "2.8.4", "never_waits").summary("Reports the nodes as Sentinel does").control(Control::Container),
     row("sentinel|ckquorum", 3, "master-name", "2.8.4", "noscript loading stale")
         .summary("Checks whether this node reaches a majority").control(Control::SentinelCkquorum),
     row("sentinel|get-master-addr-by-name", 3, "master-name", "2.8.4", "noscript loading stale no_auth")

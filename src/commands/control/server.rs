@@ -14,7 +14,7 @@ pub(crate) const COMMANDS: Family = Family::new("server", &[
         .summary("Compacts the log of this node in the background; redis-server writes its append-only files instead").control(Control::Bgrewriteaof),
     row("bgsave", -1, "[SCHEDULE]", "1.0.0", "admin noscript")
         .summary("Runs SAVE in the background").control(Control::Bgsave),
-    row("command", -1, "", "2.8.13", "loading stale connection unordered")
+    row("command", -1, "", "2.8.13", "loading stale connection unordered never_waits")
         .summary("Returns details of all commands").control(Control::Command),
     row("command|count", 2, "", "2.8.13", "loading stale connection")
         .summary("Returns the number of commands").control(Control::CommandCount),
@@ -40,7 +40,7 @@ pub(crate) const COMMANDS: Family = Family::new("server", &[
         .summary("Always fails: cluster settings are stored in the Raft log, node settings in the node's file").routed("all_nodes", "all_succeeded").control(Control::ConfigRewrite),
     row("config|set", -4, "parameter value [parameter value ...]", "2.0.0", "admin noscript loading stale")
         .summary("Changes cluster settings").spread(Spread::Shards).control(Control::ConfigSet).on_leader(set_in_registry),
-    row("info", -1, "[section [section ...]]", "1.0.0", "loading stale dangerous random")
+    row("info", -1, "[section [section ...]]", "1.0.0", "loading stale dangerous random never_waits")
         .summary("Returns node and cluster information and statistics").routed("all_shards", "special").control(Control::Info).on_leader(info),
     row("lastsave", 1, "", "1.0.0", "loading stale fast dangerous random")
         .summary("Returns the Unix time of this node's last snapshot, or of the dump of redis-server").control(Control::Lastsave),
@@ -69,9 +69,11 @@ pub(crate) const COMMANDS: Family = Family::new("server", &[
         .summary("Returns an empty list: Kvorum has no modules").control(Control::ModuleList),
     row("replconf", -1, "[CAPA capability] [RDB-ONLY flag]", "3.0.0", "admin noscript loading stale allow_busy")
         .summary("Prepares SYNC for redis-cli --rdb").control(Control::Replconf),
+    row("replicaof", 3, "NO ONE", "5.0.0", "admin noscript stale").summary("Has no effect: every node is a master").control(Control::Replicaof),
     row("role", 1, "", "2.8.12", "noscript loading stale fast dangerous")
         .summary("Returns the replication role, which is always master").control(Control::Role),
     row("save", 1, "", "1.0.0", "admin noscript").summary("Takes a snapshot of this node; redis-server writes its dump instead").control(Control::Save),
+    row("slaveof", 3, "NO ONE", "1.0.0", "admin noscript stale").summary("Has no effect: every node is a master").control(Control::Replicaof),
     row("slowlog", -2, "", "2.2.12", "").summary("Inspects the slow log").control(Control::Container),
     row("slowlog|get", -2, "[count]", "2.2.12", "admin loading stale random")
         .summary("Returns the latest slow log entries").routed("all_nodes", "").control(Control::SlowlogGet),
@@ -81,7 +83,7 @@ pub(crate) const COMMANDS: Family = Family::new("server", &[
     row("slowlog|reset", 2, "", "2.2.12", "admin loading stale")
         .summary("Removes all slow log entries").routed("all_nodes", "all_succeeded").control(Control::SlowlogReset),
     row("sync", 1, "", "1.0.0", "admin noscript").summary("Sends an RDB file of all shards to redis-cli --rdb").control(Control::Sync),
-    row("time", 1, "", "2.6.0", "loading stale fast random")
+    row("time", 1, "", "2.6.0", "loading stale fast random never_waits")
         .summary("Returns the current time of this node").control(Control::Time).run(time),
 ]);
 

@@ -8,7 +8,7 @@ pub(crate) const COMMANDS: Family = Family::new("transactions", &[
         .summary("Discards a transaction").control(Control::Discard),
     row("exec", 1, "", "1.2.0", "noscript loading stale skip_slowlog transaction")
         .summary("Executes a transaction atomically").control(Control::Exec),
-    row("multi", 1, "", "1.2.0", "noscript loading stale fast allow_busy transaction")
+    row("multi", 1, "", "1.2.0", "noscript loading stale fast allow_busy transaction sets_up")
         .summary("Starts a transaction").control(Control::Multi),
     row("unwatch", 1, "", "2.2.0", "noscript loading stale fast allow_busy transaction")
         .summary("Stops watching all keys").control(Control::Unwatch),

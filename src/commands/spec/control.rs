@@ -91,6 +91,7 @@ pub(crate) enum Control {
     Readonly,
     Readwrite,
     Replconf,
+    Replicaof,
     Reset,
     Role,
     Save,
@@ -115,4 +116,5 @@ pub(crate) enum Control {
     Wait,
     Waitaof,
     Watch,
+    Why,
 }

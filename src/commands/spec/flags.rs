@@ -37,7 +37,7 @@ const CATEGORIES: [&str; 14] = [
 ];
 
 /// Flags that Redis does not have. COMMAND does not list them among the flags.
-const TRAITS: [&str; 13] = [
+const TRAITS: [&str; 15] = [
     "reverses_events",
     "needs_all_keys",
     "removes_by_rank",
@@ -51,6 +51,8 @@ const TRAITS: [&str; 13] = [
     "publishes",
     "keeps_caching",
     "per_node",
+    "sets_up",
+    "never_waits",
 ];
 
 /// All categories in the order of Redis, each with the flag or category that it follows from.
@@ -117,6 +119,12 @@ impl Flags {
     pub(crate) const KEEPS_CACHING: Flags = Flags::parse("keeps_caching");
     /// On the cluster port, the command covers only the client's node.
     pub(crate) const PER_NODE: Flags = Flags::parse("per_node");
+    /// Redis serves the command while it loads.
+    pub(crate) const LOADING: Flags = Flags::parse("loading");
+    /// The later commands of the connection depend on this one.
+    pub(crate) const SETS_UP: Flags = Flags::parse("sets_up");
+    /// A starting node replies at once. The reply has no data, and may send the client to another node.
+    pub(crate) const NEVER_WAITS: Flags = Flags::parse("never_waits");
 
     /// Reads names that are separated by spaces. An unknown name fails the build.
     pub(super) const fn parse(names: &str) -> Flags {
@@ -140,7 +148,8 @@ impl Flags {
 
     /// Adds the flags of a container that hold for all its subcommands.
     pub(in crate::commands) fn inherit(&mut self, container: Flags) {
-        self.0 |= container.0 & (Flags::KEEPS_CACHING.0 | Flags::PER_NODE.0);
+        self.0 |= container.0
+            & (Flags::KEEPS_CACHING.0 | Flags::PER_NODE.0 | Flags::SETS_UP.0 | Flags::NEVER_WAITS.0);
     }
 
     /// The names of the flags.

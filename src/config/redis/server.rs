@@ -18,7 +18,8 @@ use crate::config::origin::Origin;
 use crate::disk::{Disk, is_writable, parent};
 use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{
-    Assignment, Database, Notifications, RegistryChange, SETTINGS, SettingValue, SettingsChange, Storage,
+    Assignment, Database, Notifications, Parameter, RegistryChange, SETTINGS, SettingValue, SettingsChange,
+    Storage,
 };
 use crate::service::DeclaredUsers;
 use crate::text::trim;
@@ -176,11 +177,17 @@ impl RedisServer {
         let limits = SettingsChange { voters: None, ..config.seed.into() };
         self.assignments.extend(limits.assignments(Some(seeds.policy)));
         let redelivers = seeds.registry.contains(&RegistryChange::Redelivery(true));
+        let announces = [true, false]
+            .into_iter()
+            .find(|is_on| seeds.registry.contains(&RegistryChange::announce_cluster(*is_on)));
         let prefixes = seeds.registry.into_iter().find_map(|change| match change {
             RegistryChange::RedeliveryPrefixes(prefixes) => Some(prefixes),
             _ => None,
         });
         self.assignments.extend(SETTINGS.iter().filter_map(|setting| match setting.storage {
+            Storage::Parameter(Parameter::AnnounceCluster) => {
+                Some((setting, SettingValue::Switch(announces?)))
+            }
             Storage::Redelivery => Some((setting, SettingValue::Switch(redelivers))),
             Storage::RedeliveryPrefixes if !loaded.settings.iter().any(|one| is_bundled(&one.origin)) => {
                 Some((setting, SettingValue::Prefixes(prefixes.clone().unwrap_or_default())))
@@ -332,6 +339,8 @@ impl RedisServer {
             else {
                 self.assignments.extend(match setting.storage {
                     Storage::Notifications => Some((setting, SettingValue::Events(Notifications::default()))),
+                    // Without a directive, the choice of the first start stays.
+                    Storage::Parameter(Parameter::AnnounceCluster) => None,
                     Storage::Parameter(_) => Some((setting, SettingValue::Unset)),
                     _ => None,
                 });

@@ -8,9 +8,9 @@ use super::context::{ApiContext, Group};
 use super::operations::{Failure, GetEviction, PutEvictionRule};
 use crate::boxed::boxed;
 use crate::http::codec::{Coding, Document, Encoded, Refusal, SMALL_BYTES};
-use crate::http::documents::{EvictionBody, EvictionChangeBody, protect};
+use crate::http::documents::{EvictionBody, EvictionChangeBody};
 use crate::model::{Key, Reason};
-use crate::service::{Error, Kv, Requester};
+use crate::service::{Error, Kv, Requester, protect};
 
 /// Operations on eviction rules. Any node of any shard accepts them.
 pub(crate) struct Eviction(pub(super) Arc<ApiContext>);

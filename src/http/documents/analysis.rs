@@ -6,11 +6,12 @@ use poem_openapi::registry::{MetaParamIn, MetaSchema};
 use poem_openapi::types::{Base64, ParseFromJSON, ToJSON};
 use serde_json::Value;
 
-use super::eviction::protect;
 use super::keys::text_or_base64;
 use crate::http::codec::{Parameter, Refusal, query};
 use crate::model::{Class, Database, Kind};
-use crate::service::{Analysis, DEFAULT_DELIMITER, LargeKey, MAX_DELIMITER_CHARS, TTL_RANGES, Usage};
+use crate::service::{
+    Analysis, DEFAULT_DELIMITER, LargeKey, MAX_DELIMITER_CHARS, TTL_RANGES, Usage, protect,
+};
 
 /// Memory usage of the keys of one step. Bytes are accounted bytes, as in `max_bytes` and `MEMORY USAGE`.
 #[derive(Object)]

@@ -1,7 +1,5 @@
 //! The documents of eviction rules.
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use poem_openapi::types::Base64;
 use poem_openapi::{Enum, Object};
 
@@ -9,8 +7,7 @@ use super::keys::text_or_base64;
 use super::placement::scope;
 use crate::http::codec::{Refusal, Text};
 use crate::model::{Class, Database, KeyScope, RuleTarget};
-use crate::service::{ClassStats, EvictionView, protect_command};
-use crate::text::shell_quoted;
+use crate::service::{ClassStats, EvictionView};
 
 /// The eviction rules, and the keys of each class on all shards.
 #[derive(Debug, Object)]
@@ -136,16 +133,4 @@ impl From<EvictionView> for EvictionBody {
             changing: view.is_changing,
         }
     }
-}
-
-/// The field `protect` for a key or a prefix. The command line decodes a word that starts with `base64:`.
-pub(crate) fn protect(database: Database, prefix: &[u8]) -> Option<String> {
-    protect_command(database, prefix, |prefix| {
-        Some(match str::from_utf8(prefix) {
-            Ok(text) if !text.contains(char::is_control) && !text.starts_with("base64:") => {
-                shell_quoted(text)
-            }
-            _ => format!("base64:{}", STANDARD.encode(prefix)),
-        })
-    })
 }

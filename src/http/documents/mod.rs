@@ -31,7 +31,7 @@ pub(crate) use credentials::{
 };
 pub(crate) use deadline::{DeadlineBody, ttl};
 pub(crate) use events::{After, Events, LastEventId, WatchedKey};
-pub(crate) use eviction::{EvictionBody, EvictionChangeBody, protect};
+pub(crate) use eviction::{EvictionBody, EvictionChangeBody};
 pub(crate) use history::{HistoryBody, Since, SlowBody, Step};
 pub(crate) use keys::{Cleared, CountdownBody, Found, GetResult, Removed, Stored, SumBody};
 pub(crate) use pages::{ConfirmAll, Cursor, Limit, PageBody, Prefix};

@@ -22,6 +22,9 @@ const SENTINEL: &str =
 const STALE_REPLICA: &str = "the source is a replica whose link to its primary is down, so it may lack data: give the \
      primary, or wait until `INFO replication` shows master_link_status:up";
 
+const ANNOUNCES_CLUSTER: &str = "the target replies to CLUSTER, and the source does not: unless you have cluster clients, run \
+     `CONFIG SET announce-cluster no`, or applications such as JuiceFS will not find their keys";
+
 /// The address of each primary of a Redis Cluster, with its slots.
 pub(crate) type Primaries = BTreeSet<(String, String)>;
 
@@ -45,6 +48,11 @@ pub(crate) fn check_link(source: &Info) -> Result<(), Error> {
 
 pub(crate) fn is_cluster_node(source: &Info) -> bool {
     source.number("cluster_enabled") == 1 && source.text("server_name") != "kvorum"
+}
+
+/// The warning for an import from a standalone server, if applications could take the target for a cluster.
+pub(crate) fn standalone_warning(target: &mut Store) -> Option<String> {
+    target.link.call(cmd("CLUSTER").arg("KEYSLOT").arg("")).is_ok().then(|| ANNOUNCES_CLUSTER.to_owned())
 }
 
 pub(crate) fn primaries(node: &mut Store) -> Result<Primaries, Error> {

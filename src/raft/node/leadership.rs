@@ -143,7 +143,7 @@ impl Leadership {
             tracing::warn!(
                 feature_level = self.first_level.0,
                 "settings are ignored at this feature level: store.eviction_rules and store.redeliver_pops need 6, \
-                 and store.redeliver_prefixes needs 7"
+                 store.redeliver_prefixes needs 7, and store.announce_cluster needs 8"
             );
         }
         while !self.replica.read().is_initialized() {
@@ -191,10 +191,7 @@ impl Leadership {
     }
 
     fn can_seed(&self, change: &RegistryChange) -> bool {
-        match change {
-            RegistryChange::RedeliveryPrefixes(_) => self.first_level >= Level::CEILING,
-            _ => self.first_level >= Level::CLASSES,
-        }
+        self.first_level >= change.seed_level()
     }
 
     /// The voters of the membership in force.

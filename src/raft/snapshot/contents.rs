@@ -13,7 +13,7 @@ use super::error::Error;
 use super::reader::Block;
 use super::record::Records;
 use crate::disk::{Disk, ReadOnly};
-use crate::model::{Database, RegistryChange};
+use crate::model::{Database, Parameter, RegistryChange};
 use crate::store::{Assembler, Entry, Value};
 
 pub(crate) enum Content<'a> {
@@ -21,6 +21,8 @@ pub(crate) enum Content<'a> {
     Entry(Database, &'a [u8], Entry),
     /// The source of a library of functions.
     Library(&'a [u8]),
+    /// The setting `announce-cluster`.
+    AnnounceCluster(bool),
 }
 
 /// Visits each key once, in the shard that owns it. Ends with [`Error::Cancelled`] if `visit` returns false.
@@ -67,12 +69,19 @@ fn walk(
         while let Some(Block { kind, records, offset }) = reader.next(&mut content)? {
             let corrupt = |what: &str| reader.corrupt(offset, what);
             progress(section.range.start + reader.position(), end);
-            // All shards have the same libraries.
-            if kind == Kind::Registry
-                && let RegistryChange::Libraries(change) = registry_change(&content).map_err(corrupt)?
-                && number == 0
-            {
-                change.added.iter().try_for_each(|library| visit(Content::Library(&library.source)))?;
+            if kind == Kind::Registry {
+                match registry_change(&content).map_err(corrupt)? {
+                    // All shards have the same libraries and settings.
+                    _ if number > 0 => {}
+                    RegistryChange::Libraries(change) => change
+                        .added
+                        .iter()
+                        .try_for_each(|library| visit(Content::Library(&library.source)))?,
+                    RegistryChange::Parameter(Parameter::AnnounceCluster, value) => {
+                        visit(Content::AnnounceCluster(value != Some(0)))?
+                    }
+                    _ => {}
+                }
             }
             if kind == Kind::Shard {
                 state = Some(shard_state(&content).map_err(corrupt)?);

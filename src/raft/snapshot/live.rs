@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::contents::Content;
 use super::cut::Cut;
 use super::pace::Pace;
-use crate::model::Database;
+use crate::model::{Database, Parameter};
 use crate::store::{Collection, CutActive, Entry, RecordRef, Registry, Side, Store, Value, Walk};
 
 /// The size of the buffer that the copies of keys and strings share.
@@ -62,6 +62,7 @@ impl<'a> LiveContents<'a> {
 
     /// Visits each library, and each key of this shard. `visit` runs without the lock of the store. Blocks.
     pub(crate) fn read(mut self, visit: Visit<'_>) -> io::Result<()> {
+        visit(Content::AnnounceCluster(self.registry.parameter(Parameter::AnnounceCluster) != Some(0)))?;
         self.registry.libraries().iter().try_for_each(|library| visit(Content::Library(&library.source)))?;
         let mut chunk = Chunk {
             registry: self.registry,

@@ -10,6 +10,7 @@ use crate::model::{Database, Level, Parameter, Setting, SettingValue, Storage};
 use crate::net::KEEP_ALIVE;
 use crate::resp::session::{Session, Totals};
 use crate::service::Kv;
+use crate::text::shell_quoted;
 
 /// All settings with their values.
 async fn parameters(session: &Session) -> Result<BTreeMap<String, String>, Failure> {
@@ -128,6 +129,30 @@ pub(super) async fn set(
         session.log_in(principal);
     }
     ok(output)
+}
+
+/// Logs a denied CONFIG SET once for each known setting, because applications drop the error. Only a valid value of a cluster
+/// setting is shown: any other word may be a secret.
+pub(super) fn log_denial(session: &Session, kv: &Kv, request: &Request<'_>) {
+    let directives: BTreeMap<_, _> = kv.redis.iter().flat_map(|redis| redis.directives()).collect();
+    for at in (2..request.len() - 1).step_by(2) {
+        let name = String::from_utf8_lossy(request.word(at)).to_lowercase();
+        let word = request.word(at + 1);
+        let value =
+            match Setting::in_redis(name.as_bytes()).map(|setting| (setting, parse_setting(setting, word))) {
+                Some((setting, Ok(value))) if value == kv.settings.value(setting) => continue,
+                Some((_, Ok(_))) => shell_quoted(&String::from_utf8_lossy(word)),
+                None if name != "requirepass" && !directives.contains_key(&name) => continue,
+                _ => "VALUE".to_owned(),
+            };
+        if session.shared.clients.denials.add_setting(&name) {
+            tracing::warn!(
+                user = kv.name_of(&session.principal()),
+                client = session.client.address(),
+                "a client may not change `{name}`. If its application needs that, run as an admin: redis-cli CONFIG SET {name} {value}"
+            );
+        }
+    }
 }
 
 fn refused(name: &str, why: &str) -> Failure {

@@ -154,7 +154,7 @@ impl Report<'_> {
     /// The first fields of a section, which clients read when they connect. A starting node reports only these: it cannot
     /// check logins yet.
     fn preamble(&self, name: &str, lines: &mut Lines) {
-        let is_cluster_mode = self.shared.cluster_mode || self.is_on_cluster_port;
+        let is_cluster_mode = self.shared.is_cluster_mode() || self.is_on_cluster_port;
         match name {
             "server" => {
                 let is_old = self.shared.gate.loaded().is_ok_and(|kv| kv.level_in_force() < Level::TAGS);

@@ -6,9 +6,9 @@ use tokio::time::Instant;
 
 use crate::commands::{Failure, Output, Request, ScanOptions, glob};
 use crate::model::limits::{MAX_READ_BYTES, MAX_SCAN_ITEMS};
-use crate::model::{Answer, Item, Kind, Listing, Query};
+use crate::model::{Answer, Item, Kind, Listing, Query, Reason};
 use crate::resp::session::Session;
-use crate::service::{Error, KeyScan};
+use crate::service::{Describe, Error, KeyScan, Removal, protect};
 
 /// Keys among which RANDOMKEY chooses.
 const SAMPLE: usize = 16;
@@ -165,6 +165,48 @@ pub(super) async fn frequency(
     match kv.keys.ask(&session.caller(), "object", &query, session.consistency, false).await?.answer {
         Answer::Value(Some(found)) | Answer::Collection(found) => output.integer(kv.uses(&found) as i64),
         _ => output.null(),
+    }
+    Ok(())
+}
+
+/// WHY: the fields of `gone` in the HTTP API.
+pub(super) async fn why(
+    session: &Session,
+    request: &Request<'_>,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    let kv = session.shared.gate.kv()?;
+    let caller = session.caller();
+    let key = request.key(1)?;
+    let found = kv.keys.ttl(&caller, Describe { key: key.clone(), consistency: session.consistency }).await;
+    let (reason, removal) = match found {
+        Ok(_) => ("present", None),
+        Err(Error::NotFound(removal)) => {
+            (removal.map_or("unknown", |removal| removal.gone.reason.name()), removal)
+        }
+        Err(error) => return Err(error.into()),
+    };
+    let mut numbers = Vec::new();
+    let mut texts = Vec::new();
+    if let Some(Removal { gone, ago_ms }) = removal {
+        numbers.extend([("at", gone.at.0), ("ago_ms", ago_ms), ("index", gone.index)]);
+        if gone.reason == Reason::Evicted {
+            texts.extend(
+                kv.keys.evicted_class(&caller, &key).await.map(|class| ("class", class.name().to_owned())),
+            );
+            texts.extend(protect(key.database(), key.as_bytes()).map(|command| ("protect", command)));
+        }
+    }
+    output.map(1 + numbers.len() + texts.len());
+    output.bulk(b"reason");
+    output.bulk(reason.as_bytes());
+    for (name, number) in numbers {
+        output.bulk(name.as_bytes());
+        output.integer(number as i64);
+    }
+    for (name, text) in texts {
+        output.bulk(name.as_bytes());
+        output.bulk(text.as_bytes());
     }
     Ok(())
 }

@@ -7,6 +7,7 @@ use tokio::time::Instant;
 
 use super::acl::log;
 use super::cluster::sentinel;
+use super::configuration::log_denial;
 use super::connection::{checked, ok};
 use super::version::{REDIS, SERVER};
 use crate::auth::Presented;
@@ -45,12 +46,13 @@ pub(crate) fn admit(session: &Session, call: &Call<'_>) -> Result<(), Failure> {
 /// Rejects strangers, and commands for admins.
 pub(crate) fn authorize(session: &Session, call: &Call<'_>) -> Result<(), Failure> {
     let spec = call.spec;
-    if spec.flags.has(Flags::NO_AUTH) || sentinel::is_open(session, call) {
+    if is_open(session, call) {
         return Ok(());
     }
     let is_for_admins = spec.flags.has(Flags::ADMIN);
     let kv = match session.shared.gate.kv() {
         // The node still starts, and knows no accounts yet.
+        Err(_) if session.is_stranger() && spec.flags.has(Flags::LOADING) => return Err(Failure::NO_LOGIN),
         Err(error) if is_for_admins => return Err(error.into()),
         Err(_) => return Ok(()),
         Ok(kv) => kv,
@@ -66,6 +68,9 @@ pub(crate) fn authorize(session: &Session, call: &Call<'_>) -> Result<(), Failur
     };
     if let Some(failure) = denial {
         log::note(session, call, session.queue.is_some());
+        if spec.control == Some(Control::ConfigSet) {
+            log_denial(session, kv, &call.request);
+        }
         return Err(failure);
     }
     if matches!(spec.control, Some(Control::Monitor | Control::Shutdown | Control::Sync))
@@ -76,17 +81,24 @@ pub(crate) fn authorize(session: &Session, call: &Call<'_>) -> Result<(), Failur
     Ok(())
 }
 
+/// Whether a command needs no login.
+fn is_open(session: &Session, call: &Call<'_>) -> bool {
+    call.spec.flags.has(Flags::NO_AUTH) || sentinel::is_open(session, call)
+}
+
+/// Whether a command waits for the start of the node. One that lacks the configured password fails at once.
+pub(crate) fn waits_for_start(session: &Session, call @ Call { spec, request }: &Call<'_>) -> bool {
+    let has_login =
+        spec.control == Some(Control::Hello) && (2..request.len()).any(|at| request.is(at, "AUTH"));
+    let is_early = session.is_before_start(spec) || has_login && !session.shared.gate.has_started();
+    is_early && (!session.shared.starts_with_login || is_open(session, call))
+}
+
 /// Logs a client in. `user` is `None` if the client has sent only a password.
 async fn log_in(session: &mut Session, user: Option<&[u8]>, password: &[u8]) -> Result<(), Failure> {
     let result = authenticate(session, user, password).await;
-    let code = result.as_ref().err().map(|failure| failure.code);
     if result == Err(Failure::WRONG_PASSWORD) {
         log::note_login(session, user);
-    }
-    // Some clients ignore the reply to AUTH, and would keep a connection that is not logged in.
-    if session.login.is_none() && matches!(code, Some(Code::Unavailable | Code::NoLeader | Code::Overloaded))
-    {
-        session.is_closing = true;
     }
     result
 }

@@ -15,6 +15,10 @@ pub(crate) const NO_REPLICAS: Failure = Failure::of(
     "ERR Kvorum replicates only among its members: use `kvorum export`, or `redis-cli --rdb` from version 6.2",
 );
 
+const NO_MASTER: Failure = Failure::of(
+    "ERR Kvorum replicates only among its members: use `kvorum cluster add` for a member, or `kvorum import` to copy from Redis",
+);
+
 /// Accepts the options of a client that wants an RDB file, and rejects those of a replica.
 pub(super) fn prepare_sync(
     session: &mut Session,
@@ -32,6 +36,11 @@ pub(super) fn prepare_sync(
         }
     }
     ok(output)
+}
+
+/// REPLICAOF and SLAVEOF.
+pub(super) fn replicate(request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
+    if request.is(1, "NO") && request.is(2, "ONE") { ok(output) } else { Err(NO_MASTER) }
 }
 
 pub(super) async fn save(session: &Session, output: &mut Output) -> Result<(), Failure> {

@@ -29,6 +29,7 @@ pub(super) async fn subscribe(
     if !is_allowed && sentinel::is_subscription(session, scope, request) {
         return subscribe_unrouted(session, scope, request, output);
     }
+    kv.failover.wait_for_quorum().await?;
     kv.levels.require_types("pub/sub").await?;
     request.words(1).try_for_each(check_channel)?;
     if !is_allowed {

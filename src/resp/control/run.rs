@@ -1,6 +1,6 @@
 //! Runs commands that are no functions of keys and values.
 
-use super::cluster::{members, sentinel, wait};
+use super::cluster::{map, members, sentinel, wait};
 use super::operator::{connections, monitor};
 use super::{
     acl, client, configuration, connection, info, keyspace, login, persistence, pubsub, server, tracking,
@@ -17,6 +17,9 @@ pub(crate) async fn run(
     output: &mut Output,
 ) -> Result<(), Failure> {
     boxed(async move {
+        if request.is(0, "CLUSTER") && !session.is_on_cluster_port() && !session.shared.announces_cluster() {
+            return Err(map::DISABLED);
+        }
         match control {
             Control::AclSetuser => return acl::users::set(session, &request, output).await,
             Control::ConfigSet => return boxed(configuration::set(session, &request, output)).await,
@@ -84,6 +87,7 @@ fn on_connection(
         Control::ClientTrackinginfo => tracking::info(session, output),
         Control::ClientUnblock => client::unblock(session, request, output),
         Control::ClientUnpause => client::unpause(session, output),
+        Control::Replicaof => persistence::replicate(request, output),
         Control::Replconf => persistence::prepare_sync(session, request, output),
         Control::Time => server::time(output),
         _ => describer(control)?(request, output),
@@ -107,9 +111,8 @@ async fn on_node(
         Control::Keys => keyspace::keys(session, request, output).await,
         Control::Scan => keyspace::scan(session, request, output).await,
         Control::Randomkey => keyspace::random(session, output).await,
-
         Control::ObjectFreq => keyspace::frequency(session, request, output).await,
-
+        Control::Why => boxed(keyspace::why(session, request, output)).await,
         Control::Info => info::info(session, request, output).await,
         Control::ConfigGet => configuration::get(session, request, output).await,
         Control::ConfigResetstat => configuration::reset(session, output),

@@ -18,6 +18,7 @@ use crate::commands::{Call, Control, Failure, Flags, Output, Request, Requests, 
 use crate::model::Principal;
 use crate::resp::control;
 use crate::resp::session::{Replies, Session, Watched};
+use crate::service::Error;
 
 /// Longest sleep in a pause, which another client may end.
 const LOOK: Duration = Duration::from_millis(50);
@@ -178,6 +179,7 @@ fn runs_alone(session: &Session, spec: &Spec) -> bool {
         || session.queue.is_some()
         || session.replies != Replies::On
         || session.is_subscriber()
+        || session.is_before_start(spec)
         || control::is_local_pubsub(session, spec)
         || pause(session, spec).is_some()
 }
@@ -284,13 +286,18 @@ async fn single(session: &mut Session, call: Call<'_>, output: &mut Output, outl
         sleep(left.min(LOOK)).await;
         outlet.input.presence.note_delay();
     }
+    let mut started = Ok(());
+    if control::waits_for_start(session, &call) {
+        started = boxed(wait_for_start(session, outlet)).await;
+    }
     if outlet.has_given_up() && (spec.may_write() || spec.control.is_some()) {
         session.is_closing = true;
         return;
     }
     let mut reply = Output::new(output.protocol);
     let replies = session.replies;
-    if let Err(failure) = control::admit(session, &call) {
+    if let Err(failure) = started.and_then(|()| control::admit(session, &call)) {
+        session.note_failure(spec, &failure);
         if let Some(queue) = &mut session.queue {
             queue.is_broken = true;
         }
@@ -304,6 +311,7 @@ async fn single(session: &mut Session, call: Call<'_>, output: &mut Output, outl
         match carry_out(session, call, &mut reply, outlet).await {
             Err(failure) => {
                 reply.clear(0);
+                session.note_failure(spec, &failure);
                 session.called(&[(spec, Some(failure.word()))], begun);
                 reply.fail(&failure);
             }
@@ -333,6 +341,19 @@ async fn single(session: &mut Session, call: Call<'_>, output: &mut Output, outl
     if replies == Replies::SkipNext && session.replies == Replies::SkipNext {
         session.replies = Replies::On;
     }
+}
+
+/// Ends the connection if its client goes or the node stops meanwhile.
+async fn wait_for_start(session: &mut Session, outlet: &mut Outlet<'_>) -> Result<(), Failure> {
+    outlet.input.presence.note_delay();
+    let stopping = session.stopping.clone();
+    tokio::select! {
+        started = session.wait_for_start() => return Ok(started?),
+        () = outlet.closed() => {}
+        () = stopping.begun() => {}
+    }
+    session.is_closing = true;
+    Err(Error::Unavailable("the node is stopping").into())
 }
 
 async fn carry_out(

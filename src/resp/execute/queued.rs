@@ -234,6 +234,9 @@ impl<'a> Queued<'a> {
     ) -> Output {
         let (begun, mut reply, control_bytes) = (Instant::now(), Output::new(protocol), self.control_bytes);
         let done = async {
+            if session.is_closing {
+                return Err(Failure::of("SKIPPED the connection is closing"));
+            }
             // The user may have lost a role since the command was queued.
             control::authorize(session, &call)?;
             if control_bytes > MAX_CONTROL_REPLY_BYTES {
@@ -254,6 +257,7 @@ impl<'a> Queued<'a> {
         match done {
             Err(failure) => {
                 reply.clear(0);
+                session.note_failure(call.spec, &failure);
                 reply.fail(&failure);
             }
             // CLIENT REPLY OFF has no reply, but EXEC has announced one.

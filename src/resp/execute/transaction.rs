@@ -98,7 +98,7 @@ pub(super) async fn watch(
     if session.queue.is_some() {
         return Err(Failure::of("ERR WATCH inside MULTI is not allowed"));
     }
-    note_versions(session, request).await.inspect_err(|_| session.watched.is_broken = true)?;
+    note_versions(session, request).await?;
     output.simple("OK");
     Ok(())
 }
@@ -155,6 +155,10 @@ async fn run(
     output: &mut Output,
 ) -> Result<(), Failure> {
     let queued = Queued::begin(session, calls, output.protocol, !watched.is_empty()).await;
+    if session.is_closing {
+        // The commands on keys would run without their database or their login.
+        return Err(ABORTED);
+    }
     yield_to_waiters(session, &queued.on_keys).await;
     let begun = Instant::now();
     let terms = Terms { is_atomic: true, watched, ..queued.terms.clone() };
@@ -172,6 +176,7 @@ async fn run(
     match result {
         Err(failure) if queued.can_undo => {
             queued.undo(session).await;
+            calls.iter().for_each(|call| session.note_failure(call.spec, &failure));
             Err(rejection(session, failure))
         }
         result => {

@@ -61,6 +61,8 @@ pub(crate) struct Extras {
     pub(crate) is_protected: bool,
     /// Whether the configuration has a password. Protected mode goes by this until the accounts are known.
     pub(crate) starts_with_login: bool,
+    /// Whether the node listens for other members.
+    pub(crate) has_peers: bool,
 }
 
 impl Default for Config {

@@ -76,6 +76,7 @@ impl Resp {
             notifies_by_shard: extras.notifies_by_shard,
             is_protected: extras.is_protected,
             starts_with_login: extras.starts_with_login,
+            has_peers: extras.has_peers,
             master_address,
             consistency: config.default_consistency,
             max_connections: config.max_connections,
@@ -93,7 +94,7 @@ impl Resp {
     fn is_denied(&self, remote: Option<SocketAddr>) -> bool {
         self.shared.is_protected
             && remote.is_some_and(|remote| !remote.ip().to_canonical().is_loopback())
-            && !self.shared.gate.kv().map_or(self.shared.starts_with_login, |kv| kv.door().must_log_in)
+            && !self.shared.needs_login()
     }
 
     /// Whether all listeners together are at the limit. Each listener counts only its own connections.

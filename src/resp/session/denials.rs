@@ -1,6 +1,6 @@
 //! The latest denied commands and failed logins of this node, for ACL LOG.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use parking_lot::Mutex;
 
@@ -43,6 +43,8 @@ struct State {
     /// The latest comes first.
     entries: VecDeque<Entry>,
     next_id: u64,
+    /// The settings whose denial is in the log.
+    settings: BTreeSet<String>,
 }
 
 impl Denials {
@@ -59,6 +61,11 @@ impl Denials {
         };
         state.entries.push_front(entry);
         state.entries.truncate(MAX_ENTRIES);
+    }
+
+    /// Notes a denied change of a known setting, and returns whether it is the first.
+    pub(crate) fn add_setting(&self, name: &str) -> bool {
+        self.0.lock().settings.insert(name.to_owned())
     }
 
     pub(crate) fn latest(&self, count: usize) -> Vec<Entry> {

@@ -10,6 +10,7 @@ mod pipeline;
 mod pushes;
 mod replies;
 mod sentinel;
+mod setup;
 mod slow_log;
 mod state;
 mod subscribing;

@@ -2,6 +2,7 @@
 
 use super::subscribing::SubscribingGuard;
 use crate::commands::{Control, Spec};
+use crate::service::Error;
 
 /// The pipeline of a connection. It may span several reads of the socket.
 #[derive(Debug, Default)]
@@ -20,6 +21,8 @@ pub(crate) struct Pipeline {
     pub(crate) has_barrier: bool,
     /// Whether the parsed commands have waited for the subscriptions of other connections.
     pub(crate) has_awaited_subscribers: bool,
+    /// Set if one of the parsed commands has waited in vain for the start of the node. The others do not wait again.
+    pub(super) start_error: Option<Box<Error>>,
 }
 
 /// Whether clients send a command again after an error with this word. Such a command has not run.
@@ -32,6 +35,7 @@ impl Pipeline {
     pub(crate) fn begin(&mut self) {
         self.is_running = true;
         self.has_awaited_subscribers = false;
+        self.start_error = None;
     }
 
     /// Records commands that ran, each with the first word of its error if it failed.

@@ -36,7 +36,7 @@ pub(crate) struct Shared {
     /// The clients that cannot reach an advertised loopback address.
     pub(crate) neighbours: Neighbours,
     pub(crate) proxies: ProxyProtocol,
-    /// Whether the plain port reports cluster mode.
+    /// The setting `resp.cluster_mode`.
     pub(crate) cluster_mode: bool,
     /// The master names in SENTINEL MASTERS. Without any, SENTINEL is disabled.
     pub(crate) sentinel_names: Vec<String>,
@@ -51,8 +51,10 @@ pub(crate) struct Shared {
     /// Whether the cluster port sends only the keyspace notifications of its own shard.
     pub(crate) notifies_by_shard: bool,
     pub(crate) is_protected: bool,
-    /// Whether the configuration has a password. Protected mode goes by this until the accounts are known.
+    /// Whether the configuration has a password. This decides until the accounts are known.
     pub(crate) starts_with_login: bool,
+    /// Whether the node listens for other members.
+    pub(crate) has_peers: bool,
     /// Finds the host and the port of that master for a client.
     pub(crate) master_address: fn(&Session) -> Option<(String, u16)>,
     /// Consistency of reads, unless a client sends READONLY.
@@ -73,6 +75,22 @@ pub(crate) struct Shared {
     pub(crate) startup_bytes: u64,
     /// Reads the resources that the process uses.
     pub(crate) usage: ReadUsage,
+}
+
+impl Shared {
+    pub(crate) fn needs_login(&self) -> bool {
+        self.gate.kv().map_or(self.starts_with_login, |kv| kv.door().must_log_in)
+    }
+
+    /// Whether the plain port serves CLUSTER.
+    pub(crate) fn announces_cluster(&self) -> bool {
+        self.gate.kv().ok().is_none_or(|kv| kv.settings.announces_cluster())
+    }
+
+    /// Whether the plain port reports cluster mode.
+    pub(crate) fn is_cluster_mode(&self) -> bool {
+        self.cluster_mode && self.announces_cluster()
+    }
 }
 
 /// Resources that the process uses.
@@ -245,7 +263,7 @@ impl Session {
 
     /// Whether its port reports cluster mode.
     pub(crate) fn is_cluster_mode(&self) -> bool {
-        self.shared.cluster_mode || self.is_on_cluster_port()
+        self.shared.is_cluster_mode() || self.is_on_cluster_port()
     }
 
     /// The server mode in INFO and HELLO.
@@ -294,7 +312,7 @@ impl Session {
 
     /// Whether the client has to log in and has not.
     pub(crate) fn is_stranger(&self) -> bool {
-        self.login.is_none() && self.shared.gate.kv().is_ok_and(|kv| kv.door().must_log_in)
+        self.login.is_none() && self.shared.needs_login()
     }
 
     /// Whether this is a connection of `kvorum undo`: one to the admin socket that limits its evictions.

@@ -15,5 +15,5 @@ mod report;
 mod step;
 
 pub(crate) use prefixes::{MAX_PREFIXES, Usage};
-pub(crate) use report::{Analysis, LargeKey, TTL_RANGES, protect_command};
+pub(crate) use report::{Analysis, LargeKey, TTL_RANGES, protect, protect_command};
 pub(crate) use step::{Analyze, DEFAULT_DELIMITER, MAX_DELIMITER_CHARS, MAX_STEP_KEYS};

@@ -2,9 +2,13 @@
 
 use std::cmp::Reverse;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+
 use super::prefixes::{Prefixes, Usage};
 use crate::model::limits::MAX_RULE_PREFIX_BYTES;
 use crate::model::{Class, Database, Kind};
+use crate::text::shell_quoted;
 
 /// The number of largest keys in an analysis.
 const LARGEST_KEYS: usize = 20;
@@ -140,4 +144,16 @@ pub(crate) fn protect_command(
     let word = quote(&prefix[..prefix.len().min(MAX_RULE_PREFIX_BYTES)])?;
     // After a space, a prefix that starts with a dash would be an option.
     Some(format!("kvorum evict rule --database {database} --prefix={word} never"))
+}
+
+/// The field `protect` for a key or a prefix. The command line decodes a word that starts with `base64:`.
+pub(crate) fn protect(database: Database, prefix: &[u8]) -> Option<String> {
+    protect_command(database, prefix, |prefix| {
+        Some(match str::from_utf8(prefix) {
+            Ok(text) if !text.contains(char::is_control) && !text.starts_with("base64:") => {
+                shell_quoted(text)
+            }
+            _ => format!("base64:{}", STANDARD.encode(prefix)),
+        })
+    })
 }

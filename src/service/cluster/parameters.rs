@@ -15,6 +15,11 @@ impl ClusterSettings {
         self.node.parameter(parameter)
     }
 
+    /// Whether plain ports serve CLUSTER.
+    pub(crate) fn announces_cluster(&self) -> bool {
+        self.parameter(Parameter::AnnounceCluster) != Some(0)
+    }
+
     /// SLOWLOG records commands that take this many microseconds; -1: none.
     pub(crate) fn slow_micros(&self) -> i64 {
         self.parameter(Parameter::SlowMicros).unwrap_or_else(|| {

@@ -58,6 +58,7 @@ impl ClusterSettings {
             Storage::Parameter(Parameter::SlowMicros) => SettingValue::Number(self.slow_micros().into()),
             Storage::Parameter(Parameter::SlowEntries) => SettingValue::Number(self.slow_entries() as i128),
             Storage::Parameter(Parameter::ScriptMillis) => SettingValue::Number(self.script_millis().into()),
+            Storage::Parameter(Parameter::AnnounceCluster) => SettingValue::Switch(self.announces_cluster()),
             Storage::Parameter(parameter) => number(self.parameter(parameter).map(i128::from)),
         }
     }

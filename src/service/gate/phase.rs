@@ -41,6 +41,8 @@ pub struct Gate {
     leaving: AtomicBool,
     /// Whether users or settings of the configuration are still to be stored.
     preparing: AtomicBool,
+    /// The result of [`Gate::has_started`], once it is true.
+    pub(super) started: AtomicBool,
     dismissal: Arc<Notify>,
     memory: MemoryBudget,
     login_memory: MemoryBudget,
@@ -71,6 +73,7 @@ impl Gate {
             is_draining: AtomicBool::new(false),
             leaving: AtomicBool::new(false),
             preparing: AtomicBool::new(false),
+            started: AtomicBool::new(false),
             dismissal: Arc::default(),
             memory: MemoryBudget::default(),
             login_memory: MemoryBudget::of_logins(),

@@ -3,6 +3,8 @@
 //! A node that joins or restarts may have an empty store until a leader sends or commits its entries. It must not
 //! conclude from that store that the cluster has no users.
 
+use std::sync::atomic::Ordering::Relaxed;
+
 use tokio::time::{Duration, Instant, sleep};
 
 use super::phase::Gate;
@@ -23,6 +25,16 @@ impl Gate {
     pub(crate) fn loaded(&self) -> Result<&Kv, Error> {
         let kv = self.kv()?;
         if kv.node.store_status().is_initialized { Ok(kv) } else { Err(LOADING) }
+    }
+
+    /// Whether the node has a state, and knows the rights of a client without a login. From then on, this takes no lock.
+    pub(crate) fn has_started(&self) -> bool {
+        let knows_rights =
+            |kv: &Kv| kv.access.requires_login() || !kv.accounts.logins.awaits_default_user.load(Relaxed);
+        if !self.started.load(Relaxed) && self.loaded().is_ok_and(knows_rights) {
+            self.started.store(true, Relaxed);
+        }
+        self.started.load(Relaxed)
     }
 
     /// Waits until the node knows whether the cluster has users.

@@ -88,3 +88,17 @@ fn protected_mode_rejects_other_machines() {
     server.set("KVORUM_HTTP__LISTEN", "0.0.0.0:0");
     server.exits(&["--protected-mode yes"], 78, "http.listen");
 }
+
+#[test]
+fn why_needs_the_right_to_read_the_key() {
+    let mut server = Server::new();
+    let mut link = server.start(&[]);
+    link.calls(&[
+        "MSET mine v other v",
+        "DEL mine other",
+        "ACL SETUSER app on >a ~mine* +@read",
+        "AUTH app a",
+    ]);
+    assert!(link.call("WHY mine").starts_with("[reason deleted"));
+    link.check(&[("WHY other", "-NOPERM")]);
+}

@@ -1,11 +1,13 @@
 //! The program under the name `redis-server`.
 
 mod access;
+mod announce;
 mod bundle;
 mod commands;
 mod data;
 mod directives;
 mod dumps;
+mod loading;
 mod reload;
 pub(crate) mod server;
 mod sizes;

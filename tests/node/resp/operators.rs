@@ -188,7 +188,7 @@ fn absent_commands_name_their_replacement() {
         ("FT._LIST", "command 'FT._LIST', with args beginning with: (", "no modules"),
         ("ARSET k 0 v", "command 'ARSET'", "use a list"),
         ("VADD k", "command 'VADD'", "no vector sets"),
-        ("REPLICAOF no one", "command 'REPLICAOF'", "kvorum cluster add"),
+        ("PSYNC ? -1", "command 'PSYNC'", "kvorum cluster add"),
         ("SHUTDOWN", "command 'SHUTDOWN'", "SIGTERM"),
         ("DEBUG SLEEP 0", "command 'DEBUG'", "INFO"),
         ("CLUSTER SETSLOT 1 STABLE", "subcommand 'SETSLOT'. Try CLUSTER HELP. (", "kvorum shard"),

@@ -15,6 +15,29 @@ fn reason(node: &Node, key: &str) -> Option<String> {
     Some(response.header("kvorum-gone")?.split(';').next()?.to_owned())
 }
 
+#[test]
+fn why_replies_as_the_http_api_does() {
+    for mut node in layouts(&[("store.max_keys", "2")]) {
+        let mut link = Link::to_node(&mut node);
+        for line in ["SET cleared v", "FLUSHALL", "SET deleted v", "DEL deleted", "SET expired v PX 1"] {
+            link.call(line);
+        }
+        eventually("it expires", || (link.call("EXISTS expired") == "0").then_some(()));
+        link.check(&[("SET evicted v", "OK"), ("SET a v", "OK"), ("RPUSH b v", "1")]);
+        for key in ["cleared", "deleted", "expired", "evicted"] {
+            let gone = &node.get(&format!("/v1/kv/{key}")).json()["gone"];
+            let reply = link.call(&format!("WHY {key}"));
+            let advice = gone["protect"].as_str().map(|command| format!(" class normal protect {command}"));
+            assert!(reply.starts_with(&format!("[reason {key} at {} ago_ms ", gone["at"])), "{reply}");
+            assert!(
+                reply.ends_with(&format!(" index {}{}]", gone["index"], advice.unwrap_or_default())),
+                "{reply}"
+            );
+        }
+        link.check(&[("WHY b", "[reason present]"), ("SELECT 1", "OK"), ("WHY deleted", "[reason unknown]")]);
+    }
+}
+
 /// Goal: a pipeline evicts its own earlier keys, as its commands would one by one.
 #[test]
 fn a_pipeline_with_more_keys_than_the_limit_gets_no_oom() {

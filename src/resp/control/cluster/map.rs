@@ -19,7 +19,8 @@ use crate::service::{Error, Kv, ShardView};
 
 const ALL_SLOTS: SlotRange = 0..HashSlot::COUNT;
 
-const DISABLED: Failure = Failure::of("ERR This instance has cluster support disabled");
+pub(in crate::resp::control) const DISABLED: Failure =
+    Failure::of("ERR This instance has cluster support disabled");
 
 /// The shards that a client can reach.
 pub(in crate::resp::control) struct Map {

@@ -30,7 +30,7 @@ pub(in crate::resp::control) async fn cluster_info(
     session: &Session,
     output: &mut Output,
 ) -> Result<(), Failure> {
-    let kv = session.shared.gate.kv()?;
+    let kv = session.shared.gate.loaded()?;
     let (is_ok, served, members, size, epoch) = match Map::sharded(session, kv)? {
         Some(Map { shards, epoch, .. }) => {
             let served = shards.iter().filter(|shard| !shard.is_down).flat_map(|shard| &shard.slots);
