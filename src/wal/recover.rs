@@ -4,7 +4,8 @@
 //!
 //! 2. The mark of a closed log is removed. The last two segments and the directories are synced, because some
 //!    of the data may only be in the page cache, left by a killed process. (Two segments, because a
-//!    SegmentEnd may be as unsynced as the records after it.)
+//!    SegmentEnd may be as unsynced as the records after it.) Records without proof of a sync are written
+//!    again first: after a failed sync, the page cache keeps them but counts them as clean.
 //!
 //! 3. A torn end is zeroed and synced, so that no part of it can reappear after later records.
 //!
@@ -12,6 +13,7 @@
 //!
 //! Each step can be interrupted and repeated.
 
+use std::ops::Range;
 use std::path::Path;
 
 use crate::disk::Disk;
@@ -24,8 +26,8 @@ use super::segment::{Plan, Segment};
 use super::survey::Survey;
 use super::values::Identity;
 
-/// A torn end is read and zeroed in pieces of this size.
-const ZERO_PIECE_BYTES: usize = 64 << 10;
+/// The end of a segment is read and written in pieces of this size.
+const PIECE_BYTES: usize = 64 << 10;
 
 /// A recovered log.
 pub(super) struct Found {
@@ -49,6 +51,11 @@ pub(super) fn recover(
         segments.push((Segment::open(disk, dir, *head)?, *end));
     }
     let spare = survey.spare.map(|head| Segment::open(disk, dir, head)).transpose()?;
+    for ((segment, end), synced) in
+        segments.iter().zip(&survey.synced).rev().take(2).filter(|_| !survey.closed)
+    {
+        rewrite(segment, *synced..*end)?;
+    }
     for (segment, _) in segments.iter().rev().take(2) {
         sync(segment)?;
     }
@@ -80,6 +87,16 @@ pub(super) fn recover(
     Ok(Found { survey, segments, spare })
 }
 
+fn rewrite(segment: &Segment, range: Range<u32>) -> Result<(), Error> {
+    for at in range.clone().step_by(PIECE_BYTES) {
+        let mut piece = vec![0; PIECE_BYTES.min((range.end - at) as usize)];
+        let read = segment.file.read_exact_at(at.into(), &mut piece);
+        read.and_then(|()| segment.file.write_at(at.into(), &piece))
+            .map_err(|error| Error::io("rewrite the end of", &segment.path, error))?;
+    }
+    Ok(())
+}
+
 fn sync(segment: &Segment) -> Result<(), Error> {
     segment.file.sync_data().map_err(|error| Error::io("sync", &segment.path, error))
 }
@@ -96,10 +113,10 @@ fn sync_directories(disk: &dyn Disk, dir: &Path) -> Result<(), Error> {
 /// Zeroes the rest of a segment from `end` on, and syncs it.
 fn zero(segment: &Segment, end: u32) -> Result<(), Error> {
     let failed = |error| Error::io("zero the torn end of", &segment.path, error);
-    let mut piece = vec![0; ZERO_PIECE_BYTES];
+    let mut piece = vec![0; PIECE_BYTES];
     let mut at = u64::from(end);
     loop {
-        piece.resize(ZERO_PIECE_BYTES, 0);
+        piece.resize(PIECE_BYTES, 0);
         let read = segment.file.read_at(at, &mut piece).map_err(failed)?;
         piece.truncate(read);
         if read == 0 {

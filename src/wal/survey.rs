@@ -32,6 +32,8 @@ use super::window::Window;
 pub struct Survey {
     /// The heads of the segments in use, and the offset at which the records of each end.
     pub(super) segments: Vec<(Head, u32)>,
+    /// For each of them, the offset up to which its records prove a sync.
+    pub(super) synced: Vec<u32>,
     /// The empty segment after the last one.
     pub(super) spare: Option<Head>,
     /// Segments below a gap, which no group needs.
@@ -207,7 +209,7 @@ fn replay_all(
         if at > 0 {
             replay.next_segment();
         }
-        let (end, position) = replay_segment(disk, &path, head, replay)?;
+        let (end, position) = replay_segment(disk, &path, head, replay, survey)?;
         survey.segments.push((*head, position));
         let after = heads.get(at + 1..).unwrap_or_default();
         let unless_grown = |error| match may_grow && Scan::open(disk, &path, head)?.has_record_at(position)? {
@@ -241,14 +243,22 @@ fn replay_segment(
     path: &Path,
     head: &Head,
     replay: &mut Replay,
+    survey: &mut Survey,
 ) -> Result<(End, u32), Error> {
     let mut scan = Scan::open(disk, path, head)?;
+    let mut synced = HEAD;
     loop {
         match scan.next()? {
-            Step::Record(frame) => replay
-                .apply(head.sequence, &frame)
-                .map_err(|what| Error::corrupt(path, frame.offset.into(), what))?,
-            Step::End(end) => return Ok((end, scan.position())),
+            Step::Record(frame) => {
+                synced = synced.max(frame.synced);
+                replay
+                    .apply(head.sequence, &frame)
+                    .map_err(|what| Error::corrupt(path, frame.offset.into(), what))?;
+            }
+            Step::End(end) => {
+                survey.synced.push(synced);
+                return Ok((end, scan.position()));
+            }
         }
     }
 }

@@ -67,6 +67,8 @@ impl Folder {
                 disk.remove(&path).map_err(Error::io("removing", &path))?;
             }
         }
+        // The last process may have ended between the rename of a snapshot and its sync. The log is purged on its account.
+        disk.sync_dir(dir).map_err(Error::io("syncing", dir))?;
         Ok(Folder::for_reading(disk, dir))
     }
 

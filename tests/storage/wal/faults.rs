@@ -65,6 +65,24 @@ fn a_failed_write_or_sync_poisons_for_good_and_is_never_tried_again() {
     }
 }
 
+/// Goal: the page cache keeps the records of a failed sync. A restart that builds on them must bring them to the disk.
+#[test]
+fn a_restart_after_a_failed_sync_leaves_no_hole() {
+    let disk = Faulty::new();
+    let wal = open(&disk, roomy()).unwrap();
+    wait_for_spare(&disk, 2);
+    eventually("the spare", || wal.room() == Room::Ample);
+    disk.inject(Fault { times: 1, ..fault(Operation::Sync, "", EIO) });
+    wait(|done| wal.append(0, vec![entry(0, &[7; 3_000])], done)).unwrap_err();
+    let disk = disk.after_kill();
+    let wal = open(&disk, roomy()).unwrap();
+    let next = wal.state(0).last.map_or(0, |last| last.index + 1);
+    wait(|done| wal.append(0, vec![entry(next, b"acknowledged")], done)).unwrap();
+    for seed in 0..20 {
+        assert_eq!(Model::of(&open(&disk.after_power_cut(seed), roomy()).unwrap()), Model::of(&wal));
+    }
+}
+
 #[test]
 fn a_failure_while_making_a_segment_other_than_a_full_disk_poisons() {
     let disk = Faulty::new();
