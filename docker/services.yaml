@@ -32,7 +32,7 @@ x-check: &check
   retries: 5
 
 services:
-  node:
+  base-node: &base-node
     <<: *lasting
     read_only: true
     # Longer than `shutdown.deadline_ms`.
@@ -43,7 +43,7 @@ services:
       test: [CMD, /usr/local/bin/kvorum, healthcheck, --url, "http://127.0.0.1:9100"]
     # An older image ignores the spellings without `__`, so a rollback works. Variables override the flags of Redis, so
     # limits and policies do not belong here.
-    environment:
+    environment: &base-environment
       # With `shared`, Sentinel clients get the leader and its replicas.
       KVORUM_SENTINEL_MASTER: ${KVORUM_SENTINEL_MASTER:-}
       # Health checks and Prometheus metrics. This port is not published.
@@ -53,9 +53,6 @@ services:
       OTEL_TRACES_SAMPLER_ARG: "0.01"
       OTEL_METRICS_EXPORTER: none
       KVORUM_PEER__LISTEN: 0.0.0.0:7000
-      # Undo reaches back an hour, if that fits into 2 GiB of disk. The dashboard shows the command.
-      KVORUM_UNDO_WINDOW_S: ${KVORUM_UNDO_WINDOW_S:-3600}
-      KVORUM_UNDO_MAX_BYTES: ${KVORUM_UNDO_MAX_BYTES:-2GiB}
       KVORUM_UNDO_COMMAND: &undo-command docker compose run --rm undo{shard}
       # The next three are first values. The rules and prefixes of an admin stay.
       # A full store evicts queues and locks last: see src/docs/memory.md#queues-and-locks. An empty value sets no rules.
@@ -77,6 +74,15 @@ services:
       KVORUM_REDELIVER_POPS: ${KVORUM_REDELIVER_POPS:-}
       # With `no`, a new cluster rejects CLUSTER as a standalone Redis does.
       KVORUM_ANNOUNCE_CLUSTER: ${KVORUM_ANNOUNCE_CLUSTER:-}
+
+  # redis/defaults.env has these variables too.
+  node:
+    <<: *base-node
+    environment:
+      <<: *base-environment
+      # Undo reaches back an hour, if that fits into 2 GiB of disk. The dashboard shows the command.
+      KVORUM_UNDO_WINDOW_S: ${KVORUM_UNDO_WINDOW_S:-3600}
+      KVORUM_UNDO_MAX_BYTES: ${KVORUM_UNDO_MAX_BYTES:-2GiB}
       # The leader uploads backups to this URL.
       KVORUM_BACKUP_URL: ${KVORUM_BACKUP_URL:-}
       KVORUM_BACKUP_INTERVAL_S: ${KVORUM_BACKUP_INTERVAL_S:-3600}

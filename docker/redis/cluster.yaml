@@ -11,7 +11,7 @@ x-check: &check
   start_period: 30m
 
 x-node: &node
-  extends: {file: ../services.yaml, service: node}
+  extends: {file: ../services.yaml, service: base-node}
   image: ${KVORUM_REDIS_IMAGE:-kvorum:redis}
   entrypoint: [bash, /etc/start-node]
   command: redis-server ${REDIS_FLAGS:-}
@@ -20,7 +20,7 @@ x-node: &node
       aliases: [kvorum]
   tmpfs: ["/tmp:mode=1777"]
   init: true
-  env_file: [*bucket-variables]
+  env_file: [./defaults.env, *bucket-variables]
   environment:
     REDIS_PASSWORD: ${REDIS_PASSWORD?set it to the password of the clients, or to an empty value for none}
     REDIS_VOLUME: ${REDIS_VOLUME:?set it to the volume of the single container}

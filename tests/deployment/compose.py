@@ -24,8 +24,8 @@ def checkout(variables="", **shell):
     return config(ROOT, variables, shell)
 
 
-def included(variables="", parts=(), **shell):
-    files = [str(ROOT / f"docker/redis/{name}.yaml") for name in ("cluster", *parts)]
+def included(variables="", parts=(), overrides=(), **shell):
+    files = [str(ROOT / f"docker/redis/{name}.yaml") for name in ("cluster", *parts)] + list(overrides)
     project = {"name": "shop", "include": [{"path": files}], "services": OWN_SERVICES, "volumes": {"old": {}}}
     with tempfile.TemporaryDirectory() as directory:
         pathlib.Path(directory, "compose.yaml").write_text(json.dumps(project))
@@ -50,6 +50,16 @@ def check_same_variables():
         assert services["kvorum-backup-keys"]["deploy"]["replicas"] == bool(variables)
         assert not settings(services, *(f"KVORUM_{name}__" for name in ("STORE", "RESP", "AUTH", "DATA", "HTTP")))
         assert "mem_limit" not in services["kvorum-2"]
+
+
+def check_own_env_file():
+    """Goal: no default empties the backup URL, or the keys, of a user's own `env_file`."""
+    wanted = {"KVORUM_BACKUP_URL": "s3://own", "KVORUM_BACKUP_KEEP": "99", "AWS_ACCESS_KEY_ID": "id"}
+    with tempfile.TemporaryDirectory() as directory:
+        variables, override = (pathlib.Path(directory, name) for name in ("own.env", "override.yaml"))
+        variables.write_text("".join(f"{key}={value}\n" for key, value in wanted.items()))
+        override.write_text(json.dumps({"services": {"kvorum-2": {"env_file": [str(variables)]}}}))
+        assert included(overrides=[str(override)])["kvorum-2"]["environment"].items() >= wanted.items()
 
 
 def check_bucket_directory():
@@ -115,6 +125,7 @@ def check_scale():
 
 CHECKS = [
     check_same_variables,
+    check_own_env_file,
     check_bucket_directory,
     check_missing_keys,
     check_names,
